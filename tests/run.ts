@@ -124,7 +124,7 @@ async function run(stage: Stage): Promise<Result> {
 /** Runs a stage. Ends it if it takes too long. */
 async function outputOf(stage: Stage): Promise<{ output: string; success: boolean }> {
   const { args, folders = [], jobs = 1, modules, minutesMax } = stage;
-  const files = modules === undefined ? folders : await importing(folders, modules);
+  const files = modules === undefined ? folders : await importing(stage, modules);
   // With one pipe for both outputs, the lines stay in order.
   const process = new Deno.Command("sh", {
     args: ["-c", 'exec "$@" 2>&1', "sh", Deno.execPath(), ...args, ...files],
@@ -159,13 +159,15 @@ async function outputOf(stage: Stage): Promise<{ output: string; success: boolea
   return { output: output + late, success };
 }
 
-/** Writes modules that import the tests in `folders`. Each module has a part of them. */
-function importing(folders: readonly string[], count: number): Promise<string[]> {
-  return Promise.all(Array.from({ length: count }, async (_, part) => {
+/** Writes modules that import the tests of a stage. Each module has a part of them. */
+async function importing({ folders = [] }: Stage, count: number): Promise<string[]> {
+  // Other stages that run at the same time have modules with the same names.
+  const own = await Deno.makeTempDir({ dir: folder });
+  return await Promise.all(Array.from({ length: count }, async (_, part) => {
     const tests = (await paths("_test.ts"))
       .filter((path) => folders.some((folder) => path.startsWith(`${folder}/`)))
       .filter((_, at) => at % count === part);
-    const module = `${folder}/${part + 1}_test.ts`;
+    const module = `${own}/${part + 1}_test.ts`;
     await Deno.writeTextFile(
       module,
       tests.map((path) => `import "${new URL(path, ROOT)}";\n`).join(""),
