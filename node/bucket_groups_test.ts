@@ -116,6 +116,7 @@ Deno.test("groups with older rules have buckets, streams and forks beside those 
     assert.deepEqual(await listings.describe("demo"), {
       bucket: "demo",
       streams: 3,
+      bytes: 0,
       retention: undefined,
     });
     const page = { prefix: "", after: "", limit: 10 };

@@ -15,6 +15,8 @@ export interface BucketDescription {
   readonly bucket: string;
   /** Number of streams in a listing. */
   readonly streams: number;
+  /** Their size: what can be read, including snapshots. */
+  readonly bytes: number;
   /** The limits of its streams, unless they have their own. */
   readonly retention: Retention | undefined;
 }
@@ -41,12 +43,13 @@ export class Listings {
     const answers = await Promise.all(
       found.groups.map((group) => this.#access.ask(group, "bucket", { bucket })),
     );
-    let streams = 0;
+    let streams = 0, bytes = 0;
     for (const answer of answers) {
       if (isUnavailable(answer)) return answer;
       streams += answer.view?.listed ?? 0;
+      bytes += answer.view?.bytes ?? 0;
     }
-    return { bucket, streams, retention: found.retention };
+    return { bucket, streams, bytes, retention: found.retention };
   }
 
   /** Streams of a bucket, in byte order of their ids. */

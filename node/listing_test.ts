@@ -132,11 +132,13 @@ Deno.test("describe() counts the streams of all groups, and knows no bucket that
   assert.deepEqual(await listings.describe("demo"), {
     bucket: "demo",
     streams: 13,
+    bytes: 0,
     retention: undefined,
   });
   assert.deepEqual(await listings.describe("some"), {
     bucket: "some",
     streams: 0,
+    bytes: 0,
     retention: undefined,
   });
   await clock.until(buckets.delete("some"));

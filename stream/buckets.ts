@@ -65,6 +65,8 @@ export interface BucketView {
   readonly streams: number;
   /** Number of streams in this group without soft-deleted ones. */
   readonly listed: number;
+  /** Size of its streams in this group. Older releases don't tell. */
+  readonly bytes?: number | undefined;
   /** In the home group: the current intent. */
   readonly intent?: BucketIntent | undefined;
   /** In the home group: the other groups that can have streams of the bucket; undefined for all. */
@@ -85,6 +87,8 @@ export class Bucket {
   retention: Retention | undefined = undefined;
   streams = 0;
   softDeleted = 0;
+  /** See {@linkcode BucketView.bytes}. */
+  bytes = 0;
   /** All streams and some that have ended. The first `#sorted` ones are sorted by key. */
   #members: Stream[] = [];
   #sorted = 0;
@@ -143,6 +147,7 @@ export class Bucket {
       version: this.version,
       streams: this.streams,
       listed: this.streams - this.softDeleted,
+      bytes: this.bytes,
       intent: this.intent,
       groups: this.groups,
       retention: this.retention,

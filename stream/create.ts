@@ -23,6 +23,7 @@ import {
   factsOf,
   type ForkOrigin,
   rareOf,
+  recount,
   refuse,
   sameMediaType,
   type Stream,
@@ -250,9 +251,10 @@ function inherit(
   rareOf(stream).earliest = earliestOf(cut.source);
   stream.gaps = gapsOfFork(cut.source.gaps, cut.end, state.recoveries.number);
   state.cold.setSnapshot(stream, cut.source.rare?.snapshot);
-  if (cut.end === 0 || cut.source.log === undefined) return;
-  state.cold.inherit(stream, cut.source.log, cut.end);
-  if (!state.folds.any) return;
+  const inherited = cut.end === 0 ? undefined : cut.source.log;
+  if (inherited !== undefined) state.cold.inherit(stream, inherited, cut.end);
+  recount(stream);
+  if (inherited === undefined || !state.folds.any) return;
   inheritProgress(state, stream, cut.source);
   state.folds.look(stream);
 }

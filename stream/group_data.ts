@@ -18,7 +18,7 @@ import { NO_PLACEMENT, type Placement } from "./placement.ts";
 import { Producers } from "./producers.ts";
 import { Recoveries } from "./recoveries.ts";
 import { RetentionQueue } from "./retention_queue.ts";
-import { ContentTypes, type ExportWatch, rareOf, refuse, Stream } from "./stream.ts";
+import { ContentTypes, type ExportWatch, rareOf, recount, refuse, Stream } from "./stream.ts";
 import { SubscriptionTable } from "./subscriptions/subscriptions.ts";
 import { WatchTable } from "./subscriptions/watches.ts";
 import type { Slice, StreamKey } from "./types.ts";
@@ -117,6 +117,7 @@ export class GroupData {
     const log = stream.log ??= new StreamLog();
     log.push(slab, start, length, ends, timeMs);
     stream.tail += length;
+    recount(stream);
     this.hotBytes += length;
     this.hotFootprint += length + overheadOf(1, ends?.length ?? 1);
     if (log.chunks === 1) this.cold.hot.add(stream, this.stampMs);
@@ -161,6 +162,7 @@ export class GroupData {
     this.changed.add(stream.key);
     stream.softDeleted = true;
     stream.bucket.softDeleted++;
+    recount(stream);
     this.folds.look(stream);
   }
 
@@ -203,6 +205,7 @@ export class GroupData {
     this.watch?.preserve(stream);
     this.watches.ended(stream);
     stream.ended = true;
+    recount(stream);
     this.streams.delete(stream.key);
     stream.bucket.remove(stream);
     this.buckets.tidy(stream.bucket, this.stampMs);

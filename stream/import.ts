@@ -21,7 +21,7 @@ import { Producers, unusedSince } from "./producers.ts";
 import { readRecord, type RecordOf, type RecordReaders, RECORDS } from "./records.ts";
 import { retainBucket, setRetention } from "./retention.ts";
 import { SlabFiller } from "./slab_filler.ts";
-import { rareOf, RareParts, type Stream } from "./stream.ts";
+import { rareOf, RareParts, recount, type Stream } from "./stream.ts";
 import { SubscriptionReader } from "./subscriptions/items.ts";
 
 /** Maximum size of an item. Exports write much smaller ones. */
@@ -266,6 +266,7 @@ class Builder {
     if (this.#stream !== undefined && this.#stream.tail !== this.#tail) {
       throw damaged("a stream's bytes do not reach to its tail");
     }
+    if (this.#stream !== undefined) recount(this.#stream);
   }
 
   #addStream(fields: RecordOf<"stream">): void {

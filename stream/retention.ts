@@ -13,7 +13,7 @@ import type { CommandOf, Retention } from "./commands.ts";
 import { continueFold, neededFrom } from "./folds.ts";
 import type { GroupData } from "./group_data.ts";
 import type { Outcome } from "./outcomes.ts";
-import { earliestOf, factsOf, rareOf, retentionOf, Stream } from "./stream.ts";
+import { earliestOf, factsOf, rareOf, recount, retentionOf, Stream } from "./stream.ts";
 
 /** Changes the limits of a stream. */
 export function applyRetain(state: GroupData, command: CommandOf<"retain">): Outcome {
@@ -81,6 +81,7 @@ function deleteBefore(state: GroupData, stream: Stream, to: number): void {
     rare.snapshot = undefined;
   }
   rare.earliest = to;
+  recount(stream);
   state.cold.trimUpwards(stream);
   continueFold(state.folds, stream);
 }

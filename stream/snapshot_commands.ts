@@ -11,7 +11,7 @@ import type { GroupData } from "./group_data.ts";
 import { StreamLog } from "./log.ts";
 import type { Objects } from "./objects.ts";
 import type { Outcome, StreamSnapshot } from "./outcomes.ts";
-import { earliestOf, factsOf, rareOf, refuse, Stream } from "./stream.ts";
+import { earliestOf, factsOf, rareOf, recount, refuse, Stream } from "./stream.ts";
 import { ownText } from "./text.ts";
 
 /** Adds the next part of an object. Ignores parts that were already added. */
@@ -97,5 +97,6 @@ export function publishSnapshot(
     digest: ownText(digest),
   });
   rareOf(stream).earliest = offset;
+  recount(stream);
   state.cold.trimUpwards(stream);
 }

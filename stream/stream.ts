@@ -117,6 +117,8 @@ export class Stream {
   gaps: Gaps = undefined;
   /** Subscriptions of this stream, after the first lookup. Not replicated. */
   watchers: Watchers | undefined = undefined;
+  /** What it adds to the size of its bucket, see {@linkcode recount}. */
+  bytes = 0;
   /** Number of the last export that already has this stream, or started before its creation. */
   exportSeen: number;
 
@@ -166,6 +168,17 @@ export function earliestOf(stream: Stream): number {
  */
 export function beginningOf(stream: Stream): number {
   return stream.rare?.snapshot === undefined ? earliestOf(stream) : 0;
+}
+
+/** Updates the size of a stream and its bucket: what can be read, also if forks share it. */
+export function recount(stream: Stream): void {
+  const { rare, tail, ended, softDeleted } = stream;
+  const gone = rare === undefined
+    ? 0
+    : Math.min(tail, rare.earliest) - (rare.snapshot?.length ?? 0);
+  const bytes = ended || softDeleted ? 0 : tail - gone;
+  stream.bucket.bytes += bytes - stream.bytes;
+  stream.bytes = bytes;
 }
 
 /** Returns the limits of a stream, or undefined without any. */

@@ -124,6 +124,14 @@ export class ReplicaChecker {
       if (imported.stateHash() !== reference.state.stateHash()) {
         throw new Violation("replicas", `group ${group.id} is another one after export and import`);
       }
+      for (const state of [group.state, imported]) {
+        for (const bucket of state.buckets.records()) {
+          const sizes = bucket.all().filter(({ softDeleted }) => !softDeleted)
+            .map(({ tail, rare }) => tail - (rare?.earliest ?? 0) + (rare?.snapshot?.length ?? 0));
+          if (bucket.bytes === sizes.reduce((sum, size) => sum + size, 0)) continue;
+          throw new Violation("replicas", `the bucket ${bucket.id} has a wrong size`);
+        }
+      }
     }
   }
 
