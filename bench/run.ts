@@ -21,6 +21,7 @@ import { emptyStreams } from "./scenarios/empty_streams.ts";
 import { foldedStreams } from "./scenarios/folded_streams.ts";
 import { folds } from "./scenarios/folds.ts";
 import { fsyncAppend } from "./scenarios/fsync_append.ts";
+import { greedy, limits } from "./scenarios/greedy.ts";
 import { growing } from "./scenarios/growing.ts";
 import { idle } from "./scenarios/idle.ts";
 import { jobQueue } from "./scenarios/jobs.ts";
@@ -68,6 +69,8 @@ const SCENARIOS: Scenario[] = [
   folds,
   foldedStreams,
   overload,
+  greedy,
+  limits,
 ];
 
 const USAGE = `usage: deno task bench [options] [scenario…]

@@ -312,3 +312,19 @@ export interface CursorsResult {
   /** What other processes took of the two cores, as a share of one. */
   othersShare: number;
 }
+
+/** For `polite.ts`. */
+export interface PolitePlan extends Place {
+  clients: number;
+  seconds: number;
+  /** Appends or reads messages of this size as fast as it can, on all its connections. */
+  greedy: { connections: number; bytes: number; reads: boolean };
+}
+
+/** What `polite.ts` has measured. */
+export interface PoliteResult {
+  p50Ms: number;
+  p99Ms: number;
+  refused: number;
+  greedyPerSecond: number;
+}
