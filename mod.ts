@@ -34,6 +34,7 @@ export type {
   ProfileName,
   ProgramOption,
   RaftPeer,
+  Rate,
 } from "./node/config/mod.ts";
 export type { S3AddressingStyle, S3Encryption } from "./storage/cold/mod.ts";
 

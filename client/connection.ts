@@ -79,7 +79,7 @@ const TICK_MS = 5_000;
 const SLEEP_MS_MIN = 5_000;
 /** Matches the status and code of errors after which the same request can succeed. */
 export const PASSING: RegExp =
-  /^(408|429|5..) (?!cold_damaged)|unreachable|bucket_busy|path_reserved|outcome_unknown/;
+  /^(408|429|5..) (?!cold_damaged|bucket_full)|unreachable|bucket_busy|path_reserved|outcome_unknown/;
 /** Events after which the page or its network is available again. Its connections may be dead. */
 const RETURNS = ["online", "pageshow", "resume", "visibilitychange"];
 /** The server or a slow connection can pause for 10 seconds during a response. */

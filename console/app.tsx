@@ -57,7 +57,9 @@ function Page({ to }: { to: Route }) {
     case "buckets":
       return <BucketsPage />;
     case "busy":
-      return <BusyPage />;
+      return <BusyPage key="streams" of="streams" />;
+    case "senders":
+      return <BusyPage key="senders" of="senders" />;
     case "cluster":
       return <ClusterPage />;
     case "groups":
@@ -71,6 +73,7 @@ function Page({ to }: { to: Route }) {
 
 const TITLES = {
   busy: "Busy",
+  senders: "Senders",
   cluster: "Cluster",
   groups: "Groups",
   storage: "Storage",

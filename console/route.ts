@@ -24,7 +24,14 @@ export type Beside = number | "state" | "details";
 
 /** Pages that only exist at the address for operators. */
 export type OperatorPage = typeof OPERATOR_PAGES[number];
-export const OPERATOR_PAGES = ["busy", "cluster", "groups", "storage", "subscriptions"] as const;
+export const OPERATOR_PAGES = [
+  "busy",
+  "senders",
+  "cluster",
+  "groups",
+  "storage",
+  "subscriptions",
+] as const;
 
 /** The current page. */
 export const route = createStore<Route>(parseRoute(location.hash));
@@ -79,6 +86,17 @@ export function hashOf(to: Route): string {
     default:
       return `#/${to.page}`;
   }
+}
+
+/** The page of a stream. @param path such as `demo/events` */
+export function routeOfStream(path: string): Route & { readonly page: "stream" } {
+  const end = path.indexOf("/");
+  return {
+    page: "stream",
+    bucket: path.slice(0, end),
+    stream: path.slice(end + 1),
+    from: "newest",
+  };
 }
 
 /** Browsers only allow a few changes of the URL per second. */

@@ -258,7 +258,9 @@ export function buildProgram(
     DRY_RUN,
   ], subscriptions);
   verb("folds", "show which streams are folded, and which folds failed", [], folds);
-  verb("busy", "show the streams with the most appends and live readers", [], busy);
+  verb("busy", "show the streams, or the senders, that keep the cluster busiest", [
+    flag("--senders", "show users, tokens and addresses, and who was refused"),
+  ], busy);
   verb("tokens", "show which tokens are in use, or make a new one", [
     new Argument("[action]", "new: make a token, and its entry for the auth file")
       .choices(TOKEN_ACTIONS),

@@ -23,6 +23,13 @@ export interface Action {
   readonly access: Access;
   /** Type of request for metrics. */
   readonly operation: number;
+  /** Whether it adds data to the bucket in the path, which may be full. */
+  readonly stores?: true;
+  /**
+   * `none` for health checks, and for the end of work that was counted when it began. `own` if the route
+   * checks the token, and then applies the limits of its sender.
+   */
+  readonly limits?: "none" | "own";
   /** The precondition that `handle` checks. Writes with any other one are refused. */
   readonly checks?: Precondition;
   /** Returns the response, or undefined if it uses the exchange itself. */

@@ -5,6 +5,9 @@ import type { HttpRequest } from "./request.ts";
 
 /** Maximum announced length of bodies that are read at once. */
 const WHOLE_BODY_BYTES_MAX = 64 * 1024;
+/** Bodies up to this length get this part of the limit in addition, so that large ones leave room. */
+const SMALL_BODY_BYTES_MAX = 16 * 1024;
+const SMALL_RESERVE = 1 / 64;
 /** Timeout if no more of a body arrives. */
 const STALL_MS = 30_000;
 /** How often bodies are checked in this time. */
@@ -53,6 +56,7 @@ export class BodyReader {
   readonly #blocksMax: number;
   readonly #hasRoom: (bytes: number) => boolean;
   readonly #arriving = new Set<Arriving>();
+  readonly #counters = new WeakMap<HttpRequest, (bytes: number) => void>();
   #look = 0;
   #breaksOffUntilMs = -Infinity;
   #sweep: Timer | undefined;
@@ -88,6 +92,11 @@ export class BodyReader {
     this.#breaksOffUntilMs = this.#clock.monotonicMs() + BREAK_OFF_MS;
   }
 
+  /** Has the pieces of a body counted while they arrive. */
+  count(request: HttpRequest, onBytes: (bytes: number) => void): void {
+    this.#counters.set(request, onBytes);
+  }
+
   /** Reads a whole body. Returns an error code if that isn't possible. */
   read(request: HttpRequest, limit: number): Promise<Uint8Array | ErrorCode> {
     return new Promise((resolve) => this.take(request, limit, resolve));
@@ -103,14 +112,14 @@ export class BodyReader {
     if (length === undefined) {
       if (request.body === null) return done(EMPTY);
       if (isEncoded(request)) return done("body_encoded");
-      return this.#readPieces(request.body, limit, 0, done);
+      return this.#readPieces(request, request.body, limit, 0, done);
     }
     if (length === 0) return done(EMPTY);
     if (isEncoded(request)) return done("body_encoded");
     if (length > limit) return done("payload_too_large");
-    if (this.bytesInFlight + length > this.#bytesMax) return done(this.#refuse());
+    if (!this.#fits(length)) return done(this.#refuse());
     if (length > WHOLE_BODY_BYTES_MAX && request.body !== null) {
-      return this.#readPieces(request.body, limit, length, done);
+      return this.#readPieces(request, request.body, limit, length, done);
     }
     this.#readWhole(request, limit, done);
   }
@@ -134,6 +143,7 @@ export class BodyReader {
     const inFlight = this.bytesInFlight + (length ?? 0);
     if (inFlight > this.#blocksMax) return Promise.resolve(this.#refuse());
     return this.#gather(
+      request,
       copiedPieces(request.body),
       limit,
       new Blocks(length, onBlock, () => pause(this.#clock, BLOCK_PAUSE_MS)),
@@ -144,6 +154,11 @@ export class BodyReader {
   /** Maximum total size of bodies. */
   get bytesMax(): number {
     return this.#bytesMax;
+  }
+
+  #fits(length: number): boolean {
+    const reserve = length <= SMALL_BODY_BYTES_MAX ? this.#bytesMax * SMALL_RESERVE : 0;
+    return this.bytesInFlight + length <= this.#bytesMax + reserve;
   }
 
   #brokenOff(): ErrorCode {
@@ -165,7 +180,7 @@ export class BodyReader {
       (bytes) => {
         // The announced length may be wrong if the request didn't arrive over HTTP.
         if (bytes.length > limit) end("payload_too_large");
-        else if (this.bytesInFlight + bytes.length > this.#bytesMax) end(this.#refuse());
+        else if (!this.#fits(bytes.length)) end(this.#refuse());
         else end(bytes);
       },
       () => end(this.#brokenOff()),
@@ -173,16 +188,18 @@ export class BodyReader {
   }
 
   #readPieces(
+    request: HttpRequest,
     stream: ReadableStream<Uint8Array>,
     limit: number,
     announced: number,
     done: TakeBody,
   ): void {
     if (!this.#hasRoom(2 * announced)) return done(this.#refuse());
-    this.#gather(copiedPieces(stream), limit, new Joined(announced)).then(done);
+    this.#gather(request, copiedPieces(stream), limit, new Joined(announced)).then(done);
   }
 
   async #gather<T>(
+    request: HttpRequest,
     reader: PieceReader,
     limit: number,
     into: Gathered<T>,
@@ -193,6 +210,7 @@ export class BodyReader {
       isStalled = true;
       reader.cancel().catch(() => {});
     });
+    const onBytes = this.#counters.get(request);
     let length = 0;
     try {
       for (;;) {
@@ -201,6 +219,7 @@ export class BodyReader {
         if (done) return into.end();
         body.progressAtLook = this.#look;
         length += value.length;
+        onBytes?.(value.length);
         this.bytesInFlight += value.length;
         if (length > limit) return "payload_too_large";
         // The log needs a copy.

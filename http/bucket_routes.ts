@@ -53,10 +53,11 @@ export async function describeBucket(
     return respondError(ASKED_FOR_BY_BROWSERS.test(bucket) ? "not_found" : "bucket_not_found");
   }
   if ("unavailable" in found) return respondFailure(found);
-  const { streams, retention } = found;
+  const { streams, bytes, retention } = found;
   return respondJson(200, {
     bucket_id: bucket,
     streams,
+    bytes,
     max_age: retention?.maxAgeSeconds,
     max_bytes: retention?.maxBytes,
   });
@@ -65,13 +66,13 @@ export async function describeBucket(
 /** `DELETE /{bucket}`: only works for empty buckets. */
 export async function deleteBucket(
   context: HttpContext,
-  { method, request, sender }: Exchange,
+  { method, request, who }: Exchange,
   { bucket }: Route,
 ): Promise<Reply> {
   const answer = await context.buckets.delete(bucket);
   const failed = "refused" in answer || "unavailable" in answer;
   const reply = failed ? respondFailure(answer) : respond(204, {});
-  await context.audit?.add(changeOf(method, pathOf(request.url), reply, sender));
+  await context.audit?.add(changeOf(method, pathOf(request.url), reply, who));
   return reply;
 }
 

@@ -13,10 +13,11 @@ import type { Subscriptions } from "../node/subscriptions/subscriptions.ts";
 import type { Streams } from "../node/streams.ts";
 import type { WebhookAllowList } from "../io/webhooks/mod.ts";
 import type { AuditLog } from "./audit_log.ts";
-import type { Gate, TokenDays } from "./auth/mod.ts";
+import type { Gate, Limits, TokenDays } from "./auth/mod.ts";
 import type { CertificateFacts } from "./certificates.ts";
 import type { BodyReader } from "./body.ts";
 import type { LargeAnswers, Outgoing } from "./outgoing.ts";
+import type { Limiter } from "./limits/mod.ts";
 import type { LiveReaders } from "./live_readers.ts";
 import type { Answers } from "./proxy/answers.ts";
 import type { RecentReads } from "./shared_body.ts";
@@ -90,6 +91,8 @@ export interface HttpContext {
   readonly settings: HttpSettings;
   /** Checks tokens; undefined allows everything. */
   readonly gate: Gate | undefined;
+  /** Limits each sender. Undefined at the admin address, so that operators always get through. */
+  readonly limiter: Limiter | undefined;
   /** Logs changes by operators at the address for clients. */
   readonly audit?: Pick<AuditLog, "add"> | undefined;
   readonly facts: () => Promise<NodeFacts>;
@@ -135,6 +138,10 @@ export interface HttpSettings {
     /** Maximum number of requests at the same time in a shard. */
     readonly requestsMax: number;
   };
+  /** The limits of each sender whose token has none. */
+  readonly limits?: Limits;
+  /** Networks of proxies that can name the address of a client. */
+  readonly trustedProxies?: readonly string[];
   /** Patterns of URLs that the proxy can send requests to. It is off without any. */
   readonly proxyAllow?: readonly string[];
   /** File for changes by operators. */

@@ -12,6 +12,8 @@ import { type HeaderMap, type Reply, respondError, respondFailure } from "./answ
 import type { Credentials } from "./auth/mod.ts";
 import type { Cors } from "./cors.ts";
 import { visibleError } from "./event_source.ts";
+import type { Addresses } from "./limits/address.ts";
+import type { Usage } from "./limits/usage.ts";
 import { ANSWER_BYTES_MIN, type Outgoing } from "./outgoing.ts";
 import type { HttpRequest } from "./request.ts";
 import { SharedBody } from "./shared_body.ts";
@@ -121,6 +123,8 @@ export interface ExchangeServices {
   readonly outgoing: Outgoing;
   /** Closes connections of clients that have stopped reading. */
   readonly stalled: StalledClients;
+  /** Finds clients behind proxies. */
+  readonly addresses?: Addresses | undefined;
   /** How long a client waits before it reconnects. */
   readonly retryMs: () => number;
   /** Gets unexpected errors. */
@@ -143,8 +147,11 @@ export class Exchange {
   operation: number = OPERATION.other;
   /** Ends with the response. */
   span: Span | undefined;
+  /** Counts what it uses; undefined if nothing depends on that. */
+  usage: Usage | undefined;
+  /** When it arrived, by the monotonic clock. */
+  readonly startMs: number;
   readonly #services: ExchangeServices;
-  readonly #startMs: number;
   readonly #resolve: (reply: Reply) => void;
   /** Undefined if the request didn't arrive over a connection of this server. */
   readonly arrival: Arrival | undefined;
@@ -159,7 +166,7 @@ export class Exchange {
     this.request = request;
     this.method = method;
     this.#services = services;
-    this.#startMs = services.clock.monotonicMs();
+    this.startMs = services.clock.monotonicMs();
     this.#resolve = resolve;
     this.arrival = arrival;
   }
@@ -178,7 +185,9 @@ export class Exchange {
       request.headers.get("origin") !== null;
     if (isForPage) cors.admit(request, headers);
     if (this.headers !== undefined) Object.assign(headers, this.headers);
-    traffic.record(operation, status, clock.monotonicMs() - this.#startMs);
+    const nowMs = clock.monotonicMs();
+    traffic.record(operation, status, nowMs - this.startMs);
+    if (this.usage !== undefined) reply = this.#counted(this.usage, reply, nowMs);
     const { retryMs } = this.#services;
     if (status < 400) return this.#resolve(this.#finished(reply));
     const shown = operation === OPERATION.sse ? visibleError(request, reply, retryMs()) : reply;
@@ -187,13 +196,51 @@ export class Exchange {
   }
 
   /** The sender of the request, for logs. */
-  get sender(): LogFields {
-    return { ...whoOf(this.credentials), ...whereOf(this.arrival) };
+  get who(): LogFields {
+    return { ...whoOf(this.credentials), ...this.where };
+  }
+
+  /** Its address, for logs. */
+  protected get where(): LogFields {
+    const client = this.#services.addresses?.forwarded(this.request.headers, this.arrival);
+    return { ...whereOf(this.arrival), ...client && { client } };
+  }
+
+  /** Returns the same body, and calls `onBytes` for each part that the client takes. */
+  protected countedBody(
+    body: ReadableStream<Uint8Array>,
+    onBytes: (bytes: number) => void,
+    onEnd: () => void = () => {},
+  ): ReadableStream<Uint8Array> {
+    this.#noteBody(body);
+    const counted = new TransformStream<Uint8Array, Uint8Array>({
+      transform(piece, controller) {
+        onBytes(piece.length);
+        controller.enqueue(piece);
+      },
+    });
+    // Also runs if the client disconnects.
+    body.pipeTo(counted.writable).then(onEnd, onEnd);
+    return counted.readable;
   }
 
   /** Remembers the client of a body that is sent in parts. */
-  protected noteBody(body: ReadableStream): void {
+  #noteBody(body: ReadableStream): void {
     this.#services.stalled.note(body, this.request, this.arrival);
+  }
+
+  /** Counts a response for its sender. Errors are free, and live readers count their own events. */
+  #counted(usage: Usage, reply: Reply, nowMs: number): Reply {
+    const { status, headers, body } = reply;
+    if (body === null || status >= 400 || this.method === "HEAD") {
+      usage.answered(0, nowMs);
+      return reply;
+    }
+    const isStream = body instanceof ReadableStream;
+    const length = isStream ? Number(headers["content-length"] ?? 0) : body.length;
+    usage.answered(length, nowMs);
+    if (!isStream || length > 0 || usage.isFollowed) return reply;
+    return { status, headers, body: this.countedBody(body, (n) => usage.addUnannounced(n, false)) };
   }
 
   /** Decides how the body is sent. */
@@ -203,14 +250,14 @@ export class Exchange {
     const isShared = body instanceof SharedBody;
     if (isShared && body.length <= SHARED_BYTES_MAX && body.ask()) return reply;
     const bytes = isShared ? body.bytes : body;
-    if (bytes instanceof ReadableStream) this.noteBody(bytes);
+    if (bytes instanceof ReadableStream) this.#noteBody(bytes);
     if (!(bytes instanceof Uint8Array) || bytes.length <= ANSWER_BYTES_MIN) {
       return { status, headers, body: bytes };
     }
     // Streams them from where they are. A `Response` would copy them first.
     headers["content-length"] = String(bytes.length);
     const pieces = this.#services.outgoing.body(bytes);
-    this.noteBody(pieces);
+    this.#noteBody(pieces);
     return { status, headers, body: pieces };
   }
 

@@ -12,7 +12,7 @@ import {
 } from "../protocol/mod.ts";
 import type { Action } from "./action.ts";
 import { type Reply, respond, respondError, RETRY_AFTER_SECONDS } from "./answer.ts";
-import { type Gate, refusalOf, type Visitor } from "./auth/mod.ts";
+import { refusalOf, type Visitor } from "./auth/mod.ts";
 import { consolePath } from "./console/mod.ts";
 import type { HttpContext, HttpSettings } from "./context.ts";
 import { Cors } from "./cors.ts";
@@ -47,10 +47,19 @@ export function createHandler(
   onError: (reason: unknown) => void,
   log?: RequestLog,
 ): Handler {
-  const { admission, clock, traffic, outgoing, stalled, settings } = context;
+  const { admission, clock, traffic, outgoing, stalled, settings, limiter } = context;
   const cors = new Cors(settings.corsOrigins);
   const retryMs = () => context.liveReaders.retryMs(context.random.next());
-  const services: ExchangeServices = { clock, cors, traffic, outgoing, stalled, retryMs, onError };
+  const services: ExchangeServices = {
+    clock,
+    cors,
+    traffic,
+    outgoing,
+    stalled,
+    addresses: limiter?.addresses,
+    retryMs,
+    onError,
+  };
   const routes = new RouteCache(
     settings.proxyAllow !== undefined && settings.proxyAllow.length > 0,
   );
@@ -58,7 +67,8 @@ export function createHandler(
   return (request, arrival) => {
     const { method } = request;
     const isWrite = method === "POST" || method === "PUT";
-    const isRefused = admission.full && isWrite && !admission.admits();
+    // If senders compete, those that send most are refused first, so the request has to be read.
+    const isRefused = admission.full && isWrite && !limiter?.isContested && !admission.admits();
     if (isRefused && log === undefined) {
       // The type of the request is unknown, because nothing of it was read.
       traffic.record(OPERATION.other, overloaded.status, 0);
@@ -124,33 +134,44 @@ function dispatch(context: HttpContext, routes: RouteCache, exchange: Exchange):
   const action = actionOf(route, exchange.method);
   exchange.operation = operationOf(action, query.live);
   if (context.tracer !== undefined) trace(context.tracer, context, exchange, route);
-  if (context.gate === undefined) serve(context, exchange, route, query, action);
-  else {admit(context.gate, exchange, route, query, () => {
-      serve(context, exchange, route, query, action);
-    });}
-}
-
-/** Calls `goOn` if the sender of the request is allowed to do this. */
-function admit(
-  gate: Gate,
-  exchange: Exchange,
-  route: Route,
-  { token }: Query,
-  goOn: () => void,
-): void {
-  exchange.hasSecretUrl = token !== undefined;
+  const { gate } = context;
+  if (gate === undefined) return limit(context, exchange, route, query, action);
+  exchange.hasSecretUrl = query.token !== undefined;
   const { headers } = exchange.request;
   const needs = needsOf(route, exchange.method, headers);
-  if (needs.length === 0) return goOn();
+  if (needs.length === 0) return limit(context, exchange, route, query, action);
   const judge = (visitor: Visitor) => {
-    const refusal = refusalOf(visitor, needs);
     if (typeof visitor !== "string") exchange.credentials = visitor;
-    if (refusal !== undefined) return exchange.answer(refusal);
-    goOn();
+    limit(context, exchange, route, query, action, refusalOf(visitor, needs));
   };
-  const visitor = gate.identify(headers, token);
+  const visitor = gate.identify(headers, query.token);
   if (!(visitor instanceof Promise)) return judge(visitor);
   visitor.then(judge).catch((reason) => exchange.fail(reason));
+}
+
+/**
+ * Serves a request when the limits of its sender allow it.
+ *
+ * @param refusal the response if its token doesn't allow it. Such requests count, too
+ */
+function limit(
+  context: HttpContext,
+  exchange: Exchange,
+  route: Route,
+  query: Query,
+  action: Action | undefined,
+  refusal?: Reply,
+): void {
+  const { limiter } = context;
+  if (limiter?.concerns(exchange) !== true || action?.limits === "own") {
+    return refusal ? exchange.answer(refusal) : serve(context, exchange, route, query, action);
+  }
+  if (refusal !== undefined) {
+    return limiter.admit(exchange, { isRefused: true }, () => exchange.answer(refusal));
+  }
+  const stores = action?.stores === true && query.awareness === undefined;
+  const purpose = { bucket: stores ? route.bucket : undefined, isFree: action?.limits === "none" };
+  limiter.admit(exchange, purpose, () => serve(context, exchange, route, query, action));
 }
 
 function serve(

@@ -2,7 +2,8 @@ import type { Clock, Timer } from "../io/mod.ts";
 import { DenseList, type Feed, type Slot } from "../shard/mod.ts";
 import { type Cursor, cursorAfter } from "./read_request.ts";
 import type { HandleWatch } from "./handle_watch.ts";
-import { TaskQueue } from "./task_queue.ts";
+import type { Usage } from "./limits/usage.ts";
+import { type Share, TaskQueue } from "./task_queue.ts";
 
 /** Minimum time before a client reconnects after an error. */
 const RETRY_MS = 1_000;
@@ -30,12 +31,16 @@ export function liveReadersMax(max: number, memoryBytes: number): number {
 
 /** A live read with timers. */
 export interface LiveReader {
+  /** Counts for its sender. Undefined at the admin address. */
+  readonly usage: Usage | undefined;
+  /** How many streams it reads. @default 1 */
+  readonly streamCount?: number;
   /** Called regularly with the monotonic time in ms. */
   onTime(nowMs: number): void;
   /** Called shortly after {@linkcode LiveReaders.whenRoom}. */
   onRoom(): void;
-  /** Ends the read normally, because the node is shutting down. */
-  onShutdown(): void;
+  /** Ends the read so that the client comes back: the node stops, or its sender has too much. */
+  onShutdown(reason: "shutting_down" | "overloaded"): void;
 }
 
 /** All live reads of a shard. Limits their number, and runs all their timers with a single one. */
@@ -55,6 +60,8 @@ export class LiveReaders {
   #cursor: Cursor = 0;
   #closed = false;
   #refused = 0;
+  /** Who has how many streams. Only known while there is no room, until the next check. */
+  #shares: Shares | undefined;
 
   /** @param handles refuses new reads while file handles are scarce, as each needs a connection */
   constructor(clock: Clock, max: number, handles?: HandleWatch) {
@@ -102,11 +109,15 @@ export class LiveReaders {
 
   /**
    * Whether there is room for another live read. Check again with its feed once you have it,
-   * because others may have started in the meantime. Without room, this cancels the feed.
+   * because others may have started in the meantime. Without room, this ends reads of a sender that
+   * has many more, or cancels the feed.
    */
-  admits(feed?: Feed, streams = 1): boolean {
-    const hasRoom = this.#streams + streams <= this.#max && this.#handles?.scarce !== true;
-    if (!this.#closed && hasRoom) return true;
+  admits(usage: Usage | undefined, feed?: Feed, streams = 1): boolean {
+    const lacking = this.#streams + streams - this.#max;
+    const hasRoom = lacking <= 0 && this.#handles?.scarce !== true;
+    if (!this.#closed && (hasRoom || this.#makeRoom(usage?.share, Math.max(1, lacking)))) {
+      return true;
+    }
     if (!this.#closed) this.#refused++;
     feed?.cancel();
     return false;
@@ -115,6 +126,9 @@ export class LiveReaders {
   /** @param streams how many it reads */
   add(reader: LiveReader, streams = 1): Slot<LiveReader> {
     this.#streams += streams;
+    const { usage } = reader;
+    if (usage !== undefined) usage.isFollowed = true;
+    usage?.hold();
     if (this.#timer === undefined) this.#schedule();
     return this.#readers.add(reader);
   }
@@ -141,7 +155,10 @@ export class LiveReaders {
 
   /** @param streams how many it reads now */
   remove(slot: Slot<LiveReader>, streams = 1): void {
-    if (this.#readers.remove(slot)) this.#streams -= streams;
+    if (this.#readers.remove(slot)) {
+      this.#streams -= streams;
+      slot.item.usage?.release();
+    }
     if (this.#crowded.size > 0) this.#crowded.delete(slot.item);
   }
 
@@ -156,10 +173,27 @@ export class LiveReaders {
     this.#closed = true;
     this.#timer?.cancel();
     this.#roomTimer?.cancel();
-    this.#readers.forEach((reader) => reader.onShutdown());
+    this.#readers.forEach((reader) => reader.onShutdown("shutting_down"));
+  }
+
+  /** Ends reads of the sender with the most streams, as long as it keeps twice as many as this one. */
+  #makeRoom(share: Share | undefined, streams: number): boolean {
+    if (share === undefined) return false;
+    const { counts, largest, slots } = this.#shares ??= sharesOf(this.#readers.slots());
+    const own = (counts.get(share) ?? 0) + streams;
+    let most = counts.get(largest) ?? 0;
+    if (most - streams < 2 * own) return false;
+    const wanted = this.#streams - streams;
+    for (let slot; this.#streams > wanted && (slot = slots.pop()) !== undefined;) {
+      most -= slot.item.streamCount ?? 1;
+      if (slot.index >= 0) slot.item.onShutdown("overloaded");
+    }
+    counts.set(largest, most).set(share, own);
+    return this.#streams <= wanted;
   }
 
   #schedule(): void {
+    this.#shares = undefined;
     this.#nowMs = this.#clock.monotonicMs();
     this.#cursor = cursorAfter(undefined, this.#clock.wallMs(), 0);
     this.#timer = this.#clock.setTimer(LOOK_MS, () => {
@@ -178,4 +212,25 @@ export class LiveReaders {
     this.#timer = undefined;
     if (this.#readers.size > 0) this.#schedule();
   }
+}
+
+interface Shares {
+  /** Streams of each sender. */
+  readonly counts: Map<Share | undefined, number>;
+  /** The sender with the most, and its reads. */
+  readonly largest: Share | undefined;
+  readonly slots: Slot<LiveReader>[];
+}
+
+function sharesOf(all: readonly Slot<LiveReader>[]): Shares {
+  const counts = new Map<Share | undefined, number>();
+  let largest: Share | undefined, most = 0;
+  for (const { item: { usage, streamCount = 1 } } of all) {
+    const share = usage?.share;
+    if (share === undefined) continue;
+    const count = (counts.get(share) ?? 0) + streamCount;
+    counts.set(share, count);
+    if (count > most) [largest, most] = [share, count];
+  }
+  return { counts, largest, slots: all.filter(({ item }) => item.usage?.share === largest) };
 }

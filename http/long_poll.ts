@@ -56,6 +56,7 @@ export function longPoll(
  * than everything else.
  */
 class LongPoll implements FeedReader, LiveReader {
+  readonly usage: ReadParams["usage"];
   readonly #context: HttpContext;
   readonly #exchange: Exchange;
   readonly #key: StreamKey;
@@ -81,6 +82,7 @@ class LongPoll implements FeedReader, LiveReader {
     const { clock, settings } = context;
     this.#context = context;
     this.#exchange = exchange;
+    this.usage = params.usage;
     this.#key = key;
     this.#params = params;
     this.#plan = plan;
@@ -99,7 +101,7 @@ class LongPoll implements FeedReader, LiveReader {
     }
     if (plan.facts.closed) return this.#answer(respondNothing(plan, this.#params, undefined));
     const { liveReaders, streams } = this.#context;
-    if (!liveReaders.admits()) return this.#answer(respondError("overloaded"));
+    if (!liveReaders.admits(this.usage)) return this.#answer(respondError("overloaded"));
     const feed = streams.watch(this.#key, plan.facts.incarnation);
     if (feed instanceof Promise) this.#soon(feed.then((opened) => this.#wait(opened)));
     else this.#wait(feed);
@@ -108,7 +110,7 @@ class LongPoll implements FeedReader, LiveReader {
   #wait(feed: Feed | undefined): void {
     if (feed === undefined) return this.#soon(this.#answerEnded());
     const { liveReaders, clock } = this.#context;
-    if (!liveReaders.admits(feed)) return this.#answer(respondError("overloaded"));
+    if (!liveReaders.admits(this.usage, feed)) return this.#answer(respondError("overloaded"));
     this.#feed = feed;
     this.#looks = 0;
     this.#feedSlot = feed.add(this);
@@ -164,12 +166,12 @@ class LongPoll implements FeedReader, LiveReader {
     else this.#soon(this.#answerEnded());
   }
 
-  onShutdown(): void {
-    if (this.#leave()) this.#answer(respondError("shutting_down"));
+  onShutdown(reason: "shutting_down" | "overloaded"): void {
+    if (this.#leave()) this.#answer(respondError(reason));
   }
 
   onTime(nowMs: number): void {
-    if (isRevoked(this.#params)) return this.#timeIsUp();
+    if (isRevoked(this.#params, nowMs)) return this.#timeIsUp();
     if (++this.#looks !== LONG_WAIT_LOOKS) return;
     if (this.#timer === undefined) this.#setTimer(this.#deadlineMs - nowMs);
     const { signal } = this.#exchange.request;

@@ -12,6 +12,7 @@ import type { HandleWatch } from "./handle_watch.ts";
 import { createHandler, type Handler } from "./handler.ts";
 import { HealthWatch } from "./health.ts";
 import { LargeAnswers, Outgoing } from "./outgoing.ts";
+import { Limiter } from "./limits/mod.ts";
 import { LiveReaders } from "./live_readers.ts";
 import { metricRows } from "./metrics/mod.ts";
 import { Answers } from "./proxy/mod.ts";
@@ -35,6 +36,7 @@ export class ClientPlane {
   readonly #bodies: BodyReader;
   readonly #answers: Answers;
   readonly #liveReaders: LiveReaders;
+  readonly #limiter: Limiter;
   readonly #outgoing: Outgoing;
   readonly #stalled: StalledClients;
 
@@ -84,11 +86,23 @@ export class ClientPlane {
     this.#answers = new Answers(settings, runtime.streams, io.clock, options.onError);
     const bodies = this.#bodies;
     const readers = this.#liveReaders;
+    const limiter = this.#limiter = new Limiter({
+      ...io,
+      access: runtime.access,
+      listings: runtime.listings,
+      admission: runtime.admission,
+      bodies,
+      queue: readers.turns,
+      limits: settings.limits,
+      trustedProxies: settings.trustedProxies,
+      onError: options.onError,
+    });
     const traffic = new Traffic();
     const facts = () => ({
       traffic: { responses: traffic.responses, durations: traffic.durations },
       liveReaders: { now: readers.count, max: readers.max, refused: readers.refused },
       bodies: { now: bodies.bytesInFlight, max: bodies.bytesMax, refused: bodies.refused },
+      limited: { ...limiter.refused },
       keysProblem: gate?.problem,
       health: health?.latest,
       fileProblems: options.fileProblems?.() ?? [],
@@ -99,7 +113,10 @@ export class ClientPlane {
     let health: HealthWatch | undefined;
     runtime.plane = {
       facts,
-      busyStreams: () => runtime.streams.busy.report(),
+      busy: () => {
+        const streams = runtime.streams.busy.report(), senders = limiter.report();
+        return streams && senders && { streams, senders };
+      },
       operate: (request) =>
         answerNode({ nodeId, node: runtime, context }, request, options.onError),
     };
@@ -130,6 +147,7 @@ export class ClientPlane {
       tokenDays: options.tokenDays,
       settings,
       gate,
+      limiter,
       audit: options.audit,
       facts: async () => {
         const shards = await runtime.shards();
@@ -173,7 +191,11 @@ export class ClientPlane {
   get adminAnswer(): Handler {
     const changed = { corsOrigins: "off", refusesForeignPages: false } as const;
     const settings = { ...this.context.settings, ...changed };
-    return this.#adminAnswer ??= this.#createHandler({ settings, audit: undefined });
+    return this.#adminAnswer ??= this.#createHandler({
+      settings,
+      audit: undefined,
+      limiter: undefined,
+    });
   }
 
   async metrics(): Promise<MetricRow[]> {
@@ -194,6 +216,7 @@ export class ClientPlane {
   /** Ends all requests. */
   close(): void {
     this.#liveReaders.close();
+    this.#limiter.close();
     this.#bodies.close();
     this.#outgoing.close();
     this.#stalled.close();

@@ -88,7 +88,7 @@ export function read(
   query: Query,
 ): void {
   const { headers } = exchange.request;
-  const params = parseRead(query, headers, exchange.credentials);
+  const params = parseRead(query, headers, exchange);
   if (typeof params === "string") return exchange.answer(respondError(params));
   // The response has probably not changed, so only read the data if it has.
   const holdsPart = params.live === undefined && params.since === undefined &&

@@ -18,6 +18,7 @@ import type { LastMessages, ReadFrom } from "../stream/mod.ts";
 import type { Credentials } from "./auth/mod.ts";
 import { isEventSource } from "./event_source.ts";
 import type { HttpHeaders } from "./request.ts";
+import type { Usage } from "./limits/usage.ts";
 
 /** Maximum length of a response, except for longer messages and `max_bytes=all`. */
 export const RESPONSE_BYTES_MAX = 4 * 1024 * 1024;
@@ -52,6 +53,8 @@ export interface ReadParams {
   readonly isEventSource?: boolean;
   /** Credentials of the client. A live read ends when they expire. */
   readonly credentials?: Credentials | undefined;
+  /** Counts for the sender. A live read ends when it has got too many bytes. */
+  readonly usage?: Usage | undefined;
 }
 
 /** The incarnation in a request, except for writes. */
@@ -66,7 +69,7 @@ export function incarnationOf(
 export function parseRead(
   query: Query,
   headers: HttpHeaders,
-  credentials?: Credentials,
+  { credentials, usage }: Pick<ReadParams, "credentials" | "usage"> = {},
 ): ReadParams | ErrorCode {
   const live = query.live === undefined ? undefined : parseLive(query.live);
   if (query.live !== undefined && live === undefined) return "invalid_live";
@@ -112,6 +115,7 @@ export function parseRead(
     // In older releases, the last id was the same as the others.
     hasEnded: last.isLast || (isReturning && last.incarnation === undefined),
     credentials,
+    usage,
     // As with `last`, an offset from a response has priority.
     since: from === "start" ? since : undefined,
     ...newest,
@@ -153,9 +157,12 @@ export function leftMs({ credentials }: Pick<ReadParams, "credentials">, clock: 
   return expiresAtMs === undefined ? Infinity : Math.max(0, expiresAtMs - clock.wallMs());
 }
 
-/** Whether the token was removed from the auth file. */
-export function isRevoked({ credentials }: ReadParams): boolean {
-  return credentials !== undefined && credentials.source.isRemoved;
+/** Whether a live read has to end: its token was removed, or its sender has got too many bytes. */
+export function isRevoked(
+  { credentials, usage }: Pick<ReadParams, "credentials" | "usage">,
+  nowMs: number,
+): boolean {
+  return credentials?.source.isRemoved === true || usage?.isOverLimit(nowMs) === true;
 }
 
 /** Length of an interval (protocol §10.1). */

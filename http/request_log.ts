@@ -4,7 +4,7 @@ import type { Reply } from "./answer.ts";
 import { Exchange, type ExchangeServices } from "./exchange.ts";
 import type { HttpRequest } from "./request.ts";
 import type { Arrival } from "./stalled_clients.ts";
-import { whereOf, whoOf } from "./who.ts";
+import { whoOf } from "./who.ts";
 
 /** Logs a request after its response. */
 export type TellRequest = (fields: LogFields) => void;
@@ -24,7 +24,6 @@ const SCHEME_LENGTH = "http://".length;
 export class LoggedExchange extends Exchange {
   readonly #log: RequestLog;
   readonly #where: LogFields;
-  readonly #beganMs: number;
 
   constructor(
     services: ExchangeServices,
@@ -36,8 +35,7 @@ export class LoggedExchange extends Exchange {
   ) {
     super(services, request, method, resolve, arrival);
     this.#log = log;
-    this.#where = whereOf(arrival);
-    this.#beganMs = log.clock.monotonicMs();
+    this.#where = this.where;
   }
 
   override answer(reply: Reply): void {
@@ -47,18 +45,9 @@ export class LoggedExchange extends Exchange {
       super.answer(reply);
       return this.#tell(status, this.method === "HEAD" ? 0 : length);
     }
-    this.noteBody(body);
     let length = 0;
-    const counted = new TransformStream<Uint8Array, Uint8Array>({
-      transform(piece, controller) {
-        length += piece.length;
-        controller.enqueue(piece);
-      },
-    });
-    // Also runs if the client disconnects.
-    const over = () => this.#tell(status, length);
-    body.pipeTo(counted.writable).then(over, over);
-    super.answer({ ...reply, body: counted.readable });
+    const counted = this.countedBody(body, (n) => length += n, () => this.#tell(status, length));
+    super.answer({ ...reply, body: counted });
   }
 
   #tell(status: number, bytesOut: number): void {
@@ -69,7 +58,7 @@ export class LoggedExchange extends Exchange {
       method: this.method,
       path: pathOf(url),
       status,
-      ms: Math.round((clock.monotonicMs() - this.#beganMs) * 1000) / 1000,
+      ms: Math.round((clock.monotonicMs() - this.startMs) * 1000) / 1000,
       ...(Number.isNaN(bytesIn) ? {} : { bytes_in: bytesIn }),
       bytes_out: bytesOut,
       ...whoOf(this.credentials),

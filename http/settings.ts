@@ -44,6 +44,13 @@ export function settingsOf(config: Config, memoryBytes: number): HttpSettings {
       isDevelopment: isLoopback(config.listen.hostname),
       requestsMax: Math.ceil(WEBHOOKS_MAX / ownersOf(shards)),
     },
+    limits: {
+      connections: config.limitConnections,
+      requests: config.limitRequests,
+      bytes: config.limitBytes,
+      bucketBytes: config.limitBucketBytes,
+    },
+    trustedProxies: config.trustedProxies,
     proxyAllow: config.proxyAllow,
     liveReadersMax: Math.ceil(liveReadersMax(config.maxLiveReaders, memoryBytes) / shards),
   };

@@ -43,7 +43,7 @@ export async function serverSentEvents(
   // Only 204 stops a browser from reconnecting (HTML, 9.2.3).
   const hasAll = plan.facts.closed && plan.from >= plan.facts.tail;
   if (params.hasEnded && hasAll) return respondNothing(plan, params, undefined);
-  if (!context.liveReaders.admits()) return respondError("overloaded");
+  if (!context.liveReaders.admits(params.usage)) return respondError("overloaded");
   let feed: Feed | undefined;
   const isWhole = plan.upToDate && plan.facts.closed;
   if (!isWhole || (form === "text" && hasLongLine(plan))) {
@@ -51,7 +51,7 @@ export async function serverSentEvents(
     void plan.slices;
     feed = await context.streams.watch(key, incarnation);
     if (feed === undefined) return await respondEnded(context, key, params, incarnation);
-    if (!context.liveReaders.admits(feed)) return respondError("overloaded");
+    if (!context.liveReaders.admits(params.usage, feed)) return respondError("overloaded");
   }
   const reader = new SseReader({ context, key, params, plan, form, charset, feed });
   const headers: HeaderMap = {

@@ -60,6 +60,7 @@ export interface SseStart {
 export class SseReader implements FeedReader, LiveReader {
   /** The events, as the body of the response. */
   readonly body: ReadableStream<Uint8Array<ArrayBuffer>>;
+  readonly usage: ReadParams["usage"];
   readonly #context: HttpContext;
   readonly #key: StreamKey;
   readonly #params: ReadParams;
@@ -93,6 +94,7 @@ export class SseReader implements FeedReader, LiveReader {
   constructor(start: SseStart) {
     const { context, plan } = start;
     this.#context = context;
+    this.usage = start.params.usage;
     this.#key = start.key;
     this.#params = start.params;
     this.#form = start.form;
@@ -185,7 +187,7 @@ export class SseReader implements FeedReader, LiveReader {
 
   onTime(nowMs: number): void {
     // Don't interrupt an event. Otherwise, a client that needs longer for it would never get it.
-    const isOver = nowMs >= this.#endsAtMs || isRevoked(this.#params);
+    const isOver = nowMs >= this.#endsAtMs || isRevoked(this.#params, nowMs);
     if (isOver && !this.#isWithin) return this.#retire();
     const silenceMs = nowMs - this.#lastSentMs;
     // This is the only step for most readers, and there can be many.
@@ -199,7 +201,8 @@ export class SseReader implements FeedReader, LiveReader {
   }
 
   get #hasRoom(): boolean {
-    return (this.#controller.desiredSize ?? 0) > 0;
+    const isOverLimit = this.usage?.isOverLimit(this.#context.liveReaders.nowMs);
+    return (this.#controller.desiredSize ?? 0) > 0 && (this.#isWithin || !isOverLimit);
   }
 
   /**
@@ -401,6 +404,7 @@ export class SseReader implements FeedReader, LiveReader {
 
   #send(events: Uint8Array, offset: number): void {
     this.#lastSentMs = this.#context.liveReaders.nowMs;
+    this.usage?.addBytes(events.length, this.#lastSentMs);
     this.#offset = offset;
     const opening = this.#opening;
     this.#opening = undefined;

@@ -2,44 +2,112 @@ import { type Clock, pause } from "../io/mod.ts";
 
 /** After this time, the event loop runs. */
 const SLICE_MS = 2;
+/** The same after this much work, because most of it is done after a task has begun. */
+const SLICE_COST = 64;
+/** Most work of all shares that has begun and isn't finished. Each can have one task in any case. */
+const RUNNING_MAX = 256;
+/** After this time, what a share is running no longer holds it up: it may be a slow upload. */
+const RUNNING_MS_MAX = 250;
+
+/** A task that waits. */
+export interface Task {
+  /** Its work, where a small request is 1. */
+  readonly cost: number;
+  begin(): void;
+}
+
+/** The tasks of one sender. */
+export class Share {
+  readonly waiting: Task[] = [];
+  /** Work that it has done beyond its turns. It misses a turn for each unit. */
+  debt = 0;
+  /** Work that has begun and isn't finished, as far as its tasks count that here. */
+  running = 0;
+  /** When a task last began. */
+  beganMs = 0;
+}
 
 /**
  * Lets short tasks begin one after the other, however many there are at once, with pauses in which
- * other requests are answered.
+ * other requests are answered. Senders take turns, and get the same amount of work done (deficit round
+ * robin).
  */
 export class TaskQueue {
+  /** Number of tasks that wait. */
+  size = 0;
   readonly #clock: Clock;
-  /** Begin the tasks that wait. */
-  #waiting: (() => void)[] = [];
+  readonly #common = new Share();
+  /** Shares with tasks, in the order of their turns. */
+  readonly #shares = new Set<Share>();
+  /** Work since the last pause, and what was left of earlier work. */
+  #cost = 0;
   #isBusy = false;
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** Resolves when the next task can begin. */
-  next(): Promise<void> {
-    return new Promise((resolve) => {
-      this.#waiting.push(resolve);
-      if (!this.#isBusy) void this.#run();
-    });
+  /** Resolves when the next task of a share can begin. */
+  next(share: Share = this.#common): Promise<void> {
+    return new Promise((begin) => this.add(share, { cost: 0, begin }));
+  }
+
+  add(share: Share, task: Task): void {
+    share.waiting.push(task);
+    this.size++;
+    this.#shares.add(share);
+    if (!this.#isBusy) void this.#run();
+  }
+
+  /** Counts work that was unknown when its task began, such as a long response. */
+  charge(share: Share, cost: number): void {
+    share.debt += cost;
+    this.#cost += cost;
   }
 
   async #run(): Promise<void> {
     this.#isBusy = true;
-    let sinceMs = this.#clock.monotonicMs();
-    while (this.#waiting.length > 0) {
-      const waiting = this.#waiting;
-      this.#waiting = [];
-      for (const begin of waiting) {
-        begin();
+    while (this.size > 0) {
+      const sinceMs = this.#clock.monotonicMs();
+      let hasBegun = false;
+      for (let nowMs = sinceMs; this.#cost < SLICE_COST && nowMs - sinceMs < SLICE_MS;) {
+        const task = this.#take(nowMs);
+        if (task === undefined) break;
+        task.begin();
+        hasBegun = true;
         // The task runs up to its first pause.
         await undefined;
-        if (this.#clock.monotonicMs() - sinceMs < SLICE_MS) continue;
-        await pause(this.#clock, 0);
-        sinceMs = this.#clock.monotonicMs();
+        nowMs = this.#clock.monotonicMs();
       }
+      if (this.size === 0 && this.#cost === 0) break;
+      // If nothing could begin, all shares wait for work that is running.
+      await pause(this.#clock, hasBegun ? 0 : 1);
+      this.#cost = Math.max(0, this.#cost - SLICE_COST);
     }
     this.#isBusy = false;
+  }
+
+  /** Returns the task whose turn it is; undefined if all shares have to wait for running ones. */
+  #take(nowMs: number): Task | undefined {
+    const runningMax = RUNNING_MAX / this.#shares.size;
+    for (let skipped = 0; skipped < this.#shares.size;) {
+      const [share] = this.#shares;
+      if (share === undefined) break;
+      this.#shares.delete(share);
+      // Nobody gains anything if the only share misses turns.
+      if (this.#shares.size === 0) share.debt = 0;
+      const isHeld = share.running >= runningMax && nowMs - share.beganMs < RUNNING_MS_MAX;
+      const task = isHeld || share.debt >= 1 ? undefined : share.waiting.shift();
+      if (share.waiting.length > 0) this.#shares.add(share);
+      if (task !== undefined) {
+        this.size--;
+        share.beganMs = nowMs;
+        share.debt += Math.max(0, task.cost - 1);
+        this.#cost += task.cost;
+        return task;
+      }
+      skipped = isHeld ? skipped + 1 : 0;
+      if (!isHeld) share.debt--;
+    }
   }
 }

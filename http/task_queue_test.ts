@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { SimClock } from "../tests/sim/clock.ts";
-import { TaskQueue } from "./task_queue.ts";
+import { Share, TaskQueue } from "./task_queue.ts";
 
 Deno.test("TaskQueue lets other events happen between many tasks, and keeps their order", async () => {
   const clock = new SimClock();
@@ -18,4 +18,27 @@ Deno.test("TaskQueue lets other events happen between many tasks, and keeps thei
   assert.deepEqual(done.slice(0, 4), [0, 1, "event", 2]);
   assert.deepEqual(done.filter((what) => what !== "event"), [0, 1, 2, 3, 4, 5]);
   await clock.until(turns.next());
+});
+
+Deno.test("TaskQueue gives each share the same work, however large its tasks are", async () => {
+  const clock = new SimClock();
+  const queue = new TaskQueue(clock);
+  const work = { small: 0, large: 0 };
+  const [small, large] = [new Share(), new Share()];
+  const over = Promise.withResolvers<number>();
+  for (let n = 0; n < 1_000; n++) {
+    queue.add(small, { cost: 1, begin: () => ++work.small === 500 && over.resolve(work.large) });
+    queue.add(large, { cost: 50, begin: () => work.large += 50 });
+  }
+  assert.ok(Math.abs(await clock.until(over.promise) - 500) <= 100);
+});
+
+Deno.test("TaskQueue holds a share back while much of its work runs, but not for long", async () => {
+  const clock = new SimClock();
+  const queue = new TaskQueue(clock);
+  const slow = Object.assign(new Share(), { running: 1_000, beganMs: clock.monotonicMs() });
+  const tookMs = (share: Share) => queue.next(share).then(() => clock.monotonicMs() - startMs);
+  const startMs = clock.monotonicMs();
+  const [held, other] = await clock.until(Promise.all([tookMs(slow), tookMs(new Share())]));
+  assert.ok(other < 10 && held >= 250 && held < 300, `${other} and ${held} ms`);
 });

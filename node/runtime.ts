@@ -2,10 +2,10 @@ import { Folder } from "../folds/mod.ts";
 import type { Clock, Disk, LogLine, Network, Random, Tracer } from "../io/mod.ts";
 import type { Group, Unavailable } from "../group/mod.ts";
 import type { PeerInfo, PeerMessage, PeerReport } from "../peer/mod.ts";
+import { type BusyStreamList, mergeBusy } from "../protocol/mod.ts";
 import type { MemberId } from "../raft/mod.ts";
 import {
   type Admission,
-  type BusyStream,
   type FoldedState,
   type FoldQuestion,
   type GroupAccess,
@@ -33,6 +33,7 @@ import {
   shardOf,
   type ShardPlane,
   type ShardSetup,
+  UsageLedger,
 } from "../shard/mod.ts";
 import { ColdError } from "../storage/cold/mod.ts";
 import { memberOf, nodeOf } from "../storage/member.ts";
@@ -93,6 +94,7 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
   readonly access: GroupAccess;
   /** Limits writes from outside. Ask it first. */
   readonly admission: Admission;
+  readonly usage: UsageLedger;
   readonly streams: Streams;
   readonly buckets: Buckets;
   readonly listings: Listings;
@@ -137,6 +139,7 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
     this.#open = open;
     this.#connections = connections;
     this.admission = shard.admission;
+    this.usage = new UsageLedger(clock);
     this.#log = hooks.log;
     this.#forNode = hooks.forNode;
     const { log } = hooks;
@@ -336,11 +339,14 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
     return found.filter((facts) => facts !== undefined);
   }
 
-  /** The busiest streams of all shards' clients; undefined until it is known. */
-  async busyStreams(): Promise<BusyStream[] | undefined> {
-    const others = this.#mailboxes.map((mailbox) => mailbox?.ask(0, "busy_streams", {}));
-    const found = (await Promise.all([this.plane?.busyStreams(), ...others])).filter(Array.isArray);
-    return found.length > 0 ? found.flat() : undefined;
+  /** The busiest streams and senders of all shards; undefined until they are known. */
+  async busy(): Promise<BusyStreamList | undefined> {
+    const others = this.#mailboxes.flatMap((mailbox) => mailbox?.ask(0, "busy", {}) ?? []);
+    const found = await Promise.all([this.plane?.busy(), ...others]);
+    if (found.includes(undefined)) return undefined;
+    return mergeBusy(
+      found.flatMap((list) => list === undefined || isUnavailable(list) ? [] : list),
+    );
   }
 
   /** What is known about the other nodes. */

@@ -112,7 +112,10 @@ export class Streams {
 
   /** POST (protocol §5.2). */
   append(command: AppendStream): Promise<Answer> {
-    this.busy.add(command.key);
+    if (this.busy.isCounting) {
+      const { start = 0, end = 0 } = command.body?.data ?? {};
+      this.busy.add(command.key, end - start);
+    }
     return new Promise((resolve) => {
       this.#access.propose(this.homeOf(command.key), command, (answer) => {
         resolve(isElsewhere(answer) ? this.#forks.submit(answer, command) : answer);

@@ -405,7 +405,7 @@ Deno.test("report() contains the version of a node with another protocol", async
     challenge: new Uint8Array(32),
     secret: false,
     wallMs: 0,
-  }).with(8, 9);
+  }).with(8, 99);
   const address = { hostname: "0.0.0.0", port: PORT };
   await planes.network.of(2).listen(address, false, (connection) => void connection.write(hello));
   const one = await planes.start(1);
@@ -414,7 +414,7 @@ Deno.test("report() contains the version of a node with another protocol", async
   assert.deepEqual([peer?.nodeId, peer?.connected, peer?.problem?.kind], [2, false, "version"]);
   assert.match(
     peer?.problem?.problem ?? "",
-    /^speaks version 9 of .*, but this node speaks versions 3 to 8/,
+    /^speaks version 99 of .*, but this node speaks versions 3 to 9/,
   );
 });
 

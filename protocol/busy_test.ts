@@ -9,7 +9,7 @@ Deno.test("mergeBusy() adds up nodes, and lists the busiest streams first", () =
     { streams: [status("demo/a", 3, 1), status("demo/b", 0, 2)] },
     { streams: [status("demo/b", 5, 1), status("demo/c", 0, 9)] },
   ]);
-  assert.deepEqual(merged, [
+  assert.deepEqual(merged.streams, [
     status("demo/b", 5, 3),
     status("demo/a", 3, 1),
     status("demo/c", 0, 9),

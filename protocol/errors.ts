@@ -238,6 +238,10 @@ const TABLE = {
     429,
     "the stream gets too many signals: send fewer, or smaller ones",
   ),
+  connection_limit: refusedForNow(429, "the sender has as many live reads as its limit allows"),
+  request_limit: refusedForNow(429, "the sender has made as many requests as its limit allows"),
+  byte_limit: refusedForNow(429, "the sender has sent and got as many bytes as its limit allows"),
+  bucket_full: refused(507, "the bucket has as many bytes as the sender's limit allows"),
   content_type_mismatch: refused(409, "Content-Type differs from the content type of the stream"),
   offset_mismatch: refused(
     412,

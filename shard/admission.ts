@@ -28,6 +28,9 @@ const IN_FLIGHT_MAX = 16_384;
  */
 const IN_FLIGHT_MIN = 512;
 
+/** If a tick is this late, requests wait for the event loop. */
+const BUSY_LATE_MS = 4;
+
 /** Time of a write that isn't measured. */
 const UNTIMED = -1;
 
@@ -48,6 +51,8 @@ const UNTIMED = -1;
 export class Admission {
   /** How many writes were refused. */
   refused = 0;
+  /** Whether requests had to wait at the last tick, for the event loop or for many other writes. */
+  isBusy = false;
   readonly #clock: Clock;
   readonly #log: LogLine;
   readonly #waitMsMax: number;
@@ -138,6 +143,7 @@ export class Admission {
   tick(nowMs: number, lateMs: number): void {
     this.#wantsTime = true;
     this.#ticks++;
+    this.isBusy = lateMs >= BUSY_LATE_MS || this.#isLimiting || this.#inFlight >= IN_FLIGHT_MIN;
     this.#lateMs += Math.max(0, lateMs);
     if (nowMs - this.#checkedMs >= CHECK_MS) this.#check(nowMs);
     this.#room = this.#inFlightMax - this.#inFlight;

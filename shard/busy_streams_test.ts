@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { SimClock } from "../tests/sim/clock.ts";
-import { BusyStreams, countOne } from "./busy_streams.ts";
+import { BusyStreams } from "./busy_streams.ts";
 import type { Feeds } from "./feed.ts";
 
 /** Only the part that is used here. */
@@ -11,16 +11,16 @@ Deno.test("BusyStreams counts appends while somebody asks", async () => {
   const busy = new BusyStreams(clock, feeds);
   const append = async (perSecond: number, seconds: number) => {
     for (let second = 0; second < seconds; second++) {
-      for (let n = 0; n < perSecond; n++) busy.add("demo/a");
+      for (let n = 0; n < perSecond; n++) busy.add("demo/a", 10);
       await clock.run(1_000);
     }
   };
   await append(9, 1);
   assert.equal(busy.report(), undefined);
   await append(2, 4);
-  const read = { key: "demo/read", appendsPerSecond: 0, liveReaders: 3 };
+  const read = { stream: "demo/read", appends_per_second: 0, bytes_per_second: 0, live_readers: 3 };
   assert.deepEqual(busy.report(), [
-    { key: "demo/a", appendsPerSecond: 2, liveReaders: 0 },
+    { stream: "demo/a", appends_per_second: 2, bytes_per_second: 20, live_readers: 0 },
     read,
   ]);
   // The rate follows after a while.
@@ -29,15 +29,7 @@ Deno.test("BusyStreams counts appends while somebody asks", async () => {
     busy.report();
   }
   await append(7, 1);
-  assert.equal(busy.report()?.[0]?.appendsPerSecond, 7);
+  assert.equal(busy.report()?.[0]?.appends_per_second, 7);
   await clock.run(60_000);
   assert.equal(busy.report(), undefined);
-});
-
-Deno.test("countOne() finds the most frequent ones of many with limited memory", () => {
-  const counts = new Map<string, number>();
-  for (let n = 0; n < 200_000; n++) countOne(counts, n % 10 ? `demo/${n}` : "demo/a");
-  assert.ok(counts.size <= 1_000);
-  const [most] = [...counts].sort(([, one], [, other]) => other - one);
-  assert.equal(most?.[0], "demo/a");
 });

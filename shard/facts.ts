@@ -1,7 +1,7 @@
 import type { Group } from "../group/mod.ts";
 import type { HaltReason } from "../raft/mod.ts";
 import type { PeerProblem, PeerReport } from "../peer/mod.ts";
-import type { Health } from "../protocol/mod.ts";
+import type { BusyStreamList, Health, LimitName } from "../protocol/mod.ts";
 import type { ColdFacts, ColdTrouble } from "./cold/facts.ts";
 import type { ColdWork } from "./cold/work.ts";
 import type { Journal } from "../storage/journal/mod.ts";
@@ -85,6 +85,8 @@ export interface PlaneFacts {
   readonly bodies: BoundFacts;
   /** Statistics of its responses. Only the server knows what the numbers mean. */
   readonly traffic: TrafficFacts;
+  /** Requests that were refused because of their sender, by the limit. */
+  readonly limited?: Readonly<Record<LimitName, number>>;
   /** Why tokens can't be checked now. */
   readonly keysProblem?: string | undefined;
   /** How the cluster is, as the first shard has found out. */
@@ -97,19 +99,12 @@ export interface PlaneFacts {
   readonly tokensUsed?: readonly (readonly [id: string, wallMs: number])[];
 }
 
-/** How busy a stream is, as the clients of one shard see it. */
-export interface BusyStream {
-  readonly key: StreamKey;
-  readonly appendsPerSecond: number;
-  readonly liveReaders: number;
-}
-
 /** A shard's server for clients and operators. */
 export interface ShardPlane {
   /** Its status. */
   readonly facts: () => PlaneFacts;
-  /** The busiest streams of its clients; undefined until it is known. */
-  readonly busyStreams: () => BusyStream[] | undefined;
+  /** The busiest streams and senders among its clients; undefined until they are known. */
+  readonly busy: () => BusyStreamList | undefined;
   /** Answers a request of an operator, who asked another node. Only the first shard gets them. */
   readonly operate: (request: Uint8Array) => Promise<Uint8Array>;
 }

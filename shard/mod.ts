@@ -36,7 +36,6 @@ export type {
   BackupFacts,
   BackupRounds,
   BoundFacts,
-  BusyStream,
   DeliveryFacts,
   FoldFacts,
   GroupFacts,
@@ -101,3 +100,5 @@ export { Shard, type ShardBounds } from "./shard.ts";
 export { streamFacts } from "./stream_facts.ts";
 export type { Eventually } from "../group/mod.ts";
 export type { LineLevel, LogLine } from "../io/mod.ts";
+export { mostOf, Rates } from "./rates.ts";
+export { type Total, UsageLedger, type Use } from "./usage.ts";

@@ -1,11 +1,12 @@
 import type { MemberId } from "../raft/mod.ts";
 import { NO } from "./cold/requests.ts";
-import type { BusyStream, PlaneFacts, ShardFacts } from "./facts.ts";
+import type { PlaneFacts, ShardFacts } from "./facts.ts";
 import type { GroupOrder, OrderAnswer } from "./orders.ts";
 import { toReplica } from "./question.ts";
 import type { RunningShard } from "./running_shard.ts";
 import type { NodeTask } from "./setup.ts";
 import type { StreamKey } from "../stream/mod.ts";
+import type { BusyStreamList } from "../protocol/mod.ts";
 
 const NO_STORE = { failed: "not_found", message: "this node has no store" } as const;
 
@@ -52,10 +53,10 @@ export const NODE_QUESTIONS = {
     answer: ({ plane }: RunningShard, _: number, _fields: unknown): PlaneFacts | undefined =>
       plane?.facts(),
   },
-  /** See {@linkcode ShardPlane.busyStreams}. */
-  busy_streams: {
-    answer: ({ plane }: RunningShard, _: number, _fields: unknown): BusyStream[] | undefined =>
-      plane?.busyStreams(),
+  /** See {@linkcode ShardPlane.busy}. */
+  busy: {
+    answer: ({ plane }: RunningShard, _: number, _fields: unknown): BusyStreamList | undefined =>
+      plane?.busy(),
   },
   /** A request of an operator, who asked another node. */
   operate: {

@@ -43,6 +43,9 @@ export const RUNS_PROTOCOL = 7;
 /** Nodes that speak an older version have no signals. */
 export const SIGNALS_PROTOCOL = 8;
 
+/** Nodes that speak an older version don't add up what senders use, or the sizes of streams. */
+export const USAGE_PROTOCOL = 9;
+
 /** Kinds of messages between nodes. They are part of the protocol and never reused. */
 export const PEER_KINDS = {
   /** Raft messages of many groups. */

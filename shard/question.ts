@@ -21,6 +21,8 @@ export interface Question<F, A> {
     readonly pack?: (answer: A) => unknown;
     readonly unpack?: (sent: unknown) => A;
   };
+  /** The version of the peer protocol that added it. Older nodes aren't asked. */
+  readonly since?: number;
   /** Whether the question changes something. Without an answer, its outcome is then unknown. */
   readonly changes?: boolean;
   readonly answer: (running: RunningShard, group: number, fields: F) => Eventually<A | Unavailable>;

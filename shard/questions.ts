@@ -65,6 +65,8 @@ import { REPLICA_QUESTIONS } from "./replica_questions.ts";
 import type { RunningShard } from "./running_shard.ts";
 import { encodeValue } from "./sent_values.ts";
 import type { Shard } from "./shard.ts";
+import { USAGE_PROTOCOL } from "./peers.ts";
+import { type Report, totals, use } from "./usage.ts";
 
 /** A part of a sorted list. */
 export interface ListRange {
@@ -99,6 +101,7 @@ const view: Field<BucketView> = record({
   version: whole,
   streams: whole,
   listed: whole,
+  bytes: optional(whole),
   intent: optional(record({ action: among("create", "delete", "end", "retain"), version: whole })),
   groups: optional(list(whole)),
   retention: optional(retention),
@@ -314,6 +317,15 @@ export const QUESTIONS = {
     changes: true,
     answer: ({ shard }: RunningShard, group: number, early: EarlyCommand): Promise<Answer> =>
       new Promise((resolve) => proposeEarly(shard, group, early, resolve)),
+  },
+  /** Reports to group 0 what senders have used on a shard. */
+  usage: {
+    sent: { fields: record({ from: text, uses: list(use) }), answer: totals },
+    since: USAGE_PROTOCOL,
+    async answer({ shard, usage }: RunningShard, id: number, report: Report) {
+      const group = shard.group(id);
+      return await group.lead() ?? usage.add(report, group.core.term);
+    },
   },
   /** The leader's group time. */
   time: toLeader({}, record({ nowMs: whole }), ({ nowMs }) => ({ nowMs })),

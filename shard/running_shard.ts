@@ -4,6 +4,7 @@ import type { StreamKey } from "../stream/mod.ts";
 import type { FoldedState, FoldQuestion } from "./folds.ts";
 import type { NodeTask } from "./setup.ts";
 import type { Shard } from "./shard.ts";
+import type { UsageLedger } from "./usage.ts";
 
 /** A shard and what runs on it. Together, they answer all questions. */
 export interface RunningShard {
@@ -12,6 +13,8 @@ export interface RunningShard {
   readonly zone?: string | undefined;
   /** The server for clients and operators; undefined while the shard doesn't serve them. */
   readonly plane: ShardPlane | undefined;
+  /** What senders have used in the cluster, while this shard leads group 0. */
+  readonly usage: UsageLedger;
   /** Signals for its clients; undefined while it starts. */
   readonly signals?: ShardSignals;
   /** How far the fold of a stream is, and its state. Only the leader of its group knows. */

@@ -14,7 +14,7 @@ import {
   type NodeSamples,
   type SubscriptionList,
 } from "../../protocol/admin.ts";
-import { type BusyStreamList, type BusyStreamStatus, mergeBusy } from "../../protocol/busy.ts";
+import { type BusyStreamList, mergeBusy } from "../../protocol/busy.ts";
 import { send, sendForJson } from "./server.ts";
 
 /** A value and its limit. */
@@ -66,8 +66,8 @@ export async function readNodes(signal: AbortSignal): Promise<readonly ClusterNo
   }));
 }
 
-/** Returns the busiest streams first, for the clients of all nodes that respond. */
-export async function readBusyStreams(signal: AbortSignal): Promise<readonly BusyStreamStatus[]> {
+/** Returns the busiest streams and senders first, for the clients of all nodes that respond. */
+export async function readBusy(signal: AbortSignal): Promise<Required<BusyStreamList>> {
   const { nodes } = await sendForJson<NodeList>(ADMIN_PATHS.nodes, { signal });
   const reachable = nodes.filter(({ reachable }) => reachable);
   return mergeBusy(

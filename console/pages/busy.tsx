@@ -1,72 +1,89 @@
 import { ADMIN_PATHS } from "../../protocol/admin.ts";
-import type { BusyStreamStatus } from "../../protocol/busy.ts";
-import { readBusyStreams } from "../api/cluster.ts";
-import { goTo, hashOf, type Route } from "../route.ts";
-import { formatCount } from "../text/numbers.ts";
+import {
+  type BusySender,
+  type BusyStreamStatus,
+  describeRefusals,
+  refusalsOf,
+} from "../../protocol/busy.ts";
+import { readBusy } from "../api/cluster.ts";
+import { goTo, hashOf, routeOfStream } from "../route.ts";
+import { formatBytes, formatCount } from "../text/numbers.ts";
 import { visibleLine } from "../text/visible.ts";
 import { Command } from "../ui/command.tsx";
 import { Heading } from "../ui/heading.tsx";
 import { useLoaded } from "../ui/loaded.ts";
 import { Outdated, Placeholder } from "../ui/problem.tsx";
-import { ROW_HEIGHT, VirtualList } from "../ui/virtual_list.tsx";
+import { type Column, SortedList } from "../ui/sorted_list.tsx";
 
 const REFRESH_MS = 2000;
 
-/** The streams with the most appends and live readers. */
-export function BusyPage() {
-  const { value, error } = useLoaded(readBusyStreams, [], { everyMs: REFRESH_MS, keep: "busy" });
-  const streams = value ?? [];
+const STREAMS: readonly Column<BusyStreamStatus>[] = [
+  {
+    title: "Name",
+    class: "name",
+    value: ({ stream }) => stream,
+    cell: ({ stream }) => (
+      <a tabIndex={-1} href={hashOf(routeOfStream(stream))} title={visibleLine(stream)}>
+        <bdi>{visibleLine(stream)}</bdi>
+      </a>
+    ),
+  },
+  figure("Bytes/s", ({ bytes_per_second = 0 }) => bytes_per_second, formatBytes),
+  figure("Appends/s", ({ appends_per_second }) => appends_per_second),
+  figure("Live readers", ({ live_readers }) => live_readers),
+];
+
+const SENDERS: readonly Column<BusySender>[] = [
+  {
+    title: "Sender",
+    class: "name",
+    value: ({ sender }) => sender,
+    cell: ({ sender }) => <bdi title={visibleLine(sender)}>{visibleLine(sender)}</bdi>,
+  },
+  figure("Connections", ({ connections }) => connections),
+  figure("Requests/s", ({ requests_per_second }) => requests_per_second),
+  figure("Bytes/s", ({ bytes_per_second }) => bytes_per_second, formatBytes),
+  {
+    title: "Refused",
+    value: refusalsOf,
+    cell: (sender) => <span title={describeRefusals(sender)}>{describeRefusals(sender)}</span>,
+  },
+];
+
+function figure<T>(title: string, value: (row: T) => number, format = formatCount): Column<T> {
+  return { title, value, cell: (row) => format(value(row)) };
+}
+
+/** The streams, or the senders, that keep the cluster busiest. */
+export function BusyPage({ of }: { of: "streams" | "senders" }) {
+  const { value, error } = useLoaded(readBusy, [], { everyMs: REFRESH_MS, keep: "busy" });
+  const placeholder = (text: string) => (
+    <Placeholder error={value === undefined ? error : undefined} isLoading={value === undefined}>
+      <p class="empty">{text}</p>
+    </Placeholder>
+  );
   return (
     <section class="page">
-      <Heading path={[]} title="Busy streams" />
+      <Heading path={[]} title={`Busy ${of}`} />
       {value === undefined ? null : <Outdated error={error} />}
-      <VirtualList
-        label="Busy streams"
-        place="busy"
-        class="busy"
-        columns={["Name", "Appends/s", "Live readers"]}
-        rowCount={streams.length}
-        rowHeight={ROW_HEIGHT}
-        item={(index) => streams[index]}
-        cells={(status) => status === undefined ? null : <BusyCells status={status} />}
-        onOpen={(index) => {
-          const status = streams[index];
-          if (status !== undefined) goTo(routeOf(status));
-        }}
-      >
-        <Placeholder
-          error={value === undefined ? error : undefined}
-          isLoading={value === undefined}
-        >
-          <p class="empty">Nobody appends or follows anything at the moment.</p>
-        </Placeholder>
-      </VirtualList>
+      {of === "streams"
+        ? (
+          <SortedList
+            label="Busy streams"
+            name="busy"
+            columns={STREAMS}
+            rows={value?.streams ?? []}
+            onOpen={({ stream }) => goTo(routeOfStream(stream))}
+          >
+            {placeholder("Nobody appends or follows anything at the moment.")}
+          </SortedList>
+        )
+        : (
+          <SortedList label="Senders" name="senders" columns={SENDERS} rows={value?.senders ?? []}>
+            {placeholder("Nobody sends requests at the moment.")}
+          </SortedList>
+        )}
       <Command path={ADMIN_PATHS.busyStreams} />
     </section>
   );
-}
-
-function BusyCells({ status }: { status: BusyStreamStatus }) {
-  const { stream, appends_per_second, live_readers } = status;
-  return (
-    <>
-      <span role="gridcell" class="name">
-        <a tabIndex={-1} href={hashOf(routeOf(status))}>
-          <bdi>{visibleLine(stream)}</bdi>
-        </a>
-      </span>
-      <span role="gridcell" class="number">{formatCount(appends_per_second)}</span>
-      <span role="gridcell" class="number">{formatCount(live_readers)}</span>
-    </>
-  );
-}
-
-function routeOf({ stream: path }: BusyStreamStatus): Route {
-  const end = path.indexOf("/");
-  return {
-    page: "stream",
-    bucket: path.slice(0, end),
-    stream: path.slice(end + 1),
-    from: "newest",
-  };
 }

@@ -1,6 +1,6 @@
 import type { ComponentChildren } from "preact";
 import { useRef } from "preact/hooks";
-import { readBusyStreams } from "../api/cluster.ts";
+import { readBusy } from "../api/cluster.ts";
 import { isForOperators } from "../api/server.ts";
 import { type StreamFacts, type StreamName, streamPath } from "../api/streams.ts";
 import { formatBytes, formatCount, formatTime, plural } from "../text/numbers.ts";
@@ -58,8 +58,8 @@ export function FactsView(
 
 /** How busy the stream is, unless a hundred others are busier. */
 function BusyFacts({ name: { bucket, stream } }: { name: StreamName }) {
-  const { value } = useLoaded(readBusyStreams, [], { everyMs: BUSY_MS, keep: "busy" });
-  const found = value?.find((status) => status.stream === `${bucket}/${stream}`);
+  const { value } = useLoaded(readBusy, [], { everyMs: BUSY_MS, keep: "busy" });
+  const found = value?.streams.find((status) => status.stream === `${bucket}/${stream}`);
   if (found === undefined) return null;
   return (
     <>

@@ -18,6 +18,12 @@ export interface VirtualListProps<T> {
   /** For screen readers. */
   readonly label: string;
   readonly columns: readonly string[];
+  /** Makes the titles of the columns buttons that sort the rows. */
+  readonly order?: {
+    readonly by: number | undefined;
+    readonly direction: "ascending" | "descending";
+    readonly onChoose: (column: number) => void;
+  };
   /** Class for the widths of the columns in the style sheet. */
   readonly class: string;
   readonly rowCount: number;
@@ -59,7 +65,8 @@ interface RenderedRow<T> {
 
 /** See {@linkcode VirtualListProps}. */
 export function VirtualList<T>(props: VirtualListProps<T>) {
-  const { label, columns, rowCount, rowHeight, firstNumber = 0, selected, onVisible } = props;
+  const { label, columns, rowCount, rowHeight, firstNumber = 0, selected, onVisible, order } =
+    props;
   const id = useId();
   const scroller = useRef<HTMLDivElement>(null);
   const [view, setView] = useState({ first: 0, last: 0 });
@@ -132,6 +139,7 @@ export function VirtualList<T>(props: VirtualListProps<T>) {
 
   const onKeyDown = (event: KeyboardEvent) => {
     if (event.ctrlKey || event.metaKey || event.altKey || rowCount === 0) return;
+    if (event.key === "Enter" && event.target instanceof HTMLButtonElement) return;
     const from = shownActive ?? -1;
     const page = Math.max(1, view.last - view.first - 2);
     const to: Record<string, number> = {
@@ -204,7 +212,17 @@ export function VirtualList<T>(props: VirtualListProps<T>) {
       onKeyDown={onKeyDown}
     >
       <div role="row" class="row columns" aria-rowindex={1}>
-        {columns.map((column) => <span key={column} role="columnheader">{column}</span>)}
+        {columns.map((column, at) => (
+          <span
+            key={column}
+            role="columnheader"
+            aria-sort={order?.by === at ? order.direction : undefined}
+          >
+            {order === undefined
+              ? column
+              : <button type="button" onClick={() => order.onChoose(at)}>{column}</button>}
+          </span>
+        ))}
       </div>
       {rowCount === 0
         ? props.children

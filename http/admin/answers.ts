@@ -28,7 +28,7 @@ import {
 } from "../../protocol/mod.ts";
 import type { GroupOrder, OrderAnswer, OrderRefused } from "../../shard/mod.ts";
 import { nodeOf } from "../../storage/member.ts";
-import type { Clock } from "../../io/mod.ts";
+import { type Clock, pause } from "../../io/mod.ts";
 import {
   type HeaderMap,
   type Reply,
@@ -51,7 +51,7 @@ const COUNTING_MS = 1_100;
 export type AdminNode =
   & Pick<
     ShardRuntime,
-    "order" | "drain" | "streams" | "busyStreams" | "forgetLife" | "groups" | "backups"
+    "order" | "drain" | "streams" | "busy" | "forgetLife" | "groups" | "backups"
   >
   & Pick<ShardRuntime, "access" | "otherLife" | "peers" | "operate">
   & Pick<ShardRuntime, "placements" | "firstPlacement">;
@@ -157,19 +157,12 @@ async function maintain(node: AdminNode, nodeId: number, draining: boolean): Pro
   return respondJson(200, { node_id: nodeId, draining, leaderships } satisfies Maintenance);
 }
 
-/** Appends are only counted while somebody asks, so the first answer takes a second. */
+/** Requests are only counted while somebody asks, so the first answer takes a second. */
 async function busyStreams(node: AdminNode, clock: Clock): Promise<BusyStreamList> {
-  let found = await node.busyStreams();
-  if (found === undefined) {
-    await new Promise<void>((resolve) => clock.setTimer(COUNTING_MS, resolve));
-    found = await node.busyStreams() ?? [];
-  }
-  const all = found.map(({ key, appendsPerSecond, liveReaders }) => ({
-    stream: key,
-    appends_per_second: Math.round(appendsPerSecond * 10) / 10,
-    live_readers: liveReaders,
-  }));
-  return { streams: mergeBusy([{ streams: all }]) };
+  const found = await node.busy();
+  if (found !== undefined) return found;
+  await pause(clock, COUNTING_MS);
+  return await node.busy() ?? mergeBusy([]);
 }
 
 function samples({ samples }: HttpContext): NodeSamples {

@@ -61,7 +61,7 @@ export const ADMIN_ROUTES: readonly AdminPath[] = [
   {
     path: "/__ursula/busy-streams",
     kind: "busy_streams",
-    methods: { GET: "List the streams with the most appends and live readers" },
+    methods: { GET: "List the streams and the senders that keep this node busiest" },
     onNode: "/busy-streams",
   },
   {

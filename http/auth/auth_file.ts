@@ -6,9 +6,10 @@
 
 import { Buffer } from "node:buffer";
 import { duration } from "../../node/config/kinds.ts";
-import { nearest } from "../../node/config/unknown_names.ts";
 import { UrlPatterns, urlPatterns } from "../../io/webhooks/mod.ts";
 import { DuplicateKey, parseJsonc } from "../../protocol/mod.ts";
+import { AuthFileError, FieldReader } from "./field_reader.ts";
+import { readLimits, type TokenLimits } from "./limits.ts";
 import { type Scope, SCOPES, type Source } from "./permissions.ts";
 import { RIGHTS, StreamRights } from "./stream_rights.ts";
 
@@ -45,6 +46,8 @@ export interface Rights {
   readonly buckets: readonly string[];
   /** URLs for the proxy; undefined for none. */
   readonly upstreams?: UrlPatterns | undefined;
+  /** For an issuer, those of each of its users. */
+  readonly limits?: TokenLimits | undefined;
 }
 
 /** A token in the file, which only contains its hash. */
@@ -137,8 +140,16 @@ export function parseText(text: string): unknown {
 }
 
 function readToken(where: string, value: unknown): TokenEntry {
-  const known = ["name", "sha256", "scopes", "buckets", "streams", "upstreams", "expires_at"];
-  const fields = new FieldReader(where, value, known);
+  const fields = new FieldReader(where, value, [
+    "name",
+    "sha256",
+    "scopes",
+    "buckets",
+    "streams",
+    "upstreams",
+    "limits",
+    "expires_at",
+  ]);
   const sha256 = fields.needed(
     "sha256",
     "the SHA-256 of the token as 64 hexadecimal digits (printf %s TOKEN | sha256sum)",
@@ -174,6 +185,7 @@ function readIssuer(where: string, value: unknown): IssuerEntry {
     "scopes",
     "buckets",
     "upstreams",
+    "limits",
     "scopes_claim",
     "buckets_claim",
     "streams_claim",
@@ -237,6 +249,7 @@ function readRights(fields: FieldReader, isLimited = false): Omit<Rights, "sourc
   );
   return {
     upstreams: upstreams && new UrlPatterns(upstreams),
+    limits: fields.object("limits", readLimits),
     name: fields.needed("name", "a name that is not empty", textUpTo(NAME_LENGTH_MAX)),
     scopes: new Set(scopes),
     buckets: fields.needed(
@@ -303,78 +316,6 @@ function nonEmpty<T>(
 
 function listed(text: string | undefined): string[] | undefined {
   return text === undefined ? undefined : [text];
-}
-
-/** The auth file is invalid. The message is one line that names the field. */
-export class AuthFileError extends Error {
-  /** @param message one line, without values of the file */
-  constructor(message: string) {
-    super(message);
-    this.name = "AuthFileError";
-  }
-}
-
-/** Reads and checks the fields of one object of the auth file. */
-export class FieldReader {
-  readonly #where: string;
-  readonly #values: Readonly<Record<string, unknown>>;
-
-  /** @param where path of the object, such as `tokens[0]`; empty for the whole file */
-  constructor(where: string, value: unknown, known: readonly string[]) {
-    this.#where = where;
-    if (typeof value !== "object" || value === null || Array.isArray(value)) {
-      throw new AuthFileError(`${where === "" ? "" : `${where}: `}expected a JSON object`);
-    }
-    this.#values = value as Record<string, unknown>;
-    for (const name of Object.keys(value)) {
-      if (known.includes(name)) continue;
-      const near = nearest(name, known);
-      const hint = near === undefined
-        ? `the known fields are ${known.join(", ")}`
-        : `did you mean ${near}?`;
-      throw new AuthFileError(`${this.#at(name)}: unknown field; ${hint}`);
-    }
-  }
-
-  wrong(name: string, expected: string): AuthFileError {
-    return new AuthFileError(`${this.#at(name)}: expected ${expected}`);
-  }
-
-  /** Reads a field; undefined if it is missing. */
-  optional<T>(
-    name: string,
-    expected: string,
-    read: (raw: unknown) => T | undefined,
-  ): T | undefined {
-    const raw = this.#values[name];
-    if (raw === undefined) return undefined;
-    const value = read(raw);
-    if (value === undefined) throw this.wrong(name, expected);
-    return value;
-  }
-
-  /** Reads a field that is required unless there is a fallback. */
-  needed<T>(
-    name: string,
-    expected: string,
-    read: (raw: unknown) => T | undefined,
-    fallback?: T,
-  ): T {
-    const value = this.optional(name, expected, read) ?? fallback;
-    if (value === undefined) throw this.wrong(name, expected);
-    return value;
-  }
-
-  /** Reads a list of objects; empty if it is missing. */
-  objects<T>(name: string, read: (where: string, value: unknown) => T): T[] {
-    const list = this.#values[name] ?? [];
-    if (!Array.isArray(list)) throw this.wrong(name, "a list of objects");
-    return list.map((value, at) => read(this.#at(`${name}[${at}]`), value));
-  }
-
-  #at(name: string): string {
-    return this.#where === "" ? name : `${this.#where}.${name}`;
-  }
 }
 
 /** Reads text of 1 to `length` characters. */

@@ -1,7 +1,8 @@
 import fc from "fast-check";
 import assert from "node:assert/strict";
 import { authFileOf } from "../../tests/given/tokens.ts";
-import { AuthFileError, oddities, parseAuthFile } from "./auth_file.ts";
+import { oddities, parseAuthFile } from "./auth_file.ts";
+import { AuthFileError } from "./field_reader.ts";
 import { Gate } from "./gate.ts";
 import { parseKeySet } from "./issuers.ts";
 import { StaticTokens } from "./tokens.ts";

@@ -1,7 +1,9 @@
 import type { JSONWebKeySet, JWTPayload, JWTVerifyGetKey, JWTVerifyOptions } from "jose";
 import type { Clock } from "../../io/mod.ts";
 import { UrlPatterns, urlPatterns } from "../../io/webhooks/mod.ts";
-import { AuthFileError, type IssuerEntry, parseText } from "./auth_file.ts";
+import { type IssuerEntry, parseText } from "./auth_file.ts";
+import { AuthFileError } from "./field_reader.ts";
+import { readLimits, type TokenLimits, within } from "./limits.ts";
 import { BucketPatterns, type Credentials, type Scope, SCOPES } from "./permissions.ts";
 import { StreamRights } from "./stream_rights.ts";
 
@@ -16,6 +18,8 @@ const REFUSAL_MS = 60_000;
 const STREAMS_CLAIM = "ursula_streams";
 /** Claim with the URLs that a token can reach through the proxy. */
 const UPSTREAMS_CLAIM = "ursula_upstreams";
+/** Claim with the limits of a user. */
+const LIMITS_CLAIM = "ursula_limits";
 /** `typ` of tokens for URLs. Others are not accepted there. */
 const URL_TOKEN_TYPE = "ursula-url+jwt";
 const URL_TOKEN_MS_MAX = 3_600_000;
@@ -99,8 +103,10 @@ export class Issuers {
         currentDate: new Date(this.#clock.wallMs()),
         requiredClaims: ["exp"],
       });
-      const credentials = isInUrl ? readerOf(entry, payload) : credentialsOf(entry, payload);
-      return { credentials, keysUntilMs };
+      const limits = limitsOf(entry, payload);
+      if (limits === "invalid") return this.#refuse(`its ${LIMITS_CLAIM} claim is invalid`, entry);
+      const rights = isInUrl ? readerOf(entry, payload) : credentialsOf(entry, payload);
+      return { credentials: { ...rights, limits }, keysUntilMs };
     } catch (reason) {
       if (reason instanceof KeysUnavailable) return "no keys";
       const { code = "" } = reason as { code?: string };
@@ -251,6 +257,19 @@ function credentialsOf(entry: IssuerEntry, payload: JWTPayload): Credentials {
 function upstreamsIn(claim: unknown, most: UrlPatterns): readonly UrlPatterns[] {
   if (claim === undefined) return [most];
   return [most, new UrlPatterns(urlPatterns.read(listIn(claim)) ?? [])];
+}
+
+function limitsOf(
+  { limits }: IssuerEntry,
+  payload: JWTPayload,
+): TokenLimits | "invalid" | undefined {
+  const claim = payload[LIMITS_CLAIM];
+  try {
+    return claim === undefined ? limits : within(readLimits(LIMITS_CLAIM, claim), limits);
+  } catch (reason) {
+    if (reason instanceof AuthFileError) return "invalid";
+    throw reason;
+  }
 }
 
 function subjectOf({ sub }: JWTPayload): string | undefined {

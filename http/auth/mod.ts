@@ -15,7 +15,9 @@
  * @module
  */
 
-export { AuthFileError, oddities, parseAuthFile } from "./auth_file.ts";
+export { oddities, parseAuthFile } from "./auth_file.ts";
+export { AuthFileError } from "./field_reader.ts";
+export { effective, type Limits } from "./limits.ts";
 export {
   ADMIN_NEED,
   BACKUP_NEED,

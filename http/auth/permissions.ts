@@ -6,6 +6,7 @@
 
 import type { UrlPatterns } from "../../io/webhooks/mod.ts";
 import type { Right, StreamRights } from "./stream_rights.ts";
+import type { TokenLimits } from "./limits.ts";
 
 /** Scopes of tokens. None includes another. */
 export const SCOPES = ["read", "write", "admin"] as const;
@@ -41,6 +42,8 @@ export interface Credentials {
   readonly streams: StreamRights | undefined;
   /** URLs that it can reach through the proxy. They must match all of these; undefined for none. */
   readonly upstreams?: readonly UrlPatterns[] | undefined;
+  /** Undefined if only the server's options limit it. */
+  readonly limits?: TokenLimits | undefined;
   /** By the wall clock; undefined if the token doesn't expire. */
   readonly expiresAtMs: number | undefined;
 }

@@ -7,7 +7,8 @@
 import { readFile } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import { decodeText } from "../../protocol/mod.ts";
-import { AuthFileError, parseAuthFile } from "./auth_file.ts";
+import { parseAuthFile } from "./auth_file.ts";
+import { AuthFileError } from "./field_reader.ts";
 import type { AuthTexts } from "./gate.ts";
 import { parseKeySet } from "./issuers.ts";
 

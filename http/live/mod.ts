@@ -29,9 +29,9 @@ const BODY_BYTES_MAX = 4 * 1024 * 1024;
 
 /** GET and POST /__ursula/live. */
 export async function readLive(context: HttpContext, exchange: Exchange): Promise<Reply> {
-  const { request, method, credentials } = exchange;
+  const { request, method, credentials, usage } = exchange;
   const isPost = method === "POST";
-  await context.liveReaders.turns.next();
+  await context.liveReaders.turns.next(usage?.share);
   let fields = new URL(request.url).searchParams;
   if (isPost) {
     const bytes = await context.bodies.read(request, BODY_BYTES_MAX);
@@ -43,9 +43,9 @@ export async function readLive(context: HttpContext, exchange: Exchange): Promis
   if ("code" in params) return respondError(params.code, {}, { message: params.message });
   const { streams, known, patterns, channels, places, hasOneId } = params;
   const count = streams.length + known.length;
-  if (!context.liveReaders.admits(undefined, count)) return respondError("overloaded");
+  if (!context.liveReaders.admits(usage, undefined, count)) return respondError("overloaded");
   const limits = !isPost ? HEADER_LIMITS : hasOneId ? ONE_ID_LIMITS : BODY_LIMITS;
-  const wanted = { streams, known, patterns, channels, limits, places, credentials };
+  const wanted = { streams, known, patterns, channels, limits, places, credentials, usage };
   // Browsers reconnect forever unless the status is 204 (HTML, 9.2.3).
   if (await hasAll(context, wanted)) return respond(204, { [CACHE_CONTROL]: "no-store" });
   const isPoll = params.live === "long-poll";

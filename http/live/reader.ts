@@ -24,6 +24,7 @@ import { findMatches, type MatchesReader, nameOf, type Search } from "./matches.
 import { mayRead } from "./rights.ts";
 import { StreamSet } from "./stream_set.ts";
 import { EventWriter, type Outlet } from "./writer.ts";
+import type { Usage } from "../limits/usage.ts";
 
 /** How often to look for a stream that doesn't exist. */
 const LOOK_AGAIN_MS = 2_000;
@@ -35,6 +36,7 @@ export interface Wanted extends Search {
   readonly known: readonly NamedStream[];
   readonly patterns: readonly Pattern[];
   readonly channels: readonly NamedChannel[];
+  readonly usage?: Usage | undefined;
 }
 
 /**
@@ -42,6 +44,7 @@ export interface Wanted extends Search {
  * Streams that are behind catch up in turns, so that none of them delays the others.
  */
 export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader {
+  readonly usage: Usage | undefined;
   readonly #context: HttpContext;
   /** The request without its named streams, which would take memory. */
   readonly #wanted: Omit<Wanted, "streams" | "known">;
@@ -70,6 +73,7 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
   constructor(context: HttpContext, wanted: Wanted, outlet: Outlet) {
     const { streams, known, patterns, channels, limits, places, credentials } = wanted;
     this.#context = context;
+    this.usage = wanted.usage;
     const ofPatterns = patterns.length > 0 ? places : undefined;
     this.#wanted = { patterns, channels, limits, places: ofPatterns, credentials };
     this.#writer = new EventWriter(outlet, context.liveReaders, this);
@@ -89,6 +93,10 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
   /** The `id` for the client's current places; undefined while it would lack streams. */
   get id(): string | undefined {
     return this.isSettled ? this.#streams.id : undefined;
+  }
+
+  get streamCount(): number {
+    return this.#streams.size;
   }
 
   /** Starts sending. */
@@ -162,7 +170,7 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
     }
     const { liveReaders } = this.#context;
     // The client tries again later, and continues where it is.
-    if (!liveReaders.admits()) return this.#end();
+    if (!liveReaders.admits(this.usage)) return this.#end();
     const { places } = this.#wanted;
     // What the client doesn't know was created while it was away, unless there were too many.
     const wasThere = places?.matched === undefined || places.hasMore;
@@ -222,7 +230,7 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
   async #open(stream: FollowedStream): Promise<void> {
     const { key } = stream;
     const { streams, liveReaders } = this.#context;
-    await liveReaders.turns.next();
+    await liveReaders.turns.next(this.usage?.share);
     if (this.#isOver) return;
     const isAllowed = mayRead(this.#wanted.credentials, stream.key);
     const touch = isAllowed && !stream.isMatch;

@@ -1,5 +1,5 @@
 import type { HttpContext } from "../context.ts";
-import { leftMs } from "../read_request.ts";
+import { isRevoked, leftMs } from "../read_request.ts";
 import { ALIVE, joinBytes, KEEP_ALIVE, opening, retryLine } from "../sse_events.ts";
 import { controlEvent, jsonOf } from "./events.ts";
 import { StreamsReader, type Wanted } from "./reader.ts";
@@ -22,14 +22,14 @@ abstract class LiveBody implements Outlet {
   readonly body: ReadableStream<Uint8Array<ArrayBuffer>>;
   protected readonly context: HttpContext;
   protected readonly reader: StreamsReader;
-  readonly #credentials: Wanted["credentials"];
+  readonly #sender: Pick<Wanted, "credentials" | "usage">;
   readonly #endsAtMs: number;
   #controller!: ReadableStreamDefaultController<Uint8Array>;
   #lastSentMs: number;
 
   constructor(context: HttpContext, wanted: Wanted, maxAgeMs: number) {
     this.context = context;
-    this.#credentials = wanted.credentials;
+    this.#sender = { credentials: wanted.credentials, usage: wanted.usage };
     this.#lastSentMs = context.clock.monotonicMs();
     this.#endsAtMs = this.#lastSentMs + Math.min(maxAgeMs, leftMs(wanted, context.clock));
     this.body = new ReadableStream<Uint8Array<ArrayBuffer>>({
@@ -53,7 +53,7 @@ abstract class LiveBody implements Outlet {
   protected abstract last(isOld: boolean): Uint8Array;
 
   onTime(nowMs: number, isWithin: boolean): void {
-    const isOld = nowMs >= this.#endsAtMs || this.#credentials?.source.isRemoved === true;
+    const isOld = nowMs >= this.#endsAtMs || isRevoked(this.#sender, nowMs);
     if (isOld && !isWithin) return this.finish(true);
     const silenceMs = nowMs - this.#lastSentMs;
     if (this.hasRoom) {
@@ -80,6 +80,7 @@ abstract class LiveBody implements Outlet {
 
   protected send(bytes: Uint8Array): void {
     this.#lastSentMs = this.context.liveReaders.nowMs;
+    this.#sender.usage?.addBytes(bytes.length, this.#lastSentMs);
     this.#controller.enqueue(bytes);
   }
 

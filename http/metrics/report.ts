@@ -19,6 +19,7 @@ import { isPlaced, whyNotReady } from "../readiness.ts";
 import { OPERATIONS, responsesOf, STATUSES, UPSTREAM_STATUSES } from "../exchange.ts";
 import { clocksOf, isMismatched, peersOf } from "./peers.ts";
 import { warningsOf } from "./warnings.ts";
+import { ERRORS, LIMIT_NAMES } from "../../protocol/mod.ts";
 
 /** A histogram with cumulative buckets, as Prometheus has it. */
 export interface Histogram {
@@ -74,6 +75,7 @@ export function reportOf(facts: NodeFacts): JsonObject {
       ? sum(shards, ({ groupsElsewhere }) => groupsElsewhere ?? 0)
       : null,
     bounds: bounds(shards, groups),
+    limits: limits(shards),
     journal: journal(shards),
     cold: cold(shards),
     backups: backups(shards),
@@ -205,6 +207,14 @@ function group(facts: GroupFacts): JsonObject {
     cold_objects_lacking: facts.coldLacking,
     streams: facts.streams,
   };
+}
+
+function limits(shards: readonly ShardFacts[]): JsonObject {
+  return Object.fromEntries(
+    LIMIT_NAMES.map((
+      name,
+    ) => [name, { refused: sum(shards, ({ plane }) => plane?.limited?.[name] ?? 0) }]),
+  );
 }
 
 function bounds(shards: readonly ShardFacts[], groups: readonly GroupFacts[]): JsonObject {
@@ -346,7 +356,8 @@ function http(shards: readonly ShardFacts[]): JsonObject {
       const count = responsesOf(traffic, operation, status);
       // Counters of failures start at 0, because rate() and increase() ignore the first value.
       // Source: https://prometheus.io/docs/practices/instrumentation/#avoid-missing-metrics
-      const isOwnFailure = status >= 500 && !UPSTREAM_STATUSES.includes(status);
+      const isOwnFailure = status >= 500 && !UPSTREAM_STATUSES.includes(status) &&
+        status !== ERRORS.bucket_full.status;
       if (count > 0 || isOwnFailure) counts[status] = count;
     }
     responses[route] = counts;

@@ -244,6 +244,12 @@ export const SECTIONS: readonly Section[] = [
         "Requests that got 503 because of this limit.",
         "bound",
       ),
+      counter(
+        "ursula_sender_refused_total",
+        "limits.*.refused",
+        "Requests that were refused because their sender had used too much.",
+        "limit",
+      ),
     ],
     notes: [
       "The label `bound` is one of these:",

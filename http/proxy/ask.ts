@@ -41,11 +41,17 @@ const NOT_FORWARDED =
   /^(?:connection|keep-alive|proxy-.*|te|trailers?|transfer-encoding|upgrade|expect|host|cookie|authorization|accept-encoding|content-length|stream-replace|upstream-(?:url|method|authorization))$/;
 
 /** `POST /v1/proxy`: sends a request, and stores the response while it arrives. */
-export async function ask(context: HttpContext, exchange: Exchange): Promise<Reply> {
-  const { request } = exchange;
+export function ask(context: HttpContext, exchange: Exchange): void {
   exchange.headers = forPages();
-  const refusal = await admit(context, exchange, [{ scopes: ["write"], rights: [] }]);
-  if (refusal !== undefined) return refusal;
+  admit(context, exchange, [{ scopes: ["write"], rights: [] }]).then((refusal) => {
+    const goOn = () => exchange.answerWith(refusal ?? send(context, exchange));
+    if (context.limiter?.concerns(exchange) !== true) return goOn();
+    context.limiter.admit(exchange, { isRefused: refusal !== undefined }, goOn);
+  }).catch((reason) => exchange.fail(reason));
+}
+
+async function send(context: HttpContext, exchange: Exchange): Promise<Reply> {
+  const { request } = exchange;
   const { headers } = request;
   const target = headers.get("upstream-url");
   if (target === null) return refuse("MISSING_UPSTREAM_URL");

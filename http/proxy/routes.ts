@@ -10,6 +10,7 @@ export const PROXY_ROUTES: Readonly<Record<string, Actions>> = {
       purpose: "[Send a request to another server](#proxy), and store the response",
       access: EVERYBODY,
       operation: OPERATION.proxy,
+      limits: "own",
       handle: ask,
     },
   },

@@ -13,7 +13,7 @@ import type { HttpContext } from "../context.ts";
 import { isEventSource } from "../event_source.ts";
 import type { Exchange } from "../exchange.ts";
 import type { LiveReader } from "../live_readers.ts";
-import { leftMs } from "../read_request.ts";
+import { isRevoked, leftMs } from "../read_request.ts";
 import {
   ALIVE,
   DataEvent,
@@ -68,14 +68,19 @@ export function respondSignalFailure(failure: SignalFailure): Reply {
  */
 export async function respondSignals(
   context: HttpContext,
-  { request, credentials }: Exchange,
+  { request, credentials, usage }: Exchange,
   key: string,
   channel: string,
   render: Render = signalEvent,
   earlier: () => readonly Signal[] = () => [],
 ): Promise<Reply> {
-  if (!context.liveReaders.admits()) return respondError("overloaded");
-  const events = new SignalEvents(context, credentials, isEventSource(request.headers), render);
+  if (!context.liveReaders.admits(usage)) return respondError("overloaded");
+  const events = new SignalEvents(
+    context,
+    { credentials, usage },
+    isEventSource(request.headers),
+    render,
+  );
   const listening = await context.signals.listen(key, channel, events);
   if (!("stop" in listening)) {
     events.leave();
@@ -95,7 +100,8 @@ export async function respondSignals(
 class SignalEvents implements SignalListener, LiveReader {
   readonly body: ReadableStream<Uint8Array<ArrayBuffer>>;
   readonly #context: HttpContext;
-  readonly #credentials: Exchange["credentials"];
+  readonly credentials: Exchange["credentials"];
+  readonly usage: Exchange["usage"];
   readonly #sign: Uint8Array;
   readonly #render: Render;
   readonly #slot: Slot<LiveReader>;
@@ -109,13 +115,14 @@ class SignalEvents implements SignalListener, LiveReader {
 
   constructor(
     context: HttpContext,
-    credentials: Exchange["credentials"],
+    { credentials, usage }: Pick<Exchange, "credentials" | "usage">,
     isEventSource: boolean,
     render: Render,
   ) {
     const { clock, liveReaders, random } = context;
     this.#context = context;
-    this.#credentials = credentials;
+    this.credentials = credentials;
+    this.usage = usage;
     this.#sign = isEventSource ? ALIVE : KEEP_ALIVE;
     this.#render = render;
     this.#lastSentMs = clock.monotonicMs();
@@ -157,7 +164,7 @@ class SignalEvents implements SignalListener, LiveReader {
   }
 
   onTime(nowMs: number): void {
-    if (nowMs >= this.#endsAtMs || this.#credentials?.source.isRemoved === true) {
+    if (nowMs >= this.#endsAtMs || isRevoked(this, nowMs)) {
       const { liveReaders, random } = this.#context;
       return this.#close(retryLine(liveReaders.soonMs(random.next())));
     }
@@ -191,6 +198,7 @@ class SignalEvents implements SignalListener, LiveReader {
 
   #send(event: Uint8Array): void {
     this.#lastSentMs = this.#context.liveReaders.nowMs;
+    this.usage?.addBytes(event.length, this.#lastSentMs);
     this.#controller.enqueue(event);
   }
 

@@ -186,16 +186,17 @@ async function follow(
 /** Waits for the next signal. Clients miss those between two requests. */
 async function poll(
   context: HttpContext,
-  { credentials }: Exchange,
+  { credentials, usage }: Exchange,
   { key, offset: name }: Route,
 ): Promise<Reply> {
   const { clock, liveReaders, settings, signals } = context;
-  if (!liveReaders.admits()) return respondError("overloaded");
+  if (!liveReaders.admits(usage)) return respondError("overloaded");
   const next = Promise.withResolvers<Signal | undefined>();
   const stop = () => next.resolve(undefined);
   const endsAtMs = clock.monotonicMs() +
     Math.min(settings.longPollTimeoutMs, leftMs({ credentials }, clock));
   const slot = liveReaders.add({
+    usage,
     onTime: (nowMs) => void (nowMs >= endsAtMs && stop()),
     onRoom: () => {},
     onShutdown: stop,

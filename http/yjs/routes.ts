@@ -27,6 +27,7 @@ export const YJS_ROUTES: Readonly<Record<string, Actions>> = {
       access: CREATE_OR_READ,
       operation: OPERATION.create,
       checks: IF_NONE_MATCH,
+      stores: true,
       handle: either(createDocument),
     },
     POST: {
@@ -34,6 +35,7 @@ export const YJS_ROUTES: Readonly<Record<string, Actions>> = {
       access: APPEND_OR_SIGNAL,
       operation: OPERATION.append,
       checks: IF_MATCH,
+      stores: true,
       handle: either(appendUpdates),
     },
     GET: {

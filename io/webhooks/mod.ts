@@ -80,3 +80,4 @@ export {
 } from "./destinations.ts";
 export { openResponse, type OutgoingRequest } from "./open_response.ts";
 export { UrlPatterns, urlPatterns } from "./url_patterns.ts";
+export { type IpAddress, type IpRange, isIn, parseAddress, parseRange } from "./addresses.ts";

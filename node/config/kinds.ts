@@ -43,6 +43,7 @@ const BYTES_PER_UNIT: Readonly<Record<string, number>> = {
   KiB: 2 ** 10,
   MiB: 2 ** 20,
   GiB: 2 ** 30,
+  TiB: 2 ** 40,
 };
 
 /** Milliseconds: `500ms`, `20s`, `5m`, `1h`, or a bare number. */

@@ -31,4 +31,5 @@ export {
   type OptionValues,
   type ProfileName,
   type ProgramOption,
+  type Rate,
 } from "./types.ts";

@@ -10,6 +10,7 @@ import { urlPatterns } from "../../io/webhooks/url_patterns.ts";
 import { COLD_OPTIONS } from "./cold_options.ts";
 import type { Kind } from "./kinds.ts";
 import * as kinds from "./kinds.ts";
+import { LIMIT_OPTIONS } from "./limit_options.ts";
 import { PLACEMENT_OPTIONS } from "./placement_options.ts";
 import { SECURITY_OPTIONS } from "./security_options.ts";
 import type { Machine, OptionValues, ProgramOption } from "./types.ts";
@@ -29,6 +30,7 @@ export const OPTION_GROUPS = [
   "Clients",
   "Security",
   "Limits",
+  "Limits for each sender",
   "Logging",
 ] as const;
 
@@ -403,6 +405,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     details:
       "Further ones get 503, and so do those that would need more than half of the memory. A waiting reader needs 68 KiB. A reader of many streams counts once for each of them.",
   },
+  ...LIMIT_OPTIONS,
   logLevel: {
     flag: "log-level",
     group: "Logging",

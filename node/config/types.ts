@@ -151,6 +151,16 @@ export interface OptionValues {
   readonly maxLiveReaders: number;
   /** Refuse writes if all of them wait longer, in ms. */
   readonly maxAppendWaitMs: number;
+  /** Live reads of a user, token or address at a time. */
+  readonly limitConnections: number | undefined;
+  /** Its requests in a time. */
+  readonly limitRequests: Rate | undefined;
+  /** Its bytes in a time, in both directions. */
+  readonly limitBytes: Rate | undefined;
+  /** Size in bytes up to which it can fill a bucket. */
+  readonly limitBucketBytes: number | undefined;
+  /** Networks of proxies that can name the address of a client. */
+  readonly trustedProxies: readonly string[];
   /** Lowest level to log. */
   readonly logLevel: "debug" | "info" | "warn" | "error";
   /** `text` for people, `json` for machines. */
@@ -159,6 +169,14 @@ export interface OptionValues {
   readonly logRequests: boolean;
   /** File with the changes of operators. */
   readonly auditLog: string | undefined;
+}
+
+/** An amount in a time. All of it can be used at once. */
+export interface Rate {
+  /** Requests or bytes. */
+  readonly amount: number;
+  /** The time, in ms. */
+  readonly periodMs: number;
 }
 
 /** A node of the cluster, and where other nodes reach it. */
@@ -215,14 +233,21 @@ export interface Config extends Omit<OptionValues, keyof ColdConfig | "adminList
 export type ProgramOption = "raftClusterConfig";
 
 /**
- * Options for `createNode()`. All are optional. You can write addresses as `HOST:PORT`, and peers as
- * `ID=URL[,cluster=HOST:PORT]`.
+ * Options for `createNode()`. All are optional. You can write addresses as `HOST:PORT`, peers as
+ * `ID=URL[,cluster=HOST:PORT]`, and rates as `100/s`.
  */
 export type ConfigInput =
   & Partial<
     Omit<
       OptionValues,
-      ProgramOption | "listen" | "adminListen" | "clusterListen" | "raftPeers" | "join"
+      | ProgramOption
+      | "listen"
+      | "adminListen"
+      | "clusterListen"
+      | "raftPeers"
+      | "join"
+      | "limitRequests"
+      | "limitBytes"
     >
   >
   & {
@@ -231,6 +256,8 @@ export type ConfigInput =
     readonly clusterListen?: HostPort | string | undefined;
     readonly raftPeers?: readonly (RaftPeer | string)[];
     readonly join?: readonly (HostPort | string)[];
+    readonly limitRequests?: Rate | string | undefined;
+    readonly limitBytes?: Rate | string | undefined;
   };
 
 /** What the defaults depend on. */

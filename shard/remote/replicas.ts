@@ -5,7 +5,7 @@ import type { PeerPlane } from "../../peer/mod.ts";
 import { nodeOf } from "../../storage/member.ts";
 import { decodeQuestionAnswer, encodeQuestion } from "../call_codec.ts";
 import { PEER_KINDS, REPLICA_PROTOCOL } from "../peers.ts";
-import type { AnswerTo, FieldsOf, QuestionName } from "../questions.ts";
+import { type AnswerTo, type FieldsOf, type QuestionName, questionOf } from "../questions.ts";
 
 /** A replica on another node. */
 export interface Place {
@@ -100,6 +100,8 @@ export class Replicas {
     fields: FieldsOf<Q>,
   ): Promise<AnswerTo<Q> | Unavailable | undefined> {
     const { peers, log } = this.#options;
+    const isOlder = (peers.peer(node)?.protocol ?? Infinity) < (questionOf(question)?.since ?? 0);
+    if (isOlder) return { unavailable: "overloaded" };
     const call = encodeQuestion(group, question, fields);
     const reply = await peers.call(node, PEER_KINDS.SURVEY, call);
     if (!(reply instanceof Uint8Array)) return undefined;

@@ -19,11 +19,13 @@ import {
 import type { Clock } from "../../io/mod.ts";
 import type { Command, StreamFacts, StreamKey } from "../../stream/mod.ts";
 import { shardFacts } from "./node_facts.ts";
+import { UsageLedger } from "../../shard/usage.ts";
 
 /** Returns a shard without other services. */
 export function runningOf(shard: Shard): RunningShard {
   return {
     shard,
+    usage: new UsageLedger({ monotonicMs: () => 0 }),
     plane: undefined,
     stateOf: () => Promise.resolve({ unavailable: "stopping" }),
     forNode: () => Promise.resolve(new Uint8Array(0)),

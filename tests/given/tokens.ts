@@ -12,6 +12,7 @@ export interface GivenToken {
   readonly buckets?: readonly string[];
   readonly streams?: Readonly<Record<string, readonly string[]>>;
   readonly upstreams?: readonly string[];
+  readonly limits?: object;
   readonly expires_at?: string;
 }
 

@@ -146,7 +146,9 @@ Deno.test("a bucket's limits apply to all its streams, also to later ones", asyn
   );
   await Promise.all(paths.slice(10).map(fill));
   await Promise.all(paths.map((path) => begins(path, 4)));
-  assert.deepEqual(JSON.parse((await api.get(`/${bucket}`)).text), {
+  // Its size depends on how much was deleted by now.
+  const { bytes: _, ...described } = JSON.parse((await api.get(`/${bucket}`)).text);
+  assert.deepEqual(described, {
     bucket_id: bucket,
     streams: 20,
     max_bytes: 4,

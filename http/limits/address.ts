@@ -1,0 +1,104 @@
+/**
+ * The address of a client, also behind proxies.
+ *
+ * @module
+ */
+
+import {
+  type IpAddress,
+  type IpRange,
+  isIn,
+  parseAddress,
+  parseRange,
+} from "../../io/webhooks/mod.ts";
+import { Recent } from "../../io/mod.ts";
+import type { HttpHeaders } from "../request.ts";
+import type { Arrival } from "../stalled_clients.ts";
+
+/** Parsing an address takes a tenth of the time of an append, so results are kept. */
+const KNOWN_MAX = 16_384;
+/** No real address is longer, with brackets, port and quotes. */
+const HOP_LENGTH_MAX = 64;
+/** What sockets for both versions of IP put before an IPv4 address. */
+const MAPPED = /^::ffff:(?=\d+\.)/i;
+/** An address in a header: `1.2.3.4`, `1.2.3.4:80`, `"[::1]:80"` or `::1`. */
+const HOP = /^"?(?:\[([^\]]+)\](?::\w+)?|([\d.]+)(?::\w+)?|([^"]+))"?$/;
+const FOR = /(?:^|;)\s*for=([^;]*)/i;
+
+/** A client or a proxy. */
+export interface Address {
+  /** For logs. */
+  readonly text: string;
+  /** For limits: the same, or the network of an IPv6 address, since one line has all of its addresses. */
+  readonly network: string;
+  readonly isProxy: boolean;
+}
+
+/** Finds the addresses of clients. */
+export class Addresses {
+  readonly #proxies: readonly IpRange[];
+  readonly #known = new Recent<Address | null>(KNOWN_MAX);
+
+  /** @param proxies networks whose headers are believed */
+  constructor(proxies: readonly string[] = []) {
+    this.#proxies = proxies.flatMap((text) => parseRange(text) ?? []);
+  }
+
+  /** The network of a request's client; empty if the request didn't arrive over a connection. */
+  networkOf(headers: HttpHeaders, arrival: Arrival | undefined): string {
+    const peer = arrival?.remoteAddr?.hostname ?? "";
+    if (this.#proxies.length === 0 && !peer.includes(":")) return peer;
+    return (this.#behind(headers, peer) ?? this.#parse(peer))?.network ?? peer;
+  }
+
+  /** The address that a trusted proxy has named; undefined if there is none. */
+  forwarded(headers: HttpHeaders, arrival: Arrival | undefined): string | undefined {
+    if (this.#proxies.length === 0) return undefined;
+    return this.#behind(headers, arrival?.remoteAddr?.hostname ?? "")?.text;
+  }
+
+  #behind(headers: HttpHeaders, peer: string): Address | undefined {
+    if (this.#parse(peer)?.isProxy !== true) return undefined;
+    const usual = headers.get("x-forwarded-for"), standard = headers.get("forwarded");
+    const one = usual === null ? undefined : this.#last(usual, (hop) => hop);
+    if (standard === null) return one;
+    const other = this.#last(standard, (hop) => FOR.exec(hop)?.[1] ?? "");
+    // Most proxies write one header and pass the other on, so a client may have made up either.
+    return usual === null || one?.text === other?.text ? other : undefined;
+  }
+
+  /** The last address in a list that isn't a proxy. The client can write anything before it. */
+  #last(list: string, addressIn: (hop: string) => string): Address | undefined {
+    let found: Address | undefined;
+    for (let end = list.length; end > 0 && found?.isProxy !== false;) {
+      const start = list.lastIndexOf(",", end - 1);
+      const next = this.#parse(addressIn(list.slice(start + 1, end)).trim());
+      if (next === undefined) break;
+      found = next;
+      end = start;
+    }
+    return found;
+  }
+
+  #parse(hop: string): Address | undefined {
+    if (hop.length > HOP_LENGTH_MAX) return undefined;
+    let known = this.#known.get(hop);
+    if (known === undefined) {
+      const [, bracketed, short, plain] = HOP.exec(hop) ?? [];
+      const address = parseAddress((bracketed ?? short ?? plain ?? "").replace(MAPPED, ""));
+      known = address === undefined ? null : {
+        text: address.text,
+        network: address.length === 32 ? address.text : networkOf(address),
+        isProxy: this.#proxies.some((range) => isIn(range, address)),
+      };
+      // A copy, because a part of a text keeps all of it in memory.
+      this.#known.set(` ${hop}`.slice(1), known);
+    }
+    return known ?? undefined;
+  }
+}
+
+function networkOf({ value }: IpAddress): string {
+  const groups = [112n, 96n, 80n, 64n].map((shift) => (value >> shift & 0xffffn).toString(16));
+  return `${parseAddress(`${groups.join(":")}::`)?.text}/64`;
+}

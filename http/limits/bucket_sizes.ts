@@ -1,0 +1,75 @@
+import { type Clock, Recent } from "../../io/mod.ts";
+import { isUnavailable } from "../../node/cluster.ts";
+import type { Listings } from "../../node/listing.ts";
+import { withDeadline } from "../../node/retry.ts";
+import type { Eventually } from "../../shard/mod.ts";
+
+const KNOWN_MAX = 16_384;
+/** A shard writes this part of the free space before it asks again, because others write, too. */
+const ROOM_PART = 1 / 64;
+/** A size is used for a second for each MiB that is free, within these limits. */
+const MS_PER_BYTE = 1_000 / 2 ** 20;
+const KNOWN_MS_MIN = 1_000;
+const KNOWN_MS_MAX = 60_000;
+/** If a group takes longer to answer, writes to the others go on with the last known size. */
+const ASK_MS_MAX = 250;
+
+interface Known {
+  bytes: number;
+  askedMs: number;
+  /** What this shard has accepted since then. */
+  written: number;
+  asking: Promise<void> | undefined;
+}
+
+/** The sizes of buckets with a limit. The fuller a bucket is, the more often its groups are asked. */
+export class BucketSizes {
+  readonly #clock: Clock;
+  readonly #listings: Pick<Listings, "describe">;
+  readonly #known = new Recent<Known>(KNOWN_MAX);
+
+  constructor(clock: Clock, listings: Pick<Listings, "describe">) {
+    this.#clock = clock;
+    this.#listings = listings;
+  }
+
+  /** Whether a bucket can take more bytes without getting larger than `most`. Counts them if so. */
+  admits(bucket: string, bytes: number, most: number, nowMs: number): Eventually<boolean> {
+    const known = this.#known.get(bucket) ?? this.#begin(bucket);
+    const room = Math.max(0, most - known.bytes);
+    const knownMs = Math.min(KNOWN_MS_MAX, Math.max(KNOWN_MS_MIN, room * MS_PER_BYTE));
+    const isSure = known.written + bytes <= room * ROOM_PART || (bytes > room && !known.written);
+    if (isSure && nowMs - known.askedMs < knownMs) return take(known, bytes, most);
+    known.asking ??= this.#ask(bucket, known).finally(() => known.asking = undefined);
+    return known.asking.then(() => take(known, bytes, most));
+  }
+
+  /** Counts bytes of a request that hasn't announced its length. */
+  add(bucket: string, bytes: number): void {
+    const known = this.#known.get(bucket);
+    if (known !== undefined) known.written += bytes;
+  }
+
+  #begin(bucket: string): Known {
+    const known = { bytes: 0, askedMs: -Infinity, written: 0, asking: undefined };
+    this.#known.set(bucket, known);
+    return known;
+  }
+
+  async #ask(bucket: string, known: Known): Promise<void> {
+    const deadlineMs = this.#clock.monotonicMs() + ASK_MS_MAX;
+    const described = this.#listings.describe(bucket).then((found) => found ?? { bytes: 0 });
+    const found = await withDeadline(this.#clock, deadlineMs, described);
+    const isKnown = found !== undefined && !isUnavailable(found);
+    known.bytes = isKnown ? found.bytes : known.bytes + known.written;
+    known.written = 0;
+    known.askedMs = this.#clock.monotonicMs();
+  }
+}
+
+function take(known: Known, bytes: number, most: number): boolean {
+  // A full bucket takes no empty streams either.
+  if (known.bytes + known.written + Math.max(1, bytes) > most) return false;
+  known.written += bytes;
+  return true;
+}

@@ -1,0 +1,260 @@
+/**
+ * Keeps one sender from taking the whole server. After its token was checked, a request passes:
+ *
+ * ```text
+ * senders.ts ───► sender.ts ───► fairness.ts ───► reports.ts ───► bucket_sizes.ts ───► its route
+ * who is it?      its rates      its turn         live reads      writes
+ *                 429            503              429             507
+ * ```
+ *
+ * Without limits, only live reads take this way, unless the shard is overloaded or an operator
+ * watches it.
+ *
+ * @module
+ */
+
+import type { Clock, Random } from "../../io/mod.ts";
+import { LIMIT_KINDS } from "../../node/config/limit_options.ts";
+import type { Listings } from "../../node/listing.ts";
+import { type BusySender, type LimitName, parseDecimal, RETRY_AFTER } from "../../protocol/mod.ts";
+import type { Admission, Eventually, GroupAccess } from "../../shard/mod.ts";
+import { type Reply, respondError } from "../answer.ts";
+import type { Limits } from "../auth/mod.ts";
+import type { BodyReader } from "../body.ts";
+import { type Exchange, OPERATION } from "../exchange.ts";
+import type { TaskQueue } from "../task_queue.ts";
+import { Addresses } from "./address.ts";
+import { BucketSizes } from "./bucket_sizes.ts";
+import { BYTES_PER_COST, Fairness, type SenderShare } from "./fairness.ts";
+import { Reports } from "./reports.ts";
+import type { Sender } from "./sender.ts";
+import { type Identity, Senders } from "./senders.ts";
+import { type Counters, Usage } from "./usage.ts";
+
+/** If bodies of this size wait for their response, the shard counts as overloaded. */
+const BODIES_BYTES_BUSY = 4 << 20;
+/** How long it counts as overloaded afterwards. */
+const BUSY_MS = 2_000;
+/** The work of a request with a token that is refused. Its signature may have been checked. */
+const REFUSED_COST = 16;
+
+/** What a request is for. */
+export interface Purpose {
+  /** The bucket that gets its body, or a new stream. */
+  readonly bucket?: string | undefined;
+  /** Whether no limit applies. It still takes turns with others of its kind. */
+  readonly isFree?: boolean | undefined;
+  /** Whether its token was refused. */
+  readonly isRefused?: boolean;
+}
+
+/** Options of {@linkcode Limiter}. */
+export interface LimiterOptions {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly access: Pick<GroupAccess, "ask">;
+  readonly listings: Pick<Listings, "describe">;
+  readonly admission: Pick<Admission, "isBusy">;
+  readonly bodies: Pick<BodyReader, "bytesInFlight" | "bytesMax" | "count">;
+  readonly queue: TaskQueue;
+  /** The limits of everybody whose token has none. */
+  readonly limits?: Limits | undefined;
+  readonly trustedProxies?: readonly string[] | undefined;
+  readonly onError: (reason: unknown) => void;
+}
+
+/** Decides whether, and when, the requests of a shard's clients are handled. */
+export class Limiter {
+  readonly addresses: Addresses;
+  /** How many requests were refused, by the limit. */
+  readonly refused: Record<LimitName, number> = {
+    connections: 0,
+    requests: 0,
+    bytes: 0,
+    bucket_bytes: 0,
+    fair_share: 0,
+  };
+  readonly #options: LimiterOptions;
+  readonly #counters: Counters;
+  readonly #fairness: Fairness;
+  #busyUntilMs = -Infinity;
+
+  constructor(options: LimiterOptions) {
+    const { clock, queue, onError } = this.#options = options;
+    const senders = new Senders(clock, options.limits);
+    const reports = new Reports(options, () => senders.all(), onError);
+    const sizes = new BucketSizes(clock, options.listings);
+    this.#counters = { clock, senders, reports, sizes, queue };
+    this.addresses = new Addresses(options.trustedProxies);
+    this.#fairness = new Fairness(clock, queue);
+  }
+
+  /** Whether several senders compete, so that it matters whose writes are refused. */
+  get isContested(): boolean {
+    return this.#fairness.isContested(this.#options.clock.monotonicMs());
+  }
+
+  /** Whether a request has to pass {@linkcode Limiter.admit}. This costs next to nothing. */
+  concerns(exchange: Exchange): boolean {
+    const { senders } = this.#counters;
+    return senders.identityOf(exchange.credentials).isLimited || this.#isBusy(exchange.startMs) ||
+      senders.requests.isCounting || isLive(exchange);
+  }
+
+  /** Calls `goOn` when the request can be handled, or answers it. */
+  admit(exchange: Exchange, purpose: Purpose, goOn: () => void): void {
+    const { request, arrival, startMs: nowMs } = exchange;
+    const { senders } = this.#counters;
+    const identity = senders.identityOf(exchange.credentials);
+    const isBusy = this.#isBusy(nowMs);
+    const hasShare = isBusy || isLive(exchange);
+    const address = identity.isPerAddress || (hasShare && !identity.isUser)
+      ? this.addresses.networkOf(request.headers, arrival)
+      : "";
+    const sender = senders.of(identity, address, nowMs);
+    const share = hasShare ? this.#shareOf(identity, sender, address, purpose, nowMs) : undefined;
+    const usage = exchange.usage = new Usage(this.#counters, sender, share);
+    const needsLength = isBusy || sender.bytes !== undefined || senders.bytes.isCounting ||
+      (purpose.bucket !== undefined && sender.limits.bucketBytes !== undefined);
+    const bytes = needsLength ? this.#lengthOf(exchange, usage) : 0;
+    const refusal = purpose.isFree ? undefined : this.#checkRates(usage, bytes ?? 0, nowMs);
+    let cost = purpose.isRefused ? REFUSED_COST : 1;
+    if (refusal === undefined) cost += (bytes ?? 0) / BYTES_PER_COST;
+    const isLight = !isBusy || share === undefined || share.use(cost, nowMs);
+    if (isLight || !this.#fairness.isContested(nowMs)) {
+      if (refusal !== undefined) return exchange.answer(refusal);
+      return this.#reserve(exchange, usage, purpose, bytes, goOn);
+    }
+    // Refusals wait, too. Otherwise, a client that tries again at once would keep the shard busy.
+    this.#fairness.wait(share, cost, nowMs, (isInTime) => {
+      if (refusal !== undefined) return exchange.answer(refusal);
+      if (!isInTime) return exchange.answer(this.#refuse(sender, "fair_share"));
+      usage.begin(isLive(exchange) ? 0 : cost);
+      try {
+        this.#reserve(exchange, usage, purpose, bytes, goOn);
+      } catch (reason) {
+        exchange.fail(reason);
+      }
+    });
+  }
+
+  /** Who uses the most; undefined until requests have been counted for a second. */
+  report(): BusySender[] | undefined {
+    return this.#counters.senders.report();
+  }
+
+  close(): void {
+    this.#counters.reports.close();
+  }
+
+  #isBusy(nowMs: number): boolean {
+    const { admission, bodies, queue } = this.#options;
+    if (admission.isBusy || bodies.bytesInFlight > BODIES_BYTES_BUSY || queue.size > 0) {
+      this.#busyUntilMs = nowMs + BUSY_MS;
+    }
+    return nowMs < this.#busyUntilMs;
+  }
+
+  /** Many pages can have the same token, so each address has its own share of it. */
+  #shareOf(
+    { isUser, isPerAddress }: Identity,
+    { name }: Sender,
+    address: string,
+    { isFree }: Purpose,
+    nowMs: number,
+  ): SenderShare {
+    const own = isUser || isPerAddress ? name : `${name} at ${address}`;
+    return this.#fairness.shareOf(isFree ? `free ${own}` : own, nowMs);
+  }
+
+  /** The announced length of a body. Without one, its bytes are counted while they arrive. */
+  #lengthOf({ method, request }: Exchange, usage: Usage): number | undefined {
+    if (method === "GET" || method === "HEAD") return 0;
+    const { bodies } = this.#options;
+    const length = parseDecimal(request.headers.get("content-length") ?? "");
+    // The route refuses a longer one without reading it.
+    if (length !== undefined) return length > bodies.bytesMax ? 0 : length;
+    if (request.body === null) return 0;
+    bodies.count(request, (bytes) => usage.addUnannounced(bytes, true));
+  }
+
+  /** Counts a request, or returns its refusal. */
+  #checkRates(usage: Usage, bytes: number, nowMs: number): Reply | undefined {
+    const { sender } = usage;
+    const requestsMs = sender.requests?.waitMs(1, nowMs) ?? 0;
+    const bytesMs = sender.bytes?.waitMs(bytes, nowMs) ?? 0;
+    if (requestsMs > bytesMs) return this.#refuse(sender, "requests", requestsMs);
+    if (bytesMs > 0) return this.#refuse(sender, "bytes", bytesMs);
+    usage.addRequest(bytes, nowMs);
+  }
+
+  /** Goes on if the sender has room for a live read, or the bucket for a write. */
+  #reserve(
+    exchange: Exchange,
+    usage: Usage,
+    { bucket, isRefused }: Purpose,
+    bytes: number | undefined,
+    goOn: () => void,
+  ): void {
+    const { sender } = usage;
+    const { bucketBytes } = sender.limits;
+    const { reports, sizes } = this.#counters;
+    const isConnection = isLive(exchange) && !isRefused;
+    let hasRoom: Eventually<boolean>;
+    if (isConnection) {
+      hasRoom = reports.open(sender, exchange.startMs);
+    } else if (bucket === undefined || bucketBytes === undefined) {
+      return goOn();
+    } else {
+      // A stream in a full bucket can still be closed.
+      if (bytes === 0 && exchange.method === "POST") return goOn();
+      usage.bucket = bucket;
+      hasRoom = sizes.admits(bucket, bytes ?? 0, bucketBytes, exchange.startMs);
+    }
+    const decide = (hasRoom: boolean) => {
+      if (hasRoom && isConnection) usage.hold();
+      if (hasRoom) goOn();
+      else exchange.answer(this.#refuse(sender, isConnection ? "connections" : "bucket_bytes"));
+    };
+    if (hasRoom instanceof Promise) hasRoom.then(decide).catch((reason) => exchange.fail(reason));
+    else decide(hasRoom);
+  }
+
+  #refuse(sender: Sender, limit: LimitName, waitMs = 0): Reply {
+    const refused = sender.refused ??= {};
+    refused[limit] = (refused[limit] ?? 0) + 1;
+    this.refused[limit]++;
+    const reply = refusalOf(sender, limit);
+    if (waitMs > 0) reply.headers[RETRY_AFTER] = String(Math.ceil(waitMs / 1_000));
+    return reply;
+  }
+}
+
+function isLive({ operation }: Exchange): boolean {
+  return operation === OPERATION.sse || operation === OPERATION.long_poll;
+}
+
+function refusalOf({ name, limits }: Sender, limit: LimitName): Reply {
+  const { connections, requests, bytes, bucketBytes = 0 } = limits;
+  // Others choose the rest of the name, and messages end up in logs.
+  const who = `this ${name.split(" ", 1)[0]}`.replace("issuer", "token");
+  const refuse = (code: Parameters<typeof respondError>[0], message: string) =>
+    respondError(code, {}, { message });
+  if (limit === "connections") {
+    const most = `${who} can have ${connections} live ${connections === 1 ? "read" : "reads"}`;
+    return refuse("connection_limit", `${most} at a time: end one, or read many streams with one`);
+  }
+  if (limit === "requests" && requests !== undefined) {
+    const most = LIMIT_KINDS.requests.write(requests);
+    return refuse("request_limit", `${who} has reached its limit of requests, ${most}`);
+  }
+  if (limit === "bytes" && bytes !== undefined) {
+    const most = LIMIT_KINDS.bytes.write(bytes);
+    return refuse("byte_limit", `${who} has reached its limit of bytes, ${most}`);
+  }
+  if (limit === "fair_share") {
+    return refuse("overloaded", `the server is overloaded, and ${who} sends more than others`);
+  }
+  const most = LIMIT_KINDS.bucket_bytes.write(bucketBytes);
+  return refuse("bucket_full", `the bucket is full: ${who} can fill it up to ${most}`);
+}

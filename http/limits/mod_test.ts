@@ -1,0 +1,205 @@
+import assert from "node:assert/strict";
+import { type GivenPlane, givenPlane } from "../../tests/given/plane.ts";
+import { authFileOf, bearer } from "../../tests/given/tokens.ts";
+import type { HttpSettings } from "../context.ts";
+
+const S = "/v1/stream/demo/a";
+const ALL = { scopes: ["read", "write"], buckets: ["*"] };
+const perSecond = (amount: number) => ({ amount, periodMs: 1_000 });
+
+async function given(settings: Partial<HttpSettings>, authFile?: string) {
+  const node: GivenPlane = await givenPlane(settings, {}, undefined, authFile);
+  /** Sends a request from an address, without letting time pass. */
+  const begin = (hostname: string, method: string, path: string, body?: BodyInit, more = {}) => {
+    const length: Record<string, string> = typeof body === "string"
+      ? { "content-length": `${body.length}` }
+      : {};
+    const headers = { "content-type": "text/plain", ...length, ...more };
+    const request = new Request(`http://node${path}`, { method, body, headers });
+    return node.plane.fetch(request, { remoteAddr: { hostname, port: 1 } });
+  };
+  const ask = (...request: Parameters<typeof begin>) => node.clock.until(begin(...request));
+  /** Returns the code of the error, or the status. */
+  const outcome = async (...request: Parameters<typeof begin>) => {
+    const response = await ask(...request);
+    return response.ok ? response.status : (await response.json()).error.code;
+  };
+  await ask("setup", "PUT", S, undefined, authFile === undefined ? {} : bearer("backend"));
+  const close = async () => {
+    await node.close();
+    assert.deepEqual(node.errors, []);
+  };
+  return { ...node, begin, ask, outcome, [Symbol.asyncDispose]: close };
+}
+
+Deno.test("a sender gets 429 beyond its requests, until Retry-After is over", async () => {
+  await using node = await given({ limits: { requests: { amount: 3, periodMs: 60_000 } } });
+  for (let n = 0; n < 3; n++) assert.equal(await node.outcome("a", "GET", S), 200);
+  const refused = await node.ask("a", "POST", S, "x");
+  assert.deepEqual([refused.status, refused.headers.get("retry-after")], [429, "20"]);
+  assert.deepEqual((await refused.json()).error, {
+    code: "request_limit",
+    message: "this address has reached its limit of requests, 3/m",
+  });
+  assert.equal(await node.outcome("b", "GET", S), 200);
+  assert.equal(await node.outcome("a", "GET", "/healthz"), 200);
+  await node.clock.run(19_000);
+  assert.equal(await node.outcome("a", "GET", S), "request_limit");
+  await node.clock.run(1_000);
+  assert.equal(await node.outcome("a", "GET", S), 200);
+  assert.equal(await node.outcome("a", "GET", S), "request_limit");
+});
+
+Deno.test("a sender that keeps exactly to its rate is never refused", async () => {
+  await using node = await given({ limits: { requests: perSecond(50) } });
+  for (let n = 0; n < 500; n++) {
+    assert.equal(await node.outcome("a", "HEAD", S), 200, `request ${n}`);
+    if (n >= 49) await node.clock.run(20);
+  }
+});
+
+Deno.test("bytes count in both directions, also without an announced length", async () => {
+  await using node = await given({ limits: { bytes: perSecond(1_000) } });
+  assert.equal(await node.outcome("a", "POST", S, "x".repeat(600)), 204);
+  assert.equal(await node.outcome("a", "POST", S, "x".repeat(600)), "byte_limit");
+  const body = ReadableStream.from([new Uint8Array(2_400)]);
+  assert.equal(await node.outcome("b", "POST", S, body), 204);
+  assert.equal(await node.outcome("b", "GET", S), "byte_limit");
+  assert.equal(await node.outcome("c", "GET", S), 200);
+  assert.equal((await node.ask("c", "GET", S)).headers.get("retry-after"), "2");
+});
+
+Deno.test("live reads end when their sender has got too many bytes", async () => {
+  for (const path of [`${S}?offset=-1&live=sse`, "/__ursula/live?stream=demo/a&live=sse"]) {
+    await using node = await given({ limits: { bytes: perSecond(2_000) } });
+    const events = (await node.ask("reader", "GET", path)).text();
+    await node.clock.run(100);
+    await node.ask("a", "POST", S, "x".repeat(20_000));
+    const startMs = node.clock.monotonicMs();
+    assert.match(await node.clock.until(events), /x{20000}/);
+    assert.ok(node.clock.monotonicMs() - startMs < 1_000);
+    assert.equal(await node.outcome("reader", "GET", path), "byte_limit");
+  }
+});
+
+Deno.test("all kinds of live reads count as connections, until they end", async () => {
+  await using node = await given({ limits: { connections: 4 } });
+  const poll = `${S}?offset=now&live=long-poll`;
+  const polling = node.begin("a", "GET", poll);
+  const paths = [
+    `${S}?offset=-1&live=sse`,
+    "/__ursula/live?stream=demo/a&live=sse",
+    "/demo/a/signals/x",
+  ];
+  const open = [];
+  for (const path of paths) open.push(await node.ask("a", "GET", path));
+  assert.deepEqual(open.map(({ status }) => status), [200, 200, 200]);
+  for (const path of [poll, ...paths]) {
+    assert.equal(await node.outcome("a", "GET", path), "connection_limit");
+  }
+  assert.equal(await node.outcome("a", "POST", S, "x"), 204);
+  assert.equal((await node.clock.until(polling)).status, 200);
+  for (const { body } of open) await body?.cancel();
+  // Neither do reads that fail keep a place.
+  for (let n = 0; n < 5; n++) await node.ask("a", "GET", `${S}-missing?offset=-1&live=sse`);
+  const again = Array.from({ length: 9 }, () => node.begin("a", "GET", `${paths[0]}`));
+  const statuses = (await node.clock.until(Promise.all(again))).map(({ status }) => status);
+  assert.equal(statuses.filter((status) => status === 200).length, 4);
+});
+
+Deno.test("a full bucket takes no more data, but can be read, closed and emptied", async () => {
+  await using node = await given({ limits: { bucketBytes: 100 } });
+  assert.equal(await node.outcome("a", "POST", S, "x".repeat(60)), 204);
+  assert.equal(await node.outcome("b", "PUT", "/demo/b", "x".repeat(41)), "bucket_full");
+  assert.equal(await node.outcome("b", "PUT", "/demo/b", "x".repeat(40)), 201);
+  const refused = await node.ask("a", "POST", S, "x");
+  assert.deepEqual([refused.status, refused.headers.get("retry-after")], [507, null]);
+  assert.equal(await node.outcome("a", "PUT", "/demo/c"), "bucket_full");
+  assert.equal(await node.outcome("a", "POST", "/demo/a/append-batch", "12345"), "bucket_full");
+  assert.equal(await node.outcome("a", "PUT", "/v1/stream/other/a", "x"), 201);
+  assert.equal((await (await node.ask("a", "GET", "/demo")).json()).bytes, 100);
+  assert.equal(await node.outcome("a", "POST", "/demo/b", "", { "stream-closed": "true" }), 204);
+  assert.equal(await node.outcome("a", "DELETE", "/demo/b"), 204);
+  await node.clock.run(1_000);
+  assert.equal(await node.outcome("a", "POST", S, "x"), 204);
+});
+
+Deno.test("tokens have their own limits, and refused tokens count for their address", async () => {
+  const file = authFileOf({
+    backend: { ...ALL, limits: { requests: "none" } },
+    script: { ...ALL, limits: { requests: "2/s" } },
+    page: { ...ALL, limits: { per_address: true } },
+  });
+  await using node = await given({ limits: { requests: perSecond(1) } }, file);
+  const outcomes = async (token: string, ...addresses: string[]) => {
+    const found = [];
+    for (const from of addresses) {
+      found.push(await node.outcome(from, "GET", S, undefined, bearer(token)));
+    }
+    return found;
+  };
+  assert.deepEqual(await outcomes("guess", "a", "a"), ["unauthorized", "request_limit"]);
+  assert.deepEqual(await outcomes("backend", "a", "a", "a"), [200, 200, 200]);
+  assert.deepEqual(await outcomes("script", "a", "b", "c"), [200, 200, "request_limit"]);
+  assert.deepEqual(await outcomes("page", "a", "b", "a"), [200, 200, "request_limit"]);
+  const request = new Request(`http://node${S}`, { headers: bearer("script") });
+  assert.equal(
+    (await node.clock.until(Promise.resolve(node.plane.adminAnswer(request)))).status,
+    200,
+  );
+});
+
+Deno.test("a sender that has all live reads gives some up for others", async () => {
+  await using node = await given({ liveReadersMax: 10 });
+  const path = `${S}?offset=-1&live=sse`;
+  let ended = 0;
+  for (let n = 0; n < 10; n++) {
+    void (await node.ask("greedy", "GET", path)).text().then(() => ended++);
+  }
+  assert.equal(await node.outcome("greedy", "GET", path), "overloaded");
+  for (const from of ["a", "b", "b"]) assert.equal(await node.outcome(from, "GET", path), 200);
+  assert.equal(await node.outcome("greedy", "GET", path), "overloaded");
+  assert.equal(ended, 3);
+});
+
+Deno.test("under overload, the sender with the most requests waits, unless it is alone", async () => {
+  await using node = await given({});
+  const burst = async (hasCompany: boolean) => {
+    node.runtime.admission.isBusy = true;
+    if (hasCompany) await node.begin("polite", "GET", S);
+    let answered = 0;
+    const all = Array.from(
+      { length: 2_000 },
+      () =>
+        node.begin("greedy", "POST", S, "x").then(({ status }) => {
+          answered++;
+          return status;
+        }),
+    );
+    await node.ask(hasCompany ? "polite" : "greedy", "POST", S, "y");
+    const before = answered;
+    assert.ok((await node.clock.until(Promise.all(all))).every((status) => status === 204));
+    return before;
+  };
+  assert.equal(await burst(false), 2_000);
+  const before = await burst(true);
+  assert.ok(before <= 300, `${before} requests came first`);
+});
+
+Deno.test("operators see who uses the most, and who was refused", async () => {
+  await using node = await given({ limits: { requests: perSecond(10) } });
+  await node.ask("reader", "GET", `${S}?offset=now&live=sse`);
+  assert.equal(node.runtime.plane?.busy(), undefined);
+  for (let n = 0; n < 12; n++) await node.ask("writer", "POST", `${S}-missing`, "x".repeat(100));
+  await node.clock.run(1_000);
+  const { senders = [] } = await node.runtime.busy() ?? {};
+  assert.deepEqual(
+    senders.map(({ sender, connections, refused }) => [sender, connections, refused]),
+    [
+      ["address writer", 0, { requests: 2 }],
+      ["address reader", 1, {}],
+    ],
+  );
+  const { requests_per_second = 0, bytes_per_second = 0 } = senders[0] ?? {};
+  assert.deepEqual([Math.round(requests_per_second), Math.round(bytes_per_second / 100)], [10, 10]);
+});

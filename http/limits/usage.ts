@@ -1,0 +1,98 @@
+import type { Clock } from "../../io/mod.ts";
+import type { TaskQueue } from "../task_queue.ts";
+import type { BucketSizes } from "./bucket_sizes.ts";
+import { BYTES_PER_COST, type SenderShare, SENT_BYTES_PER_COST } from "./fairness.ts";
+import type { Reports } from "./reports.ts";
+import type { Sender } from "./sender.ts";
+import type { Senders } from "./senders.ts";
+
+/** What all requests of a shard count with. */
+export interface Counters {
+  readonly clock: Clock;
+  readonly senders: Senders;
+  readonly reports: Reports;
+  readonly sizes: BucketSizes;
+  readonly queue: TaskQueue;
+}
+
+/** Counts what one request uses, until its response is over. */
+export class Usage {
+  readonly sender: Sender;
+  /** Only known for live reads, and while the shard is overloaded. */
+  readonly share: SenderShare | undefined;
+  /** The bucket that it writes to, if that has a limit. */
+  bucket: string | undefined;
+  /** Whether a live reader has written the response, and has counted that itself. */
+  isFollowed = false;
+  readonly #counters: Counters;
+  /** For a live read: how many of the request and its reader still go on. */
+  #holders = 0;
+  /** For a request that has waited for its turn: its work. */
+  #running: number | undefined;
+
+  constructor(counters: Counters, sender: Sender, share: SenderShare | undefined) {
+    this.#counters = counters;
+    this.sender = sender;
+    this.share = share;
+  }
+
+  /** Counts the request, and the bytes that it has announced. */
+  addRequest(bytes: number, nowMs: number): void {
+    const { sender } = this;
+    const isUrgent = sender.requests?.add(1, nowMs);
+    if (isUrgent !== undefined) this.#counters.reports.note(sender, isUrgent, nowMs);
+    this.#counters.senders.requests.add(sender.name, 1);
+    if (bytes > 0) this.addBytes(bytes, nowMs);
+  }
+
+  /** Counts bytes from or to the sender. */
+  addBytes(bytes: number, nowMs: number): void {
+    const { sender } = this;
+    const isUrgent = sender.bytes?.add(bytes, nowMs);
+    if (isUrgent !== undefined) this.#counters.reports.note(sender, isUrgent, nowMs);
+    this.#counters.senders.bytes.add(sender.name, bytes);
+  }
+
+  /** Counts a part of a body whose length wasn't announced. */
+  addUnannounced(bytes: number, isReceived: boolean): void {
+    const cost = bytes / (isReceived ? BYTES_PER_COST : SENT_BYTES_PER_COST);
+    this.#addLate(bytes, cost, this.#counters.clock.monotonicMs());
+    if (isReceived && this.bucket !== undefined) this.#counters.sizes.add(this.bucket, bytes);
+  }
+
+  /** Whether the sender has got more bytes than its limit allows, so that its live reads must end. */
+  isOverLimit(nowMs: number): boolean {
+    return (this.sender.bytes?.waitMs(0, nowMs) ?? 0) > 0;
+  }
+
+  /** The request begins after it has waited for its turn. @param cost 0 if it may take long */
+  begin(cost: number): void {
+    this.#running = cost;
+    if (this.share !== undefined) this.share.running += cost;
+  }
+
+  /** The request has its response, with a body of this length. */
+  answered(bytes: number, nowMs: number): void {
+    if (this.share !== undefined) this.share.running -= this.#running ?? 0;
+    this.#running &&= 0;
+    if (bytes > 0) this.#addLate(bytes, bytes / SENT_BYTES_PER_COST, nowMs);
+    this.release();
+  }
+
+  /** The sender's connection goes on until {@linkcode Usage.release} is called as often as this. */
+  hold(): void {
+    this.#holders++;
+  }
+
+  release(): void {
+    if (this.#holders > 0 && --this.#holders === 0) this.#counters.reports.leave(this.sender);
+  }
+
+  /** Counts bytes that weren't known when the request began. */
+  #addLate(bytes: number, cost: number, nowMs: number): void {
+    this.addBytes(bytes, nowMs);
+    if (this.share === undefined) return;
+    this.share.use(cost, nowMs);
+    if (this.#running !== undefined) this.#counters.queue.charge(this.share, cost);
+  }
+}

@@ -1,0 +1,107 @@
+/**
+ * Limits for each sender. The auth file and the claims of tokens use the same kinds of values.
+ *
+ * @module
+ */
+
+import { parseRange } from "../../io/webhooks/addresses.ts";
+import { duration, integer, type Kind, size } from "./kinds.ts";
+import type { Option } from "./options.ts";
+import type { OptionValues, Rate } from "./types.ts";
+
+const COUNT_MAX = 1_000_000_000;
+const BYTES_MAX = 2 ** 50;
+const period = duration(1_000, 24 * 3_600_000);
+
+/** An amount in a time: `100/s`, `600/m`, `50/10s`. */
+function rate(amounts: Kind<number>, examples: string): Kind<Rate> {
+  return {
+    placeholder: `${amounts.placeholder}/TIME`,
+    expected: `an amount in a time from 1s to 24h, such as ${examples}`,
+    read(raw) {
+      const { amount: given, periodMs: time } = typeof raw === "string"
+        ? partsOf(raw)
+        : (raw ?? {}) as Partial<Rate>;
+      const amount = amounts.read(given), periodMs = period.read(time);
+      return amount === undefined || periodMs === undefined ? undefined : { amount, periodMs };
+    },
+    write: ({ amount, periodMs }) =>
+      `${amounts.write(amount)}/${period.write(periodMs).replace(/^1(?=\D)/, "")}`,
+  };
+}
+
+function partsOf(text: string): { amount?: string; periodMs?: string } {
+  const [, amount, count, unit] = /^(\w+) ?\/ ?(\d*)([a-z]+)$/.exec(text) ?? [];
+  return { amount, periodMs: `${count || 1}${unit}` };
+}
+
+/** The kinds of limits, by their names in the auth file and in claims. */
+export const LIMIT_KINDS = {
+  connections: integer(1, COUNT_MAX),
+  requests: rate(integer(1, COUNT_MAX), "100/s or 600/m"),
+  bytes: rate(size(1, BYTES_MAX), "1MiB/s or 1GiB/24h"),
+  bucket_bytes: size(1, BYTES_MAX),
+} as const;
+
+/** Networks or IP addresses, separated by commas. */
+const networks: Kind<readonly string[]> = {
+  placeholder: "CIDR",
+  expected: "networks or IP addresses, such as 10.0.0.0/8 or 127.0.0.1",
+  read(raw) {
+    if (raw === "") return [];
+    const items = typeof raw === "string" ? raw.split(",").map((item) => item.trim()) : raw;
+    if (!Array.isArray(items)) return undefined;
+    return items.every((item) => typeof item === "string" && parseRange(item)) ? items : undefined;
+  },
+  write: (items) => items.join(","),
+};
+
+type LimitKey = Extract<keyof OptionValues, `limit${string}`> | "trustedProxies";
+
+/** The options under "Limits for each sender". */
+export const LIMIT_OPTIONS: { readonly [K in LimitKey]: Option<OptionValues[K]> } = {
+  limitConnections: limit(
+    "connections",
+    LIMIT_KINDS.connections,
+    "Live reads of a sender at a time",
+    "Further ones get 429. Tokens can have other [limits](security.md#limits).",
+  ),
+  limitRequests: limit(
+    "requests",
+    LIMIT_KINDS.requests,
+    "Requests of a sender in a time",
+    "Such as `100/s`.",
+  ),
+  limitBytes: limit(
+    "bytes",
+    LIMIT_KINDS.bytes,
+    "Bytes from and to a sender in a time",
+    "Such as `100MiB/m`.",
+  ),
+  limitBucketBytes: limit(
+    "bucket-bytes",
+    LIMIT_KINDS.bucket_bytes,
+    "Size up to which a bucket can be filled",
+    "Further writes get 507.",
+  ),
+  trustedProxies: {
+    flag: "trusted-proxy",
+    group: "Limits for each sender",
+    kind: networks,
+    fallback: [],
+    fallbackText: "none",
+    help: "Proxies that name their clients",
+    details: "For several, repeat the flag or use commas.",
+    repeatable: true,
+  },
+};
+
+function limit<T>(
+  name: string,
+  kind: Kind<T>,
+  help: string,
+  details: string,
+): Option<T | undefined> {
+  const none = { fallback: undefined, fallbackText: "none" };
+  return { flag: `limit-${name}`, group: "Limits for each sender", kind, ...none, help, details };
+}

@@ -1,0 +1,93 @@
+/** Limits hold for all nodes and shards together. */
+
+import assert from "node:assert/strict";
+import { exportJWK, generateKeyPair, SignJWT } from "jose";
+import { Ursula } from "../../client/mod.ts";
+import { ctl } from "../ctl/ctl.ts";
+import { authFileOf, tokenOf } from "../given/tokens.ts";
+import { send } from "../http/client.ts";
+import { eventually } from "../http/expect.ts";
+import { Cluster } from "./cluster.ts";
+
+Deno.test("a user has the same limits through every node, also while one fails", async () => {
+  const folder = await Deno.makeTempDir();
+  await using stack = new AsyncDisposableStack();
+  stack.defer(() => Deno.remove(folder, { recursive: true }));
+  const { publicKey, privateKey } = await generateKeyPair("ES256");
+  const all = { scopes: ["read", "write"], buckets: ["*"] };
+  const issuer = { name: "login", issuer: "login", audience: "ursula", jwks_file: "keys", ...all };
+  const admin = { ...all, scopes: ["read", "write", "admin"] };
+  await Deno.writeTextFile(
+    `${folder}/keys`,
+    JSON.stringify({ keys: [await exportJWK(publicKey)] }),
+  );
+  await Deno.writeTextFile(
+    `${folder}/auth`,
+    authFileOf({ admin }, [{ ...issuer, limits: { connections: 4 } }]),
+  );
+  const sign = (user: string, limits?: object) =>
+    new SignJWT({ ursula_limits: limits }).setProtectedHeader({ alg: "ES256" }).setSubject(user)
+      .setIssuer("login").setAudience("ursula").setExpirationTime("1h").sign(privateKey);
+  const as = (token: string) => ({ headers: { authorization: `Bearer ${token}` } });
+
+  const cluster = stack.use(
+    await Cluster.prepare({ groups: 4, args: ["--auth-file", `${folder}/auth`] }),
+  );
+  for (const node of cluster.nodes) await node.launch();
+  const urlOf = (n: number) =>
+    `${cluster.running[n % cluster.running.length]?.url}/v1/stream/demo/a`;
+  const isUp = (n: number) =>
+    send(urlOf(n), "PUT", as(tokenOf("admin"))).then(({ status }) => status < 300, () => false);
+  for (const n of [0, 1, 2]) await eventually(() => isUp(n), "the node is ready", 120_000);
+
+  const anna = await sign("anna", { requests: "60/h" });
+  let accepted = 0;
+  for (let n = 0; n < 240; n++) {
+    if ((await send(urlOf(n), "GET", as(anna))).status === 200) accepted++;
+  }
+  // Each node alone would accept 60.
+  assert.ok(accepted >= 60 && accepted < 150, `${accepted} requests`);
+  assert.equal((await send(urlOf(0), "GET", as(await sign("eve", { requests: 5 })))).status, 401);
+
+  const open: Response[] = [];
+  stack.defer(async () => void await Promise.allSettled(open.map(({ body }) => body?.cancel())));
+  const follow = async (n: number) => {
+    const response = await fetch(`${urlOf(n)}?offset=-1&live=sse`, as(await sign("ben")));
+    open.push(response);
+    return response.status;
+  };
+  for (const n of [0, 0, 1, 2]) assert.equal(await follow(n), 200);
+  for (const n of [0, 1, 2]) assert.equal(await follow(n), 429);
+
+  const token = await sign("cleo", { bucket_bytes: 1_000 });
+  const stream = (n: number) =>
+    new Ursula(cluster.node(n).url, { token }).stream<string>(`small/${n}`);
+  for (const n of [1, 2, 3]) await stream(n).create();
+  for (const n of [1, 2, 3]) await stream(n).append("x".repeat(300));
+  await assert.rejects(stream(1).append("x".repeat(300)), {
+    code: "bucket_full",
+    maybeApplied: false,
+  });
+
+  const nodes = cluster.nodes.map(({ id, url, adminUrl }) => ({
+    id,
+    http_url: url,
+    admin_url: adminUrl,
+  }));
+  const { stdout } = await ctl(["busy", "--senders", "--config", "-"], {
+    stdin: JSON.stringify({ nodes }),
+    env: { URSULA_TOKEN: tokenOf("admin") },
+  });
+  assert.match(stdout, /^user anna \(login\) .* \d+ \(requests\)$/m);
+  assert.match(stdout, /^user ben \(login\) +4 .* 3 \(connections\)$/m);
+
+  // The two connections of the lost node stop counting, and the other two still do.
+  await cluster.node(1).kill();
+  await eventually(() => isUp(0), "the groups have leaders", 120_000);
+  for (const n of [0, 1]) await eventually(async () => await follow(n) === 200, "there is room");
+  await eventually(async () => {
+    const status = await follow(0);
+    if (status === 200) await open.pop()?.body?.cancel();
+    return status === 429;
+  }, "the limit holds again");
+});
