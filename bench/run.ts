@@ -31,6 +31,7 @@ import { memoryAppend } from "./scenarios/memory_append.ts";
 import { overload } from "./scenarios/overload.ts";
 import { pages } from "./scenarios/pages.ts";
 import { raftSnapshot } from "./scenarios/raft_snapshot.ts";
+import { rows } from "./scenarios/rows.ts";
 import type { Scenario, Settings } from "./scenarios/scenario.ts";
 import { snapshots } from "./scenarios/snapshots.ts";
 import { sseFanOut } from "./scenarios/sse_fan_out.ts";
@@ -69,6 +70,7 @@ const SCENARIOS: Scenario[] = [
   folds,
   foldedStreams,
   overload,
+  rows,
   greedy,
   limits,
 ];

@@ -16,6 +16,8 @@ export interface FoldOptions extends RequestOptions {
   readonly snapshotEvery?: number | undefined;
   /** Publish the state as a snapshot, which deletes the messages before it. @default false */
   readonly trim?: boolean | undefined;
+  /** With `state-protocol`: readers from the beginning get the current rows. @default false */
+  readonly compact?: boolean | undefined;
 }
 
 /** The current fold and its progress. */
@@ -26,6 +28,8 @@ export interface FoldInfo {
   readonly offset: string | undefined;
   /** Size of the messages after that position. Undefined for a bucket. */
   readonly lagBytes: number | undefined;
+  /** Set if readers from the beginning get the current rows. */
+  readonly compact?: true;
   /** Why the next message can't be folded. */
   readonly error: string | undefined;
 }
@@ -50,12 +54,12 @@ export interface Fold {
 export function foldOf({ put, remove, send }: Connection, target: string): Fold {
   const path = `${target}/fold`;
   return {
-    set(fold, { snapshotEvery, trim, signal } = {}) {
+    set(fold, { snapshotEvery, trim, compact, signal } = {}) {
       const isModule = typeof fold !== "string";
       return put(path, {
         query: { snapshot_every: snapshotEvery, trim },
         headers: { [CONTENT_TYPE]: isModule ? "application/wasm" : JSON_TYPE },
-        body: isModule ? fold : toJson({ builtin: fold }),
+        body: isModule ? fold : toJson({ builtin: fold, compact }),
         signal,
       });
     },
@@ -67,6 +71,7 @@ export function foldOf({ put, remove, send }: Connection, target: string): Fold 
         offset: found.offset,
         lagBytes: found.lag_bytes,
         error: found.error?.message,
+        ...found.compact && { compact: true },
       };
     },
     delete: (options) => remove(path, options),

@@ -21,3 +21,4 @@ export * from "./bounds.ts";
 export { Folder, type FolderOptions } from "./folder.ts";
 export { ModuleRefusal } from "./module_reader.ts";
 export * from "./types.ts";
+export { storedChanges } from "./builtin/compacted_changes.ts";

@@ -1,3 +1,5 @@
+import type { COMPACTING_FOLD } from "../stream/mod.ts";
+
 /** The folds that the server has, each with the content type of its states. See `builtin/`. */
 export const BUILTIN_FOLDS = {
   "json-merge-patch": "application/json",
@@ -8,7 +10,7 @@ export const BUILTIN_FOLDS = {
 } as const;
 
 /** Name of a fold that the server has. */
-export type BuiltinFold = keyof typeof BUILTIN_FOLDS;
+export type BuiltinFold = keyof typeof BUILTIN_FOLDS | typeof COMPACTING_FOLD;
 
 /** A module that has been checked. Store both: a later release may check new modules more strictly. */
 export interface FoldModule {

@@ -12,6 +12,7 @@ import {
 } from "../stream/mod.ts";
 import type { Group } from "./group.ts";
 import type { GroupTime } from "./group_time.ts";
+import { factsOf, type StreamFacts } from "../stream/mod.ts";
 
 /** A value, or a promise if something has to be asked first. */
 export type Eventually<T> = T | Promise<T>;
@@ -72,6 +73,11 @@ export interface ReadRequest {
   readonly measures?: boolean;
   /** Allows a shorter answer if there is much to do. The rest is read later. */
   readonly beginning?: boolean;
+  /**
+   * Refuses the read with `fold_exists` if the stream is compacted, because the caller then gets its
+   * rows from the fold.
+   */
+  readonly compacts?: boolean | undefined;
   /** Only names the objects that have data of the stream, because the caller reads them itself. */
   readonly refers?: boolean;
   /** Whether the read extends a TTL. All reads do, except HEAD (protocol §5.1). */
@@ -108,6 +114,10 @@ export function readState(
 ): ReadAnswer {
   const { key, from, maxBytes, incarnation, input, within, isOffset, measures, last } = request;
   const { since } = request;
+  const stream = request.compacts ? state.streams.get(key) : undefined;
+  if (state.folds.compacts(stream) && (incarnation ?? stream.incarnation) === stream.incarnation) {
+    return { refused: "fold_exists", facts: factsOf(stream) };
+  }
   const found = since !== undefined
     ? state.readSince(key, stampFor(since, time), maxBytes, incarnation)
     : last === undefined
@@ -159,4 +169,14 @@ export function cutSlices(slices: readonly Slice[], bytesMax: number): Slice[] {
     left -= end - slice.start;
   }
   return cut;
+}
+
+/** The facts of a stream that was read, also if its rows come from its fold. */
+export function factsRead(answer: ReadAnswer): StreamFacts | undefined {
+  return "plan" in answer ? answer.plan.facts : compactedFacts(answer);
+}
+
+/** The facts of a stream if a read with `compacts` has found that it is compacted. */
+export function compactedFacts(answer: ReadAnswer): StreamFacts | undefined {
+  return "refused" in answer && answer.refused === "fold_exists" ? answer.facts : undefined;
 }

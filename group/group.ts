@@ -24,6 +24,7 @@ import {
   AS_IS,
   type Completion,
   type Eventually,
+  factsRead,
   NO_LEADER,
   type ReadAnswer,
   type ReadRequest,
@@ -394,9 +395,8 @@ export class Group {
   #readNow(request: ReadRequest): ReadAnswer {
     this.tickDueMs = 0;
     const answer = readState(this.state, request, this.time);
-    if (request.touch && "plan" in answer && answer.plan.facts.ttlSeconds !== undefined) {
-      this.deadlines.touch(this.state, [request.key], this.time.now());
-    }
+    const touches = request.touch && factsRead(answer)?.ttlSeconds !== undefined;
+    if (touches) this.deadlines.touch(this.state, [request.key], this.time.now());
     return answer;
   }
 

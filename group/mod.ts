@@ -53,3 +53,4 @@ export {
   WireWriter,
 } from "./wire.ts";
 export { bucketWatch, type LiveEvent, type Watcher } from "./watch.ts";
+export { compactedFacts } from "./answers.ts";

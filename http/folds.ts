@@ -7,7 +7,7 @@
 import { BUILTIN_FOLDS, type BuiltinFold, MODULE_BYTES_MAX, ModuleRefusal } from "../folds/mod.ts";
 import type { Unavailable } from "../group/mod.ts";
 import { pause } from "../io/mod.ts";
-import { type FoldRequest, settingsOf } from "../node/folds/folds.ts";
+import { builtinOf, type FoldRequest, settingsOf } from "../node/folds/folds.ts";
 import {
   CACHE_CONTROL,
   CONTENT_SECURITY_POLICY,
@@ -24,8 +24,9 @@ import {
   STREAM_NEXT_OFFSET,
   STREAM_UP_TO_DATE,
 } from "../protocol/mod.ts";
-import type { FoldedState } from "../shard/mod.ts";
+import type { FoldedState, FoldQuestion } from "../shard/mod.ts";
 import {
+  COMPACTING_FOLD,
   type FoldFailure,
   type FoldSettings,
   isJson,
@@ -62,6 +63,9 @@ export const STORE_EVERY: number = 1 << 20;
 const AGAIN_MS = { min: 20, max: 200 };
 /** These clients don't get an error if there is no fold (RFC 7240 section 4.4). */
 const PREFERS_LENIENT = /\bhandling\s*=\s*"?lenient\b/i;
+const NO_TRIM =
+  "with compact, leave out trim, which would delete messages that readers are about " +
+  "to get: set Stream-Max-Age on the stream or its bucket instead";
 /** How long a request for the status of a fold waits until the fold has all messages. */
 const STATUS_MS = 1_000;
 
@@ -188,10 +192,7 @@ export function stateHeaders(
 export async function findFold(
   { folds, clock }: HttpContext,
   key: string,
-  { incarnation, wantsState, touch, waitMs, isOptional = false }: {
-    readonly incarnation: string | undefined;
-    readonly wantsState: boolean;
-    readonly touch: boolean;
+  { waitMs, isOptional = false, ...question }: Omit<FoldQuestion, "key"> & {
     readonly waitMs: number;
     /** Whether to return an empty response if there is no fold. */
     readonly isOptional?: boolean;
@@ -200,7 +201,7 @@ export async function findFold(
   const untilMs = clock.monotonicMs() + waitMs;
   let againMs = AGAIN_MS.min;
   for (;;) {
-    const found: FoldedState | Unavailable = await folds.state(key, incarnation, wantsState, touch);
+    const found: FoldedState | Unavailable = await folds.state({ key, ...question });
     if ("unavailable" in found) return respondFailure(found);
     const { refused, facts, folded } = found;
     if (refused !== undefined || facts === undefined || folded === undefined) {
@@ -229,7 +230,7 @@ async function readFold(
   if (typeof bytes === "string") return respondBodyError(bytes, MODULE_BYTES_MAX, "module");
   const asked = isModule ? {} : parseObject(bytes);
   if (asked === undefined) return notValid("the body must be a JSON object");
-  const { builtin, snapshot_every: every, trim, ...others } = asked;
+  const { builtin, snapshot_every: every, trim, compact = false, ...others } = asked;
   const [unknown] = Object.keys(others);
   if (unknown !== undefined) return notValid(`there is no setting ${JSON.stringify(unknown)}`);
   const storeEvery = every ??
@@ -239,6 +240,11 @@ async function readFold(
   }
   const trims = trim ?? flagOf(query.trim);
   if (typeof trims !== "boolean") return notValid("trim must be true or false");
+  if (typeof compact !== "boolean") return notValid("compact must be true or false");
+  if (compact) {
+    if (builtin !== "state-protocol") return notValid("only state-protocol can compact a stream");
+    return trims ? notValid(NO_TRIM) : { fold: COMPACTING_FOLD, storeEvery, trims };
+  }
   if (isModule) {
     try {
       return { fold: await context.folds.check(bytes), storeEvery, trims };
@@ -271,9 +277,10 @@ function respondRefusal(answer: Failure): Reply {
   return respondFailure(answer);
 }
 
-function settingsJson({ fold, contentType, storeEvery, trims }: FoldSettings) {
+function settingsJson(settings: FoldSettings) {
+  const { fold, contentType, storeEvery, trims } = settings;
   return {
-    ...(fold in BUILTIN_FOLDS ? { builtin: fold } : { module: fold }),
+    ...builtinOf(settings) ?? { module: fold },
     content_type: contentType,
     snapshot_every: storeEvery,
     trim: trims,

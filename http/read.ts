@@ -8,25 +8,18 @@ import {
   type Query,
   type Route,
   STREAM_CLOSED,
-  STREAM_EARLIEST_OFFSET,
-  STREAM_EXPIRES_AT,
+  STREAM_CURSOR,
   STREAM_FIRST_OFFSET,
   STREAM_INCARNATION,
-  STREAM_INPUT,
   STREAM_NEXT_OFFSET,
-  STREAM_SEQ,
-  STREAM_SNAPSHOT_OFFSET,
-  STREAM_TRUNCATED_OFFSET,
-  STREAM_TTL,
   STREAM_UP_TO_DATE,
 } from "../protocol/mod.ts";
 import { accepts } from "./accept.ts";
-import { cutSlices, joinSlices } from "../group/mod.ts";
+import { compactedFacts, cutSlices, joinSlices } from "../group/mod.ts";
 import type { Eventually } from "../shard/mod.ts";
 import {
   type LastMessages,
   offsetAt,
-  positionAt,
   type ReadPlan,
   sliceOf,
   type StreamFacts,
@@ -34,34 +27,29 @@ import {
 } from "../stream/mod.ts";
 import {
   type HeaderMap,
-  headerSafe,
   OF_CLIENTS,
   type Reply,
   respond,
   respondBeyondTail,
   respondError,
   respondFailure,
-  tailHeaders,
   varyBy,
 } from "./answer.ts";
 import { PARTS_TYPE, respondParts } from "./bootstrap.ts";
+import { findCompacted, planOf } from "./compacted.ts";
 import { compressed, mayCompress } from "./compress.ts";
 import type { HttpContext } from "./context.ts";
 import type { Exchange } from "./exchange.ts";
 import { longPoll } from "./long_poll.ts";
 import { isBeyondTail, offsetText, truncationHeaders } from "./offsets.ts";
 import { ANSWER_BYTES_MIN } from "./outgoing.ts";
-import { incarnationOf, parseRead, type ReadParams, tellsStart } from "./read_request.ts";
-import { retentionHeaders } from "./retention.ts";
+import { cursorAfter, parseRead, type ReadParams, tellsStart } from "./read_request.ts";
 import { serverSentEvents } from "./sse_answer.ts";
 import { CATCH_UP_BYTES } from "./sse_reader.ts";
 import { SharedBody } from "./shared_body.ts";
-import { parseInputPath } from "./stream_input.ts";
 import { bodyBytes, clientBytes, stretchBody } from "./client_bytes.ts";
 import type { HttpHeaders, HttpRequest } from "./request.ts";
 
-/** Length of `[]`, the response without messages. */
-const EMPTY_ARRAY_BYTES = 2;
 /** For data that never changes (protocol §10.1). */
 const CACHE_FOR_A_WHILE = "public, max-age=60, stale-while-revalidate=300";
 /** The same if reading needs a token. */
@@ -115,6 +103,7 @@ function find(
     maxBytes: params.live === "sse" ? Math.min(maxBytes, CATCH_UP_BYTES) : maxBytes,
     incarnation,
     beginning: params.live === undefined,
+    compacts: isCompactable(params) || undefined,
     measures: compares || wantsParts(params, exchange.request.headers),
     touch: true,
   });
@@ -125,19 +114,55 @@ function find(
     .catch((reason) => exchange.fail(reason));
 }
 
+/** Whether a read of a compacted stream gets its rows. All other reads get real messages. */
+export function isCompactable({ from, since, all, wantsMessages }: ReadParams): boolean {
+  return from === "start" && since === undefined && !all && !wantsMessages;
+}
+
+async function readCompacted(
+  context: HttpContext,
+  exchange: Exchange,
+  route: Route,
+  params: ReadParams,
+  facts: StreamFacts,
+): Promise<void> {
+  const { clock, random, settings } = context;
+  const { request } = exchange;
+  const found = await findCompacted(context, route.key, facts, settings.longPollTimeoutMs);
+  if (found === undefined) {
+    return find(context, exchange, route, { ...params, wantsMessages: true });
+  }
+  if ("status" in found) return exchange.answer(found);
+  const plan = planOf(found);
+  if (params.live === "sse") {
+    return exchange.answerWith(serverSentEvents(context, request, route.key, params, plan));
+  }
+  const headers = planHeaders(plan, params, request);
+  // The messages after the rows may be deleted, so caches always have to ask.
+  headers[CACHE_CONTROL] = "no-cache";
+  const etag = headers[ETAG] = etagOf(plan).replace(":0:", ":rows:");
+  if (params.live !== undefined && !plan.facts.closed) {
+    headers[STREAM_CURSOR] = String(cursorAfter(params.cursor, clock.wallMs(), random.next()));
+  }
+  if (matches(request.headers.get(IF_NONE_MATCH), etag)) {
+    return exchange.answer(respond(304, headers));
+  }
+  exchange.answerWith(respondData(context, request, facts.contentType, headers, found.body));
+}
+
 /** Limits the newest messages to the current maximum length of a response. */
-function lastOf({ last }: ReadParams, maxBytes: number): LastMessages | undefined {
+export function lastOf({ last }: ReadParams, maxBytes: number): LastMessages | undefined {
   if (last?.bytesMax === undefined) return last;
   return { ...last, bytesMax: Math.min(last.bytesMax, maxBytes) };
 }
 
 /** Whether the response says where it begins, because the client can't tell from its request. */
-function needsFirstOffset(params: ReadParams, from: number): boolean {
+export function needsFirstOffset(params: ReadParams, from: number): boolean {
   return tellsStart(params) || (params.from === "start" && from > 0);
 }
 
 /** Whether the client wants each message in a part of its own. */
-function wantsParts(params: ReadParams, headers: HttpHeaders): boolean {
+export function wantsParts(params: ReadParams, headers: HttpHeaders): boolean {
   return tellsStart(params) && params.live === undefined &&
     accepts(headers.get("accept"), PARTS_TYPE);
 }
@@ -151,6 +176,11 @@ function respondRead(
   compares: boolean,
 ): void {
   if (!("plan" in answer)) {
+    const facts = compactedFacts(answer);
+    if (facts !== undefined) {
+      const reading = readCompacted(context, exchange, route, params, facts);
+      return void reading.catch((reason) => exchange.fail(reason));
+    }
     const isOver = "refused" in answer && answer.refused === "incarnation_mismatch";
     if (!isOver || !params.follows) return exchange.answer(respondFailure(answer));
     const renewed = { from: "start", incarnation: undefined } as const;
@@ -210,11 +240,22 @@ function catchUp(
   if (isLong) return respondLong(context, key, plan, told.next, headers);
   const { incarnation } = plan.facts;
   const name = `${incarnation}:${plan.from}:${plan.next}`;
-  if (!context.recentReads.has(name) && !isForNow(context, plan)) {
+  if (context.recentReads.get(name) === undefined && !isForNow(context, plan)) {
     if (mayCompress(contentType, plan.next - plan.from)) varyBy(headers, "accept-encoding");
     return respondLong(context, key, beginningOf(plan), told.next, headers);
   }
   const body = context.recentReads.body(name, () => clientBytes(plan));
+  return respondData(context, request, contentType, headers, body);
+}
+
+/** Sends data that is in memory: compressed, or when it is the turn of a large response. */
+function respondData(
+  context: HttpContext,
+  request: HttpRequest,
+  contentType: string,
+  headers: HeaderMap,
+  body: Uint8Array | SharedBody,
+): Eventually<Reply> {
   const packed = compressed(request, contentType, headers, body);
   if (packed instanceof Promise) return packed.then((bytes) => respond(200, headers, bytes));
   const turn = context.largeAnswers.turn(body.length);
@@ -333,98 +374,4 @@ export function matches(ifNoneMatch: string | null, etag: string): boolean {
   if (ifNoneMatch === null) return false;
   if (ifNoneMatch.trim() === "*") return true;
   return ifNoneMatch.split(",").some((tag) => tag.trim().replace(/^W\//, "") === etag);
-}
-
-/**
- * `HEAD`: returns metadata, which must not be cached (protocol §5.5), and the entity tag that `GET`
- * would have.
- */
-export async function head(
-  context: HttpContext,
-  { request }: Exchange,
-  route: Route,
-  query: Query,
-): Promise<Reply> {
-  const incarnation = incarnationOf(query, request.headers);
-  const input = query.input === undefined ? undefined : parseInputPath(query.input);
-  if (query.input !== undefined && input === undefined) return respondError("invalid_input");
-  const answer = await context.streams.read({
-    key: route.key,
-    from: "now",
-    maxBytes: 0,
-    incarnation,
-    input,
-    touch: false,
-  });
-  if (!("plan" in answer)) return respondFailure(answer);
-  const headers = headHeaders(answer.plan);
-  const params = parseRead(query, request.headers);
-  if (typeof params === "string") return respond(200, headers);
-  const { facts: current } = answer.plan;
-  Object.assign(headers, truncationHeaders(current, params.from));
-  // Without the incarnation, the offset can be that of an earlier stream.
-  if (incarnation !== undefined && isBeyondTail(current, params.from)) {
-    headers[STREAM_TRUNCATED_OFFSET] = offsetText(current, current.tail);
-  }
-  const found = await measure(context, request, route, params, answer.plan);
-  if (found === undefined) return respond(200, headers);
-  if (params.since === undefined) {
-    const etag = headers[ETAG] = etagOf(found);
-    if (matches(request.headers.get(IF_NONE_MATCH), etag)) return respond(304, headers);
-  }
-  const { facts, from, next } = found;
-  if (needsFirstOffset(params, from)) {
-    headers[STREAM_FIRST_OFFSET] = offsetText(facts, from);
-  }
-  const length = next > from ? bodyBytes(found, next) : facts.json ? EMPTY_ARRAY_BYTES : 0;
-  // The length of a compressed response is unknown.
-  if (!mayCompress(facts.contentType, length)) headers["content-length"] = String(length);
-  return respond(200, headers);
-}
-
-/**
- * Finds out what `GET` would return now. Undefined if there is no such data, or if it only applies
- * at this moment.
- */
-async function measure(
-  { streams, outgoing }: HttpContext,
-  { headers }: HttpRequest,
-  { key }: Route,
-  params: ReadParams,
-  { facts, snapshot }: ReadPlan,
-): Promise<ReadPlan | undefined> {
-  if (params.live !== undefined || wantsParts(params, headers)) return undefined;
-  const maxBytes = Math.min(params.maxBytes, outgoing.answerBytesMax);
-  const { incarnation } = facts;
-  const asked = { key, incarnation, maxBytes, measures: true, touch: false };
-  if (tellsStart(params)) {
-    const { from, since } = params, last = lastOf(params, maxBytes);
-    const found = await streams.read({ ...asked, from, isOffset: true, last, since });
-    return "plan" in found ? answerOf(found.plan, params) : undefined;
-  }
-  if (params.from === "now") return undefined;
-  const beginning = snapshot === undefined ? facts.earliest : 0;
-  const from = params.from === "start" ? beginning : positionAt(facts.gaps, params.from);
-  if (from < facts.earliest || from > facts.tail) return undefined;
-  if (params.all || facts.tail - from <= maxBytes) {
-    return { facts, from, next: facts.tail, upToDate: true, snapshot, slices: [] };
-  }
-  const found = await streams.read({ ...asked, from });
-  return "plan" in found ? answerOf(found.plan, params) : undefined;
-}
-
-function headHeaders({ facts, snapshot }: ReadPlan): HeaderMap {
-  const headers = tailHeaders(facts);
-  headers[CONTENT_TYPE] = facts.contentType;
-  headers[CACHE_CONTROL] = "no-store";
-  if (facts.ttlSeconds !== undefined) headers[STREAM_TTL] = String(facts.ttlSeconds);
-  if (facts.expiresAtMs !== undefined) {
-    headers[STREAM_EXPIRES_AT] = new Date(facts.expiresAtMs).toISOString();
-  }
-  Object.assign(headers, retentionHeaders(facts.retention));
-  if (facts.earliest > 0) headers[STREAM_EARLIEST_OFFSET] = offsetText(facts, facts.earliest);
-  if (snapshot !== undefined) headers[STREAM_SNAPSHOT_OFFSET] = offsetText(facts, snapshot.offset);
-  if (facts.streamSeq !== undefined) headers[STREAM_SEQ] = headerSafe(facts.streamSeq);
-  if (facts.input !== undefined) headers[STREAM_INPUT] = facts.input;
-  return headers;
 }

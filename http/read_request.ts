@@ -45,6 +45,8 @@ export interface ReadParams {
    * ended. Only for events.
    */
   readonly follows?: boolean;
+  /** Whether a compacted stream has turned out to begin with its messages. */
+  readonly wantsMessages?: boolean;
   /** Whether `follows` has led to another incarnation. */
   readonly isRenewed?: boolean;
   /** Whether the client knows that there is nothing more. */

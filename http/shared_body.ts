@@ -83,23 +83,27 @@ export class RecentReads {
   readonly #bodies = new Map<string, SharedBody>();
   #bytes = 0;
 
-  has(name: string): boolean {
-    return this.#bodies.has(name);
+  get(name: string): SharedBody | undefined {
+    return this.#bodies.get(name);
   }
 
-  /** Returns the body with this name. If it isn't cached, `make` creates it. */
-  body(name: string, make: () => Uint8Array): Uint8Array | SharedBody {
+  /**
+   * Returns the body with this name. If it isn't cached, `make` creates it.
+   *
+   * @param bytesMin shorter bodies aren't kept
+   */
+  body(name: string, make: () => Uint8Array, bytesMin = KEPT_BYTES_MIN): Uint8Array | SharedBody {
     const kept = this.#bodies.get(name);
     if (kept !== undefined) return kept;
     const bytes = make();
-    if (bytes.length < KEPT_BYTES_MIN || bytes.length > KEPT_BYTES_MAX) return bytes;
+    if (bytes.length < bytesMin || bytes.length > KEPT_BYTES_MAX) return bytes;
     const body = new SharedBody(bytes);
     this.#bodies.set(name, body);
-    this.#bytes += body.length;
+    this.#bytes += Math.max(KEPT_BYTES_MIN, body.length);
     for (const [oldest, { length }] of this.#bodies) {
       if (this.#bytes <= KEPT_BYTES_MAX) break;
       this.#bodies.delete(oldest);
-      this.#bytes -= length;
+      this.#bytes -= Math.max(KEPT_BYTES_MIN, length);
     }
     return body;
   }

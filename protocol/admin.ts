@@ -334,6 +334,8 @@ export interface FoldStatus {
   readonly module: string | null;
   readonly snapshot_every: number;
   readonly trim: boolean;
+  /** Set if readers from the beginning get the rows. */
+  readonly compact?: true;
   /**
    * - `ok`: fewer than `snapshot_every` bytes of messages are missing in the stored state
    * - `behind`: a new state has to be stored

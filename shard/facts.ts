@@ -5,7 +5,6 @@ import type { BusyStreamList, Health, LimitName } from "../protocol/mod.ts";
 import type { ColdFacts, ColdTrouble } from "./cold/facts.ts";
 import type { ColdWork } from "./cold/work.ts";
 import type { Journal } from "../storage/journal/mod.ts";
-import type { StreamKey } from "../stream/mod.ts";
 import type { Stalled, StalledFollowers } from "./stalled_followers.ts";
 
 /** What a leader knows about another member. */

@@ -25,6 +25,8 @@ export const foldQuestion = {
   touch: flag,
   /** Otherwise, only asks how far the fold is. */
   wantsState: flag,
+  /** Asks for the state of a compacted stream as changes, as the fold has it. */
+  wantsChanges: optional(flag),
 };
 
 const failure = record({ position: whole, reason: text, detail: text });

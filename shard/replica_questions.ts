@@ -91,6 +91,7 @@ const readRequest = {
   within: optional(flag),
   measures: optional(flag),
   beginning: optional(flag),
+  compacts: optional(flag),
   touch: flag,
   refers: optional(flag),
 };

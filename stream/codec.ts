@@ -25,6 +25,7 @@
  * | 6 | Group 0 has a table of the cluster's nodes, and of those that have each group. Groups learn of a bucket with its first stream there, and not when it is created. They only know those streams that a subscription names whose paths belong to them. Streams remember their inputs. A subscription can have several leases, and give up events. Old messages of a stream are deleted at a limit. |
  * | 7 | Workers can say that they begin to process events. From then on, other leases only count once for an event. A producer can replace an open stream. |
  * | 8 | Subscriptions count the events that are given up now, instead of all that ever were, and remember since when something fails. A lease can go on to the next stream of its group. |
+ * | 9 | A fold can compact a stream. |
  *
  * @module
  */
@@ -32,11 +33,12 @@
 import { CborWriter } from "./cbor.ts";
 import { type AppendStream, type Command, type CommandKind, COMMANDS } from "./commands.ts";
 import { HeaderReader, malformed } from "./fields.ts";
+import { COMPACTING_FOLD } from "./folds.ts";
 import { rowBytesOf, writeLengths } from "./message_ends.ts";
 import type { Body, Slab } from "./types.ts";
 
 /** Newest command version that this release supports. */
-export const COMMAND_VERSION = 8;
+export const COMMAND_VERSION = 9;
 
 /** Oldest supported command version. All commands except `use_version` are encoded with it. */
 export const COMMAND_VERSION_FIRST = 1;
@@ -56,6 +58,11 @@ function isNewIn8(command: Command): boolean {
   return command.type === "ack" && (command.turn !== undefined || command.next === true);
 }
 
+function isNewIn9(command: Command): boolean {
+  return (command.type === "fold" || command.type === "fold_bucket") &&
+    command.settings?.fold === COMPACTING_FOLD;
+}
+
 /** Commands about streams that workers get, and events that fail. They do something else since then. */
 function changedIn8(command: Command): boolean {
   return ["offer", "give_up", "retry"].includes(command.type) || isNewIn8(command) ||
@@ -65,6 +72,7 @@ function changedIn8(command: Command): boolean {
 
 /** Returns the lowest command version whose rules support everything in a command. */
 export function versionFor(command: Command): number {
+  if (isNewIn9(command)) return 9;
   if (changedIn8(command)) return 8;
   if (isNewIn7(command)) return 7;
   if (command.type === "append") {
@@ -78,6 +86,7 @@ export function versionFor(command: Command): number {
 
 /** Returns the command version before which a log must not contain a command. */
 export function sinceOf(command: Command): number {
+  if (isNewIn9(command)) return 9;
   if (isNewIn8(command)) return 8;
   if (isNewIn7(command)) return 7;
   const isNew = (command.type === "append" && command.input !== undefined) ||

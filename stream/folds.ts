@@ -25,6 +25,9 @@ import type { Body } from "./types.ts";
  */
 export const MODULE_BYTES_MAX = 64 * 1024 * 1024;
 
+/** The name that `state-protocol` with `compact` is stored with. Since command version 9. */
+export const COMPACTING_FOLD = "state-protocol/compact";
+
 /** See {@linkcode storeAfter}. */
 const LARGE_STATE_BYTES = 1024 * 1024;
 
@@ -77,6 +80,12 @@ export class FoldTable {
     if (found?.settings === undefined || !takes(found.settings, stream)) return undefined;
     // Folds of streams have even versions.
     return { version: 2 * found.version + 1, settings: found.settings };
+  }
+
+  /** Whether a read of a stream from its beginning gets its rows instead of its messages. */
+  compacts(stream: Stream | undefined): stream is Stream {
+    if (!this.any || stream === undefined || stream.softDeleted || stream.tail === 0) return false;
+    return this.of(stream)?.settings.fold === COMPACTING_FOLD;
   }
 
   /** Updates `due` and `failed`. Call this after changes to the stream or its fold. */

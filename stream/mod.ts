@@ -185,3 +185,4 @@ export type { PackedRanges } from "./packed_ranges.ts";
 export { copySlices, newSlab, SLAB_BYTES, type SlabAllocator, sliceOf } from "./log.ts";
 export { GroupState, type ListedStream, type MovedPath } from "./state.ts";
 export { compareUtf8 } from "./text.ts";
+export { COMPACTING_FOLD } from "./folds.ts";

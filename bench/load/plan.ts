@@ -328,3 +328,21 @@ export interface PoliteResult {
   refused: number;
   greedyPerSecond: number;
 }
+
+/** For `rows.ts`. */
+export interface RowsPlan extends Place {
+  rows: number;
+  changes: number;
+  compact: boolean;
+}
+
+/** What `rows.ts` has measured until the client had all rows. */
+export interface RowsResult {
+  ms: number;
+  requests: number;
+  bytes: number;
+  /** Bytes of the last change of each row. */
+  needed: number;
+  /** The server's time for each further read of these rows. */
+  cpuMicros: number;
+}

@@ -32,7 +32,10 @@ export function FoldFacts(
     <>
       <h2>Fold</h2>
       <dl class="facts">
-        <Fact name="Function">{fold.builtin ?? fold.module}</Fact>
+        <Fact name="Function">
+          {fold.builtin ?? fold.module}
+          {fold.compact ? ", compacts the stream" : ""}
+        </Fact>
         <Fact name="Folded">
           {lag_bytes === 0 ? "All messages" : `All but the last ${formatBytes(lag_bytes)}`}
         </Fact>

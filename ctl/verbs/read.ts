@@ -62,6 +62,10 @@ async function print(
     await screen.settle();
     await machine.stdout.write(bytes);
   };
+  // A compacted stream would begin with its rows, which nobody has appended like that.
+  const isCompacted = start === "-1" && since === undefined &&
+    (await stream.fold.info({ signal }))?.compact;
+  if (isCompacted) since = new Date(0).toISOString();
   const place = since === undefined ? { from: start, incarnation } : { since };
   const reader = stream.open({ ...place, live: signal !== undefined, signal });
   try {

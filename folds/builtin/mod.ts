@@ -12,6 +12,7 @@ import { Buffer } from "node:buffer";
 import { Recent } from "../../io/recent.ts";
 import type { Reducer } from "../reducer.ts";
 import type { BuiltinFold } from "../types.ts";
+import { CompactedChanges } from "./compacted_changes.ts";
 import { JsonMergePatch } from "./json_merge_patch.ts";
 import { LatestByKey } from "./latest_by_key.ts";
 import { StateProtocol } from "./state_protocol.ts";
@@ -55,6 +56,8 @@ export class Builtins {
         return new LatestByKey(state);
       case "state-protocol":
         return new StateProtocol(state);
+      case "state-protocol/compact":
+        return new CompactedChanges(state);
       case "totals-by-key":
         return new TotalsByKey(state);
       case "yjs":

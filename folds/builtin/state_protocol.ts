@@ -1,14 +1,13 @@
 import { FoldError } from "../reducer.ts";
+import { compactedChanges } from "./compacted_changes.ts";
 import { ObjectChanges } from "./json_changes.ts";
 import { JsonReducer } from "./json_reducer.ts";
-import { eachMember, endOfValue, isObject, keyText } from "./json_text.ts";
-
-/** Operations that set a value. */
-const SETS: ReadonlySet<string | undefined> = new Set(['"insert"', '"update"', '"upsert"']);
+import { isObject } from "./json_text.ts";
+import { readMessage } from "./state_messages.ts";
 
 /**
- * `state-protocol`: messages of the Durable Streams State Protocol, as `@durable-streams/state` writes
- * them. The state is an object with the values of each type by their keys: `{"user":{"1":{…}}}`.
+ * `state-protocol`: the state is an object with the values of each type by their keys:
+ * `{"user":{"1":{…}}}`. It can also begin with the state of `compacted_changes.ts`.
  *
  * Other messages are skipped, as in `latest-by-key`.
  */
@@ -18,38 +17,24 @@ export class StateProtocol extends JsonReducer {
   constructor(state: Uint8Array) {
     super(state);
     if (isObject(this.before, 0)) return;
-    throw new FoldError("invalid_state", "the state isn't a JSON object");
+    const compacted = compactedChanges(this.before);
+    if (compacted === undefined) {
+      throw new FoldError("invalid_state", "the state isn't a JSON object");
+    }
+    for (const change of compacted.changes) this.take(change);
   }
 
   protected take(text: string): boolean {
-    const { type, key, value, headers = "" } = membersOf(text);
-    const { operation, control } = membersOf(headers);
-    if (control !== undefined) {
-      if (control === '"reset"') this.#types = new ObjectChanges(true);
-      // The others only say which messages belong together.
-      return true;
-    }
-    if (!type?.startsWith('"') || !key?.startsWith('"')) return false;
-    if (operation === '"delete"') this.#types.objectAt(keyText(type)).delete(keyText(key));
-    else if (value === undefined || !SETS.has(operation)) return false;
-    else this.#types.objectAt(keyText(type)).set(keyText(key), value);
+    const message = readMessage(text);
+    if (message === "reset") this.#types = new ObjectChanges(true);
+    if (typeof message !== "object") return message !== undefined;
+    const { type, key, value } = message;
+    if (value === undefined) this.#types.objectAt(type).delete(key);
+    else this.#types.objectAt(type).set(key, value);
     return true;
   }
 
   protected write(): string {
     return this.#types.write(this.before, 0);
   }
-}
-
-/** The members of an object as JSON text. Empty if the text is no object. */
-function membersOf(text: string): Readonly<Record<string, string | undefined>> {
-  const members: Record<string, string> = Object.create(null);
-  if (isObject(text, 0)) {
-    eachMember(text, 0, (name, start) => {
-      const end = endOfValue(text, start);
-      members[name.slice(1, -1)] = text.slice(start, end);
-      return end;
-    });
-  }
-  return members;
 }

@@ -25,6 +25,7 @@ import { mayRead } from "./rights.ts";
 import { StreamSet } from "./stream_set.ts";
 import { EventWriter, type Outlet } from "./writer.ts";
 import type { Usage } from "../limits/usage.ts";
+import { readBeginning } from "../compacted.ts";
 
 /** How often to look for a stream that doesn't exist. */
 const LOOK_AGAIN_MS = 2_000;
@@ -321,7 +322,10 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
     // The oldest messages may have been deleted.
     const from: ReadFrom = position === 0 ? "start" : position;
     const asked = { key, from, maxBytes: LINE_BYTES, incarnation, touch: false };
-    const answer = await this.#context.streams.read(asked);
+    const answer =
+      await (position === 0
+        ? readBeginning(this.#context, asked)
+        : this.#context.streams.read(asked));
     if (this.#isOver || stream.feed !== feed || stream.position !== position) return;
     if (!("plan" in answer)) return this.#fail(stream, answer);
     const { plan } = answer;
@@ -330,8 +334,8 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
     }
     const { facts, next: to } = plan;
     const closed = plan.upToDate && facts.closed;
-    if (to > plan.from) {
-      const bytes = joinSlices(plan.slices);
+    const bytes = joinSlices(plan.slices);
+    if (bytes.length > 0) {
       this.#send(stream, feed, dataEvent({ name, facts, to, closed }, bytes), to, closed);
     } else if (closed) {
       const offset = placeText(facts, to);

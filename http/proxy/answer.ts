@@ -4,7 +4,8 @@ import { type Reply, respond, respondError, respondFailure } from "../answer.ts"
 import type { HttpContext } from "../context.ts";
 import { remove as removeStream } from "../create.ts";
 import type { Exchange } from "../exchange.ts";
-import { head, read as readStream } from "../read.ts";
+import { head } from "../head.ts";
+import { read as readStream } from "../read.ts";
 import { admit, checkSignature, paramsOf } from "./access.ts";
 import { fieldsOf, forPages } from "./fields.ts";
 import { refuse } from "./refusals.ts";

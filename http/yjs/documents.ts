@@ -27,7 +27,8 @@ import { create } from "../create.ts";
 import type { Exchange } from "../exchange.ts";
 import { findFold, type Found, stateHeaders, STORE_EVERY } from "../folds.ts";
 import { offsetText } from "../offsets.ts";
-import { head, matches, read } from "../read.ts";
+import { head } from "../head.ts";
+import { matches, read } from "../read.ts";
 import { incarnationOf } from "../read_request.ts";
 
 /** Asks for the URL of the snapshot. */
@@ -63,7 +64,7 @@ export async function createDocument(
 
 /** If this fails, the document works, but opens slower. The next provider tries again. */
 async function addFold({ folds }: HttpContext, key: string): Promise<void> {
-  const found = await folds.state(key, undefined, false, false);
+  const found = await folds.state({ key, wantsState: false, touch: false });
   if ("unavailable" in found || found.refused !== "fold_not_found") return;
   await folds.change(key, undefined, { fold: "yjs", storeEvery: STORE_EVERY, trims: false });
 }

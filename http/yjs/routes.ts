@@ -9,7 +9,7 @@ import {
 } from "../action.ts";
 import { remove } from "../create.ts";
 import { OPERATION } from "../exchange.ts";
-import { head } from "../read.ts";
+import { head } from "../head.ts";
 import { answerAwareness } from "./awareness.ts";
 import { appendUpdates, createDocument, readDocument } from "./documents.ts";
 

@@ -9,6 +9,7 @@ import {
   type Shard,
 } from "../../shard/mod.ts";
 import {
+  COMPACTING_FOLD,
   factsOf,
   foldedTo,
   type ObjectName,
@@ -91,7 +92,7 @@ export class FoldedStreams {
     if ("ok" in read) return { refused: "stream_not_found" };
     if ("refused" in read) return { refused: read.refused, facts: read.facts };
     const { facts } = read.plan;
-    const { clock } = this.#options;
+    const { clock, folder } = this.#options;
     const untilMs = clock.monotonicMs() + ANSWER_MS;
     for (;;) {
       // It was deleted in the meantime, and there may be another one.
@@ -108,7 +109,10 @@ export class FoldedStreams {
       if (isWhole || clock.monotonicMs() >= untilMs) {
         if (isWhole) this.#known.set(key, known, clock.monotonicMs());
         const isBucket = stream.rare?.fold === undefined;
-        const state = isWhole && wantsState ? known.state : undefined;
+        let state = isWhole && wantsState ? known.state : undefined;
+        if (state !== undefined && settings.fold === COMPACTING_FOLD && !question.wantsChanges) {
+          ({ state } = await folder.fold({ fold: "state-protocol", state, messages: [] }));
+        }
         return {
           facts,
           folded: { settings, version, origin, isBucket, position, isWhole, failure, state },

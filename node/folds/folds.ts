@@ -6,9 +6,10 @@ import {
 } from "../../folds/mod.ts";
 import type { Answer, Unavailable } from "../../group/mod.ts";
 import type { Clock } from "../../io/mod.ts";
-import { type FoldedState, type GroupAccess, groupOf } from "../../shard/mod.ts";
+import { type FoldedState, type FoldQuestion, type GroupAccess, groupOf } from "../../shard/mod.ts";
 import {
   type Command,
+  COMPACTING_FOLD,
   type FoldSettings,
   sliceOf,
   type StreamKey,
@@ -103,15 +104,10 @@ export class Folds {
   }
 
   /** The state of a stream, or how far its fold is. It may have to be asked for again. */
-  async state(
-    key: StreamKey,
-    incarnation: string | undefined,
-    wantsState: boolean,
-    touch: boolean,
-  ): Promise<FoldedState | Unavailable> {
-    const group = await this.#groupOf(key);
+  async state(question: FoldQuestion): Promise<FoldedState | Unavailable> {
+    const group = await this.#groupOf(question.key);
     if (typeof group !== "number") return group;
-    return await this.#access.ask(group, "state", { key, incarnation, wantsState, touch });
+    return await this.#access.ask(group, "state", question);
   }
 
   /** If there is no stream, its home group knows whether there was one. */
@@ -148,10 +144,22 @@ export class Folds {
 export function settingsOf({ fold, storeEvery, trims }: FoldRequest): FoldSettings {
   if (typeof fold === "string") {
     const takes = fold === "yjs" ? "bytes" : "json";
-    return { fold, contentType: BUILTIN_FOLDS[fold], takes, storeEvery, trims };
+    return {
+      fold,
+      contentType: BUILTIN_FOLDS[fold === COMPACTING_FOLD ? "state-protocol" : fold],
+      takes,
+      storeEvery,
+      trims,
+    };
   }
   const { module: { digest }, contentType } = fold;
   return { fold: digest, contentType, takes: "all", storeEvery, trims };
+}
+
+/** The name that clients know a built-in fold by, and whether it compacts; undefined for a module. */
+export function builtinOf({ fold }: FoldSettings): { builtin: string; compact?: true } | undefined {
+  if (fold === COMPACTING_FOLD) return { builtin: "state-protocol", compact: true };
+  return fold in BUILTIN_FOLDS ? { builtin: fold } : undefined;
 }
 
 function how(request: FoldRequest | undefined) {

@@ -4,12 +4,12 @@
  * @module
  */
 
-import { BUILTIN_FOLDS } from "../../folds/mod.ts";
 import type { Unavailable } from "../../group/mod.ts";
 import { bucketOf, type FoldList, type FoldStatus, formatOffset } from "../../protocol/mod.ts";
 import type { AnswerTo, GroupAccess } from "../../shard/mod.ts";
 import { compareUtf8, type FoldSettings } from "../../stream/mod.ts";
 import { askAll } from "../cluster.ts";
+import { builtinOf } from "./folds.ts";
 
 /** Most folds in a list. */
 const LISTED_MAX = 1_000;
@@ -59,11 +59,12 @@ function statusOf({ key, settings, isBucket, lag, isDue, failure }: FoldedStream
   };
 }
 
-function settingsOf({ fold, storeEvery, trims }: FoldSettings) {
-  const isBuiltin = fold in BUILTIN_FOLDS;
+function settingsOf(settings: FoldSettings) {
+  const { fold, storeEvery, trims } = settings;
+  const builtin = builtinOf(settings);
   return {
-    builtin: isBuiltin ? fold : null,
-    module: isBuiltin ? null : fold,
+    ...builtin ?? { builtin: null },
+    module: builtin === undefined ? fold : null,
     snapshot_every: storeEvery,
     trim: trims,
   };

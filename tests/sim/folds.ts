@@ -152,7 +152,7 @@ export class Folding {
     const answer = await insist(
       this.#world,
       random,
-      ({ folds }) => folds.state(key, undefined, true, false),
+      ({ folds }) => folds.state({ key, wantsState: true, touch: false }),
     );
     const { refused, facts, folded } = answer;
     this.#world.trace.line(`${key} has a state -> ${brief({ refused, folded: folded?.position })}`);

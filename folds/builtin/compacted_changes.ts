@@ -1,0 +1,139 @@
+/**
+ * `state-protocol` with `compact`: the state is the shortest list of changes that leaves the official
+ * clients with the same rows, in the same order, as all messages do.
+ *
+ * It is a JSON array. The first element says whether any message was skipped, and the changes follow:
+ * `[false,{"type":"user","key":"1","value":{…},"headers":{"operation":"insert"}}]`.
+ *
+ * @module
+ */
+
+import { FoldError, type Reducer } from "../reducer.ts";
+import { isObject, jsonText, keyText } from "./json_text.ts";
+import { elementsOf, membersOf, readMessage, type RowChange } from "./state_messages.ts";
+
+/**
+ * A client can wait for a transaction that it has sent before its first read. So this many changes with
+ * a `txid` stay after they were replaced, as deletes.
+ */
+const TRANSACTIONS_MAX = 64;
+const BEGINNING = /^\[(true|false)[,\]]/;
+
+/** A change that stays. */
+interface Entry {
+  change: RowChange;
+  /**
+   * Fields of earlier values that the last one lacks, as an object. TanStack DB keeps them, while
+   * `MaterializedState` replaces the value, so such a row needs two changes.
+   */
+  earlier: string | undefined;
+  /** As it is written; undefined until then. */
+  text: string | undefined;
+}
+
+/** The parts of a state, which is JSON text; undefined if it isn't one of this fold. */
+export function compactedChanges(
+  state: string,
+): { readonly hasSkipped: boolean; readonly changes: Iterable<string> } | undefined {
+  const [, flag] = BEGINNING.exec(state) ?? [];
+  if (flag === undefined) return undefined;
+  return { hasSkipped: flag === "true", changes: elementsOf(state).drop(1) };
+}
+
+/** The changes in a state as a JSON stream stores them, each with a comma after it. */
+export function storedChanges(state: Uint8Array): { hasSkipped: boolean; stored: Uint8Array } {
+  const hasSkipped = state[1] === "t".charCodeAt(0);
+  const stored = state.slice(`[${hasSkipped},`.length);
+  if (stored.length > 0) stored[stored.length - 1] = ",".charCodeAt(0);
+  return { hasSkipped, stored };
+}
+
+/** Folds messages into the changes that are still needed. */
+export class CompactedChanges implements Reducer {
+  readonly isReusable = true;
+  /** In the order of the changes. */
+  readonly #entries = new Set<Entry>();
+  /** The entries of the rows that exist, by type and key. */
+  readonly #rows = new Map<string, Entry>();
+  #hasSkipped = false;
+
+  /** @param state one of this fold, or of `state-protocol` without `compact` */
+  constructor(state: Uint8Array) {
+    const text = state.length === 0 ? "{}" : jsonText(state) ?? "";
+    const compacted = compactedChanges(text);
+    if (compacted !== undefined) {
+      for (const change of compacted.changes) this.#take(change);
+      this.#hasSkipped = compacted.hasSkipped;
+    } else if (isObject(text, 0)) {
+      for (const [type, rows = ""] of Object.entries(membersOf(text))) {
+        for (const [key, value] of Object.entries(membersOf(rows))) {
+          this.#apply({ type: keyText(type), key: keyText(key), value, headers: "{}" });
+        }
+      }
+    } else throw new FoldError("invalid_state", "the state isn't a JSON object");
+  }
+
+  fold(message: Uint8Array): boolean {
+    return this.#take(jsonText(message) ?? "");
+  }
+
+  state(): Uint8Array {
+    const replaced = [...this.#entries].filter(({ change }) => change.value === undefined);
+    for (const entry of replaced.slice(0, -TRANSACTIONS_MAX)) this.#entries.delete(entry);
+    const texts = Array.from(this.#entries, (entry) => entry.text ??= write(entry));
+    return new TextEncoder().encode(`[${[this.#hasSkipped, ...texts].join()}]`);
+  }
+
+  #take(text: string): boolean {
+    const message = readMessage(text);
+    if (message === "reset") {
+      for (const row of this.#rows.values()) this.#replace(row);
+      this.#rows.clear();
+    } else if (typeof message === "object") this.#apply(message);
+    this.#hasSkipped ||= message === undefined;
+    return message !== undefined;
+  }
+
+  #apply(change: RowChange): void {
+    const name = change.type + change.key;
+    const old = this.#rows.get(name);
+    const earlier = old && change.value && lacking(change.value, old);
+    if (old !== undefined) this.#replace(old);
+    const entry = { change, earlier, text: undefined };
+    if (change.value === undefined) this.#rows.delete(name);
+    else this.#rows.set(name, entry);
+    if (change.value !== undefined || hasTransaction(change)) this.#entries.add(entry);
+  }
+
+  #replace(entry: Entry): void {
+    if (!hasTransaction(entry.change)) return void this.#entries.delete(entry);
+    entry.change = { ...entry.change, value: undefined };
+    entry.earlier = entry.text = undefined;
+  }
+}
+
+function hasTransaction({ headers }: RowChange): boolean {
+  return headers.includes('"txid"');
+}
+
+/** The fields of a row that a new value lacks, as an object; undefined if there are none. */
+function lacking(value: string, { change, earlier = "" }: Entry): string | undefined {
+  if (!isObject(value, 0)) return undefined;
+  const fields = membersOf(value);
+  const all = Object.entries({ ...membersOf(earlier), ...membersOf(change.value ?? "") });
+  const left = all.filter(([name]) => fields[name] === undefined);
+  return left.length === 0 ? undefined : objectOf(left);
+}
+
+function write({ change: { type, key, value, headers }, earlier }: Entry): string {
+  const row = `{"type":${type},"key":${key}`;
+  const operation = value === undefined ? "delete" : earlier === undefined ? "insert" : "update";
+  const all = objectOf(Object.entries({ ...membersOf(headers), '"operation"': `"${operation}"` }));
+  const last = `${row}${value === undefined ? "" : `,"value":${value}`},"headers":${all}}`;
+  if (earlier === undefined) return last;
+  return `${row},"value":${earlier},"headers":{"operation":"insert"}},${last}`;
+}
+
+function objectOf(members: readonly (readonly [string, string | undefined])[]): string {
+  return `{${members.map(([name, value]) => `${name}:${value}`).join()}}`;
+}
