@@ -127,6 +127,7 @@ export function createDurableFetch(
         const init = { method: "POST", headers, body, signal };
         const response = await fetch(`${urls[node]}/v1/proxy`, init);
         if (response.status !== 503 || isLast) return response;
+        await response.body?.cancel();
       } catch (reason) {
         if (signal.aborted || isLast) throw reason;
       }
@@ -253,7 +254,10 @@ export function createDurableFetch(
     if (joined) return new Response(null, { status: 204 });
     let answer = await ask(request, body, interrupted);
     // The token can't replace anything.
-    if (interrupted && answer.status === 403) answer = await ask(request, body, undefined);
+    if (interrupted && answer.status === 403) {
+      await answer.body?.cancel();
+      answer = await ask(request, body, undefined);
+    }
     const { status, headers } = answer;
     const upstreamStatus = Number(headers.get("upstream-status"));
     if (upstreamStatus) return new Response(answer.body, { status: upstreamStatus, headers });
