@@ -4,7 +4,7 @@ import { Buffer } from "node:buffer";
 import type { Connection } from "../io/mod.ts";
 import { SimNetwork } from "../tests/sim/network.ts";
 import { PEER_PROTOCOL_VERSION } from "./bounds.ts";
-import { Refusal } from "./compatibility.ts";
+import { PROTOCOLS, Refusal } from "./compatibility.ts";
 import {
   CHALLENGE_BYTES,
   decodeHello,
@@ -219,9 +219,9 @@ Deno.test("a hello is refused if it is too long or has another version", async (
   const rows: [at: number, value: number, said: string][] = [
     [
       8,
-      9,
-      "speaks version 9 of the peer protocol, but this node speaks versions 3 to 8; upgrade this " +
-      "node (you can't skip releases while the cluster runs)",
+      99,
+      `speaks version 99 of the peer protocol, but this node speaks versions 3 to ${PROTOCOLS.max}; ` +
+      "upgrade this node (you can't skip releases while the cluster runs)",
     ],
     [11, 255, "sent a handshake message that is too long"],
     [10, hello.length - HELLO_HEADER_BYTES - 1, "sent a malformed handshake message"],
