@@ -22,6 +22,15 @@ import type {
 } from "./types.ts";
 
 /**
+ * A network that loses large packets lets handshakes pass, and then a connection hangs at its first
+ * longer message. So a link is unstable if this many connections in a row ended soon, although the next
+ * one could be made at once.
+ */
+const BREAKS_MIN = 3;
+const STABLE_MS = 20_000;
+const AT_ONCE_MS = 500;
+
+/**
  * The connection to a peer. Connects again and again, with growing pauses, and sends this node's
  * messages and calls.
  */
@@ -41,6 +50,10 @@ export class Link implements SessionOwner {
   /** Number of the current attempt. Results of earlier ones are ignored. */
   #attempt = 0;
   #upSinceMs = 0;
+  #dialledMs = 0;
+  /** Whether the last connection has ended, and the current attempt is the first since then. */
+  #hasBroken = false;
+  #breaks = 0;
   #closed = false;
 
   /** @param onChange called when the peer connects, disconnects or changes its state */
@@ -58,6 +71,15 @@ export class Link implements SessionOwner {
 
   get session(): Session | undefined {
     return this.#session;
+  }
+
+  /** Whether connections break again and again, although the peer runs and can be reached. */
+  get isUnstable(): boolean {
+    return this.#breaks >= BREAKS_MIN && !this.#isLong;
+  }
+
+  get #isLong(): boolean {
+    return this.#context.clock.monotonicMs() - this.#upSinceMs >= STABLE_MS;
   }
 
   /** Starts to connect. Call this once. */
@@ -127,6 +149,8 @@ export class Link implements SessionOwner {
     this.#calls = new Calls(clock);
     calls.fail();
     if (this.#closed) return;
+    if (this.#isLong) this.#breaks = 0;
+    this.#hasBroken = true;
     log(`the connection to ${this.#name} is lost: ${messageOf(reason)}`, "warn");
     if (clock.monotonicMs() - this.#upSinceMs >= BACKOFF_MS_MAX) this.#pauseMs = BACKOFF_MS_MIN;
     this.#pause();
@@ -137,6 +161,7 @@ export class Link implements SessionOwner {
     const { clock, network } = this.#context;
     const attempt = ++this.#attempt;
     this.#isPausing = false;
+    this.#dialledMs = clock.monotonicMs();
     this.#timer = clock.setTimer(HANDSHAKE_MS_MAX, () => this.#giveUp(attempt));
     network.connect(this.#address).then((connection) => {
       if (attempt !== this.#attempt) return connection.close();
@@ -166,6 +191,8 @@ export class Link implements SessionOwner {
     const { clock, problems, log, onSeen, self } = this.#context;
     this.#session = session;
     this.#upSinceMs = clock.monotonicMs();
+    const isAtOnce = this.#hasBroken && this.#upSinceMs - this.#dialledMs < AT_ONCE_MS;
+    this.#breaks = isAtOnce ? this.#breaks + 1 : 0;
     problems.settle(this.#name);
     log(`connected to ${this.#name}`);
     session.start(self);
@@ -190,6 +217,8 @@ export class Link implements SessionOwner {
   #failed(attempt: number, kind: string, detail: string): void {
     if (attempt !== this.#attempt) return;
     this.#attempt++;
+    this.#hasBroken = false;
+    this.#breaks = 0;
     this.#timer?.cancel();
     this.#dialling?.close();
     this.#dialling = undefined;

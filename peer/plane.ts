@@ -191,9 +191,10 @@ export class PeerPlane {
   /** State of all peers, for operators. */
   report(): PeerReport[] {
     const { problems } = this.#context;
-    return Array.from(this.#links, ([nodeId, { info }]) => ({
+    return Array.from(this.#links, ([nodeId, { info, isUnstable }]) => ({
       nodeId,
       connected: info !== undefined,
+      ...isUnstable && { isUnstable },
       wallOffsetMs: info?.wallOffsetMs,
       problem: problems.current(`node ${nodeId}`),
       copyAt: this.#copyOf(nodeId),

@@ -86,6 +86,8 @@ export interface CallFailed {
 export interface PeerReport {
   readonly nodeId: number;
   readonly connected: boolean;
+  /** Set if connections break again and again, although it runs and can be reached. */
+  readonly isUnstable?: true | undefined;
   /** How far its wall clock is ahead of this node's, in ms; undefined without a connection. */
   readonly wallOffsetMs: number | undefined;
   /** Its current problem. The text is the end of a sentence that begins with the node. */

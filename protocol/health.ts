@@ -20,7 +20,7 @@ import {
 } from "./health_commands.ts";
 import { count, groupsOf, type GroupState, type VoterState } from "./health_groups.ts";
 import { growthOf } from "./health_growth.ts";
-import { areSpare, brokenLinks } from "./health_links.ts";
+import { areSpare, brokenLinks, haveQuorums, unstableLinks } from "./health_links.ts";
 import { disks, has, is, named, utc, writes } from "./health_words.ts";
 
 /** Health of a cluster. */
@@ -92,7 +92,8 @@ const BACKUP = /--recover latest to begin with the backup of (.*?)(?:, or |$)/;
 export function healthOf(cluster: ClusterState): Health {
   const groups = groupsOf(cluster);
   if (groups.length === 0) return withoutGroups(cluster);
-  return confirmedLost(cluster) ?? stopped(cluster, groups) ?? weakened(cluster, groups) ??
+  return confirmedLost(cluster) ?? unstable(cluster, groups) ?? stopped(cluster, groups) ??
+    weakened(cluster, groups) ??
     working(cluster);
 }
 
@@ -195,6 +196,28 @@ function confirmedLost(cluster: ClusterState): Health | undefined {
     } ` +
     "will be missing.";
   return say("confirmed_lost", sentence, ids, recoverCommands(cluster, [], source));
+}
+
+/** Which connections break again and again. Their nodes would seem to be down every few seconds. */
+function unstable({ nodes }: ClusterState, groups: readonly GroupState[]): Health | undefined {
+  const pairs = unstableLinks(nodes);
+  if (pairs.length === 0) return undefined;
+  const ids = [...new Set(pairs.flat())].sort((one, other) => one - other);
+  const running = groups.map(({ voters, quorum }) => ({
+    quorum,
+    voters: voters.map(({ id, state }) => ({ id, state: ids.includes(id) ? "up" : state })),
+  }));
+  // A node that gets no long answers from any other one can't know more about them.
+  const isBlind = nodes.filter(({ metrics }) => metrics).length === 1;
+  const goesOn = !isBlind && haveQuorums(pairs, running);
+  const effect = !goesOn
+    ? "Writes stop again and again"
+    : areSpare(pairs, running)
+    ? "Writes go on, but not all is well"
+    : "Writes go on, but another failure stops them";
+  const sentence = `${effect}: connections between ${named(ids)} break soon after they are made. ` +
+    "Check the MTU of the network, which may lose large packets.";
+  return say(goesOn ? "node_down" : "majority_down", sentence, ids);
 }
 
 /** Why some or all groups accept no writes; undefined if all do. */

@@ -13,6 +13,8 @@ interface Reporter {
   readonly metrics: Pick<NodeMetrics, "peers"> | undefined;
 }
 
+type Peer = NonNullable<NonNullable<NodeMetrics["peers"]>["nodes"]>[string];
+
 /** The voters of a group, and how many it needs. */
 interface Voters {
   readonly voters: readonly { readonly id: number; readonly state: string }[];
@@ -23,33 +25,46 @@ interface Voters {
 type Pair = readonly [number, number];
 
 /** All broken connections between voters that work. */
-export function brokenLinks(
-  nodes: readonly Reporter[],
-  groups: readonly Voters[],
-): readonly Pair[] {
+export function brokenLinks(nodes: readonly Reporter[], groups: readonly Voters[]): Pair[] {
   const running = new Set(groups.flatMap(({ voters }) => workingIn(voters)));
+  return links(nodes, ({ connected }) => !connected)
+    .filter((pair) => pair.every((one) => running.has(one)));
+}
+
+/** Connections that break again and again. */
+export function unstableLinks(nodes: readonly Reporter[]): Pair[] {
+  return links(nodes, ({ unstable }) => unstable === true);
+}
+
+function links(nodes: readonly Reporter[], isWanted: (peer: Peer) => boolean): Pair[] {
   const pairs = new Map<string, Pair>();
   for (const { id, metrics } of nodes) {
-    for (const [other, { connected }] of Object.entries(metrics?.peers?.nodes ?? {})) {
+    for (const [other, peer] of Object.entries(metrics?.peers?.nodes ?? {})) {
       const pair: Pair = [Math.min(id, Number(other)), Math.max(id, Number(other))];
-      if (!connected && pair.every((one) => running.has(one))) pairs.set(pair.join(), pair);
+      if (isWanted(peer)) pairs.set(pair.join(), pair);
     }
   }
-  return [...pairs.values()];
+  return [...pairs.values()].sort(([a, b], [c, d]) => a - c || b - d);
+}
+
+/** Whether each group has a voter that reaches enough others. */
+export function haveQuorums(broken: readonly Pair[], groups: readonly Voters[]): boolean {
+  return groups.every(({ voters, quorum }) => hasQuorum(workingIn(voters), quorum, broken));
+}
+
+function hasQuorum(working: readonly number[], quorum: number, broken: readonly Pair[]): boolean {
+  const isBroken = (one: number, other: number) =>
+    broken.some((pair) => pair.includes(one) && pair.includes(other));
+  return working.some((leader) =>
+    working.filter((id) => id === leader || !isBroken(id, leader)).length >= quorum
+  );
 }
 
 /** Whether each group could go on without any one of its voters. */
 export function areSpare(broken: readonly Pair[], groups: readonly Voters[]): boolean {
-  const isBroken = (one: number, other: number) =>
-    broken.some((pair) => pair.includes(one) && pair.includes(other));
   return groups.every(({ voters, quorum }) => {
     const working = workingIn(voters);
-    return working.every((lost) => {
-      const left = working.filter((id) => id !== lost);
-      return left.some((leader) =>
-        left.filter((id) => id === leader || !isBroken(id, leader)).length >= quorum
-      );
-    });
+    return working.every((lost) => hasQuorum(working.filter((id) => id !== lost), quorum, broken));
   });
 }
 

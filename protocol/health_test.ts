@@ -333,3 +333,22 @@ Deno.test("healthOf() knows of groups that are only on nodes that are down", () 
     "Writes are stopped: nodes 1, 2, 3, 4 and 5 are down. Start them.",
   );
 });
+
+Deno.test("healthOf() says to check the MTU if connections break again and again", () => {
+  const sentenceOf = (...pairs: (readonly [number, number])[]) => {
+    const state = given(THREE);
+    const nodes = state.nodes.map((node): NodeState => {
+      const others = pairs.filter(([from]) => from === node.id)
+        .map(([, to]) => [to, { connected: true, unstable: true }]);
+      const peers = { nodes: Object.fromEntries(others) };
+      return node.metrics ? { ...node, metrics: { ...node.metrics, peers } } : node;
+    });
+    return healthOf({ ...state, nodes }).sentence;
+  };
+  assert.equal(
+    sentenceOf([2, 1]),
+    "Writes go on, but another failure stops them: connections between nodes 1 and 2 break soon " +
+      "after they are made. Check the MTU of the network, which may lose large packets.",
+  );
+  assert.match(sentenceOf([1, 2], [1, 3], [2, 3]), /^Writes stop again and again: .* 1, 2 and 3 /);
+});

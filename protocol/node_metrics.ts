@@ -112,7 +112,9 @@ export interface NodeMetrics {
   }[];
   /** Connections to other nodes. */
   readonly peers?: {
-    readonly nodes?: Readonly<Record<string, { readonly connected: boolean }>>;
+    readonly nodes?: Readonly<
+      Record<string, { readonly connected: boolean; readonly unstable?: true }>
+    >;
   };
   /** The groups that the node has. */
   readonly raft_groups: readonly GroupMetrics[];

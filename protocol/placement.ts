@@ -20,7 +20,7 @@ export interface PlacementReport {
 
 /** Groups that are on their way for the same reason. */
 export interface PlacementMove {
-  /** Such as `copying to node 4, 40 %` or `waiting for node 5`. */
+  /** Such as `copying to node 4, 40 %`, `waiting for node 5` or `no progress for 2 m 0 s, because …`. */
   readonly reason: string;
   readonly groups: number;
 }

@@ -3,7 +3,7 @@ import type { LogLine } from "../io/mod.ts";
 import type { MemberId, RaftStatus } from "../raft/mod.ts";
 import type { DiskPace } from "./disk.ts";
 import { canLead, LEARNER_LAG_ENTRIES_MAX, type LearnersSource, SILENT_MS_MAX } from "./members.ts";
-import { type MoveProgress, Moves, type Place } from "./moves.ts";
+import { type MoveProgress, Moves, type Obstacle, type Place } from "./moves.ts";
 import { type Peers, presentMember } from "./peers.ts";
 import { hasReplaced, nodeOf, replaces } from "../storage/member.ts";
 
@@ -181,6 +181,11 @@ export class LeaderBalancer {
     if (led === undefined || !group.leads || this.#stopped) return "waiting";
     led.place = place;
     return this.#moves.step(group, place, nowMs);
+  }
+
+  /** Why a group doesn't get to its new voters, and for how long; undefined if it does. */
+  obstacleOf(group: number): Obstacle | undefined {
+    return this.#moves.obstacleOf(group);
   }
 
   /**

@@ -12,6 +12,9 @@ const SMALL_BYTES = 256 << 10;
 /** A new replica that has been silent for longer is given up, so that another group can move. */
 const GIVEN_UP_MS = 10_000;
 
+/** A member that has been silent for longer holds a move up. */
+const SILENT_MS = 500;
+
 /** Where a group should be. */
 export interface Place {
   readonly voters: readonly MemberId[];
@@ -33,6 +36,16 @@ export interface Place {
  */
 export type MoveProgress = "arrived" | "waiting" | "copying" | "changing" | "refused";
 
+/** Why a group doesn't get to its new voters. */
+export interface Obstacle {
+  /** On the monotonic clock. */
+  readonly sinceMs: number;
+  /** How long it had lasted at the last step. */
+  readonly ms: number;
+  /** What follows "because". */
+  readonly reason: string;
+}
+
 /**
  * Moves groups that this node leads to other voters, without ever making them weaker. The new
  * replicas are learners until they have everything. Then one joint change swaps old and new ones.
@@ -45,6 +58,7 @@ export class Moves {
   readonly #learners: LearnersSource | undefined;
   /** Groups whose new replicas get data. */
   readonly #copying = new Set<number>();
+  readonly #obstacles = new Map<number, Obstacle>();
 
   /** @param learners tells which learners have all objects; undefined if none can be missing */
   constructor(peers: Peers, learners: LearnersSource | undefined) {
@@ -53,7 +67,44 @@ export class Moves {
   }
 
   /** Takes the next step, if it is time. Call this about every second. */
-  step(
+  step(group: Group, place: Place, nowMs: number): MoveProgress {
+    const progress = this.#step(group, place, nowMs);
+    // A new replica that is given up, and added again, isn't progress.
+    if (progress === "changing") return progress;
+    const reason = progress === "arrived" ? undefined : this.#reason(group, place, progress);
+    const sinceMs = this.#obstacles.get(group.id)?.sinceMs ?? nowMs;
+    if (reason === undefined) this.#obstacles.delete(group.id);
+    else this.#obstacles.set(group.id, { sinceMs, ms: Math.round(nowMs - sinceMs), reason });
+    return progress;
+  }
+
+  /** Undefined if the group gets on, or only waits for its turn. */
+  obstacleOf(group: number): Obstacle | undefined {
+    return this.#obstacles.get(group);
+  }
+
+  #reason(
+    group: Group,
+    { voters, learners = [] }: Place,
+    progress: MoveProgress,
+  ): string | undefined {
+    if (progress === "refused") return "a new node runs an older release";
+    if (!group.versions.isUsed(DROP_VERSION, group)) return "the upgrade isn't finished";
+    const { others } = group.status();
+    for (const member of [...voters, ...learners]) {
+      if (member === group.member) continue;
+      const node = nodeOf(member);
+      const { silentMs = 0 } = others.find(({ id }) => id === member) ?? {};
+      const present = presentMember(this.#peers, node);
+      if (present !== undefined && present !== member) return `node ${node} has lost its data`;
+      if (present === undefined || silentMs > SILENT_MS) {
+        return `node ${nodeOf(group.member)} doesn't reach node ${node}`;
+      }
+      if (this.#peers.peer(node)?.diskLow) return `the disk of node ${node} is almost full`;
+    }
+  }
+
+  #step(
     group: Group,
     { voters: wanted, learners: following = [] }: Place,
     nowMs: number,
@@ -90,6 +141,7 @@ export class Moves {
   /** Forgets a group that this node doesn't lead any more. */
   forget(group: number): void {
     this.#copying.delete(group);
+    this.#obstacles.delete(group);
   }
 
   #begin(

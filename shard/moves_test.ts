@@ -52,6 +52,11 @@ class MovingGroup {
     );
   }
 
+  get obstacle() {
+    const { id, group } = this.shards.leader;
+    return this.#moves.get(id)?.obstacleOf(group.id);
+  }
+
   /** Moves the group while there are appends. */
   async until(nodes: readonly number[], stepsMax = 20): Promise<void> {
     for (let step = 0; step < stepsMax; step++) {
@@ -126,7 +131,11 @@ Deno.test("step() gives up a target that died, and follows other wishes at any p
   }
   assert.equal(learners(), "");
   assert.equal(moving.step([1, 2, 4]), "waiting");
+  const { reason = "", ms = 0 } = moving.obstacle ?? {};
+  assert.match(reason, /^node \d doesn't reach node 4$/);
+  assert.ok(ms >= 9_000);
   await moving.until([1, 2, 5]);
+  assert.equal(moving.obstacle, undefined);
   assert.deepEqual(moving.voters, ["1.a", "2.a", "5.a"]);
   await shards.stop();
 });

@@ -58,6 +58,7 @@ import {
 import { streamFacts } from "./stream_facts.ts";
 import { offeredStream, pendingEvents, progress, subscription } from "./subscriptions.ts";
 import { backupFields, backupStep } from "./cold/group_backups.ts";
+import { MEMBER_QUESTIONS } from "./member_questions.ts";
 import { NODE_QUESTIONS } from "./node_questions.ts";
 import { placeOf, serves } from "./own_replicas.ts";
 import { type Question, toLeader } from "./question.ts";
@@ -268,22 +269,7 @@ export const QUESTIONS = {
       keys: subscriptions.keys,
     }),
   ),
-  /** The group's members, and its leader. */
-  members: toLeader(
-    {},
-    record({ voters: list(text), learners: list(text), leader: text }),
-    (group) => {
-      const { voters, learners } = group.status().membership;
-      return { voters, learners, leader: group.member };
-    },
-  ),
-  /** The table of nodes and groups, in group 0; without its text if `known` is the present version. */
-  placement: toLeader(
-    { known: whole },
-    record({ version: whole, table: optional(text) }),
-    ({ state: { placement: { version, table } } }, { known }) =>
-      version === known ? { version } : { version, table },
-  ),
+  ...MEMBER_QUESTIONS,
   /**
    * Who needs a large body before its command, or the answer to an append that the stream has
    * already. Refuses an append if there is no room for it.

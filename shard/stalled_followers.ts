@@ -27,6 +27,8 @@ export interface Stalled {
   readonly entries: number;
   /** When it last made progress, in ms since the Unix epoch. */
   readonly sinceMs: number;
+  /** How long ago that was. */
+  readonly ms: number;
 }
 
 /**
@@ -62,7 +64,11 @@ export class StalledFollowers {
       const last = this.#lastProgress(follower, lastIndex, before?.get(id), nowMs);
       progress.set(id, last);
       if (nowMs - last.atMs < STALLED_MS) continue;
-      stalled.set(id, { entries: lacking(follower, lastIndex), sinceMs: last.wallMs });
+      stalled.set(id, {
+        entries: lacking(follower, lastIndex),
+        sinceMs: last.wallMs,
+        ms: nowMs - last.atMs,
+      });
     }
     if (progress.size > 0) this.#progress.set(group.id, progress);
     if (stalled.size > 0) this.#stalled.set(group.id, stalled);

@@ -40,7 +40,7 @@ Deno.test("a follower that gets none of the waiting entries has stalled since th
   const sinceMs = clock.wallMs();
   leader.lastIndex += 3;
   assert.equal(await pass(30), undefined);
-  assert.deepEqual(await pass(2), { entries: 3, sinceMs });
+  assert.deepEqual(await pass(2), { entries: 3, sinceMs, ms: 31_000 });
 });
 
 Deno.test("a busy follower always lacks entries, and hasn't stalled", async () => {

@@ -34,7 +34,7 @@ const BUSY: NodeFacts = nodeFacts([
       ...{ id: 1, shard: 1, leader: "1.a", leads: true, commitIndex: 9, appliedIndex: 5 },
       followers: [
         { member: "2.b", match: 9, silentMs: 10, stalled: undefined },
-        { member: "3.c", match: 2, silentMs: 10, stalled: { entries: 7, sinceMs: 1_000 } },
+        { member: "3.c", match: 2, silentMs: 10, stalled: { entries: 7, sinceMs: 1_000, ms: 0 } },
       ],
     }),
     groupFacts({

@@ -15,7 +15,11 @@ export function peersOf({ shards }: Pick<NodeFacts, "shards">): PeerReport[] {
   for (const peer of shards.flatMap(({ peers }) => peers)) {
     const known = peers.get(peer.nodeId);
     const [first, second] = known?.connected ? [known, peer] : [peer, known ?? peer];
-    peers.set(peer.nodeId, { ...first, copyAt: first.copyAt ?? second.copyAt });
+    peers.set(peer.nodeId, {
+      ...second.isUnstable && { isUnstable: true },
+      ...first,
+      copyAt: first.copyAt ?? second.copyAt,
+    });
   }
   return Array.from(peers.values()).sort((one, other) => one.nodeId - other.nodeId);
 }

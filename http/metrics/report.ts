@@ -97,8 +97,9 @@ function peers(facts: NodeFacts): JsonObject {
     mismatched: reports.filter(isMismatched).length,
     copied: reports.filter(({ copyAt }) => copyAt !== undefined).length,
     nodes: Object.fromEntries(
-      reports.map(({ nodeId, connected, problem }) => [nodeId, {
+      reports.map(({ nodeId, connected, isUnstable, problem }) => [nodeId, {
         connected,
+        ...isUnstable && { unstable: true },
         clock_ahead_ms: clocks.get(nodeId) ?? null,
         problem: connected ? null : problem?.problem ?? null,
       }]),

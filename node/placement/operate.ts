@@ -5,7 +5,12 @@
  */
 
 import type { Unavailable } from "../../group/mod.ts";
-import type { PlacedNodeReport, PlacementMove, PlacementReport } from "../../protocol/mod.ts";
+import {
+  duration,
+  type PlacedNodeReport,
+  type PlacementMove,
+  type PlacementReport,
+} from "../../protocol/mod.ts";
 import type { AnswerTo, GroupAccess } from "../../shard/mod.ts";
 import { nodeOf } from "../../storage/member.ts";
 import { askAll, isUnavailable } from "../cluster.ts";
@@ -19,6 +24,9 @@ export interface PlacementFailed {
 
 /** The answer to a change. */
 export type PlacementChanged = PlacementFailed | PlacementRefused | Unavailable | undefined;
+
+/** A shorter delay is normal, for example while a node restarts. */
+const STUCK_MS = 20_000;
 
 type Members = AnswerTo<"members">;
 
@@ -74,7 +82,7 @@ export function movesOf(table: PlacementTable, groups: readonly Members[]): Plac
 }
 
 function reasonOf(
-  { voters, learners }: Members,
+  { voters, learners, obstacle }: Members,
   wanted: readonly number[],
   { nodes, groups: planned }: PlacementTable,
   groups: readonly Members[],
@@ -86,6 +94,13 @@ function reasonOf(
     nodes.some((node) => node.id === id && node.absentSinceMs !== undefined)
   );
   if (absent !== undefined) return `waiting for node ${absent}`;
+  if (obstacle !== undefined && obstacle.ms >= STUCK_MS) {
+    // Groups with the same reason are listed together.
+    const ms = Math.max(
+      ...groups.map((other) => other.obstacle?.reason === obstacle.reason ? other.obstacle.ms : 0),
+    );
+    return `no progress for ${duration(ms)}, because ${obstacle.reason}`;
+  }
   const [first] = coming;
   if (first === undefined) return "leaving other nodes";
   if (!coming.every((id) => has(learners, id))) return "waiting until others have moved";

@@ -28,3 +28,17 @@ Deno.test("movesOf() says what groups wait for, and how far a new node is", () =
     { reason: "leaving other nodes", groups: 1 },
   ]);
 });
+
+Deno.test("movesOf() says for how long groups have made no progress, and why", () => {
+  const nodes = [node(1), node(2), node(3), node(4)];
+  const table = { replicas: 3, replaceAfterMs: 1, nodes, groups: Array(3).fill([1, 2, 4]) };
+  const reason = "node 1 doesn't reach node 4";
+  const groups = [120_000, 90_000, 1_000].map((ms) => ({
+    ...members("123", "4"),
+    obstacle: { ms, reason },
+  }));
+  assert.deepEqual(movesOf(table, groups), [
+    { reason: `no progress for 2 m 0 s, because ${reason}`, groups: 2 },
+    { reason: "copying to node 4, 0 %", groups: 1 },
+  ]);
+});

@@ -53,6 +53,10 @@ export class Link implements AsyncDisposable {
   bytesPerSecond = Infinity;
   /** What all data in a direction has to pass. */
   readonly wires: Readonly<Record<Way, readonly Wire[]>>;
+  /** A connection hangs once more arrives at a time, like in a network that loses large packets. */
+  packetBytesMax = Infinity;
+  /** A connection hangs if this returns true for its first bytes. */
+  blocks: (first: Uint8Array) => boolean = () => false;
   /** Number of accepted connections. */
   accepted = 0;
   readonly #listener: Deno.TcpListener;
@@ -77,6 +81,14 @@ export class Link implements AsyncDisposable {
   /** Listens on a free port. `target` is called for every connection. */
   static open(target: () => Address, wires: Link["wires"] = { out: [], in: [] }): Link {
     return new Link(Deno.listen({ hostname: "127.0.0.1", port: 0 }), target, wires);
+  }
+
+  /** Listens at another address of the loopback interface, on the port of its target. */
+  static before(target: Address, hostname: string): Link {
+    return new Link(Deno.listen({ hostname, port: target.port }), () => target, {
+      out: [],
+      in: [],
+    });
   }
 
   get address(): Address {
@@ -168,7 +180,8 @@ export class Link implements AsyncDisposable {
   async #copy(from: Deno.TcpConn, to: Deno.TcpConn, way: Way): Promise<void> {
     let sent = Promise.resolve();
     let waiting = 0;
-    for (;;) {
+    let hangs = false;
+    for (let isFirst = way === "out";; isFirst = false) {
       // A slow connection transfers small parts regularly. Otherwise, it would look like a blocked
       // one.
       const chunk = new Uint8Array(Math.min(CHUNK_BYTES, Math.ceil(this.bytesPerSecond / 20)));
@@ -177,6 +190,10 @@ export class Link implements AsyncDisposable {
       const passed = this.wires[way].map((wire) => wire.pass(count ?? 0));
       const due = Math.max(performance.now(), ...passed) + this.delayMs;
       const bytes = count === null ? undefined : chunk.subarray(0, count);
+      if (bytes !== undefined) {
+        hangs ||= bytes.length > this.packetBytesMax || (isFirst && this.blocks(bytes));
+        if (hangs) continue;
+      }
       waiting += count ?? 0;
       sent = sent.then(async () => {
         await until(due);
