@@ -308,7 +308,7 @@ function drop({ control, outcome }: Attempt): void {
 /** Returns a successful response of the server, or the error. */
 async function resultOf(
   { attempt, response, reason }: Outcome,
-  { method = "GET", streams, signal }: ServerRequest,
+  { method = "GET", headers, streams, signal }: ServerRequest,
   isSlow: boolean,
 ): Promise<Response | UrsulaError> {
   const { control, isSent } = attempt;
@@ -317,7 +317,9 @@ async function resultOf(
   // The user's function has failed, but not because of the network.
   if (reason && !isSent && !(reason instanceof TypeError)) throw reason;
   let answer = response;
-  if (answer?.ok && isFromServer(answer, method, url)) {
+  // Chromium accepts a response that ends within its headers.
+  const isCut = answer?.ok && !!headers?.["producer-id"] && !offsetOf(answer);
+  if (answer?.ok && !isCut && isFromServer(answer, method, url)) {
     try {
       if (isSlow || streams) answer = watched(answer, control, signal);
       if (streams || !answer.body) return answer;
@@ -348,7 +350,7 @@ async function resultOf(
     : causeOf(reason ?? (isSent ? "no response" : "no token"));
   const isUnknown = isOurs
     ? UNKNOWN.test(error.code)
-    : status >= 500 || (!status && isSent && !NOT_SENT.test(why));
+    : status >= 500 || isCut || (!status && isSent && !NOT_SENT.test(why));
   return new UrsulaError(
     isOurs ? error.code : status ? "unexpected_response" : "unreachable",
     isOurs ? error.message : `${method} ${url}: ${why}`,

@@ -176,6 +176,13 @@ Deno.test("a login page of a network isn't accepted as a response", async () => 
   assert.deepEqual(await stream.append(1), { offset: "2" });
 });
 
+Deno.test("an append is repeated if its response ends within the headers", async () => {
+  // Chromium passes such a response on.
+  const { requests, ursula } = clientOf([found(), new Response(null, { status: 204 }), stored()]);
+  assert.deepEqual(await ursula.stream<number>("a/b").append(1), { offset: "2" });
+  assert.deepEqual(producersOf(requests), ["0.0", "0.0"]);
+});
+
 Deno.test("an append that a redirect has turned into a read isn't stored", async () => {
   const moved = new Response("[]", { headers: { ...JSON_STREAM, etag: '"1"' } });
   Object.defineProperties(moved, { redirected: { value: true }, url: { value: "https://one/" } });
