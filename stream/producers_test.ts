@@ -177,9 +177,9 @@ Deno.test("export() uses the format of earlier releases until command version 2 
 
 Deno.test("import() rejects a state with a newer command version", async () => {
   const state = new GroupState({ group: 3, formation: "f" });
-  state.apply({ type: "use_version", version: 9 }, 1, 1);
+  state.apply({ type: "use_version", version: 99 }, 1, 1);
   await assert.rejects(
     GroupState.import(state.export(), { group: 3, formation: "f", allocate: newSlab }),
-    /uses command version 9, but this version of Ursula reads 1 to 8/,
+    /uses command version 99, but this version of Ursula reads 1 to \d+/,
   );
 });
