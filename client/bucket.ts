@@ -1,4 +1,4 @@
-import { type Connection, toOffset } from "./connection.ts";
+import type { Connection } from "./connection.ts";
 import { type Fold, foldOf } from "./fold.ts";
 import { headersFor, type Retention } from "./retention.ts";
 import type { RequestOptions } from "./stream.ts";
@@ -19,12 +19,36 @@ export interface ListedStream {
   readonly contentType: string;
   /** The end of the stream. */
   readonly offset: string;
+  /** Size of the messages that it keeps. */
+  readonly bytes: number;
   /** Whether the stream accepts no more appends. */
   readonly closed: boolean;
   /** When it was created. */
   readonly createdAt: Date;
   /** When it was last appended to. */
   readonly lastWriteAt: Date;
+}
+
+/** Which streams to delete. */
+export interface DeleteStreamsOptions extends RequestOptions {
+  /** Those whose names in the bucket start with this. `""` means all. */
+  readonly prefix: string;
+  /** Only the stream that has exactly this name. */
+  readonly exact?: boolean;
+  /** Only find them. They are `left` in the result. */
+  readonly dryRun?: boolean;
+  /** Called with the number of deleted streams. */
+  readonly onProgress?: (deleted: number) => void;
+}
+
+/** What was deleted. */
+export interface Deletion {
+  /** Number of deleted streams. */
+  readonly deleted: number;
+  /** Streams that are still there. Without an error, they were created meanwhile. */
+  readonly left: readonly (ListedStream & { readonly error?: Error | undefined })[];
+  /** When the servers will have erased the last copy; undefined without `--erase-interval`. */
+  readonly erasedBy: Date | undefined;
 }
 
 /** A bucket: the first part of a stream's name. */
@@ -45,6 +69,11 @@ export interface Bucket {
    * @throws {UrsulaError} `bucket_not_empty` if it has streams
    */
   delete(options?: RequestOptions): Promise<boolean>;
+  /**
+   * Deletes many streams, also those that are created meanwhile. It goes on after a stream that it
+   * may not delete. If it is interrupted, call it again.
+   */
+  deleteStreams(options: DeleteStreamsOptions): Promise<Deletion>;
   /** Lists its streams, sorted by name. */
   streams(options?: ListOptions): AsyncGenerator<ListedStream, void, void>;
 }
@@ -59,20 +88,10 @@ export function bucketOf(connection: Connection, name: string): Bucket {
     create: ({ signal, ...limits } = {}) =>
       connection.put(path, { headers: headersFor(limits), signal }),
     delete: (options) => connection.remove(path, options),
+    deleteStreams: async (options) =>
+      (await import("./listing.ts")).deleteStreams(connection, name, options),
     async *streams(options = {}) {
-      const { pagesOf } = await import("./listing.ts");
-      for await (const { streams = [] } of pagesOf(connection, listing, options)) {
-        for (const stream of streams) {
-          yield {
-            name: `${name}/${stream.stream_id}`,
-            contentType: stream.content_type,
-            offset: toOffset(stream.tail_offset),
-            closed: stream.status === "Closed",
-            createdAt: new Date(stream.created_at_ms),
-            lastWriteAt: new Date(stream.last_write_at_ms),
-          };
-        }
-      }
+      yield* (await import("./listing.ts")).streamsOf(connection, name, options);
     },
   };
 }

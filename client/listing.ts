@@ -1,14 +1,20 @@
 /**
- * Lists buckets and streams. Programs only load this module when they do so, since few web pages need
+ * Lists buckets and streams, and deletes many streams. Programs only load this module when they do so, since few web pages need
  * it.
  *
  * @module
  */
 
-import type { ListOptions } from "./bucket.ts";
-import type { Connection } from "./connection.ts";
+import type { DeleteStreamsOptions, Deletion, ListedStream, ListOptions } from "./bucket.ts";
+import { type Connection, toOffset } from "./connection.ts";
 import { toBytes } from "./content.ts";
-import { altered } from "./errors.ts";
+import { altered, UrsulaError } from "./errors.ts";
+import { pathsOf } from "./path.ts";
+
+/** How many streams to delete at the same time. More would delay the requests of others. */
+const DELETIONS_MAX = 16;
+/** How often to look for streams that were created meanwhile. */
+const ROUNDS_MAX = 10;
 
 /** A page of a listing. */
 interface ListPage {
@@ -18,6 +24,8 @@ interface ListPage {
     readonly status: "Open" | "Closed";
     readonly content_type: string;
     readonly tail_offset: number;
+    /** Older servers leave it out. */
+    readonly bytes?: number;
     readonly created_at_ms: number;
     readonly last_write_at_ms: number;
   }[];
@@ -46,4 +54,83 @@ export async function* pagesOf(
     yield page;
     cursor = page.next_cursor;
   }
+}
+
+/** Lists the streams of a bucket. */
+export async function* streamsOf(
+  connection: Connection,
+  bucket: string,
+  options: ListOptions,
+): AsyncGenerator<ListedStream, void, void> {
+  const path = `/${encodeURIComponent(bucket)}/streams`;
+  for await (const { streams = [] } of pagesOf(connection, path, options)) {
+    for (const stream of streams) {
+      yield {
+        name: `${bucket}/${stream.stream_id}`,
+        contentType: stream.content_type,
+        offset: toOffset(stream.tail_offset),
+        bytes: stream.bytes ?? stream.tail_offset,
+        closed: stream.status === "Closed",
+        createdAt: new Date(stream.created_at_ms),
+        lastWriteAt: new Date(stream.last_write_at_ms),
+      };
+    }
+  }
+}
+
+/** Deletes streams of a bucket until it lists no more that can be deleted. */
+export async function deleteStreams(
+  connection: Connection,
+  bucket: string,
+  { prefix, exact, dryRun, onProgress, signal }: DeleteStreamsOptions,
+): Promise<Deletion> {
+  if (typeof prefix !== "string") {
+    throw new TypeError('deleteStreams() needs a prefix; "" means all');
+  }
+  async function find(): Promise<ListedStream[]> {
+    const found: ListedStream[] = [];
+    for await (const stream of streamsOf(connection, bucket, { prefix, signal })) {
+      if (exact) return stream.name === `${bucket}/${prefix}` ? [stream] : []; // it would be first
+      found.push(stream);
+    }
+    return found;
+  }
+
+  let left = await find();
+  let deleted = 0;
+  const errors = new Map<string, Error>();
+  for (let round = 0; !dryRun && left.length > errors.size && round < ROUNDS_MAX; round++) {
+    errors.clear();
+    const waiting = left.values();
+    const failures: unknown[] = [];
+    await Promise.all(Array.from({ length: DELETIONS_MAX }, async () => {
+      for (const { name } of waiting) {
+        if (failures.length > 0) return;
+        try {
+          if (await connection.remove(pathsOf(name).flat, { signal })) deleted++;
+        } catch (error) {
+          const { status = 0, code } = error instanceof UrsulaError ? error : {};
+          // A repeated request gets this if there are forks.
+          if (code === "stream_gone") deleted++;
+          else if (status >= 400 && status < 500) errors.set(name, error as Error);
+          else failures.push(error);
+        }
+        onProgress?.(deleted);
+      }
+    }));
+    if (failures.length > 0) throw failures[0];
+    left = await find();
+  }
+  // A token for some of the streams may not read the bucket.
+  const about: { erased_within_ms?: number } = await connection
+    .send(`/${encodeURIComponent(bucket)}`, { signal }).then(
+      (response) => response.json(),
+      () => ({}),
+    );
+  const { erased_within_ms: ms } = about;
+  return {
+    deleted,
+    left: left.map((stream) => ({ ...stream, error: errors.get(stream.name) })),
+    erasedBy: ms === undefined ? undefined : new Date(Date.now() + ms),
+  };
 }

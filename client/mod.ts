@@ -23,7 +23,13 @@ import { Stream, type StreamOptions } from "./stream.ts";
 import { type Subscription, subscriptionOf } from "./subscription.ts";
 import type { Wake } from "./wake.ts";
 
-export type { Bucket, ListedStream, ListOptions } from "./bucket.ts";
+export type {
+  Bucket,
+  DeleteStreamsOptions,
+  Deletion,
+  ListedStream,
+  ListOptions,
+} from "./bucket.ts";
 export type { ServerErrorCode } from "./codes.ts";
 export type { ConnectOptions } from "./connection.ts";
 export type { Bytes, Source, StartSource } from "./content.ts";

@@ -36,6 +36,7 @@ import { busy } from "./verbs/busy.ts";
 import { TOKEN_ACTIONS, tokens } from "./verbs/tokens.ts";
 import { upgrade } from "./verbs/upgrade.ts";
 import { wait, waitReady } from "./verbs/wait.ts";
+import { change, SETTINGS } from "./verbs/change.ts";
 
 /** Exit code of a failed command. */
 const EXIT_FAILED = 1;
@@ -181,6 +182,9 @@ export function buildProgram(
     flag("--finish", "use new data formats, which ends the way back to older versions"),
     DRY_RUN,
   ], upgrade);
+  verb("change", "show the next step to change the secret, tls or cold-storage without a stop", [
+    new Argument("<setting>").choices(SETTINGS),
+  ], change);
   verb("replace-node", "replace a node that lost its data; start it empty first", [
     NODE,
     PROGRESS_TIMEOUT(300),
@@ -309,9 +313,14 @@ export function buildProgram(
       .argParser(parseCount),
     DRY_RUN,
   ], retain);
-  verb("rm <place>", "delete a stream, or all streams below a prefix such as /users/kim/", [
-    flag("--yes", "delete them; without this, only show what would be deleted"),
-  ], rm);
+  verb(
+    "rm <place>",
+    "delete a stream, all streams below a prefix such as /users/kim/, or a bucket",
+    [
+      flag("--yes", "delete them; without this, only show what would be deleted"),
+    ],
+    rm,
+  );
   return program;
 }
 

@@ -60,6 +60,7 @@ export async function describeBucket(
     bytes,
     max_age: retention?.maxAgeSeconds,
     max_bytes: retention?.maxBytes,
+    erased_within_ms: context.settings.erasedWithinMs,
   });
 }
 
@@ -183,6 +184,7 @@ function renderStream({ streamId, facts }: ListedStream) {
     status: facts.closed ? "Closed" : "Open",
     content_type: facts.contentType,
     tail_offset: offsetAt(facts.gaps, facts.tail),
+    bytes: facts.tail - Math.min(facts.tail, facts.earliest),
     created_at_ms: facts.createdAtMs,
     last_write_at_ms: facts.lastWriteAtMs,
   };

@@ -25,6 +25,7 @@ import type { Samples } from "./samples.ts";
 import type { SecuritySetup } from "./security.ts";
 import type { StalledClients } from "./stalled_clients.ts";
 import type { Traffic } from "./exchange.ts";
+import type { SettingStages } from "../protocol/mod.ts";
 
 /** Identifies the node. */
 export interface NodeIdentity {
@@ -33,6 +34,7 @@ export interface NodeIdentity {
   readonly version: string;
   /** Git commit of the program; null if it is unknown. */
   readonly commit?: string | null;
+  readonly stages?: SettingStages;
 }
 
 /** State of the node, for health and metrics. */
@@ -110,6 +112,8 @@ export interface HttpSettings {
    */
   readonly refusesForeignPages?: boolean;
   readonly console: boolean;
+  /** How long deleted data stays on disks and in backups; undefined if there is no limit. */
+  readonly erasedWithinMs?: number | undefined;
   /** Where clients reach the node; undefined if their requests show it. */
   readonly publicUrl?: string | undefined;
   readonly appendBytesMax: number;

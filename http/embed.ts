@@ -53,6 +53,7 @@ import { networkOf, renewNetwork, Security } from "./security.ts";
 import { settingsOf } from "./settings.ts";
 import { webhooksOf } from "./webhooks.ts";
 import { listen, type Listener, type ListenOptions } from "./serve.ts";
+import { stagesOf } from "../node/stages.ts";
 
 /** The version of this package. */
 export const VERSION: string = config.version;
@@ -132,7 +133,13 @@ export async function startNode(given: Config, log: Log): Promise<UrsulaNode> {
   const io = { clock, random: systemRandom, disk: systemDisk, network, tracer, webhooks };
   const handles = new HandleWatch(clock, handleUse);
   const { nodeId, clusterId } = config;
-  const identity = { nodeId, clusterId, version: VERSION, commit: findCommit() };
+  const identity = {
+    nodeId,
+    clusterId,
+    version: VERSION,
+    commit: findCommit(),
+    stages: stagesOf(config),
+  };
   const extra: PlaneSetup = {
     settings,
     identity,

@@ -1,7 +1,7 @@
 import { resolve } from "node:path";
 import { tcpNetwork } from "../io/tcp.ts";
 import type { CertifiedKey, Clock, Network, Timer } from "../io/mod.ts";
-import { TlsNetwork } from "../io/tls.ts";
+import { type TlsMode, TlsNetwork } from "../io/tls.ts";
 import { type Config, isAlone } from "../node/config/mod.ts";
 import type { Log } from "../node/log.ts";
 import {
@@ -36,6 +36,7 @@ export interface SecuritySetup {
   readonly tls: CertifiedKey | undefined;
   /** Undefined means connections to other nodes without TLS. */
   readonly cluster: ClusterKey | undefined;
+  readonly clusterMode?: TlsMode;
 }
 
 /** Paths of the files for each part of {@linkcode SecuritySetup}. */
@@ -89,6 +90,7 @@ export class Security {
       auth: auth === undefined ? undefined : await readAuthTexts(auth),
       tls: tls && await readCertifiedKey(tls),
       cluster: cluster && await readClusterKey(cluster),
+      clusterMode: config.clusterTlsMode,
     };
     return new Security(files, hostsOf(config), setup, clock, log);
   }
@@ -239,8 +241,8 @@ function filesOf(config: Config): Files {
 }
 
 /** The network for connections to other nodes: TCP, or TLS if the node has a certificate for it. */
-export function networkOf({ cluster }: SecuritySetup): Network {
-  return cluster === undefined ? tcpNetwork : new TlsNetwork(cluster);
+export function networkOf({ cluster, clusterMode }: SecuritySetup): Network {
+  return cluster === undefined ? tcpNetwork : new TlsNetwork(cluster, clusterMode);
 }
 
 /** Uses the new certificate for new connections. */

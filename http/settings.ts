@@ -4,6 +4,7 @@ import { asksForTokens, type Config, isLoopback } from "../node/config/mod.ts";
 import { ownersOf } from "../shard/mod.ts";
 import type { HttpSettings } from "./context.ts";
 import { liveReadersMax } from "./live_readers.ts";
+import { erasedWithinMs } from "../node/cold.ts";
 
 /** Maximum number of webhooks that a node sends at the same time. One host gets a quarter of them. */
 const WEBHOOKS_MAX = 512;
@@ -22,6 +23,7 @@ export function settingsOf(config: Config, memoryBytes: number): HttpSettings {
     corsOrigins: config.corsOrigin,
     refusesForeignPages: isLoopback(config.listen.hostname) && !asksForTokens(config),
     console: config.console,
+    erasedWithinMs: erasedWithinMs(config),
     publicUrl: config.publicUrl,
     appendBytesMax: config.maxAppendBytes,
     batchBytesMax: config.maxBatchBytes,

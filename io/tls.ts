@@ -7,17 +7,25 @@
  */
 
 import { X509Certificate } from "node:crypto";
-import { isIP, type Socket } from "node:net";
+import {
+  createServer as createTcpServer,
+  isIP,
+  type Server as TcpServer,
+  type Socket,
+} from "node:net";
 import { connect, createServer, type Server, type TLSSocket } from "node:tls";
 import { formatHostPort } from "./host_port.ts";
 import type { CertifiedKey, Connection, Network, NetworkAddress, NetworkListener } from "./mod.ts";
 import { closed, listening, networkError, portOf, remoteOf, SocketConnection } from "./socket.ts";
+import { tcpNetwork } from "./tcp.ts";
 
 /** Maximum number of connections without a verified certificate. Others are closed immediately. */
 const STRANGERS_MAX = 64;
 /** Maximum time for connecting and the TLS handshake. */
 const HANDSHAKE_MS_MAX = 2_000;
 const VERSION = "TLSv1.3";
+/** The first byte of every TLS connection: a record of the handshake. */
+const TLS_BEGINS = 22;
 /** Error codes for expired certificates and unknown authorities. */
 const CERTIFICATE_ERRORS: readonly string[] = [
   "CERT_HAS_EXPIRED",
@@ -32,12 +40,20 @@ export interface NetworkKey extends CertifiedKey {
   readonly authorities: string;
 }
 
+/**
+ * While a cluster switches TLS on or off, its nodes also accept connections without it. With
+ * `accept`, they don't use it for their own connections either.
+ */
+export type TlsMode = "accept" | "prefer" | "require";
+
 /** TCP with TLS 1.3 in both directions. */
 export class TlsNetwork implements Network {
   readonly #listeners = new Set<TlsListener>();
+  readonly #mode: TlsMode;
   #key: NetworkKey;
 
-  constructor(key: NetworkKey) {
+  constructor(key: NetworkKey, mode: TlsMode = "require") {
+    this.#mode = mode;
     this.#key = key;
   }
 
@@ -48,6 +64,7 @@ export class TlsNetwork implements Network {
   }
 
   connect({ hostname, port }: NetworkAddress): Promise<Connection> {
+    if (this.#mode === "accept") return tcpNetwork.connect({ hostname, port });
     const address = formatHostPort(hostname, port);
     return new Promise((resolve, reject) => {
       const socket = connect({ host: hostname, port, ...optionsOf(this.#key) });
@@ -109,8 +126,9 @@ export class TlsNetwork implements Network {
       requestCert: true,
       rejectUnauthorized: true,
     });
-    await listening(server, address, shared);
-    const listener = new TlsListener(server, address.hostname, accept, () => {
+    const tcp = this.#mode === "require" ? server : createTcpServer();
+    await listening(tcp, address, shared);
+    const listener = new TlsListener(server, tcp, address.hostname, accept, () => {
       this.#listeners.delete(listener);
     });
     this.#listeners.add(listener);
@@ -134,6 +152,8 @@ class TlsListener implements NetworkListener {
   readonly hostname: string;
   readonly port: number;
   readonly #server: Server;
+  /** Has the port. This is another server if connections without TLS are accepted, too. */
+  readonly #tcp: TcpServer;
   readonly #onClose: () => void;
   /** By address: connections without a verified certificate. */
   readonly #strangers = new Map<string, Socket>();
@@ -141,6 +161,7 @@ class TlsListener implements NetworkListener {
 
   constructor(
     server: Server,
+    tcp: TcpServer,
     hostname: string,
     accept: (connection: Connection) => void,
     onClose: () => void,
@@ -148,14 +169,26 @@ class TlsListener implements NetworkListener {
     this.hostname = hostname;
     this.#server = server;
     this.#onClose = onClose;
-    this.port = portOf(server);
-    server.on("connection", (socket: Socket) => this.#meet(socket));
-    server.on("secureConnection", (socket: TLSSocket) => {
+    this.#tcp = tcp;
+    this.port = portOf(tcp);
+    const admit = (socket: Socket, voucher?: (hostname: string) => boolean) => {
       const remote = remoteOf(socket);
       this.#strangers.delete(remote);
       if (this.#closed !== undefined) return void socket.destroy();
-      accept(new SocketConnection(socket, remote, voucherOf(socket)));
+      accept(new SocketConnection(socket, remote, voucher));
+    };
+    tcp.on("connection", (socket: Socket) => {
+      this.#meet(socket);
+      if (tcp === server) return;
+      socket.on("error", () => {});
+      socket.once("data", (bytes: Uint8Array) => {
+        socket.pause().unshift(bytes);
+        if (bytes[0] === TLS_BEGINS) return void server.emit("connection", socket);
+        admit(socket);
+        socket.resume();
+      });
     });
+    server.on("secureConnection", (socket: TLSSocket) => admit(socket, voucherOf(socket)));
     // This connection has failed. Others aren't affected.
     server.on("tlsClientError", () => {});
   }
@@ -169,7 +202,7 @@ class TlsListener implements NetworkListener {
       this.#onClose();
       for (const socket of this.#strangers.values()) socket.destroy();
     }
-    return this.#closed ??= closed(this.#server);
+    return this.#closed ??= closed(this.#tcp);
   }
 
   /** Limits the number of connections without a certificate, and their time. */

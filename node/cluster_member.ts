@@ -93,7 +93,9 @@ export class ClusterMember {
   /** What shards need to know about the cluster, as of now. */
   get setup(): ClusterSetup {
     const { config, cluster, store, shared, commandVersion = COMMAND_VERSION } = this.#options;
-    const { peers, secret, initMembership } = cluster;
+    const { peers, secret, otherSecret, initMembership } = cluster;
+    const bytesOf = (text?: string) =>
+      text === undefined ? undefined : new TextEncoder().encode(text);
     return {
       self: {
         nodeId: store.nodeId,
@@ -107,7 +109,8 @@ export class ClusterMember {
       peers,
       listen: this.#listen,
       shared,
-      secret: secret === undefined ? undefined : new TextEncoder().encode(secret),
+      secret: bytesOf(secret),
+      otherSecret: bytesOf(otherSecret),
       processId: this.#processId,
       formationReport: encodeReport({
         member: store.member,
@@ -243,6 +246,7 @@ export class PeerConnections {
       peers: setup.peers,
       io,
       secret: setup.secret,
+      otherSecret: setup.otherSecret,
       processId: setup.processId,
       log,
       onMessage: (message) => {

@@ -11,7 +11,9 @@ import { type BackupSetup, type ColdSetup, ownersOf } from "../shard/mod.ts";
 import {
   type ColdBackend,
   ColdError,
+  ColdMove,
   formationPrefix,
+  LIVES_TIMING,
   openColdStore,
   prepareColdFolder,
   within,
@@ -20,30 +22,36 @@ import { COLD_FOLDER, lockDirectory } from "../storage/identity.ts";
 import type { Config } from "./config/mod.ts";
 import type { Log } from "./log.ts";
 import type { Store } from "./store.ts";
+import { MOVES_TO } from "../peer/mod.ts";
+import { BUCKET_URL } from "./config/cold_options.ts";
 
 /** The options of the cold tier. */
-export type NodeColdConfig = Pick<
-  Config,
-  | "cores"
-  | "coldBackend"
-  | "coldRoot"
-  | "coldS3Bucket"
-  | "coldS3Region"
-  | "coldS3Endpoint"
-  | "coldS3AddressingStyle"
-  | "coldS3Encryption"
-  | "coldS3EncryptionKey"
-  | "coldS3AccessKeyId"
-  | "coldS3SecretAccessKey"
-  | "coldS3SessionToken"
-  | "coldFlushIntervalMs"
-  | "coldFlushMinHotBytes"
-  | "coldFlushMaxBytes"
-  | "coldFlushMaxConcurrency"
-  | "coldMaxHotBytesPerGroup"
-  | "coldCacheBytes"
-  | "bootstrapMaxAgeMs"
->;
+export type NodeColdConfig =
+  & Partial<
+    Pick<Config, Extract<keyof Config, `coldMove${string}`> | "raftGroupCount" | "eraseIntervalMs">
+  >
+  & Pick<
+    Config,
+    | "cores"
+    | "coldBackend"
+    | "coldRoot"
+    | "coldS3Bucket"
+    | "coldS3Region"
+    | "coldS3Endpoint"
+    | "coldS3AddressingStyle"
+    | "coldS3Encryption"
+    | "coldS3EncryptionKey"
+    | "coldS3AccessKeyId"
+    | "coldS3SecretAccessKey"
+    | "coldS3SessionToken"
+    | "coldFlushIntervalMs"
+    | "coldFlushMinHotBytes"
+    | "coldFlushMaxBytes"
+    | "coldFlushMaxConcurrency"
+    | "coldMaxHotBytesPerGroup"
+    | "coldCacheBytes"
+    | "bootstrapMaxAgeMs"
+  >;
 
 /** I/O for preparing the cold tier. */
 export interface NodeColdIo {
@@ -59,6 +67,10 @@ const ANSWER_MS_MAX = 5_000;
  * causes no warning.
  */
 const REPEAT_MS_MAX = 1_000;
+/** How long it may take to prepare the target of a move. */
+const MOVE_MS_MAX = 30_000;
+/** Time for rewriting objects, and for the pauses between the steps that delete one. */
+const ERASING_MS = 60 * 60_000;
 
 /** Where objects are stored; undefined for `none`. */
 export function coldBackendOf(config: NodeColdConfig): ColdBackend | undefined {
@@ -89,6 +101,55 @@ export function coldBackendOf(config: NodeColdConfig): ColdBackend | undefined {
   }
 }
 
+/** The options that a node has after its objects have moved; undefined if they stay. */
+export function afterMove(config: NodeColdConfig): NodeColdConfig | undefined {
+  const [, coldS3Bucket, coldRoot] = BUCKET_URL.exec(config.coldMoveTo ?? "") ?? [];
+  if (coldS3Bucket === undefined) return undefined;
+  const { coldMoveAccessKeyId, coldMoveSecretAccessKey } = config;
+  const after: NodeColdConfig = {
+    ...config,
+    coldBackend: "s3",
+    coldS3Bucket,
+    coldRoot,
+    coldS3Region: config.coldMoveRegion ?? config.coldS3Region,
+    coldS3Endpoint: config.coldMoveEndpoint ?? config.coldS3Endpoint,
+    ...coldMoveAccessKeyId !== undefined && {
+      coldS3AccessKeyId: coldMoveAccessKeyId,
+      coldS3SecretAccessKey: coldMoveSecretAccessKey,
+      coldS3SessionToken: undefined,
+    },
+    coldMoveTo: undefined,
+  };
+  const isThere = idOf(after) === idOf(config) && after.coldS3Endpoint === config.coldS3Endpoint;
+  return isThere ? undefined : after;
+}
+
+function targetOf(config: NodeColdConfig): ColdBackend | undefined {
+  const after = afterMove(config);
+  return after && coldBackendOf(after);
+}
+
+/**
+ * Checks the target of a move at the first start with it. Until then, this node has stored objects
+ * only in the old place, so all groups have to be compared again.
+ *
+ * @throws ColdError if the target can't be used
+ */
+export async function prepareMove(
+  config: NodeColdConfig,
+  { record, hasStarted, isMoving }: Pick<Store, "record" | "hasStarted" | "isMoving">,
+  io: NodeColdIo,
+): Promise<void> {
+  const target = targetOf(config);
+  if (target === undefined || record === undefined || !hasStarted || isMoving) return;
+  const move = new ColdMove(await openColdStore(target, io), record.id);
+  try {
+    await within(move.target, io.clock, MOVE_MS_MAX, (signal) => move.begin(signal));
+  } finally {
+    move.target.close();
+  }
+}
+
 /**
  * What each shard needs to know about the cold tier; undefined for `none`. Limits for the whole
  * node are divided among the shards that have groups.
@@ -107,8 +168,10 @@ export function coldSetupOf(
     throw new Error("invariant: a node without a formation has no cold objects");
   }
   const shards = Math.min(ownersOf(config.cores), store.journalCount);
+  const to = targetOf(config);
   return {
     backend,
+    ...to && { move: { to, id: coldStoreOf(config), groupCount: config.raftGroupCount ?? 1 } },
     formation: store.record.id,
     flushIntervalMs: config.coldFlushIntervalMs,
     flushMinHotBytes: config.coldFlushMinHotBytes,
@@ -116,10 +179,20 @@ export function coldSetupOf(
     flushesMax: Math.max(1, Math.floor(config.coldFlushMaxConcurrency / shards)),
     hotBytesPerGroupMax: config.coldMaxHotBytesPerGroup,
     keepsMs: config.bootstrapMaxAgeMs,
+    ...config.eraseIntervalMs && { eraseMs: config.eraseIntervalMs },
     cacheBytesMax: Math.floor(config.coldCacheBytes / shards),
     ...(backend.kind === "s3" && process !== undefined &&
       { presence: { process, past: store.lives, isMarked: store.isMarked } }),
   };
+}
+
+/** How long deleted data stays on disks, in objects and in backups; undefined if there is no limit. */
+export function erasedWithinMs(config: Config): number | undefined {
+  const { eraseIntervalMs, bootstrapMaxAgeMs, backupIntervalMs, coldBackend } = config;
+  if (eraseIntervalMs === 0 || afterMove(config) !== undefined) return undefined;
+  const hasBackups = coldBackend === "s3" && backupIntervalMs > 0;
+  const backupsMs = hasBackups ? 2 * LIVES_TIMING.backupMs + 4 * backupIntervalMs : 0;
+  return eraseIntervalMs + ERASING_MS + bootstrapMaxAgeMs + backupsMs;
 }
 
 /** What each shard needs to know about backups. @param store must belong to a formation */
@@ -199,9 +272,14 @@ async function prepareFolder(
  * Identifies the place where objects are stored, so that nodes can check that they use the same
  * one. For a bucket, this is a hash, because it is sent before the other node has authenticated
  * itself. It doesn't include the endpoint, because nodes can reach one store at different
- * addresses.
+ * addresses. During a move, it names both places.
  */
-export function coldStoreOf({ coldBackend, coldRoot, coldS3Bucket }: NodeColdConfig): string {
+export function coldStoreOf(config: NodeColdConfig): string {
+  const after = afterMove(config);
+  return after === undefined ? idOf(config) : `${idOf(config)}${MOVES_TO}${idOf(after)}`;
+}
+
+function idOf({ coldBackend, coldRoot, coldS3Bucket }: NodeColdConfig): string {
   if (coldBackend === "none") return "none";
   if (coldBackend !== "s3") return "own";
   const place = JSON.stringify([coldS3Bucket, foldersOf(coldRoot)]);

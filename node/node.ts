@@ -9,7 +9,14 @@ import {
   type ShardSetup,
 } from "../shard/mod.ts";
 import { ClusterMember } from "./cluster_member.ts";
-import { backupSetupOf, coldBackendOf, coldPlaceOf, coldSetupOf, prepareCold } from "./cold.ts";
+import {
+  backupSetupOf,
+  coldBackendOf,
+  coldPlaceOf,
+  coldSetupOf,
+  prepareCold,
+  prepareMove,
+} from "./cold.ts";
 import { type Config, isAlone } from "./config/mod.ts";
 import type { Log } from "./log.ts";
 import { Recovery } from "./recovery/recovery.ts";
@@ -126,6 +133,7 @@ export class Node {
     let config = given;
     try {
       config = { ...given, recover: await restoredIn(given, parts.io.disk) ?? given.recover };
+      await prepareMove(config, store, parts.io);
       coldLock = await prepareCold(config, store, parts.io, parts.log);
       shared = await SharedStore.open(config, store, parts.io, log);
       await shared?.claim.look();
@@ -177,12 +185,11 @@ export class Node {
       const peers = () => this.#cluster.connections.plane.processes;
       await this.#shared?.claim.settle(peers);
       await this.#recover(peers);
-      const { coldBackend } = this.#config;
-      if (coldBackend !== "none") await this.#store.refersTo(coldBackend);
       const place = coldPlaceOf(this.#config, this.#store);
       if (place !== undefined) this.#parts.log("info", `cold objects are stored in ${place}`);
       const coldSetup = coldSetupOf(this.#config, this.#store, this.#cluster.setup.processId);
       if (coldSetup !== undefined) {
+        await this.#store.refersTo(coldSetup.backend.kind, coldSetup.move !== undefined);
         await this.#shared?.show(coldSetup, peers, () => this.#cluster.company);
       }
       const backups = backupSetupOf(this.#config, this.#store, this.#parts.version);
@@ -318,6 +325,7 @@ export class Node {
       fsync: fsync === "always",
       hotBytesMax: Math.floor(this.#parts.memoryBytes * HOT_PART_OF_MEMORY / ownersOf(cores)),
       appendWaitMsMax: this.#config.maxAppendWaitMs,
+      eraseMs: this.#config.eraseIntervalMs || undefined,
       decodeOwn: false,
       placement: placementSetupOf(this.#config),
     };

@@ -3,6 +3,7 @@ import type { ColdSetup } from "../shard/mod.ts";
 import { clustersIn, dateOfBackup } from "../storage/backups/mod.ts";
 import {
   ColdError,
+  ColdMove,
   type ColdStore,
   hasObjectsOf,
   markedFor,
@@ -138,9 +139,18 @@ export class SharedStore {
 export interface StoreClaimOptions {
   readonly config: Pick<
     Config,
-    "clusterId" | "raftGroupCount" | "raftMemory" | "newCluster" | "nodeId" | "cluster"
+    | "clusterId"
+    | "raftGroupCount"
+    | "raftMemory"
+    | "newCluster"
+    | "nodeId"
+    | "cluster"
+    | "coldMoveTo"
   >;
-  readonly store: Pick<Store, "record" | "founders" | "hasStarted" | "isMarked" | "marked">;
+  readonly store: Pick<
+    Store,
+    "record" | "founders" | "hasStarted" | "isMarked" | "marked" | "isMoving"
+  >;
   /** A store that all nodes share. */
   readonly cold: ColdStore;
   readonly clock: Clock;
@@ -191,7 +201,9 @@ class StoreClaim {
       this.#problem = await this.#within((signal) => this.#claim(peers, signal));
     } catch (reason) {
       if (!(reason instanceof ColdError)) throw reason;
-      const { config: { raftMemory }, store: { hasStarted } } = this.#options;
+      const { config: { raftMemory, coldMoveTo }, store: { hasStarted, isMoving } } = this.#options;
+      // Only the store can tell whether a move is complete.
+      if (isMoving && coldMoveTo === undefined) throw reason;
       // A node that has data can start without the store.
       this.#problem = hasStarted || raftMemory ? undefined : reason.message;
     }
@@ -293,7 +305,7 @@ class StoreClaim {
   async #claim(peers: readonly string[], signal: AbortSignal): Promise<string | undefined> {
     const { config, cold, store } = this.#options;
     const { clusterId, cluster } = config;
-    const { record, hasStarted, isMarked } = store;
+    const { record, hasStarted, isMarked, isMoving } = store;
     if (record === undefined) return undefined;
     const owner = await markedFor(cold, record.id, signal);
     if (owner === clusterId) return void await store.marked();
@@ -301,9 +313,20 @@ class StoreClaim {
     if (owner !== undefined) {
       throw new Error(`${place} belongs to the cluster ${owner}, not to ${clusterId}`);
     }
+    const move = new ColdMove(cold, record.id);
+    if (await move.hasBegun(signal)) {
+      const { size } = await move.groupsDone(signal);
+      if (size === config.raftGroupCount && (isMoving || !hasStarted)) {
+        return void await this.#write();
+      }
+      throw new Error(
+        `${cold.name} doesn't have all objects yet: start this node with the old cold storage and ` +
+          "--cold-move-to, until ursulactl change cold-storage says that they are copied",
+      );
+    }
     // An older release wrote no mark, or somebody has removed it.
     if (await hasObjectsOf(cold, record.id, signal)) return void await this.#write();
-    if (isMarked) {
+    if (isMarked || isMoving) {
       throw new Error(
         `${cold.name} is not the cold storage of this cluster: ${record.id}/cluster.json is missing; ` +
           "check the bucket, the root and the endpoint",

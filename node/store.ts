@@ -51,9 +51,11 @@ export interface Store {
   adopt(record: FormationRecord): Promise<void>;
   /**
    * Records durably that the data can refer to objects of this cold backend. Later starts must use
-   * the same one.
+   * the same one, unless the objects are moving.
    */
-  refersTo(objectsIn: ObjectsIn): Promise<void>;
+  refersTo(objectsIn: ObjectsIn, isMoving?: boolean): Promise<void>;
+  /** Whether the last start was with a target for the objects. */
+  readonly isMoving: boolean;
   /**
    * Lives of the cluster that the data has belonged to, the latest one last; see
    * `storage/cold/lives.ts`.
@@ -235,9 +237,19 @@ class OpenStore implements Store {
     });
   }
 
-  refersTo(objectsIn: ObjectsIn): Promise<void> {
-    if (this.#identity.objectsIn === objectsIn) return Promise.resolve();
-    return this.#change((identity) => ({ ...identity, objectsIn }));
+  refersTo(objectsIn: ObjectsIn, isMoving: boolean = false): Promise<void> {
+    if (this.#identity.objectsIn === objectsIn && this.isMoving === isMoving) {
+      return Promise.resolve();
+    }
+    return this.#change(({ isMoving: _, ...identity }) => ({
+      ...identity,
+      objectsIn,
+      ...isMoving && { isMoving },
+    }));
+  }
+
+  get isMoving(): boolean {
+    return this.#identity.isMoving === true;
   }
 
   get lives(): readonly string[] {

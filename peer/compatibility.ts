@@ -120,12 +120,16 @@ export function mismatchOf(own: Hello, hello: Hello): Refusal | undefined {
       : `uses command version ${theirs.min}, but this node only supports ${listed(ours)}`;
     return new Refusal("commands", `${detail}; ${upgradeOlder(theirs, ours)}`);
   }
-  if (other.coldStore !== own.coldStore) {
+  const stores = own.coldStore.split(MOVES_TO);
+  if (!other.coldStore.split(MOVES_TO).some((store) => stores.includes(store))) {
     const detail = `uses the cold store ${named(other.coldStore)}, but this node uses ` +
       `${named(own.coldStore)}; set the same cold storage options on all nodes`;
     return new Refusal("cold_store", detail);
   }
 }
+
+/** Separates two cold stores in a hello. Such a node can work with nodes that use either one. */
+export const MOVES_TO = ">";
 
 /** What to do about different secrets. */
 export const SAME_SECRET = "set the same URSULA_CLUSTER_SECRET on all nodes";

@@ -14,6 +14,7 @@ export interface PlaneContext {
   readonly clock: Clock;
   readonly random: Random;
   readonly secret: Uint8Array | undefined;
+  readonly otherSecret: Uint8Array | undefined;
   /** Identifies this process, see `makeChallenge()`. */
   readonly processId: string;
   readonly log: LogLine;

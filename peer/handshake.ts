@@ -9,6 +9,8 @@ import type { PeerSelf, Versions } from "./types.ts";
 export interface HandshakeSetup {
   readonly self: PeerSelf;
   readonly secret: Uint8Array | undefined;
+  /** Also accepted from nodes that connect, while the cluster changes its secret. */
+  readonly otherSecret?: Uint8Array | undefined;
   readonly clock: Clock;
   readonly random: Random;
   /** Identifies this process with 16 hex digits. All shards of a node use the same id. */
@@ -30,11 +32,14 @@ export async function dial(connection: Connection, setup: HandshakeSetup): Promi
   const [heard, hello] = await readHello(connection, setup.self.protocols);
   check(own, hello, setup);
   await connection.write(verdict(ACCEPTED, proofOf(setup.secret, "dialled", said, heard)));
-  await readVerdict(connection, setup.secret, "accepted", said, heard);
+  await readVerdict(connection, [setup.secret], "accepted", said, heard);
   return hello;
 }
 
-/** The handshake on the side that accepts. It only answers a valid hello, and proves last. */
+/**
+ * The handshake on the side that accepts. It only answers a valid hello, and proves last, with the
+ * secret that the other side has used.
+ */
 export async function accept(connection: Connection, setup: HandshakeSetup): Promise<Hello> {
   const { protocols } = setup.self;
   const [heard, hello] = await readHello(connection, protocols).catch(async (reason) => {
@@ -46,9 +51,11 @@ export async function accept(connection: Connection, setup: HandshakeSetup): Pro
   const [own, said] = ownHello(setup);
   // Send it even if they don't match, so that both nodes can log the reason.
   await connection.write(said);
+  const secrets = setup.otherSecret ? [setup.secret, setup.otherSecret] : [setup.secret];
+  let secret: Uint8Array | undefined;
   try {
     check(own, hello, setup);
-    await readVerdict(connection, setup.secret, "dialled", heard, said);
+    secret = await readVerdict(connection, secrets, "dialled", heard, said);
   } catch (reason) {
     if (reason instanceof Refusal) {
       reason.nodeId = hello.nodeId;
@@ -56,7 +63,7 @@ export async function accept(connection: Connection, setup: HandshakeSetup): Pro
     }
     throw reason;
   }
-  await connection.write(verdict(ACCEPTED, proofOf(setup.secret, "accepted", heard, said)));
+  await connection.write(verdict(ACCEPTED, proofOf(secret, "accepted", heard, said)));
   return hello;
 }
 
@@ -110,19 +117,22 @@ function verdict(first: number, proof: Uint8Array): Uint8Array {
   return bytes;
 }
 
+/** Returns which of the secrets the other side has proved to know. */
 async function readVerdict(
   connection: Connection,
-  secret: Uint8Array | undefined,
+  secrets: readonly (Uint8Array | undefined)[],
   side: Side,
   dialledSaid: Uint8Array,
   acceptedSaid: Uint8Array,
-): Promise<void> {
+): Promise<Uint8Array | undefined> {
   const bytes = await readExactly(connection, VERDICT_BYTES);
   if (bytes[0] !== ACCEPTED) {
     throw new Refusal("refused", "rejects this node; its log has the reason");
   }
-  const proof = proofOf(secret, side, dialledSaid, acceptedSaid);
-  if (sameProof(bytes.subarray(1), proof)) return;
+  for (const secret of secrets) {
+    const proof = proofOf(secret, side, dialledSaid, acceptedSaid);
+    if (sameProof(bytes.subarray(1), proof)) return secret;
+  }
   throw new Refusal("proof", `has another cluster secret than this node; ${SAME_SECRET}`);
 }
 

@@ -31,6 +31,6 @@
 
 export * from "./types.ts";
 export { PEER_PROTOCOL_VERSION } from "./bounds.ts";
-export { ANY_NODE, GUEST } from "./compatibility.ts";
+export { ANY_NODE, GUEST, MOVES_TO } from "./compatibility.ts";
 export type { PeerProblem } from "./context.ts";
 export { copyProblem, isOtherVersion, PeerPlane } from "./plane.ts";

@@ -53,6 +53,7 @@ export class PeerPlane {
       peers: this.#peers,
       ...io,
       secret,
+      otherSecret: options.otherSecret,
       processId,
       log,
       onMessage,

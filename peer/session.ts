@@ -16,6 +16,7 @@ class KnownPeer implements PeerInfo {
   readonly nodeId: number;
   readonly storeId: string;
   readonly commandVersions: Versions;
+  readonly coldStore: string;
   formationId: string;
   reaches: readonly number[] = [];
   draining = false;
@@ -36,6 +37,7 @@ class KnownPeer implements PeerInfo {
     this.nodeId = hello.nodeId;
     this.storeId = hello.storeId;
     this.commandVersions = hello.commandVersions;
+    this.coldStore = hello.coldStore;
     this.formationId = hello.formationId;
     this.setWall(hello.wallMs);
   }

@@ -42,6 +42,8 @@ export interface PeerInfo {
   /** Empty if the peer has none yet. */
   readonly formationId: string;
   readonly commandVersions: Versions;
+  /** Where it stores objects; see {@linkcode PeerSelf.coldStore}. */
+  readonly coldStore?: string;
   /** The newest protocol version that both ends support. Don't send anything newer. */
   readonly protocol: number;
   /** How far the peer's wall clock is ahead, in ms. The error is the delay of its message. */
@@ -108,6 +110,8 @@ export interface PeerPlaneOptions {
   readonly io: { readonly network: Network; readonly clock: Clock; readonly random: Random };
   /** Both ends must prove that they know it. Without it, all who reach the port are trusted. */
   readonly secret?: Uint8Array;
+  /** Also accepted from peers that connect, while the cluster changes its secret. */
+  readonly otherSecret?: Uint8Array | undefined;
   /** Identifies this process with 16 hex digits. All shards of a node use the same id. */
   readonly processId: string;
   readonly log: LogLine;

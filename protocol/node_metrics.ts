@@ -76,6 +76,26 @@ export interface NodeWarning {
   readonly message: string;
 }
 
+/** The settings of a node that change in several rounds of restarts. */
+export interface SettingStages {
+  /** Which secret it accepts besides its own. `one`: no other. `none`: it has no secret. */
+  readonly secret: "none" | "one" | "next" | "previous";
+  /** How it uses TLS with other nodes. */
+  readonly tls: "off" | "accept" | "prefer" | "require";
+  /** `s3://BUCKET/ROOT`, or the name of another backend. */
+  readonly cold_storage: string;
+}
+
+/** How far the objects have moved to another cold store. */
+export interface ColdMoveMetrics {
+  /** As `s3://BUCKET/ROOT`. */
+  readonly to: string;
+  /** Groups of the cluster that may have objects which are not there. */
+  readonly groups_left: number;
+  /** Nodes that aren't connected, or don't take part yet. Nothing is copied until they do. */
+  readonly waits_for: readonly number[];
+}
+
 /** Expiry of a certificate, or of the authorities that a node trusts. */
 export interface CertificateMetrics {
   readonly expires_at_ms: number;
@@ -92,6 +112,10 @@ export interface NodeMetrics {
   readonly commit?: string | null;
   /** Version of the protocol between nodes. Left out by older nodes. */
   readonly peer_protocol?: number;
+  /** Older nodes leave it out. */
+  readonly stages?: SettingStages | null;
+  /** Null unless it was started with `--cold-move-to`. Older nodes leave it out. */
+  readonly cold_move?: ColdMoveMetrics | null;
   readonly uptime_ms: number;
   /** Whether it leads as few groups as possible, see `Maintenance`. */
   readonly draining: boolean;

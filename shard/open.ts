@@ -392,6 +392,7 @@ async function openLane(
     lane,
     journalBytesMax: Math.floor(JOURNALS_BYTES_MAX / setup.journalCount),
     logBytesMin: setup.snapshotLogBytesMin ?? SNAPSHOT_LOG_BYTES_MIN,
+    erasing: setup.eraseMs === undefined ? undefined : { everyMs: setup.eraseMs, clock: io.clock },
     onFatal,
   });
   return { lane, scheduler, journal, store: files?.snapshots };

@@ -1,5 +1,5 @@
 import type { Group } from "../group/mod.ts";
-import { DiskError } from "../io/mod.ts";
+import { type Clock, DiskError } from "../io/mod.ts";
 import type { Journal } from "../storage/journal/mod.ts";
 import type { RaftSnapshots } from "../storage/raft_snapshots/mod.ts";
 import type { GroupState } from "../stream/mod.ts";
@@ -14,6 +14,14 @@ const LOG_TO_SNAPSHOT_MAX = 2;
 const SHORT_LOG_BYTES_MIN = 1024 * 1024;
 /** After the disk was full, so many calls of {@linkcode RaftSnapshotScheduler.consider} do nothing. */
 const FULL_CALLS = 50;
+/** After a start, it isn't known when deleted data was last erased. So that is done after this time. */
+const FIRST_ERASE_MS = 60_000;
+
+/** How often to replace all files, so that they have no deleted data. */
+interface Erasing {
+  readonly everyMs: number;
+  readonly clock: Clock;
+}
 
 /**
  * Takes RaftSnapshots of a lane's groups, one at a time. This limits the size of the journal, and
@@ -27,6 +35,10 @@ export class RaftSnapshotScheduler {
   readonly #logBytesMin: number;
   readonly #onFatal: (reason: Error) => void;
   readonly #sizes = new Map<number, number>();
+  readonly #erasing: Erasing | undefined;
+  #erasesMs: number | undefined;
+  /** Groups that need a RaftSnapshot, because the last one or the journal may have deleted data. */
+  readonly #unerased = new Set<Group>();
   #running: Promise<void> | undefined;
   #stopped = false;
   #callsToSkip = 0;
@@ -38,6 +50,7 @@ export class RaftSnapshotScheduler {
     /** If the journal is larger, it is shortened, however short its groups' logs are. */
     journalBytesMax: number;
     logBytesMin: number;
+    erasing?: Erasing | undefined;
     onFatal: (reason: Error) => void;
   }) {
     this.#store = options.store;
@@ -45,6 +58,7 @@ export class RaftSnapshotScheduler {
     this.#journal = options.journal;
     this.#journalBytesMax = options.journalBytesMax;
     this.#logBytesMin = options.logBytesMin;
+    this.#erasing = options.erasing;
     this.#onFatal = options.onFatal;
     this.#measure();
   }
@@ -54,6 +68,7 @@ export class RaftSnapshotScheduler {
     this.#journal.fit(freeBytes);
     if (this.#running !== undefined || this.#stopped) return;
     if (this.#callsToSkip > 0) return void this.#callsToSkip--;
+    if (this.#erasing !== undefined && this.#erase(this.#erasing)) return;
     for (const group of this.#lane.groups) {
       // Pinned data would have to be written again. Usually, it is soon unpinned, and then doesn't
       // count any more.
@@ -96,6 +111,28 @@ export class RaftSnapshotScheduler {
   async stop(): Promise<void> {
     this.#stopped = true;
     await this.#running;
+  }
+
+  /** Begins the next step of erasing, if one is due. Returns whether it has. */
+  #erase({ everyMs, clock }: Erasing): boolean {
+    const nowMs = clock.monotonicMs();
+    this.#erasesMs ??= nowMs + Math.min(everyMs, FIRST_ERASE_MS);
+    if (nowMs >= this.#erasesMs) {
+      this.#erasesMs = nowMs + everyMs;
+      for (const group of this.#lane.groups) this.#unerased.add(group);
+      // The journal deletes the segment when RaftSnapshots cover all its entries.
+      this.#begin(() => this.#journal.endSegment());
+      return true;
+    }
+    for (const group of this.#unerased) {
+      if (isBusy(group)) continue;
+      this.#unerased.delete(group);
+      const { appliedIndex, snapshotIndex } = group.status();
+      if (appliedIndex <= snapshotIndex) continue;
+      this.#begin(() => this.#take(group));
+      return true;
+    }
+    return false;
   }
 
   #logBytesMax({ id, state }: Group): number {

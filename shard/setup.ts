@@ -17,6 +17,8 @@ export interface ClusterSetup {
   readonly shared: boolean;
   /** Secret that peers have to prove that they know; undefined trusts everybody. */
   readonly secret: Uint8Array | undefined;
+  /** Also accepted, while the cluster changes its secret. */
+  readonly otherSecret?: Uint8Array | undefined;
   /** Identifies this process, so that peers can tell it from a copy. */
   readonly processId: string;
   /** The answer to a peer that asks how the cluster formed. */
@@ -50,6 +52,8 @@ export interface OwnPresence {
 /** What a shard needs to know about the cold tier. */
 export interface ColdSetup {
   readonly backend: ColdBackend;
+  /** Set while the objects move to another store. `id` is what nodes that do so say in their hello. */
+  readonly move?: { readonly to: ColdBackend; readonly id: string; readonly groupCount: number };
   /** Full id of the formation. Keys begin with it. */
   readonly formation: string;
   /** How often groups are checked. */
@@ -70,6 +74,8 @@ export interface ColdSetup {
   readonly hotBytesPerGroupMax: number;
   /** How long an object stays after its last reference is gone (`--bootstrap-max-age`). */
   readonly keepsMs: number;
+  /** How often objects with deleted data are rewritten; undefined: only if that is worth it. */
+  readonly eraseMs?: number;
   /** Size of this shard's cache for readers, in bytes. */
   readonly cacheBytesMax: number;
   /** Undefined if each node has its own store. */
@@ -107,6 +113,8 @@ export interface ShardSetup {
   readonly index: number;
   /** Shards of the node that own groups, the first ones. */
   readonly ownerCount: number;
+  /** How often journals and RaftSnapshots are replaced, however small they are. */
+  readonly eraseMs?: number | undefined;
   readonly groupCount: number;
   /** Journals of the node. Fixed with the data. */
   readonly journalCount: number;

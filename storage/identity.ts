@@ -66,6 +66,8 @@ export interface Identity {
   readonly journalCount: number;
   /** Where the objects are that the data refers to; missing if there are none. */
   readonly objectsIn?: ObjectsIn;
+  /** Whether they were moving to a bucket in the last run; see `cold/move.ts`. */
+  readonly isMoving?: true;
   /**
    * Ids of all lives of the cluster that this data belonged to, oldest first; see `cold/lives.ts`.
    * Missing if there never was a shared store.
@@ -201,9 +203,12 @@ export function checkIdentity(
   }
   const [is, wanted] = [found.objectsIn, expected.objectsIn];
   if (wanted === undefined || is === undefined || is === wanted) return;
+  // The bucket knows whether it has everything.
+  if (found.isMoving && wanted === "s3") return;
+  const how = is === "fs" && wanted === "s3" ? "; copy it with --cold-move-to first" : "";
   throw new IdentityMismatch(
     path,
-    `has data in the cold backend ${is}, but this node was started with ${wanted}`,
+    `has data in the cold backend ${is}, but this node was started with ${wanted}${how}`,
   );
 }
 
@@ -274,6 +279,7 @@ function identityFrom(path: string, text: string): Identity {
     groupCount: groupCount as number,
     journalCount: journalCount as number,
     ...(objectsIn !== undefined && { objectsIn }),
+    ...(value.isMoving === true && { isMoving: true }),
     ...(lives !== undefined && { lives }),
     ...(isMarked === true && { isMarked }),
     ...(runs !== undefined && { runs }),

@@ -28,11 +28,9 @@ export function applyStage(state: GroupData, command: StageObject): Outcome {
   if (body === undefined || at + bytes <= staged) return { ok: "done" };
   if (at < staged) return { ok: "condemned" };
   objects.stage(object.number, at + bytes, state.stampMs);
-  if (state.cold.pinsFlushed) {
-    const log = new StreamLog();
-    log.push(body.data.slab, body.data.start, bytes, undefined);
-    state.cold.pin(object.number, at, log);
-  }
+  const log = new StreamLog();
+  log.push(body.data.slab, body.data.start, bytes, undefined);
+  state.cold.pin(object.number, at, log);
   return { ok: "done" };
 }
 

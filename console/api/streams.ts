@@ -22,6 +22,8 @@ export interface ListedStream {
   readonly status: "Open" | "Closed";
   readonly content_type: string;
   readonly tail_offset: number;
+  /** Size of the messages that it keeps. */
+  readonly bytes: number;
   readonly created_at_ms: number;
   readonly last_write_at_ms: number;
 }

@@ -1,11 +1,9 @@
 import { useState } from "preact/hooks";
-import { ursula } from "../api/server.ts";
-import { bucketPath, type ListedStream, listStreams, streamsPath } from "../api/streams.ts";
+import { type ListedStream, listStreams, streamsPath } from "../api/streams.ts";
 import { goTo, hashOf } from "../route.ts";
 import { formatAgo, formatBytes, formatTime } from "../text/numbers.ts";
 import { visibleLine } from "../text/visible.ts";
 import { Command } from "../ui/command.tsx";
-import { Dialog } from "../ui/dialog.tsx";
 import { Heading } from "../ui/heading.tsx";
 import { Icon } from "../ui/icon.tsx";
 import { useListing } from "../ui/listing.ts";
@@ -15,6 +13,7 @@ import { SearchInput } from "../ui/search_input.tsx";
 import { ROW_HEIGHT, VirtualList } from "../ui/virtual_list.tsx";
 import { CreateStream } from "./create_stream.tsx";
 import { ExampleButton } from "./example.tsx";
+import { DeleteStreams } from "./delete_streams.tsx";
 
 /** The streams of a bucket. */
 export function BucketPage({ bucket, find }: { bucket: string; find: string }) {
@@ -41,7 +40,11 @@ export function BucketPage({ bucket, find }: { bucket: string; find: string }) {
         />
         <Menu
           label="More actions"
-          items={[{ text: "Delete bucket…", isDanger: true, onChoose: () => setDialog("delete") }]}
+          items={[{
+            text: "Delete streams or bucket…",
+            isDanger: true,
+            onChoose: () => setDialog("delete"),
+          }]}
         />
         <button type="button" class="primary" onClick={() => setDialog("create")}>
           <Icon name="append" />
@@ -76,16 +79,14 @@ export function BucketPage({ bucket, find }: { bucket: string; find: string }) {
       </VirtualList>
       <Command path={streamsPath(bucket, "")} />
       {dialog === "create" ? <CreateStream bucket={bucket} onClose={close} /> : null}
-      {dialog === "delete"
-        ? <DeleteBucket bucket={bucket} hasStreams={items.length > 0} onClose={close} />
-        : null}
+      {dialog === "delete" ? <DeleteStreams bucket={bucket} onClose={close} /> : null}
     </section>
   );
 }
 
 function StreamCells({ bucket, stream }: { bucket: string; stream: ListedStream | undefined }) {
   if (stream === undefined) return null;
-  const { stream_id, status, content_type, tail_offset, last_write_at_ms } = stream;
+  const { stream_id, status, content_type, bytes, last_write_at_ms } = stream;
   return (
     <>
       <span role="gridcell" class="name">
@@ -98,35 +99,10 @@ function StreamCells({ bucket, stream }: { bucket: string; stream: ListedStream 
         {status === "Closed" ? <span class="badge">Closed</span> : null}
       </span>
       <span role="gridcell" class="minor">{visibleLine(content_type)}</span>
-      <span role="gridcell" class="number">{formatBytes(tail_offset)}</span>
+      <span role="gridcell" class="number">{formatBytes(bytes)}</span>
       <span role="gridcell" class="number minor" title={formatTime(last_write_at_ms)}>
         {formatAgo(last_write_at_ms, Date.now())}
       </span>
     </>
-  );
-}
-
-function DeleteBucket(
-  { bucket, hasStreams, onClose }: { bucket: string; hasStreams: boolean; onClose: () => void },
-) {
-  const remove = async () => {
-    await ursula.bucket(bucket).delete();
-    goTo({ page: "buckets" });
-  };
-  return (
-    <Dialog
-      title={`Delete the bucket ${visibleLine(bucket)}?`}
-      action="Delete bucket"
-      isDanger
-      onAction={remove}
-      onClose={onClose}
-    >
-      <p>
-        {hasStreams
-          ? "You can only delete an empty bucket. Delete its streams first."
-          : "The bucket is empty."}
-      </p>
-      <Command isWhole method="DELETE" path={bucketPath(bucket)} />
-    </Dialog>
   );
 }

@@ -1,77 +1,78 @@
-import { UrsulaError } from "../../client/mod.ts";
+import type { Bucket, Deletion } from "../../client/mod.ts";
 import type { Context } from "../context.ts";
 import { Failure } from "../failure.ts";
-import { counted } from "../output.ts";
-import { inParallel } from "../parallel.ts";
+import { counted, sizeText } from "../output.ts";
 import { parseStreamName, whyFailed } from "../streams.ts";
 
-const STREAMS_AT_A_TIME = 16;
-/** How often to look for streams that were created meanwhile. */
-const ROUNDS_MAX = 10;
 /** How many names to show before anything is deleted. */
 const NAMES_SHOWN = 5;
+/** `/users/` isn't a bucket, because a script sends that for `/users/$ID` if the variable is empty. */
+const BUCKET = /^\/?([^/]+)$/;
 
-/** Deletes a stream, or all streams below a prefix that ends with `/`. */
+/** Deletes a stream, all streams below a prefix that ends with `/`, or a bucket with its streams. */
 export async function rm(
   context: Context,
   place: string,
   { yes = false }: { readonly yes?: boolean },
 ): Promise<void> {
   const { screen } = context;
-  const { bucket, stream, key } = parseStreamName(place);
+  const [, whole] = BUCKET.exec(place) ?? [];
+  const { bucket: name, stream: prefix, key } = whole === undefined
+    ? parseStreamName(place)
+    : { bucket: whole, stream: "", key: whole };
   const isPrefix = key.endsWith("/");
   const ursula = await context.streams();
   // No stream can have a name such as `a//b`, so this must not end as if all was deleted.
-  ursula.stream(key.replace(/\/$/, ""));
+  if (whole === undefined) ursula.stream(key.replace(/\/$/, ""));
+  const bucket = ursula.bucket(name);
+  const which = { prefix, exact: whole === undefined && !isPrefix };
 
-  async function find(prefix = stream): Promise<string[]> {
-    const names: string[] = [];
-    for await (const { name } of ursula.bucket(bucket).streams({ prefix })) {
-      if (!prefix.endsWith("/")) return name === key ? [name] : []; // it would be the first one
-      names.push(name);
-    }
-    return names;
-  }
-
-  let left = await find();
-  if (left.length === 0 && !isPrefix && (await find(`${stream}/`)).length > 0) {
+  const { left: found } = await bucket.deleteStreams({ ...which, dryRun: true });
+  if (found.length === 0 && which.exact && await hasStreams(bucket, `${prefix}/`)) {
     throw new Failure(`there is no stream /${key}; to delete those below it, use /${key}/`);
   }
-  if (!yes && left.length > 0) {
-    await screen.result({ place: `/${key}`, deleted: 0, left: left.length });
-    for (const name of left.slice(0, NAMES_SHOWN)) await screen.line(`/${name}`);
-    if (left.length > NAMES_SHOWN) await screen.line(`… and ${left.length - NAMES_SHOWN} more`);
-    return await screen.line(
-      `${counted(left.length, "stream")} would be deleted; to delete, add --yes`,
-    );
+  if (!yes && (found.length > 0 || whole !== undefined)) {
+    const bytes = found.reduce((sum, { bytes }) => sum + bytes, 0);
+    await screen.result({ place: `/${key}`, deleted: 0, left: found.length, bytes });
+    for (const { name } of found.slice(0, NAMES_SHOWN)) await screen.line(`/${name}`);
+    if (found.length > NAMES_SHOWN) await screen.line(`… and ${found.length - NAMES_SHOWN} more`);
+    const what = `${whole ? "the bucket and its " : ""}${counted(found.length, "stream")}`;
+    return await screen.line(`${what} would be deleted (${sizeText(bytes)}); to delete, add --yes`);
   }
 
-  let deleted = 0;
-  const refused = new Map<string, string>();
-  for (let round = 0; left.length > refused.size && round < ROUNDS_MAX; round++) {
-    refused.clear();
-    await inParallel(left, STREAMS_AT_A_TIME, async (name) => {
-      try {
-        if (await ursula.stream(name).delete()) deleted++;
-      } catch (error) {
-        const { status = 0, code } = error instanceof UrsulaError ? error : {};
-        // A repeated request gets this if there are forks.
-        if (code === "stream_gone") deleted++;
-        else if (status >= 400 && status < 500) refused.set(name, whyFailed(error));
-        else throw error;
-      }
-      screen.progress(`${counted(deleted, "stream")} deleted`);
-    }).catch((error) => {
-      const so = `${counted(deleted, "stream")} deleted, but not all`;
+  let count = 0;
+  const onProgress = (deleted: number) =>
+    screen.progress(`${counted(count = deleted, "stream")} deleted`);
+  const { deleted, left, erasedBy } = await bucket.deleteStreams({
+    ...which,
+    dryRun: !yes,
+    onProgress,
+  })
+    .catch((error) => {
+      const so = `${counted(count, "stream")} deleted, but not all`;
       throw new Failure(`${so}: ${whyFailed(error)}; to continue, run this again`);
     });
-    left = await find();
-  }
-  await screen.result({ place: `/${key}`, deleted, left: left.length });
+  const [first] = left;
+  if (whole !== undefined && first === undefined) await bucket.delete();
+  await screen.result({ place: `/${key}`, deleted, left: left.length, erased_by: erasedBy });
   await screen.line(`${counted(deleted, "stream")} deleted`);
-  if (left.length > 0) {
-    const [name, why] = [...refused][0] ?? [left[0], "it was created meanwhile; run this again"];
-    throw new Failure(`${counted(left.length, "stream")} left, such as /${name}: ${why}`);
+  if (first !== undefined) {
+    const why = first.error ? whyFailed(first.error) : "it was created meanwhile; run this again";
+    throw new Failure(`${counted(left.length, "stream")} left, such as /${first.name}: ${why}`);
   }
   await screen.line(`nothing is left ${isPrefix ? "below" : "of"} /${key}`);
+  await screen.line(aboutCopies(erasedBy));
+}
+
+async function hasStreams(bucket: Bucket, prefix: string): Promise<boolean> {
+  for await (const _stream of bucket.streams({ prefix })) return true;
+  return false;
+}
+
+function aboutCopies(erasedBy: Deletion["erasedBy"]): string {
+  const places = "on disks, in cold storage and in automatic backups";
+  return erasedBy === undefined
+    ? `copies stay ${places} without a fixed end; to set one, start the nodes with --erase-interval`
+    : `the last copy ${places} will be gone by ${erasedBy.toISOString().slice(0, 16)}Z; ` +
+      "forks and backups that you have made keep theirs";
 }

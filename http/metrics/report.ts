@@ -18,7 +18,7 @@ import type { NodeFacts } from "../context.ts";
 import { isPlaced, whyNotReady } from "../readiness.ts";
 import { OPERATIONS, responsesOf, STATUSES, UPSTREAM_STATUSES } from "../exchange.ts";
 import { clocksOf, isMismatched, peersOf } from "./peers.ts";
-import { warningsOf } from "./warnings.ts";
+import { moveOf, warningsOf } from "./warnings.ts";
 import { ERRORS, LIMIT_NAMES } from "../../protocol/mod.ts";
 
 /** A histogram with cumulative buckets, as Prometheus has it. */
@@ -43,6 +43,8 @@ export function reportOf(facts: NodeFacts): JsonObject {
     version: facts.version,
     commit: facts.commit ?? null,
     peer_protocol: PEER_PROTOCOL_VERSION,
+    stages: facts.stages ?? null,
+    cold_move: moveOf(shards),
     uptime_ms: Math.round(facts.uptimeMs),
     draining: facts.draining,
     stopping: facts.stopping,

@@ -1,4 +1,4 @@
-import type { NodeWarning } from "../../protocol/mod.ts";
+import type { ColdMoveMetrics, NodeWarning } from "../../protocol/mod.ts";
 import type { RefusedFor, ShardFacts } from "../../shard/mod.ts";
 import { expiryProblem } from "../certificates.ts";
 import type { NodeFacts } from "../context.ts";
@@ -107,7 +107,19 @@ function coldProblemsOf(shards: readonly ShardFacts[]): Warning[] {
       `still copies objects of the recovered cluster: keep the folder ${formation}/ in cold storage`,
     ]);
   }
+  const move = moveOf(shards);
+  if (move !== null) {
+    const state = move.groups_left > 0 ? "copies cold storage" : "has copied cold storage";
+    warnings.push(["cold_move", `${state} to ${move.to}: run ursulactl change cold-storage`]);
+  }
   return warnings;
+}
+
+/** How far the move to another cold store is, by the shard that knows least; null without one. */
+export function moveOf(shards: readonly ShardFacts[]): ColdMoveMetrics | null {
+  const [move] = shards.flatMap(({ coldTrouble }) => coldTrouble.move ?? [])
+    .sort((a, b) => b.groupsLeft - a.groupsLeft);
+  return move ? { to: move.to, groups_left: move.groupsLeft, waits_for: move.waitsFor } : null;
 }
 
 function backupProblemOf(shards: readonly ShardFacts[]): Warning[] {

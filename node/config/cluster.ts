@@ -24,6 +24,24 @@ const DEFAULT_PORTS: Readonly<Record<string, number>> = { "http:": 80, "https:":
  * @throws {ConfigError} when the options don't fit together
  */
 export function clusterOf(options: OptionValues, nodeIdGiven: boolean): ClusterConfig {
+  const otherSecret = otherSecretOf(options);
+  return { ...membersOf(options, nodeIdGiven), ...otherSecret !== undefined && { otherSecret } };
+}
+
+/** The secret that a node accepts besides its own. */
+function otherSecretOf(options: OptionValues): string | undefined {
+  const [key, second] = (["clusterSecretNext", "clusterSecretPrevious"] as const)
+    .filter((key) => options[key] !== undefined);
+  if (key === undefined) return undefined;
+  const name = envName(OPTIONS[key].flag);
+  if (second !== undefined) {
+    throw new ConfigError(`set ${name} or ${envName(OPTIONS[second].flag)}, but not both`);
+  }
+  if (options.clusterSecret !== undefined) return options[key];
+  throw new ConfigError(`${name} needs ${envName(OPTIONS.clusterSecret.flag)}`);
+}
+
+function membersOf(options: OptionValues, nodeIdGiven: boolean): ClusterConfig {
   const { nodeId, raftPeers, raftInitMembership, clusterSecret } = options;
   if (raftPeers.length === 0) return options.join.length > 0 ? joining(options) : alone(options);
   const ids = raftPeers.map((peer) => peer.nodeId).sort((a, b) => a - b);

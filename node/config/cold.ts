@@ -6,6 +6,7 @@
 
 import { nameOf, type OptionKey, OPTIONS } from "./options.ts";
 import { type ColdConfig, ConfigError, type OptionValues } from "./types.ts";
+import { BUCKET_URL } from "./cold_options.ts";
 
 /** S3 allows keys of 1,024 bytes, and the part after the root needs half of them. */
 const S3_ROOT_BYTES_MAX = 500;
@@ -43,6 +44,7 @@ export function coldOf(options: OptionValues): ColdConfig {
   needs(options, "coldS3AccessKeyId", "coldS3SecretAccessKey");
   needs(options, "coldS3SecretAccessKey", "coldS3AccessKeyId");
   needs(options, "coldS3SessionToken", "coldS3AccessKeyId");
+  checkMove(options, cold);
   checkSizes(options, cold);
   return cold;
 }
@@ -58,7 +60,9 @@ function checkBackend(options: OptionValues, { coldBackend }: ColdConfig): void 
   // A node that joins gets the backend and the bucket from its cluster.
   const isJoining = options.join.length > 0 && options.coldBackend === undefined;
   if (coldBackend === "s3" || isJoining) return;
-  const stray = S3_KEYS.find((key) => options[key] !== undefined);
+  // The target of a move is reached with the same options.
+  const keys = options.coldMoveTo === undefined ? S3_KEYS : ["coldS3Bucket"] as const;
+  const stray = keys.find((key) => options[key] !== undefined);
   if (stray !== undefined) {
     throw new ConfigError(`${named(stray)} needs ${backend} s3, but it is ${coldBackend}`);
   }
@@ -81,14 +85,32 @@ function checkS3(options: OptionValues): void {
       `${named("coldS3EncryptionKey")} needs --${OPTIONS.coldS3Encryption.flag} aws:kms`,
     );
   }
-  const root = options.coldRoot ?? "";
+  checkRoot("coldRoot", options.coldRoot);
+}
+
+function checkRoot(key: OptionKey, root = ""): void {
   const leadsElsewhere = root.split("/").some((segment) => segment === "." || segment === "..");
   if (leadsElsewhere || new TextEncoder().encode(root).length > S3_ROOT_BYTES_MAX) {
     throw new ConfigError(
-      `${named("coldRoot")} ${root.slice(0, 80)}: expected a key prefix of at most ` +
+      `${named(key)} ${root.slice(0, 80)}: expected a key prefix of at most ` +
         `${S3_ROOT_BYTES_MAX} bytes, without . and .. between slashes`,
     );
   }
+}
+
+function checkMove(options: OptionValues, { coldBackend }: ColdConfig): void {
+  for (const key of ["coldMoveRegion", "coldMoveEndpoint", "coldMoveAccessKeyId"] as const) {
+    needs(options, key, "coldMoveTo");
+  }
+  needs(options, "coldMoveAccessKeyId", "coldMoveSecretAccessKey");
+  needs(options, "coldMoveSecretAccessKey", "coldMoveAccessKeyId");
+  if (options.coldMoveTo === undefined) return;
+  checkRoot("coldMoveTo", BUCKET_URL.exec(options.coldMoveTo)?.[2]);
+  if (coldBackend === "fs" || coldBackend === "s3") return;
+  const backend = `--${OPTIONS.coldBackend.flag}`;
+  throw new ConfigError(
+    `${named("coldMoveTo")} needs ${backend} fs or s3, but it is ${coldBackend}`,
+  );
 }
 
 /** A group has to be flushed before it is full. */

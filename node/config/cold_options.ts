@@ -13,10 +13,28 @@ const MiB = 2 ** 20;
 const GiB = 2 ** 30;
 const HOUR_MS = 3_600_000;
 
+/** A bucket, and optionally a prefix for all keys. */
+export const BUCKET_URL: RegExp = /^s3:\/\/([A-Za-z0-9][A-Za-z0-9._-]{2,254})(?:\/(.*))?$/;
+
+const REGION = kinds.text(
+  "NAME",
+  /^[A-Za-z0-9-]{1,64}$/,
+  "the name of a region, such as eu-central-1",
+);
+const KEY_ID = kinds.text("ID", /^\S{1,256}$/, "1 to 256 characters without white space");
+const SECRET_KEY = kinds.text("SECRET", /^\S{1,1024}$/, "1 to 1024 characters without white space");
+/** What the options for the target of a move have in common. */
+const OF_TARGET = {
+  group: "Cold storage",
+  fallback: undefined,
+  fallbackText: "as for `s3`",
+} as const;
+
 /** Keys of these options. */
 type ColdKey =
   | Extract<keyof OptionValues, `cold${string}`>
   | "bootstrapMaxAgeMs"
+  | "eraseIntervalMs"
   | "backupIntervalMs";
 
 /** The options under "Cold storage". */
@@ -29,7 +47,7 @@ export const COLD_OPTIONS: { readonly [K in ColdKey]: Option<OptionValues[K]> } 
     fallbackText: "`fs`",
     help: "Store for older data",
     details:
-      "With `--raft-memory`, the default is `memory`. Use the same store on all nodes. Can't be changed once there is data, except from `none`. See [cold-storage.md](cold-storage.md).",
+      "With `--raft-memory`, the default is `memory`. Use the same store on all nodes. Once there is data, it only changes from `none`, or with `--cold-move-to`. See [cold-storage.md](cold-storage.md).",
   },
   coldRoot: {
     flag: "cold-root",
@@ -53,7 +71,7 @@ export const COLD_OPTIONS: { readonly [K in ColdKey]: Option<OptionValues[K]> } 
   coldS3Region: {
     flag: "cold-s3-region",
     group: "Cold storage",
-    kind: kinds.text("NAME", /^[A-Za-z0-9-]{1,64}$/, "the name of a region, such as eu-central-1"),
+    kind: REGION,
     fallback: undefined,
     fallbackText: "from the AWS SDK",
     help: "S3 region",
@@ -102,7 +120,7 @@ export const COLD_OPTIONS: { readonly [K in ColdKey]: Option<OptionValues[K]> } 
   coldS3AccessKeyId: {
     flag: "cold-s3-access-key-id",
     group: "Cold storage",
-    kind: kinds.text("ID", /^\S{1,256}$/, "1 to 256 characters without white space"),
+    kind: KEY_ID,
     fallback: undefined,
     fallbackText: "from the AWS SDK",
     help: "S3 access key",
@@ -111,7 +129,7 @@ export const COLD_OPTIONS: { readonly [K in ColdKey]: Option<OptionValues[K]> } 
   coldS3SecretAccessKey: {
     flag: "cold-s3-secret-access-key",
     group: "Cold storage",
-    kind: kinds.text("SECRET", /^\S{1,1024}$/, "1 to 1024 characters without white space"),
+    kind: SECRET_KEY,
     fallback: undefined,
     fallbackText: "from the AWS SDK",
     help: "S3 secret key",
@@ -126,6 +144,34 @@ export const COLD_OPTIONS: { readonly [K in ColdKey]: Option<OptionValues[K]> } 
     help: "S3 session token",
     details:
       "For temporary keys. The node can't renew it, but the AWS SDK can if you leave out all keys.",
+    secret: true,
+  },
+  coldMoveTo: {
+    ...OF_TARGET,
+    flag: "cold-move-to",
+    kind: kinds.text("URL", BUCKET_URL, "a bucket, such as s3://ursula or s3://ursula/prod"),
+    fallbackText: "none",
+    help: "Copy all objects to s3://BUCKET/ROOT",
+    details: "See [operations.md](operations.md#change-the-secret-tls-or-cold-storage).",
+  },
+  coldMoveRegion: { ...OF_TARGET, flag: "cold-move-region", kind: REGION, help: "Its region" },
+  coldMoveEndpoint: {
+    ...OF_TARGET,
+    flag: "cold-move-endpoint",
+    kind: kinds.webUrl,
+    help: "Its endpoint",
+  },
+  coldMoveAccessKeyId: {
+    ...OF_TARGET,
+    flag: "cold-move-access-key-id",
+    kind: KEY_ID,
+    help: "Its access key",
+  },
+  coldMoveSecretAccessKey: {
+    ...OF_TARGET,
+    flag: "cold-move-secret-access-key",
+    kind: SECRET_KEY,
+    help: "Its secret key",
     secret: true,
   },
   coldFlushIntervalMs: {
@@ -191,6 +237,15 @@ export const COLD_OPTIONS: { readonly [K in ColdKey]: Option<OptionValues[K]> } 
     fallback: HOUR_MS,
     help: "Longest bootstrap response",
     details: "Deleted data stays in the store for as long.",
+  },
+  eraseIntervalMs: {
+    flag: "erase-interval",
+    group: "Cold storage",
+    kind: kinds.durationOrNever(1000, 90 * 24 * HOUR_MS),
+    fallback: 0,
+    help: "How often to erase deleted data",
+    details:
+      "Rewrites all files and objects that have any. With `0`, that only happens when it frees enough space.",
   },
   backupIntervalMs: {
     flag: "backup-interval",

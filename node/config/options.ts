@@ -12,7 +12,7 @@ import type { Kind } from "./kinds.ts";
 import * as kinds from "./kinds.ts";
 import { LIMIT_OPTIONS } from "./limit_options.ts";
 import { PLACEMENT_OPTIONS } from "./placement_options.ts";
-import { SECURITY_OPTIONS } from "./security_options.ts";
+import { SECRET_OPTIONS, SECURITY_OPTIONS } from "./security_options.ts";
 import type { Machine, OptionValues, ProgramOption } from "./types.ts";
 
 const KiB = 2 ** 10;
@@ -230,16 +230,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     details:
       "By default, on the host of `--listen`, 10000 ports above. A single node only listens there if [others can join it](deploy.md#grow-from-one-server).",
   },
-  clusterSecret: {
-    flag: "cluster-secret",
-    group: "Cluster",
-    kind: kinds.text("SECRET", /^.{1,1024}$/, "1 to 1024 characters in one line"),
-    fallback: undefined,
-    fallbackText: "none",
-    help: "Secret that all nodes share",
-    details: "Up to 1024 characters. Required unless `--cluster-listen` is on loopback.",
-    secret: true,
-  },
+  ...SECRET_OPTIONS,
   readLease: {
     flag: "read-lease",
     group: "Cluster",

@@ -45,7 +45,37 @@ export const SECURITY_OPTIONS: { readonly [K in SecurityKey]: Option<OptionValue
     "Authorities of the nodes' certificates",
     "PEM. Read again when it changes.",
   ),
+  clusterTlsMode: {
+    flag: "cluster-tls-mode",
+    group: "Security",
+    kind: kinds.choice(["accept", "prefer", "require"]),
+    fallback: "require",
+    help: "How to use TLS with other nodes",
+    placeholder: "MODE",
+    details:
+      "`accept` and `prefer` also accept plain TCP, and `accept` connects with it. See [operations.md](operations.md#change-the-secret-tls-or-cold-storage).",
+  },
 };
+
+/** Keys of the secrets that nodes share. */
+type SecretKey = Extract<keyof OptionValues, `clusterSecret${string}`>;
+
+/** The secrets under "Cluster". */
+export const SECRET_OPTIONS: { readonly [K in SecretKey]: Option<OptionValues[K]> } = {
+  clusterSecret: secretOption(
+    "cluster-secret",
+    "Secret that all nodes share",
+    "Up to 1024 characters. Required unless `--cluster-listen` is on loopback.",
+  ),
+  clusterSecretNext: secretOption("cluster-secret-next", "New secret, accepted already"),
+  clusterSecretPrevious: secretOption("cluster-secret-previous", "Old secret, still accepted"),
+};
+
+function secretOption(flag: string, help: string, details?: string): Option<string | undefined> {
+  const kind = kinds.text("SECRET", /^.{1,1024}$/, "1 to 1024 characters in one line");
+  const common = { group: "Cluster", fallback: undefined, fallbackText: "none" } as const;
+  return { ...common, flag, kind, help, details, secret: true };
+}
 
 function pathOption(flag: string, help: string, details: string): Option<string | undefined> {
   return {
@@ -61,6 +91,10 @@ function pathOption(flag: string, help: string, details: string): Option<string 
 
 /** @throws {ConfigError} when a file is set without the others that it needs */
 export function checkSecurity(options: OptionValues): void {
+  if (options.clusterTlsMode !== "require" && options.clusterTlsCert === undefined) {
+    const { clusterTlsMode: mode, clusterTlsCert: certificate } = SECURITY_OPTIONS;
+    throw new ConfigError(`--${mode.flag} needs --${certificate.flag}`);
+  }
   const sets: SecurityKey[][] = [
     ["tlsCert", "tlsKey"],
     ["clusterTlsCert", "clusterTlsKey", "clusterTlsCa"],

@@ -67,6 +67,10 @@ export interface OptionValues {
   readonly clusterListen: HostPort | undefined;
   /** Secret that all nodes share. */
   readonly clusterSecret: string | undefined;
+  /** While the secret changes: the new one, which this node accepts already. */
+  readonly clusterSecretNext: string | undefined;
+  /** While the secret changes: the old one, which this node still accepts. */
+  readonly clusterSecretPrevious: string | undefined;
   /** Folder for the data. Unused with `raftMemory`. */
   readonly dataDir: string;
   /** Keep all data in memory only. */
@@ -95,6 +99,16 @@ export interface OptionValues {
   readonly coldS3SecretAccessKey: string | undefined;
   /** S3 session token of temporary keys. */
   readonly coldS3SessionToken: string | undefined;
+  /** Another place for older data, as `s3://BUCKET/ROOT`. The node copies all objects there. */
+  readonly coldMoveTo: string | undefined;
+  /** Its region. Default: `coldS3Region`. */
+  readonly coldMoveRegion: string | undefined;
+  /** URL of its store. Default: `coldS3Endpoint`. */
+  readonly coldMoveEndpoint: string | undefined;
+  /** Its access key. Default: `coldS3AccessKeyId`. */
+  readonly coldMoveAccessKeyId: string | undefined;
+  /** Its secret key. Goes with `coldMoveAccessKeyId`. */
+  readonly coldMoveSecretAccessKey: string | undefined;
   /** How often to look for data to move to the store, in ms. */
   readonly coldFlushIntervalMs: number;
   /** Default for the next two options, in bytes. */
@@ -113,6 +127,8 @@ export interface OptionValues {
   readonly bootstrapMaxAgeMs: number;
   /** Time between backups to a store that all nodes share, in ms; 0 if none are made. */
   readonly backupIntervalMs: number;
+  /** How often everything is rewritten that has deleted data, in ms; 0 for never. */
+  readonly eraseIntervalMs: number;
   /** How long a long-poll waits, in ms. */
   readonly longPollTimeoutMs: number;
   /** When to end an SSE response, in ms. */
@@ -133,6 +149,8 @@ export interface OptionValues {
   readonly clusterTlsKey: string | undefined;
   /** Authorities that sign the nodes' certificates. */
   readonly clusterTlsCa: string | undefined;
+  /** `accept` and `prefer` also accept plain TCP from other nodes, and `accept` connects with it. */
+  readonly clusterTlsMode: "accept" | "prefer" | "require";
   /** Largest append or create request, in bytes. */
   readonly maxAppendBytes: number;
   /** Largest append batch, in bytes. */
@@ -203,6 +221,8 @@ export interface ClusterConfig {
   readonly initMembership: boolean;
   /** Secret that all nodes share. Always set if `listen` isn't on loopback. */
   readonly secret: string | undefined;
+  /** Also accepted, while the secret changes. */
+  readonly otherSecret?: string | undefined;
   /** Set if the node gets its id and peers from one of these nodes. */
   readonly join?: readonly HostPort[] | undefined;
   /** The data directory that a node joined with; undefined if it has none yet. */

@@ -22,9 +22,16 @@ export function commonSettingsOf(config: CommonSettings): CommonSettings {
   return Object.fromEntries(keys.map((key) => [key, config[key]]));
 }
 
-/** The configuration of a new node with the settings of its cluster. */
-export function withCommonSettings(config: Config, settings: CommonSettings): Config {
-  if (settings.coldBackend !== "s3") return { ...config, ...settings };
+/** The configuration of a node that has joined, with the settings of its cluster. */
+export function withCommonSettings(
+  config: Config,
+  settings: CommonSettings,
+  hasData: boolean = false,
+): Config {
+  const { clusterId = config.clusterId, raftGroupCount = config.raftGroupCount } = settings;
+  // After a move, the nodes that haven't restarted yet still name the old place.
+  const hasOwnPlace = config.coldBackend === "s3" && config.coldS3Bucket !== undefined && hasData;
+  if (settings.coldBackend !== "s3" || hasOwnPlace) return { ...config, clusterId, raftGroupCount };
   // Nodes can reach the common store in different ways.
   const own = Object.fromEntries(COLD_ACCESS.map((key) => [key, config[key] ?? settings[key]]));
   // Without a root, the objects are at the top of the bucket, and not in this node's default folder.

@@ -174,13 +174,13 @@ export async function withNodes(config: Config, io: JoinIo, log: LogLine): Promi
     }
     log(`this is node ${nodeId} of the cluster ${settings.clusterId}`);
     const next = { ...cluster, nodeId, peers: nodes, storeId };
-    return { ...withCommonSettings(config, settings), nodeId, cluster: next };
+    return { ...withCommonSettings(config, settings, isKnown), nodeId, cluster: next };
   }
   // All nodes may have just restarted.
   const { nodeId, groupCount, clusterId } = found as Identity; // It is known.
   const next = { ...cluster, nodeId, peers: known?.nodes ?? [], storeId };
   const settings = { ...known?.settings, clusterId, raftGroupCount: groupCount };
-  return { ...withCommonSettings(config, settings), nodeId, cluster: next };
+  return { ...withCommonSettings(config, settings, isKnown), nodeId, cluster: next };
 }
 
 /** The name in the configuration. Without one, a node takes over that of the cluster. */

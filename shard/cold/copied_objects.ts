@@ -1,23 +1,36 @@
+/**
+ * Copies the objects of groups to where they belong after a recovery, or during a move to another
+ * store.
+ *
+ * @module
+ */
+
 import type { Group } from "../../group/mod.ts";
 import {
   checkedParts,
+  type ColdMove,
+  type ColdStore,
   endRecovering,
   groupPrefix,
   objectKey,
-  objectNameOf,
   olderFormations,
   olderFormationsOf,
   storedBytes,
   storedParts,
 } from "../../storage/cold/mod.ts";
+import type { Peers } from "../peers.ts";
+import type { MoveProgress } from "./facts.ts";
 import { GroupJob } from "./jobs.ts";
-import { leadsNow, paced } from "./new_object.ts";
+import { leadsNow, paced, proposed } from "./new_object.ts";
+import { withRepair } from "./object_bytes.ts";
 import type { ColdParts } from "./tier.ts";
 
 /** A node that starts has more urgent things to do. */
 const FIRST_MS = 5_000;
 /** Pause until a copy that failed is repeated. */
 const EVERY_MS = 60_000;
+/** How often the progress of a move is read. */
+const MOVE_MS = 2_000;
 
 /**
  * Copies the objects of a recovered cluster into its own folder. Until then, they are read from the
@@ -54,36 +67,110 @@ export class RecoveredObjects extends GroupJob {
     if (this.#done.has(group.id) || !leadsNow(group)) return;
     const scope = { formation, group: group.id };
     if ((await olderFormationsOf(store, scope, signal)).length > 0) {
-      await this.#copy(group, signal);
+      // The store converts the older objects.
+      await copyMissing(this.#parts, group, store, store, signal);
       await endRecovering(store, scope, signal);
       log(`group ${group.id} has its own copies of all recovered objects`);
     }
     this.#done.add(group.id);
   }
+}
 
-  async #copy(group: Group, signal: AbortSignal): Promise<void> {
-    const { tier, clock } = this.#parts;
-    const { store, setup: { formation } } = tier;
-    const present = new Set<string>();
-    for await (const key of store.list(groupPrefix({ formation, group: group.id }), signal)) {
-      if (objectNameOf(key) !== undefined) present.add(key);
-    }
-    const needed = [...group.state.cold.objects.all()].map((object) => ({ ...object }));
-    let failure: unknown;
-    for (const { number, term, length } of needed) {
-      const object = tier.object(group.id, { number, term, length });
-      const key = objectKey(object);
-      // It may have lost its last reference in the meantime.
-      if (present.has(key) || !group.state.cold.objects.get(number)?.references) continue;
-      // The store converts the older object, and this checks it.
-      const parts = checkedParts(store.name, object, storedParts(store, object, signal));
-      try {
-        await store.put(key, storedBytes(object), paced(parts, clock, true, signal), signal);
-      } catch (reason) {
-        signal.throwIfAborted();
-        failure ??= reason;
-      }
-    }
-    if (failure !== undefined) throw failure;
+/** Copies the objects that were there before a move began; see `storage/cold/move.ts`. */
+export class MovedObjects extends GroupJob {
+  readonly #parts: ColdParts;
+  readonly #move: ColdMove;
+  readonly #cluster: { readonly peers: Peers; readonly nodes: () => readonly number[] };
+  #done: Set<number> = new Set();
+  #waitsFor: readonly number[] = [];
+  #isInUse = false;
+
+  constructor(
+    parts: ColdParts,
+    move: ColdMove,
+    cluster: { readonly peers: Peers; readonly nodes: () => readonly number[] },
+  ) {
+    const name = `copying objects to ${move.target.name}`;
+    super({ name, firstMs: MOVE_MS, everyMs: MOVE_MS, ...parts });
+    this.#parts = parts;
+    this.#move = move;
+    this.#cluster = cluster;
   }
+
+  get progress(): MoveProgress {
+    const { groupCount = 0 } = this.#parts.tier.setup.move ?? {};
+    const groupsLeft = this.#isInUse ? 0 : groupCount - this.#done.size;
+    const waitsFor = groupsLeft === 0 ? [] : this.#waitsFor;
+    return { to: this.#move.target.name, groupsLeft, waitsFor };
+  }
+
+  protected override async visitAll(signal: AbortSignal): Promise<void> {
+    this.#isInUse ||= await this.#move.isInUse(signal);
+    if (this.#isInUse) return;
+    this.#done = await this.#move.groupsDone(signal);
+    this.#waitsFor = this.#absent();
+    if (this.#waitsFor.length === 0) return await super.visitAll(signal);
+    // A node that runs without the target stores objects only in the old place.
+    const isLeftOut = this.#waitsFor.some((node) => this.#cluster.peers.peer(node) !== undefined);
+    if (isLeftOut && !await this.#move.isInUse(signal)) {
+      await this.#move.forget(this.#done, signal);
+      this.#done.clear();
+    }
+  }
+
+  protected override async visit(group: Group, signal: AbortSignal): Promise<void> {
+    if (this.#done.has(group.id) || !leadsNow(group)) return;
+    // After a command without an effect, the state has all objects of earlier commands.
+    const answer = await proposed(group, { type: "condemn", below: 0, numbers: [] }, signal);
+    if (!("ok" in answer)) return;
+    await copyMissing(this.#parts, group, this.#move.target, this.#move, signal);
+    if (this.#absent().length > 0) return;
+    await this.#move.finish(group.id, signal);
+    this.#done.add(group.id);
+  }
+
+  /** Nodes that aren't known to upload their objects to the target. */
+  #absent(): number[] {
+    const { peers, nodes } = this.#cluster;
+    const id = this.#parts.tier.setup.move?.id;
+    return nodes().filter((node) => peers.peer(node)?.coldStore !== id);
+  }
+}
+
+/**
+ * Copies the objects that a group needs, and that `present` doesn't list. Checks each of them.
+ *
+ * @throws the first error, after it has tried all objects
+ */
+async function copyMissing(
+  { tier, clock, repair }: ColdParts,
+  group: Group,
+  present: Pick<ColdStore, "list">,
+  to: Pick<ColdStore, "put">,
+  signal: AbortSignal,
+): Promise<void> {
+  const { store, setup: { formation } } = tier;
+  const needed = [...group.state.cold.objects.all()].map((object) => ({ ...object }));
+  const keys = new Set<string>();
+  const prefix = groupPrefix({ formation, group: group.id });
+  for await (const key of present.list(prefix, signal)) keys.add(key);
+  let failure: unknown;
+  for (const { number, term, length } of needed) {
+    const object = tier.object(group.id, { number, term, length });
+    const key = objectKey(object);
+    // It may have lost its last reference in the meantime.
+    const isNeeded = length > 0 && group.state.cold.objects.get(number)?.references;
+    if (keys.has(key) || !isNeeded) continue;
+    const copy = () => {
+      const parts = checkedParts(store.name, object, storedParts(store, object, signal));
+      return to.put(key, storedBytes(object), paced(parts, clock, true, signal), signal);
+    };
+    try {
+      await withRepair(repair, object, copy, signal);
+    } catch (reason) {
+      signal.throwIfAborted();
+      failure ??= reason;
+    }
+  }
+  if (failure !== undefined) throw failure;
 }

@@ -32,6 +32,18 @@ export interface ColdTrouble {
   readonly otherUsers?: readonly { readonly id: string; readonly seenMs: number }[];
   /** Lost clusters whose objects this one hasn't copied yet. */
   readonly recoveredFrom?: readonly string[];
+  /** Set while the objects move to another store. */
+  readonly move?: MoveProgress;
+}
+
+/** How far the move to another store is. */
+export interface MoveProgress {
+  /** Name of that store. */
+  readonly to: string;
+  /** Groups of the cluster that may have objects which are not there. */
+  readonly groupsLeft: number;
+  /** Nodes that aren't connected, or don't take part yet. */
+  readonly waitsFor: readonly number[];
 }
 
 /** Collects the status of a shard's cold tier. */

@@ -4,6 +4,7 @@ import {
   checkedParts,
   type ColdObject,
   type ColdStore,
+  copyObject,
   objectKey,
   storedBytes,
   unlessAborted,
@@ -191,7 +192,14 @@ export class ColdFetcher {
     first: number | undefined,
   ): Promise<boolean> {
     const key = objectKey(object);
-    const copy = () => this.#copies.fetch(object, signal, first);
+    const { store, move } = this.#parts.tier;
+    const copy = async () => {
+      // Nodes that have switched to the new store keep no copies.
+      if (move === undefined || await move.target.stat(key, signal) === undefined) {
+        return void await this.#copies.fetch(object, signal, first);
+      }
+      await copyObject(move.target, object, store, object, signal);
+    };
     try {
       await (isUrgent ? this.#urgent.run(signal, copy) : copy());
       this.#retries.delete(key);

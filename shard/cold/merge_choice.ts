@@ -94,6 +94,11 @@ export function chooseMerge(
   return chooseDivided(cold, objectsMin.divided, avoids);
 }
 
+/** Objects that are partly in use. */
+export function withDeletedData(cold: ColdState): ObjectView[] {
+  return cold.sparse(0, 1, Infinity).filter(({ liveBytes, length }) => liveBytes < length);
+}
+
 /** Objects that are needed for the first attempt. */
 export const FIRST_OBJECTS_MIN: Readonly<Record<MergeChoice["why"], number>> = {
   light: OBJECTS_MIN,

@@ -18,12 +18,19 @@ import {
   type GroupState,
   type HeldRange,
   mergePacked,
+  type ObjectView,
   RANGE_BYTES_MAX,
   type RepackedRange,
   type StreamKey,
 } from "../../stream/mod.ts";
 import { GroupJob, TimeSlices } from "./jobs.ts";
-import { chooseMerge, FIRST_OBJECTS_MIN, isWorthIt, type MergeChoice } from "./merge_choice.ts";
+import {
+  chooseMerge,
+  FIRST_OBJECTS_MIN,
+  isWorthIt,
+  type MergeChoice,
+  withDeletedData,
+} from "./merge_choice.ts";
 import { createObject, leadsNow, LedGroup } from "./new_object.ts";
 import { fillFrom, isDamage, OutOfReach, type Repair, withRepair } from "./object_bytes.ts";
 import type { ColdParts, ColdTier } from "./tier.ts";
@@ -60,6 +67,8 @@ interface Notes {
   readonly objectsMin: Record<MergeChoice["why"], number>;
   /** Sources that could not be read, and until when they are skipped. */
   readonly avoided: Map<number, number>;
+  /** When deleted data has to be erased next. A new leader doesn't know, and does it at once. */
+  erasesMs: number;
 }
 
 /** See the top of this file. */
@@ -70,16 +79,23 @@ export class Merger extends GroupJob {
 
   /** Merges objects of all groups of the shard. */
   constructor(parts: ColdParts, timing: MergerTiming = {}) {
-    const { everyMs = LOOK_MS, pauseMs = PAUSE_MS } = timing;
+    const { eraseMs = Infinity } = parts.tier.setup;
+    const { everyMs = Math.min(LOOK_MS, eraseMs), pauseMs = PAUSE_MS } = timing;
     super({ name: "merging cold objects", firstMs: everyMs, everyMs, ...parts });
     this.#parts = parts;
     this.#pauseMs = pauseMs;
   }
 
   protected override async visit(group: Group, signal: AbortSignal): Promise<void> {
-    if (!leadsNow(group) || !this.#reachesAll(group)) return;
     const notes = this.#notesOf(group);
+    if (!leadsNow(group)) return void (notes.erasesMs = -Infinity);
+    if (!this.#reachesAll(group)) return;
+    const nowMs = this.#parts.clock.monotonicMs();
+    for (const [number, untilMs] of notes.avoided) {
+      if (untilMs <= nowMs) notes.avoided.delete(number);
+    }
     try {
+      if (nowMs >= notes.erasesMs) await this.#erase(group, notes, signal);
       await this.#mergeIn(group, notes, signal);
     } catch (reason) {
       if (reason instanceof SourceError) {
@@ -96,27 +112,52 @@ export class Merger extends GroupJob {
     return voters.length === 1 && outgoing.length === 0 && learners.length === 0;
   }
 
+  /** Rewrites all objects that have deleted data, however little. */
+  async #erase(group: Group, notes: Notes, signal: AbortSignal): Promise<void> {
+    const { tier: { setup: { eraseMs } }, clock } = this.#parts;
+    if (eraseMs === undefined) return;
+    const nextMs = clock.monotonicMs() + eraseMs;
+    const avoids = this.#avoids(group, notes);
+    const all = withDeletedData(group.state.cold);
+    const sources = all.filter(({ number }) => !avoids(number));
+    const isDone = all.length === 0 || await this.#rewrite(group, sources, signal);
+    if (isDone && sources.length === all.length) notes.erasesMs = nextMs;
+  }
+
+  /** Tells which objects to skip. */
+  #avoids({ state }: Group, { avoided }: Notes): (number: number) => boolean {
+    // Pinned objects may not be in the store yet.
+    const pinned = new Set(state.cold.pinnedObjects());
+    return (number) => avoided.has(number) || pinned.has(number);
+  }
+
   async #mergeIn(group: Group, notes: Notes, signal: AbortSignal): Promise<void> {
     const { state } = group;
-    const led = new LedGroup(group, this.#parts, signal);
-    const { tier, clock } = this.#parts;
-    const { objectsMin, avoided } = notes;
-    for (const [number, untilMs] of avoided) {
-      if (untilMs <= clock.monotonicMs()) avoided.delete(number);
-    }
-    const fullBytes = tier.setup.flushMaxBytes;
-    // Pinned objects may not be in the store yet.
-    const pinned = new Set(tier.store.isShared ? [] : state.cold.pinnedObjects());
-    const avoids = (number: number) => avoided.has(number) || pinned.has(number);
+    const { objectsMin } = notes;
+    const fullBytes = this.#parts.tier.setup.flushMaxBytes;
+    const avoids = this.#avoids(group, notes);
     const choice = chooseMerge(state.cold, fullBytes, objectsMin, avoids);
     if (choice === undefined) return;
     const gain = new RunGatherer(fullBytes);
-    for await (const _ of this.#gather(state, choice, gain, signal));
+    for await (const _ of this.#gather(state, choice.sources, gain, signal));
     if (!isWorthIt(choice, gain)) {
       objectsMin[choice.why] = 2 * choice.candidates;
       return;
     }
     Object.assign(objectsMin, FIRST_OBJECTS_MIN);
+    await this.#rewrite(group, choice.sources, signal);
+  }
+
+  /** Moves what is in use of these objects to new ones. Returns whether that has worked. */
+  async #rewrite(
+    group: Group,
+    sources: readonly ObjectView[],
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    const { state } = group;
+    const { tier } = this.#parts;
+    const led = new LedGroup(group, this.#parts, signal);
+    const fullBytes = tier.setup.flushMaxBytes;
     // This needs a reader with a cache of its own. Otherwise, it would replace the blocks that
     // clients read.
     const reader = new ColdReader({
@@ -126,10 +167,11 @@ export class Merger extends GroupJob {
     });
     try {
       const gatherer = new RunGatherer(fullBytes);
-      for await (const runs of this.#gather(state, choice, gatherer, signal)) {
+      for await (const runs of this.#gather(state, sources, gatherer, signal)) {
         // A RaftSnapshot may have replaced the state.
-        if (group.state !== state || !await this.#merge(led, runs, reader, signal)) return;
+        if (group.state !== state || !await this.#merge(led, runs, reader, signal)) return false;
       }
+      return true;
     } finally {
       reader.close();
     }
@@ -138,7 +180,7 @@ export class Merger extends GroupJob {
   /** Collects the ranges of the selected objects, and yields them whenever they fill an object. */
   async *#gather(
     { cold }: GroupState,
-    { sources }: MergeChoice,
+    sources: readonly ObjectView[],
     gatherer: RunGatherer,
     signal: AbortSignal,
   ): AsyncGenerator<readonly Run[]> {
@@ -182,7 +224,7 @@ export class Merger extends GroupJob {
   #notesOf({ id }: Group): Notes {
     let notes = this.#notes.get(id);
     if (notes === undefined) {
-      notes = { objectsMin: { ...FIRST_OBJECTS_MIN }, avoided: new Map() };
+      notes = { objectsMin: { ...FIRST_OBJECTS_MIN }, avoided: new Map(), erasesMs: -Infinity };
       this.#notes.set(id, notes);
     }
     return notes;

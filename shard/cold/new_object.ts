@@ -14,6 +14,8 @@
  * | the leader (a merge) | upload | write it here, and have a majority copy it |
  * | any node (a StreamSnapshot) | upload | send it through the log, in pieces |
  *
+ * While the objects move to another store, each one is also uploaded there in step 2.
+ *
  * After a failed attempt, nothing refers to the object, so `orphans.ts` or `sweeper.ts` deletes it.
  *
  * @module
@@ -24,6 +26,7 @@ import { type Clock, pause, type Random } from "../../io/mod.ts";
 import {
   ColdError,
   type ColdObject,
+  type ColdStore,
   objectKey,
   objectParts,
   storedBytes,
@@ -115,8 +118,8 @@ export async function createObject(
   signal?: AbortSignal,
 ): Promise<Answer> {
   const { length, heldBy, command } = object;
-  const isShared = parts.tier?.store.isShared === true;
-  const isStored = length === 0 || (heldBy === "replicas" && !isShared);
+  const isUploaded = parts.tier?.store.isShared === true || parts.tier?.move !== undefined;
+  const isStored = length === 0 || (heldBy === "replicas" && !isUploaded);
   const bytes = isStored ? undefined : object.bytes();
   for (let names = 0; names < NAMES_MAX; names++) {
     const name = await group.name();
@@ -145,13 +148,17 @@ async function store(
   bytes: ObjectBytes,
   signal: AbortSignal | undefined,
 ): Promise<Answer | undefined> {
-  if (tier === undefined || (heldBy === "sender" && !tier.store.isShared)) {
-    return await stage(clock, group, object, bytes);
-  }
+  if (tier === undefined) return await stage(clock, group, object, bytes);
   const how = heldBy === "replicas"
-    ? { health, triesMax: Infinity }
-    : { triesMax: UPLOADS_MAX, isUrgent: heldBy === "sender" };
-  await upload({ tier, clock }, tier.object(group.id, object), bytes, { ...how, signal });
+    ? { health, triesMax: Infinity, signal }
+    : { triesMax: UPLOADS_MAX, isUrgent: heldBy === "sender", signal };
+  const stored = tier.object(group.id, object);
+  if (tier.move !== undefined) {
+    await upload({ tier, clock }, stored, bytes, { ...how, to: tier.move });
+  }
+  if (!tier.store.isShared && heldBy === "replicas") return undefined;
+  if (!tier.store.isShared && heldBy === "sender") return await stage(clock, group, object, bytes);
+  await upload({ tier, clock }, stored, bytes, how);
   if (tier.store.isShared || await group.replicate?.(object) !== false) return undefined;
   return NO_LEADER;
 }
@@ -269,6 +276,8 @@ export interface UploadOptions {
   readonly health?: StoreHealth | undefined;
   /** Whether a client waits for it. */
   readonly isUrgent?: boolean;
+  /** Default: the store of the tier. */
+  readonly to?: Pick<ColdStore, "put">;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -283,14 +292,14 @@ export async function upload(
   { tier, clock }: { readonly tier: ColdTier; readonly clock: Clock },
   object: ColdObject,
   bytes: ObjectBytes,
-  { triesMax, health, isUrgent = false, signal }: UploadOptions,
+  { triesMax, health, isUrgent = false, to = tier.store, signal }: UploadOptions,
 ): Promise<void> {
   const isSlow = object.bytes > LARGE_BYTES && !isUrgent;
   for (let failures = 1;; failures++) {
     signal?.throwIfAborted();
     const parts = paced(objectParts(object, bytes.parts()), clock, isSlow, signal);
     try {
-      const put = tier.store.put(objectKey(object), storedBytes(object), parts, signal);
+      const put = to.put(objectKey(object), storedBytes(object), parts, signal);
       await unlessAborted(put, signal);
       return health?.worked();
     } catch (reason) {

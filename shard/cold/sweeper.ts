@@ -76,7 +76,8 @@ export class Sweeper extends GroupJob {
   /** Sweeps all groups of the shard. */
   constructor(parts: SweeperParts, timing: SweeperTiming = {}) {
     const { tier } = parts;
-    const { everyMs = tier ? SWEEP_MS : MEMORY_SWEEP_MS, underWayMs = UNDER_WAY_MS } = timing;
+    const usualMs = tier ? Math.min(SWEEP_MS, tier.setup.eraseMs ?? Infinity) : MEMORY_SWEEP_MS;
+    const { everyMs = usualMs, underWayMs = UNDER_WAY_MS } = timing;
     super({ name: "removing unused cold objects", firstMs: everyMs, everyMs, ...parts });
     this.#parts = parts;
     this.#keepsMs = tier?.setup.keepsMs ?? MEMORY_KEEPS_MS;

@@ -2,10 +2,12 @@ import type { Group } from "../../group/mod.ts";
 import type { Clock, LogLine, Random, Tracer } from "../../io/mod.ts";
 import {
   ColdError,
+  ColdMove,
   type ColdObject,
   ColdReader,
   type ColdStore,
   MemoryColdStore,
+  MovingStore,
   openColdStore,
   RecoveredStore,
 } from "../../storage/cold/mod.ts";
@@ -29,6 +31,8 @@ export class ColdTier {
   readonly held: HeldStore | undefined;
   /** The other users of a store that all nodes share. */
   readonly users: OtherUsers | undefined;
+  /** Set while the objects move to another store. */
+  readonly move: ColdMove | undefined;
   readonly random: Random;
   /** Bytes of objects in this process's memory. */
   readonly memoryBytes: () => number;
@@ -36,9 +40,11 @@ export class ColdTier {
   private constructor(
     setup: ColdSetup,
     store: ColdStore,
+    move: ColdMove | undefined,
     { clock, random }: { readonly clock: Clock; readonly random: Random },
   ) {
     this.setup = setup;
+    this.move = move;
     this.random = random;
     this.memoryBytes = store instanceof MemoryColdStore ? () => store.bytes : () => 0;
     this.stored = store.isShared ? undefined : new StoredObjects(setup.formation);
@@ -57,7 +63,9 @@ export class ColdTier {
   /** Opens the store without a request to it. @throws RangeError if the setup is invalid */
   static async open(setup: ColdSetup, io: ShardIo): Promise<ColdTier> {
     const open = io.openCold ?? openColdStore;
-    return new ColdTier(setup, await open(setup.backend, io), io);
+    const store = await open(setup.backend, io);
+    const move = setup.move && new ColdMove(await open(setup.move.to, io), setup.formation);
+    return new ColdTier(setup, move ? new MovingStore(store, move.target) : store, move, io);
   }
 
   /** An object of a group's state, as the store knows it. */

@@ -15,7 +15,7 @@ import { PinnedWriter } from "./pinned_writer.ts";
 import { isProvable, Proofs } from "./proofs.ts";
 import { ColdReads } from "./reads.ts";
 import { NO } from "./requests.ts";
-import { RecoveredObjects } from "./recovered_objects.ts";
+import { MovedObjects, RecoveredObjects } from "./copied_objects.ts";
 import { RemovedObjects } from "./removed_objects.ts";
 import { Sweeper } from "./sweeper.ts";
 import { type ColdParts, StoreHealth } from "./tier.ts";
@@ -49,6 +49,7 @@ export class ColdWork {
   readonly #flushIntervalMs: number;
   readonly #flusher: Flusher;
   readonly #recovered: RecoveredObjects | undefined;
+  readonly #moved: MovedObjects | undefined;
   readonly #memory: GroupMemory;
   readonly #jobs: readonly ColdJob[];
   readonly #proofs: Proofs;
@@ -76,14 +77,18 @@ export class ColdWork {
     this.#flusher = new Flusher(parts);
     this.#recovered = stored === undefined ? new RecoveredObjects(parts) : undefined;
     const { sweepMs, listMs, mergeMs, mergePauseMs, underWayMs } = tier.setup.timing ?? {};
+    this.#moved = tier.move && new MovedObjects(parts, tier.move, { peers, nodes });
     this.#jobs = [
       this.#flusher,
-      new Sweeper(parts, { everyMs: sweepMs, underWayMs }),
-      new Orphans(parts, { firstMs: listMs, everyMs: listMs, underWayMs }),
-      new Merger(parts, { everyMs: mergeMs, pauseMs: mergePauseMs }),
-      ...(this.#recovered === undefined
-        ? [new PinnedWriter(parts), new RemovedObjects(parts)]
-        : [this.#recovered]),
+      // Nothing is deleted or rewritten while the objects move.
+      ...(this.#moved !== undefined ? [this.#moved] : [
+        new Sweeper(parts, { everyMs: sweepMs, underWayMs }),
+        new Orphans(parts, { firstMs: listMs, everyMs: listMs, underWayMs }),
+        new Merger(parts, { everyMs: mergeMs, pauseMs: mergePauseMs }),
+      ]),
+      // With a shared store, only objects from the time before it can be pinned.
+      new PinnedWriter(parts),
+      this.#recovered ?? new RemovedObjects(parts),
       ...(own === undefined ? [] : [own]),
     ];
   }
@@ -153,6 +158,7 @@ export class ColdWork {
       ...(work !== undefined && { work }),
       ...(others !== undefined && others.length > 0 && { otherUsers: others }),
       ...(recoveredFrom.length > 0 && { recoveredFrom }),
+      ...(this.#moved !== undefined && { move: this.#moved.progress }),
     };
   }
 

@@ -58,6 +58,7 @@ export {
 } from "./lives.ts";
 export { formationsOf, hasObjectsOf, markedFor, markKey, writeMark } from "./marker.ts";
 export { MemoryColdStore } from "./memory.ts";
+export { ColdMove, MovingStore } from "./move.ts";
 export {
   checkedParts,
   checkObject,

@@ -274,6 +274,13 @@ export class Journal implements ReadableLog {
     }
   }
 
+  /** Begins a new segment, so that the current one can be deleted once nobody needs it. */
+  async endSegment(): Promise<void> {
+    this.#rotate(0);
+    await this.#settle();
+    this.#retention.kick();
+  }
+
   /** Adds a write, even without records, and syncs it even with `sync: false`. */
   async #settle(): Promise<void> {
     if (!this.#batch.begin(0)) {

@@ -77,6 +77,11 @@ export class ClusterNode implements AsyncDisposable {
     else this.#program.command = command;
   }
 
+  /** Environment variables for the next start. */
+  set env(env: Readonly<Record<string, string>>) {
+    Object.assign(this.#program, { env });
+  }
+
   /** URL of the admin API. Changes with each start. */
   get adminUrl(): string {
     return this.server.adminUrl;

@@ -1,15 +1,21 @@
 /** `ursulactl rm`, with a real node. */
 
 import assert from "node:assert/strict";
+import { readdir, readFile } from "node:fs/promises";
 import { Ursula } from "../../client/mod.ts";
-import { serverFixture } from "../server.ts";
+import { eventually } from "../http/expect.ts";
+import { serverFixture, startServer } from "../server.ts";
 import { ctl, ctlJson } from "./ctl.ts";
 import { Front } from "./front.ts";
 
 const server = serverFixture({ memory: true });
+/** The last line after a deletion. */
+const COPIES = /copies stay .* without a fixed end; .*--erase-interval\n$/;
 
-function rm(place: string, args: string[] = [], url = server().url) {
-  return ctl(["rm", place, ...args, "--url", url]);
+async function rm(place: string, args: string[] = [], url = server().url) {
+  const result = await ctl(["rm", place, ...args, "--url", url]);
+  if (result.stdout.includes("nothing is left")) assert.match(result.stdout, COPIES);
+  return { ...result, stdout: result.stdout.replace(COPIES, "") };
 }
 
 async function create(...names: string[]): Promise<void> {
@@ -64,9 +70,9 @@ Deno.test("rm deletes a single stream, and not those below it", async () => {
   );
 });
 
-Deno.test("rm refuses places that can't have streams, and whole buckets", async () => {
+Deno.test("rm refuses places that can't have streams, and a bucket with a slash", async () => {
   await create("whole/a");
-  for (const place of ["/whole", "/whole/", "/", "/whole/a//", "/whole/../a", "/missing/a/"]) {
+  for (const place of ["/whole/", "/", "/whole/a//", "/whole/../a", "/missing/a/"]) {
     const { code, stdout, stderr } = await rm(place, ["--yes"]);
     assert.deepEqual([place, code, stdout], [place, 1, ""]);
     assert.match(
@@ -75,6 +81,52 @@ Deno.test("rm refuses places that can't have streams, and whole buckets", async 
     );
   }
   assert.deepEqual(await namesIn("whole"), ["a"]);
+});
+
+Deno.test("rm deletes a bucket with its streams", async () => {
+  await create("all/a", "all/b/c");
+  await new Ursula(server().url).stream("all/a").append("12345678");
+  assert.match(
+    (await rm("/all")).stdout,
+    /^the bucket and its 2 streams would be deleted \(11 bytes\)/m,
+  );
+  assert.equal(
+    (await rm("/all", ["--yes"])).stdout,
+    "2 streams deleted\nnothing is left of /all\n",
+  );
+  await assert.rejects(namesIn("all"), { code: "bucket_not_found" });
+});
+
+Deno.test("with --erase-interval, no file keeps what was deleted, and rm says until when", async () => {
+  const erasing = ["--erase-interval", "1s", "--bootstrap-max-age", "100ms"];
+  const flushing = ["--cold-flush-bytes", "64KiB", "--cold-flush-interval-ms", "50"];
+  const args = [...erasing, ...flushing, "--raft-group-count", "1"];
+  await using node = await startServer({ args });
+  const ursula = new Ursula(node.url);
+  const [kim, lee] = [ursula.stream("people/kim"), ursula.stream("people/lee")];
+  for (const stream of [kim, lee]) await stream.create();
+  // A small part of an object, and a message that is only in the journal.
+  await kim.append("secret of kim");
+  await lee.append("x".repeat(100_000));
+  const holders = async (text: string) => {
+    const files = await readdir(node.dataDir, { recursive: true });
+    const contents = await Promise.all(
+      files.map((file) => readFile(`${node.dataDir}/${file}`).catch(() => undefined)),
+    );
+    return files.filter((_, at) => contents[at]?.includes(text));
+  };
+  const isCold = async () =>
+    (await holders("secret of kim")).some((file) => file.startsWith("cold"));
+  await eventually(isCold, "the message is in an object");
+  await kim.append("last secret of kim");
+  const { stdout } = await ctl(["rm", "/people/kim", "--yes", "--url", node.url]);
+  assert.match(stdout, /the last copy .* will be gone by \d{4}-.*Z; forks and backups .*\n$/);
+  await eventually(
+    async () => (await holders("secret of kim")).length === 0,
+    "no file has it",
+    120_000,
+  );
+  assert.deepEqual(await Array.fromAsync(lee.open({ live: false })), ["x".repeat(100_000)]);
 });
 
 Deno.test("rm also deletes streams that are created meanwhile, up to a limit", async () => {

@@ -1,0 +1,138 @@
+import type { NodeMetrics } from "../../protocol/mod.ts";
+import type { Context } from "../context.ts";
+import { Aborted } from "../failure.ts";
+import { counted, table } from "../output.ts";
+
+/** Settings that change in several rounds of restarts. */
+export const SETTINGS = ["secret", "tls", "cold-storage"] as const;
+
+/** What a node has reported. */
+export type Report = Required<Pick<NodeMetrics, "node_id" | "cold_move">> & {
+  readonly stages: NonNullable<NodeMetrics["stages"]>;
+};
+
+/** What to do next. */
+export interface Step {
+  /** Where the change is. */
+  readonly state: string;
+  /** How to change the configuration; undefined if there is nothing to do now. */
+  readonly action?: string;
+  /** The nodes to change and restart. */
+  readonly nodes: readonly number[];
+}
+
+/** A round of restarts: nodes get from one stage to the next one. */
+type Round = readonly [from: string, to: string, action: string];
+
+const SECRET: readonly Round[] = [
+  ["one", "next", "set URSULA_CLUSTER_SECRET_NEXT to the new secret"],
+  [
+    "next",
+    "previous",
+    "set URSULA_CLUSTER_SECRET to the new secret and URSULA_CLUSTER_SECRET_PREVIOUS to the old " +
+    "one, and remove URSULA_CLUSTER_SECRET_NEXT",
+  ],
+  ["previous", "one", "remove URSULA_CLUSTER_SECRET_PREVIOUS"],
+];
+
+const TLS: readonly Round[] = [
+  [
+    "off",
+    "accept",
+    "add --cluster-tls-cert, --cluster-tls-key, --cluster-tls-ca and --cluster-tls-mode accept",
+  ],
+  ["accept", "prefer", "set --cluster-tls-mode prefer"],
+  ["prefer", "require", "remove --cluster-tls-mode"],
+];
+
+/** Shows where each node is in a change, and the next step. It changes nothing itself. */
+export async function change(context: Context, setting: typeof SETTINGS[number]): Promise<void> {
+  const { screen } = context;
+  const { nodes } = await (await context.cluster()).view();
+  const reports = nodes.map(({ id, metrics }): Report => {
+    if (metrics === undefined) throw new Aborted(`node ${id} doesn't answer; start it first`);
+    if (!metrics.stages) throw new Aborted(`node ${id} runs an older version; upgrade it first`);
+    return { node_id: id, stages: metrics.stages, cold_move: metrics.cold_move ?? null };
+  });
+  const { state, action, nodes: ids } = nextStep(setting, reports);
+  const rows = reports.map((report) => ({ id: report.node_id, stage: stageOf(setting, report) }));
+  await screen.result({ setting, nodes: rows, state, action: action ?? null, restart: ids });
+  const cells = rows.map(({ id, stage }) => [`${id}`, stage]);
+  for (const line of table(["NODE", setting.toUpperCase()], cells)) await screen.line(line);
+  await screen.line(state);
+  if (action === undefined) return;
+  await screen.line(`next: on ${nodesOf(ids)}, ${action}`);
+  await screen.line(`then: ursulactl restart --nodes ${ids.join(",")} --restart-cmd …`);
+}
+
+function stageOf(setting: typeof SETTINGS[number], { stages, cold_move: move }: Report): string {
+  if (setting !== "cold-storage") return stages[setting];
+  return move === null ? stages.cold_storage : `${stages.cold_storage}, moving to ${move.to}`;
+}
+
+/** Works out the next step from what all nodes report. */
+export function nextStep(setting: typeof SETTINGS[number], reports: readonly Report[]): Step {
+  if (setting === "cold-storage") return nextOfMove(reports);
+  const stages = new Set<string>(reports.map(({ stages }) => stages[setting]));
+  if (stages.has("none")) return { state: "the nodes have no secret", nodes: [] };
+  const rounds = setting === "secret" ? SECRET : TLS;
+  const at = rounds.findIndex(([from, to]) =>
+    stages.has(from) && [...stages].every((stage) => stage === from || stage === to)
+  );
+  const [from, to = "", action] = rounds[at] ?? [];
+  if (action === undefined) {
+    const state = stages.size === 1
+      ? "all nodes require TLS"
+      : "some nodes are two rounds ahead of others: restart them with their previous settings";
+    return { state, nodes: [] };
+  }
+  const state = at > 0 || stages.has(to)
+    ? `round ${at + 1} of ${rounds.length}`
+    : `no change is under way; one takes ${rounds.length} rounds of restarts`;
+  return { state, action, nodes: idsOf(reports, ({ stages }) => stages[setting] === from) };
+}
+
+function nextOfMove(reports: readonly Report[]): Step {
+  const moves = reports.flatMap(({ cold_move }) => cold_move ?? []);
+  const [move] = moves;
+  const others = idsOf(reports, ({ cold_move }) => cold_move === null);
+  if (move === undefined) {
+    const state = "no move is under way; after one, make a backup before you delete the old place";
+    return { state, action: "to move, add --cold-move-to s3://BUCKET/ROOT", nodes: others };
+  }
+  if (moves.some(({ to }) => to !== move.to)) {
+    return { state: "the nodes have different targets: correct --cold-move-to", nodes: [] };
+  }
+  const left = Math.max(...moves.map(({ groups_left }) => groups_left));
+  const hasSwitched = left === 0 ||
+    reports.some(({ stages, cold_move }) =>
+        cold_move === null && stages.cold_storage === move.to
+      ) &&
+      reports.some(({ stages }) => stages.cold_storage !== move.to);
+  if (hasSwitched) {
+    const [bucket, ...folders] = move.to.slice("s3://".length).split("/");
+    const root = folders.length === 0 ? "no --cold-root" : `--cold-root ${folders.join("/")}`;
+    return {
+      state: `round 2 of 2: all objects are copied to ${move.to}`,
+      action: `set --cold-backend s3, --cold-s3-bucket ${bucket} and ${root}, with its endpoint ` +
+        "and keys, and remove the --cold-move options",
+      nodes: idsOf(reports, ({ cold_move }) => cold_move !== null),
+    };
+  }
+  if (others.length > 0) {
+    return { state: "round 1 of 2", action: `add --cold-move-to ${move.to}`, nodes: others };
+  }
+  const absent = [...new Set(moves.flatMap(({ waits_for }) => waits_for))];
+  const state = absent.length > 0
+    ? `copying waits for ${nodesOf(absent)}`
+    : `copying to ${move.to}: ${counted(left, "group")} left`;
+  return { state, nodes: [] };
+}
+
+function idsOf(reports: readonly Report[], test: (report: Report) => boolean): number[] {
+  return reports.filter(test).map(({ node_id }) => node_id);
+}
+
+function nodesOf(ids: readonly number[]): string {
+  return `${ids.length === 1 ? "node" : "nodes"} ${ids.join(", ")}`;
+}

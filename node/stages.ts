@@ -1,0 +1,19 @@
+import type { SettingStages } from "../protocol/mod.ts";
+import type { Config } from "./config/mod.ts";
+
+/** Where a node is in a change of its secret, TLS or cold storage. `ursulactl change` shows this. */
+export function stagesOf(config: Config): SettingStages {
+  const { clusterTlsCert, clusterTlsMode, coldBackend, coldS3Bucket, coldRoot = "" } = config;
+  const place = [coldS3Bucket, ...coldRoot.split("/").filter((folder) => folder !== "")];
+  return {
+    secret: secretOf(config),
+    tls: clusterTlsCert === undefined ? "off" : clusterTlsMode,
+    cold_storage: coldBackend === "s3" ? `s3://${place.join("/")}` : coldBackend,
+  };
+}
+
+function secretOf(config: Config): SettingStages["secret"] {
+  if (config.clusterSecretNext !== undefined) return "next";
+  if (config.clusterSecretPrevious !== undefined) return "previous";
+  return config.clusterSecret === undefined ? "none" : "one";
+}

@@ -1,0 +1,145 @@
+/** Changes the secret, TLS and cold storage under load, as `ursulactl change` says. */
+
+import assert from "node:assert/strict";
+import { s3Flags, type S3Server, startS3 } from "../cold/s3_servers.ts";
+import { ctlJson } from "../ctl/ctl.ts";
+import { certify, makeAuthority, writeCertified } from "../given/certificates.ts";
+import { assertStatus, eventually } from "../http/expect.ts";
+import { isLong } from "../long.ts";
+import type { ClusterNode } from "./cluster_node.ts";
+import { Library, withoutTails } from "./library.ts";
+import { Load } from "./load.ts";
+import { send } from "./send.ts";
+import { withOperatedCluster } from "../ctl/ctl_case.ts";
+
+const GAP = { gapMsMax: 20_000, afterMs: 100 };
+const LOAD = { streams: 8, paceMs: 50 };
+const MS_MAX = 400_000;
+const FLUSH = ["--cold-flush-bytes", "4KiB", "--cold-flush-interval-ms", "100"];
+
+/** Returns what `ursulactl change` says. */
+function step(config: string, setting: string): Promise<{ state: string; restart: number[] }> {
+  return ctlJson(["change", setting, "--config", config]);
+}
+
+/** Restarts the nodes one after the other, each with other settings. */
+async function round(
+  load: Load,
+  name: string,
+  change: (node: ClusterNode) => void,
+  nodes: readonly ClusterNode[] = load.cluster.nodes,
+): Promise<void> {
+  await load.fault(name, async () => {
+    for (const node of nodes) {
+      await node.stop();
+      change(node);
+      await node.start();
+    }
+  }, GAP);
+}
+
+Deno.test("the secret changes and TLS is switched on while the cluster runs", async () => {
+  const folder = await Deno.makeTempDir({ prefix: "ursula-change-" });
+  const authority = await makeAuthority();
+  const { certificate, key } = await writeCertified(`${folder}/node`, await certify(authority));
+  await Deno.writeTextFile(`${folder}/ca.crt`, authority.pem);
+  const tls = ["--cluster-tls-cert", certificate, "--cluster-tls-key", key];
+  tls.push("--cluster-tls-ca", `${folder}/ca.crt`, "--cluster-tls-mode");
+  const rounds = [
+    ["accept", { URSULA_CLUSTER_SECRET: "old", URSULA_CLUSTER_SECRET_NEXT: "new" }, /round 2/],
+    ["prefer", { URSULA_CLUSTER_SECRET: "new", URSULA_CLUSTER_SECRET_PREVIOUS: "old" }, /round 3/],
+    ["require", { URSULA_CLUSTER_SECRET: "new" }, /no change is under way|all nodes require TLS/],
+  ] as const;
+  try {
+    const options = { groups: 4, env: { URSULA_CLUSTER_SECRET: "old" } };
+    await withOperatedCluster(
+      options,
+      (cluster, _, config) =>
+        Load.during(cluster, LOAD, async (load) => {
+          for (const [mode, env, said] of rounds) {
+            await round(load, `secret and TLS, ${mode}`, (node) => {
+              node.args = [...node.args, ...tls, mode];
+              node.env = env;
+            });
+            assert.match((await step(config, "secret")).state, said);
+            assert.match((await step(config, "tls")).state, said);
+          }
+          for (const node of cluster.nodes) {
+            assert.doesNotMatch(await node.log(), /another cluster secret/);
+          }
+        }),
+      MS_MAX,
+    );
+  } finally {
+    await Deno.remove(folder, { recursive: true });
+  }
+});
+
+/** Moves the objects of a cluster to `to`, and removes the old place. */
+async function move(from: S3Server | undefined, to: S3Server): Promise<void> {
+  const old = from === undefined ? [] : s3Flags(from).args;
+  const { args: next, env } = s3Flags(to);
+  const moving = ["--cold-move-to", `s3://${to.bucket}/a/b`, "--cold-move-endpoint", to.endpoint];
+  const library = new Library(20);
+  const options = { groups: 4, args: [...FLUSH, ...old], env: from && env };
+  await withOperatedCluster(options, async (cluster, _, config) => {
+    const [first, second, third] = cluster.nodes as [ClusterNode, ClusterNode, ClusterNode];
+    const given = new Map(cluster.nodes.map((node) => [node, node.args]));
+    const begin = (node: ClusterNode) => {
+      node.args = [...given.get(node) ?? [], ...moving];
+      node.env = env;
+    };
+    const end = (node: ClusterNode) =>
+      node.args = [...given.get(node) ?? [], ...next, "--cold-root", "a/b"];
+    await library.write(cluster.nodes);
+    const before = withoutTails(await library.read(first));
+    await Load.during(cluster, LOAD, async (load) => {
+      await round(load, "two nodes begin", begin, [first, second]);
+      assert.deepEqual((await step(config, "cold-storage")).restart, [3]);
+
+      await load.fault("a node switches too early, and crashes", async () => {
+        await second.kill();
+        end(second);
+        await assert.rejects(second.start(), /doesn't have all objects yet/);
+        await second.kill();
+        begin(second);
+        await second.start();
+      }, GAP);
+
+      await round(load, "the third node begins", begin, [third]);
+      const isCopied = async () =>
+        /all objects are/.test((await step(config, "cold-storage")).state);
+      await eventually(isCopied, "all objects are copied", 60_000);
+      await round(load, "a node switches", end, [first]);
+      // Its objects are only in the new store, and the others have to find them.
+      const body = "x".repeat(20_000);
+      for (let at = 0; at < 8; at++) {
+        assertStatus(await send(`${first.url}/v1/stream/later/${at}`, "PUT", { body }), 201);
+        const snapshot = `/later/${at}/snapshot/${String(body.length).padStart(20, "0")}`;
+        const [sender, reader] = at % 2 === 0 ? [first, third] : [third, first];
+        assert.equal((await send(`${reader.url}/v1/stream/later/${at}`, "GET")).text, body);
+        assertStatus(await send(sender.url + snapshot, "PUT", { body }), 204);
+        assert.equal((await send(reader.url + snapshot, "GET")).text, body);
+      }
+      await round(load, "the others switch", end, [second, third]);
+      assert.match((await step(config, "cold-storage")).state, /no move is under way/);
+      await from?.stop();
+      for (const { dataDir } of from ? [] : cluster.nodes) {
+        await Deno.remove(`${dataDir}/cold`, { recursive: true });
+      }
+    });
+    for (const node of cluster.nodes) {
+      assert.deepEqual(withoutTails(await library.read(node)), before);
+    }
+  }, MS_MAX);
+}
+
+Deno.test("cold storage moves from folders to a bucket while the cluster runs", async () => {
+  const to = await startS3();
+  await move(undefined, to).finally(to.stop);
+});
+
+Deno.test("cold storage moves from one bucket to another", { ignore: !isLong }, async () => {
+  const [from, to] = [await startS3("old"), await startS3("new")];
+  await move(from, to).finally(() => Promise.all([from.stop(), to.stop()]));
+});
