@@ -17,6 +17,7 @@ import { Logo } from "./ui/icon.tsx";
 import { HealthyMark, Notices } from "./ui/notices.tsx";
 import { useStore } from "./ui/store.ts";
 import { Token } from "./ui/token.tsx";
+import { FindPage } from "./pages/find.tsx";
 
 function App() {
   const to = useStore(route);
@@ -50,10 +51,12 @@ function Page({ to }: { to: Route }) {
     case "bucket":
       return <BucketPage key={to.bucket} bucket={to.bucket} find={to.find} />;
     case "stream": {
-      const { bucket, stream, from, find, beside } = to;
-      const shown = { name: { bucket, stream }, from, find, beside };
+      const { bucket, stream, from, find, beside, isText = false } = to;
+      const shown = { name: { bucket, stream }, from, find, beside, isText };
       return <StreamPage key={`${bucket}/${stream}`} {...shown} />;
     }
+    case "find":
+      return <FindPage key={to.bucket} {...to} />;
     case "buckets":
       return <BucketsPage />;
     case "busy":
@@ -88,7 +91,7 @@ function Navigation({ to }: { to: Route }) {
     current?.scrollIntoView({ block: "nearest", inline: "center" });
   }, [to.page]);
   if (!isForOperators) return null;
-  const isOfStreams = to.page === "buckets" || to.page === "bucket" || to.page === "stream";
+  const isOfStreams = !OPERATOR_PAGES.some((page) => page === to.page);
   return (
     <nav>
       <a href={hashOf({ page: "buckets" })} aria-current={isOfStreams ? "page" : undefined}>
@@ -104,7 +107,7 @@ function Navigation({ to }: { to: Route }) {
 }
 
 function titleOf(to: Route): string {
-  if (to.page === "bucket") return `${to.bucket} · Ursula`;
+  if (to.page === "bucket" || to.page === "find") return `${to.bucket} · Ursula`;
   if (to.page === "stream") return `${visibleLine(to.stream)} · Ursula`;
   return to.page === "buckets" ? "Ursula" : `${TITLES[to.page]} · Ursula`;
 }

@@ -13,6 +13,14 @@ export type Route =
     /** What messages have to contain, or an expression that is true for them. */
     readonly find?: string | undefined;
     readonly beside?: Beside | undefined;
+    /** Whether to show the messages as a conversation. */
+    readonly isText?: boolean | undefined;
+  }
+  | {
+    readonly page: "find";
+    readonly bucket: string;
+    readonly prefix: string;
+    readonly find: string;
   }
   | { readonly page: OperatorPage };
 
@@ -47,6 +55,9 @@ export function parseRoute(hash: string): Route {
   const [page, bucket, stream] = path.split("/").map(decode);
   const operatorPage = OPERATOR_PAGES.find((name) => name === page);
   if (operatorPage !== undefined) return { page: operatorPage };
+  if (page === "find" && bucket) {
+    return { page, bucket, prefix: query.get("prefix") ?? "", find: query.get("find") ?? "" };
+  }
   if (page !== "buckets" || !bucket) return { page: "buckets" };
   // Links of earlier releases have the start of a name.
   if (!stream) {
@@ -55,7 +66,8 @@ export function parseRoute(hash: string): Route {
   const from = query.get("from") ?? "newest";
   const start = from === "oldest" ? from : /^\d+$/.test(from) ? Number(from) : "newest";
   const find = query.get("find") || undefined;
-  return { page: "stream", bucket, stream, from: start, find, beside: besideOf(query) };
+  const view = { find, beside: besideOf(query), ...query.has("text") && { isText: true } };
+  return { page: "stream", bucket, stream, from: start, ...view };
 }
 
 function besideOf(query: URLSearchParams): Beside | undefined {
@@ -73,11 +85,14 @@ export function hashOf(to: Route): string {
       const query = to.find === "" ? "" : `?find=${encode(to.find)}`;
       return `#/buckets/${encode(to.bucket)}${query}`;
     }
+    case "find":
+      return `#/find/${encode(to.bucket)}?prefix=${encode(to.prefix)}&find=${encode(to.find)}`;
     case "stream": {
-      const { from, find, beside } = to;
+      const { from, find, beside, isText } = to;
       const query = [
         from === "newest" ? "" : `from=${from}`,
         find ? `find=${encode(find)}` : "",
+        isText ? "text" : "",
         typeof beside === "number" ? `message=${beside}` : beside ?? "",
       ].filter((part) => part !== "").join("&");
       const path = `#/buckets/${encode(to.bucket)}/${encode(to.stream)}`;

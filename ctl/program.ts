@@ -264,6 +264,7 @@ export function buildProgram(
   verb("folds", "show which streams are folded, and which folds failed", [], folds);
   verb("busy", "show the streams, or the senders, that keep the cluster busiest", [
     flag("--senders", "show users, tokens and addresses, and who was refused"),
+    flag("--buckets", "show the largest buckets, and how fast they grow"),
   ], busy);
   verb("tokens", "show which tokens are in use, or make a new one", [
     new Argument("[action]", "new: make a token, and its entry for the auth file")

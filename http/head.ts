@@ -1,4 +1,5 @@
 import {
+  bucketOf,
   CACHE_CONTROL,
   CONTENT_TYPE,
   ETAG,
@@ -8,6 +9,9 @@ import {
   STREAM_EARLIEST_OFFSET,
   STREAM_EXPIRES_AT,
   STREAM_FIRST_OFFSET,
+  STREAM_FORK_OFFSET,
+  STREAM_FORK_SUB_OFFSET,
+  STREAM_FORKED_FROM,
   STREAM_INPUT,
   STREAM_SEQ,
   STREAM_SNAPSHOT_OFFSET,
@@ -43,6 +47,7 @@ import {
   needsFirstOffset,
   wantsParts,
 } from "./read.ts";
+import { coversBucket, type Credentials } from "./auth/mod.ts";
 
 /** Length of `[]`, the response without messages. */
 const EMPTY_ARRAY_BYTES = 2;
@@ -53,7 +58,7 @@ const EMPTY_ARRAY_BYTES = 2;
  */
 export async function head(
   context: HttpContext,
-  { request }: Exchange,
+  { request, credentials }: Exchange,
   route: Route,
   query: Query,
 ): Promise<Reply> {
@@ -69,7 +74,7 @@ export async function head(
     touch: false,
   });
   if (!("plan" in answer)) return respondFailure(answer);
-  const headers = headHeaders(answer.plan);
+  const headers = { ...headHeaders(answer.plan), ...originHeaders(answer.plan, credentials) };
   const params = parseRead(query, request.headers);
   if (typeof params === "string") return respond(200, headers);
   const { facts: current } = answer.plan;
@@ -143,4 +148,18 @@ function headHeaders({ facts, snapshot }: ReadPlan): HeaderMap {
   if (facts.streamSeq !== undefined) headers[STREAM_SEQ] = headerSafe(facts.streamSeq);
   if (facts.input !== undefined) headers[STREAM_INPUT] = facts.input;
   return headers;
+}
+
+/** Where a fork comes from. The name of its source is only for those who can read that. */
+function originHeaders({ facts }: ReadPlan, credentials: Credentials | undefined): HeaderMap {
+  if (facts.origin === undefined) return {};
+  const { key, anchor, subOffset } = facts.origin;
+  const mayRead = credentials === undefined ||
+    coversBucket(credentials, bucketOf(key)) && credentials.streams?.allow("read", key) !== false;
+  if (!mayRead) return {};
+  return {
+    [STREAM_FORKED_FROM]: `/v1/stream/${key.split("/").map(encodeURIComponent).join("/")}`,
+    [STREAM_FORK_OFFSET]: offsetText(facts, anchor),
+    ...subOffset > 0 && { [STREAM_FORK_SUB_OFFSET]: String(subOffset) },
+  };
 }

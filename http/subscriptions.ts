@@ -26,6 +26,7 @@ import {
 } from "./subscription_requests.ts";
 import { covered, creatorOf, lackFor, refusalFor } from "./subscription_rights.ts";
 import { parseChange, parseSubscription } from "./subscription_settings.ts";
+import { DEFAULT_BUCKET, type Query } from "../protocol/mod.ts";
 
 /** PUT: creates a subscription, or confirms that it already exists with the same settings. */
 export async function putSubscription(
@@ -123,8 +124,11 @@ export async function getSubscription(
   context: HttpContext,
   { credentials }: Exchange,
   { bucket, key: id }: Route,
+  { prefix }: Query,
 ): Promise<Reply> {
-  return await describe(context, bucket, id, 200, credentials);
+  const start = prefix &&
+    (bucket !== "" ? `${bucket}/` : prefix.includes("/") ? "" : `${DEFAULT_BUCKET}/`) + prefix;
+  return await describe(context, bucket, id, 200, credentials, start);
 }
 
 /** DELETE: deletes a subscription. */
@@ -212,13 +216,16 @@ async function describe(
   id: string,
   status: number,
   credentials?: Credentials,
+  prefix?: string,
 ): Promise<Reply> {
-  const found = await context.subscriptions.get(id, STREAMS_PER_WAKE_MAX);
+  const found = await context.subscriptions.get(id, STREAMS_PER_WAKE_MAX, prefix);
   if (!("streams" in found)) return respondRefusal(found);
   const { subscription } = found;
   const { settings } = subscription;
-  const keys = found.streams.map(({ key }) => key);
-  const lack = lackFor(credentials, bucket, settings, keys);
+  const lack = lackFor(credentials, bucket, settings, [
+    ...found.links,
+    ...found.streams.map(({ key }) => key),
+  ]);
   if (lack !== undefined) return respondForbidden(lack);
   const { url, origin } = settings;
   const root = callbackRoot(origin, context.settings.publicUrl);

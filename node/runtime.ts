@@ -59,6 +59,7 @@ import { KeyStore } from "./subscriptions/key_store.ts";
 import { OtherLife } from "./subscriptions/other_life.ts";
 import { Subscriptions } from "./subscriptions/subscriptions.ts";
 import { Sweep } from "./sweep.ts";
+import { BucketSizes } from "./bucket_sizes.ts";
 
 /** I/O that a shard needs. */
 export interface Io {
@@ -121,6 +122,7 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
   readonly #mailboxes: readonly (Mailbox | undefined)[];
   readonly #sweep: Sweep;
   readonly #refusals: RecentRefusals;
+  readonly #sizes: BucketSizes;
   readonly #placement: Placement | undefined;
   readonly #forNode: ShardHooks["forNode"];
   #stopping = false;
@@ -140,6 +142,7 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
     this.#connections = connections;
     this.admission = shard.admission;
     this.usage = new UsageLedger(clock);
+    this.#sizes = new BucketSizes(clock);
     this.#log = hooks.log;
     this.#forNode = hooks.forNode;
     const { log } = hooks;
@@ -315,6 +318,7 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
     return {
       ...own,
       groups,
+      buckets: this.#sizes.of(Array.from(shard.groups, (id) => shard.group(id))),
       groupsElsewhere: this.placements?.table && own.groups.length - groups.length,
       waitsFor: this.#mailboxes.map((mailbox) => mailbox?.waiting ?? 0),
       plane: this.plane?.facts(),

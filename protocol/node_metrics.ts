@@ -114,6 +114,8 @@ export interface NodeMetrics {
   readonly peer_protocol?: number;
   /** Older nodes leave it out. */
   readonly stages?: SettingStages | null;
+  /** Bytes of the largest buckets in the groups that it leads. Older nodes leave it out. */
+  readonly buckets?: Readonly<Record<string, number>>;
   /** Null unless it was started with `--cold-move-to`. Older nodes leave it out. */
   readonly cold_move?: ColdMoveMetrics | null;
   readonly uptime_ms: number;

@@ -233,6 +233,8 @@ export interface ShardOwnFacts {
   readonly journal: JournalFacts | undefined;
   /** Undefined if there is no cold storage. */
   readonly cold: ColdFacts | undefined;
+  /** Bytes of the largest buckets in the groups that it leads. */
+  readonly buckets?: Readonly<Record<string, number>>;
   /** Why the cold store fails now. */
   readonly coldTrouble: ColdTrouble;
   /** All groups of the shard. */

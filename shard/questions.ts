@@ -245,14 +245,15 @@ export const QUESTIONS = {
   ),
   /** What a group knows of the streams of a subscription. */
   linked: toLeader(
-    { id: key, limit: whole },
+    { id: key, limit: whole, prefix: optional(text) },
     record({
       open: whole,
       streams: list(offeredStream),
       run: optional(whole),
       ...progress,
     }),
-    ({ state, time }, { id, limit }) => failingSince(time, linkedStreams(state, id, limit)),
+    ({ state, time }, { id, limit, prefix }) =>
+      failingSince(time, linkedStreams(state, id, limit, prefix)),
   ),
   /** Subscriptions that name a path, as far as this group knows. */
   naming: toLeader(

@@ -67,6 +67,7 @@ export const offeredStream: Field<OfferedStream> = record({
   attempt: optional(whole),
   lost: optional(whole),
   retry: optional(flag),
+  error: optional(text),
 });
 
 /** How the events of a subscription in a group are. Older releases leave out the last three. */

@@ -29,6 +29,12 @@ export interface StreamFacts {
   readonly input?: string;
   /** The limits of the stream, or those of its bucket. */
   readonly retention?: Retention;
+  /** If it is a fork: its source, and where it has left that. */
+  readonly origin?: {
+    readonly key: StreamKey;
+    readonly anchor: number;
+    readonly subOffset: number;
+  };
 }
 
 /** The outcome of a command. `facts` are those after the command, if there is a stream. */
@@ -170,6 +176,8 @@ export interface OfferedStream {
   readonly lost?: number | undefined;
   /** Whether it is one event that was given up, and is processed once more. */
   readonly retry?: boolean | undefined;
+  /** Why its next event has failed. Workers don't get this. */
+  readonly error?: string | undefined;
 }
 
 /** A published StreamSnapshot and its object. */

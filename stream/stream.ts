@@ -194,7 +194,7 @@ export function retentionOf({ rare, bucket }: Stream): Retention | undefined {
 /** Returns the current facts of a stream, for responses. */
 export function factsOf(stream: Stream): StreamFacts {
   const rare = stream.rare;
-  return {
+  const facts = {
     incarnation: stream.incarnation,
     contentType: stream.type.text,
     json: stream.type.json,
@@ -209,6 +209,9 @@ export function factsOf(stream: Stream): StreamFacts {
     streamSeq: rare === undefined ? undefined : rare.lastStreamSeq,
     retention: retentionOf(stream),
   };
+  if (rare?.fork === undefined) return facts;
+  const { source: { key }, anchor, subOffset } = rare.fork;
+  return { ...facts, origin: { key, anchor, subOffset } };
 }
 
 /** Content type of streams that were created without one. */

@@ -13,6 +13,7 @@ import {
   type NodeSample,
   type NodeSamples,
   type SubscriptionList,
+  type SubscriptionStatus,
 } from "../../protocol/admin.ts";
 import { type BusyStreamList, mergeBusy } from "../../protocol/busy.ts";
 import { send, sendForJson } from "./server.ts";
@@ -147,4 +148,37 @@ export async function retryEvents(bucket: string | null, id: string): Promise<nu
 /** Returns all backups. */
 export function readBackups(signal: AbortSignal): Promise<BackupList> {
   return sendForJson<BackupList>(ADMIN_PATHS.backups, { signal });
+}
+
+/** A stream of a subscription. */
+export interface LinkedStream {
+  readonly path: string;
+  readonly acked_offset: string;
+  readonly tail_offset: string;
+  readonly has_pending: boolean;
+  readonly last_error?: string;
+}
+
+/** The fields of a subscription that its status doesn't have. */
+export interface Linked {
+  readonly pattern?: string | null;
+  readonly dead_letter_stream?: string;
+  /** Those that fail come first. */
+  readonly streams: readonly LinkedStream[];
+}
+
+/** Returns the path of a subscription. */
+export function subscriptionPath({ bucket, id }: SubscriptionStatus): string {
+  const below = bucket === null ? "/v1/stream" : `/${encodeURIComponent(bucket)}`;
+  return `${below}/__ds/subscriptions/${encodeURIComponent(id)}`;
+}
+
+/** Returns a subscription with its streams, or with those below a prefix. */
+export function readLinked(
+  status: SubscriptionStatus,
+  signal: AbortSignal,
+  prefix?: string,
+): Promise<Linked> {
+  const query = prefix === undefined ? "" : `?${new URLSearchParams({ prefix })}`;
+  return sendForJson<Linked>(subscriptionPath(status) + query, { signal });
 }

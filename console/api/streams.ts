@@ -41,6 +41,8 @@ export interface StreamFacts {
   readonly earliest: number;
   readonly snapshot: string | null;
   readonly seq: string | null;
+  /** If it is a fork: the path of its source, such as `demo/events`, and the offset there. */
+  readonly origin: { readonly path: string; readonly offset: number } | undefined;
 }
 
 /** A part of a stream. */
@@ -92,9 +94,15 @@ export async function listBuckets(after: string, signal: AbortSignal): Promise<L
   return { items: buckets.map(({ bucket_id }) => bucket_id), next: next_cursor };
 }
 
-/** Returns the number of streams in a bucket. */
-export async function countStreams(bucket: string, signal: AbortSignal): Promise<number> {
-  return (await sendForJson<{ streams: number }>(bucketPath(bucket), { signal })).streams;
+/** What is in a bucket. */
+export interface BucketFacts {
+  readonly streams: number;
+  readonly bytes: number;
+}
+
+/** Returns how many streams a bucket has, and their size. */
+export function readBucket(bucket: string, signal: AbortSignal): Promise<BucketFacts> {
+  return sendForJson<BucketFacts>(bucketPath(bucket), { signal });
 }
 
 /** Returns streams in alphabetical order, if their names contain a text. */
@@ -119,7 +127,12 @@ export async function listStreams(
 /** Returns information about a stream without its messages. */
 export async function readFacts(name: StreamName, signal: AbortSignal): Promise<StreamFacts> {
   const { headers } = await send(streamPath(name), { method: "HEAD", signal });
+  const source = headers.get("stream-forked-from")?.slice("/v1/stream/".length);
   return {
+    origin: source === undefined ? undefined : {
+      path: decodeURIComponent(source),
+      offset: Number(headers.get("stream-fork-offset")),
+    },
     contentType: headers.get("content-type") ?? "application/octet-stream",
     tail: Number(headers.get("stream-next-offset")),
     isClosed: headers.get("stream-closed") === "true",

@@ -1,7 +1,7 @@
-import { useState } from "preact/hooks";
+import { useMemo, useState } from "preact/hooks";
 import { type ListedStream, listStreams, streamsPath } from "../api/streams.ts";
-import { goTo, hashOf } from "../route.ts";
-import { formatAgo, formatBytes, formatTime } from "../text/numbers.ts";
+import { goTo, hashOf, routeOfStream } from "../route.ts";
+import { formatAgo, formatTime } from "../text/numbers.ts";
 import { visibleLine } from "../text/visible.ts";
 import { Command } from "../ui/command.tsx";
 import { Heading } from "../ui/heading.tsx";
@@ -10,24 +10,30 @@ import { useListing } from "../ui/listing.ts";
 import { Menu } from "../ui/menu.tsx";
 import { Outdated, Placeholder } from "../ui/problem.tsx";
 import { SearchInput } from "../ui/search_input.tsx";
-import { ROW_HEIGHT, VirtualList } from "../ui/virtual_list.tsx";
+import { type Column, SortedList } from "../ui/sorted_list.tsx";
+import { SIZE_COLUMNS } from "./buckets.tsx";
 import { CreateStream } from "./create_stream.tsx";
 import { ExampleButton } from "./example.tsx";
 import { DeleteStreams } from "./delete_streams.tsx";
+import { Growth } from "../charts/growth.ts";
 
 /** The streams of a bucket. */
 export function BucketPage({ bucket, find }: { bucket: string; find: string }) {
+  const growth = useMemo(() => new Growth(), []);
   const { items, hasMore, isLoading, error, more } = useListing(
-    (after, signal) => listStreams(bucket, find, after, signal),
+    async (after, signal) => {
+      const { items, next } = await listStreams(bucket, find, after, signal);
+      const rows = items.map((item) => ({
+        ...item,
+        growth: growth.see(item.stream_id, item.bytes),
+      }));
+      return { items: rows, next };
+    },
     [bucket, find],
     // Finding them takes many requests in a large bucket.
     { isRefreshed: find === "" },
   );
   const [dialog, setDialog] = useState<"create" | "delete" | undefined>(undefined);
-  const open = (index: number) => {
-    const stream = items[index]?.stream_id;
-    if (stream !== undefined) goTo({ page: "stream", bucket, stream, from: "newest" });
-  };
   const close = () => setDialog(undefined);
   return (
     <section class="page">
@@ -46,23 +52,23 @@ export function BucketPage({ bucket, find }: { bucket: string; find: string }) {
             onChoose: () => setDialog("delete"),
           }]}
         />
+        <a class="button" href={hashOf({ page: "find", bucket, prefix: "", find: "" })}>
+          Find messages
+        </a>
         <button type="button" class="primary" onClick={() => setDialog("create")}>
           <Icon name="append" />
           New stream
         </button>
       </Heading>
       {items.length === 0 ? null : <Outdated error={error} />}
-      <VirtualList
+      <SortedList
         label="Streams"
+        name="streams"
         place={`${bucket}/${find}`}
-        columns={["Name", "Type", "Size", "Last write"]}
-        class="streams"
-        rowCount={items.length}
-        rowHeight={ROW_HEIGHT}
-        item={(index) => items[index]}
-        cells={(stream) => <StreamCells bucket={bucket} stream={stream} />}
-        onOpen={open}
-        onVisible={(_, last) => {
+        columns={columnsOf(bucket)}
+        rows={items}
+        onOpen={({ stream_id }) => goTo(routeOfStream(`${bucket}/${stream_id}`))}
+        onNeed={(_, last) => {
           if (hasMore && last > items.length - 500) more();
         }}
       >
@@ -76,7 +82,7 @@ export function BucketPage({ bucket, find }: { bucket: string; find: string }) {
             )
             : <p class="empty">No stream has a name with this text.</p>}
         </Placeholder>
-      </VirtualList>
+      </SortedList>
       <Command path={streamsPath(bucket, "")} />
       {dialog === "create" ? <CreateStream bucket={bucket} onClose={close} /> : null}
       {dialog === "delete" ? <DeleteStreams bucket={bucket} onClose={close} /> : null}
@@ -84,25 +90,39 @@ export function BucketPage({ bucket, find }: { bucket: string; find: string }) {
   );
 }
 
-function StreamCells({ bucket, stream }: { bucket: string; stream: ListedStream | undefined }) {
-  if (stream === undefined) return null;
-  const { stream_id, status, content_type, bytes, last_write_at_ms } = stream;
-  return (
-    <>
-      <span role="gridcell" class="name">
-        <a
-          tabIndex={-1}
-          href={hashOf({ page: "stream", bucket, stream: stream_id, from: "newest" })}
-        >
-          <bdi>{visibleLine(stream_id)}</bdi>
-        </a>
-        {status === "Closed" ? <span class="badge">Closed</span> : null}
-      </span>
-      <span role="gridcell" class="minor">{visibleLine(content_type)}</span>
-      <span role="gridcell" class="number">{formatBytes(bytes)}</span>
-      <span role="gridcell" class="number minor" title={formatTime(last_write_at_ms)}>
-        {formatAgo(last_write_at_ms, Date.now())}
-      </span>
-    </>
-  );
+function columnsOf(bucket: string): Column<ListedStream & { growth: number | undefined }>[] {
+  return [
+    {
+      title: "Name",
+      class: "name",
+      value: ({ stream_id }) => stream_id,
+      cell: ({ stream_id, status }) => (
+        <>
+          <a
+            tabIndex={-1}
+            href={hashOf(routeOfStream(`${bucket}/${stream_id}`))}
+            title={visibleLine(stream_id)}
+          >
+            <bdi>{visibleLine(stream_id)}</bdi>
+          </a>
+          {status === "Closed" ? <span class="badge">Closed</span> : null}
+        </>
+      ),
+    },
+    {
+      title: "Type",
+      class: "minor",
+      value: ({ content_type }) => content_type,
+      cell: ({ content_type }) => visibleLine(content_type),
+    },
+    ...SIZE_COLUMNS,
+    {
+      title: "Last write",
+      class: "number minor",
+      value: ({ last_write_at_ms }) => last_write_at_ms,
+      cell: ({ last_write_at_ms: atMs }) => (
+        <span title={formatTime(atMs)}>{formatAgo(atMs, Date.now())}</span>
+      ),
+    },
+  ];
 }

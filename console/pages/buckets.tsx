@@ -1,8 +1,8 @@
-import { useState } from "preact/hooks";
-import { ursula } from "../api/server.ts";
-import { bucketPath, countStreams, listBuckets } from "../api/streams.ts";
+import { useMemo, useState } from "preact/hooks";
+import { token, ursula } from "../api/server.ts";
+import { bucketPath, listBuckets, readBucket } from "../api/streams.ts";
 import { goTo, hashOf } from "../route.ts";
-import { formatCount } from "../text/numbers.ts";
+import { formatBytes, formatCount, formatGrowth } from "../text/numbers.ts";
 import { visibleLine } from "../text/visible.ts";
 import { Command } from "../ui/command.tsx";
 import { Dialog, Field } from "../ui/dialog.tsx";
@@ -11,19 +11,68 @@ import { Icon } from "../ui/icon.tsx";
 import { useListing } from "../ui/listing.ts";
 import { useLoaded } from "../ui/loaded.ts";
 import { Outdated, Placeholder } from "../ui/problem.tsx";
-import { ROW_HEIGHT, VirtualList } from "../ui/virtual_list.tsx";
+import { type Column, SortedList } from "../ui/sorted_list.tsx";
+import { useStore } from "../ui/store.ts";
 import { ExampleButton } from "./example.tsx";
+import { Growth } from "../charts/growth.ts";
 
-const COUNT_MS = 10_000;
+const SIZES_MS = 5000;
+/** With more buckets, only the visible ones are asked for their size, until the list is sorted. */
+const FEW_BUCKETS = 50;
+const BUCKETS_AT_ONCE = 4;
+
+/** The size of a bucket or stream, and how fast it grows, as far as they are known. */
+interface Size {
+  readonly bytes?: number | undefined;
+  readonly growth?: number | undefined;
+}
+
+type Row = Size & { readonly bucket: string; readonly streams?: number };
+
+/** Columns for the size and the growth. */
+export const SIZE_COLUMNS: readonly Column<Size>[] = [
+  {
+    title: "Size",
+    value: ({ bytes = 0 }) => bytes,
+    cell: ({ bytes }) => bytes === undefined ? "" : formatBytes(bytes),
+  },
+  {
+    title: "Growth",
+    value: ({ growth = 0 }) => growth,
+    cell: ({ growth }) => formatGrowth(growth),
+  },
+];
+
+const COLUMNS: readonly Column<Row>[] = [
+  {
+    title: "Name",
+    class: "name",
+    value: ({ bucket }) => bucket,
+    cell: ({ bucket }) => (
+      <a tabIndex={-1} href={hashOf({ page: "bucket", bucket, find: "" })}>
+        <bdi>{visibleLine(bucket)}</bdi>
+      </a>
+    ),
+  },
+  {
+    title: "Streams",
+    value: ({ streams = 0 }) => streams,
+    cell: ({ streams }) => streams === undefined ? "" : formatCount(streams),
+  },
+  ...SIZE_COLUMNS,
+];
 
 /** All buckets. */
 export function BucketsPage() {
   const { items, hasMore, isLoading, error, more, reload } = useListing(listBuckets, []);
   const [isCreating, setCreating] = useState(false);
-  const open = (index: number) => {
-    const bucket = items[index];
-    if (bucket !== undefined) goTo({ page: "bucket", bucket, find: "" });
-  };
+  const [[first, last], setNeeded] = useState<readonly [number, number]>([0, FEW_BUCKETS]);
+  const sizes = useSizes(items.length <= FEW_BUCKETS ? items : items.slice(first, last + 1));
+  const rows = useMemo(() => items.map((bucket) => sizes.get(bucket) ?? { bucket }), [
+    items,
+    sizes,
+  ]);
+  const hasToken = useStore(token) !== "";
   const isEmpty = items.length === 0 && !isLoading && error === undefined;
   return (
     <section class="page">
@@ -34,49 +83,61 @@ export function BucketsPage() {
         </button>
       </Heading>
       {items.length === 0 ? null : <Outdated error={error} />}
-      <VirtualList
+      <SortedList
         label="Buckets"
-        place="buckets"
-        columns={["Name", "Streams"]}
-        class="buckets"
-        rowCount={items.length}
-        rowHeight={ROW_HEIGHT}
-        item={(index) => items[index] ?? ""}
-        cells={(bucket) => <BucketCells bucket={bucket} />}
-        onOpen={open}
-        onVisible={(_, last) => {
-          if (hasMore && last > items.length - 200) more();
+        name="buckets"
+        columns={COLUMNS}
+        rows={rows}
+        onOpen={({ bucket }) => goTo({ page: "bucket", bucket, find: "" })}
+        onNeed={(from, to) => {
+          if (from !== first || to !== last) setNeeded([from, to]);
+          if (hasMore && to > items.length - 200) more();
         }}
       >
         <Placeholder error={error} isLoading={isLoading}>
-          <div class="empty">
-            <p>There are no buckets yet.</p>
-            <p>Streams are in buckets. See what they do with an example, or create your own.</p>
-            <ExampleButton bucket="examples" />
-          </div>
+          {hasToken
+            ? (
+              <div class="empty">
+                <p>Your token covers none of the buckets, or there are none yet.</p>
+              </div>
+            )
+            : (
+              <div class="empty">
+                <p>There are no buckets yet.</p>
+                <p>Streams are in buckets. See what they do with an example, or create your own.</p>
+                <ExampleButton bucket="examples" />
+              </div>
+            )}
         </Placeholder>
-      </VirtualList>
+      </SortedList>
       {isEmpty ? <Command method="PUT" path="/demo" /> : <Command path="/" />}
       {isCreating ? <CreateBucket onDone={reload} onClose={() => setCreating(false)} /> : null}
     </section>
   );
 }
 
-function BucketCells({ bucket }: { bucket: string }) {
-  const { value } = useLoaded((signal) => countStreams(bucket, signal), [bucket], {
-    everyMs: COUNT_MS,
-    keep: "streams",
-  });
-  return (
-    <>
-      <span role="gridcell" class="name">
-        <a tabIndex={-1} href={hashOf({ page: "bucket", bucket, find: "" })}>
-          <bdi>{visibleLine(bucket)}</bdi>
-        </a>
-      </span>
-      <span role="gridcell" class="number">{value === undefined ? "" : formatCount(value)}</span>
-    </>
+/** Asks buckets for their sizes again and again. Keeps the last one of each. */
+function useSizes(buckets: readonly string[]): ReadonlyMap<string, Row> {
+  const growth = useMemo(() => new Growth(), []);
+  const known = useMemo(() => new Map<string, Row>(), [useStore(token)]);
+  const { value } = useLoaded(
+    async (signal) => {
+      const left = buckets.values();
+      await Promise.all(Array.from({ length: BUCKETS_AT_ONCE }, async () => {
+        for (const bucket of left) {
+          // The bucket may be gone, or the token may only cover some of its streams.
+          const facts = await readBucket(bucket, signal).catch(() => signal.throwIfAborted());
+          if (facts) {
+            known.set(bucket, { bucket, ...facts, growth: growth.see(bucket, facts.bytes) });
+          }
+        }
+      }));
+      return new Map(known);
+    },
+    buckets,
+    { everyMs: SIZES_MS * Math.max(1, buckets.length / FEW_BUCKETS) },
   );
+  return value ?? known;
 }
 
 function CreateBucket({ onDone, onClose }: { onDone: () => void; onClose: () => void }) {

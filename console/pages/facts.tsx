@@ -1,19 +1,20 @@
 import type { ComponentChildren } from "preact";
-import { useRef } from "preact/hooks";
+import { useMemo } from "preact/hooks";
 import { readBusy } from "../api/cluster.ts";
 import { isForOperators } from "../api/server.ts";
 import { type StreamFacts, type StreamName, streamPath } from "../api/streams.ts";
-import { formatBytes, formatCount, formatTime, plural } from "../text/numbers.ts";
+import { formatBytes, formatCount, formatGrowth, formatTime, plural } from "../text/numbers.ts";
 import { visibleLine } from "../text/visible.ts";
 import { AsideHeader } from "../ui/aside_header.tsx";
 import { Command } from "../ui/command.tsx";
 import { useLoaded } from "../ui/loaded.ts";
 import { FoldFacts } from "./fold.tsx";
 import { Programs } from "./programs.tsx";
+import { Growth } from "../charts/growth.ts";
+import { hashOf, routeOfStream } from "../route.ts";
+import { Readers } from "./readers.tsx";
 
 const BUSY_MS = 3000;
-/** Time over which the growth is measured. */
-const GROWTH_MS = 10_000;
 
 /** Information about a stream without its messages. */
 export function FactsView(
@@ -24,8 +25,9 @@ export function FactsView(
     readonly onClose: () => void;
   },
 ) {
-  const growth = useGrowth(facts.tail);
-  const { contentType, tail, isClosed, ttl, expiresAt, earliest, snapshot, seq } = facts;
+  const sights = useMemo(() => new Growth(), []);
+  const growth = useMemo(() => sights.see(facts.incarnation, facts.tail - facts.earliest), [facts]);
+  const { contentType, tail, isClosed, ttl, expiresAt, earliest, snapshot, seq, origin } = facts;
   return (
     <>
       <AsideHeader title="Stream" isClosedByPhones onClose={onClose} />
@@ -33,7 +35,15 @@ export function FactsView(
         <Fact name="Content type">{visibleLine(contentType)}</Fact>
         <Fact name="State">{isClosed ? "Closed" : "Open"}</Fact>
         <Fact name="Size">{formatBytes(tail - earliest)}</Fact>
-        <Fact name="Growth">{`${formatBytes(growth)} per second`}</Fact>
+        <Fact name="Growth">{formatGrowth(growth)}</Fact>
+        {origin === undefined ? null : (
+          <Fact name="Fork of">
+            <a href={hashOf({ ...routeOfStream(origin.path), from: origin.offset })}>
+              <bdi>{visibleLine(origin.path)}</bdi>
+            </a>
+            {` at ${origin.offset}`}
+          </Fact>
+        )}
         {isForOperators ? <BusyFacts name={name} /> : null}
         {earliest > 0 ? <Fact name="First offset">{earliest}</Fact> : null}
         <Fact name="Next offset">{tail}</Fact>
@@ -50,6 +60,7 @@ export function FactsView(
           <Command isWhole path={`${streamPath(name)}/snapshot/${Number(snapshot)}`} />
         </div>
       )}
+      {isForOperators ? <Readers name={name} /> : null}
       <FoldFacts name={name} tail={tail} onOpen={onOpenState} />
       <Programs name={name} />
     </>
@@ -77,15 +88,4 @@ export function Fact({ name, children }: { name: string; children: ComponentChil
       <dd>{children}</dd>
     </div>
   );
-}
-
-/** Returns how many bytes per second a stream has grown recently. */
-function useGrowth(tail: number): number {
-  const seen = useRef<{ readonly atMs: number; readonly tail: number }[]>([]);
-  const atMs = performance.now();
-  const before = seen.current.filter((sight) => atMs - sight.atMs < GROWTH_MS);
-  seen.current = [...before, { atMs, tail }];
-  const first = before[0];
-  if (first === undefined || atMs - first.atMs < 1000) return 0;
-  return Math.max(0, (tail - first.tail) * 1000 / (atMs - first.atMs));
 }

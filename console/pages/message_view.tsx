@@ -1,19 +1,19 @@
 import { useMemo, useState } from "preact/hooks";
-import { appendExactly, exactStream, messagesOf, type StreamName } from "../api/streams.ts";
+import { exactStream, messagesOf, type StreamName } from "../api/streams.ts";
 import type { Message } from "../messages/message.ts";
 import { pictureType } from "../messages/picture.ts";
 import type { ContentKind } from "../messages/preview.ts";
 import { hashOf } from "../route.ts";
 import { diffLines, jsonLines } from "../text/diff.ts";
 import { hexDump } from "../text/hex.ts";
-import { formatBytes, formatMoment } from "../text/numbers.ts";
+import { formatMoment } from "../text/numbers.ts";
 import { visibleLine } from "../text/visible.ts";
 import { copyText } from "../ui/command.tsx";
-import { Dialog } from "../ui/dialog.tsx";
 import { useLoaded } from "../ui/loaded.ts";
 import { Menu } from "../ui/menu.tsx";
 import { Placeholder } from "../ui/problem.tsx";
 import { ContentView } from "./content_view.tsx";
+import { EditDialog, ForkDialog, RepeatDialog } from "./message_dialogs.tsx";
 
 const SUFFIXES: Readonly<Record<ContentKind, string>> = { json: "json", text: "txt", bytes: "bin" };
 
@@ -32,7 +32,8 @@ export function MessageView(
 ) {
   const { offset, bytes } = message;
   const [isCompared, setCompared] = useState(false);
-  const [isRepeating, setRepeating] = useState(false);
+  const [dialog, setDialog] = useState<"repeat" | "edit" | "fork" | undefined>(undefined);
+  const about = { name, contentType, message, onClose: () => setDialog(undefined) };
   const copyLink = () => {
     const hash = hashOf({ page: "stream", ...name, from: "newest", beside: offset });
     return copyText(new URL(hash, location.href).href);
@@ -72,26 +73,23 @@ export function MessageView(
               {
                 text: "Append again…",
                 isDisabled: !canAppend,
-                onChoose: () => setRepeating(true),
+                onChoose: () => setDialog("repeat"),
               },
+              {
+                text: "Edit and append…",
+                isDisabled: !canAppend || kind === "bytes",
+                onChoose: () => setDialog("edit"),
+              },
+              { text: "Fork here…", onChoose: () => setDialog("fork") },
             ]}
           />
         }
       >
         {isCompared ? <Comparison name={name} message={message} kind={kind} /> : undefined}
       </ContentView>
-      {isRepeating
-        ? (
-          <Dialog
-            title="Append this message again?"
-            action="Append a copy"
-            onAction={() => appendExactly(name, contentType, bytes)}
-            onClose={() => setRepeating(false)}
-          >
-            <p>A copy of the {formatBytes(bytes.length)} at {offset} becomes the newest message.</p>
-          </Dialog>
-        )
-        : null}
+      {dialog === "repeat" ? <RepeatDialog {...about} /> : null}
+      {dialog === "edit" ? <EditDialog {...about} kind={kind} /> : null}
+      {dialog === "fork" ? <ForkDialog {...about} /> : null}
     </>
   );
 }

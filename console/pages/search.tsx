@@ -4,7 +4,7 @@ import { connection, token } from "../api/server.ts";
 import type { StreamFacts, StreamName } from "../api/streams.ts";
 import type { FeedStart } from "../messages/feed.ts";
 import { filterOf } from "../search/filter.ts";
-import { NOTHING_FOUND, Search, type SearchState } from "../search/search.ts";
+import { NOTHING_FOUND, Search, type SearchState, startWorker } from "../search/search.ts";
 import { formatBytes, formatCount } from "../text/numbers.ts";
 import { SearchInput } from "../ui/search_input.tsx";
 import { createStore, useStore } from "../ui/store.ts";
@@ -29,7 +29,7 @@ export function useSearch(
 ): Searching | undefined {
   const store = useMemo(() => createStore<SearchState>(NOTHING_FOUND), []);
   const state = useStore(store);
-  const search = useRef<Search | undefined>(undefined);
+  const search = useRef<{ started: Search; stop: () => void } | undefined>(undefined);
   const [, render] = useState(0);
   const { returns } = useStore(connection);
   const credentials = useStore(token);
@@ -37,11 +37,19 @@ export function useSearch(
   const mayRun = filter !== undefined && ("text" in filter || approved.has(filter.expression));
   useEffect(() => {
     if (filter === undefined || facts === undefined || !mayRun) return;
-    const started = search.current = new Search(name, facts, from, filter, store);
-    return () => started.stop();
+    const worker = startWorker();
+    const started = new Search(name, facts, from, filter, store, worker);
+    const stop = () => {
+      started.stop();
+      worker.terminate();
+    };
+    search.current = { started, stop };
+    return stop;
   }, [name.bucket, name.stream, from, find, mayRun, facts?.incarnation, returns, credentials]);
   useEffect(() => {
-    if (search.current !== undefined && facts !== undefined) search.current.tail = facts.tail;
+    if (search.current !== undefined && facts !== undefined) {
+      search.current.started.tail = facts.tail;
+    }
   }, [facts?.tail]);
   if (find === undefined) return undefined;
   const start = () => {
@@ -96,7 +104,8 @@ export function SearchProgress({ state, start, stop }: Searching) {
   return <Progress>{bytes < allBytes ? `Stopped: ${found}` : found}</Progress>;
 }
 
-function Progress(
+/** The state of a search, with a button. */
+export function Progress(
   { action, onAction, isBusy = false, children }: {
     readonly action?: string;
     readonly onAction?: () => void;

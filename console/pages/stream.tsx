@@ -24,6 +24,7 @@ import { useSearch } from "./search.tsx";
 import { useStart } from "./start.ts";
 import { useTimes } from "./times.ts";
 import { Toolbar } from "./toolbar.tsx";
+import { Conversation } from "./conversation.tsx";
 
 const FACTS_MS = 2000;
 /** A deleted stream can be created again. */
@@ -31,11 +32,12 @@ const GONE_MS = 10_000;
 
 /** The messages of a stream and information about it. */
 export function StreamPage(
-  { name, from, find, beside }: {
+  { name, from, find, beside, isText }: {
     readonly name: StreamName;
     readonly from: FeedStart;
     readonly find: string | undefined;
     readonly beside: Beside | undefined;
+    readonly isText: boolean;
   },
 ) {
   const isGone = useRef(false);
@@ -67,7 +69,7 @@ export function StreamPage(
   const hasAside = beside !== undefined;
   const { width, splitter } = beside === undefined || beside === "details" ? details : message;
 
-  const list = { page: "stream", ...name, from, find } as const;
+  const list = { page: "stream", ...name, from, find, isText } as const;
   const show = (beside: Beside) => goTo({ ...list, beside }, hasAside);
   const open = (number: number) => {
     const found = shown.messages[number - shown.firstNumber];
@@ -146,6 +148,7 @@ export function StreamPage(
         name={name}
         from={from}
         find={find}
+        isText={kind === "bytes" ? undefined : isText}
         searching={searching}
         state={state}
         tail={facts?.tail}
@@ -161,18 +164,31 @@ export function StreamPage(
         style={{ "--aside": `${width}px` }}
         onKeyDown={(event) => event.key === "Escape" ? close() : undefined}
       >
-        <MessageTable
-          key={`${from} ${find}`}
-          state={facts === undefined ? { ...EMPTY_FEED, error: state.error ?? error } : shown}
-          kind={kind}
-          isNewestFirst={from === "newest"}
-          isSearch={searching !== undefined}
-          feed={searching === undefined ? feed : undefined}
-          times={times}
-          onShow={want}
-          selected={opened?.number}
-          onSelect={open}
-        />
+        {isText && kind !== "bytes" && searching === undefined
+          ? (
+            <Conversation
+              key={from}
+              state={state}
+              feed={feed}
+              isJson={kind === "json"}
+              isNewestFirst={from === "newest"}
+              onOpen={show}
+            />
+          )
+          : (
+            <MessageTable
+              key={`${from} ${find}`}
+              state={facts === undefined ? { ...EMPTY_FEED, error: state.error ?? error } : shown}
+              kind={kind}
+              isNewestFirst={from === "newest"}
+              isSearch={searching !== undefined}
+              feed={searching === undefined ? feed : undefined}
+              times={times}
+              onShow={want}
+              selected={opened?.number}
+              onSelect={open}
+            />
+          )}
         {facts === undefined ? null : (
           <>
             {splitter}

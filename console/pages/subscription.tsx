@@ -1,30 +1,20 @@
 import type { VNode } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { ADMIN_PATHS, type SubscriptionStatus } from "../../protocol/admin.ts";
-import { retryEvents } from "../api/cluster.ts";
-import { sendForJson, ursula } from "../api/server.ts";
-import { hashOf } from "../route.ts";
+import { readLinked, retryEvents, subscriptionPath } from "../api/cluster.ts";
+import { ursula } from "../api/server.ts";
+import { hashOf, routeOfStream } from "../route.ts";
 import { formatBytes, formatTime, plural } from "../text/numbers.ts";
 import { visibleLine } from "../text/visible.ts";
 import { Command } from "../ui/command.tsx";
 import { Dialog } from "../ui/dialog.tsx";
 import { useLoaded } from "../ui/loaded.ts";
 import { Placeholder } from "../ui/problem.tsx";
+import { bytesBehind } from "./readers.tsx";
 
 /** Maximum number of streams in the details. */
 const PENDING_MAX = 8;
-
-/** The fields of a subscription for the details. */
-interface Linked {
-  readonly pattern?: string | null;
-  readonly dead_letter_stream?: string;
-  readonly streams: readonly {
-    readonly path: string;
-    readonly acked_offset: string;
-    readonly tail_offset: string;
-    readonly has_pending: boolean;
-  }[];
-}
+const REFRESH_MS = 3000;
 
 /** An event that was given up, in the stream for them. */
 interface Letter {
@@ -43,9 +33,9 @@ export function SubscriptionDialog({ status, onRetry, onClose }: {
   const { concurrency, workers = 0, streams_failing = 0, given_up = 0 } = status;
   const { streams_pending, oldest_event_ms, messages_waiting, messages_running } = status;
   const { failing_since } = status;
-  const below = bucket === null ? "/v1/stream" : `/${encodeURIComponent(bucket)}`;
-  const path = `${below}/__ds/subscriptions/${encodeURIComponent(id)}`;
-  const { value, error } = useLoaded((signal) => sendForJson<Linked>(path, { signal }), [path]);
+  const { value, error } = useLoaded((signal) => readLinked(status, signal), [bucket, id], {
+    everyMs: REFRESH_MS,
+  });
   const pending = value?.streams.filter(({ has_pending }) => has_pending) ?? [];
   const facts: [name: string, value: string | null][] = [
     ["Last error", last_error],
@@ -62,6 +52,7 @@ export function SubscriptionDialog({ status, onRetry, onClose }: {
     ["Worker", holder],
     ["Workers", concurrency === undefined ? null : `${workers} of ${concurrency}`],
     ["Lease until", lease_until && formatTime(Date.parse(lease_until))],
+    ["URL", status.url ?? null],
     ["Pattern", value?.pattern ?? null],
   ];
   return (
@@ -76,10 +67,17 @@ export function SubscriptionDialog({ status, onRetry, onClose }: {
             </div>
           )
         )}
-        {pending.slice(0, PENDING_MAX).map(({ path, acked_offset, tail_offset }) => (
-          <div key={path}>
-            <dt>{formatBytes(Number(tail_offset) - Math.max(0, Number(acked_offset)))} new</dt>
-            <dd>{visibleLine(path)}</dd>
+        {pending.slice(0, PENDING_MAX).map((linked) => (
+          <div key={linked.path}>
+            <dt>{formatBytes(bytesBehind(linked))} new</dt>
+            <dd>
+              <a href={hashOf(routeOf(bucket, linked.path))}>
+                <bdi>{visibleLine(linked.path)}</bdi>
+              </a>
+              {linked.last_error === undefined
+                ? null
+                : <span class="problem">{visibleLine(linked.last_error)}</span>}
+            </dd>
           </div>
         ))}
       </dl>
@@ -101,8 +99,15 @@ export function SubscriptionDialog({ status, onRetry, onClose }: {
             </button>
           </GivenUp>
         )}
-      <Command isWhole path={path} />
+      <Command isWhole path={subscriptionPath(status)} />
     </Dialog>
+  );
+}
+
+/** The page of a stream, as a subscription names it. */
+function routeOf(bucket: string | null, path: string): ReturnType<typeof routeOfStream> {
+  return routeOfStream(
+    bucket === null && path.includes("/") ? path : `${bucket ?? "_default"}/${path}`,
   );
 }
 
@@ -112,14 +117,13 @@ function GivenUp({ status: { id, bucket }, path, children }: {
   readonly path: string;
   readonly children: VNode;
 }) {
-  const names = bucket === null ? path.split("/") : [bucket, path];
-  const [first = "", ...rest] = names.length === 1 ? ["_default", ...names] : names;
-  const stream = rest.join("/");
+  const route = routeOf(bucket, path);
+  const name = `${route.bucket}/${route.stream}`;
   const { value: last } = useLoaded(async (signal) => {
-    const { messages } = await ursula.stream<Letter>(`${first}/${stream}`).last(1, { signal });
+    const { messages } = await ursula.stream<Letter>(name).last(1, { signal });
     return messages.find(({ subscription }) => subscription === id);
-  }, [first, stream]);
-  const href = hashOf({ page: "stream", bucket: first, stream, from: "newest" });
+  }, [name]);
+  const href = hashOf(route);
   return (
     <>
       <p>

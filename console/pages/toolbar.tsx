@@ -12,10 +12,12 @@ import { MessageSearch, type Searching, SearchProgress } from "./search.tsx";
 
 /** Selects where to read, finds messages, and pauses the list. */
 export function Toolbar(
-  { name, from, find, searching, state, tail, isGone, isPaused, onPause }: {
+  { name, from, find, isText, searching, state, tail, isGone, isPaused, onPause }: {
     readonly name: StreamName;
     readonly from: FeedStart;
     readonly find: string | undefined;
+    /** Whether the messages are shown as a conversation; undefined if they can't be. */
+    readonly isText: boolean | undefined;
     readonly searching: Searching | undefined;
     readonly state: FeedState;
     readonly tail: number | undefined;
@@ -24,7 +26,7 @@ export function Toolbar(
     readonly onPause: (isPaused: boolean) => void;
   },
 ) {
-  const start = (from: FeedStart) => goTo({ page: "stream", ...name, from, find }, true);
+  const start = (from: FeedStart) => goTo({ page: "stream", ...name, from, find, isText }, true);
   const starts = [["newest", "Newest"], ["oldest", "Oldest"]] as const;
   return (
     <div class="toolbar">
@@ -40,10 +42,24 @@ export function Toolbar(
           </button>
         ))}
       </div>
+      {isText === undefined ? null : (
+        <div class="choice" role="group" aria-label="Show as">
+          {[false, true].map((value) => (
+            <button
+              key={value}
+              type="button"
+              aria-pressed={isText === value}
+              onClick={() => goTo({ page: "stream", ...name, from, isText: value }, true)}
+            >
+              {value ? "Text" : "List"}
+            </button>
+          ))}
+        </div>
+      )}
       <PlaceInput name={name} from={from} onStart={start} />
       <MessageSearch
         find={find}
-        onFind={(find) => goTo({ page: "stream", ...name, from, find }, true)}
+        onFind={(find) => goTo({ page: "stream", ...name, from, find, isText }, true)}
       />
       {isGone
         ? <p class="live" role="status">The stream was deleted</p>

@@ -51,14 +51,21 @@ interface Coming extends Pick<Part, "first" | "next"> {
   readonly content: Promise<Part["content"]>;
 }
 
+/** Starts a thread that looks through messages. */
+export function startWorker(): Worker {
+  return new Worker(urlOf("/__ursula/console/search.js"), { type: "module" });
+}
+
 /** Looks for messages until it is stopped. */
 export class Search {
+  /** Resolves when it doesn't use its worker any more. */
+  readonly ended: Promise<void>;
   readonly #name: StreamName;
   readonly #facts: StreamFacts;
   readonly #isNewestFirst: boolean;
   readonly #state: Store<SearchState>;
   readonly #abort = new AbortController();
-  readonly #worker = new Worker(urlOf("/__ursula/console/search.js"), { type: "module" });
+  readonly #worker: Worker;
   readonly #found: MessageWindow;
   readonly #filter: Filter;
   /** What was looked through. */
@@ -77,7 +84,9 @@ export class Search {
     from: FeedStart,
     filter: Filter,
     state: Store<SearchState>,
+    worker: Worker,
   ) {
+    this.#worker = worker;
     const { earliest, tail } = facts;
     this.#name = name;
     this.#facts = facts;
@@ -89,7 +98,7 @@ export class Search {
     this.#first = this.#next = Math.min(tail, Math.max(earliest, start));
     this.#found = new MessageWindow(this.#first);
     state.value = NOTHING_FOUND;
-    this.#run().catch((reason) => {
+    this.ended = this.#run().catch((reason) => {
       if (this.#abort.signal.aborted) return;
       this.#show({ error: reason instanceof Error ? reason : new Error(String(reason)) });
       this.stop();
@@ -101,7 +110,6 @@ export class Search {
     if (this.#abort.signal.aborted) return;
     this.#show({ isRunning: false, isLoading: false });
     this.#abort.abort();
-    this.#worker.terminate();
     this.#wake();
   }
 

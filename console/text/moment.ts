@@ -12,8 +12,10 @@ export function sinceOf(text: string, now: Date): string | undefined {
   if (AGO.test(entry)) return entry.replace(" ", "");
   const clock = CLOCK.exec(entry);
   const [hour = 0, minute = 0, second = 0] = clock?.slice(1).map((part) => Number(part ?? 0)) ?? [];
+  // Without a time, `Date` would take midnight in UTC.
+  const dated = text.trim().replace(/ +/, "T").replace(/^[\d-]{10}$/, "$&T00:00");
   const moment = clock === null
-    ? new Date(/^\d{4}-\d\d-\d\d/.test(entry) ? text.trim().replace(/ +/, "T") : NaN)
+    ? new Date(/^\d{4}-\d\d-\d\d/.test(entry) ? dated : NaN)
     : new Date(now.getFullYear(), now.getMonth(), now.getDate(), hour, minute, second);
   if (clock !== null && moment > now) moment.setDate(moment.getDate() - 1);
   return Number.isNaN(moment.getTime()) ? undefined : moment.toISOString();

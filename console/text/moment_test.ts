@@ -1,6 +1,10 @@
 import assert from "node:assert/strict";
 import { sinceOf } from "./moment.ts";
 
+Deno.test("a day begins at midnight in the reader's time zone", () => {
+  assert.equal(sinceOf("2030-01-31", new Date()), sinceOf("2030-01-31 00:00", new Date()));
+});
+
 Deno.test("sinceOf() understands times as people write them", () => {
   const now = new Date(2030, 0, 31, 14, 0);
   const at = (day: number, hour: number, minute: number, second = 0) =>

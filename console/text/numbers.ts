@@ -13,7 +13,8 @@ const MOMENT = new Intl.DateTimeFormat("en-GB", {
   hour: "2-digit",
   minute: "2-digit",
 });
-const TIME = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeStyle: "medium" });
+const TIME = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeStyle: "long" });
+const DATE = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium" });
 
 /** Formats a size such as `12.3 MB`, with units of 1000. */
 export function formatBytes(bytes: number): string {
@@ -47,7 +48,7 @@ export function formatAgo(atMs: number, nowMs: number): string {
   return ago < SECOND ? "now" : `${formatDuration(ago)} ago`;
 }
 
-/** Formats a date and time in the user's time zone. */
+/** Formats a date and time in the user's time zone, and names that. */
 export function formatTime(atMs: number): string {
   return TIME.format(atMs);
 }
@@ -57,9 +58,18 @@ export function formatClock(atMs: number): string {
   return CLOCK.format(atMs);
 }
 
-/** Formats a time of the last 24 hours such as `16:45:12`, and earlier ones such as `31 Jan, 16:45`. */
+/** Formats a time: `16:45:12` today, `31 Jan, 16:45` this year, and `31 Jan 2030` otherwise. */
 export function formatMoment(atMs: number, nowMs: number): string {
-  return nowMs - atMs < DAY ? CLOCK.format(atMs) : MOMENT.format(atMs);
+  const [at, now] = [new Date(atMs), new Date(nowMs)];
+  if (at.getFullYear() !== now.getFullYear()) return DATE.format(atMs);
+  return at.toDateString() === now.toDateString() ? CLOCK.format(atMs) : MOMENT.format(atMs);
+}
+
+/** Formats how fast something grows, such as `+12 KB/s`. Empty if that isn't known yet. */
+export function formatGrowth(bytesPerSecond: number | undefined): string {
+  if (bytesPerSecond === undefined) return "";
+  const size = formatBytes(Math.ceil(Math.abs(bytesPerSecond)));
+  return bytesPerSecond === 0 ? "–" : `${bytesPerSecond < 0 ? "−" : "+"}${size}/s`;
 }
 
 /** Returns a number with the singular or plural of a word. */

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { formatAgo, formatBytes, formatDuration, plural } from "./numbers.ts";
+import { formatAgo, formatBytes, formatDuration, formatMoment, plural } from "./numbers.ts";
 
 Deno.test("formatBytes() has at most three digits before the unit", () => {
   const rows: [bytes: number, text: string][] = [
@@ -33,5 +33,15 @@ Deno.test("plural() follows the number", () => {
     "0 nodes",
     "1 node",
     "2,000 nodes",
+  ]);
+});
+
+Deno.test("a time has its date unless it is today, and its year unless it is this one", () => {
+  const now = new Date(2030, 5, 2, 9).getTime();
+  const times = [new Date(2030, 5, 2, 8), new Date(2030, 5, 1, 23), new Date(2028, 5, 2, 8)];
+  assert.deepEqual(times.map((at) => formatMoment(at.getTime(), now)), [
+    "08:00:00",
+    "1 Jun, 23:00",
+    "2 Jun 2028",
   ]);
 });

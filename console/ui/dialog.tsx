@@ -27,7 +27,9 @@ export function Dialog({ title, action, isDanger, onAction, onClose, children }:
     element?.showModal();
     // By default, the browser would focus the close button. Actions that can't be undone get no
     // focus.
-    const field = element?.querySelector<HTMLElement>(".fields :is(input, select):not([readonly])");
+    const field = element?.querySelector<HTMLElement>(
+      ".fields :is(input, select, textarea):not([readonly])",
+    );
     const action = element?.querySelector<HTMLElement>("footer .primary");
     (field ?? action ?? element?.querySelector<HTMLElement>("footer button"))?.focus();
   }, []);

@@ -1,16 +1,19 @@
 import { describeRefusals, mergeBusy } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
-import { listed, table } from "../output.ts";
+import { listed, sizeText, table } from "../output.ts";
 import { askInTurn } from "../turns.ts";
 
 const HEAD = ["STREAM", "APPENDS/S", "LIVE READERS", "BYTES/S"];
 const SENDERS_HEAD = ["SENDER", "CONNECTIONS", "REQUESTS/S", "BYTES/S", "REFUSED"];
+/** Time between the two looks at the sizes of buckets. */
+const GROWTH_MS = 2_000;
 
 /** Shows the streams, or the senders, that keep the cluster busiest. */
 export async function busy(
   context: Context,
-  options: { readonly senders?: boolean },
+  options: { readonly senders?: boolean; readonly buckets?: boolean },
 ): Promise<void> {
+  if (options.buckets) return await showBuckets(context);
   const { screen } = context;
   const { nodes } = await context.cluster();
   const list = await askInTurn(nodes, (node) => node.nodes());
@@ -47,4 +50,28 @@ export async function busy(
     );
   for (const line of lines) await screen.line(line);
   if (silent.length > 0) await screen.note(`no answer from node ${listed(silent)}`);
+}
+
+/** Shows the sizes that the metrics of all nodes add up to. */
+async function showBuckets(context: Context): Promise<void> {
+  const cluster = await context.cluster();
+  const look = async () => {
+    const sizes = new Map<string, number>();
+    for (const { metrics } of (await cluster.ledView()).nodes) {
+      for (const [bucket, bytes] of Object.entries(metrics?.buckets ?? {})) {
+        sizes.set(bucket, (sizes.get(bucket) ?? 0) + bytes);
+      }
+    }
+    return { sizes, atMs: performance.now() };
+  };
+  const before = await look();
+  await new Promise((resolve) => setTimeout(resolve, GROWTH_MS));
+  const { sizes, atMs } = await look();
+  const buckets = Array.from(sizes, ([bucket, bytes]) => {
+    const more = bytes - (before.sizes.get(bucket) ?? 0);
+    return { bucket, bytes, bytes_per_second: Math.round(more * 1000 / (atMs - before.atMs)) };
+  }).sort((one, other) => other.bytes - one.bytes);
+  await context.screen.result({ buckets });
+  const rows = buckets.map((one) => [one.bucket, sizeText(one.bytes), `${one.bytes_per_second}`]);
+  for (const line of table(["BUCKET", "SIZE", "BYTES/S"], rows)) await context.screen.line(line);
 }

@@ -76,6 +76,7 @@ export function reportOf(facts: NodeFacts): JsonObject {
     groups_elsewhere: isPlaced(facts)
       ? sum(shards, ({ groupsElsewhere }) => groupsElsewhere ?? 0)
       : null,
+    buckets: buckets(shards),
     bounds: bounds(shards, groups),
     limits: limits(shards),
     journal: journal(shards),
@@ -153,6 +154,15 @@ function groupTotals(groups: readonly GroupFacts[], isPlaced: boolean): JsonObje
     cold_bytes: sum(groups, ({ coldBytes }) => coldBytes),
     streams: sum(groups, ({ streams }) => streams),
   };
+}
+
+/** By bucket: its bytes in the groups that this node leads. */
+function buckets(shards: readonly ShardFacts[]): JsonObject {
+  const sizes = new Map<string, number>();
+  for (const [id, bytes] of shards.flatMap(({ buckets = {} }) => Object.entries(buckets))) {
+    sizes.set(id, (sizes.get(id) ?? 0) + bytes);
+  }
+  return Object.fromEntries(sizes);
 }
 
 /** By node: entries that it lacks in groups that this node leads, if it doesn't catch up. */

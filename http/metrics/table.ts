@@ -222,6 +222,12 @@ export const SECTIONS: readonly Section[] = [
       ),
       gauge("ursula_streams", "groups.streams", "Streams on this node."),
       gauge(
+        "ursula_bucket_bytes",
+        "buckets.*",
+        "Size of the 100 largest buckets in the groups that this node leads. Add up all nodes.",
+        "bucket",
+      ),
+      gauge(
         "ursula_objects_lacking",
         "groups.objects_lacking",
         "Objects that this node must still copy from others to its own store.",

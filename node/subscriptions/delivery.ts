@@ -159,7 +159,7 @@ export class Delivery {
 
 /** A stream of a subscription, as clients see it (protocol §7.1). */
 export function describeStream(bucket: string, stream: OfferedStream) {
-  const { key, explicit, acked, tail, incarnation, attempt, lost, retry } = stream;
+  const { key, explicit, acked, tail, incarnation, attempt, lost, retry, error } = stream;
   return {
     path: pathIn(bucket, key) ?? key,
     link_type: explicit ? "explicit" : "glob",
@@ -169,6 +169,7 @@ export function describeStream(bucket: string, stream: OfferedStream) {
     lost_bytes: lost,
     ...(incarnation !== undefined && { incarnation, attempt }),
     ...(retry && { retry }),
+    ...(error && { last_error: error }),
   };
 }
 

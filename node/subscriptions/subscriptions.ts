@@ -104,13 +104,17 @@ export class Subscriptions {
       .sort((one, other) => one.id < other.id ? -1 : 1);
   }
 
-  /** A subscription and its streams, at most so many. */
-  async get(id: string, limit: number): Promise<Work & Progress | SubscriptionRefusal> {
+  /** A subscription and its streams, at most so many. @param prefix of their keys */
+  async get(
+    id: string,
+    limit: number,
+    prefix?: string,
+  ): Promise<Work & Progress & { readonly links: readonly StreamKey[] } | SubscriptionRefusal> {
     const found = await this.#access.ask(this.homeOf(id), "subscription", { id });
     if (isUnavailable(found)) return found;
     const { subscription, links } = found;
     if (subscription === undefined) return { refused: "subscription_not_found" };
-    const answers = await this.#linked(subscription, limit);
+    const answers = await this.#linked(subscription, limit, prefix);
     if (isUnavailable(answers)) return answers;
     const known = new Map<StreamKey, OfferedStream>();
     for (const { streams } of answers.values()) {
@@ -119,14 +123,16 @@ export class Subscriptions {
     for (const key of links) {
       if (!known.has(key)) known.set(key, { key, explicit: true, acked: 0, tail: 0 });
     }
-    const streams = [...known.values()].sort((one, other) => {
-      return Number(hasEvents(other)) - Number(hasEvents(one)) || (one.key < other.key ? -1 : 1);
-    });
+    const rankOf = (stream: OfferedStream) =>
+      stream.key === prefix ? 0 : stream.error ? 1 : hasEvents(stream) ? 2 : 3;
+    const streams = [...known.values()].filter(({ key }) => key.startsWith(prefix ?? ""))
+      .sort((one, other) => rankOf(one) - rankOf(other) || (one.key < other.key ? -1 : 1));
     const progress = progressOf(subscription, [...answers.values()]);
     return {
       subscription,
       streams: streams.slice(0, limit),
       more: streams.length > limit,
+      links,
       ...progress,
     };
   }
@@ -316,11 +322,12 @@ export class Subscriptions {
   async #linked(
     { id, groups }: SubscriptionView,
     limit: number,
+    prefix?: string,
   ): Promise<Map<number, AnswerTo<"linked">> | Unavailable> {
     const asked = groups ?? allGroups(this.#access);
     const answers = await Promise.all(
       asked.map(async (group) =>
-        [group, await this.#access.ask(group, "linked", { id, limit })] as const
+        [group, await this.#access.ask(group, "linked", { id, limit, prefix })] as const
       ),
     );
     const found = new Map<number, AnswerTo<"linked">>();

@@ -10,7 +10,7 @@ import { offered } from "./watch.ts";
 export interface LinkedStreams {
   /** Number of streams with new events. */
   readonly open: number;
-  /** Some streams: first those with new events, then those that were added by name, then others. */
+  /** Some streams: first those that fail, have new events, or were added by name, then others. */
   readonly streams: readonly OfferedStream[];
   /** With several leases: the run, if there are streams for further workers. */
   readonly run?: number | undefined;
@@ -27,16 +27,30 @@ export interface LinkedStreams {
 const LOOKS_MAX = 10_000;
 
 /** Returns up to `limit` streams of a subscription in this group. */
-export function linkedStreams(state: GroupData, id: string, limit: number): LinkedStreams {
+export function linkedStreams(
+  state: GroupData,
+  id: string,
+  limit: number,
+  prefix: string = "",
+): LinkedStreams {
   const watch = state.watches.get(id);
   if (watch === undefined) return { open: 0, streams: [] };
   const found = new Map<StreamKey, OfferedStream>();
   const add = (stream: Stream) => {
     const cursor = watch.cursors.get(stream) ?? { position: stream.tail };
-    if (found.size < limit) found.set(stream.key, offered(watch, [stream, cursor]));
+    if (found.size >= limit || !stream.key.startsWith(prefix)) return;
+    const { error } = watch.queue?.troubles.get(stream) ?? {};
+    found.set(stream.key, { ...offered(watch, [stream, cursor]), ...error && { error } });
   };
-  for (const [stream, { position }] of watch.cursors) {
+  const named = state.streams.get(prefix);
+  if (named?.softDeleted === false && watch.matches(prefix)) add(named);
+  for (const stream of watch.queue?.troubles.keys() ?? []) {
     if (found.size >= limit) break;
+    add(stream);
+  }
+  let looks = 0;
+  for (const [stream, { position }] of watch.cursors) {
+    if (found.size >= limit || prefix !== "" && ++looks > LOOKS_MAX) break;
     if (position < stream.tail) add(stream);
   }
   for (const key of watch.links) {
@@ -46,7 +60,7 @@ export function linkedStreams(state: GroupData, id: string, limit: number): Link
   }
   const { pattern } = watch;
   if (pattern !== undefined && found.size < limit) {
-    let looks = 0;
+    looks = 0;
     for (const stream of state.streams.values()) {
       if (found.size >= limit || ++looks > LOOKS_MAX) break;
       if (!stream.softDeleted && watch.matches(stream.key)) add(stream);

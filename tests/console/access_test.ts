@@ -143,7 +143,7 @@ browserTest("the page asks for a token, also with TLS, and doesn't store it", as
     const { page, press, see } = opened;
     await enterToken(opened, "wrong");
     await enterToken(opened, tokenOf("all"));
-    await see("There are no buckets yet.");
+    await see("Your token covers none");
     await press("New bucket");
     await page.getByLabel("Name", { exact: true }).fill("secured");
     await see('-H "Authorization: Bearer $TOKEN"');
