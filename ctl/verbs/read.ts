@@ -64,7 +64,10 @@ async function print(
   };
   // A compacted stream would begin with its rows, which nobody has appended like that.
   const isCompacted = start === "-1" && since === undefined &&
-    (await stream.fold.info({ signal }))?.compact;
+    (await stream.fold.info({ signal }).catch((error) => {
+      // Not every token and server can tell. The read reports other problems.
+      if (error?.code === "unreachable") throw error;
+    }))?.compact;
   if (isCompacted) since = new Date(0).toISOString();
   const place = since === undefined ? { from: start, incarnation } : { since };
   const reader = stream.open({ ...place, live: signal !== undefined, signal });
