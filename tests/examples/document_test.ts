@@ -70,6 +70,8 @@ browserTest("people see each other's cursors until somebody leaves", async () =>
   for (const page of [anna, ben]) {
     await cursors(page).getByText(/^Guest \d+$/).waitFor({ state: "attached" });
   }
+  await shows(anna, "1. Agenda");
+  await saved(ben);
   await ben.close({ runBeforeUnload: true });
   await cursors(anna).waitFor({ state: "detached" });
   assert.equal(await anna.locator(".cm-line").textContent(), "1. Agenda");
