@@ -115,6 +115,8 @@ export class RaftSnapshotScheduler {
 
   /** Begins the next step of erasing, if one is due. Returns whether it has. */
   #erase({ everyMs, clock }: Erasing): boolean {
+    // New files would need room before the old ones are gone.
+    if (this.#journal.isShort) return false;
     const nowMs = clock.monotonicMs();
     this.#erasesMs ??= nowMs + Math.min(everyMs, FIRST_ERASE_MS);
     if (nowMs >= this.#erasesMs) {

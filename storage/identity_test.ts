@@ -118,7 +118,9 @@ Deno.test("checkIdentity() rejects another cold store if there may already be ob
       const start = () =>
         checkIdentity(DIRECTORY, { ...IDENTITY, objectsIn: is }, { objectsIn: wanted });
       const message = `${path}has data in the cold backend ${is}, but this node was started ` +
-        `with ${wanted}`;
+        `with ${wanted}${
+          is === "fs" && wanted === "s3" ? "; copy it with --cold-move-to first" : ""
+        }`;
       if (is === wanted) start();
       else assert.throws(start, { name: "IdentityMismatch", message });
       checkIdentity(DIRECTORY, IDENTITY, { objectsIn: wanted });

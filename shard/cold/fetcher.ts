@@ -195,7 +195,8 @@ export class ColdFetcher {
     const { store, move } = this.#parts.tier;
     const copy = async () => {
       // Nodes that have switched to the new store keep no copies.
-      if (move === undefined || await move.target.stat(key, signal) === undefined) {
+      const isThere = await move?.target.stat(key, signal).catch(() => undefined) !== undefined;
+      if (move === undefined || !isThere) {
         return void await this.#copies.fetch(object, signal, first);
       }
       await copyObject(move.target, object, store, object, signal);

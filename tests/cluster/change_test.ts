@@ -11,6 +11,8 @@ import { Library, withoutTails } from "./library.ts";
 import { Load } from "./load.ts";
 import { send } from "./send.ts";
 import { withOperatedCluster } from "../ctl/ctl_case.ts";
+import { startServer } from "../server.ts";
+import { metricsOf } from "./operator.ts";
 
 const GAP = { gapMsMax: 20_000, afterMs: 100 };
 const LOAD = { streams: 8, paceMs: 50 };
@@ -142,4 +144,61 @@ Deno.test("cold storage moves from folders to a bucket while the cluster runs", 
 Deno.test("cold storage moves from one bucket to another", { ignore: !isLong }, async () => {
   const [from, to] = [await startS3("old"), await startS3("new")];
   await move(from, to).finally(() => Promise.all([from.stop(), to.stop()]));
+});
+
+Deno.test("a single server only switches to a bucket that has everything, also after crashes", async () => {
+  const to = await startS3();
+  const { args: next, env } = s3Flags(to);
+  const own = [...FLUSH, "--raft-group-count", "4", "--core-count", "2"];
+  const moving = [
+    ...own,
+    "--cold-move-to",
+    `s3://${to.bucket}`,
+    "--cold-move-endpoint",
+    to.endpoint,
+  ];
+  try {
+    // Keys are only accepted together with a bucket, so the SDK has to find them.
+    const keys = {
+      AWS_ACCESS_KEY_ID: env.URSULA_COLD_S3_ACCESS_KEY_ID ?? "",
+      AWS_SECRET_ACCESS_KEY: "x",
+    };
+    await using node = await startServer({ args: own, env: keys });
+    const crash = async (args: readonly string[]) => {
+      if (node.alive) await node.kill();
+      await node.restart(args);
+    };
+    const copied = () =>
+      eventually(async () => (await metricsOf(node)).cold_move?.groups_left === 0, "all is copied");
+    const library = new Library(10);
+    await library.write([node]);
+    const before = withoutTails(await library.read(node));
+    await assert.rejects(crash([...own, ...next]), /copy it with --cold-move-to first/);
+    await crash(moving);
+    await copied();
+
+    // The move is given up, so that new objects are only in the folder, and then begins again.
+    await crash(own);
+    const body = "x".repeat(50_000);
+    assertStatus(await send(`${node.url}/v1/stream/later/a`, "PUT", { body }), 201);
+    const isFlushed = async () =>
+      (await metricsOf(node)).raft_groups.every(({ hot_bytes }) => hot_bytes < body.length);
+    await eventually(isFlushed, "it is in an object");
+    // With this interval, nothing is copied yet.
+    await crash([...moving, "--cold-flush-interval-ms", "1h"]);
+    await assert.rejects(crash([...own, ...next]), /doesn't have all objects yet/);
+    await crash(moving);
+    await copied();
+
+    await assert.rejects(
+      crash([...own, ...next, "--cold-root", "typo"]),
+      /not the cold storage of this/,
+    );
+    await Deno.remove(`${node.dataDir}/cold`, { recursive: true });
+    await crash([...own, ...next]);
+    assert.deepEqual(withoutTails(await library.read(node)), before);
+    assert.equal((await send(`${node.url}/v1/stream/later/a`, "GET")).text, body);
+  } finally {
+    await to.stop();
+  }
 });
