@@ -1,0 +1,48 @@
+// @ts-check
+/**
+ * Creates a project from `deploy/starter` in a new folder. This is `npm run starter FOLDER`.
+ *
+ * @module
+ */
+
+import { execSync } from "node:child_process";
+import { existsSync } from "node:fs";
+import { cp, readdir, readFile } from "node:fs/promises";
+import { join, resolve } from "node:path";
+import process from "node:process";
+import { ROOT, write } from "./convert.js";
+
+const [, , name] = process.argv;
+if (name === undefined) fail("name a folder, as in: npm run starter my-chat");
+// npm runs scripts in the checkout, and says where it was started.
+const project = resolve(process.env.INIT_CWD ?? ".", name);
+if (existsSync(project)) fail(`${project} already exists; name a new folder`);
+
+await import("./pack.js");
+await cp(join(ROOT, "deploy/starter"), project, { recursive: true });
+
+// With copies of the packages, the project also installs on machines without this checkout.
+const { dependencies: { jose } } = JSON.parse(await readFile(join(ROOT, "package.json"), "utf8"));
+/** @type {Record<string, string>} */
+const dependencies = { jose, node: "24" };
+for (const file of await readdir(join(ROOT, "dist/packages"))) {
+  const [, part] = /^ursula-(client|server)-/.exec(file) ?? [];
+  if (part === undefined) continue;
+  await cp(join(ROOT, "dist/packages", file), join(project, "vendor", file));
+  dependencies[`@ursula/${part}`] = `file:vendor/${file}`;
+}
+const scripts = { start: "node main.ts", test: "node --test" };
+const manifest = { private: true, type: "module", scripts, dependencies };
+await write(join(project, "package.json"), `${JSON.stringify(manifest, null, 2)}\n`);
+await write(join(project, ".gitignore"), "node_modules/\ndata/\n");
+execSync("npm install --no-audit --no-fund", { cwd: project, stdio: "inherit" });
+console.log(`\nYour chat is ready:\n\n  cd ${name}\n  npm test\n  npm start`);
+
+/**
+ * @param {string} problem
+ * @returns {never}
+ */
+function fail(problem) {
+  console.error(problem);
+  process.exit(1);
+}
