@@ -1,9 +1,15 @@
-/** Checks that `docs/http-api.md` has all routes and headers, and the right limits. */
+/** Checks that `docs/http-api.md` has all routes and headers, and the right limits and errors. */
 
 import assert from "node:assert/strict";
 import { ADMIN_ROUTES, adminRoute } from "../../http/admin/routes.ts";
 import { routeOf } from "../../http/routes.ts";
-import { ALLOWED_REQUEST_HEADERS, EXPOSED_HEADERS } from "../../protocol/mod.ts";
+import {
+  ALLOWED_REQUEST_HEADERS,
+  ERROR_CODES,
+  ERRORS,
+  EXPOSED_HEADERS,
+  outcomeUnknownStatus,
+} from "../../protocol/mod.ts";
 import { LIST_LIMIT_MAX, TIMEOUT_MS_MAX } from "../../protocol/query.ts";
 import { PRODUCERS_PER_STREAM_MAX } from "../../stream/producers.ts";
 import { RESPONSE_BYTES_MAX } from "../../http/read_request.ts";
@@ -59,6 +65,14 @@ Deno.test("docs/http-api.md has the limits that no option changes", () => {
     `${PRODUCERS_PER_STREAM_MAX.toLocaleString("en")} producers`,
   ];
   for (const limit of limits) assert.ok(page.includes(limit), limit);
+});
+
+Deno.test("docs/http-api.md only has existing errors, each with its status", () => {
+  const known = new Set(ERROR_CODES.map((code) => `${ERRORS[code].status} ${code}`));
+  known.add(`${outcomeUnknownStatus(false)} outcome_unknown`);
+  const errors = Array.from(page.matchAll(/\b([45]\d\d)\s+`([a-z_]+)`/g));
+  assert.ok(errors.length > 0);
+  for (const [said, status, code] of errors) assert.ok(known.has(`${status} ${code}`), said);
 });
 
 /** Returns the rows of the first table in a section. */
