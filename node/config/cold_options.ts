@@ -47,7 +47,7 @@ export const COLD_OPTIONS: { readonly [K in ColdKey]: Option<OptionValues[K]> } 
     fallbackText: "`fs`",
     help: "Store for older data",
     details:
-      "With `--raft-memory`, the default is `memory`. Use the same store on all nodes. Once there is data, it only changes from `none`, or with `--cold-move-to`. See [cold-storage.md](cold-storage.md).",
+      "Use the same store on all nodes. Once there is data, it only changes from `none`, or with `--cold-move-to`. With `--raft-memory`, the default is `memory`.",
   },
   coldRoot: {
     flag: "cold-root",
@@ -56,8 +56,7 @@ export const COLD_OPTIONS: { readonly [K in ColdKey]: Option<OptionValues[K]> } 
     fallback: undefined,
     fallbackText: "`<data-dir>/cold`",
     help: "Folder or key prefix",
-    details:
-      "With `fs`, a folder that no other node uses. With `s3`, a prefix for all keys; by default none.",
+    details: "With `s3`, there is no prefix by default.",
   },
   coldS3Bucket: {
     flag: "cold-s3-bucket",
@@ -84,7 +83,6 @@ export const COLD_OPTIONS: { readonly [K in ColdKey]: Option<OptionValues[K]> } 
     fallback: undefined,
     fallbackText: "none",
     help: "URL of another store than Amazon S3",
-    details: "By default, the bucket is then part of the path, not of the host name.",
   },
   coldS3AddressingStyle: {
     flag: "cold-s3-addressing-style",
@@ -95,7 +93,7 @@ export const COLD_OPTIONS: { readonly [K in ColdKey]: Option<OptionValues[K]> } 
     help: "Bucket in URLs",
     placeholder: "STYLE",
     details:
-      "`path`, or `virtual` for a part of the host name, as Alibaba Cloud OSS and Tencent COS need it. By default, `path` with an endpoint and `virtual` without one.",
+      "With `virtual`, it is part of the host name. With an endpoint, the default is `path`.",
   },
   coldS3Encryption: {
     flag: "cold-s3-encryption",
@@ -105,8 +103,6 @@ export const COLD_OPTIONS: { readonly [K in ColdKey]: Option<OptionValues[K]> } 
     fallbackText: "the bucket's",
     help: "How S3 encrypts objects",
     placeholder: "TYPE",
-    details:
-      "Sent with each upload as `x-amz-server-side-encryption`. Some bucket policies demand it.",
   },
   coldS3EncryptionKey: {
     flag: "cold-s3-encryption-key",
@@ -115,7 +111,6 @@ export const COLD_OPTIONS: { readonly [K in ColdKey]: Option<OptionValues[K]> } 
     fallback: undefined,
     fallbackText: "the bucket's",
     help: "KMS key to encrypt with",
-    details: "Needs `--cold-s3-encryption aws:kms` or `aws:kms:dsse`.",
   },
   coldS3AccessKeyId: {
     flag: "cold-s3-access-key-id",
@@ -124,7 +119,6 @@ export const COLD_OPTIONS: { readonly [K in ColdKey]: Option<OptionValues[K]> } 
     fallback: undefined,
     fallbackText: "from the AWS SDK",
     help: "S3 access key",
-    details: "Needs the secret key too.",
   },
   coldS3SecretAccessKey: {
     flag: "cold-s3-secret-access-key",
@@ -142,8 +136,7 @@ export const COLD_OPTIONS: { readonly [K in ColdKey]: Option<OptionValues[K]> } 
     fallback: undefined,
     fallbackText: "none",
     help: "S3 session token",
-    details:
-      "For temporary keys. The node can't renew it, but the AWS SDK can if you leave out all keys.",
+    details: "The node can't renew it, but the AWS SDK can if you leave out all keys.",
     secret: true,
   },
   coldMoveTo: {
@@ -152,7 +145,6 @@ export const COLD_OPTIONS: { readonly [K in ColdKey]: Option<OptionValues[K]> } 
     kind: kinds.text("URL", BUCKET_URL, "a bucket, such as s3://ursula or s3://ursula/prod"),
     fallbackText: "none",
     help: "Copy all objects to s3://BUCKET/ROOT",
-    details: "See [operations.md](operations.md#change-the-secret-tls-or-cold-storage).",
   },
   coldMoveRegion: { ...OF_TARGET, flag: "cold-move-region", kind: REGION, help: "Its region" },
   coldMoveEndpoint: {
@@ -195,7 +187,7 @@ export const COLD_OPTIONS: { readonly [K in ColdKey]: Option<OptionValues[K]> } 
     fallback: undefined,
     fallbackText: "`8MiB`",
     help: "Size at which a group's data moves",
-    details: "By default, the same as `--cold-flush-bytes`. Smaller amounts move after 5 minutes.",
+    details: "Smaller amounts move after 5 minutes.",
   },
   coldFlushMaxBytes: {
     flag: "cold-flush-max-bytes",
@@ -204,8 +196,7 @@ export const COLD_OPTIONS: { readonly [K in ColdKey]: Option<OptionValues[K]> } 
     fallback: undefined,
     fallbackText: "`8MiB`",
     help: "Largest object",
-    details:
-      "By default, the same as `--cold-flush-bytes`. One large message, or up to 1MiB of a stream, can exceed it.",
+    details: "A large message can exceed it.",
   },
   coldFlushMaxConcurrency: {
     flag: "cold-flush-max-concurrency",
@@ -213,7 +204,6 @@ export const COLD_OPTIONS: { readonly [K in ColdKey]: Option<OptionValues[K]> } 
     kind: kinds.integer(1, 256),
     fallback: 4,
     help: "Objects to write at the same time",
-    details: "The cores share this, but each can write at least one.",
   },
   coldMaxHotBytesPerGroup: {
     flag: "cold-max-hot-bytes-per-group",
@@ -221,7 +211,7 @@ export const COLD_OPTIONS: { readonly [K in ColdKey]: Option<OptionValues[K]> } 
     kind: kinds.size(64 * KiB, 64 * GiB),
     fallback: 64 * MiB,
     help: "Most new data in a group",
-    details: "If a group has more, writes to it get 503.",
+    details: "Above it, writes get 503.",
   },
   coldCacheBytes: {
     flag: "cold-cache-bytes",
@@ -244,8 +234,7 @@ export const COLD_OPTIONS: { readonly [K in ColdKey]: Option<OptionValues[K]> } 
     kind: kinds.durationOrNever(1000, 90 * 24 * HOUR_MS),
     fallback: 0,
     help: "How often to erase deleted data",
-    details:
-      "Rewrites all files and objects that have any. With `0`, that only happens when it frees enough space.",
+    details: "With `0`, that only happens when it frees enough space.",
   },
   backupIntervalMs: {
     flag: "backup-interval",
@@ -253,7 +242,6 @@ export const COLD_OPTIONS: { readonly [K in ColdKey]: Option<OptionValues[K]> } 
     kind: kinds.durationOrNever(1000, 7 * 24 * HOUR_MS),
     fallback: 5 * 60_000,
     help: "Time between backups",
-    details:
-      "With `s3` only. The store keeps the last three. `0` makes none. Deleted data stays in the store until they are replaced.",
+    details: "It needs `s3`, which keeps the last three. `0` makes none.",
   },
 };

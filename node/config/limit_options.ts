@@ -64,19 +64,19 @@ export const LIMIT_OPTIONS: { readonly [K in LimitKey]: Option<OptionValues[K]> 
     "connections",
     LIMIT_KINDS.connections,
     "Live reads of a sender at a time",
-    "Further ones get 429. Tokens can have other [limits](security.md#limits).",
+    "Further ones get 429.",
   ),
   limitRequests: limit(
     "requests",
     LIMIT_KINDS.requests,
     "Requests of a sender in a time",
-    "Such as `100/s`.",
+    "An example is `100/s`.",
   ),
   limitBytes: limit(
     "bytes",
     LIMIT_KINDS.bytes,
     "Bytes from and to a sender in a time",
-    "Such as `100MiB/m`.",
+    "An example is `100MiB/m`.",
   ),
   limitBucketBytes: limit(
     "bucket-bytes",
@@ -91,7 +91,6 @@ export const LIMIT_OPTIONS: { readonly [K in LimitKey]: Option<OptionValues[K]> 
     fallback: [],
     fallbackText: "none",
     help: "Proxies that name their clients",
-    details: "For several, repeat the flag or use commas.",
     repeatable: true,
   },
 };

@@ -79,7 +79,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     fallbackText: "`127.0.0.1:4438`",
     help: "Address for operators",
     details:
-      "By default, on loopback, one port above `--listen`. Addresses beyond loopback need `--auth-file`.",
+      "By default, it is one port above `--listen`. Addresses beyond loopback need `--auth-file`.",
   },
   adminHosts: {
     flag: "admin-host",
@@ -88,8 +88,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     fallback: [],
     fallbackText: "none",
     help: "Host name for the admin port",
-    details:
-      "IP addresses and `localhost` always work. For several names, repeat the flag or use commas.",
+    details: "IP addresses and `localhost` always work.",
     repeatable: true,
   },
   console: {
@@ -98,8 +97,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     kind: kinds.onOff,
     fallback: true,
     help: "Web page for people",
-    details:
-      "Browsers get it at `--listen` and `--admin-listen`, where programs get JSON. See [console.md](console.md).",
+    details: "See the [console](console.md).",
   },
   profile: {
     flag: "profile",
@@ -108,7 +106,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     fallback: "none",
     placeholder: "NAME",
     help: "tiny, small, standard or large machine",
-    details: "Sets several options at once: see [Profiles](#profiles).",
+    details: "See [Profiles](#profiles).",
   },
   cores: {
     flag: "core-count",
@@ -117,7 +115,6 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     fallback: (machine) => machine.cores,
     fallbackText: "all available",
     help: "CPU cores to use",
-    details: "You can change this at any restart.",
   },
   raftGroupCount: {
     flag: "raft-group-count",
@@ -125,7 +122,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     kind: kinds.integer(1, 4096),
     fallback: 64,
     help: "Raft groups for all streams",
-    details: "Each stream belongs to one. Can't be changed once there is data.",
+    details: "It can't change once there is data.",
   },
   clusterId: {
     flag: "cluster-id",
@@ -137,7 +134,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     ),
     fallback: "ursula",
     help: "Name of the cluster",
-    details: "Up to 64 letters, digits, `.`, `_` and `-`. Can't be changed once there is data.",
+    details: "It can't change once there is data.",
   },
   nodeId: {
     flag: "raft-node-id",
@@ -146,7 +143,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     fallback: 1,
     fallbackText: "`1`",
     help: "ID of this node",
-    details: "Required in a cluster. Can't be changed once there is data.",
+    details: "It can't change once there is data.",
   },
   raftPeers: {
     flag: "raft-peer",
@@ -156,8 +153,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     fallbackText: "none",
     placeholder: "ID=URL",
     help: "Node of the cluster; repeat for each",
-    details:
-      "Include this node. In a variable, separate the nodes with commas; in a config file, use a list.",
+    details: "Include this node. In a config file, use a list.",
     repeatable: true,
   },
   raftClusterConfig: {
@@ -167,7 +163,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     fallback: undefined,
     fallbackText: "none",
     help: "File that describes the cluster",
-    details: "See [The cluster file](#the-cluster-file).",
+    details: "See [below](#the-cluster-file).",
   },
   raftInitMembership: {
     flag: "raft-init-membership",
@@ -175,7 +171,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     kind: kinds.onOff,
     fallback: false,
     help: "Form a new cluster from empty nodes",
-    details: "Has no effect once there is data, so you can leave it on.",
+    details: "You can leave it on.",
   },
   ...PLACEMENT_OPTIONS,
   newCluster: {
@@ -189,8 +185,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     fallback: undefined,
     fallbackText: "none",
     help: "Begin anew, despite old data in S3",
-    details:
-      "Begins an empty cluster although the S3 bucket has data of one with the same name. The ID is that of the old data; the log names it. Has no effect afterwards, so you can leave it on. See [cold-storage.md](cold-storage.md#empty-disks).",
+    details: "The log names the ID. You can leave it on.",
   },
   recover: {
     flag: "recover",
@@ -204,7 +199,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     fallbackText: "none",
     help: "Begin with the data of a backup",
     details:
-      "`latest`, the name of a backup, a folder with one, or the data directory of a lost cluster. Has no effect once there is data. See [recovery.md](recovery.md).",
+      "This is `latest`, the name of a backup, a folder with one, or the data directory of a lost cluster. See [Recovery](recovery.md).",
   },
   restored: {
     flag: "restored",
@@ -218,7 +213,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     fallbackText: "none",
     help: "Begin with data whose disk was restored",
     details:
-      "Use it after you have put back a copy of a single server's disk, with a value that the data hasn't seen yet, such as the date. Has no effect at later starts. See [recovery.md](recovery.md#a-restored-disk).",
+      "Use a new value, such as the date, each time you put back a copy of a single server's disk.",
   },
   clusterListen: {
     flag: "cluster-listen",
@@ -227,8 +222,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     fallback: undefined,
     fallbackText: "`127.0.0.1:14437`",
     help: "Address for other nodes",
-    details:
-      "By default, on the host of `--listen`, 10000 ports above. A single node only listens there if [others can join it](deploy.md#grow-from-one-server).",
+    details: "By default, it is 10000 ports above `--listen`.",
   },
   ...SECRET_OPTIONS,
   readLease: {
@@ -237,8 +231,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     kind: kinds.onOff,
     fallback: true,
     help: "Off if the machine can be suspended",
-    details:
-      "Off makes reads slower: see [consistency.md](consistency.md#suspended-virtual-machines).",
+    details: "Reads are then slower.",
   },
   dataDir: {
     flag: "data-dir",
@@ -253,7 +246,6 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     kind: kinds.onOff,
     fallback: false,
     help: "Keep all data in memory only",
-    details: "See [consistency.md](consistency.md#weaker-durability).",
   },
   fsync: {
     flag: "fsync",
@@ -262,7 +254,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     fallback: "always",
     help: "Sync writes to disk at once",
     details:
-      "With `always`, the server acknowledges a write only after the sync. See [consistency.md](consistency.md#weaker-durability).",
+      "For this option and the one before, see [weaker durability](consistency.md#weaker-durability).",
   },
   ...COLD_OPTIONS,
   longPollTimeoutMs: {
@@ -278,7 +270,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     kind: kinds.duration(100, 24 * HOUR_MS),
     fallback: MINUTE_MS,
     help: "When to end an SSE response",
-    details: "Clients then reconnect and continue where they were.",
+    details: "Clients then reconnect.",
   },
   corsOrigin: {
     flag: "cors-origin",
@@ -286,8 +278,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     kind: kinds.corsOrigin,
     fallback: "*",
     help: "Origins of web pages that can call",
-    details:
-      "`*` allows all and `off` none. Separate several with commas: `https://app.example,http://localhost:3000`.",
+    details: "Separate them with commas; `off` allows none.",
   },
   publicUrl: {
     flag: "public-url",
@@ -297,7 +288,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     fallbackText: "none",
     help: "URL at which clients reach the node",
     details:
-      "For the `Location` of new streams behind a proxy, such as `https://example.com/streams`. Without it, the server uses the address and `X-Forwarded-Proto` of the request.",
+      "Set it if a proxy changes the host or the path. Otherwise, `Location` follows the request and its `X-Forwarded-Proto`.",
   },
   webhookAllow: {
     flag: "webhook-allow",
@@ -306,8 +297,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     fallback: [],
     fallbackText: "none",
     help: "Private addresses that get webhooks",
-    details:
-      "Webhooks and the [proxy](proxy.md) only reach public addresses. This adds networks, IP addresses or host names, such as `10.0.0.0/8`. For several, repeat the flag or use commas. See [subscriptions.md](subscriptions.md#allowed-urls).",
+    details: "Without it, webhooks and `/v1/proxy` only reach public addresses.",
     repeatable: true,
   },
   proxyAllow: {
@@ -317,8 +307,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     fallback: [],
     fallbackText: "none",
     help: "URLs that /v1/proxy can send requests to",
-    details:
-      "Turns the [proxy](proxy.md) on. `*` stands for any text, as in `https://api.openai.com/*`. For several, repeat the flag or use commas.",
+    details: "`*` stands for any text, as in `https://api.openai.com/*`.",
     repeatable: true,
   },
   ...SECURITY_OPTIONS,
@@ -328,7 +317,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     kind: kinds.size(KiB, GiB),
     fallback: 32 * MiB,
     help: "Largest append or create request",
-    details: "Larger ones get 413. In a cluster, at most 32MiB.",
+    details: "In a cluster, it is at most 32MiB.",
   },
   maxBatchBytes: {
     flag: "max-batch-bytes",
@@ -336,7 +325,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     kind: kinds.size(KiB, GiB),
     fallback: 32 * MiB,
     help: "Largest append batch",
-    details: "Larger ones get 413. In a cluster, at most 32MiB.",
+    details: "In a cluster, it is at most 32MiB.",
   },
   maxBatchItems: {
     flag: "max-batch-items",
@@ -344,7 +333,6 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     kind: kinds.integer(1, 65_536),
     fallback: 512,
     help: "Most items in an append batch",
-    details: "Larger batches get 413.",
   },
   maxSnapshotBytes: {
     flag: "max-snapshot-bytes",
@@ -352,7 +340,6 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     kind: kinds.size(KiB, GiB),
     fallback: 128 * MiB,
     help: "Largest snapshot of a stream",
-    details: "Larger ones get 413.",
   },
   maxProducerIdBytes: {
     flag: "max-producer-id-bytes",
@@ -360,7 +347,6 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     kind: kinds.size(1, 4 * KiB),
     fallback: 256,
     help: "Longest Producer-Id header",
-    details: "Longer ones get 400.",
   },
   maxStreamSeqBytes: {
     flag: "max-stream-seq-bytes",
@@ -368,7 +354,6 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     kind: kinds.size(1, 4 * KiB),
     fallback: 256,
     help: "Longest Stream-Seq header",
-    details: "Longer ones get 400.",
   },
   maxBodyBytesInFlight: {
     flag: "max-body-bytes-in-flight",
@@ -385,7 +370,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     fallback: 300,
     help: "Refuse writes that wait longer",
     details:
-      "Refused writes get 503. If a single append takes long (slow disks, distant nodes), set this to several times its duration.",
+      "They get 503. With slow disks or distant nodes, allow several times the duration of an append.",
   },
   maxLiveReaders: {
     flag: "max-live-readers",
@@ -394,7 +379,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     fallback: 100_000,
     help: "Most long-poll and SSE readers",
     details:
-      "Further ones get 503, and so do those that would need more than half of the memory. A waiting reader needs 68 KiB. A reader of many streams counts once for each of them.",
+      "Further ones get 503, also if they would need more than half of the memory, at 68 KiB each. A reader of many streams counts once for each.",
   },
   ...LIMIT_OPTIONS,
   logLevel: {
@@ -425,7 +410,6 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     fallback: undefined,
     fallbackText: "none",
     help: "File with all changes that operators make",
-    details: "See [observability.md](observability.md#audit-log).",
   },
 };
 

@@ -23,7 +23,7 @@ export const PLACEMENT_OPTIONS: { readonly [K in PlacementKey]: Option<OptionVal
     fallbackText: "none",
     help: "Node of the cluster to join",
     details:
-      "The address for other nodes, such as `node-1:14437`, or a name that stands for several nodes. The node gets its ID and the list of nodes from there, so it needs no `--raft-peer`.",
+      "Use its address for other nodes, such as `node-1:14437`. It replaces `--raft-node-id` and `--raft-peer`.",
     repeatable: true,
   },
   advertise: {
@@ -33,8 +33,7 @@ export const PLACEMENT_OPTIONS: { readonly [K in PlacementKey]: Option<OptionVal
     fallback: undefined,
     fallbackText: "address",
     help: "Host name for other nodes",
-    details:
-      "Only counts with `--join`. Set it if the address changes, or certificates have a name.",
+    details: "Set it with `--join` if the address changes, or certificates have a name.",
   },
   replicas: {
     flag: "replicas",
@@ -43,8 +42,7 @@ export const PLACEMENT_OPTIONS: { readonly [K in PlacementKey]: Option<OptionVal
     fallback: undefined,
     fallbackText: "all nodes",
     help: "Nodes that have each group",
-    details:
-      "3 survive the loss of one node, 5 of two. Only counts when the cluster forms; later, use `ursulactl replicas`.",
+    details: "It only counts when the cluster forms; later, use `ursulactl replicas`.",
   },
   replaceAfterMs: {
     flag: "replace-after",
@@ -52,7 +50,7 @@ export const PLACEMENT_OPTIONS: { readonly [K in PlacementKey]: Option<OptionVal
     kind: kinds.duration(10_000, 24 * 60 * MINUTE_MS),
     fallback: 15 * MINUTE_MS,
     help: "When others replace a lost node",
-    details: "Only counts when the cluster forms, with `--replicas`.",
+    details: "It only counts when the cluster forms, with `--replicas`.",
   },
   zone: {
     flag: "zone",
@@ -61,14 +59,14 @@ export const PLACEMENT_OPTIONS: { readonly [K in PlacementKey]: Option<OptionVal
     fallback: undefined,
     fallbackText: "none",
     help: "What can fail together with this node",
-    details: "The replicas of a group are in different zones as long as that is possible.",
+    details: "The replicas of a group are in different zones if possible.",
   },
   role: {
     flag: "role",
     group: "Cluster",
     kind: kinds.choice(["full", "reader"]),
     fallback: "full",
-    help: "reader: it stores nothing",
-    details: "Readers never have replicas. People put them near their readers.",
+    help: "A reader stores nothing",
+    details: "Put such nodes near distant clients.",
   },
 };

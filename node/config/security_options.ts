@@ -16,34 +16,29 @@ export const SECURITY_OPTIONS: { readonly [K in SecurityKey]: Option<OptionValue
   authFile: pathOption(
     "auth-file",
     "Tokens that clients and operators need",
-    "Without it, anyone can do anything. Read again when it changes. " +
-      "See [security.md](security.md#tokens).",
+    "Without it, anyone can do anything.",
   ),
   tlsCert: pathOption(
     "tls-cert",
     "Certificate for clients and operators",
-    "PEM, with the chain. Without it, the server speaks plain HTTP. Read again when it changes.",
+    "Without it, the server speaks plain HTTP.",
   ),
   tlsKey: pathOption(
     "tls-key",
     "Private key of --tls-cert",
-    "PEM. Read again when it changes.",
   ),
   clusterTlsCert: pathOption(
     "cluster-tls-cert",
     "Certificate for other nodes",
-    "PEM, with the chain. Without it, nodes speak plain TCP. Read again when it changes. " +
-      "See [security.md](security.md#between-nodes).",
+    "Without it, nodes speak plain TCP.",
   ),
   clusterTlsKey: pathOption(
     "cluster-tls-key",
     "Private key of --cluster-tls-cert",
-    "PEM. Read again when it changes.",
   ),
   clusterTlsCa: pathOption(
     "cluster-tls-ca",
     "Authorities of the nodes' certificates",
-    "PEM. Read again when it changes.",
   ),
   clusterTlsMode: {
     flag: "cluster-tls-mode",
@@ -52,8 +47,7 @@ export const SECURITY_OPTIONS: { readonly [K in SecurityKey]: Option<OptionValue
     fallback: "require",
     help: "How to use TLS with other nodes",
     placeholder: "MODE",
-    details:
-      "`accept` and `prefer` also accept plain TCP, and `accept` connects with it. See [operations.md](operations.md#change-the-secret-tls-or-cold-storage).",
+    details: "`accept` and `prefer` also accept plain TCP, and `accept` connects with it.",
   },
 };
 
@@ -65,7 +59,7 @@ export const SECRET_OPTIONS: { readonly [K in SecretKey]: Option<OptionValues[K]
   clusterSecret: secretOption(
     "cluster-secret",
     "Secret that all nodes share",
-    "Up to 1024 characters. Required unless `--cluster-listen` is on loopback.",
+    "It is required unless `--cluster-listen` is on loopback.",
   ),
   clusterSecretNext: secretOption("cluster-secret-next", "New secret, accepted already"),
   clusterSecretPrevious: secretOption("cluster-secret-previous", "Old secret, still accepted"),
@@ -77,7 +71,7 @@ function secretOption(flag: string, help: string, details?: string): Option<stri
   return { ...common, flag, kind, help, details, secret: true };
 }
 
-function pathOption(flag: string, help: string, details: string): Option<string | undefined> {
+function pathOption(flag: string, help: string, details?: string): Option<string | undefined> {
   return {
     flag,
     group: "Security",
