@@ -55,7 +55,7 @@ export const ADMIN_ROUTES: readonly AdminPath[] = [
   {
     path: "/__ursula/samples",
     kind: "samples",
-    methods: { GET: "Get samples of the last 15 minutes" },
+    methods: { GET: "Get the load of the last 15 minutes, in steps of 5 seconds" },
     onNode: "/samples",
   },
   {
@@ -124,12 +124,12 @@ export const ADMIN_ROUTES: readonly AdminPath[] = [
   {
     path: "/__ursula/backups/{backup}/verify",
     kind: "verify_backup",
-    methods: { POST: "Begin to read all files of a backup and to check them" },
+    methods: { POST: "Begin to check all files of a backup" },
   },
   {
     path: "/__ursula/operations/{operation}",
     kind: "operation",
-    methods: { GET: "Get the progress and the result of something that takes longer" },
+    methods: { GET: "Get the progress and result of an operation" },
   },
   {
     path: "/__ursula/files/{key}",
