@@ -8,7 +8,7 @@ browserTest("an answer continues after a reload, until somebody stops the model"
     memory: true,
     args: ["--core-count", "1", "--proxy-allow", "http://127.0.0.1:*/api/chat"],
   });
-  await using app = await App.startPage("docs/recipes/chat.md", server.url);
+  await using app = await App.startPage("docs/answers.md", server.url);
   const page = await app.open();
   const counts = (to: number) => page.getByText(new RegExp(`^1 2 3 .* ${to} `)).waitFor();
   const question = page.getByLabel("Question");
