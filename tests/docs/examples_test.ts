@@ -23,18 +23,14 @@ import { runExamples, wrongTypes } from "./examples.ts";
 const PAGES = [
   "docs/access.md",
   "docs/admin-api.md",
+  "docs/answers.md",
   "docs/client.md",
   "docs/cold-storage.md",
   "docs/folds.md",
   "docs/http-api.md",
-  "docs/recipes/chat-list.md",
-  "docs/recipes/coming-from.md",
-  "docs/recipes/fold.md",
   "docs/recipes/mcp.md",
   "docs/recipes/outbox.md",
-  "docs/recipes/own-streams.md",
   "docs/recipes/personal-data.md",
-  "docs/recipes/resumable-stream.md",
   "docs/recipes/tests.md",
   "docs/security.md",
   "docs/subscriptions.md",
@@ -55,7 +51,7 @@ Deno.test("the examples of README.md work", async () => {
   assert.equal(await runExamples(rest.join("\n## "), "README.md"), 2);
 });
 
-Deno.test("docs/recipes/fold.md builds its modules like the tests", async () => {
+Deno.test("docs/folds.md builds its modules like the tests", async () => {
   const commands = (text: string) =>
     Array.from(
       text.replaceAll(/\\\n\s*/g, "").replaceAll(/(?:docs\/examples|tests)\/folds\//g, "")
@@ -64,7 +60,7 @@ Deno.test("docs/recipes/fold.md builds its modules like the tests", async () => 
     ).sort();
   const built = commands(await readProjectFile("tests/folds/build.sh"));
   assert.equal(built.length, 2);
-  assert.deepEqual(commands(await readProjectFile("docs/recipes/fold.md")), built);
+  assert.deepEqual(commands(await readProjectFile("docs/folds.md")), built);
 });
 
 // This takes as long as checking the types of the whole server.

@@ -1,20 +1,45 @@
 /** Tests the recipes for other languages. Installing the official clients needs a network. */
 
+import assert from "node:assert/strict";
 import { readProjectFile } from "../house/source.ts";
 import { runExamples } from "./examples.ts";
 import { missing } from "./programs.ts";
 
+const PAGE = "docs/recipes/languages.md";
 const INSTALL_MS_MAX = 300_000;
 
-for (
-  const [page, program] of [["python.md", "Python 3.10 with venv"], ["go.md", "Go 1.23"]] as const
-) {
-  const path = `docs/recipes/${page}`;
+const WORKERS = [
+  {
+    heading: "Python",
+    program: "Python 3.10 with venv",
+    command: ".venv/bin/python worker.py",
+    file: "offset",
+    stream: "orders",
+  },
+  { heading: "Go", program: "Go 1.23", command: "./worker", file: "position", stream: "invoices" },
+] as const;
+
+for (const { heading, program, command, file, stream } of WORKERS) {
+  const restart = [
+    "```sh",
+    `until [ -s ${file} ]; do sleep 0.1; done`,
+    "kill $(jobs -p)",
+    `curl http://127.0.0.1:4437/v1/stream/${stream} -H 'Content-Type: application/json' \\`,
+    `  -d '{"item":"cups"}'`,
+    `head -n 1 <(${command})`,
+    "```",
+    "```text",
+    "… cups",
+    "```",
+  ].join("\n");
   Deno.test({
-    name: `${path} works as described${missing(program)}`,
+    name: `the ${heading} worker of ${PAGE} continues after a restart${missing(program)}`,
     ignore: missing(program) !== "",
     async fn() {
-      await runExamples(await readProjectFile(path), path, INSTALL_MS_MAX);
+      const sections = (await readProjectFile(PAGE)).split("\n## ");
+      const section = sections.find((text) => text.startsWith(`${heading}\n`));
+      assert.ok(section !== undefined, "the page has this section");
+      await runExamples(`${section}\n${restart}`, `${PAGE}, ${heading}`, INSTALL_MS_MAX);
     },
   });
 }

@@ -33,7 +33,7 @@ const response = await fetch("http://127.0.0.1:8000/api/chat", asked);
 const { value } = await response.body!.pipeThrough(new TextDecoderStream()).getReader().read();
 console.log(value!.slice(0, 15), (await chat.last(1)).messages[0]!.id);
 Deno.exit();`;
-  await check("recipes/chat.md", ["model.ts", "server.ts"], program, 'data: {"type":" q 1');
+  await check("answers.md", ["model.ts", "server.ts"], program, 'data: {"type":" q 1');
 });
 
 Deno.test("the webhook worker of the documentation reads streams with any name", async () => {
@@ -61,6 +61,20 @@ await all.promise;
 log("all");
 Deno.exit();`;
   await check("subscriptions.md", ["worker.ts"], program, "all");
+});
+
+Deno.test("a client of the MCP recipe gets a result after its connection was closed", async () => {
+  const program = `
+import { Client } from "@modelcontextprotocol/sdk/client/index.js";
+import { StreamableHTTPClientTransport } from "@modelcontextprotocol/sdk/client/streamableHttp.js";
+import "./mcp.ts";
+const client = new Client({ name: "guest", version: "1.0.0" });
+const transport = new StreamableHTTPClientTransport(new URL("http://127.0.0.1:8000"));
+await client.connect(transport);
+console.log((await client.callTool({ name: "make_tea" })).content[0].text);
+await transport.terminateSession();
+Deno.exit();`;
+  await check("recipes/mcp.md", ["mcp.ts"], program, "Your tea is ready");
 });
 
 /** Sends itself a signal after a certain step of the outbox recipe. */
