@@ -5,24 +5,26 @@
 
 import assert from "node:assert/strict";
 import { readProjectFile } from "../house/source.ts";
+import { DEPLOY_PAGE, deployBlocks } from "./deploy_page.ts";
 import { Machines } from "./machines.ts";
 import { blocksOf } from "./page.ts";
 
-const PAGES = ["docs/deploy.md", "docs/operations.md"];
+const PAGE = "docs/operations.md";
 
 Deno.test({
-  name: `${PAGES.join(" and ")} work as described`,
+  name: `${DEPLOY_PAGE} and ${PAGE} work as described`,
   // Other systems have only one loopback address.
   ignore: Deno.build.os !== "linux",
   async fn() {
     await using machines = await Machines.open();
     try {
-      for (const page of PAGES) {
-        const blocks = blocksOf(await readProjectFile(page))
-          .filter(({ language }) => language === "sh");
-        assert.ok(blocks.length > 0, `${page} has commands`);
-        for (const block of blocks) await machines.tryOut(page, block);
+      for (const block of await deployBlocks("Three nodes")) {
+        await machines.tryOut(DEPLOY_PAGE, block);
       }
+      const blocks = blocksOf(await readProjectFile(PAGE))
+        .filter(({ language }) => language === "sh");
+      assert.ok(blocks.length > 0, `${PAGE} has commands`);
+      for (const block of blocks) await machines.tryOut(PAGE, block);
     } catch (reason) {
       console.log(await machines.logs());
       throw reason;

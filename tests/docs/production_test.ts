@@ -1,21 +1,20 @@
 /**
- * Follows `docs/recipes/production.md` with a real nginx on the loopback interface, and tests
- * requests that `deploy/nginx.conf` must support.
+ * Sets up the single server of `docs/deploy.md` with a real nginx on the loopback interface, and
+ * tests requests that `deploy/nginx.conf` must support.
  */
 
 import assert from "node:assert/strict";
 import { freePorts } from "../cluster/ports.ts";
 import { certify, makeAuthority } from "../given/certificates.ts";
 import { readProjectFile } from "../house/source.ts";
+import { DEPLOY_PAGE, deployBlocks } from "./deploy_page.ts";
 import { Machines } from "./machines.ts";
-import { blocksOf } from "./page.ts";
 import { missing } from "./programs.ts";
 
-const PAGE = "docs/recipes/production.md";
 const NAME = "streams.example.com";
 
 Deno.test({
-  name: `${PAGE} ends with a server behind nginx and a backup${missing("nginx")}`,
+  name: `${DEPLOY_PAGE} sets up a server behind nginx and a backup${missing("nginx")}`,
   ignore: Deno.build.os !== "linux" || missing("nginx") !== "",
   async fn() {
     const folder = await Deno.makeTempDir({ prefix: "ursula-nginx-" });
@@ -34,7 +33,7 @@ Deno.test({
     }).spawn();
     using client = Deno.createHttpClient({ caCerts: [authority.pem] });
     try {
-      for (const block of blocksOf(await readProjectFile(PAGE))) {
+      for (const block of await deployBlocks("One server")) {
         const code = block.code
           .replaceAll(`https://${NAME}`, origin)
           .replaceAll("ursulactl backup --to", "ursulactl backup --url http://127.0.0.1:4437 --to")
@@ -42,7 +41,7 @@ Deno.test({
           .replaceAll("/var/backups/ursula", "/etc/ursula/backups");
         // The first commands have started the node, which takes a while.
         const words = block.prints === undefined ? block.words : ["again"];
-        await machines.tryOut(PAGE, { ...block, code, words });
+        await machines.tryOut(DEPLOY_PAGE, { ...block, code, words });
       }
       const { stdout } = await machines.run(". /etc/ursula/backend.env; echo $URSULA_TOKEN", 1);
       const send = async (path: string, method: string, body?: BodyInit) => {

@@ -6,6 +6,7 @@
 import assert from "node:assert/strict";
 import { startS3 } from "../cold/s3_servers.ts";
 import { readProjectFile } from "../house/source.ts";
+import { DEPLOY_PAGE, deployBlocks } from "./deploy_page.ts";
 import { Machines } from "./machines.ts";
 import { blocksOf } from "./page.ts";
 
@@ -37,8 +38,8 @@ for (const [heading, { before, burns }] of Object.entries(NIGHTS)) {
         },
       );
       try {
-        for (const block of await shellBlocks("docs/deploy.md")) {
-          await machines.tryOut("docs/deploy.md", block);
+        for (const block of await deployBlocks("Three nodes")) {
+          await machines.tryOut(DEPLOY_PAGE, block);
         }
         const run = async (commands: string, machine = 1) => {
           const { code, stdout } = await machines.run(commands, machine);
@@ -60,10 +61,10 @@ for (const [heading, { before, burns }] of Object.entries(NIGHTS)) {
   });
 }
 
-/** Returns the commands of a page, or of the part with a heading. */
-async function shellBlocks(page: string, heading?: string) {
+/** Returns the commands below a heading of a page. */
+async function shellBlocks(page: string, heading: string) {
   const text = await readProjectFile(page);
-  const part = heading === undefined ? text : text.split("\n## ").find((part) => {
+  const part = text.split("\n## ").find((part) => {
     return part.startsWith(`${heading}\n`);
   });
   const blocks = blocksOf(part ?? "").filter(({ language }) => language === "sh");

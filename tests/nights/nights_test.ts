@@ -7,9 +7,8 @@ import assert from "node:assert/strict";
 import type { Health } from "../../protocol/mod.ts";
 import { caughtUp } from "../cluster/replicas.ts";
 import { startS3 } from "../cold/s3_servers.ts";
+import { DEPLOY_PAGE, deployBlocks } from "../docs/deploy_page.ts";
 import { Machines } from "../docs/machines.ts";
-import { blocksOf } from "../docs/page.ts";
-import { readProjectFile } from "../house/source.ts";
 import { pause } from "../http/expect.ts";
 import { isLong } from "../long.ts";
 import { type Night, NIGHTS } from "./nights.ts";
@@ -43,9 +42,8 @@ async function live(night: Night): Promise<void> {
   });
   const said: string[] = [];
   try {
-    const blocks = blocksOf(await readProjectFile("docs/deploy.md"));
-    for (const block of blocks.filter(({ language }) => language === "sh")) {
-      await machines.tryOut("docs/deploy.md", { ...block, prints: undefined });
+    for (const block of await deployBlocks("Three nodes")) {
+      await machines.tryOut(DEPLOY_PAGE, { ...block, prints: undefined });
     }
     await heal(machines, said);
     for (let time = 0; time < (night.times ?? 1); time++) {
