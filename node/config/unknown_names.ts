@@ -1,6 +1,6 @@
 /**
- * Suggestions for unknown names: mistyped ones, and those of the Ursula written in Rust, which
- * `docs/from-rust-ursula.md` lists.
+ * Suggestions for unknown names: mistyped ones, and those of the Ursula written in Rust (see
+ * `docs/from-rust-ursula.md`).
  *
  * @module
  */

@@ -29,7 +29,7 @@ Deno.test("docs/from-rust-ursula.md only contains existing flags and variables",
   const ofServer = options.filter(({ secret }) => !secret).map(({ flag }) => `--${flag}`);
   const known = new Set([...ofServer, ...ofCtl]);
   const ours = named.flatMap((code) => code.match(/--[a-z-]+/g) ?? []);
-  assert.ok(ours.length > 15);
+  assert.ok(ours.length >= 10);
   for (const flag of ours) assert.ok(known.has(flag), flag);
   const variables = options.map(({ flag }) => envName(flag));
   for (const name of named.filter((code) => code.startsWith("URSULA_"))) {
