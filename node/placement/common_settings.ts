@@ -30,7 +30,9 @@ export function withCommonSettings(
 ): Config {
   const { clusterId = config.clusterId, raftGroupCount = config.raftGroupCount } = settings;
   // After a move, the nodes that haven't restarted yet still name the old place.
-  const hasOwnPlace = config.coldBackend === "s3" && config.coldS3Bucket !== undefined && hasData;
+  const { coldBackend, coldS3Bucket, coldRoot = settings.coldRoot } = config;
+  const hasOwnPlace = hasData && coldBackend === "s3" &&
+    (coldS3Bucket !== settings.coldS3Bucket || coldRoot !== settings.coldRoot);
   if (settings.coldBackend !== "s3" || hasOwnPlace) return { ...config, clusterId, raftGroupCount };
   // Nodes can reach the common store in different ways.
   const own = Object.fromEntries(COLD_ACCESS.map((key) => [key, config[key] ?? settings[key]]));

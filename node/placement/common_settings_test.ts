@@ -19,3 +19,16 @@ Deno.test("withCommonSettings() gives a new node the cluster's bucket", () => {
   assert.equal(coldS3Region, "there", "nodes can reach the store in different ways");
   assert.equal(coldRoot, undefined, "the objects are at the top of the bucket");
 });
+
+Deno.test("a node that has joined uses the cluster's cold store, unless it has moved to another one", () => {
+  const settings = { coldBackend: "s3", coldS3Bucket: "old", coldRoot: "prod" } as const;
+  const placeOf = (coldS3Bucket: string, hasData: boolean, coldRoot?: string) => {
+    const given = configFromInput({ coldBackend: "s3", coldS3Bucket, coldRoot }, { cores: 1 });
+    const config = withCommonSettings(given, settings, hasData);
+    return `${config.coldS3Bucket}/${config.coldRoot ?? ""}`;
+  };
+  assert.equal(placeOf("new", false), "old/prod");
+  assert.equal(placeOf("old", true), "old/prod");
+  assert.equal(placeOf("new", true), "new/");
+  assert.equal(placeOf("old", true, "next"), "old/next");
+});
