@@ -15,6 +15,7 @@ import { type Column, SortedList } from "../ui/sorted_list.tsx";
 import { useStore } from "../ui/store.ts";
 import { ExampleButton } from "./example.tsx";
 import { Growth } from "../charts/growth.ts";
+import { NameInput } from "../ui/name_input.tsx";
 
 const SIZES_MS = 5000;
 /** With more buckets, only the visible ones are asked for their size, until the list is sorted. */
@@ -150,15 +151,7 @@ function CreateBucket({ onDone, onClose }: { onDone: () => void; onClose: () => 
   return (
     <Dialog title="New bucket" action="Create bucket" onAction={create} onClose={onClose}>
       <Field label="Name" hint="4 to 64 characters: a-z, 0-9, _ and -">
-        <input
-          required
-          pattern="[a-z0-9_\-]{4,64}"
-          autocomplete="off"
-          autocapitalize="none"
-          spellcheck={false}
-          value={bucket}
-          onInput={(event) => setBucket(event.currentTarget.value)}
-        />
+        <NameInput required pattern="[a-z0-9_\-]{4,64}" value={bucket} onChange={setBucket} />
       </Field>
       <Command isWhole method="PUT" path={bucketPath(bucket || "NAME")} />
     </Dialog>

@@ -3,6 +3,7 @@ import { clientStream, streamPath } from "../api/streams.ts";
 import { goTo } from "../route.ts";
 import { Command } from "../ui/command.tsx";
 import { Dialog, Field } from "../ui/dialog.tsx";
+import { NameInput } from "../ui/name_input.tsx";
 
 const CONTENT_TYPES = [
   "application/json",
@@ -27,14 +28,7 @@ export function CreateStream({ bucket, onClose }: { bucket: string; onClose: () 
   return (
     <Dialog title="New stream" action="Create stream" onAction={create} onClose={onClose}>
       <Field label="Name">
-        <input
-          required
-          autocomplete="off"
-          autocapitalize="none"
-          spellcheck={false}
-          value={stream}
-          onInput={(event) => setStream(event.currentTarget.value)}
-        />
+        <NameInput required value={stream} onChange={setStream} />
       </Field>
       <Field label="Content type">
         <ContentTypeInput value={contentType} onChange={setContentType} />

@@ -7,6 +7,7 @@ import { visibleLine } from "../text/visible.ts";
 import { Dialog, Field } from "../ui/dialog.tsx";
 import { useLoaded } from "../ui/loaded.ts";
 import { explain } from "../ui/problem.tsx";
+import { NameInput } from "../ui/name_input.tsx";
 
 /** Deletes the streams below a prefix, or a bucket with all its streams. */
 export function DeleteStreams({ bucket, onClose }: { bucket: string; onClose: () => void }) {
@@ -66,14 +67,7 @@ export function DeleteStreams({ bucket, onClose }: { bucket: string; onClose: ()
       onClose={() => outcome.current === undefined ? onClose() : setResult(outcome.current)}
     >
       <Field label="Only names that start with" hint="Leave it empty to delete the whole bucket.">
-        <input
-          autocomplete="off"
-          autocapitalize="none"
-          spellcheck={false}
-          placeholder="kim/"
-          value={prefix}
-          onInput={(event) => setPrefix(event.currentTarget.value)}
-        />
+        <NameInput placeholder="kim/" value={prefix} onChange={setPrefix} />
       </Field>
       <p role="status">
         {deleted !== undefined
@@ -91,13 +85,7 @@ export function DeleteStreams({ bucket, onClose }: { bucket: string; onClose: ()
       {isWhole && count > 0
         ? (
           <Field label="Name of the bucket, to confirm">
-            <input
-              autocomplete="off"
-              autocapitalize="none"
-              spellcheck={false}
-              value={confirmation}
-              onInput={(event) => setConfirmation(event.currentTarget.value)}
-            />
+            <NameInput value={confirmation} onChange={setConfirmation} />
           </Field>
         )
         : null}

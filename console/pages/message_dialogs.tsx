@@ -19,6 +19,7 @@ import { formatBytes } from "../text/numbers.ts";
 import { Command } from "../ui/command.tsx";
 import { Dialog, Field } from "../ui/dialog.tsx";
 import { useLoaded } from "../ui/loaded.ts";
+import { NameInput } from "../ui/name_input.tsx";
 
 interface Props {
   readonly name: StreamName;
@@ -92,14 +93,7 @@ export function ForkDialog({ name, contentType, message: { offset }, onClose }: 
   return (
     <Dialog title="Fork here" action="Create fork" onAction={fork} onClose={onClose}>
       <Field label="Name" hint="The fork has this message and all earlier ones.">
-        <input
-          required
-          autocomplete="off"
-          autocapitalize="none"
-          spellcheck={false}
-          value={stream}
-          onInput={(event) => setStream(event.currentTarget.value)}
-        />
+        <NameInput required value={stream} onChange={setStream} />
       </Field>
       <Command
         isWhole
