@@ -1,6 +1,6 @@
 /**
  * A shell for the examples of a page: bash in an empty directory, where `deno`, `ursula`,
- * `ursulactl` and `npx` run this checkout.
+ * `ursulactl` and `npx` run this checkout, or in the folder of an installation.
  *
  * @module
  */
@@ -15,6 +15,13 @@ export interface Outcome {
   readonly code: number | undefined;
   readonly stdout: string;
   readonly stderr: string;
+}
+
+/** A folder in which the README's installation has run. */
+export interface Installation {
+  readonly folder: string;
+  /** Its `PATH`, and other variables. */
+  readonly env: Readonly<Record<string, string>>;
 }
 
 const ROOT = fileURLToPath(new URL("../../", import.meta.url));
@@ -36,22 +43,23 @@ export class ExampleShell implements AsyncDisposable {
     this.#finished = child.stdout.getReader();
   }
 
-  /** @param server the default server of `ursulactl` */
-  static async open(server: ServerProcess): Promise<ExampleShell> {
+  /**
+   * @param server the default server of `ursulactl`
+   * @param installation to use instead of this checkout
+   */
+  static async open(server: ServerProcess, installation?: Installation): Promise<ExampleShell> {
     const folder = await Deno.makeTempDir({ prefix: "ursula-examples-" });
-    await Deno.mkdir(`${folder}/here`);
-    await Deno.mkdir(`${folder}/bin`);
-    await writePrograms(`${folder}/bin`, server.url);
-    // Deno searches for its configuration above the working directory, which is empty.
-    await writeDenoConfig(folder);
+    const here = installation ?? await imitateInstallation(folder);
+    const path = here.env.PATH ?? "";
     const env = Object.entries(Deno.env.toObject()).filter(([name]) => !name.startsWith("URSULA_"));
     const child = new Deno.Command("bash", {
       args: ["--noprofile", "--norc", "-e"],
-      cwd: `${folder}/here`,
+      cwd: here.folder,
       clearEnv: true,
       env: {
         ...Object.fromEntries(env),
-        PATH: `${folder}/bin:${Deno.env.get("PATH")}`,
+        ...here.env,
+        PATH: `${await redirectCtl(folder, server.url, path)}:${path}`,
         NO_COLOR: "1",
         DENO_NO_UPDATE_CHECK: "1",
       },
@@ -85,11 +93,10 @@ export class ExampleShell implements AsyncDisposable {
     return { code, stdout: stdout ?? "", stderr: stderr ?? "" };
   }
 
-  /** Runs a TypeScript program without checking its types. */
+  /** Saves a TypeScript program and runs it, as the README says. */
   async runProgram(program: string, msMax: number): Promise<Outcome> {
-    const path = `${this.#folder}/program.ts`;
-    await Deno.writeTextFile(path, program);
-    return await this.run(`deno run -A --quiet - <'${path}'`, msMax);
+    const save = `cat >example.ts <<'END'\n${program}END\n`;
+    return await this.run(`${save}deno run -A --quiet example.ts`, msMax);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -109,18 +116,39 @@ export class ExampleShell implements AsyncDisposable {
   }
 }
 
-async function writePrograms(folder: string, url: string): Promise<void> {
+/** Returns a folder with a `ursulactl` that runs the one on `path`, by default for `url`. */
+async function redirectCtl(folder: string, url: string, path: string): Promise<string> {
+  const script = [
+    "#!/bin/sh",
+    'case " $* " in',
+    '  *" --url"* | *" --config"*) ;;',
+    `  *) set -- --url '${url}' "$@" ;;`,
+    "esac",
+    `PATH='${path}' exec ursulactl "$@"`,
+  ].join("\n");
+  await Deno.mkdir(`${folder}/ctl`);
+  await Deno.writeTextFile(`${folder}/ctl/ursulactl`, script, { mode: 0o755 });
+  return `${folder}/ctl`;
+}
+
+/** Provides this checkout as if it were installed, which is much faster than installing it. */
+async function imitateInstallation(folder: string): Promise<Installation> {
+  await Deno.mkdir(`${folder}/here`);
+  await Deno.mkdir(`${folder}/bin`);
+  await writePrograms(`${folder}/bin`);
+  // Deno searches for its configuration above the working directory, which is empty.
+  await writeDenoConfig(folder);
+  return { folder: `${folder}/here`, env: { PATH: `${folder}/bin:${Deno.env.get("PATH")}` } };
+}
+
+async function writePrograms(folder: string): Promise<void> {
   await Deno.symlink(Deno.execPath(), `${folder}/deno`);
   const server = serverCommand().map((word) => `'${word}'`).join(" ");
   const programs = {
     ursula: `exec ${server} "$@"`,
-    ursulactl: [
-      'case " $* " in',
-      '  *" --url"* | *" --config"*) ;;',
-      `  *) set -- --url '${url}' "$@" ;;`,
-      "esac",
-      `exec deno run -A '${ROOT}ctl/mod.ts' "$@"`,
-    ].join("\n"),
+    ursulactl: `exec deno run -A '${ROOT}ctl/mod.ts' "$@"`,
+    // The configuration of Deno already has the packages.
+    npm: '[ "$1" = install ]',
     npx: [
       'while [ "$1" = --yes ]; do shift; done',
       'case "$1" in',

@@ -10,7 +10,7 @@ import { freePorts } from "../cluster/ports.ts";
 import { startS3 } from "../cold/s3_servers.ts";
 import { startServer } from "../server.ts";
 import { writeDenoConfig } from "./deno_config.ts";
-import { ExampleShell } from "./example_shell.ts";
+import { ExampleShell, type Installation } from "./example_shell.ts";
 import { type Block, blocksOf, isAsSaid } from "./page.ts";
 
 /** Addresses on the pages of the existing node, and of one that they start themselves. */
@@ -36,6 +36,7 @@ const BLOCK_MS_MAX = 60_000;
  * Runs all examples in order with a new node.
  *
  * @param blockMsMax time limit for each example
+ * @param installation to use instead of this checkout
  * @returns the number of examples
  * @throws an error with the first example that fails or has another output
  */
@@ -43,6 +44,7 @@ export async function runExamples(
   markdown: string,
   page: string,
   blockMsMax = BLOCK_MS_MAX,
+  installation?: Installation,
 ): Promise<number> {
   const blocks = blocksOf(markdown).filter((block) => block.language === "sh" || isProgram(block));
   const [own = 0, ...nodes] = freePorts(3);
@@ -63,8 +65,9 @@ export async function runExamples(
     real.push(database.address);
   }
   const args = ["--listen", client, "--admin-listen", admin, "--core-count", "1"];
-  await using server = await startServer({ args });
-  await using shell = await ExampleShell.open(server);
+  const installed = installation && { command: ["ursula"], env: installation.env };
+  await using server = await startServer({ args, ...installed });
+  await using shell = await ExampleShell.open(server, installation);
   for (const module of MODULES.filter((module) => markdown.includes(module))) {
     await shell.run(`cp '${fileURLToPath(new URL(module, BUILT))}' .`, blockMsMax);
   }

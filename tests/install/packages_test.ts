@@ -1,0 +1,212 @@
+/**
+ * Runs the installation in the README, and uses the packages as the documentation does. Also creates
+ * the starter. Only Node, npm and the tools of the system are on the `PATH`.
+ */
+
+import assert from "node:assert/strict";
+import { clientExamples } from "../client/examples.ts";
+import { freePorts } from "../cluster/ports.ts";
+import { runExamples } from "../docs/examples.ts";
+import { INSTALLED, installsOf } from "../docs/visible.ts";
+import { readProjectFile } from "../house/source.ts";
+import { browserOptions, launchBrowser } from "../http/browser.ts";
+import { startServer } from "../server.ts";
+import { OFFLINE, ROOT, run, use } from "./commands.ts";
+
+/** The programs that a reader has before the installation. */
+const TOOLS = "node npm npx bash sh env cat curl cut flock grep head sed sleep base64 sha256sum";
+const PAGES = ["README.md", "docs/client.md", "docs/access.md"];
+const QUIET = ["--no-audit", "--no-fund"];
+/** The usual options of a new project. */
+const COMPILER_OPTIONS = {
+  target: "es2022",
+  lib: ["es2022", "dom"],
+  module: "nodenext",
+  strict: true,
+  exactOptionalPropertyTypes: true,
+  noUncheckedIndexedAccess: true,
+};
+
+const folder = await Deno.realPath(await Deno.makeTempDir({ prefix: "ursula-install-" }));
+const project = `${folder}/project`;
+const readme = await readProjectFile("README.md");
+/** The first two blocks of the README's section, for this checkout. */
+const [installation = "", starter = ""] = Array.from(
+  readme.slice(readme.indexOf("\n## Install\n")).matchAll(/^```console\n([^]*?)^```$/gm),
+  ([, block = ""]) => block.replaceAll(/^\$ /gm, "").replace("/path/to/ursula", `'${ROOT}'`),
+);
+const BEFORE = { PATH: `${folder}/tools` };
+/** The environment after the installation. */
+const after = { PATH: "" };
+
+Deno.test.beforeAll(async () => {
+  await Deno.mkdir(BEFORE.PATH);
+  // Not every system has all of them.
+  const link = `for t in ${TOOLS}; do if p=$(command -v $t); then ln -s "$p" .; fi; done`;
+  await run(BEFORE.PATH, ["sh", "-ec", link]);
+  await Deno.mkdir(project);
+  const printed = await run(project, ["bash", "-ec", `${installation}echo "$PATH"`], BEFORE);
+  after.PATH = printed.trim().split("\n").at(-1) ?? "";
+});
+Deno.test.afterAll(() => Deno.remove(folder, { recursive: true }));
+
+/** The environment without a network or a cache, because the packages must work by themselves. */
+function alone(): Record<string, string> {
+  return { ...OFFLINE, ...after, npm_config_cache: `${folder}/npm`, DENO_DIR: `${folder}/deno` };
+}
+
+Deno.test("the installation has the three packages, and the commands", async () => {
+  const names = Array.from(Deno.readDirSync(`${project}/node_modules/@ursula`), ({ name }) => name);
+  assert.deepEqual(names.map((name) => `@ursula/${name}`).sort(), INSTALLED);
+  await use({ command: ["ursula"], cwd: project, env: alone() }, ["ursulactl"]);
+});
+
+Deno.test("@ursula/server works as a library", async (test) => {
+  await Deno.writeTextFile(`${project}/app.ts`, APP);
+
+  await test.step("in Node", async () => {
+    assert.equal(await run(project, ["node", "app.ts"], alone()), "201 embedded\n");
+  });
+
+  await test.step("with require(), and with the client", async () => {
+    const program = `console.log(
+      typeof require("@ursula/server").createNode,
+      typeof require("@ursula/server/client").Ursula,
+      typeof require("@ursula/server/client/fetch").createDurableFetch)`;
+    const printed = await run(project, ["node", "--eval", program], alone());
+    assert.equal(printed, "function function function\n");
+  });
+
+  await test.step("in Deno, with types", async () => {
+    const command = ["deno", "run", "-A", "--check", "--unstable-net", "app.ts"];
+    // The stream that the program has created in Node.
+    assert.equal(await run(project, command, alone()), "200 embedded\n");
+  });
+});
+
+Deno.test("an older Node says in one line what to do", async () => {
+  if (parseInt(await run(folder, ["node", "-p", "process.versions.node"], BEFORE)) >= 24) return;
+  for (const program of ["ursula", "ursulactl"]) {
+    const path = `${project}/node_modules/.bin/${program}`;
+    const { code, stderr } = await new Deno.Command(path, { args: ["--help"], env: BEFORE })
+      .output();
+    assert.equal(code, 1);
+    assert.match(new TextDecoder().decode(stderr), /^ursula: .* needs Node 24.*node@24.*\n$/);
+  }
+});
+
+for (const page of PAGES) {
+  Deno.test(`the examples of ${page} work after the installation`, async () => {
+    const markdown = await readProjectFile(page);
+    const isReadme = page === "README.md";
+    const packages = isReadme ? [] : installsOf(markdown);
+    if (packages.length > 0) await run(project, ["npm", "install", ...QUIET, ...packages], after);
+    // The first commands of the README are for a checkout.
+    const text = isReadme ? markdown.slice(markdown.indexOf("\n## ")) : markdown;
+    assert.ok(await runExamples(text, page, undefined, { folder: project, env: alone() }) > 0);
+  });
+}
+
+Deno.test("@ursula/client and @ursula/adapters work without the server, with types", async () => {
+  await using server = await startServer({ memory: true, args: ["--core-count", "1"] });
+  const app = `${folder}/client`;
+  await Deno.mkdir(app);
+  await Deno.writeTextFile(`${app}/package.json`, '{ "type": "module" }');
+  const install = async (name: string, ...others: string[]) => {
+    const { version } = JSON.parse(await readProjectFile(`${name}/deno.json`));
+    const archive = `${ROOT}dist/packages/ursula-${name}-${version}.tgz`;
+    await run(app, ["npm", "install", ...QUIET, archive, ...others]);
+  };
+  await install("client");
+  const { packages } = JSON.parse(await Deno.readTextFile(`${app}/package-lock.json`));
+  assert.deepEqual(Object.keys(packages), ["", "node_modules/@ursula/client"]);
+
+  await install("adapters", "typescript@5.9");
+  const examples = await clientExamples(server.url);
+  for (const { line, code } of examples) await Deno.writeTextFile(`${app}/line_${line}.ts`, code);
+  // The package has real types, not just `any`.
+  await Deno.writeTextFile(`${app}/types.ts`, TYPES);
+  const config = { compilerOptions: COMPILER_OPTIONS };
+  await Deno.writeTextFile(`${app}/tsconfig.json`, JSON.stringify(config));
+  await run(app, ["node_modules/.bin/tsc"]);
+  for (const { line, assertPrints } of examples) {
+    assertPrints(await run(app, ["node", `line_${line}.js`]));
+  }
+});
+
+Deno.test({ ...browserOptions, ignore: false, name: "the starter works" }, async (test) => {
+  const command = ["bash", "-ec", starter];
+  const env = { ...BEFORE, REPO: ROOT };
+  const chat = `${folder}/my-chat`;
+  await run(folder, command, env);
+
+  await test.step("its tests pass", async () => {
+    assert.match(await run(chat, ["npm", "test"], { ...BEFORE, ...OFFLINE }), /\bpass [1-9]/);
+  });
+
+  await test.step("it doesn't overwrite a folder", async () => {
+    await assert.rejects(run(folder, command, env), /my-chat already exists/);
+  });
+
+  await test.step({ ...browserOptions, name: "its page answers", fn: () => chatIn(chat) });
+});
+
+/** Starts the starter, logs in, asks a question, and reloads the page. */
+async function chatIn(cwd: string): Promise<void> {
+  const [port = 0] = freePorts(1);
+  await using app = new Deno.Command(`${cwd}/node_modules/.bin/node`, {
+    args: ["main.ts"],
+    cwd,
+    env: { PORT: String(port) },
+    stdout: "piped",
+  }).spawn();
+  // It prints a line when it's ready.
+  for await (const _ of app.stdout) break;
+  await using browser = await launchBrowser();
+  const page = await browser.newPage();
+  await page.goto(`http://127.0.0.1:${port}`);
+  await page.getByLabel("Name").fill("kim");
+  await page.getByLabel("Password").fill("demo");
+  await page.getByRole("button", { name: "Log in" }).click();
+  await page.getByLabel("Question").fill("Hello?");
+  await page.getByRole("button", { name: "Ask" }).click();
+  await page.getByText("You asked").waitFor();
+  await page.reload();
+  await page.getByText(/^You asked: "Hello\?" .* model\.ts\.$/).waitFor();
+}
+
+const APP = `
+import { createNode } from "@ursula/server";
+
+const node = await createNode({ dataDir: "./app-data", cores: 2, listen: "127.0.0.1:0" });
+const { url } = await node.listen();
+// @ts-expect-error: the package has types
+const wrong: number = url;
+const stream = url + "/v1/stream/a";
+const made = await fetch(stream, {
+  method: "PUT",
+  headers: { "content-type": "text/plain" },
+  body: "embedded",
+});
+console.log(made.status, await (await fetch(stream)).text());
+await node.close();
+`;
+
+const TYPES = `
+import { createEventStore } from "@ursula/adapters/mcp";
+import { useStream } from "@ursula/adapters/react";
+import { Ursula } from "@ursula/client";
+import { createDurableFetch } from "@ursula/client/fetch";
+const stream = new Ursula("http://127.0.0.1").stream<{ item: string }, Map<string, number>>("a/b");
+export async function use(): Promise<void> {
+  // @ts-expect-error: another type of message
+  await stream.append({ item: 1 });
+  // @ts-expect-error: another type of state
+  await stream.publishSnapshot([], "1");
+  for await (const { item } of stream.open()) item.toUpperCase();
+  await createDurableFetch("http://127.0.0.1")("/", { method: "POST" });
+  useStream(stream).messages[0]?.item.toUpperCase();
+  // @ts-expect-error: it needs the client
+  createEventStore();
+}
+`;
