@@ -86,24 +86,25 @@ Deno.test("a reader can stop a model by closing the stream", async () => {
 Deno.test("a source ends when its stream is deleted or the caller aborts", async () => {
   const stream = await textStream("deleted");
   const first = source<string>();
-  const appended = stream.append(first.stream);
+  // They can fail before the deletion is answered.
+  const appended = assert.rejects(stream.append(first.stream), { code: "stream_not_found" });
   first.control.enqueue("a");
   for await (const _ of stream.open()) break;
   await stream.delete();
-  await assert.rejects(appended, { code: "stream_not_found" });
+  await appended;
   await first.cancelled.promise;
 
   const second = source<string>();
   await stream.create({ contentType: "text/plain" });
-  const interrupted = stream.append(second.stream);
+  const interrupted = assert.rejects(stream.append(second.stream), {
+    code: /^(stream_not_found|incarnation_mismatch)$/,
+  });
   second.control.enqueue("a");
   for await (const _ of stream.open()) break;
   await stream.delete();
   await stream.create({ contentType: "text/plain" });
   second.control.enqueue("b");
-  await assert.rejects(interrupted, ({ code }) => {
-    return /^(stream_not_found|incarnation_mismatch)$/.test(code);
-  });
+  await interrupted;
 
   const stop = new AbortController();
   const [reading, waiting] = [source<string>(), source<string>()];

@@ -57,6 +57,7 @@ browserTest("a bucket with 100,000 streams scrolls smoothly", async () => {
       status: "Open",
       content_type: "application/json",
       tail_offset: index,
+      bytes: index,
       created_at_ms: 0,
       last_write_at_ms: 0,
     }));

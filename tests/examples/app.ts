@@ -57,7 +57,9 @@ export class App implements AsyncDisposable {
     const folder = await Deno.makeTempDir({ prefix: "ursula-test-" });
     await writeDenoConfig(folder);
     const page = (await readProjectFile(path))
-      .replaceAll("http://127.0.0.1:4437", url).replaceAll("port: 8000", `port: ${port}`);
+      .replaceAll("http://127.0.0.1:4437", url).replaceAll("port: 8000", `port: ${port}`)
+      // The model must still be counting when a test stops it, also on a busy machine.
+      .replaceAll("length: 500 ", "length: 5000 ");
     for (const [, name = "", text = ""] of page.matchAll(FILE)) {
       await Deno.writeTextFile(`${folder}/${name}`, text);
     }

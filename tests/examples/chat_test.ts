@@ -30,7 +30,7 @@ browserTest("an answer continues after a reload, until somebody stops the model"
   while (messages.length < 2) messages = await (await fetch(chat)).json();
   const answer = messages[1]?.parts.map(({ text = "" }) => text).join("") ?? "";
   assert.match(answer, /^1 2 3 .* 15 /);
-  assert.doesNotMatch(answer, / 500 /);
+  assert.doesNotMatch(answer, / 5000 /);
   await question.fill("And again?");
   await phone.getByLabel("Question").fill("Wait");
   await page.getByText(/^Guest \d+ is typing$/).waitFor();

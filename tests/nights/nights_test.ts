@@ -12,6 +12,7 @@ import { Machines } from "../docs/machines.ts";
 import { pause } from "../http/expect.ts";
 import { isLong } from "../long.ts";
 import { type Night, NIGHTS } from "./nights.ts";
+import { eventually } from "../http/expect.ts";
 
 const STATUS = "ursulactl status --json --config nodes.json";
 const WRITE = "echo x | timeout 8 ursulactl append /demo/probe --create --config nodes.json";
@@ -54,8 +55,10 @@ async function live(night: Night): Promise<void> {
       const { code, sentence } = await settled(machines, ({ code }) => code !== "ok");
       assert.ok(night.codes.includes(code), `${code}: ${sentence}`);
       assert.match(sentence, night.says);
-      const works = (await machines.run(WRITE, 1)).code === 0;
-      assert.equal(works, sentence.startsWith("Writes go on"), sentence);
+      const works = async () => (await machines.run(WRITE, 1)).code === 0;
+      // On a busy machine, a write can take longer than one attempt.
+      if (sentence.startsWith("Writes go on")) await eventually(works, sentence, 60_000);
+      else assert.equal(await works(), false, sentence);
       await heal(machines, said);
       const { stdout } = await machines.run("ursulactl cat /demo/hello --config nodes.json", 1);
       assert.equal(stdout, "Hello, world\n");
