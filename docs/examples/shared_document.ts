@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { Stream, Ursula } from "@ursula/server/client";
+import type { Stream, Ursula } from "@ursula/client";
 
 /** One edit: sets a field. */
 export interface Edit {

@@ -98,7 +98,11 @@ export async function wrongTypes(pages: Readonly<Record<string, string>>): Promi
   try {
     const files: string[] = [];
     for (const [page, markdown] of Object.entries(pages)) {
-      for (const { line, language, code } of blocksOf(markdown).filter(isProgram)) {
+      for (const block of blocksOf(markdown).filter(isProgram)) {
+        const { line, language, code } = block;
+        // Other programs import it by this name.
+        const name = fileOf(block);
+        if (name !== undefined) await Deno.writeTextFile(`${folder}/${name}`, code);
         if (!TYPED.includes(language)) continue;
         const file = `${page.replaceAll("/", "_")}_${line}.${language}`;
         await Deno.writeTextFile(`${folder}/${file}`, code);

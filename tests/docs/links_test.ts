@@ -48,7 +48,15 @@ async function problemOf(link: string, page: URL): Promise<string | undefined> {
 
 Deno.test("all links in the documentation work", async () => {
   const problems: string[] = [];
-  for (const path of await filesWith("docs/*.md", "bench/*.md", "CONTRIBUTING.md")) {
+  for (
+    const path of await filesWith(
+      "docs/*.md",
+      "bench/*.md",
+      "CONTRIBUTING.md",
+      "README.md",
+      "SECURITY.md",
+    )
+  ) {
     const page = new URL(path, ROOT);
     const text = (await Deno.readTextFile(page)).replaceAll(FENCE, "");
     for (const [, link = ""] of text.matchAll(LINK)) {
@@ -63,6 +71,13 @@ Deno.test("all links in the documentation work", async () => {
     }
   }
   assert.deepEqual(problems, []);
+});
+
+Deno.test("the docs stay short enough to be read", async () => {
+  const pages = await filesWith("docs/*.md", "README.md");
+  const texts = await Promise.all(pages.map((path) => Deno.readTextFile(new URL(path, ROOT))));
+  const words = texts.join("\n").trim().split(/\s+/).length;
+  assert.ok(words <= 25_000, `they have ${words} words`);
 });
 
 Deno.test("anchorsOf() returns the anchors of GitHub", () => {

@@ -1,7 +1,7 @@
 // An agent whose runs survive reloads, lost connections and restarts. To start it: deno run -A main.ts
 
 import { createNode } from "@ursula/server";
-import { Ursula } from "@ursula/server/client";
+import { Ursula } from "@ursula/client";
 import { type AgentEvent, runAgent } from "./agent.ts";
 
 const { URSULA_URL, HOST = "127.0.0.1", PORT = "8002" } = Deno.env.toObject();

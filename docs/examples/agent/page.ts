@@ -1,5 +1,5 @@
 /// <reference lib="dom" />
-import { Ursula } from "@ursula/server/client";
+import { Ursula } from "@ursula/client";
 import type { AgentEvent } from "./agent.ts";
 
 const find = (selector: string) => document.querySelector<HTMLElement>(selector)!;

@@ -1,7 +1,7 @@
 // Counters that many writers add to. To start it: deno run -A main.ts
 
 import { createNode } from "@ursula/server";
-import { Ursula } from "@ursula/server/client";
+import { Ursula } from "@ursula/client";
 
 const { URSULA_URL, HOST = "127.0.0.1", PORT = "8003" } = Deno.env.toObject();
 

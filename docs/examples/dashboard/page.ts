@@ -1,5 +1,5 @@
 /// <reference lib="dom" />
-import { Ursula } from "@ursula/server/client";
+import { Ursula } from "@ursula/client";
 
 type Numbers = Record<string, number>;
 

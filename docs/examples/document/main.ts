@@ -1,7 +1,7 @@
 // Documents that several people edit at the same time. To start it: deno run -A main.ts
 
 import { createNode } from "@ursula/server";
-import { Ursula } from "@ursula/server/client";
+import { Ursula } from "@ursula/client";
 
 const { URSULA_URL, HOST = "127.0.0.1", PORT = "8001" } = Deno.env.toObject();
 

@@ -1,5 +1,5 @@
 /// <reference lib="dom" />
-import { Ursula } from "@ursula/server/client";
+import { Ursula } from "@ursula/client";
 import { keymap } from "npm:@codemirror/view@^6.38.0";
 import { EditorView, minimalSetup } from "npm:codemirror@^6.0.2";
 import { createDecoder, hasContent, readVarUint8Array } from "npm:lib0@^0.2.99/decoding";

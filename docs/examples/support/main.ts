@@ -1,7 +1,7 @@
 // Agents that answer in many chats at the same time. To start them: deno run -A main.ts
 
 import { createNode } from "@ursula/server";
-import { Ursula } from "@ursula/server/client";
+import { Ursula } from "@ursula/client";
 import { answer } from "./agent.ts";
 import { answerTo, type Question } from "./question.ts";
 

@@ -1,5 +1,5 @@
 /// <reference lib="dom" />
-import { Ursula, type UrsulaError } from "@ursula/server/client";
+import { Ursula, type UrsulaError } from "@ursula/client";
 import { answerTo, type Question } from "./question.ts";
 
 const ursula = new Ursula("/", { retryMs: Infinity });
