@@ -21,7 +21,8 @@ import { METRICS } from "./table.ts";
 const PEER = { connected: true, wallOffsetMs: 250, problem: undefined, copyAt: undefined };
 
 function withPeers(shard: ShardFacts): ShardFacts {
-  return { ...shard, peers: [{ ...PEER, nodeId: 2 }, { ...PEER, nodeId: 3 }] };
+  const peers = [{ ...PEER, nodeId: 2 }, { ...PEER, nodeId: 3 }];
+  return { ...shard, peers, buckets: { demo: 13 } };
 }
 
 const BUSY: NodeFacts = nodeFacts([
