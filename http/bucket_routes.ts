@@ -1,4 +1,5 @@
 import {
+  bucketOf,
   type ErrorCode,
   isRegularBucketId,
   LIST_LIMIT_MAX,
@@ -107,7 +108,7 @@ export async function listStreams(
     bucket_id: bucket,
     prefix: page.prefix,
     stream_count: items.length,
-    streams: items.map(renderStream),
+    streams: items.map((item) => renderStream(item, credentials)),
     next_cursor: hasMore ? items[items.length - 1]?.streamId : null,
     has_more: hasMore,
   });
@@ -178,7 +179,12 @@ export async function covered<T>(
   }
 }
 
-function renderStream({ streamId, facts }: ListedStream) {
+function renderStream({ streamId, facts }: ListedStream, credentials: Credentials | undefined) {
+  const { origin } = facts;
+  // The name of a fork's source is only for those who can read that.
+  const showsOrigin = origin !== undefined && (credentials === undefined ||
+    coversBucket(credentials, bucketOf(origin.key)) &&
+      credentials.streams?.allow("read", origin.key) !== false);
   return {
     stream_id: streamId,
     status: facts.closed ? "Closed" : "Open",
@@ -187,6 +193,7 @@ function renderStream({ streamId, facts }: ListedStream) {
     bytes: facts.tail - Math.min(facts.tail, facts.earliest),
     created_at_ms: facts.createdAtMs,
     last_write_at_ms: facts.lastWriteAtMs,
+    ...showsOrigin && { forked_from: origin.key, fork_offset: offsetAt(facts.gaps, origin.anchor) },
   };
 }
 

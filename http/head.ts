@@ -1,5 +1,4 @@
 import {
-  bucketOf,
   CACHE_CONTROL,
   CONTENT_TYPE,
   ETAG,
@@ -9,9 +8,6 @@ import {
   STREAM_EARLIEST_OFFSET,
   STREAM_EXPIRES_AT,
   STREAM_FIRST_OFFSET,
-  STREAM_FORK_OFFSET,
-  STREAM_FORK_SUB_OFFSET,
-  STREAM_FORKED_FROM,
   STREAM_INPUT,
   STREAM_SEQ,
   STREAM_SNAPSHOT_OFFSET,
@@ -47,7 +43,6 @@ import {
   needsFirstOffset,
   wantsParts,
 } from "./read.ts";
-import { coversBucket, type Credentials } from "./auth/mod.ts";
 
 /** Length of `[]`, the response without messages. */
 const EMPTY_ARRAY_BYTES = 2;
@@ -58,7 +53,7 @@ const EMPTY_ARRAY_BYTES = 2;
  */
 export async function head(
   context: HttpContext,
-  { request, credentials }: Exchange,
+  { request }: Exchange,
   route: Route,
   query: Query,
 ): Promise<Reply> {
@@ -74,7 +69,7 @@ export async function head(
     touch: false,
   });
   if (!("plan" in answer)) return respondFailure(answer);
-  const headers = { ...headHeaders(answer.plan), ...originHeaders(answer.plan, credentials) };
+  const headers = headHeaders(answer.plan);
   const params = parseRead(query, request.headers);
   if (typeof params === "string") return respond(200, headers);
   const { facts: current } = answer.plan;
@@ -148,18 +143,4 @@ function headHeaders({ facts, snapshot }: ReadPlan): HeaderMap {
   if (facts.streamSeq !== undefined) headers[STREAM_SEQ] = headerSafe(facts.streamSeq);
   if (facts.input !== undefined) headers[STREAM_INPUT] = facts.input;
   return headers;
-}
-
-/** Where a fork comes from. The name of its source is only for those who can read that. */
-function originHeaders({ facts }: ReadPlan, credentials: Credentials | undefined): HeaderMap {
-  if (facts.origin === undefined) return {};
-  const { key, anchor, subOffset } = facts.origin;
-  const mayRead = credentials === undefined ||
-    coversBucket(credentials, bucketOf(key)) && credentials.streams?.allow("read", key) !== false;
-  if (!mayRead) return {};
-  return {
-    [STREAM_FORKED_FROM]: `/v1/stream/${key.split("/").map(encodeURIComponent).join("/")}`,
-    [STREAM_FORK_OFFSET]: offsetText(facts, anchor),
-    ...subOffset > 0 && { [STREAM_FORK_SUB_OFFSET]: String(subOffset) },
-  };
 }

@@ -27,5 +27,5 @@ export const streamFacts: Field<StreamFacts> = record({
   streamSeq: optional(text),
   input: optional(text),
   retention: optional(retention),
-  origin: optional(record({ key: text, anchor: whole, subOffset: whole })),
+  origin: optional(record({ key: text, anchor: whole })),
 });

@@ -33,7 +33,6 @@ export interface StreamFacts {
   readonly origin?: {
     readonly key: StreamKey;
     readonly anchor: number;
-    readonly subOffset: number;
   };
 }
 

@@ -210,8 +210,8 @@ export function factsOf(stream: Stream): StreamFacts {
     retention: retentionOf(stream),
   };
   if (rare?.fork === undefined) return facts;
-  const { source: { key }, anchor, subOffset } = rare.fork;
-  return { ...facts, origin: { key, anchor, subOffset } };
+  const { source: { key }, anchor } = rare.fork;
+  return { ...facts, origin: { key, anchor } };
 }
 
 /** Content type of streams that were created without one. */

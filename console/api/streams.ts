@@ -26,6 +26,9 @@ export interface ListedStream {
   readonly bytes: number;
   readonly created_at_ms: number;
   readonly last_write_at_ms: number;
+  /** If it is a fork: its source, such as `demo/events`, and the offset there. */
+  readonly forked_from?: string;
+  readonly fork_offset?: number;
 }
 
 /** Information about a stream, from a `HEAD` request. */
@@ -41,8 +44,6 @@ export interface StreamFacts {
   readonly earliest: number;
   readonly snapshot: string | null;
   readonly seq: string | null;
-  /** If it is a fork: the path of its source, such as `demo/events`, and the offset there. */
-  readonly origin: { readonly path: string; readonly offset: number } | undefined;
 }
 
 /** A part of a stream. */
@@ -124,15 +125,20 @@ export async function listStreams(
   }
 }
 
+/** Returns a stream as its bucket lists it. */
+export async function readListed(
+  { bucket, stream }: StreamName,
+  signal: AbortSignal,
+): Promise<ListedStream | undefined> {
+  const path = `${streamsPath(bucket, "", 1)}&${new URLSearchParams({ prefix: stream })}`;
+  const { streams } = await sendForJson<{ streams: ListedStream[] }>(path, { signal });
+  return streams.find(({ stream_id }) => stream_id === stream);
+}
+
 /** Returns information about a stream without its messages. */
 export async function readFacts(name: StreamName, signal: AbortSignal): Promise<StreamFacts> {
   const { headers } = await send(streamPath(name), { method: "HEAD", signal });
-  const source = headers.get("stream-forked-from")?.slice("/v1/stream/".length);
   return {
-    origin: source === undefined ? undefined : {
-      path: decodeURIComponent(source),
-      offset: Number(headers.get("stream-fork-offset")),
-    },
     contentType: headers.get("content-type") ?? "application/octet-stream",
     tail: Number(headers.get("stream-next-offset")),
     isClosed: headers.get("stream-closed") === "true",

@@ -2,7 +2,7 @@ import type { ComponentChildren } from "preact";
 import { useMemo } from "preact/hooks";
 import { readBusy } from "../api/cluster.ts";
 import { isForOperators } from "../api/server.ts";
-import { type StreamFacts, type StreamName, streamPath } from "../api/streams.ts";
+import { readListed, type StreamFacts, type StreamName, streamPath } from "../api/streams.ts";
 import { formatBytes, formatCount, formatGrowth, formatTime, plural } from "../text/numbers.ts";
 import { visibleLine } from "../text/visible.ts";
 import { AsideHeader } from "../ui/aside_header.tsx";
@@ -27,7 +27,7 @@ export function FactsView(
 ) {
   const sights = useMemo(() => new Growth(), []);
   const growth = useMemo(() => sights.see(facts.incarnation, facts.tail - facts.earliest), [facts]);
-  const { contentType, tail, isClosed, ttl, expiresAt, earliest, snapshot, seq, origin } = facts;
+  const { contentType, tail, isClosed, ttl, expiresAt, earliest, snapshot, seq } = facts;
   return (
     <>
       <AsideHeader title="Stream" isClosedByPhones onClose={onClose} />
@@ -36,14 +36,7 @@ export function FactsView(
         <Fact name="State">{isClosed ? "Closed" : "Open"}</Fact>
         <Fact name="Size">{formatBytes(tail - earliest)}</Fact>
         <Fact name="Growth">{formatGrowth(growth)}</Fact>
-        {origin === undefined ? null : (
-          <Fact name="Fork of">
-            <a href={hashOf({ ...routeOfStream(origin.path), from: origin.offset })}>
-              <bdi>{visibleLine(origin.path)}</bdi>
-            </a>
-            {` at ${origin.offset}`}
-          </Fact>
-        )}
+        <Origin name={name} incarnation={facts.incarnation} />
         {isForOperators ? <BusyFacts name={name} /> : null}
         {earliest > 0 ? <Fact name="First offset">{earliest}</Fact> : null}
         <Fact name="Next offset">{tail}</Fact>
@@ -64,6 +57,21 @@ export function FactsView(
       <FoldFacts name={name} tail={tail} onOpen={onOpenState} />
       <Programs name={name} />
     </>
+  );
+}
+
+/** Where a fork comes from. The protocol keeps this out of the responses of the stream itself. */
+function Origin({ name, incarnation }: { name: StreamName; incarnation: string }) {
+  const { value } = useLoaded((signal) => readListed(name, signal), [name, incarnation]);
+  const { forked_from: path, fork_offset: offset = 0 } = value ?? {};
+  if (path === undefined) return null;
+  return (
+    <Fact name="Fork of">
+      <a href={hashOf({ ...routeOfStream(path), from: offset })}>
+        <bdi>{visibleLine(path)}</bdi>
+      </a>
+      {` at ${offset}`}
+    </Fact>
   );
 }
 

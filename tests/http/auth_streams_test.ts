@@ -193,3 +193,16 @@ Deno.test("responses to signed URLs stay out of caches, and the URLs out of logs
   assert.ok(plane.requests.length >= 3);
   assert.doesNotMatch(JSON.stringify(plane.requests), /a\.b\.c/);
 });
+
+Deno.test("a listing only names the source of a fork to those who can read it", () =>
+  given(async (ask) => {
+    await ask("all", "PUT", "/v1/stream/chats/2/output", "hello");
+    const fork = { "stream-forked-from": "/v1/stream/chats/2/output" };
+    assert.equal(await ask("all", "PUT", "/v1/stream/chats/1/copy", undefined, fork), "201");
+    const originFor = async (token: string) => {
+      const [stream] = JSON.parse((await ask(token, "GET", "/chats/streams")).slice(4)).streams;
+      return [stream.stream_id, stream.forked_from, stream.fork_offset];
+    };
+    assert.deepEqual(await originFor("all"), ["1/copy", "chats/2/output", 5]);
+    assert.deepEqual(await originFor("page"), ["1/copy", undefined, undefined]);
+  }));
