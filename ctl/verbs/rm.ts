@@ -27,7 +27,8 @@ export async function rm(
   const bucket = ursula.bucket(name);
   const which = { prefix, exact: whole === undefined && !isPrefix };
 
-  const { left: found } = await bucket.deleteStreams({ ...which, dryRun: true });
+  const looksFirst = !yes || which.exact;
+  const found = looksFirst ? (await bucket.deleteStreams({ ...which, dryRun: true })).left : [];
   if (found.length === 0 && which.exact && await hasStreams(bucket, `${prefix}/`)) {
     throw new Failure(`there is no stream /${key}; to delete those below it, use /${key}/`);
   }
@@ -40,15 +41,19 @@ export async function rm(
     return await screen.line(`${what} would be deleted (${sizeText(bytes)}); to delete, add --yes`);
   }
 
-  let count = 0;
-  const onProgress = (deleted: number) =>
-    screen.progress(`${counted(count = deleted, "stream")} deleted`);
+  /** Undefined until a stream has been tried. */
+  let count: number | undefined;
+  const onProgress = (deleted: number) => {
+    count = deleted;
+    screen.progress(`${counted(deleted, "stream")} deleted`);
+  };
   const { deleted, left, erasedBy } = await bucket.deleteStreams({
     ...which,
     dryRun: !yes,
     onProgress,
   })
     .catch((error) => {
+      if (count === undefined) throw error;
       const so = `${counted(count, "stream")} deleted, but not all`;
       throw new Failure(`${so}: ${whyFailed(error)}; to continue, run this again`);
     });
