@@ -9,6 +9,7 @@ import type { DeleteStreamsOptions, Deletion, ListedStream, ListOptions } from "
 import { type Connection, toOffset } from "./connection.ts";
 import { toBytes } from "./content.ts";
 import { altered, UrsulaError } from "./errors.ts";
+import { inParallel } from "./parallel.ts";
 import { pathsOf } from "./path.ts";
 
 /** How many streams to delete at the same time. More would delay the requests of others. */
@@ -101,24 +102,19 @@ export async function deleteStreams(
   const errors = new Map<string, Error>();
   for (let round = 0; !dryRun && left.length > errors.size && round < ROUNDS_MAX; round++) {
     errors.clear();
-    const waiting = left.values();
-    const failures: unknown[] = [];
-    await Promise.all(Array.from({ length: DELETIONS_MAX }, async () => {
-      for (const { name } of waiting) {
-        if (failures.length > 0) return;
-        try {
-          if (await connection.remove(pathsOf(name).flat, { signal })) deleted++;
-        } catch (error) {
-          const { status = 0, code } = error instanceof UrsulaError ? error : {};
-          // A repeated request gets this if there are forks.
-          if (code === "stream_gone") deleted++;
-          else if (status >= 400 && status < 500) errors.set(name, error as Error);
-          else failures.push(error);
-        }
+    await inParallel(left, DELETIONS_MAX, async ({ name }) => {
+      try {
+        if (await connection.remove(pathsOf(name).flat, { signal })) deleted++;
+      } catch (error) {
+        const { status = 0, code } = error instanceof UrsulaError ? error : {};
+        // A repeated request gets this if there are forks.
+        if (code === "stream_gone") deleted++;
+        else if (status >= 400 && status < 500) errors.set(name, error as Error);
+        else throw error;
+      } finally {
         onProgress?.(deleted);
       }
-    }));
-    if (failures.length > 0) throw failures[0];
+    });
     left = await find();
   }
   // A token for some of the streams may not read the bucket.

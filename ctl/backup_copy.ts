@@ -3,7 +3,7 @@ import type { FolderChange, WantedFile } from "./backup_folder.ts";
 import { CallError, type NodeClient } from "./client.ts";
 import type { Cluster } from "./cluster.ts";
 import { Failure, messageOf } from "./failure.ts";
-import { inParallel } from "./parallel.ts";
+import { inParallel } from "../client/parallel.ts";
 import { askInTurn } from "./turns.ts";
 
 const FILES_AT_A_TIME = 8;

@@ -2,7 +2,7 @@ import type { Absence, ClusterState } from "../protocol/mod.ts";
 import { CallError, metricsAt, NodeClient } from "./client.ts";
 import { Aborted, Failure, messageOf } from "./failure.ts";
 import type { Manifest } from "./manifest.ts";
-import { inParallel } from "./parallel.ts";
+import { inParallel } from "../client/parallel.ts";
 import { pause } from "./time.ts";
 import {
   type ClusterView,

@@ -5,7 +5,7 @@
  * @module
  */
 
-import { type Route, streamKeyOf } from "../protocol/mod.ts";
+import { DEFAULT_BUCKET, type Query, type Route, streamKeyOf } from "../protocol/mod.ts";
 import { callbackRoot, describeStream } from "../node/subscriptions/delivery.ts";
 import { STREAMS_PER_WAKE_MAX } from "../node/subscriptions/subscriptions.ts";
 import { isJson, LINKS_MAX, type StreamKey } from "../stream/mod.ts";
@@ -26,7 +26,6 @@ import {
 } from "./subscription_requests.ts";
 import { covered, creatorOf, lackFor, refusalFor } from "./subscription_rights.ts";
 import { parseChange, parseSubscription } from "./subscription_settings.ts";
-import { DEFAULT_BUCKET, type Query } from "../protocol/mod.ts";
 
 /** PUT: creates a subscription, or confirms that it already exists with the same settings. */
 export async function putSubscription(

@@ -102,7 +102,7 @@ export function coldBackendOf(config: NodeColdConfig): ColdBackend | undefined {
 }
 
 /** The options that a node has after its objects have moved; undefined if they stay. */
-export function afterMove(config: NodeColdConfig): NodeColdConfig | undefined {
+function afterMove(config: NodeColdConfig): NodeColdConfig | undefined {
   const [, coldS3Bucket, coldRoot] = BUCKET_URL.exec(config.coldMoveTo ?? "") ?? [];
   if (coldS3Bucket === undefined) return undefined;
   const { coldMoveAccessKeyId, coldMoveSecretAccessKey } = config;
@@ -296,6 +296,7 @@ export function coldPlaceOf(
   return `${coldBackend === "s3" ? `s3://${coldS3Bucket}` : ""}/${folders.join("/")}/`;
 }
 
-function foldersOf(root: string | undefined): string[] {
+/** The folders of `--cold-root`. */
+export function foldersOf(root: string | undefined): string[] {
   return (root ?? "").split("/").filter((folder) => folder !== "");
 }

@@ -59,7 +59,7 @@ import { KeyStore } from "./subscriptions/key_store.ts";
 import { OtherLife } from "./subscriptions/other_life.ts";
 import { Subscriptions } from "./subscriptions/subscriptions.ts";
 import { Sweep } from "./sweep.ts";
-import { BucketSizes } from "./bucket_sizes.ts";
+import { LargestBuckets } from "./largest_buckets.ts";
 
 /** I/O that a shard needs. */
 export interface Io {
@@ -122,7 +122,7 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
   readonly #mailboxes: readonly (Mailbox | undefined)[];
   readonly #sweep: Sweep;
   readonly #refusals: RecentRefusals;
-  readonly #sizes: BucketSizes;
+  readonly #largestBuckets: LargestBuckets;
   readonly #placement: Placement | undefined;
   readonly #forNode: ShardHooks["forNode"];
   #stopping = false;
@@ -142,7 +142,7 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
     this.#connections = connections;
     this.admission = shard.admission;
     this.usage = new UsageLedger(clock);
-    this.#sizes = new BucketSizes(clock);
+    this.#largestBuckets = new LargestBuckets(clock);
     this.#log = hooks.log;
     this.#forNode = hooks.forNode;
     const { log } = hooks;
@@ -318,7 +318,7 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
     return {
       ...own,
       groups,
-      buckets: this.#sizes.of(Array.from(shard.groups, (id) => shard.group(id))),
+      buckets: this.#largestBuckets.of(Array.from(shard.groups, (id) => shard.group(id))),
       groupsElsewhere: this.placements?.table && own.groups.length - groups.length,
       waitsFor: this.#mailboxes.map((mailbox) => mailbox?.waiting ?? 0),
       plane: this.plane?.facts(),

@@ -1,10 +1,11 @@
 import type { SettingStages } from "../protocol/mod.ts";
+import { foldersOf } from "./cold.ts";
 import type { Config } from "./config/mod.ts";
 
 /** Where a node is in a change of its secret, TLS or cold storage. `ursulactl change` shows this. */
 export function stagesOf(config: Config): SettingStages {
-  const { clusterTlsCert, clusterTlsMode, coldBackend, coldS3Bucket, coldRoot = "" } = config;
-  const place = [coldS3Bucket, ...coldRoot.split("/").filter((folder) => folder !== "")];
+  const { clusterTlsCert, clusterTlsMode, coldBackend, coldS3Bucket, coldRoot } = config;
+  const place = [coldS3Bucket, ...foldersOf(coldRoot)];
   return {
     secret: secretOf(config),
     tls: clusterTlsCert === undefined ? "off" : clusterTlsMode,

@@ -3,8 +3,8 @@ import { type StreamName, streamPath } from "./streams.ts";
 
 /** The fold of a stream and its progress. */
 export interface FoldFacts {
-  /** Name of a built-in fold. */
   readonly compact?: true;
+  /** Name of a built-in fold. */
   readonly builtin?: string;
   /** Digest of a module. */
   readonly module?: string;

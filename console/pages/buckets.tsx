@@ -1,4 +1,5 @@
 import { useMemo, useState } from "preact/hooks";
+import { inParallel } from "../../client/parallel.ts";
 import { token, ursula } from "../api/server.ts";
 import { bucketPath, listBuckets, readBucket } from "../api/streams.ts";
 import { goTo, hashOf } from "../route.ts";
@@ -123,16 +124,11 @@ function useSizes(buckets: readonly string[]): ReadonlyMap<string, Row> {
   const known = useMemo(() => new Map<string, Row>(), [useStore(token)]);
   const { value } = useLoaded(
     async (signal) => {
-      const left = buckets.values();
-      await Promise.all(Array.from({ length: BUCKETS_AT_ONCE }, async () => {
-        for (const bucket of left) {
-          // The bucket may be gone, or the token may only cover some of its streams.
-          const facts = await readBucket(bucket, signal).catch(() => signal.throwIfAborted());
-          if (facts) {
-            known.set(bucket, { bucket, ...facts, growth: growth.see(bucket, facts.bytes) });
-          }
-        }
-      }));
+      await inParallel(buckets, BUCKETS_AT_ONCE, async (bucket) => {
+        // The bucket may be gone, or the token may only cover some of its streams.
+        const facts = await readBucket(bucket, signal).catch(() => signal.throwIfAborted());
+        if (facts) known.set(bucket, { bucket, ...facts, growth: growth.see(bucket, facts.bytes) });
+      });
       return new Map(known);
     },
     buckets,

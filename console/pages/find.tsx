@@ -21,7 +21,7 @@ import { Progress } from "./search.tsx";
 /** How many characters to show before the text that was found. */
 const BEFORE_LENGTH = 24;
 
-/** The last complete search, so that the back button shows it at once. */
+/** The last search, so that the back button shows it at once. */
 let last: { readonly hash: string; readonly state: BucketSearchState } | undefined;
 token.follow(() => last = undefined);
 
@@ -47,9 +47,10 @@ export function FindPage(route: Route & { readonly page: "find" }) {
     const to = { ...route, prefix, find };
     goTo(to, true);
     const found = createStore(NO_HITS);
-    found.follow(() =>
-      last = { hash: hashOf(to), state: { ...store.value = found.value, isRunning: false } }
-    );
+    found.follow(() => {
+      store.value = found.value;
+      last = { hash: hashOf(to), state: { ...found.value, isRunning: false } };
+    });
     running.current = new AbortController();
     searchBucket(bucket, prefix, filterOf(find), found, running.current.signal);
   };

@@ -54,7 +54,7 @@ const STREAMS_AT_ONCE = 3;
 /** The search ends with this number of messages. */
 export const HITS_MAX = 500;
 /** Only the newest ones of each stream are shown, so that one stream can't hide all others. */
-export const HITS_PER_STREAM_MAX = 20;
+const HITS_PER_STREAM_MAX = 20;
 
 /** Searches the streams below a prefix, until all are done or the signal aborts. Never rejects. */
 export async function searchBucket(

@@ -49,7 +49,7 @@ export function SortedList<T>(
     <VirtualList
       label={label}
       place={place}
-      class={`sorted ${name}`}
+      class={name}
       onVisible={needsAll ? undefined : onNeed}
       columns={columns.map(({ title }) => title)}
       order={{

@@ -19,7 +19,7 @@ import { CallError } from "../client.ts";
 import type { Cluster } from "../cluster.ts";
 import { verifyBackup } from "../operations.ts";
 import { counted, sizeText, table } from "../output.ts";
-import { inParallel } from "../parallel.ts";
+import { inParallel } from "../../client/parallel.ts";
 import { askInTurn } from "../turns.ts";
 
 const FILES_AT_A_TIME = 4;

@@ -104,12 +104,12 @@ function nextOfMove(reports: readonly Report[]): Step {
     return { state: "the nodes have different targets: correct --cold-move-to", nodes: [] };
   }
   const left = Math.max(...moves.map(({ groups_left }) => groups_left));
-  const hasSwitched = left === 0 ||
+  const isCopied = left === 0 ||
     reports.some(({ stages, cold_move }) =>
         cold_move === null && stages.cold_storage === move.to
       ) &&
       reports.some(({ stages }) => stages.cold_storage !== move.to);
-  if (hasSwitched) {
+  if (isCopied) {
     const [bucket, ...folders] = move.to.slice("s3://".length).split("/");
     const root = folders.length === 0 ? "no --cold-root" : `--cold-root ${folders.join("/")}`;
     return {

@@ -7,7 +7,7 @@ const BUCKETS_MAX = 100;
 const REUSE_MS = 0.01;
 
 /** Adds up the sizes of buckets in the groups that a shard leads. */
-export class BucketSizes {
+export class LargestBuckets {
   #largest: Readonly<Record<string, number>> = {};
   #untilMs = -Infinity;
   readonly #clock: Clock;
