@@ -127,7 +127,7 @@ export function createDurableFetch(
         const init = { method: "POST", headers, body, signal };
         const response = await fetch(`${urls[node]}/v1/proxy`, init);
         if (response.status !== 503 || isLast) return response;
-        await response.body?.cancel();
+        discard(response);
       } catch (reason) {
         if (signal.aborted || isLast) throw reason;
       }
@@ -255,16 +255,18 @@ export function createDurableFetch(
     let answer = await ask(request, body, interrupted);
     // The token can't replace anything.
     if (interrupted && answer.status === 403) {
-      await answer.body?.cancel();
+      discard(answer);
       answer = await ask(request, body, undefined);
     }
     const { status, headers } = answer;
     const upstreamStatus = Number(headers.get("upstream-status"));
     if (upstreamStatus) return new Response(answer.body, { status: upstreamStatus, headers });
     // Another device was faster.
-    if (interrupted && /409|412/.test(`${status}`)) return read(name, interrupted, signal, false);
+    const replaced = /409|412/.test(`${status}`) ? interrupted : undefined;
+    if (!replaced && status !== 201 && status !== 404) return answer;
+    discard(answer);
+    if (replaced) return read(name, replaced, signal, false);
     if (status === 404) throw new TypeError(PROXY_OFF);
-    if (status !== 201) return answer;
     // The server's URL can have a prefix.
     const [, path = "", query] = /(\/v1\/proxy\/[^?]+)\?(.+)/.exec(headers.get("location") ?? "") ??
       [];
@@ -275,6 +277,11 @@ export function createDurableFetch(
     Promise.resolve(storage.setItem(PREFIX + name, JSON.stringify(begun))).catch(() => {});
     return read(name, begun, signal, false);
   };
+}
+
+/** Closes a response that nobody reads. It makes no difference if its connection has broken. */
+function discard({ body }: Response): void {
+  body?.cancel().catch(() => {});
 }
 
 /** The chat of a request to continue it, as the AI SDK or TanStack AI sends it. */
