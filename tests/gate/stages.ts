@@ -80,7 +80,10 @@ const TESTS_CONFIG = "tests/deno.json";
 /** Another stage checks types. */
 const TEST = ["test", "--config", TESTS_CONFIG, "-A", "--no-check", "--parallel"];
 /** All leak checks of the runner. */
-const LEAK_CHECKS = ["--sanitize-ops", "--sanitize-resources"];
+const LEAK_CHECKS = [
+  ...["--sanitize-ops", "--sanitize-resources"],
+  ...["--preload", "./tests/gate/keep_responses.ts"],
+];
 
 /**
  * Returns the stages in the order of their start. Two run at a time, so stages that need a lot of
