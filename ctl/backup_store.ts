@@ -12,7 +12,7 @@ import { systemDisk } from "../io/disk.ts";
 import { systemRandom } from "../io/random.ts";
 import { coldBackendOf } from "../node/cold.ts";
 import { resolveConfig } from "../node/config/mod.ts";
-import type { NamedBackup } from "../protocol/mod.ts";
+import { type NamedBackup, S3_URL } from "../protocol/mod.ts";
 import { clustersIn, listBackups, readManifest, verifyBackup } from "../storage/backups/mod.ts";
 import { type ColdBackend, openColdStore } from "../storage/cold/mod.ts";
 import { messageOf, UsageError } from "./failure.ts";
@@ -28,7 +28,6 @@ export interface BucketOptions {
   readonly coldS3AccessKeyId?: string;
 }
 
-const BUCKET_URL = /^s3:\/\/([^/]+)\/?(.*?)\/?$/;
 /** Some defaults depend on the machine, but none that matter here. */
 const ANY_MACHINE = { cores: 1 };
 
@@ -60,7 +59,10 @@ export class BackupStore implements Disposable {
   ): Promise<BackupStore> {
     const flags = new Map([["cold-backend", "s3"]]);
     const env: Record<string, string | undefined> = {};
-    const [, bucket, root = ""] = BUCKET_URL.exec(url ?? "") ?? [];
+    const [, bucket, root = ""] = S3_URL.exec(url ?? "") ?? [];
+    if (bucket === undefined && url?.startsWith("s3://")) {
+      throw new UsageError(`${url} doesn't name a bucket, such as s3://ursula or s3://ursula/prod`);
+    }
     const given = { ...options, ...bucket !== undefined && { coldS3Bucket: bucket } };
     for (const name of NAMES) {
       const variable = `URSULA_${name.replaceAll("-", "_").toUpperCase()}`;

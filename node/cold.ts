@@ -7,6 +7,8 @@
 
 import { createHash } from "node:crypto";
 import type { Clock, Disk, DiskLock, Random } from "../io/mod.ts";
+import { MOVES_TO } from "../peer/mod.ts";
+import { S3_URL } from "../protocol/mod.ts";
 import { type BackupSetup, type ColdSetup, ownersOf } from "../shard/mod.ts";
 import {
   type ColdBackend,
@@ -22,8 +24,6 @@ import { COLD_FOLDER, lockDirectory } from "../storage/identity.ts";
 import type { Config } from "./config/mod.ts";
 import type { Log } from "./log.ts";
 import type { Store } from "./store.ts";
-import { MOVES_TO } from "../peer/mod.ts";
-import { BUCKET_URL } from "./config/cold_options.ts";
 
 /** The options of the cold tier. */
 export type NodeColdConfig =
@@ -103,7 +103,7 @@ export function coldBackendOf(config: NodeColdConfig): ColdBackend | undefined {
 
 /** The options that a node has after its objects have moved; undefined if they stay. */
 function afterMove(config: NodeColdConfig): NodeColdConfig | undefined {
-  const [, coldS3Bucket, coldRoot] = BUCKET_URL.exec(config.coldMoveTo ?? "") ?? [];
+  const [, coldS3Bucket, coldRoot] = S3_URL.exec(config.coldMoveTo ?? "") ?? [];
   if (coldS3Bucket === undefined) return undefined;
   const { coldMoveAccessKeyId, coldMoveSecretAccessKey } = config;
   const after: NodeColdConfig = {

@@ -18,6 +18,7 @@ export * from "./errors.ts";
 export * from "./headers.ts";
 export * from "./health.ts";
 export * from "./health_codes.ts";
+export { named } from "./health_words.ts";
 export * from "./jsonc.ts";
 export * from "./keys.ts";
 export * from "./lag.ts";

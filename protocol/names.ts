@@ -13,6 +13,9 @@ export const PROXY_BUCKET = "proxy";
 /** Maximum length of `bucket/stream`, in bytes of UTF-8. */
 export const STREAM_KEY_BYTES_MAX = 1024;
 
+/** Matches `s3://BUCKET/ROOT`. Its groups are the bucket in S3, and the prefix of all keys, if any. */
+export const S3_URL: RegExp = /^s3:\/\/([A-Za-z0-9][A-Za-z0-9._:-]{2,2047})(?:\/(.+?))??\/?$/;
+
 /** Minimum length of a bucket name, in characters. */
 const BUCKET_ID_LENGTH_MIN = 4;
 /** Maximum length of a bucket name, in characters. */

@@ -1,4 +1,4 @@
-import type { NodeMetrics } from "../../protocol/mod.ts";
+import { named, type NodeMetrics, S3_URL } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
 import { Aborted } from "../failure.ts";
 import { counted, table } from "../output.ts";
@@ -61,7 +61,7 @@ export async function change(context: Context, setting: typeof SETTINGS[number])
   for (const line of table(["NODE", setting.toUpperCase()], cells)) await screen.line(line);
   await screen.line(state);
   if (action === undefined) return;
-  await screen.line(`next: on ${nodesOf(ids)}, ${action}`);
+  await screen.line(`next: on ${named(ids)}, ${action}`);
   await screen.line(`then: ursulactl restart --nodes ${ids.join(",")} --restart-cmd …`);
 }
 
@@ -110,8 +110,8 @@ function nextOfMove(reports: readonly Report[]): Step {
       ) &&
       reports.some(({ stages }) => stages.cold_storage !== move.to);
   if (isCopied) {
-    const [bucket, ...folders] = move.to.slice("s3://".length).split("/");
-    const root = folders.length === 0 ? "no --cold-root" : `--cold-root ${folders.join("/")}`;
+    const [, bucket, folder] = S3_URL.exec(move.to) ?? [];
+    const root = folder === undefined ? "no --cold-root" : `--cold-root ${folder}`;
     return {
       state: `round 2 of 2: all objects are copied to ${move.to}`,
       action: `set --cold-backend s3, --cold-s3-bucket ${bucket} and ${root}, with its endpoint ` +
@@ -124,15 +124,11 @@ function nextOfMove(reports: readonly Report[]): Step {
   }
   const absent = [...new Set(moves.flatMap(({ waits_for }) => waits_for))];
   const state = absent.length > 0
-    ? `copying waits for ${nodesOf(absent)}`
+    ? `copying waits for ${named(absent)}`
     : `copying to ${move.to}: ${counted(left, "group")} left`;
   return { state, nodes: [] };
 }
 
 function idsOf(reports: readonly Report[], test: (report: Report) => boolean): number[] {
   return reports.filter(test).map(({ node_id }) => node_id);
-}
-
-function nodesOf(ids: readonly number[]): string {
-  return `${ids.length === 1 ? "node" : "nodes"} ${ids.join(", ")}`;
 }

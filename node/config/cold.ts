@@ -4,9 +4,9 @@
  * @module
  */
 
+import { S3_URL } from "../../protocol/mod.ts";
 import { nameOf, type OptionKey, OPTIONS } from "./options.ts";
 import { type ColdConfig, ConfigError, type OptionValues } from "./types.ts";
-import { BUCKET_URL } from "./cold_options.ts";
 
 /** S3 allows keys of 1,024 bytes, and the part after the root needs half of them. */
 const S3_ROOT_BYTES_MAX = 500;
@@ -105,7 +105,7 @@ function checkMove(options: OptionValues, { coldBackend }: ColdConfig): void {
   needs(options, "coldMoveAccessKeyId", "coldMoveSecretAccessKey");
   needs(options, "coldMoveSecretAccessKey", "coldMoveAccessKeyId");
   if (options.coldMoveTo === undefined) return;
-  checkRoot("coldMoveTo", BUCKET_URL.exec(options.coldMoveTo)?.[2]);
+  checkRoot("coldMoveTo", S3_URL.exec(options.coldMoveTo)?.[2]);
   if (coldBackend === "fs" || coldBackend === "s3") return;
   const backend = `--${OPTIONS.coldBackend.flag}`;
   throw new ConfigError(

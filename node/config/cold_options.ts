@@ -4,6 +4,7 @@
  * @module
  */
 
+import { S3_URL } from "../../protocol/mod.ts";
 import * as kinds from "./kinds.ts";
 import type { Option } from "./options.ts";
 import type { OptionValues } from "./types.ts";
@@ -12,9 +13,6 @@ const KiB = 2 ** 10;
 const MiB = 2 ** 20;
 const GiB = 2 ** 30;
 const HOUR_MS = 3_600_000;
-
-/** A bucket, and optionally a prefix for all keys. */
-export const BUCKET_URL: RegExp = /^s3:\/\/([A-Za-z0-9][A-Za-z0-9._-]{2,254})(?:\/(.*))?$/;
 
 const REGION = kinds.text(
   "NAME",
@@ -142,7 +140,7 @@ export const COLD_OPTIONS: { readonly [K in ColdKey]: Option<OptionValues[K]> } 
   coldMoveTo: {
     ...OF_TARGET,
     flag: "cold-move-to",
-    kind: kinds.text("URL", BUCKET_URL, "a bucket, such as s3://ursula or s3://ursula/prod"),
+    kind: kinds.text("URL", S3_URL, "a bucket, such as s3://ursula or s3://ursula/prod"),
     fallbackText: "none",
     help: "Copy all objects to s3://BUCKET/ROOT",
   },

@@ -73,6 +73,8 @@ Deno.test("backup ls explains what is wrong with a bucket, and what to do withou
   assert.match(missing.stderr, /s3:\/\/another: create the bucket, or choose another one/);
   const invalid = await ctl(["backup", "ls", "--cold-s3-bucket", "?"], { env: given.env });
   assert.match(invalid.stderr, /cold-s3-bucket/);
+  const nameless = await ctl(["backup", "ls", "s3://"], { env: given.env });
+  assert.match(nameless.stderr, /s3:\/\/ doesn't name a bucket/);
   const gone = await ctl(["backup", "ls", ...NODES]);
   assert.match(gone.stderr, /without a cluster, name their folder, or their bucket/);
 });
