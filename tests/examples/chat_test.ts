@@ -1,7 +1,38 @@
 /// <reference lib="dom" />
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { connect } from "node:net";
 import { App, browserTest } from "./app.ts";
+import { eventually } from "../http/expect.ts";
 import { startServer } from "../server.ts";
+
+/** Waits for the first answer of a chat, which is stored when its model ends. */
+async function storedAnswer(chat: string): Promise<string> {
+  let messages: { parts: { text?: string }[] }[] = [];
+  await eventually(async () => {
+    messages = await (await fetch(chat)).json();
+    return messages.length > 1;
+  }, "the model has ended");
+  return messages[1]?.parts.map(({ text = "" }) => text).join("") ?? "";
+}
+
+Deno.test("the model stops if the connection to the chat's backend is reset", async () => {
+  await using server = await startServer({ memory: true, args: ["--core-count", "1"] });
+  await using app = await App.startPage("docs/answers.md", server.url);
+  const chat = `${server.url}/v1/stream/chats/a`;
+  await (await fetch(chat, { method: "PUT", headers: { "content-type": "application/json" } }))
+    .text();
+  const messages = [{ id: "1", role: "user", parts: [{ type: "text", text: "Count" }] }];
+  const body = JSON.stringify({ id: "a", messages });
+  const { hostname, port } = new URL(app.url);
+  const socket = connect(Number(port), hostname);
+  socket.write(
+    `POST /api/chat HTTP/1.1\r\nhost: a\r\ncontent-length: ${body.length}\r\n\r\n${body}`,
+  );
+  assert.match(String(await once(socket, "data")), /^HTTP\/1.1 200/);
+  socket.resetAndDestroy();
+  assert.doesNotMatch(await storedAnswer(chat), / 5000 /);
+});
 
 browserTest("an answer continues after a reload, until somebody stops the model", async () => {
   await using server = await startServer({
@@ -24,11 +55,7 @@ browserTest("an answer continues after a reload, until somebody stops the model"
   await phone.getByRole("button", { name: "Stop" }).click();
   await question.waitFor();
 
-  // The chat stores an answer when its model ends, but this one was stopped.
-  const chat = `${server.url}/v1/stream/chats/${hash.slice(1)}`;
-  let messages: { role: string; parts: { text?: string }[] }[] = [];
-  while (messages.length < 2) messages = await (await fetch(chat)).json();
-  const answer = messages[1]?.parts.map(({ text = "" }) => text).join("") ?? "";
+  const answer = await storedAnswer(`${server.url}/v1/stream/chats/${hash.slice(1)}`);
   assert.match(answer, /^1 2 3 .* 15 /);
   assert.doesNotMatch(answer, / 5000 /);
   await question.fill("And again?");
