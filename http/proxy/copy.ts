@@ -24,12 +24,12 @@ export async function copyAnswer(
   signal: AbortSignal,
   bytesMax: number = ANSWER_BYTES_MAX,
 ): Promise<void> {
-  const news = newsOf(source, signal);
+  using news = newsOf(source, signal);
   const startMs = clock.monotonicMs();
   let heardMs = startMs;
   let length = 0;
   for (;;) {
-    const arrived = news();
+    const arrived = news.next();
     // All that has arrived during the last append.
     const bytes: Uint8Array | null = source.read();
     if (bytes === null && source.readableEnded) return await writer.close();
@@ -59,10 +59,19 @@ export async function copyAnswer(
   }
 }
 
-/** Returns a function whose result resolves when there is something new after the call. */
-function newsOf(source: Readable, signal: AbortSignal): () => Promise<void> {
-  let tell = () => {};
-  for (const event of ["readable", "end", "error", "close"]) source.on(event, () => tell());
-  signal.addEventListener("abort", () => tell());
-  return () => new Promise((resolve) => tell = resolve);
+interface News extends Disposable {
+  /** Resolves when there is something new after the call. */
+  next(): Promise<void>;
+}
+
+function newsOf(source: Readable, signal: AbortSignal): News {
+  let resolve = () => {};
+  const tell = () => resolve();
+  for (const event of ["readable", "end", "error", "close"]) source.on(event, tell);
+  signal.addEventListener("abort", tell);
+  return {
+    next: () => new Promise((next) => resolve = next),
+    // The signal lasts as long as the shard.
+    [Symbol.dispose]: () => signal.removeEventListener("abort", tell),
+  };
 }

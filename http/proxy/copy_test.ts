@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { getEventListeners } from "node:events";
 import { PassThrough } from "node:stream";
 import { type GivenPlane, givenPlane } from "../../tests/given/plane.ts";
 import { pause } from "../../io/mod.ts";
@@ -35,7 +36,8 @@ async function given(work: (given: Given) => Promise<void>): Promise<void> {
   const { incarnation } = await clock.until(read());
   const writer = new AnswerWriter(streams, clock, key, incarnation);
   const source = new PassThrough();
-  const copied = copyAnswer(source, writer, clock, new AbortController().signal, BYTES_MAX);
+  const { signal } = new AbortController();
+  const copied = copyAnswer(source, writer, clock, signal, BYTES_MAX);
   await work({
     ...plane,
     source,
@@ -49,6 +51,8 @@ async function given(work: (given: Given) => Promise<void>): Promise<void> {
     mark: (streamSeq) => clock.until(streams.append(change(key, incarnation, { streamSeq }))),
   });
   source.destroy();
+  await clock.until(copied);
+  assert.deepEqual(getEventListeners(signal, "abort"), [], "the shard's signal keeps no answer");
   await plane.close();
   assert.deepEqual(plane.errors, []);
 }

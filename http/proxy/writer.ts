@@ -67,8 +67,8 @@ export class AnswerWriter {
    * stream is closed or deleted, or that no node can change it.
    */
   async write(bytes?: Uint8Array): Promise<"go on" | "stop" | "leave"> {
-    // A copy, because what has arrived can be a part of something larger.
-    const body = bytes && { data: sliceOf(bytes.slice()) };
+    // A copy, because what has arrived can be a part of something larger. `slice()` of a Buffer makes none.
+    const body = bytes && { data: sliceOf(new Uint8Array(bytes)) };
     // After a mark, this is too low.
     const streamSeq = String(this.#seq).padStart(SEQ_DIGITS, "0");
     const answer = await this.#send({ body, streamSeq });
