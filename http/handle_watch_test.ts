@@ -44,10 +44,23 @@ Deno.test("HandleWatch checks less often if a check takes long", () => {
   const watch = new HandleWatch(clock, () => {
     looks++;
     nowMs += 20;
-    return { open: 1, max: 100 };
+    return { open: 1, max: 1_000_000 };
   });
   for (; nowMs < 100_000; nowMs++) assert.equal(watch.scarce, false);
   assert.ok(looks > 40 && looks <= 50, `${looks} looks`);
+});
+
+Deno.test("HandleWatch keeps the reserve if checks take long and many clients come at once", () => {
+  let nowMs = 0;
+  let open = 30;
+  const clock = Object.assign(new SimClock(), { monotonicMs: () => nowMs });
+  // On a busy machine, any check can take this long.
+  const watch = new HandleWatch(clock, () => {
+    nowMs += 20;
+    return { open, max: 160 };
+  });
+  while (!watch.scarce && open < 160) open++;
+  assert.ok(open > 140 && open <= 144, `${open} are open`);
 });
 
 Deno.test("HandleWatch never reports scarce handles if the system doesn't tell", () => {
