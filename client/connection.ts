@@ -193,6 +193,7 @@ export function connect(
     /** How long the server couldn't answer while this machine was awake. */
     let spentMs = 0;
     let hasSlept = false;
+    let lastStatus = 0;
 
     /** Returns the next outcome, or undefined after a timeout. The first `busyMs` don't count. */
     async function next(ms: number, busyMs = 0): Promise<Outcome | undefined> {
@@ -251,7 +252,7 @@ export function connect(
           if (response?.ok) settle(attempt);
           else if (found) attempts = attempts.filter((other) => other !== attempt);
           const startMs = Date.now();
-          const result = await resultOf(found ?? { attempt }, request, isSlow);
+          const result = await resultOf(found ?? { attempt }, request, isSlow, lastStatus);
           if (result instanceof Response) {
             isKnown = true;
             // The next node may only have been used because this one was busy.
@@ -260,15 +261,17 @@ export function connect(
           }
           // Another request may have changed the node meanwhile.
           if (current === node) current = (node + 1) % urls.length;
-          const { status, code } = result;
+          const { status, code, cause } = result;
+          lastStatus = status;
+          spentMs += Math.min(Math.max(Date.now() - startMs, 0), BODY_MS_MAX);
           if (response?.ok && !status) {
             // The response is incomplete, or the connection is slow.
             isSlow = true;
             fields = { ...query, ...request.less };
-            spentMs += Math.min(Math.max(Date.now() - startMs, 0), BODY_MS_MAX);
           }
           maybeApplied ||= result.maybeApplied;
-          const mayPass = PASSING.test(`${status} ${code}`) || (isKnown && status && status < 400);
+          const mayPass = PASSING.test(`${status} ${code}`) || cause ||
+            (isKnown && status && status < 400);
           if (found) {
             pauseMs = Math.max(
               Math.random() * Math.min(PAUSE_MS * 2 ** count, PAUSE_MS_MAX),
@@ -305,11 +308,17 @@ function drop({ control, outcome }: Attempt): void {
   outcome.then(({ response }) => response?.body?.cancel()).catch(() => {});
 }
 
-/** Returns a successful response of the server, or the error. */
+/**
+ * Returns a successful response of the server, or the error. It has a `cause` if the response is
+ * missing or incomplete.
+ *
+ * @param lastStatus that of the attempt before
+ */
 async function resultOf(
   { attempt, response, reason }: Outcome,
   { method = "GET", headers, streams, signal }: ServerRequest,
   isSlow: boolean,
+  lastStatus: number,
 ): Promise<Response | UrsulaError> {
   const { control, isSent } = attempt;
   // After a redirect, this is the final URL.
@@ -336,10 +345,20 @@ async function resultOf(
     }
   }
   const status = answer?.status ?? 0;
-  const json = answer?.json().catch(() => undefined);
-  const { error } = (json && await within(BODY_MS_MAX, [json], signal)) ?? {};
+  let error;
   // Without a response, the attempt continues.
-  if (answer) control.abort();
+  if (answer) {
+    const text = await within(BODY_MS_MAX, [answer.text().catch(() => {})], signal);
+    control.abort();
+    // An empty error may have ended within its headers, unless it comes twice.
+    const isEmpty = text === "" && status >= 400 && status !== lastStatus && method !== "HEAD";
+    if (text === undefined || isEmpty) reason = new TypeError(BROKEN);
+    try {
+      ({ error } = JSON.parse(`${text}`));
+    } catch {
+      // It isn't from the server.
+    }
+  }
   // The login page of a network has no offset either, but another type.
   if (answer?.ok && !offsetOf(answer) && !/html|^$/.test(typeOf(answer))) {
     throw altered("Stream-Next-Offset", !READS.test(method));

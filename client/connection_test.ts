@@ -183,6 +183,27 @@ Deno.test("an append is repeated if its response ends within the headers", async
   assert.deepEqual(producersOf(requests), ["0.0", "0.0"]);
 });
 
+Deno.test("a request is repeated if the body of its error breaks off", async () => {
+  using time = new VirtualTime();
+  const reset = { pull: () => Promise.reject(new TypeError("reset")) };
+  for (const source of [reset, {}]) {
+    const cut = new Response(new ReadableStream(source), { status: 412 });
+    const { ursula } = clientOf([cut, failure(412, "incarnation_mismatch")], { retryMs: 30_000 });
+    const read = Array.fromAsync(ursula.stream("a/b").open());
+    await assert.rejects(time.until(read), { code: "incarnation_mismatch" });
+  }
+});
+
+Deno.test("a read is repeated once after an error without a body", async () => {
+  // In Chromium, a response that ends within its headers looks like this.
+  const empty = () => new Response("", { status: 412 });
+  const codeAfter = (...answers: Response[]) =>
+    Array.fromAsync(clientOf(answers).ursula.stream("a/b").open()).catch(({ code }) => code);
+  const whole = failure(412, "incarnation_mismatch");
+  assert.equal(await codeAfter(empty(), whole), "incarnation_mismatch");
+  assert.equal(await codeAfter(empty(), empty(), found()), "unexpected_response");
+});
+
 Deno.test("an append that a redirect has turned into a read isn't stored", async () => {
   const moved = new Response("[]", { headers: { ...JSON_STREAM, etag: '"1"' } });
   Object.defineProperties(moved, { redirected: { value: true }, url: { value: "https://one/" } });
