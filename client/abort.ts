@@ -1,3 +1,12 @@
+/**
+ * Ends waiting after an abort or a time.
+ *
+ * @module
+ */
+
+/** Events after which the page or its network is available again. Its connections may be dead. */
+const RETURNS = ["online", "pageshow", "resume", "visibilitychange"];
+
 /** Functions to call when a signal is aborted. */
 class Calls extends Set<() => void> {
   handleEvent(): void {
@@ -33,4 +42,32 @@ export async function abortable<T>(
     forget = onAbort(signal, () => reject(signal.reason));
   });
   return await Promise.race([aborted, start()]).finally(forget);
+}
+
+/** Returns the first result. Returns undefined after a timeout or an event of `RETURNS`. */
+export function within<T>(
+  ms: number,
+  results: readonly Promise<T>[],
+  signal: AbortSignal | undefined,
+  onReturn?: () => void,
+): Promise<T | undefined> {
+  let stop = () => {};
+  const start = () => {
+    const late = new Promise<undefined>((resolve) => {
+      const timer = setTimeout(() => resolve(undefined), ms);
+      const listen = () => {
+        onReturn?.();
+        resolve(undefined);
+      };
+      const types = onReturn ? RETURNS : [];
+      // Not in Node. Some of these events can only be captured here.
+      for (const type of types) globalThis.addEventListener?.(type, listen, true);
+      stop = () => {
+        clearTimeout(timer);
+        for (const type of types) globalThis.removeEventListener?.(type, listen, true);
+      };
+    });
+    return Promise.race([...results, late]);
+  };
+  return abortable(signal, start).finally(() => stop());
 }

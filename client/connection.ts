@@ -4,9 +4,17 @@
  * @module
  */
 
-import { abortable, onAbort } from "./abort.ts";
+import { within } from "./abort.ts";
 import { baseUrls } from "./address.ts";
-import { altered, UrsulaError } from "./errors.ts";
+import {
+  type Attempt,
+  BODY_MS_MAX,
+  type Outcome,
+  READS,
+  resultOf,
+  retryAfterMs,
+  TICK_MS,
+} from "./response.ts";
 
 /** How to reach the server. */
 export interface ConnectOptions {
@@ -56,8 +64,6 @@ export interface ServerRequest {
 /** Average length of the first pause, times two. The maximum doubles with each pause. */
 const PAUSE_MS = 100;
 const PAUSE_MS_MAX = 5_000;
-/** If a proxy requests a longer pause, readers try again anyway. */
-const RETRY_AFTER_MS_MAX = 60_000;
 /**
  * After this time without a response, the connection or the node may be dead, so the request is
  * sent again. The first one isn't aborted, because the server may just be busy.
@@ -73,28 +79,11 @@ const ANSWER_MS_MAX = 15_000;
 /** Uploads can take longer, with at least 50 kB/s. */
 const BYTES_PER_MS_MIN = 50;
 const RETRY_MS = 30_000;
-/** Timers stop while a machine sleeps. Short timers show how long it was awake. */
-const TICK_MS = 5_000;
 /** If a timer is this late, the machine has slept, and connections may be dead. */
 const SLEEP_MS_MIN = 5_000;
 /** Matches the status and code of errors after which the same request can succeed. */
 export const PASSING: RegExp =
   /^(408|429|5..) (?!cold_damaged|bucket_full)|unreachable|bucket_busy|path_reserved|outcome_unknown/;
-/** Events after which the page or its network is available again. Its connections may be dead. */
-const RETURNS = ["online", "pageshow", "resume", "visibilitychange"];
-/** The server or a slow connection can pause for 10 seconds during a response. */
-const SILENT_TICKS_MAX = 2;
-/** If a response takes longer, it is requested again, and later ones are monitored. */
-const BODY_MS_MAX = 10_000;
-const BROKEN = "the response broke off";
-/** URLs whose responses always have the end of the stream. */
-const OF_STREAM = /\/v1\/stream\/(?!__ds\/)|\/(bootstrap|state)(\?|$)/;
-/** Errors if there was no connection. Browsers don't have such messages. */
-const NOT_SENT =
-  /\(Connect\)|^connect |ECONNREFUSED|ENOTFOUND|EAI_AGAIN|Connect Timeout|^Unable to connect/;
-const READS = /^(GET|HEAD)$/;
-/** Codes after which the request may have been applied. */
-const UNKNOWN = /^(internal|outcome_unknown)$/;
 
 /** The nodes of a server. Uses one node until it fails. */
 export interface Connection {
@@ -114,23 +103,6 @@ export interface Connection {
   put(path: string, request: ServerRequest): Promise<boolean>;
   /** Sends a DELETE. Returns false if the resource doesn't exist. */
   remove(path: string, options?: Pick<ServerRequest, "signal">): Promise<boolean>;
-}
-
-/** A request to one node. */
-interface Attempt {
-  readonly node: number;
-  readonly url: string;
-  readonly control: AbortController;
-  readonly outcome: Promise<Outcome>;
-  /** false while the user's function for the token runs. */
-  isSent: boolean;
-}
-
-/** A response whose body may still be incomplete, or the reason why there is none. */
-interface Outcome {
-  readonly attempt: Attempt;
-  readonly response?: Response;
-  readonly reason?: unknown;
 }
 
 /** Creates a {@linkcode Connection} without sending a request. */
@@ -308,153 +280,6 @@ function drop({ control, outcome }: Attempt): void {
   outcome.then(({ response }) => response?.body?.cancel()).catch(() => {});
 }
 
-/**
- * Returns a successful response of the server, or the error. It has a `cause` if the response is
- * missing or incomplete.
- *
- * @param lastStatus that of the attempt before
- */
-async function resultOf(
-  { attempt, response, reason }: Outcome,
-  { method = "GET", headers, streams, signal }: ServerRequest,
-  isSlow: boolean,
-  lastStatus: number,
-): Promise<Response | UrsulaError> {
-  const { control, isSent } = attempt;
-  // After a redirect, this is the final URL.
-  const url = response?.url || attempt.url;
-  // The user's function has failed, but not because of the network.
-  if (reason && !isSent && !(reason instanceof TypeError)) throw reason;
-  let answer = response;
-  // Chromium accepts a response that ends within its headers.
-  const isCut = answer?.ok && !!headers?.["producer-id"] && !offsetOf(answer);
-  if (answer?.ok && !isCut && isFromServer(answer, method, url)) {
-    try {
-      if (isSlow || streams) answer = watched(answer, control, signal);
-      if (streams || !answer.body) return answer;
-      const whole = answer.arrayBuffer();
-      const bytes = isSlow ? await whole : await within(BODY_MS_MAX, [whole], signal);
-      if (!bytes) throw new TypeError(BROKEN);
-      // Some responses can't have a body, not even an empty one.
-      return new Response(bytes.byteLength ? bytes : null, answer);
-    } catch (error) {
-      control.abort();
-      signal?.throwIfAborted();
-      answer = undefined;
-      reason = error;
-    }
-  }
-  const status = answer?.status ?? 0;
-  let error;
-  // Without a response, the attempt continues.
-  if (answer) {
-    const text = await within(BODY_MS_MAX, [answer.text().catch(() => {})], signal);
-    control.abort();
-    // An empty error may have ended within its headers, unless it comes twice.
-    const isEmpty = text === "" && status >= 400 && status !== lastStatus && method !== "HEAD";
-    if (text === undefined || isEmpty) reason = new TypeError(BROKEN);
-    try {
-      ({ error } = JSON.parse(`${text}`));
-    } catch {
-      // It isn't from the server.
-    }
-  }
-  // The login page of a network has no offset either, but another type.
-  if (answer?.ok && !offsetOf(answer) && !/html|^$/.test(typeOf(answer))) {
-    throw altered("Stream-Next-Offset", !READS.test(method));
-  }
-  const isOurs = typeof error?.code === "string";
-  const why = status
-    ? `unexpected response with status ${status}`
-    : causeOf(reason ?? (isSent ? "no response" : "no token"));
-  const isUnknown = isOurs
-    ? UNKNOWN.test(error.code)
-    : status >= 500 || isCut || (!status && isSent && !NOT_SENT.test(why));
-  return new UrsulaError(
-    isOurs ? error.code : status ? "unexpected_response" : "unreachable",
-    isOurs ? error.message : `${method} ${url}: ${why}`,
-    {
-      status,
-      offset: answer && offsetOf(answer) || undefined,
-      maybeApplied: isUnknown && !READS.test(method),
-      cause: reason,
-    },
-  );
-}
-
-/** Returns the same response, but reading it fails after an abort, or without data for a while. */
-function watched(
-  response: Response,
-  control: AbortController,
-  signal: AbortSignal | undefined,
-): Response {
-  // In Chromium, these responses have a body, but can't be created with one.
-  const isEmpty = /204|205|304/.test(`${response.status}`);
-  const reader = isEmpty ? undefined : response.body?.getReader();
-  if (!reader) return response;
-  let silentTicks = 0;
-  let end = () => {};
-  const body = new ReadableStream<Uint8Array>({
-    start(controller) {
-      const fail = (reason: unknown) => {
-        end();
-        control.abort();
-        reader.cancel(reason).catch(() => {});
-        controller.error(reason);
-      };
-      // One timer for all chunks, since there can be thousands.
-      const timer = setInterval(() => {
-        if (silentTicks++ === SILENT_TICKS_MAX) fail(new TypeError(BROKEN));
-      }, TICK_MS);
-      const forget = onAbort(signal, () => fail(signal?.reason));
-      end = () => {
-        clearInterval(timer);
-        forget();
-      };
-    },
-    async pull(controller) {
-      try {
-        const { done, value } = await reader.read();
-        silentTicks = 0;
-        if (!done) return controller.enqueue(value);
-        end();
-        controller.close();
-      } catch (reason) {
-        end();
-        throw reason;
-      }
-    },
-    cancel(reason) {
-      end();
-      control.abort();
-      return reader.cancel(reason).catch(() => {});
-    },
-  }, { highWaterMark: 0 });
-  return new Response(body, response);
-}
-
-/** Whether the response isn't from a proxy or the login page of a network. */
-function isFromServer(response: Response, method: string, url: string): boolean {
-  const { status, headers, redirected } = response;
-  // After some redirects, fetch() sends a GET instead of a POST.
-  if (redirected && method === "POST" && headers.has("etag")) return false;
-  return headers.has("stream-next-offset") || (status === 204 && method !== "GET") ||
-    (!OF_STREAM.test(url) && !/html/.test(typeOf(response)));
-}
-
-/** Returns a message such as `connect ECONNREFUSED 127.0.0.1:4437` in any runtime. */
-function causeOf(reason: unknown): string {
-  const { cause, message } = Object(reason);
-  const why = cause?.message || cause?.code || message || reason;
-  return `${why}`.replace(/^error sending request for url \(.*?\): /, "");
-}
-
-function retryAfterMs(response: Response | undefined): number {
-  const value = response?.headers.get("retry-after") ?? "";
-  const ms = Number(value) * 1000 || Date.parse(value) - Date.now() || 0;
-  return Math.min(ms, RETRY_AFTER_MS_MAX);
-}
-
 /** Returns undefined after an error whose status and code match, such as `404 not_found`. */
 export async function unless<T>(expected: RegExp, result: Promise<T>): Promise<T | undefined> {
   try {
@@ -463,44 +288,6 @@ export async function unless<T>(expected: RegExp, result: Promise<T>): Promise<T
     const { status, code } = Object(reason);
     if (!expected.test(`${status} ${code}`)) throw reason;
   }
-}
-
-/** Returns the first result. Returns undefined after a timeout or an event of `RETURNS`. */
-export function within<T>(
-  ms: number,
-  results: readonly Promise<T>[],
-  signal: AbortSignal | undefined,
-  onReturn?: () => void,
-): Promise<T | undefined> {
-  let stop = () => {};
-  const start = () => {
-    const late = new Promise<undefined>((resolve) => {
-      const timer = setTimeout(() => resolve(undefined), ms);
-      const listen = () => {
-        onReturn?.();
-        resolve(undefined);
-      };
-      const types = onReturn ? RETURNS : [];
-      // Not in Node. Some of these events can only be captured here.
-      for (const type of types) globalThis.addEventListener?.(type, listen, true);
-      stop = () => {
-        clearTimeout(timer);
-        for (const type of types) globalThis.removeEventListener?.(type, listen, true);
-      };
-    });
-    return Promise.race([...results, late]);
-  };
-  return abortable(signal, start).finally(() => stop());
-}
-
-/** Returns the end of the stream, or of the data in the response. */
-export function offsetOf({ headers }: Response): string {
-  return headers.get("stream-next-offset") ?? "";
-}
-
-/** Returns the content type, or an empty string without one. */
-export function typeOf({ headers }: Response): string {
-  return headers.get("content-type") ?? "";
 }
 
 /** Converts an offset from listings and batches, which have numbers. */

@@ -14,9 +14,10 @@
  */
 
 import { onAbort } from "./abort.ts";
-import { connect, type ConnectOptions, offsetOf } from "./connection.ts";
+import { connect, type ConnectOptions } from "./connection.ts";
 import type { UrsulaError } from "./errors.ts";
 import type { Ursula } from "./mod.ts";
+import { offsetOf } from "./response.ts";
 
 export type { ConnectOptions } from "./connection.ts";
 

@@ -5,12 +5,14 @@
  * @module
  */
 
-import { type Connection, PASSING, typeOf, within } from "./connection.ts";
+import { within } from "./abort.ts";
+import { type Connection, PASSING } from "./connection.ts";
 import { fromBytes, JSON_TYPE, toBytes } from "./content.ts";
 import { altered, truncated, UrsulaError } from "./errors.ts";
 import { bytesOf, eventsOf, type LiveEvent } from "./events.ts";
 import { splitJson } from "./json_array.ts";
 import { RECONNECT_MS } from "./reader.ts";
+import { typeOf } from "./response.ts";
 import type { Batch } from "./session.ts";
 import { type RequestOptions, Stream, type StreamOptions } from "./stream.ts";
 

@@ -5,10 +5,11 @@
  * @module
  */
 
-import { toOffset, typeOf, unless } from "./connection.ts";
+import { toOffset, unless } from "./connection.ts";
 import { fromBytes, isJson, type JsonMode } from "./content.ts";
 import { splitJson } from "./json_array.ts";
 import { type Part, readMultipart } from "./multipart.ts";
+import { typeOf } from "./response.ts";
 import type { Batch, Session } from "./session.ts";
 
 /** These messages were deleted meanwhile. The next read tells why. */

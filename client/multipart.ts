@@ -5,8 +5,8 @@
  * @module
  */
 
-import { typeOf } from "./connection.ts";
 import { toBytes } from "./content.ts";
+import { typeOf } from "./response.ts";
 
 /** A part of a multipart response. */
 export interface Part {

@@ -4,8 +4,8 @@
  * @module
  */
 
-import { abortable } from "./abort.ts";
-import { type Connection, offsetOf, toOffset, unless, within } from "./connection.ts";
+import { abortable, within } from "./abort.ts";
+import { type Connection, toOffset, unless } from "./connection.ts";
 import {
   arrayOf,
   type Body,
@@ -22,6 +22,7 @@ import {
 } from "./content.ts";
 import { truncated, UrsulaError } from "./errors.ts";
 import type { StreamPaths } from "./path.ts";
+import { offsetOf } from "./response.ts";
 
 /** A waiting append. */
 export interface Append {

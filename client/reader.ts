@@ -5,8 +5,7 @@
  * @module
  */
 
-import { abortable } from "./abort.ts";
-import { within } from "./connection.ts";
+import { abortable, within } from "./abort.ts";
 import { altered, truncated, UrsulaError } from "./errors.ts";
 import type { Batch, Session } from "./session.ts";
 

@@ -4,16 +4,11 @@
  * @module
  */
 
-import {
-  type Connection,
-  offsetOf,
-  type RequestFields,
-  type ServerRequest,
-  typeOf,
-} from "./connection.ts";
+import type { Connection, RequestFields, ServerRequest } from "./connection.ts";
 import { fromBytes, isJson, type JsonMode } from "./content.ts";
 import { altered, UrsulaError } from "./errors.ts";
 import { readMultipart } from "./multipart.ts";
+import { offsetOf, typeOf } from "./response.ts";
 import { followerOf } from "./shared.ts";
 
 /** Messages that arrived together. */

@@ -5,7 +5,8 @@
  * @module
  */
 
-import { type Connection, type RequestFields, within } from "./connection.ts";
+import { within } from "./abort.ts";
+import type { Connection, RequestFields } from "./connection.ts";
 import { BYTES_TYPE, JSON_TYPE } from "./content.ts";
 import { bytesOf, eventsOf, type LiveEvent } from "./events.ts";
 

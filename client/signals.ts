@@ -4,9 +4,10 @@
  * @module
  */
 
-import { abortable } from "./abort.ts";
-import { type Connection, typeOf, unless, within } from "./connection.ts";
+import { abortable, within } from "./abort.ts";
+import { type Connection, unless } from "./connection.ts";
 import { BYTES_TYPE, CONTENT_TYPE, isJson, JSON_TYPE, toJson } from "./content.ts";
+import { typeOf } from "./response.ts";
 import { followerOf } from "./shared.ts";
 import type { RequestOptions, Signals } from "./stream.ts";
 

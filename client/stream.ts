@@ -1,5 +1,5 @@
 import { abortable } from "./abort.ts";
-import { type Connection, offsetOf, typeOf, unless } from "./connection.ts";
+import { type Connection, unless } from "./connection.ts";
 import {
   type Bytes,
   BYTES_TYPE,
@@ -17,6 +17,7 @@ import { readMultipart } from "./multipart.ts";
 import { pathsOf } from "./path.ts";
 import { type Append, createProducer } from "./producer.ts";
 import { createReader, type OpenOptions, type Reader } from "./reader.ts";
+import { offsetOf, typeOf } from "./response.ts";
 import { headersFor, type Retention } from "./retention.ts";
 import { type Session, startSession } from "./session.ts";
 

@@ -5,9 +5,9 @@
  * @module
  */
 
-import { abortable, onAbort } from "./abort.ts";
+import { abortable, onAbort, within } from "./abort.ts";
 import { Answers } from "./answer.ts";
-import { type Connection, PASSING, unless, within } from "./connection.ts";
+import { type Connection, PASSING, unless } from "./connection.ts";
 import { toJson } from "./content.ts";
 import { UrsulaError } from "./errors.ts";
 import { messagesOf, store, type Target, targetOf } from "./output.ts";

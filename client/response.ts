@@ -1,0 +1,203 @@
+/**
+ * Tells complete responses of the server from those that broke off or came from somewhere else.
+ *
+ * @module
+ */
+
+import { onAbort, within } from "./abort.ts";
+import type { ServerRequest } from "./connection.ts";
+import { altered, UrsulaError } from "./errors.ts";
+
+/** Timers stop while a machine sleeps. Short timers show how long it was awake. */
+export const TICK_MS = 5_000;
+/** If a proxy requests a longer pause, readers try again anyway. */
+const RETRY_AFTER_MS_MAX = 60_000;
+/** The server or a slow connection can pause for 10 seconds during a response. */
+const SILENT_TICKS_MAX = 2;
+/** If a response takes longer, it is requested again, and later ones are monitored. */
+export const BODY_MS_MAX = 10_000;
+const BROKEN = "the response broke off";
+/** URLs whose responses always have the end of the stream. */
+const OF_STREAM = /\/v1\/stream\/(?!__ds\/)|\/(bootstrap|state)(\?|$)/;
+/** Errors if there was no connection. Browsers don't have such messages. */
+const NOT_SENT =
+  /\(Connect\)|^connect |ECONNREFUSED|ENOTFOUND|EAI_AGAIN|Connect Timeout|^Unable to connect/;
+/** Methods that change nothing. */
+export const READS: RegExp = /^(GET|HEAD)$/;
+/** Codes after which the request may have been applied. */
+const UNKNOWN = /^(internal|outcome_unknown)$/;
+
+/** A request to one node. */
+export interface Attempt {
+  readonly node: number;
+  readonly url: string;
+  readonly control: AbortController;
+  readonly outcome: Promise<Outcome>;
+  /** false while the user's function for the token runs. */
+  isSent: boolean;
+}
+
+/** A response whose body may still be incomplete, or the reason why there is none. */
+export interface Outcome {
+  readonly attempt: Attempt;
+  readonly response?: Response;
+  readonly reason?: unknown;
+}
+
+/**
+ * Returns a successful response of the server, or the error. It has a `cause` if the response is
+ * missing or incomplete.
+ *
+ * @param lastStatus that of the attempt before
+ */
+export async function resultOf(
+  { attempt, response, reason }: Outcome,
+  { method = "GET", headers, streams, signal }: ServerRequest,
+  isSlow: boolean,
+  lastStatus: number,
+): Promise<Response | UrsulaError> {
+  const { control, isSent } = attempt;
+  // After a redirect, this is the final URL.
+  const url = response?.url || attempt.url;
+  // The user's function has failed, but not because of the network.
+  if (reason && !isSent && !(reason instanceof TypeError)) throw reason;
+  let answer = response;
+  // Chromium accepts a response that ends within its headers.
+  const isCut = answer?.ok && !!headers?.["producer-id"] && !offsetOf(answer);
+  if (answer?.ok && !isCut && isFromServer(answer, method, url)) {
+    try {
+      if (isSlow || streams) answer = watched(answer, control, signal);
+      if (streams || !answer.body) return answer;
+      const whole = answer.arrayBuffer();
+      const bytes = isSlow ? await whole : await within(BODY_MS_MAX, [whole], signal);
+      if (!bytes) throw new TypeError(BROKEN);
+      // Some responses can't have a body, not even an empty one.
+      return new Response(bytes.byteLength ? bytes : null, answer);
+    } catch (error) {
+      control.abort();
+      signal?.throwIfAborted();
+      answer = undefined;
+      reason = error;
+    }
+  }
+  const status = answer?.status ?? 0;
+  let error;
+  // Without a response, the attempt continues.
+  if (answer) {
+    const text = await within(BODY_MS_MAX, [answer.text().catch(() => {})], signal);
+    control.abort();
+    // An empty error may have ended within its headers, unless it comes twice.
+    const isEmpty = text === "" && status >= 400 && status !== lastStatus && method !== "HEAD";
+    if (text === undefined || isEmpty) reason = new TypeError(BROKEN);
+    try {
+      ({ error } = JSON.parse(`${text}`));
+    } catch {
+      // It isn't from the server.
+    }
+  }
+  // The login page of a network has no offset either, but another type.
+  if (answer?.ok && !offsetOf(answer) && !/html|^$/.test(typeOf(answer))) {
+    throw altered("Stream-Next-Offset", !READS.test(method));
+  }
+  const isOurs = typeof error?.code === "string";
+  const why = status
+    ? `unexpected response with status ${status}`
+    : causeOf(reason ?? (isSent ? "no response" : "no token"));
+  const isUnknown = isOurs
+    ? UNKNOWN.test(error.code)
+    : status >= 500 || isCut || (!status && isSent && !NOT_SENT.test(why));
+  return new UrsulaError(
+    isOurs ? error.code : status ? "unexpected_response" : "unreachable",
+    isOurs ? error.message : `${method} ${url}: ${why}`,
+    {
+      status,
+      offset: answer && offsetOf(answer) || undefined,
+      maybeApplied: isUnknown && !READS.test(method),
+      cause: reason,
+    },
+  );
+}
+
+/** Returns the same response, but reading it fails after an abort, or without data for a while. */
+function watched(
+  response: Response,
+  control: AbortController,
+  signal: AbortSignal | undefined,
+): Response {
+  // In Chromium, these responses have a body, but can't be created with one.
+  const isEmpty = /204|205|304/.test(`${response.status}`);
+  const reader = isEmpty ? undefined : response.body?.getReader();
+  if (!reader) return response;
+  let silentTicks = 0;
+  let end = () => {};
+  const body = new ReadableStream<Uint8Array>({
+    start(controller) {
+      const fail = (reason: unknown) => {
+        end();
+        control.abort();
+        reader.cancel(reason).catch(() => {});
+        controller.error(reason);
+      };
+      // One timer for all chunks, since there can be thousands.
+      const timer = setInterval(() => {
+        if (silentTicks++ === SILENT_TICKS_MAX) fail(new TypeError(BROKEN));
+      }, TICK_MS);
+      const forget = onAbort(signal, () => fail(signal?.reason));
+      end = () => {
+        clearInterval(timer);
+        forget();
+      };
+    },
+    async pull(controller) {
+      try {
+        const { done, value } = await reader.read();
+        silentTicks = 0;
+        if (!done) return controller.enqueue(value);
+        end();
+        controller.close();
+      } catch (reason) {
+        end();
+        throw reason;
+      }
+    },
+    cancel(reason) {
+      end();
+      control.abort();
+      return reader.cancel(reason).catch(() => {});
+    },
+  }, { highWaterMark: 0 });
+  return new Response(body, response);
+}
+
+/** Whether the response isn't from a proxy or the login page of a network. */
+function isFromServer(response: Response, method: string, url: string): boolean {
+  const { status, headers, redirected } = response;
+  // After some redirects, fetch() sends a GET instead of a POST.
+  if (redirected && method === "POST" && headers.has("etag")) return false;
+  return headers.has("stream-next-offset") || (status === 204 && method !== "GET") ||
+    (!OF_STREAM.test(url) && !/html/.test(typeOf(response)));
+}
+
+/** Returns a message such as `connect ECONNREFUSED 127.0.0.1:4437` in any runtime. */
+function causeOf(reason: unknown): string {
+  const { cause, message } = Object(reason);
+  const why = cause?.message || cause?.code || message || reason;
+  return `${why}`.replace(/^error sending request for url \(.*?\): /, "");
+}
+
+/** How long the response asks to wait before the next attempt. */
+export function retryAfterMs(response: Response | undefined): number {
+  const value = response?.headers.get("retry-after") ?? "";
+  const ms = Number(value) * 1000 || Date.parse(value) - Date.now() || 0;
+  return Math.min(ms, RETRY_AFTER_MS_MAX);
+}
+
+/** Returns the end of the stream, or of the data in the response. */
+export function offsetOf({ headers }: Response): string {
+  return headers.get("stream-next-offset") ?? "";
+}
+
+/** Returns the content type, or an empty string without one. */
+export function typeOf({ headers }: Response): string {
+  return headers.get("content-type") ?? "";
+}
