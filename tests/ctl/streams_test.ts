@@ -186,13 +186,16 @@ Deno.test("cat continues after an incomplete response", async () => {
   await appended("/demo/broken-json", lines, "--lines", "--content-type", JSON_TYPE);
   await appended("/demo/broken-text", lines, "--content-type", "text/plain");
   for (const name of ["/demo/broken-json", "/demo/broken-text"]) {
-    let breaks = 0;
-    await using front = new Front(server().url, async (_, pass) => {
-      const response = await pass();
-      return ++breaks % 2 === 1 ? await brokenOff(response, 777) : response;
+    // The first response for each path breaks off, even if it is an error.
+    const paths: string[] = [];
+    await using front = new Front(server().url, async ({ url }, pass) => {
+      const { pathname } = new URL(url);
+      const isFirst = !paths.includes(pathname);
+      paths.push(pathname);
+      return isFirst ? await brokenOff(await pass(), 777) : await pass();
     });
     assert.equal(await printed(ctl(["cat", name, "--url", front.url])), lines);
-    assert.equal(breaks, 2);
+    assert.ok(paths.filter((path) => path === `/v1/stream${name}`).length > 1, `${paths}`);
   }
 });
 
