@@ -56,7 +56,8 @@ clusterTest(
         const metrics = await json<NodeMetrics>(cluster, from, onNode(to, ADMIN_PATHS.metrics));
         assert.equal(metrics.node_id, to);
         assert.equal(metrics.raft_groups.length, 4);
-        assert.equal((await ask(cluster, from, onNode(to, "/readyz"))).text, "ok\n");
+        const readiness = () => ask(cluster, from, onNode(to, "/readyz"));
+        await eventually(async () => (await readiness()).text === "ok\n", `node ${to} is ready`);
         const samples = await json<object>(cluster, from, onNode(to, ADMIN_PATHS.samples));
         assert.deepEqual(Object.keys(samples), ["every_ms", "samples"]);
       }
