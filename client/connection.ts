@@ -9,6 +9,7 @@ import { baseUrls } from "./address.ts";
 import {
   type Attempt,
   BODY_MS_MAX,
+  discard,
   type Outcome,
   READS,
   resultOf,
@@ -277,7 +278,7 @@ export function connect(
 /** Aborts an unused attempt, even if its response has just arrived. */
 function drop({ control, outcome }: Attempt): void {
   control.abort();
-  outcome.then(({ response }) => response?.body?.cancel()).catch(() => {});
+  outcome.then(({ response }) => discard(response)).catch(() => {});
 }
 
 /** Returns undefined after an error whose status and code match, such as `404 not_found`. */

@@ -17,7 +17,7 @@ import { onAbort } from "./abort.ts";
 import { connect, type ConnectOptions } from "./connection.ts";
 import type { UrsulaError } from "./errors.ts";
 import type { Ursula } from "./mod.ts";
-import { offsetOf } from "./response.ts";
+import { discard, offsetOf } from "./response.ts";
 
 export type { ConnectOptions } from "./connection.ts";
 
@@ -278,11 +278,6 @@ export function createDurableFetch(
     Promise.resolve(storage.setItem(PREFIX + name, JSON.stringify(begun))).catch(() => {});
     return read(name, begun, signal, false);
   };
-}
-
-/** Closes a response that nobody reads. It makes no difference if its connection has broken. */
-function discard({ body }: Response): void {
-  body?.cancel().catch(() => {});
 }
 
 /** The chat of a request to continue it, as the AI SDK or TanStack AI sends it. */

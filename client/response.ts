@@ -185,6 +185,11 @@ function causeOf(reason: unknown): string {
   return `${why}`.replace(/^error sending request for url \(.*?\): /, "");
 }
 
+/** Closes a response that nobody reads. It makes no difference if its connection has broken. */
+export function discard(response: Response | undefined): void {
+  response?.body?.cancel().catch(() => {});
+}
+
 /** How long the response asks to wait before the next attempt. */
 export function retryAfterMs(response: Response | undefined): number {
   const value = response?.headers.get("retry-after") ?? "";
