@@ -195,7 +195,7 @@ Deno.test("cat continues after an incomplete response", async () => {
       return isFirst ? await brokenOff(await pass(), 777) : await pass();
     });
     assert.equal(await printed(ctl(["cat", name, "--url", front.url])), lines);
-    assert.ok(paths.filter((path) => path === `/v1/stream${name}`).length > 1, `${paths}`);
+    assert.equal(paths.filter((path) => path === `/v1/stream${name}`).length, 2, `${paths}`);
   }
 });
 

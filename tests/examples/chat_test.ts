@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { connect } from "node:net";
 import { App, browserTest } from "./app.ts";
+import { send } from "../cluster/send.ts";
 import { eventually } from "../http/expect.ts";
 import { startServer } from "../server.ts";
 
@@ -20,8 +21,7 @@ Deno.test("the model stops if the connection to the chat's backend is reset", as
   await using server = await startServer({ memory: true, args: ["--core-count", "1"] });
   await using app = await App.startPage("docs/answers.md", server.url);
   const chat = `${server.url}/v1/stream/chats/a`;
-  await (await fetch(chat, { method: "PUT", headers: { "content-type": "application/json" } }))
-    .text();
+  await send(chat, "PUT", { headers: { "content-type": "application/json" } });
   const messages = [{ id: "1", role: "user", parts: [{ type: "text", text: "Count" }] }];
   const body = JSON.stringify({ id: "a", messages });
   const { hostname, port } = new URL(app.url);
