@@ -8,6 +8,12 @@ const SLICE_COST = 64;
 const RUNNING_MAX = 256;
 /** After this time, what a share is running no longer holds it up: it may be a slow upload. */
 const RUNNING_MS_MAX = 250;
+/** Most work that the queue pauses for. Large bodies have been handled by then, piece by piece. */
+const COST_MAX = 16 * SLICE_COST;
+/** Most turns that a share misses, however much it has sent or read. */
+const DEBT_MAX = 4_096;
+/** If a slice and its pause take longer, the process was suspended, which isn't overload. */
+const ROUND_MS_MAX = 250;
 
 /** A task that waits. */
 export interface Task {
@@ -21,10 +27,20 @@ export class Share {
   readonly waiting: Task[] = [];
   /** Work that it has done beyond its turns. It misses a turn for each unit. */
   debt = 0;
-  /** Work that has begun and isn't finished, as far as its tasks count that here. */
-  running = 0;
+  /** Work that has begun and isn't finished. Replacing the object forgets that work. */
+  running = { cost: 0 };
   /** When a task last began. */
   beganMs = 0;
+
+  /** Counts work as running, until the returned function is called. */
+  run(cost: number): () => void {
+    const { running } = this;
+    running.cost += cost;
+    return () => {
+      running.cost -= cost;
+      cost = 0;
+    };
+  }
 }
 
 /**
@@ -35,6 +51,8 @@ export class Share {
 export class TaskQueue {
   /** Number of tasks that wait. */
   size = 0;
+  /** A clock for how long tasks wait. It stands still while the process is suspended. */
+  elapsedMs = 0;
   readonly #clock: Clock;
   readonly #common = new Share();
   /** Shares with tasks, in the order of their turns. */
@@ -59,10 +77,10 @@ export class TaskQueue {
     if (!this.#isBusy) void this.#run();
   }
 
-  /** Counts work that was unknown when its task began, such as a long response. */
+  /** Counts work of a share. Call this for what was unknown at first, such as a long response. */
   charge(share: Share, cost: number): void {
-    share.debt += cost;
-    this.#cost += cost;
+    share.debt = Math.min(share.debt + cost, DEBT_MAX);
+    this.#cost = Math.min(this.#cost + cost, COST_MAX);
   }
 
   async #run(): Promise<void> {
@@ -83,6 +101,7 @@ export class TaskQueue {
       // If nothing could begin, all shares wait for work that is running.
       await pause(this.#clock, hasBegun ? 0 : 1);
       this.#cost = Math.max(0, this.#cost - SLICE_COST);
+      this.elapsedMs += Math.min(this.#clock.monotonicMs() - sinceMs, ROUND_MS_MAX);
     }
     this.#isBusy = false;
   }
@@ -96,14 +115,17 @@ export class TaskQueue {
       this.#shares.delete(share);
       // Nobody gains anything if the only share misses turns.
       if (this.#shares.size === 0) share.debt = 0;
-      const isHeld = share.running >= runningMax && nowMs - share.beganMs < RUNNING_MS_MAX;
+      if (nowMs - share.beganMs >= RUNNING_MS_MAX) share.running = { cost: 0 };
+      const isHeld = share.running.cost >= runningMax;
       const task = isHeld || share.debt >= 1 ? undefined : share.waiting.shift();
       if (share.waiting.length > 0) this.#shares.add(share);
       if (task !== undefined) {
         this.size--;
         share.beganMs = nowMs;
-        share.debt += Math.max(0, task.cost - 1);
-        this.#cost += task.cost;
+        const { cost } = task;
+        this.charge(share, cost);
+        // This turn pays for one unit.
+        share.debt -= Math.min(cost, 1);
         return task;
       }
       skipped = isHeld ? skipped + 1 : 0;

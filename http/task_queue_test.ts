@@ -36,9 +36,31 @@ Deno.test("TaskQueue gives each share the same work, however large its tasks are
 Deno.test("TaskQueue holds a share back while much of its work runs, but not for long", async () => {
   const clock = new SimClock();
   const queue = new TaskQueue(clock);
-  const slow = Object.assign(new Share(), { running: 1_000, beganMs: clock.monotonicMs() });
+  const slow = Object.assign(new Share(), { beganMs: clock.monotonicMs() });
+  slow.run(1_000);
   const tookMs = (share: Share) => queue.next(share).then(() => clock.monotonicMs() - startMs);
   const startMs = clock.monotonicMs();
   const [held, other] = await clock.until(Promise.all([tookMs(slow), tookMs(new Share())]));
   assert.ok(other < 10 && held >= 250 && held < 300, `${other} and ${held} ms`);
+});
+
+Deno.test("TaskQueue doesn't stand still for work that was done long ago", async () => {
+  const clock = new SimClock();
+  const queue = new TaskQueue(clock);
+  const [reader, other] = [new Share(), new Share()];
+  // A download of 32 GiB, during which nothing had to wait.
+  for (let n = 0; n < 1_000; n++) queue.charge(reader, 1_000);
+  let pauses = 0;
+  const setTimer = clock.setTimer.bind(clock);
+  clock.setTimer = (ms, callback) => {
+    pauses++;
+    return setTimer(ms, callback);
+  };
+  await clock.until(queue.next(other));
+  assert.ok(pauses <= 20, `${pauses} pauses`);
+
+  let before = 0;
+  for (let n = 0; n < 10_000; n++) queue.add(other, { cost: 1, begin: () => before++ });
+  const missed = await clock.until(queue.next(reader).then(() => before));
+  assert.ok(missed >= 1_000 && missed <= 5_000, `${missed} tasks came first`);
 });

@@ -1,4 +1,3 @@
-import type { Clock } from "../../io/mod.ts";
 import { Share, type TaskQueue } from "../task_queue.ts";
 
 /** Bytes of a request, and of a response, that are as much work as a small request. */
@@ -21,11 +20,12 @@ const SHARES_MAX = 16_384;
 
 /** The requests of one user, or of one token or none at one address. */
 export class SenderShare extends Share {
-  /** When its recent work no longer counts. */
+  /** When its recent work no longer counts, and neither does its debt. */
   busyUntilMs = -Infinity;
 
   /** Counts work. Returns whether it was little enough that it doesn't have to wait. */
   use(cost: number, nowMs: number): boolean {
+    if (this.busyUntilMs <= nowMs && this.waiting.length === 0) this.debt = 0;
     const isLight = this.busyUntilMs - nowMs < FREE_COST / FREE_PER_MS;
     const untilMs = Math.max(this.busyUntilMs, nowMs) + cost / FREE_PER_MS;
     this.busyUntilMs = Math.min(untilMs, nowMs + HEAVY_MS_MAX);
@@ -39,15 +39,13 @@ export class SenderShare extends Share {
  * alone never waits.
  */
 export class Fairness {
-  readonly #clock: Clock;
   readonly #queue: TaskQueue;
   #shares = new Map<string, SenderShare>();
   #older = new Map<string, SenderShare>();
   #last: SenderShare | undefined;
   #contestedUntilMs = -Infinity;
 
-  constructor(clock: Clock, queue: TaskQueue) {
-    this.#clock = clock;
+  constructor(queue: TaskQueue) {
     this.#queue = queue;
   }
 
@@ -72,11 +70,12 @@ export class Fairness {
   }
 
   /** Calls `goOn` when it is the turn of a request, or with false if it can't wait for that. */
-  wait(share: Share, cost: number, nowMs: number, goOn: (isInTime: boolean) => void): void {
+  wait(share: Share, cost: number, goOn: (isInTime: boolean) => void): void {
     if (share.waiting.length >= WAITING_MAX || this.#queue.size >= ALL_WAITING_MAX) {
       return goOn(false);
     }
-    const isLate = () => this.#clock.monotonicMs() - nowMs > WAIT_MS_MAX;
+    const untilMs = this.#queue.elapsedMs + WAIT_MS_MAX;
+    const isLate = () => this.#queue.elapsedMs > untilMs;
     this.#queue.add(share, {
       get cost() {
         return isLate() ? 1 : cost;

@@ -86,7 +86,7 @@ export class Limiter {
     const sizes = new BucketSizes(clock, options.listings);
     this.#counters = { clock, senders, reports, sizes, queue };
     this.addresses = new Addresses(options.trustedProxies);
-    this.#fairness = new Fairness(clock, queue);
+    this.#fairness = new Fairness(queue);
   }
 
   /** Whether several senders compete, so that it matters whose writes are refused. */
@@ -126,7 +126,7 @@ export class Limiter {
       return this.#reserve(exchange, usage, purpose, bytes, goOn);
     }
     // Refusals wait, too. Otherwise, a client that tries again at once would keep the shard busy.
-    this.#fairness.wait(share, cost, nowMs, (isInTime) => {
+    this.#fairness.wait(share, cost, (isInTime) => {
       if (refusal !== undefined) return exchange.answer(refusal);
       if (!isInTime) return exchange.answer(this.#refuse(sender, "fair_share"));
       usage.begin(isLive(exchange) ? 0 : cost);

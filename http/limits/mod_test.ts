@@ -186,6 +186,45 @@ Deno.test("under overload, the sender with the most requests waits, unless it is
   assert.ok(before <= 300, `${before} requests came first`);
 });
 
+/** An overloaded node on which the sender `heavy` has to wait for its turns. */
+async function contested() {
+  const node = await given({});
+  Object.defineProperty(node.runtime.admission, "isBusy", { get: () => true, set() {} });
+  await node.ask("polite", "GET", S);
+  /** Sends requests at once, and returns their different statuses. */
+  const burst = async (count: number) => {
+    const all = Array.from({ length: count }, () => node.begin("heavy", "HEAD", S));
+    return [...new Set((await Promise.all(all)).map(({ status }) => status))];
+  };
+  await node.clock.until(burst(200));
+  return { ...node, burst };
+}
+
+Deno.test("a slow upload doesn't hold up the other requests of its sender for long", async () => {
+  await using node = await contested();
+  const { readable, writable } = new TransformStream();
+  const upload = node.begin("heavy", "POST", S, readable, { "content-length": `${8 << 20}` });
+  assert.deepEqual(await node.clock.until(node.burst(100)), [200]);
+  await writable.abort();
+  await node.clock.until(upload);
+});
+
+Deno.test("requests that wait for their turn aren't refused because the process was suspended", async () => {
+  await using node = await contested();
+  const statuses = node.burst(1_000);
+  const monotonicMs = node.clock.monotonicMs.bind(node.clock);
+  node.clock.setTimer(0, () => node.clock.monotonicMs = () => monotonicMs() + 1_500);
+  assert.deepEqual(await node.clock.until(statuses), [200]);
+});
+
+Deno.test("requests are refused if their sender's queue stays too long", async () => {
+  await using node = await contested();
+  const setTimer = node.clock.setTimer.bind(node.clock);
+  // Each turn of the event loop takes 50 ms.
+  node.clock.setTimer = (ms, callback) => setTimer(Math.max(ms, 50), callback);
+  assert.deepEqual(await node.clock.until(node.burst(4_000)), [200, 503]);
+});
+
 Deno.test("operators see who uses the most, and who was refused", async () => {
   await using node = await given({ limits: { requests: perSecond(10) } });
   await node.ask("reader", "GET", `${S}?offset=now&live=sse`);

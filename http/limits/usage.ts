@@ -27,8 +27,8 @@ export class Usage {
   readonly #counters: Counters;
   /** For a live read: how many of the request and its reader still go on. */
   #holders = 0;
-  /** For a request that has waited for its turn: its work. */
-  #running: number | undefined;
+  /** For a request that has waited for its turn: tells its share that its work is done. */
+  #finish: (() => void) | undefined;
 
   constructor(counters: Counters, sender: Sender, share: SenderShare | undefined) {
     this.#counters = counters;
@@ -67,14 +67,12 @@ export class Usage {
 
   /** The request begins after it has waited for its turn. @param cost 0 if it may take long */
   begin(cost: number): void {
-    this.#running = cost;
-    if (this.share !== undefined) this.share.running += cost;
+    this.#finish = this.share?.run(cost);
   }
 
   /** The request has its response, with a body of this length. */
   answered(bytes: number, nowMs: number): void {
-    if (this.share !== undefined) this.share.running -= this.#running ?? 0;
-    this.#running &&= 0;
+    this.#finish?.();
     if (bytes > 0) this.#addLate(bytes, bytes / SENT_BYTES_PER_COST, nowMs);
     this.release();
   }
@@ -93,6 +91,6 @@ export class Usage {
     this.addBytes(bytes, nowMs);
     if (this.share === undefined) return;
     this.share.use(cost, nowMs);
-    if (this.#running !== undefined) this.#counters.queue.charge(this.share, cost);
+    if (this.#finish !== undefined) this.#counters.queue.charge(this.share, cost);
   }
 }
