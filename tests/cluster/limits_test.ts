@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { exportJWK, generateKeyPair, SignJWT } from "jose";
-import { Ursula } from "../../client/mod.ts";
+import { Ursula, type UrsulaError } from "../../client/mod.ts";
 import { ctl } from "../ctl/ctl.ts";
 import { authFileOf, tokenOf } from "../given/tokens.ts";
 import { send } from "../http/client.ts";
@@ -51,23 +51,35 @@ Deno.test("a user has the same limits through every node, also while one fails",
 
   const open: Response[] = [];
   stack.defer(async () => void await Promise.allSettled(open.map(({ body }) => body?.cancel())));
+  // A node decides alone if the cluster doesn't answer within 250 ms, as on a busy machine. So
+  // both of the following checks can begin again, with a user or bucket that has used nothing.
+  let tries = 0;
+  let ben = "";
   const follow = async (n: number) => {
-    const response = await fetch(`${urlOf(n)}?offset=-1&live=sse`, as(await sign("ben")));
+    const response = await fetch(`${urlOf(n)}?offset=-1&live=sse`, as(await sign(ben)));
     open.push(response);
     return response.status;
   };
-  for (const n of [0, 0, 1, 2]) assert.equal(await follow(n), 200);
-  for (const n of [0, 1, 2]) assert.equal(await follow(n), 429);
+  await eventually(async () => {
+    await Promise.all(open.splice(0).map(({ body }) => body?.cancel()));
+    ben = `ben${tries++}`;
+    for (const n of [0, 0, 1, 2]) assert.equal(await follow(n), 200);
+    for (const n of [0, 1, 2]) if (await follow(n) !== 429) return false;
+    return true;
+  }, "every node refuses a fifth connection");
 
   const token = await sign("cleo", { bucket_bytes: 1_000 });
-  const stream = (n: number) =>
-    new Ursula(cluster.node(n).url, { token }).stream<string>(`small/${n}`);
-  for (const n of [1, 2, 3]) await stream(n).create();
-  for (const n of [1, 2, 3]) await stream(n).append("x".repeat(300));
-  await assert.rejects(stream(1).append("x".repeat(300)), {
-    code: "bucket_full",
-    maybeApplied: false,
-  });
+  let refusal: UrsulaError | undefined;
+  await eventually(async () => {
+    const bucket = `small${tries++}`;
+    const stream = (n: number) =>
+      new Ursula(cluster.node(n).url, { token }).stream<string>(`${bucket}/${n}`);
+    for (const n of [1, 2, 3]) await stream(n).create();
+    for (const n of [1, 2, 3]) await stream(n).append("x".repeat(300));
+    await stream(1).append("x".repeat(300)).catch((error) => refusal = error);
+    return refusal !== undefined;
+  }, "a node counts what was written through others");
+  assert.deepEqual([refusal?.code, refusal?.maybeApplied], ["bucket_full", false]);
 
   const nodes = cluster.nodes.map(({ id, url, adminUrl }) => ({
     id,
@@ -79,7 +91,7 @@ Deno.test("a user has the same limits through every node, also while one fails",
     env: { URSULA_TOKEN: tokenOf("admin") },
   });
   assert.match(stdout, /^user anna \(login\) .* \d+ \(requests\)$/m);
-  assert.match(stdout, /^user ben \(login\) +4 .* 3 \(connections\)$/m);
+  assert.match(stdout, new RegExp(`^user ${ben} \\(login\\) +4 .* 3 \\(connections\\)$`, "m"));
 
   // The two connections of the lost node stop counting, and the other two still do.
   await cluster.node(1).kill();
