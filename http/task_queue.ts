@@ -32,6 +32,11 @@ export class Share {
   /** When a task last began. */
   beganMs = 0;
 
+  /** Counts work against its own turns. Other shares don't have to wait for it. */
+  owe(cost: number): void {
+    this.debt = Math.min(this.debt + cost, DEBT_MAX);
+  }
+
   /** Counts work as running, until the returned function is called. */
   run(cost: number): () => void {
     const { running } = this;
@@ -77,9 +82,9 @@ export class TaskQueue {
     if (!this.#isBusy) void this.#run();
   }
 
-  /** Counts work of a share. Call this for what was unknown at first, such as a long response. */
+  /** Counts work that comes all at once, such as a long response. The whole queue pauses for it. */
   charge(share: Share, cost: number): void {
-    share.debt = Math.min(share.debt + cost, DEBT_MAX);
+    share.owe(cost);
     this.#cost = Math.min(this.#cost + cost, COST_MAX);
   }
 

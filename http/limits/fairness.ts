@@ -10,8 +10,8 @@ const FREE_PER_MS = 0.2;
 const HEAVY_MS_MAX = 1_000;
 /** How long a sender counts as present after a request. Some only send one every few seconds. */
 const PRESENT_MS = 10_000;
-/** A request that has waited longer for its turn is refused. */
-const WAIT_MS_MAX = 1_000;
+/** A request that has waited longer for its turn is refused. An ordinary burst must fit in. */
+const WAIT_MS_MAX = 5_000;
 /** Most requests that wait: of one sender, and of all. */
 const WAITING_MAX = 4_096;
 const ALL_WAITING_MAX = 16_384;

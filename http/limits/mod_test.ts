@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { pause } from "../../io/mod.ts";
 import { type GivenPlane, givenPlane } from "../../tests/given/plane.ts";
 import { authFileOf, bearer } from "../../tests/given/tokens.ts";
 import type { HttpSettings } from "../context.ts";
@@ -213,16 +214,34 @@ Deno.test("requests that wait for their turn aren't refused because the process 
   await using node = await contested();
   const statuses = node.burst(1_000);
   const monotonicMs = node.clock.monotonicMs.bind(node.clock);
-  node.clock.setTimer(0, () => node.clock.monotonicMs = () => monotonicMs() + 1_500);
+  node.clock.setTimer(0, () => node.clock.monotonicMs = () => monotonicMs() + 20_000);
   assert.deepEqual(await node.clock.until(statuses), [200]);
 });
 
-Deno.test("requests are refused if their sender's queue stays too long", async () => {
+Deno.test("a burst waits on a slow node, and is only refused after several seconds", async () => {
   await using node = await contested();
   const setTimer = node.clock.setTimer.bind(node.clock);
-  // Each turn of the event loop takes 50 ms.
-  node.clock.setTimer = (ms, callback) => setTimer(Math.max(ms, 50), callback);
-  assert.deepEqual(await node.clock.until(node.burst(4_000)), [200, 503]);
+  // Each turn of the event loop takes 200 ms.
+  node.clock.setTimer = (ms, callback) => setTimer(Math.max(ms, 200), callback);
+  assert.deepEqual(await node.clock.until(node.burst(1_000)), [200]);
+  assert.deepEqual(await node.clock.until(node.burst(3_000)), [200, 503]);
+});
+
+Deno.test("an upload without a length doesn't stop the queue while it arrives", async () => {
+  await using node = await contested();
+  let isOver = false;
+  const body = new ReadableStream({
+    async pull(controller) {
+      await pause(node.clock, 0);
+      if (isOver) controller.close();
+      else controller.enqueue(new Uint8Array(1 << 20));
+    },
+  });
+  const upload = node.begin("heavy", "POST", S, body);
+  const others = Array.from({ length: 200 }, () => node.begin("other", "HEAD", S));
+  await node.clock.until(Promise.all(others));
+  isOver = true;
+  assert.equal((await node.clock.until(upload)).status, 204, "it has ended below the maximum size");
 });
 
 Deno.test("operators see who uses the most, and who was refused", async () => {

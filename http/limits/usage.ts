@@ -56,7 +56,8 @@ export class Usage {
   /** Counts a part of a body whose length wasn't announced. */
   addUnannounced(bytes: number, isReceived: boolean): void {
     const cost = bytes / (isReceived ? BYTES_PER_COST : SENT_BYTES_PER_COST);
-    this.#addLate(bytes, cost, this.#counters.clock.monotonicMs());
+    // Parts come in many turns of the event loop anyway, so the queue doesn't pause for them.
+    this.#addLate(bytes, cost, this.#counters.clock.monotonicMs())?.owe(cost);
     if (isReceived && this.bucket !== undefined) this.#counters.sizes.add(this.bucket, bytes);
   }
 
@@ -73,7 +74,9 @@ export class Usage {
   /** The request has its response, with a body of this length. */
   answered(bytes: number, nowMs: number): void {
     this.#finish?.();
-    if (bytes > 0) this.#addLate(bytes, bytes / SENT_BYTES_PER_COST, nowMs);
+    const cost = bytes / SENT_BYTES_PER_COST;
+    const share = bytes > 0 ? this.#addLate(bytes, cost, nowMs) : undefined;
+    if (share !== undefined) this.#counters.queue.charge(share, cost);
     this.release();
   }
 
@@ -86,11 +89,10 @@ export class Usage {
     if (this.#holders > 0 && --this.#holders === 0) this.#counters.reports.leave(this.sender);
   }
 
-  /** Counts bytes that weren't known when the request began. */
-  #addLate(bytes: number, cost: number, nowMs: number): void {
+  /** Counts bytes that weren't known when the request began. Returns its share if it has waited. */
+  #addLate(bytes: number, cost: number, nowMs: number): SenderShare | undefined {
     this.addBytes(bytes, nowMs);
-    if (this.share === undefined) return;
-    this.share.use(cost, nowMs);
-    if (this.#finish !== undefined) this.#counters.queue.charge(this.share, cost);
+    this.share?.use(cost, nowMs);
+    return this.#finish && this.share;
   }
 }
