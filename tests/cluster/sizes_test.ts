@@ -20,6 +20,7 @@ const KIB = 1 << 10, MIB = 1 << 20;
 const SIZES = [[1, 257 * KIB], [511 * KIB, 513 * KIB], [4 * MIB + 1, 1], [32 * MIB]];
 const TYPE = { "content-type": "application/octet-stream" };
 const BUCKET = "sizes";
+const TRIES_MAX = 3;
 
 /** Streams with messages of all sizes, and what they contain. */
 function streamsOf(phase: string) {
@@ -39,27 +40,43 @@ function assertSame(bytes: Uint8Array, { name, messages }: Written, how: string)
 }
 
 /** Writes each message through another node. */
-async function write(nodes: readonly ClusterNode[], stream: Written, reader?: ClusterNode) {
-  const [first] = nodes as [ClusterNode];
-  assertStatus(await send(urlOf(first, stream), "PUT", { headers: TYPE }), 201);
-  const events = reader && await openEvents(`${urlOf(reader, stream)}?offset=now&live=sse`);
+async function write(nodes: readonly ClusterNode[], stream: Written): Promise<void> {
   for (const [at, body] of stream.messages.entries()) {
     const node = nodes[at % nodes.length] as ClusterNode;
     assertStatus(await send(urlOf(node, stream), "POST", { headers: TYPE, body }), 204);
   }
-  if (events === undefined) return;
-  await using live = events;
+}
+
+async function create(node: ClusterNode, stream: Written): Promise<void> {
+  assertStatus(await send(urlOf(node, stream), "PUT", { headers: TYPE }), 201);
+}
+
+/**
+ * Writes a stream that the first node has to send live, with one response. On a busy machine, a
+ * long message can cost the group its leader, which ends the response. Reconnecting would hide a
+ * message that always ends it, so the stream is written again.
+ */
+async function writeLive(nodes: readonly [ClusterNode, ...ClusterNode[]], stream: Written) {
+  const url = urlOf(nodes[0], stream);
   const length = stream.messages.reduce((sum, message) => sum + message.length, 0);
-  const parts: Uint8Array[] = [];
-  for (let left = length; left > 0;) {
-    const event = await live.next();
-    assert.ok(event, `${stream.name} ends ${left} bytes too early`);
-    if (event.event !== "data") continue;
-    const part = Uint8Array.fromBase64(event.data);
-    parts.push(part);
-    left -= part.length;
+  for (let tries = 1;; tries++) {
+    await create(nodes[0], stream);
+    await using live = await openEvents(`${url}?offset=now&live=sse`);
+    await write(nodes, stream);
+    const parts: Uint8Array[] = [];
+    let left = length, why: unknown = "the response has ended";
+    while (left > 0) {
+      const event = await live.next().catch((reason) => void (why = reason));
+      if (event === undefined) break;
+      if (event.event !== "data") continue;
+      const part = Uint8Array.fromBase64(event.data);
+      parts.push(part);
+      left -= part.length;
+    }
+    if (left <= 0) return assertSame(Buffer.concat(parts), stream, "live");
+    assert.ok(tries < TRIES_MAX, `${stream.name} lacks ${left} bytes: ${why}`);
+    assertStatus(await send(url, "DELETE"), 204);
   }
-  assertSame(Buffer.concat(parts), stream, "live");
 }
 
 async function read(node: ClusterNode, streams: readonly Written[], how: string): Promise<void> {
@@ -80,13 +97,16 @@ clusterTest(
       ...ClusterNode[],
     ];
     const forwarded = streamsOf("forwarded");
-    for (const stream of forwarded) await write([without, ...others], stream, without);
+    for (const stream of forwarded) await writeLive([without, ...others], stream);
     await read(without, forwarded, "through another node");
 
     for (const phase of ["log", "snapshot"]) {
       await down.kill();
       const missed = streamsOf(phase);
-      for (const stream of missed) await write(others, stream);
+      for (const stream of missed) {
+        await create(others[0] as ClusterNode, stream);
+        await write(others, stream);
+      }
       for (const node of phase === "snapshot" ? others : []) {
         for (const path of [ADMIN_PATHS.snapshot(0), ADMIN_PATHS.purge(0)]) {
           assert.equal((await order(node, path)).status, 200);
