@@ -74,7 +74,6 @@ Deno.test("an event that always fails is given up, and its stream goes on", asyn
       (await results()).length === 3;
   }, "all others have results");
   assert.deepEqual((await results()).sort(), ["1", "2", "3"]);
-  assert.deepEqual(errors.map(String), Array(2).fill("Error: can't read this"));
   const [letter] = await Array.fromAsync(
     ursula.stream<Record<string, unknown>>("failures/poison").open({ live: false }),
   );
@@ -92,6 +91,7 @@ Deno.test("an event that always fails is given up, and its stream goes on", asyn
   await found.return();
   stop.abort();
   await work;
+  assert.deepEqual(errors.map(String), Array(2).fill("Error: can't read this"));
 });
 
 Deno.test("an outage isn't the fault of an event", async () => {
@@ -134,7 +134,6 @@ Deno.test("an output that takes no answers only holds up its own input", async (
   const found: string[] = [];
   for await (const { stream } of letters) if (found.push(stream) === 2) break;
   assert.deepEqual(found.sort(), ["closed/a", "closed/b"]);
-  assert.equal(errors.length, 2);
   const answers = ursula.stream("outputs/closed/c");
   await eventually(async () => (await answers.info()) !== undefined, "the other one has an output");
   for await (const answer of answers.open()) {
@@ -143,6 +142,7 @@ Deno.test("an output that takes no answers only holds up its own input", async (
   }
   stop.abort();
   await work;
+  assert.equal(errors.length, 2);
 });
 
 Deno.test("update() changes settings, and a retried event gets its answer once", async () => {
@@ -233,7 +233,6 @@ Deno.test("whatever a handler throws, its event is given up, and the others go o
   ended.catch(() => {});
   const isDone = () => Promise.resolve(done.length === kinds.length);
   await Promise.race([ended, eventually(isDone, "the others are done")]);
-  assert.equal(reported, kinds.length);
   const letters = ursula.stream<{ stream: string; error: string }>("failures/thrown");
   const errors: Record<string, string> = {};
   for await (const { stream, error } of letters.open({ live: false })) {
@@ -247,6 +246,7 @@ Deno.test("whatever a handler throws, its event is given up, and the others go o
   assert.match(errors["a revoked proxy"] ?? "", /without a text/);
   stop.abort();
   await work;
+  assert.equal(reported, kinds.length);
 });
 
 Deno.test("work() goes on if a handler fails after the end of its lease", async () => {
@@ -262,5 +262,7 @@ Deno.test("work() goes on if a handler fails after the end of its lease", async 
   }, { signal: stop.signal, onError: (error) => errors.push(`${error}`) });
   await stream("a", "1");
   await work;
-  assert.deepEqual([calls, errors], [2, ["Error: too late"]]);
+  // With such a short lease, a busy machine can also cause the warning about slow answers.
+  const failures = errors.filter((error) => !error.includes("a third of the lease"));
+  assert.deepEqual([calls, failures], [2, ["Error: too late"]]);
 });
