@@ -45,7 +45,7 @@ class Subscription {
       type: "pull-wake",
       streams: this.sources.map((path) => path.slice(ROOT.length)),
       wake_stream: this.wakes.slice(ROOT.length),
-      lease_ttl_ms: 1_000,
+      lease_ttl_ms: 60_000,
       ...more,
     };
     assertStatus(await api.put(this.path, JSON_TYPE, JSON.stringify(body)), 201);
@@ -191,7 +191,7 @@ Deno.test("an event that fails too often is given up, and can be retried", async
 Deno.test("a stream of a worker that has died goes to another one", async () => {
   const subscription = new Subscription(1);
   const [source = ""] = subscription.sources;
-  await subscription.create({ concurrency: 1 });
+  await subscription.create({ concurrency: 1, lease_ttl_ms: 1_000 });
   await api.put(source, JSON_TYPE, '{"n":1}');
   const dead = await subscription.claimed();
   let claim: Claim | string = "";
@@ -228,7 +228,7 @@ Deno.test("settings change without losing events", async () => {
     return api.put(subscription.path, JSON_TYPE, body);
   };
   assertStatus(await put(2_000), 200);
-  assertStatus(await put(1_000), 409);
+  assertStatus(await put(60_000), 409);
 });
 
 for (const concurrency of [undefined, 3]) {
