@@ -8,6 +8,8 @@ import type { ClusterNode } from "./cluster_node.ts";
 const GROUPS = 8;
 /** Connections end after two seconds without data. The rest is for busy machines. */
 const NOTICED_MS_MAX = 15_000;
+/** Time for a process to start, on a busy machine. */
+const LISTENING_MS_MAX = 60_000;
 
 clusterTest(
   "only an isolated node isn't ready",
@@ -68,7 +70,7 @@ clusterTest(
     const alone = await until(first, ({ status }) => status === 503);
     assert.match(alone.text, /not_ready.*cannot reach a majority of the voters/);
     await assertHealthy(first);
-    await Promise.all([second.launch(), third.launch()]);
+    await Promise.all([second.start(), third.start()]);
     for (const node of cluster.nodes) await until(node, ({ status }) => status === 200);
 
     await readyMeanwhile([first, third], async () => {
@@ -169,9 +171,10 @@ async function until(
   node: ClusterNode,
   holds: (readiness: Readiness) => boolean,
 ): Promise<Readiness> {
+  const isListening = () => readiness(node).then(() => true, () => false);
+  await eventually(isListening, `node ${node.id} listens`, LISTENING_MS_MAX);
   const deadline = performance.now() + NOTICED_MS_MAX;
   for (;;) {
-    // The node may not listen yet.
     const found = await readiness(node).catch((reason) => ({ status: 0, text: String(reason) }));
     if (holds(found)) return found;
     if (performance.now() > deadline) throw new Error(`node ${node.id}: ${JSON.stringify(found)}`);

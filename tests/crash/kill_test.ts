@@ -87,7 +87,8 @@ Deno.test("a server that is killed during its start loses nothing", async () => 
   );
   const stop = new AbortController();
   const running = writers.map((writer) => writer.run(stop.signal));
-  await pause(800);
+  await begun(writers);
+  await pause(500);
   await server.kill();
   stop.abort();
   await Promise.all(running);

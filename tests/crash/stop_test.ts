@@ -9,6 +9,7 @@ import { assertError } from "../http/expect.ts";
 import { type RawAnswer, RawConnection } from "../http/raw.ts";
 import { EventReader } from "../http/sse.ts";
 import { runProgram, startServer } from "../server.ts";
+import { begun } from "./content.ts";
 import { pause } from "./random.ts";
 import { Writer } from "./writer.ts";
 
@@ -97,6 +98,7 @@ Deno.test("SIGTERM under load loses no acknowledged data, and exits with 0", asy
   );
   const stop = new AbortController();
   const running = Promise.all(writers.map((writer) => writer.run(stop.signal)));
+  await begun(writers);
   for (let round = 0; round < 3; round++) {
     await pause(500);
     const exit = await server.stop();
@@ -130,8 +132,8 @@ Deno.test("SIGTERM doesn't wait for a client that sends its body slowly", async 
 Deno.test("SIGTERM doesn't wait for connections without a request", async () => {
   await using server = await startServer({ memory: true });
   using _unused = await RawConnection.open(server.address);
-  using begun = await RawConnection.open(server.address);
-  await begun.write("GET /healthz HTTP/1.1\r\n");
+  using partial = await RawConnection.open(server.address);
+  await partial.write("GET /healthz HTTP/1.1\r\n");
   await pause(100);
   const began = performance.now();
   assert.equal((await server.stop()).code, 0);

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { withCluster } from "../cluster/cluster_case.ts";
 import { Load } from "../cluster/load.ts";
+import { begun } from "../crash/content.ts";
 import { Writer } from "../crash/writer.ts";
 import { send } from "../http/client.ts";
 import { pause } from "../http/expect.ts";
@@ -27,6 +28,7 @@ Deno.test("a server that changes between Deno and Node keeps all acknowledged ap
     ON_DENO,
     "kill",
   ]] as const;
+  await begun(writers);
   for (const [command, end] of moves) {
     await pause(WRITE_MS);
     await server[end]();
