@@ -188,7 +188,11 @@ async function replaceIn(
   id: number,
   timeoutMs: number,
 ): Promise<void> {
-  const view = await cluster.recentView();
+  const recent = await cluster.recentView();
+  const view = leaderOf(recent, group) === undefined ? await cluster.ledView() : recent;
+  // Only the leader says who else votes. Without that, the new node would become the only voter.
+  const voters = leaderOf(view, group)?.group.voters;
+  if (voters === undefined) throw new Aborted(whyUnled(view, group));
   const stage = stageOf(view, group, id);
   if (stage === "done") return;
   if (stage === "out") {
@@ -198,7 +202,6 @@ async function replaceIn(
     if (problem !== undefined) throw new Aborted(problem);
     await cluster.atLeader(group, (leader) => leader.addLearner(group, id));
   }
-  const voters = leaderOf(view, group)?.group.voters ?? [];
   const others = voters.filter((voter) => voter !== id);
   await changeVoters(cluster, group, [...others, id].sort((one, other) => one - other), timeoutMs);
 }
