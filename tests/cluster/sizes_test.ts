@@ -7,6 +7,7 @@ import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { ADMIN_PATHS } from "../../protocol/mod.ts";
 import { patterned } from "../cold/expectations.ts";
+import { broken } from "../crash/writer.ts";
 import { assertStatus, eventually } from "../http/expect.ts";
 import { clusterTest } from "./cluster_case.ts";
 import type { ClusterNode } from "./cluster_node.ts";
@@ -64,9 +65,10 @@ async function writeLive(nodes: readonly [ClusterNode, ...ClusterNode[]], stream
     await using live = await openEvents(`${url}?offset=now&live=sse`);
     await write(nodes, stream);
     const parts: Uint8Array[] = [];
-    let left = length, why: unknown = "the response has ended";
+    let left = length;
     while (left > 0) {
-      const event = await live.next().catch((reason) => void (why = reason));
+      // The server cuts the connection if it has to end the response within an event.
+      const event = await live.next().catch((reason) => void assert.ok(broken(reason), reason));
       if (event === undefined) break;
       if (event.event !== "data") continue;
       const part = Uint8Array.fromBase64(event.data);
@@ -74,7 +76,7 @@ async function writeLive(nodes: readonly [ClusterNode, ...ClusterNode[]], stream
       left -= part.length;
     }
     if (left <= 0) return assertSame(Buffer.concat(parts), stream, "live");
-    assert.ok(tries < TRIES_MAX, `${stream.name} lacks ${left} bytes: ${why}`);
+    assert.ok(tries < TRIES_MAX, `${stream.name} ends ${left} bytes too early`);
     assertStatus(await send(url, "DELETE"), 204);
   }
 }
