@@ -66,6 +66,8 @@ export async function resultOf(
   const isCut = answer?.ok && !!headers?.["producer-id"] && !offsetOf(answer);
   if (answer?.ok && !isCut && isFromServer(answer, method, url)) {
     try {
+      // An abort just after the arrival has no event any more.
+      signal?.throwIfAborted();
       if (isSlow || streams) answer = watched(answer, control, signal);
       if (streams || !answer.body) return answer;
       const whole = answer.arrayBuffer();
@@ -84,8 +86,8 @@ export async function resultOf(
   let error;
   // Without a response, the attempt continues.
   if (answer) {
-    const text = await within(BODY_MS_MAX, [answer.text().catch(() => {})], signal);
-    control.abort();
+    const text = await within(BODY_MS_MAX, [answer.text().catch(() => {})], signal)
+      .finally(() => control.abort());
     // An empty error may have ended within its headers, unless it comes twice.
     const isEmpty = text === "" && status >= 400 && status !== lastStatus && method !== "HEAD";
     if (text === undefined || isEmpty) reason = new TypeError(BROKEN);
