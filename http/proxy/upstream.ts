@@ -46,9 +46,11 @@ export class Upstream {
 
   /** @param signal ends the request until there is a response @throws WebhookError */
   async send(url: URL, request: OutgoingRequest, signal: AbortSignal): Promise<UpstreamResponse> {
+    const disconnected = () => new WebhookError("aborted", "the client has disconnected");
+    if (signal.aborted) throw disconnected();
     const sockets = new Sockets();
     const { promise: end, reject } = Promise.withResolvers<never>();
-    const abort = () => reject(new WebhookError("aborted", "the client has disconnected"));
+    const abort = () => reject(disconnected());
     signal.addEventListener("abort", abort);
     const timer = this.#clock.setTimer(HEADERS_MS_MAX, () => {
       reject(new WebhookError("timeout", `no response within ${HEADERS_MS_MAX / 1000} s`));

@@ -28,6 +28,14 @@ Deno.test("Upstream only connects to private addresses that the operator allows"
   }
 });
 
+Deno.test("Upstream sends nothing for a client that has already disconnected", async () => {
+  await using server = await givenUpstream();
+  const sent = upstreamOf([], true).send(new URL(server.url), REQUEST, AbortSignal.abort());
+  void server.next().then(({ response }) => response.end());
+  await assert.rejects(sent, /the client has disconnected/);
+  assert.equal(server.count, 0);
+});
+
 Deno.test("Upstream decodes responses that are compressed although nobody asked for it", async () => {
   await using server = await givenUpstream();
   const rows = [["gzip", gzipSync("tea")], ["br", brotliCompressSync("tea")]] as const;
