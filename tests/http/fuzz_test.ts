@@ -23,7 +23,10 @@ const ANSWER_MS_MAX = 10_000;
 /** Number of requests at the same time, each with its own connection, to test races. */
 const AT_ONCE_MAX = 8;
 
-/** An endless body must be rejected before this size: the limit of 32 MiB and all buffers. */
+/**
+ * An endless body pauses at this size, three times the limit, so the server can't wait for more. How
+ * much was sent by the time of the response means nothing, since the rest is discarded at full speed.
+ */
 const ENDLESS_BYTES_MAX = 96 * 1024 * 1024;
 
 /** Maximum growth of the process, for streams in memory and the garbage collector. */
@@ -87,12 +90,10 @@ Deno.test("endless bodies are rejected at the limit, and need limited memory", a
   const refusals = await Promise.all(Array.from({ length: 24 }, () => endless(path)));
   watching = false;
   await watch;
-  for (const { answer, sentBytes } of refusals) {
-    if (answer !== undefined) {
-      assert.ok([413, 503].includes(answer.status), `${answer.status} ${answer.text}`);
-      assertErrorShape(answer);
-    }
-    assert.ok(sentBytes < ENDLESS_BYTES_MAX, `refused after ${sentBytes / 2 ** 20} MiB`);
+  for (const answer of refusals) {
+    if (answer === undefined) continue;
+    assert.ok([413, 503].includes(answer.status), `${answer.status} ${answer.text}`);
+    assertErrorShape(answer);
   }
   assert.equal((await api.head(path)).headers.get("stream-next-offset"), "0".repeat(20));
   const grown = Math.round((peak - before) / 2 ** 20);
@@ -122,14 +123,11 @@ Deno.test("connections without complete requests don't affect others", async () 
   for (const connection of idle) connection[Symbol.dispose]();
 });
 
-/** Sends chunks until the server responds or closes the connection. Returns how much was sent. */
-async function endless(
-  path: string,
-): Promise<{ answer: RawAnswer | undefined; sentBytes: number }> {
+/** Sends chunks until the server responds or closes the connection. Never ends the body. */
+async function endless(path: string): Promise<RawAnswer | undefined> {
   const size = 256 * 1024;
   const piece = new TextEncoder().encode(`${size.toString(16)}\r\n${"x".repeat(size)}\r\n`);
   using connection = await RawConnection.open(api.server.address);
-  let sentBytes = 0;
   let answered = false;
   const sending = (async () => {
     try {
@@ -137,7 +135,7 @@ async function endless(
         `POST ${path} HTTP/1.1\r\nhost: x\r\ncontent-type: application/octet-stream\r\n` +
           "transfer-encoding: chunked\r\n\r\n",
       );
-      for (; !answered && sentBytes < ENDLESS_BYTES_MAX; sentBytes += size) {
+      for (let sent = 0; !answered && sent < ENDLESS_BYTES_MAX; sent += size) {
         await connection.write(piece);
       }
     } catch {
@@ -148,7 +146,7 @@ async function endless(
   answered = true;
   connection[Symbol.dispose]();
   await sending;
-  return { answer, sentBytes };
+  return answer;
 }
 
 /** Sends a request and checks the response. Returns the status, or how the connection has ended. */
