@@ -5,12 +5,19 @@ import { type Bytes, moduleWith, RETURN_MESSAGE } from "../folds/modules.ts";
 import { offset, serveProcess } from "./client.ts";
 import { assertStatus } from "./expect.ts";
 
-const api = serveProcess({ args: ["--raft-group-count", "4", "--core-count", "1"] });
+// A request for a state waits as long as a long-poll. On a busy machine, a module gets up to 17 s.
+const api = serveProcess({
+  args: ["--raft-group-count", "4", "--core-count", "1", "--long-poll-timeout", "55s"],
+});
 
 const TYPE = "application/octet-stream";
 const WASM = { "content-type": "application/wasm" };
-/** Much longer than an append takes, and shorter than the time limit for a message. */
-const APPEND_MS_MAX = 900;
+/** Number of modules that hang at once. Each takes at least 2 s to fail. */
+const HANGING = 20;
+/** Much longer than appends take on a busy machine, and much shorter than all those modules. */
+const APPEND_MS_MAX = 15_000;
+
+const ENDLESS_LOOP = [0x03, 0x40, 0x0c, 0, 0x0b];
 
 /**
  * What a module does with a message that starts with an exclamation mark. Other messages become the
@@ -18,7 +25,7 @@ const APPEND_MS_MAX = 900;
  */
 const FAILURES: Record<string, { readonly reason: string; readonly instructions: Bytes }> = {
   "stops with an error": { reason: "trapped", instructions: [0x00] },
-  "never ends": { reason: "timeout", instructions: [0x03, 0x40, 0x0c, 0, 0x0b] },
+  "never ends": { reason: "timeout", instructions: ENDLESS_LOOP },
   "takes all memory and never ends": {
     reason: "timeout",
     instructions: [0x03, 0x40, 0x41, 1, 0x40, 0, 0x1a, 0x0c, 0, 0x0b],
@@ -87,3 +94,24 @@ for (const [name, { reason, instructions }] of Object.entries(FAILURES)) {
     assert.equal((await api.get(below(path, "state"))).text, "more");
   });
 }
+
+Deno.test("appends don't wait for modules that never end", async () => {
+  const paths = await Promise.all(Array.from({ length: HANGING }, () => api.create(TYPE)));
+  const module = { headers: WASM, body: moduleThat(ENDLESS_LOOP) };
+  for (const path of paths) assertStatus(await api.send("PUT", below(path, "fold"), module), 201);
+
+  const began = performance.now();
+  const states = [];
+  for (const path of paths) {
+    await append(path, "!");
+    states.push(api.get(below(path, "state")));
+    await append(path, "more");
+  }
+  const tookMs = performance.now() - began;
+
+  const { headers } = await Promise.race(states);
+  for (const path of paths) await api.delete(path);
+  await Promise.all(states);
+  assert.match(headers.get("stream-fold-error") ?? "", /^timeout: /);
+  assert.ok(tookMs < APPEND_MS_MAX, `the appends took ${tookMs} ms`);
+});
