@@ -45,20 +45,31 @@ Deno.test("the newest message stays, even if it is larger than the limit", async
 });
 
 Deno.test("Stream-Max-Age deletes old messages", async () => {
+  let sentMs = Date.now();
   const path = await api.create(TEXT, "aaaa", { "stream-max-age": "2" });
+  /** On a busy machine, even the newest message can be too old by the time of the read. */
+  const hasOnly = async (newest: string) => {
+    const { text } = await api.get(path);
+    if (text !== "" || Date.now() - sentMs < 1_900) assert.equal(text, newest);
+  };
   assert.equal((await api.head(path)).headers.get("stream-max-age"), "2");
-  assert.equal((await api.get(path)).text, "aaaa");
+  await hasOnly("aaaa");
   await pause(1_500);
+  sentMs = Date.now();
   await api.append(path, TEXT, "bbbb");
-  await begins(path, 4);
-  assert.equal((await api.get(path)).text, "bbbb");
+  await eventually(
+    async () => Number((await api.head(path)).headers.get(EARLIEST)) >= 4,
+    "the first message is deleted",
+  );
+  await hasOnly("bbbb");
   await begins(path, 8);
   const answer = await api.get(path);
   assertStatus(answer, 200);
   assert.equal(answer.text, "");
   assert.equal(answer.headers.get("stream-next-offset"), offset(8));
+  sentMs = Date.now();
   await api.append(path, TEXT, "cccc");
-  assert.equal((await api.get(path)).text, "cccc");
+  await hasOnly("cccc");
 });
 
 Deno.test("limits hold for data in objects, and no message is cut", async () => {

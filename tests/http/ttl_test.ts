@@ -12,8 +12,8 @@ const api = serve();
 const EXPIRY_MS_MAX = 15_000;
 
 Deno.test("a stream expires after its TTL, and HEAD doesn't extend it", async () => {
-  const path = await api.create("text/plain", "x", { "stream-ttl": "1" });
   const began = performance.now();
+  const path = await api.create("text/plain", "x", { "stream-ttl": "1" });
   // If HEAD extended the TTL, the stream would never expire.
   await eventually(async () => (await api.head(path)).status === 404, "expired", EXPIRY_MS_MAX);
   assert.ok(performance.now() - began > 900, "not before its TTL");
@@ -23,21 +23,24 @@ Deno.test("a stream expires after its TTL, and HEAD doesn't extend it", async ()
 });
 
 Deno.test("nothing extends Stream-Expires-At", async () => {
+  const later = new Date(Date.now() + 3_600_000).toISOString();
+  const lasting = await api.create("text/plain", "x", { "stream-expires-at": later });
+  assert.equal(
+    new Date((await api.head(lasting)).headers.get("stream-expires-at") ?? "").getTime(),
+    new Date(later).getTime(),
+  );
   const at = new Date(Date.now() + 1_500).toISOString();
   const path = await api.create("text/plain", "x", { "stream-expires-at": at });
-  assert.equal(
-    new Date((await api.head(path)).headers.get("stream-expires-at") ?? "").getTime(),
-    new Date(at).getTime(),
-  );
   await eventually(async () => (await api.get(path)).status === 404, "expired", EXPIRY_MS_MAX);
   assert.ok(Date.now() >= new Date(at).getTime() - 50);
 });
 
 Deno.test("expiry ends live reads", async () => {
-  const headers = { "stream-expires-at": new Date(Date.now() + 1_500).toISOString() };
+  // The reader must be connected before this time, also on a busy machine.
+  const headers = { "stream-expires-at": new Date(Date.now() + 5_000).toISOString() };
   const path = await api.create("text/plain", "x", headers);
   await using reader = await EventReader.open(`${api.url}${path}?offset=-1&live=sse`);
-  const poll = api.get(`${path}?offset=1&live=long-poll&timeout_ms=10000`);
+  const poll = api.get(`${path}?offset=1&live=long-poll&timeout_ms=30000`);
   assert.equal(await reader.data(), "x");
   for (const event of await reader.rest(EXPIRY_MS_MAX)) {
     assert.equal(event.event, "control");
