@@ -6,7 +6,8 @@ import { runProgram, type ServerProcess, startServer } from "../server.ts";
 import { eventually, pause } from "./expect.ts";
 
 const TYPE = { "content-type": "text/plain" };
-const ANSWER_MS_MAX = 10_000;
+/** Includes the body, and live reads stay open during the whole renewal. */
+const ANSWER_MS_MAX = 60_000;
 
 /** A client that trusts one authority, with its own connections. */
 class TlsClient implements Disposable {
@@ -89,7 +90,7 @@ async function checkRenewal(
   const made = await client.ask("PUT", "/v1/stream/a");
   assert.equal(made.headers.get("location"), `${server.url}/v1/stream/a`);
   await made.body?.cancel();
-  const waiting = client.ask("GET", "/v1/stream/a?offset=now&live=long-poll&timeout_ms=30000");
+  const waiting = client.ask("GET", "/v1/stream/a?offset=now&live=long-poll&timeout_ms=60000");
   const events = (await client.ask("GET", "/v1/stream/a?offset=now&live=sse")).body?.getReader();
   assert.ok(events);
   await events.read();
@@ -112,22 +113,30 @@ async function checkRenewal(
     await pause(200);
     if (signals) Deno.kill(server.pid, "SIGHUP");
   }
+  // Until then, an old listener can still get connections.
+  await eventually(async () => /certificates are reloaded/.test(await server.stderr()), "reloaded");
   await eventually(() => shows(after.pem, server), "the new certificate is shown");
+  await eventually(() => Promise.resolve((outcomes.get("200") ?? 0) > 20), "there is some load");
   stop = true;
   await Promise.all(load);
   const text = [...outcomes].map(([outcome, count]) => `${outcome} × ${count}`).join(", ");
-  const { "200": answered = 0, ...failed } = Object.fromEntries(outcomes);
-  assert.ok(answered > 20, text);
+  const { "200": _, ...failed } = Object.fromEntries(outcomes);
   // Connections are reset if they are opened in the moment when the old listener closes.
   assert.ok(Object.keys(failed).every((outcome) => /\(Connect\).*reset/.test(outcome)), text);
-  assert.ok(Object.values(failed).reduce((sum, count) => sum + count, 0) <= 3, text);
+  // Each loop can lose a connection to each of the listeners, of which there are up to two.
+  assert.ok(Object.values(failed).reduce((sum, count) => sum + count, 0) <= 2 * load.length, text);
   for (let round = 0; round < 8; round++) assert.equal(await shows(before.pem, server), false);
 
   // Existing connections continue with their requests.
   using other = new TlsClient(after.pem, server);
   assert.equal(await other.status("POST", "/v1/stream/a", "news"), 204);
   assert.equal(await (await waiting).text(), "news");
-  assert.match(new TextDecoder().decode((await events.read()).value), /news/);
+  // Comments come first if the response was idle for a while.
+  for (let text = ""; !text.includes("news");) {
+    const { done, value } = await events.read();
+    assert.ok(!done, text);
+    text += new TextDecoder().decode(value);
+  }
   await events.cancel();
 }
 
