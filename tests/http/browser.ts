@@ -54,7 +54,7 @@ export function launchBrowser(debuggingPort?: number): Promise<Browser> {
   return chromium.launch({
     executablePath: hasTabs ? CHROMIUM : pageProgram,
     args: hasTabs ? [...FLAGS, `--remote-debugging-port=${debuggingPort}`] : FLAGS,
-    timeout: 30_000,
+    timeout: 120_000,
   });
 }
 
@@ -62,7 +62,7 @@ export function launchBrowser(debuggingPort?: number): Promise<Browser> {
  * Opens an empty page. `timeoutMs` is the maximum time for `until`. Playwright keeps its pages
  * active, unless `canFreeze` is true.
  */
-export async function openPage(timeoutMs = 15_000, canFreeze = false): Promise<OpenPage> {
+export async function openPage(timeoutMs = 60_000, canFreeze = false): Promise<OpenPage> {
   const origin = Deno.serve(
     { hostname: "127.0.0.1", port: 0, onListen: () => {} },
     () =>

@@ -170,7 +170,12 @@ for (const [name, start] of [["s3", startS3], ["s3, real", realS3]] as const) {
       await eventually(isInStep, "the bucket holds what is referred to", WAIT_MS_MAX);
       const [shard] = await runtime.shards();
       assert.ok((shard?.cold?.objects ?? 0) > 20, "much is left");
-      assert.ok((shard?.cold?.deletedObjects ?? 0) > 20, "much has gone");
+      // Objects that wait for their deletion are both in the state and in the bucket.
+      await eventually(
+        async () => ((await runtime.shards())[0]?.cold?.deletedObjects ?? 0) > 20,
+        "much has gone",
+        WAIT_MS_MAX,
+      );
       for (const life of lives) {
         for (const stream of life.streams.values()) await life.check(stream);
       }

@@ -141,7 +141,8 @@ Deno.test("an unreachable bucket doesn't affect appends or hot data, and cold re
     await eventually(
       async () => (await api.post(full, TYPE, new Uint8Array(4 * KIB))).status === 204,
       "the group takes writes again",
-      10_000,
+      // The pause between uploads has grown with the time without the bucket, up to 30 s.
+      60_000,
     );
     await eventually(
       async () => /works again/.test(await server.stderr()),

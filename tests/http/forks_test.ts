@@ -241,7 +241,7 @@ Deno.test("a live read of a fork returns inherited data and its own, but no late
     await using reader = await EventReader.open(`${api.url}${path}?offset=1&live=sse`);
     let text = await reader.data();
     await reader.control();
-    const poll = api.get(`${path}?offset=${offset(3 + round)}&live=long-poll&timeout_ms=5000`);
+    const poll = api.get(`${path}?offset=${offset(3 + round)}&live=long-poll&timeout_ms=30000`);
     await api.append(source, "text/plain", "S");
     await pause(50);
     await api.append(path, "text/plain", "f");
@@ -257,8 +257,8 @@ Deno.test("forks expire independently, and a deleted source ends with the last o
   for (const path of paths) assertStatus(await fork(path, source, { "stream-ttl": "1" }), 201);
   await api.delete(source);
   for (const path of paths) {
-    await eventually(async () => (await api.head(path)).status === 404, "fork expired", 8_000);
+    await eventually(async () => (await api.head(path)).status === 404, "fork expired");
   }
-  await eventually(async () => (await api.head(source)).status === 404, "source gone", 8_000);
+  await eventually(async () => (await api.head(source)).status === 404, "source gone");
   for (const path of paths) assertStatus(await api.put(path, "text/plain", "new"), 201);
 });

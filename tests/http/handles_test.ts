@@ -28,7 +28,8 @@ for (const cores of ["1", "2"]) {
     async () => {
       await using server = await startServer({
         handlesMax: HANDLES_MAX,
-        args: ["--core-count", cores],
+        // The reader has to outlast the appends, which can be refused for a long time.
+        args: ["--core-count", cores, "--sse-max-age", "1h"],
       });
       const url = `${server.url}/v1/stream/a`;
       await send(url, "PUT", { headers: { "content-type": "text/plain" } });

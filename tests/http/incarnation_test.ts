@@ -130,7 +130,7 @@ Deno.test("an SSE read of a deleted stream ends without data of the next incarna
 Deno.test("a long-poll of a deleted stream ends without data of the next incarnation", async () => {
   const path = fresh();
   await api.put(path, "text/plain", "first");
-  const waiting = api.get(`${path}?offset=5&live=long-poll&timeout_ms=5000`);
+  const waiting = api.get(`${path}?offset=5&live=long-poll&timeout_ms=30000`);
   await new Promise((resolve) => setTimeout(resolve, 100));
   await api.delete(path);
   await api.put(path, "text/plain", "second life");

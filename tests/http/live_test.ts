@@ -5,6 +5,9 @@ import { type Control, EventReader } from "./sse.ts";
 
 const api = serve();
 
+/** Less than the time between two keep-alives, each of which would begin the wait again. */
+const AT_ONCE_MS_MAX = 12_000;
+
 const sse = (path: string, query = "offset=-1") =>
   EventReader.open(`${api.url}${path}?${query}&live=sse`);
 
@@ -25,7 +28,7 @@ Deno.test("SSE at the tail sends a control event immediately", async () => {
   const path = await api.create("text/plain", "abc");
   for (const from of ["now", "3"]) {
     await using reader = await sse(path, `offset=${from}`);
-    assertControl(await reader.control(2_000), 3);
+    assertControl(await reader.control(AT_ONCE_MS_MAX), 3);
     await api.append(path, "text/plain", "d");
     assert.equal(await reader.data(), "d");
     await reader.control();
@@ -171,7 +174,9 @@ Deno.test("SSE ends without streamClosed when the stream is deleted", async () =
   await using reader = await sse(path);
   assert.equal(await reader.data(), "a");
   await api.delete(path);
-  for (const event of await reader.rest(3_000)) assert.doesNotMatch(event.data, /streamClosed/);
+  for (const event of await reader.rest(AT_ONCE_MS_MAX)) {
+    assert.doesNotMatch(event.data, /streamClosed/);
+  }
 });
 
 Deno.test("SSE ends when the stream is soft-deleted", async () => {
@@ -180,7 +185,9 @@ Deno.test("SSE ends when the stream is soft-deleted", async () => {
   await using reader = await sse(path);
   assert.equal(await reader.data(), "a");
   await api.delete(path);
-  for (const event of await reader.rest(3_000)) assert.doesNotMatch(event.data, /streamClosed/);
+  for (const event of await reader.rest(AT_ONCE_MS_MAX)) {
+    assert.doesNotMatch(event.data, /streamClosed/);
+  }
 });
 
 Deno.test("SSE needs an existing stream, an offset, and a valid mode", async () => {

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { start } from "./client.ts";
+import { eventually } from "./expect.ts";
 
 Deno.test("--log-requests logs a line for each request of all shards", async () => {
   await using server = await start({
@@ -16,10 +17,10 @@ Deno.test("--log-requests logs a line for each request of all shards", async () 
   }
   let log = "";
   // The log of the second shard takes a little longer.
-  for (let tries = 0; tries < 100 && log.split('"request"').length <= asked; tries++) {
-    await new Promise((resolve) => setTimeout(resolve, 20));
+  await eventually(async () => {
     log = await server.stderr();
-  }
+    return log.split('"request"').length > asked;
+  }, "each request has a line");
   const lines = log.trimEnd().split("\n").map((line) => JSON.parse(line));
   for (const line of lines) {
     assert.deepEqual(Object.keys(line).slice(0, 3), ["time", "level", "message"]);

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { browserOptions, openPage } from "./browser.ts";
+import { freePorts } from "../cluster/ports.ts";
 import { startServer } from "../server.ts";
 import { Api, fresh, freshBucket, serve } from "./client.ts";
 import { assertError } from "./expect.ts";
@@ -246,7 +247,8 @@ Deno.test(
   "an EventSource continues fifty streams by itself, and stops when all are closed",
   browserOptions,
   async () => {
-    await using server = await startServer();
+    // Nobody else takes this port during the restart.
+    await using server = await startServer({ args: ["--listen", `127.0.0.1:${freePorts(1)[0]}`] });
     const api = new Api(() => server);
     const paths = await Promise.all(
       Array.from({ length: 50 }, (_, at) => api.create(JSON_TYPE, String(at))),
@@ -265,13 +267,14 @@ Deno.test(
       url(paths, "", server.url),
     );
     await page.until("Object.keys(got).length === 50");
-    await server.restart(["--listen", new URL(server.url).host]);
+    await server.restart();
     const expected: Record<string, number[]> = {};
     for (const [at, path] of paths.entries()) {
       expected[nameOf(path)] = at % 2 ? [at, -at] : [at];
       if (at % 2) await api.append(path, JSON_TYPE, String(-at));
     }
-    await page.until("opened === 2 && Object.values(got).flat().length === 75");
+    // A server that is stopping or starting also opens a response, to say when to come back.
+    await page.until("opened >= 2 && Object.values(got).flat().length === 75");
     assert.deepEqual(await page.value("got"), expected);
     for (const path of paths) {
       await api.post(path, undefined, undefined, { "stream-closed": "true" });

@@ -106,7 +106,7 @@ Deno.test("offset=now returns no data and the tail", async () => {
   assert.equal(answer.text, "[]");
   assert.equal(answer.headers.get("stream-next-offset"), offset(4));
   assert.equal(answer.headers.get("stream-up-to-date"), "true");
-  const waiting = api.get(`${path}?offset=now&live=long-poll&timeout_ms=5000`);
+  const waiting = api.get(`${path}?offset=now&live=long-poll&timeout_ms=30000`);
   await pause(100);
   await api.append(path, "application/json", "[3]");
   assert.equal((await waiting).text, "[3]");

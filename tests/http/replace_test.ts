@@ -17,7 +17,7 @@ Deno.test("a writer with a higher epoch replaces a stream, unless it is closed",
   const first = await replace(path, 1);
   assertStatus(first, 201);
   const own = { "stream-incarnation": first.headers.get("stream-incarnation") ?? "" };
-  const reader = api.get(`${path}?offset=now&live=long-poll`);
+  const reader = api.get(`${path}?offset=0&live=long-poll`);
   assertStatus(await api.post(path, TEXT, "old", own), 204);
   assert.equal((await reader).text, "old");
 

@@ -158,7 +158,13 @@ Deno.test("an event that fails too often is given up, and can be retried", async
   }
   await eventually(async () => (await api.get(failures)).text !== "[]", "it is given up");
   const [letter] = JSON.parse((await api.get(failures)).text);
-  const claim = await subscription.claimed();
+  // The stream only goes on after the event is stored there.
+  let following: Claim | string = "";
+  await eventually(
+    async () => typeof (following = await subscription.claim()) === "object",
+    "next",
+  );
+  const claim = following as unknown as Claim;
   assert.deepEqual(letter, {
     stream: bad.slice(ROOT.length),
     incarnation: claim.streams[0]?.incarnation,
