@@ -16,7 +16,9 @@ import { eventually } from "../http/expect.ts";
 
 const STATUS = "ursulactl status --json --config nodes.json";
 const WRITE = "echo x | timeout 8 ursulactl append /demo/probe --create --config nodes.json";
-/** Nodes need this time for starting and electing leaders. `status` is ignored before that. */
+const RUNS = "kill -0 $(cat $MACHINES/$MACHINE/pid) 2> /dev/null";
+const START_MS_MAX = 120_000;
+/** Nodes that listen need this time for electing leaders. `status` is ignored before that. */
 const PATIENCE_MS = 6_000;
 const NIGHT_MS_MAX = 280_000;
 
@@ -89,11 +91,25 @@ async function heal(machines: Machines, said: string[]): Promise<void> {
   }
 }
 
+/** Waits until each node listens, or doesn't run. A node that is starting seems to be down. */
+async function started(machines: Machines): Promise<void> {
+  for (const { id, adminUrl } of machines.nodes) {
+    const { hostname, port } = new URL(adminUrl);
+    const hasStarted = async () => {
+      // This also works if the process is suspended.
+      using connection = await Deno.connect({ hostname, port: Number(port) }).catch(() => null);
+      return connection !== null || (await machines.run(RUNS, id)).code !== 0;
+    };
+    await eventually(hasStarted, `node ${id} listens`, START_MS_MAX);
+  }
+}
+
 /** Returns the health of the cluster when it is final or doesn't change any more. */
 async function settled(
   machines: Machines,
   isPossible: (health: Health) => boolean = () => true,
 ): Promise<Health> {
+  await started(machines);
   let last: Health | undefined;
   let sinceMs = 0;
   for (;;) {
