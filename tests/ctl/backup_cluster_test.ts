@@ -55,12 +55,15 @@ Deno.test("a directory has all data of nodes with a shared store", async () => {
     await onCluster(s3Flags(s3), async (cluster, supervisor, config) => {
       await copies(cluster, supervisor, config);
       const at = ["--config", config];
-      const { id } = await ctlJson<Made>(["backup", ...at]);
       const list = async () => {
         return (await ctlJson<{ backups: (Made & { kept: boolean })[] }>(["backup", "ls", ...at]))
           .backups.filter(({ kept }) => kept).map(({ id }) => id);
       };
-      assert.deepEqual(await list(), [id]);
+      // If the node that restarted was making a backup, nobody got its id and could delete it.
+      const before = await list();
+      assert.ok(before.length <= 1, `${before}`);
+      const { id } = await ctlJson<Made>(["backup", ...at]);
+      assert.deepEqual(await list(), [id, ...before]);
       const { stdout } = await ctl(["backup", "verify", ...at, id]);
       assert.equal(stdout, `backup ${id} is intact\n`);
       await ctlJson(["backup", "prune", ...at, "--keep", "0"]);

@@ -30,8 +30,12 @@ browserTest("operators see the busiest streams and their live readers", async ()
   await eventually(async () => {
     const { stdout } = await ctl(["busy", "--json", "--config", "-"], { stdin });
     found = JSON.parse(stdout).streams;
-    return found.some(({ live_readers }) => live_readers > 0);
-  }, "the reader has caught up");
+    // The first rates are those of about a second, in which the writer may have made no progress.
+    const [ofNews, ofChat] = ["busy/news", "busy/chat"].map((name) =>
+      found.find(({ stream }) => stream === name)?.appends_per_second ?? 0
+    ) as [number, number];
+    return ofNews > 0 && ofChat > 2 * ofNews && found.some(({ live_readers }) => live_readers > 0);
+  }, "the reader has caught up, and appends were counted");
   const [first, second] = found;
   assert.deepEqual([first?.stream, first?.live_readers], ["busy/chat", 0]);
   assert.deepEqual([second?.stream, second?.live_readers], ["busy/news", 1]);

@@ -1,6 +1,7 @@
 /** ursulactl with real nodes. */
 
 import assert from "node:assert/strict";
+import { eventually } from "../http/expect.ts";
 import { ctl, ctlJson } from "./ctl.ts";
 import { ctlTest } from "./ctl_case.ts";
 
@@ -29,19 +30,31 @@ ctlTest("commands work with a real cluster", { groups: GROUPS }, async (cluster,
 
   const leads = async () =>
     (await ctlJson<Status>(["status", ...at])).nodes.map(({ leads }) => leads ?? -1);
-  await ctlJson(["transfer", ...at, "--node", "2", "--all"]);
-  assert.deepEqual(await leads(), [0, GROUPS, 0]);
-
-  const plan = await ctlJson<{ leaderships: number; moves: { to: number | null }[] }>(
-    ["drain", ...at, "--node", "2", "--dry-run"],
+  const leadsAll = async () => `${await leads()}` === `0,${GROUPS},0`;
+  let moves: { to: number | null }[] = [];
+  // Five seconds after a transfer, a node begins to give groups back. And the plan has no successor
+  // for a group whose other voters have been silent for a second.
+  await eventually(
+    async () => {
+      await ctlJson(["transfer", ...at, "--node", "2", "--all"]);
+      if (!await leadsAll()) return false;
+      const plan = await ctlJson<{ leaderships: number; moves: typeof moves }>(
+        ["drain", ...at, "--node", "2", "--dry-run"],
+      );
+      ({ moves } = plan);
+      return plan.leaderships === GROUPS && moves.every(({ to }) => to !== null) &&
+        await leadsAll();
+    },
+    "node 2 leads all groups before and after a dry run, which would move them",
+    60_000,
   );
-  assert.equal(plan.leaderships, GROUPS);
-  assert.ok(plan.moves.every(({ to }) => to === 1 || to === 3));
-  assert.deepEqual(await leads(), [0, GROUPS, 0]);
+  assert.ok(moves.every(({ to }) => to === 1 || to === 3));
   const drained = await ctlJson(["drain", ...at, "--node", "2"]);
   assert.deepEqual(drained, { node_id: 2, draining: true, leaderships: 0 });
-  assert.equal((await leads())[1], 0);
-  assert.match((await ctl(["status", ...at])).stdout, /^2 +draining +8 +0 /m);
+  // If it wins an election, it hands the group over again.
+  await eventually(async () => (await leads())[1] === 0, "node 2 leads no group");
+  const isShown = async () => /^2 +draining +8 +0 /m.test((await ctl(["status", ...at])).stdout);
+  await eventually(isShown, "status shows that node 2 is drained");
   assert.deepEqual(await ctlJson(["undrain", ...at, "--node", "2"]), {
     node_id: 2,
     draining: false,
@@ -51,9 +64,11 @@ ctlTest("commands work with a real cluster", { groups: GROUPS }, async (cluster,
   assert.equal((await ctl(["append", ...at, stream, "--create"], { stdin: "abc" })).code, 0);
   const flushed = await ctlJson<{ flushed_bytes: number }>(["flush-cold", ...at, stream]);
   assert.equal(flushed.flushed_bytes, 3);
+  // The checks of whether a node is ready have created one or more streams for each node.
+  const probes = (await ctl(["ls", ...at, "/probes"])).stdout.trimEnd().split("\n");
+  assert.ok(probes.length >= cluster.nodes.length, `${probes}`);
   const all = await ctlJson<{ streams: number }>(["flush-cold", ...at, "--all"]);
-  // Each node has one because of its first check.
-  assert.equal(all.streams, 1 + cluster.nodes.length);
+  assert.equal(all.streams, 1 + probes.length);
 
   type Replicas<F extends string> = {
     replicas: ({ group: number; node_id: number } & Record<F, number>)[];

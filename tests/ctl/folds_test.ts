@@ -5,6 +5,7 @@ import type { FoldList, FoldStatus } from "../../protocol/mod.ts";
 import { GivenCluster } from "../given/ctl_cluster.ts";
 import { GivenPlanes } from "../given/ctl_planes.ts";
 import { moduleWith } from "../folds/modules.ts";
+import { eventually } from "../http/expect.ts";
 import { ctl, ctlJson } from "./ctl.ts";
 import { ctlTest } from "./ctl_case.ts";
 
@@ -76,7 +77,10 @@ ctlTest(
       const found = folds.map(({ stream, state, error }) => [stream, state, error?.reason]);
       assert.deepEqual(found, [["note", "failed", "trapped"], [null, null, undefined]]);
     }
-    const { stdout } = await ctl(["status", "--config", config]);
-    assert.match(stdout, /^node \d: can't fold messages of 1 stream; .* ursulactl folds$/m);
+    // Only the leader reports this, and the group may be moving to another node.
+    await eventually(async () => {
+      const { stdout } = await ctl(["status", "--config", config]);
+      return /^node \d: can't fold messages of 1 stream; .* ursulactl folds$/m.test(stdout);
+    }, "status shows that a message can't be folded");
   },
 );

@@ -276,10 +276,10 @@ Deno.test("cat starts at a time with --since", async () => {
 });
 
 Deno.test("tail prints new messages, and exits with 0 if it is interrupted", async () => {
-  const follow = async (args: string[], enough: string) => {
+  const follow = async (args: string[], enough: string, url = server().url) => {
     let interrupt = () => {};
     let seen = "";
-    const running = run("tail", "/demo/tail", args, {
+    const running = ctl(["tail", "/demo/tail", "--url", url, ...args], {
       onStart: (stop) => interrupt = stop,
       onOutput: (text) => {
         seen += text;
@@ -290,9 +290,14 @@ Deno.test("tail prints new messages, and exits with 0 if it is interrupted", asy
   };
   await appended("/demo/tail", "old ", "--content-type", "text/plain");
   const following = [follow(["--from", "beginning"], "new"), follow(["--from", "2"], "new")];
-  const late = follow([], "new");
+  const waits = Promise.withResolvers<void>();
+  await using front = new Front(server().url, ({ url }, pass) => {
+    if (url.includes("live=")) waits.resolve();
+    return pass();
+  });
+  const late = follow([], "new", front.url);
   // The new reader must know its position before there is more data.
-  await new Promise((resolve) => setTimeout(resolve, 500));
+  await Promise.race([waits.promise, late]);
   await appended("/demo/tail", "and ");
   await appended("/demo/tail", "new");
   const results = await Promise.all([...following, late]);

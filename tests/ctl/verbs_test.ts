@@ -281,7 +281,13 @@ Deno.test("restart exits with 2 if it is interrupted, after the node is running 
     shell: (command) => {
       assert.match(command, /^restart 1 host-1 http:\/\/127\.0\.0\.1:\d+$/);
       assert.ok(!cluster.leaders.includes(1));
-      cluster.restart(cluster.node(1));
+      cluster.kill(cluster.node(1));
+      // The node is down for a number of requests, so that there is time for a line of progress.
+      let asked = 0;
+      planes.intercept = (order) => {
+        if (order.startsWith("1 ") && ++asked === 12) cluster.start(cluster.node(1));
+        return undefined;
+      };
       interrupt();
       return Promise.resolve(0);
     },
