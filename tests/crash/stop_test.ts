@@ -5,7 +5,7 @@
 
 import assert from "node:assert/strict";
 import { send } from "../http/client.ts";
-import { assertError } from "../http/expect.ts";
+import { assertError, eventually } from "../http/expect.ts";
 import { type RawAnswer, RawConnection } from "../http/raw.ts";
 import { EventReader } from "../http/sse.ts";
 import { runProgram, startServer } from "../server.ts";
@@ -36,7 +36,12 @@ for (const cores of ["1", "2"]) {
         return response.status;
       })
     );
-    await pause(200);
+    // A request that the server hasn't read yet may find its connection closed.
+    await eventually(async () => {
+      const { text } = await send(`${server.adminUrl}/__ursula/metrics`, "GET");
+      const { cores } = JSON.parse(text) as { cores: { live_readers: number }[] };
+      return cores.reduce((sum, core) => sum + core.live_readers, 0) === 2 * paths.length;
+    }, "all long-polls wait");
     const began = performance.now();
     const stopping = server.stop();
     // The responses are complete, and no connection was reset.
@@ -60,23 +65,36 @@ for (const cores of ["1", "2"]) {
 Deno.test("two SIGTERMs at the same time count as one, because npx and terminals repeat it", async () => {
   await using server = await startServer();
   await send(`${server.url}/v1/stream/a`, "PUT", { headers: TYPE, body: "a" });
-  Deno.kill(server.pid, "SIGINT");
-  const { code } = await server.stop();
+  const { pid } = server;
+  // A paused process gets both signals together, however slowly they are sent.
+  Deno.kill(pid, "SIGSTOP");
+  Deno.kill(pid, "SIGINT");
+  const stopping = server.stop();
+  Deno.kill(pid, "SIGCONT");
+  const { code } = await stopping;
   assert.equal(code, 0);
   assert.match(await server.stderr(), /stopped: /);
 });
 
-/** Sends an append with two bytes, of which only the first is sent before the server stops. */
-async function uploadDuringStop(lateMs: number): Promise<RawAnswer | undefined> {
+/**
+ * Sends an append with two bytes, of which only the first is sent before the server stops.
+ *
+ * @param lateMs when the second one is sent. By default, that never happens.
+ */
+async function uploadDuringStop(lateMs?: number): Promise<RawAnswer | undefined> {
   await using server = await startServer({ args: ["--core-count", "2"] });
   await send(`${server.url}/v1/stream/a`, "PUT", { headers: TYPE });
   using connection = await RawConnection.open(server.address);
   const head = "POST /v1/stream/a HTTP/1.1\r\nhost: a\r\ncontent-type: text/plain\r\n";
-  await connection.write(`${head}content-length: 2\r\n\r\nx`);
-  await pause(200);
+  await connection.write(`${head}content-length: 2\r\nexpect: 100-continue\r\n\r\n`);
+  // The server has begun to read the body.
+  assert.match(await connection.head() ?? "", /^HTTP\/1.1 100 /);
+  await connection.write("x");
   const stopping = server.stop();
-  await pause(lateMs);
-  await connection.write("y").catch(() => {});
+  if (lateMs !== undefined) {
+    await pause(lateMs);
+    await connection.write("y").catch(() => {});
+  }
   const answer = await connection.answer();
   assert.equal((await stopping).code, 0, await server.stderr());
   return answer;
@@ -87,7 +105,7 @@ Deno.test("SIGTERM waits for a body that is being sent", async () => {
 });
 
 Deno.test("SIGTERM aborts a body that takes too long, with an error that doesn't blame the client", async () => {
-  assertError(await uploadDuringStop(6_000), "shutting_down");
+  assertError(await uploadDuringStop(), "shutting_down");
 });
 
 Deno.test("SIGTERM under load loses no acknowledged data, and exits with 0", async () => {
