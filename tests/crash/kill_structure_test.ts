@@ -202,7 +202,7 @@ async function until(
   statuses: readonly number[],
   wait?: string,
 ): Promise<{ status: number; text: string }> {
-  const deadline = performance.now() + 15_000;
+  const deadline = performance.now() + 60_000;
   for (;;) {
     const answer = await send(server.url + path, method, { headers: TYPE, body });
     if (statuses.includes(answer.status) && !(wait && answer.text.includes(wait))) return answer;

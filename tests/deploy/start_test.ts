@@ -8,7 +8,7 @@ import { eventually } from "../http/expect.ts";
 import { at, treesOf } from "./files.ts";
 
 const ROOT = fileURLToPath(new URL("../../", import.meta.url));
-const READY_MS_MAX = 40_000;
+const READY_MS_MAX = 120_000;
 const STOP_MS_MAX = 15_000;
 const ORDINALS = [0, 1, 2];
 

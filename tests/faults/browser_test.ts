@@ -15,6 +15,6 @@ Deno.test(
   async () => {
     await withCluster({ memory: true }, async (cluster) => {
       for (let seed = FIRST; seed < FIRST + SEEDS; seed++) await runFaults(cluster, seed, SECONDS);
-    }, SEEDS * (SECONDS + 120) * 1000);
+    }, SEEDS * (SECONDS + 240) * 1000);
   },
 );

@@ -12,6 +12,8 @@ import type { Message } from "./page.ts";
 const AWAY_MS = 2_000;
 /** Much less than the time for detecting a dead connection. */
 const BACK_MS_MAX = 10_000;
+/** Maximum time for each other step in the browser, such as loading the page. */
+const STEP_MS_MAX = 60_000;
 const STREAM = "phone/chat";
 
 const WAYS: Record<string, (page: OpenPage, isAway: boolean) => Promise<unknown>> = {
@@ -43,7 +45,7 @@ Deno.test(
         const [url, eventsUrl] = [link, events].map(({ address }) =>
           `http://127.0.0.1:${address.port}`
         );
-        await using page = await openPage(BACK_MS_MAX, true);
+        await using page = await openPage(STEP_MS_MAX, true);
         await page.evaluate(
           `await import(URL.createObjectURL(new Blob([url], { type: "text/javascript" })));`,
           program,
@@ -74,7 +76,9 @@ Deno.test(
         await has(3).catch(async (error) => {
           throw new Error(`${JSON.stringify(await page.value("page.seen"))}`, { cause: error });
         });
-        console.log(`  all there after ${Math.round(performance.now() - backMs)} ms`);
+        const tookMs = Math.round(performance.now() - backMs);
+        console.log(`  all there after ${tookMs} ms`);
+        assert.ok(tookMs < BACK_MS_MAX, `${tookMs} ms`);
         await page.evaluate("await said", "");
         const stored = await Array.fromAsync(chat.open({ live: false }));
         assert.equal(stored.length, 3);

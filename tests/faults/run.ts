@@ -20,8 +20,11 @@ const KEPT = "faults/kept";
 const RENEWED = "faults/renewed";
 const PACE_MS = 50;
 const FAULT_MS_MAX = 3_000;
-/** Maximum time until pages have all messages after the last fault. */
-const SETTLE_MS_MAX = 30_000;
+/**
+ * Maximum time until pages have all messages after the last fault. A response can still go silent
+ * after it, and it takes up to 25 s to notice that.
+ */
+const SETTLE_MS_MAX = 90_000;
 const LOAD = `await import(URL.createObjectURL(new Blob([url], { type: "text/javascript" })));`;
 
 /** A run: pages read and write during faults, and must have all messages at the end. */

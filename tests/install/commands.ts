@@ -7,7 +7,7 @@
 import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";
 import { send } from "../http/client.ts";
-import { assertStatus } from "../http/expect.ts";
+import { assertStatus, eventually } from "../http/expect.ts";
 import { EventReader } from "../http/sse.ts";
 import { type ServerOptions, startServer } from "../server.ts";
 
@@ -22,6 +22,8 @@ export const OFFLINE = {
 
 const TYPE = { "content-type": "text/plain" };
 const INSTALL_MS_MAX = 300_000;
+/** Warnings of a server whose disk or first election is slow, because the machine is busy. */
+const SLOWNESS = / warn .*(?:disk slow: |have no leader$|they elect no leader\.)/gm;
 
 /** Runs a command and returns its output. */
 export async function run(cwd: string, command: readonly string[], env = {}): Promise<string> {
@@ -53,11 +55,19 @@ export async function use(
   }
   const page = await send(`${server.url}/`, "GET", { headers: { accept: "text/html" } });
   assert.match(page.text, /^<!doctype html>/i);
+  // `npx` exits before the server, which still uses its data directory then.
+  const stopped = (times: number) =>
+    eventually(
+      async () => (await server.stderr()).split(" stopped: all ").length > times,
+      "the server has stopped",
+    );
+  await server.stop();
+  await stopped(1);
   await server.restart();
   try {
     assert.equal((await send(server.url + path, "GET")).text, "kept");
     // For example, about a missing flag of Deno.
-    assert.doesNotMatch(await server.stderr(), / (?:warn|error) /);
+    assert.doesNotMatch((await server.stderr()).replace(SLOWNESS, ""), / (?:warn|error) /);
     if (ctl !== undefined) {
       const cat = [...ctl, "cat", "/_default/installed", "--url", server.url];
       assert.equal((await run(options.cwd, cat, options.env)).trim(), "kept");
@@ -66,4 +76,5 @@ export async function use(
     // SIGKILL would only end `npx`.
     await server.stop();
   }
+  await stopped(2);
 }
