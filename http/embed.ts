@@ -417,8 +417,8 @@ class EmbeddedNode implements UrsulaNode {
     // Do this first, because the groups would have no leader between the stop of this node and an
     // election.
     await this.#node.handOver();
-    this.#plane?.endLiveReads();
     await Promise.all([
+      this.#plane?.endLiveReads(),
       this.#listener?.stop(),
       this.#adminListener?.stop(),
       this.#node.quiet(),

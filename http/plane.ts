@@ -202,15 +202,19 @@ export class ClientPlane {
     return metricRows(await this.context.facts());
   }
 
-  /** Ends live reads normally and refuses new ones. */
-  endLiveReads(): void {
-    void this.#answers.end();
+  /**
+   * Ends live reads normally and refuses new ones. Also ends the answers that other servers send, and
+   * resolves when that is stored.
+   */
+  endLiveReads(): Promise<void> {
+    const ended = this.#answers.end();
     this.#liveReaders.close();
+    return ended;
   }
 
-  /** See {@linkcode BodyReader.settle}. Also ends the answers that other servers send. */
-  async settle(): Promise<void> {
-    await Promise.all([this.#bodies.settle(), this.#answers.end()]);
+  /** See {@linkcode BodyReader.settle}. A node also closes connections while it keeps running. */
+  settle(): Promise<void> {
+    return this.#bodies.settle();
   }
 
   /** Ends all requests. */

@@ -116,8 +116,7 @@ async function obey(order: ToWorker): Promise<void> {
       await runtime?.handOver();
       return tell({ type: "handed_over" });
     case "quiet":
-      plane?.endLiveReads();
-      await listener?.stop();
+      await Promise.all([plane?.endLiveReads(), listener?.stop()]);
       return tell({ type: "quiet" });
     case "stop":
       plane?.close();

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { certify, makeAuthority, writeCertified } from "../given/certificates.ts";
+import { givenUpstream } from "../given/upstream.ts";
 import { runProgram, type ServerProcess, startServer } from "../server.ts";
 import { eventually, pause } from "./expect.ts";
 
@@ -19,12 +20,12 @@ class TlsClient implements Disposable {
     this.#client = Deno.createHttpClient({ caCerts: [authority], ...options });
   }
 
-  async ask(method: string, path: string, body?: BodyInit): Promise<Response> {
+  async ask(method: string, path: string, body?: BodyInit, headers = {}): Promise<Response> {
     return await fetch(this.server.url + path, {
       client: this.#client,
       method,
       body,
-      headers: TYPE,
+      headers: { ...TYPE, ...headers },
       signal: AbortSignal.timeout(ANSWER_MS_MAX),
     });
   }
@@ -76,6 +77,46 @@ for (const [cores, how] of [[1, "on SIGHUP"], [2, "by itself"]] as const) {
     }
   });
 }
+
+Deno.test("the proxy continues its answers, and begins new ones, after a reload", async () => {
+  const folder = await Deno.makeTempDir({ prefix: "ursula-tls-" });
+  try {
+    const authority = await makeAuthority();
+    const files = await writeCertified(`${folder}/node`, await certify(authority));
+    await using upstream = await givenUpstream();
+    await using server = await startServer({
+      memory: true,
+      args: [
+        ...["--tls-cert", files.certificate, "--tls-key", files.key],
+        ...["--core-count", "1", "--proxy-allow", `${upstream.url}/*`],
+      ],
+    });
+    const begin = async () => {
+      using client = new TlsClient(authority.pem, server);
+      const asked = upstream.next().then(({ response }) => {
+        response.writeHead(200, TYPE).flushHeaders();
+        return response;
+      });
+      const headers = { "upstream-url": `${upstream.url}/chat`, "upstream-method": "GET" };
+      const answer = await client.ask("POST", "/v1/proxy", undefined, headers);
+      assert.equal(answer.status, 201, await answer.text());
+      return { path: answer.headers.get("location")?.slice(server.url.length), to: await asked };
+    };
+    const earlier = await begin();
+    await writeCertified(`${folder}/node`, await certify(authority));
+    Deno.kill(server.pid, "SIGHUP");
+    await eventually(async () => /are reloaded/.test(await server.stderr()), "reloaded");
+    await eventually(() => shows(authority.pem, server), "the new listener answers");
+    using later = new TlsClient(authority.pem, server);
+    for (const { path, to } of [earlier, await begin()]) {
+      to.end("tea");
+      const answer = await later.ask("GET", `${path}&offset=-1&live=long-poll`);
+      assert.equal(await answer.text(), "tea");
+    }
+  } finally {
+    await Deno.remove(folder, { recursive: true });
+  }
+});
 
 type Authority = Awaited<ReturnType<typeof makeAuthority>>;
 
