@@ -228,7 +228,7 @@ async function followLive(send: Send, end: string, openMs: number, note: Note): 
     const seconds = await Promise.race([
       cutOff(poll.then(endOfPoll, () => {})),
       cutOff(isHeld ? FOREVER : live.ended),
-      pause(openMs),
+      pause(openMs, signal),
     ]);
     const limit = `a response that waits for messages ended after ${seconds} seconds`;
     await note("time limit", appended, seconds === undefined ? undefined : limit);

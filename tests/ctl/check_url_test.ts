@@ -65,9 +65,9 @@ const PROXIES: readonly (readonly [string, Spoil, ...string[]])[] = [
 
 Deno.test("check-url names what a proxy does wrong, and leaves no stream", async () => {
   await using server = await startServer({ memory: true });
-  const check = async (target: string, spoil: Spoil, path = "") => {
+  const check = async (target: string, spoil: Spoil, open = "1s") => {
     await using front = new Front(target, spoil);
-    const { code, stdout } = await ctl(["check-url", front.url + path, "--json", "--open", "1s"]);
+    const { code, stdout } = await ctl(["check-url", front.url, "--json", "--open", open]);
     const { works, checks } = JSON.parse(stdout) as {
       works: boolean;
       checks: { check: string; problem?: string; remedy?: string }[];
@@ -78,7 +78,9 @@ Deno.test("check-url names what a proxy does wrong, and leaves no stream", async
     return { names: checks.map(({ check }) => check), wrong: wrong.map(({ check }) => check) };
   };
   for (const [name, spoil, ...faults] of PROXIES) {
-    const { names, wrong } = await check(server.url, spoil);
+    // The check ends as soon as a response does.
+    const open = faults.includes("time limit") ? "60s" : undefined;
+    const { names, wrong } = await check(server.url, spoil, open);
     // `Front` sends another host, so the address is always wrong here.
     assert.deepEqual(wrong.filter((one) => one !== "address"), faults, name);
     if (faults[0] !== "methods") assert.deepEqual(names, CHECKS, name);
