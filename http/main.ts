@@ -155,8 +155,9 @@ function stopOnSignals(node: UrsulaNode): void {
     if (isLater) exitWithin(0, EXIT_FAILED);
     if (stopping) return;
     stopping = true;
-    setTimeout(() => isLater = true, SAME_SIGNAL_MS);
+    // This starts a worker, which can take long on a busy machine.
     exitWithin(STOP_MS, EXIT_FAILED);
+    setTimeout(() => isLater = true, SAME_SIGNAL_MS);
     node.close().catch((reason) => {
       console.error(`ursula: ${reason instanceof Error ? reason.message : reason}`);
       exit(exitCodeOf(reason));
