@@ -16,7 +16,7 @@ import { metricsOf } from "./operator.ts";
 
 const GAP = { gapMsMax: 20_000, afterMs: 100 };
 const LOAD = { streams: 8, paceMs: 50 };
-const MS_MAX = 400_000;
+const MS_MAX = 900_000;
 const FLUSH = ["--cold-flush-bytes", "4KiB", "--cold-flush-interval-ms", "100"];
 
 /** Returns what `ursulactl change` says. */

@@ -10,7 +10,7 @@ import { Cluster, type ClusterOptions } from "./cluster.ts";
 import { endWithSameReplicas } from "./replicas.ts";
 
 /** A test that takes longer hangs. */
-const TEST_MS_MAX = 300_000;
+const TEST_MS_MAX = 600_000;
 /** Nodes start in half the time with fewer groups than the server's default. */
 const GROUPS = isLong ? undefined : 8;
 

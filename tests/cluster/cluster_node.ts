@@ -39,6 +39,8 @@ export interface GroupReport {
 
 const POLL_MS = 20;
 const PROBE_MS_MAX = 3_000;
+/** Unlike a probe, a request for metrics isn't repeated. */
+const METRICS_MS_MAX = 30_000;
 
 export class ClusterNode implements AsyncDisposable {
   readonly id: number;
@@ -107,6 +109,11 @@ export class ClusterNode implements AsyncDisposable {
     this.#starting.catch(() => {});
   }
 
+  /** Resolves when the process that was launched last listens. */
+  listening(): Promise<void> {
+    return this.#starting;
+  }
+
   /** Starts the process and waits until it is ready. */
   async start(): Promise<void> {
     await this.launch();
@@ -167,7 +174,7 @@ export class ClusterNode implements AsyncDisposable {
   /** Returns the state of its groups. */
   async groups(): Promise<GroupReport[]> {
     const response = await fetch(`${this.url}/__ursula/metrics`, {
-      signal: AbortSignal.timeout(PROBE_MS_MAX),
+      signal: AbortSignal.timeout(METRICS_MS_MAX),
     });
     const { raft_groups } = await response.json() as {
       raft_groups: Record<string, number | string | null>[];

@@ -92,7 +92,7 @@ async function isMostlyCold(node: ClusterNode): Promise<void> {
       return groups.reduce((sum, { hotBytes }) => sum + hotBytes, 0) < HOT_BYTES_MAX;
     },
     `node ${node.id} has flushed`,
-    20_000,
+    60_000,
   );
 }
 

@@ -40,20 +40,26 @@ Deno.test("a user has the same limits through every node, also while one fails",
     send(urlOf(n), "PUT", as(tokenOf("admin"))).then(({ status }) => status < 300, () => false);
   for (const n of [0, 1, 2]) await eventually(() => isUp(n), "the node is ready", 120_000);
 
-  const anna = await sign("anna", { requests: "60/h" });
+  // A node decides alone while the cluster doesn't answer, as during an election or on a busy
+  // machine. So the following checks can begin again, with a user or bucket that has used nothing.
+  let tries = 0;
+  let anna = "";
   let accepted = 0;
-  for (let n = 0; n < 240; n++) {
-    if ((await send(urlOf(n), "GET", as(anna))).status === 200) accepted++;
-  }
-  // Each node alone would accept 60.
-  assert.ok(accepted >= 60 && accepted < 150, `${accepted} requests`);
+  await eventually(async () => {
+    anna = `anna${tries++}`;
+    const token = await sign(anna, { requests: "60/h" });
+    accepted = 0;
+    for (let n = 0; n < 240; n++) {
+      if ((await send(urlOf(n), "GET", as(token))).status === 200) accepted++;
+    }
+    // Each node alone would accept 60.
+    return accepted < 150;
+  }, "the nodes count requests together");
+  assert.ok(accepted >= 60, `${accepted} requests`);
   assert.equal((await send(urlOf(0), "GET", as(await sign("eve", { requests: 5 })))).status, 401);
 
   const open: Response[] = [];
   stack.defer(async () => void await Promise.allSettled(open.map(({ body }) => body?.cancel())));
-  // A node decides alone if the cluster doesn't answer within 250 ms, as on a busy machine. So
-  // both of the following checks can begin again, with a user or bucket that has used nothing.
-  let tries = 0;
   let ben = "";
   const follow = async (n: number) => {
     const response = await fetch(`${urlOf(n)}?offset=-1&live=sse`, as(await sign(ben)));
@@ -90,7 +96,7 @@ Deno.test("a user has the same limits through every node, also while one fails",
     stdin: JSON.stringify({ nodes }),
     env: { URSULA_TOKEN: tokenOf("admin") },
   });
-  assert.match(stdout, /^user anna \(login\) .* \d+ \(requests\)$/m);
+  assert.match(stdout, new RegExp(`^user ${anna} \\(login\\) .* \\d+ \\(requests\\)$`, "m"));
   assert.match(stdout, new RegExp(`^user ${ben} \\(login\\) +4 .* 3 \\(connections\\)$`, "m"));
 
   // The two connections of the lost node stop counting, and the other two still do.

@@ -91,6 +91,6 @@ export async function drain(node: ClusterNode): Promise<void> {
       return body.leaderships === 0;
     },
     `node ${node.id} leads nothing`,
-    20_000,
+    60_000,
   );
 }

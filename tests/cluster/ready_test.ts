@@ -10,6 +10,8 @@ const GROUPS = 8;
 const NOTICED_MS_MAX = 15_000;
 /** Time for a process to start, on a busy machine. */
 const LISTENING_MS_MAX = 60_000;
+/** Time for an empty node to become a voter of all groups, on a busy machine. */
+const REJOINED_MS_MAX = 60_000;
 
 clusterTest(
   "only an isolated node isn't ready",
@@ -18,8 +20,7 @@ clusterTest(
     const [first, second, third] = cluster.nodes as [ClusterNode, ClusterNode, ClusterNode];
     await until(first, ({ text }) => text === "ok\n");
     cluster.isolate(1);
-    const cut = await until(first, ({ status }) => status === 503);
-    assert.match(cut.text, /not_ready.*cannot reach a majority/);
+    await until(first, refuses(/not_ready.*cannot reach a majority/));
     for (const node of [second, third]) await until(node, ({ status }) => status === 200);
     await assertHealthy(first);
     cluster.heal();
@@ -29,17 +30,17 @@ clusterTest(
 
 clusterTest(
   "in memory mode, a restarted node is ready when it votes in all groups",
-  { memory: true, groups: GROUPS },
+  { memory: true, links: true, groups: GROUPS },
   async (cluster) => {
     const third = cluster.node(3);
     await third.kill();
+    // Otherwise, it could be a voter before it is asked for the first time.
+    cluster.isolate(3);
     await third.launch();
-    const reasons = new Set<string>();
-    await until(third, ({ status, text }) => {
-      if (status !== 200) reasons.add(text);
-      return status === 200;
-    });
-    assert.match([...reasons].join(), /not a voter of group|has not formed/);
+    const said = await until(third, () => true);
+    assert.ok(refuses(/not a voter of group|has not formed/)(said), said.text);
+    cluster.heal();
+    await until(third, ({ status }) => status === 200, REJOINED_MS_MAX);
     const metrics = await (await fetch(`${third.url}/__ursula/metrics`)).json();
     for (const { id, voters, learners, leader_id } of metrics.raft_groups) {
       assert.deepEqual([voters.toSorted(), learners], [[1, 2, 3], []], `group ${id}`);
@@ -57,8 +58,8 @@ clusterTest(
     await readyMeanwhile(cluster.nodes, async () => {
       cluster.cut(1, 2);
       await pause(NOTICED_MS);
+      await eventually(async () => await reached(first) === 1, "node 1 notices", NOTICED_MS_MAX);
     });
-    assert.equal(await reached(first), 1);
     cluster.heal();
     for (const node of [first, second]) await inTouch(node);
 
@@ -67,8 +68,7 @@ clusterTest(
       await pause(ELECTED_MS);
     });
     await second.kill();
-    const alone = await until(first, ({ status }) => status === 503);
-    assert.match(alone.text, /not_ready.*cannot reach a majority of the voters/);
+    await until(first, refuses(/not_ready.*cannot reach a majority of the voters/));
     await assertHealthy(first);
     await Promise.all([second.start(), third.start()]);
     for (const node of cluster.nodes) await until(node, ({ status }) => status === 200);
@@ -91,9 +91,9 @@ clusterTest(
       await third.stop();
       isOver = true;
       await asking;
-      said.delete("ok\n");
       said.delete(GONE.text);
-      for (const text of said) assert.match(text, /shutting down/);
+      // During an election, a node that is ready also names the groups without a leader.
+      for (const text of said) assert.match(text, /^ok\b|shutting down/);
     });
 
     await readyMeanwhile([first, second], async () => {
@@ -167,13 +167,19 @@ async function readiness(node: ClusterNode): Promise<Readiness> {
   return { status: response.status, text: await response.text() };
 }
 
+/** Whether a node isn't ready for this reason. It can have another one before it notices this. */
+function refuses(reason: RegExp): (readiness: Readiness) => boolean {
+  return ({ status, text }) => status === 503 && reason.test(text);
+}
+
 async function until(
   node: ClusterNode,
   holds: (readiness: Readiness) => boolean,
+  timeoutMs = NOTICED_MS_MAX,
 ): Promise<Readiness> {
   const isListening = () => readiness(node).then(() => true, () => false);
   await eventually(isListening, `node ${node.id} listens`, LISTENING_MS_MAX);
-  const deadline = performance.now() + NOTICED_MS_MAX;
+  const deadline = performance.now() + timeoutMs;
   for (;;) {
     const found = await readiness(node).catch((reason) => ({ status: 0, text: String(reason) }));
     if (holds(found)) return found;

@@ -43,6 +43,8 @@ export async function endWithSameReplicas(cluster: Cluster): Promise<void> {
   cluster.heal();
   const { running } = cluster;
   for (;;) {
+    // The time that a process needs to start isn't time without progress.
+    for (const node of running) await node.listening();
     const holders = await caughtUp(running);
     await Promise.all(running.map((node) => node.kill()));
     const stored = await storedGroups(cluster, holders);

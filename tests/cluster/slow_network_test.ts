@@ -5,6 +5,8 @@ import { send } from "../http/client.ts";
 import { assertStatus } from "../http/expect.ts";
 import type { Cluster } from "./cluster.ts";
 import { clusterTest } from "./cluster_case.ts";
+import { caughtUp } from "./replicas.ts";
+import { send as sendPatiently } from "./send.ts";
 
 const MIB = 1 << 20;
 const TYPE = { "content-type": "application/octet-stream" };
@@ -20,7 +22,9 @@ clusterTest(
     const names = ["a", "b", "c", "d"];
     for (const name of [...names, "large"]) {
       assertStatus(
-        await send(`${cluster.node(1).url}/v1/stream/slow/${name}`, "PUT", { headers: TYPE }),
+        await sendPatiently(`${cluster.node(1).url}/v1/stream/slow/${name}`, "PUT", {
+          headers: TYPE,
+        }),
         201,
       );
     }
@@ -49,7 +53,7 @@ clusterTest(
     cluster.limit(Infinity);
     for (const { url } of cluster.nodes) {
       const path = `${url}/v1/stream/slow/large?max_bytes=all`;
-      const { bytes } = await send(path, "GET");
+      const { bytes } = await sendPatiently(path, "GET");
       assert.equal(bytes.length, 3 * BODY.length);
       for (const at of [0, 1, 2]) {
         assert.deepEqual(bytes.subarray(at * BODY.length, (at + 1) * BODY.length), BODY);
@@ -61,10 +65,13 @@ clusterTest(
 /** A repeated append gets its answer without sending the message to other nodes. */
 async function repeated(cluster: Cluster): Promise<void> {
   const sentBytes = () => cluster.wires.reduce((sum, { bytes }) => sum + bytes, 0);
+  // A node that wasn't needed for the majority may still be getting the last message.
+  await caughtUp(cluster.running);
   const before = sentBytes();
   for (const { url } of cluster.nodes) {
     const headers = { ...TYPE, "producer-id": "p", "producer-epoch": "0", "producer-seq": "2" };
-    assertStatus(await send(`${url}/v1/stream/slow/large`, "POST", { headers, body: BODY }), 204);
+    const path = `${url}/v1/stream/slow/large`;
+    assertStatus(await sendPatiently(path, "POST", { headers, body: BODY }), 204);
   }
   assert.ok(sentBytes() - before < MIB, `${sentBytes() - before} bytes`);
 }

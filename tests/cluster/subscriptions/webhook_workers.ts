@@ -6,6 +6,7 @@
 
 import assert from "node:assert/strict";
 import { pause } from "../../http/expect.ts";
+import { freePorts } from "../ports.ts";
 import { type Lease, processAll, type Processing, processStream } from "./worker.ts";
 
 const REPLAY_SECONDS_MAX = 300;
@@ -42,7 +43,9 @@ export class WebhookWorkers implements AsyncDisposable {
   constructor(of: (id: string) => Processing, behavior: Behavior) {
     this.#of = of;
     this.#behavior = behavior;
-    this.#server = this.#listen(0);
+    // The system could give one of its own ports to somebody else during a rest.
+    const [port = 0] = freePorts(1);
+    this.#server = this.#listen(port);
     this.#failure.promise.catch(() => {});
   }
 
@@ -84,7 +87,9 @@ export class WebhookWorkers implements AsyncDisposable {
 
   async #receive(request: Request): Promise<Response> {
     const { random, troubles, leaseMs } = this.#behavior;
-    const body = await request.bytes();
+    const body = await request.bytes().catch(() => undefined);
+    // The node was killed, or has stopped waiting.
+    if (body === undefined) return new Response(null, { status: 400 });
     const webhook: Webhook = JSON.parse(new TextDecoder().decode(body));
     const { subscription_id: id, generation } = webhook;
     const processing = this.#of(id);
