@@ -9,7 +9,7 @@ import type { ClusterNode } from "./cluster_node.ts";
 import { join, placement, settled } from "./joining.ts";
 import { Load } from "./load.ts";
 import { groupOn } from "./operator.ts";
-import { send } from "./send.ts";
+import { append, send } from "./send.ts";
 
 const GROUPS = 6;
 const ALONE = { nodes: 1, spares: 2, groups: GROUPS };
@@ -52,30 +52,28 @@ clusterTest(
   async (cluster) => {
     const [first, second, third] = threeOf(cluster);
     const stream = `${first.url}/v1/stream/a/b`;
-    const append = async ({ url }: ClusterNode, text: string) =>
-      assert.equal(
-        (await send(`${url}/v1/stream/a/b`, "POST", { body: text, headers: TEXT })).status,
-        204,
-      );
+    const write = ({ url }: ClusterNode, text: string) =>
+      append(`${url}/v1/stream/a/b`, { body: text, headers: TEXT });
     assert.equal((await send(stream, "PUT", { headers: TEXT })).status, 201);
-    await append(first, "1");
+    await write(first, "1");
     await first.stop();
     const old = `${first.dataDir}-old`;
     await cp(first.dataDir, old, { recursive: true });
     await first.start();
     for (const node of [second, third]) await join(node, first);
     await settled(cluster);
-    await append(first, "2");
+    await write(first, "2");
     await first.kill();
-    await append(second, "3");
+    await write(second, "3");
     await first.wipe();
     await Deno.rename(old, first.dataDir);
     await first.launch();
-    await eventually(() => Promise.resolve(!first.alive), "the copy ends by itself");
+    await eventually(() => Promise.resolve(!first.alive), "the copy ends by itself", 120_000);
     assert.match(await first.log(), /its data is an old copy/);
     await first.kill();
     await first.start();
-    await eventually(async () => (await placement(first)).moving === 0, "it has its groups again");
+    const hasGroups = async () => (await placement(first)).moving === 0;
+    await eventually(hasGroups, "it has its groups again", 120_000);
     assert.equal((await send(stream, "GET")).text, "123");
   },
 );

@@ -9,16 +9,17 @@ import {
   type NodeList,
   type NodeMetrics,
 } from "../../protocol/admin.ts";
-import { send } from "../http/client.ts";
+import { send as sendOnce } from "../http/client.ts";
 import { assertError, assertStatus, eventually } from "../http/expect.ts";
 import { Cluster } from "./cluster.ts";
 import { clusterTest, runOn } from "./cluster_case.ts";
+import { send } from "./send.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 /** The last release whose nodes don't forward requests to others. */
 const OLD = "dd9ed99";
 
-/** Sends a request to a node's admin API. */
+/** Sends a request to a node's admin API. Repeats it while this node can't reach the other one. */
 function ask(cluster: Cluster, id: number, path: string, method = "GET") {
   return send(cluster.node(id).adminUrl + path, method);
 }
@@ -65,8 +66,10 @@ clusterTest(
     await drain(cluster);
     await cluster.node(3).kill();
     await eventually(async () => (await reachableFrom(cluster, 1))[2]?.[1] === false, "3 is gone");
-    for (const [path, method] of [["metrics", "GET"], ["leadership-shed/maintenance", "POST"]]) {
-      const answer = await ask(cluster, 1, `/__ursula/nodes/3/${path}`, method);
+    for (
+      const [path, method] of [["metrics", "GET"], ["leadership-shed/maintenance", "POST"]] as const
+    ) {
+      const answer = await sendOnce(`${cluster.node(1).adminUrl}/__ursula/nodes/3/${path}`, method);
       assertError(answer, "node_unreachable", path);
     }
     assertError(await ask(cluster, 1, "/__ursula/nodes/9/metrics"), "invalid_node");
@@ -95,7 +98,7 @@ async function drain(cluster: Cluster): Promise<void> {
     const leader = (await groups())[0]?.leader_id;
     if (leader === null || leader === undefined) return false;
     const transfer = onNode(leader, ADMIN_PATHS.transfer(0, 2));
-    const { status, text } = await ask(cluster, 1, transfer, "POST");
+    const { status, text } = await sendOnce(cluster.node(1).adminUrl + transfer, "POST");
     return status === 200 && JSON.parse(text).leader_id === 2;
   };
   await eventually(moved, "2 leads group 0");

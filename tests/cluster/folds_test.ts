@@ -3,11 +3,12 @@
 import { ADMIN_PATHS } from "../../protocol/mod.ts";
 import { KINDS } from "../folds/kinds.ts";
 import { testStates } from "../folds/property.ts";
-import { type RequestParts, send } from "../http/client.ts";
+import type { RequestParts } from "../http/client.ts";
 import { isLong } from "../long.ts";
 import type { Cluster } from "./cluster.ts";
 import { withCluster } from "./cluster_case.ts";
 import { drain, order } from "./operator.ts";
+import { send } from "./send.ts";
 
 const FLUSH = ["--cold-flush-bytes", "4KiB", "--cold-flush-interval-ms", "20"];
 

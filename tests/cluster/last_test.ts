@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { assertStatus } from "../http/expect.ts";
 import { clusterTest } from "./cluster_case.ts";
-import { send } from "./send.ts";
+import { append, send } from "./send.ts";
 
 const JSON_TYPE = { "content-type": "application/json" };
 const STREAMS = 6;
@@ -26,7 +26,7 @@ clusterTest(
       for (let n = 0; n < APPENDS; n++) {
         const { url } = cluster.nodes[(i + n) % 3] ?? first;
         const body = `[${batchOf(n)}]`;
-        assertStatus(await send(url + path, "POST", { headers: JSON_TYPE, body }), 204);
+        await append(url + path, { headers: JSON_TYPE, body });
         // Another node must have the append too.
         const { url: other } = cluster.nodes[(i + n + 1) % 3] ?? first;
         const newest = await send(`${other}${path}?last=1`, "GET");

@@ -11,7 +11,7 @@ import { exampleModule } from "../folds/modules.ts";
 import { partsOf } from "../given/multipart.ts";
 import type { Answer } from "../http/client.ts";
 import { assertStatus, eventually } from "../http/expect.ts";
-import { send } from "./send.ts";
+import { append as appendOnce, send } from "./send.ts";
 
 const BUCKET = "library";
 /** Number of requests at the same time. */
@@ -109,8 +109,7 @@ async function create(url: string, headers: Record<string, string>, body?: strin
 }
 
 async function append(url: string, body: string, headers: Record<string, string>): Promise<void> {
-  const answer = await send(url, "POST", { headers, body });
-  assert.ok([200, 204].includes(answer.status), `${answer.status} ${answer.text}`);
+  await appendOnce(url, { headers, body });
 }
 
 /** Everything that clients can read of a stream. */

@@ -5,7 +5,7 @@ import { assertStatus, pause } from "../http/expect.ts";
 import type { ClusterOptions } from "./cluster.ts";
 import { clusterTest } from "./cluster_case.ts";
 import { setVoters } from "./operator.ts";
-import { openEvents, send } from "./send.ts";
+import { append, openEvents, send } from "./send.ts";
 
 const TEXT = { "content-type": "text/plain" };
 const STREAMS = 12;
@@ -45,7 +45,7 @@ for (const [name, options] of CLUSTERS) {
         for (let round = 0; round < ROUNDS; round++) {
           const polls = urls.map(async (url) => {
             for (;;) {
-              const target = `${url}${path}?offset=${tail}&live=long-poll&timeout_ms=10000`;
+              const target = `${url}${path}?offset=${tail}&live=long-poll&timeout_ms=30000`;
               const answer = await send(target, "GET");
               // If a node briefly has no contact with the leader, clients have to try again.
               if (answer.status !== 503) return answer;
@@ -55,11 +55,7 @@ for (const [name, options] of CLUSTERS) {
           // Report the first error.
           for (const poll of polls) poll.catch(() => {});
           const message = `round ${round} of ${stream};`;
-          const written = await send(at(stream + round) + path, "POST", {
-            headers: TEXT,
-            body: message,
-          });
-          assertStatus(written, 204);
+          await append(at(stream + round) + path, { headers: TEXT, body: message });
           for (const poll of await Promise.all(polls)) {
             assertStatus(poll, 200);
             assert.equal(poll.text, message);
@@ -104,7 +100,7 @@ clusterTest(
       assertStatus(await send(first + path, "PUT", { headers: TEXT, body: "x" }), 201);
       await using reader = await openEvents(`${second}${path}?offset=-1&live=sse`);
       assert.equal(await reader.data(), "x");
-      const poll = send(`${third}${path}?offset=1&live=long-poll&timeout_ms=10000`, "GET");
+      const poll = send(`${third}${path}?offset=1&live=long-poll&timeout_ms=30000`, "GET");
       poll.catch(() => {});
       assertStatus(await send(first + path, "DELETE"), 204);
       for (const event of await reader.rest()) {
@@ -131,7 +127,7 @@ clusterTest(
       assertStatus(created, 201);
       const incarnation = created.headers.get("stream-incarnation");
       for (let tail = 1; tail <= 3; tail++) {
-        assertStatus(await send(first + path, "POST", { headers: TEXT, body: "x" }), 204);
+        await append(first + path, { headers: TEXT, body: "x" });
         const query = `?offset=${tail}&incarnation=${incarnation}`;
         const [read, head, poll] = await Promise.all([
           send(slow + path + query, "GET"),

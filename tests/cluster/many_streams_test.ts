@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { assertStatus, eventually, pause } from "../http/expect.ts";
 import { clusterTest } from "./cluster_case.ts";
-import { send } from "./send.ts";
+import { append, send } from "./send.ts";
 
 const TEXT = { "content-type": "text/plain" };
 const STREAMS = 20;
@@ -17,8 +17,9 @@ clusterTest(
     const names = Array.from({ length: STREAMS }, (_, at) => `live/s${at}`);
     const write = async (method: string, at: number, round: number) => {
       const url = `${urls[(at + round) % urls.length]}/v1/stream/${names[at]}`;
-      const answer = await send(url, method, { headers: TEXT, body: `${round};` });
-      assertStatus(answer, method === "PUT" ? 201 : 204);
+      const parts = { headers: TEXT, body: `${round};` };
+      if (method === "PUT") assertStatus(await send(url, method, parts), 201);
+      else await append(url, parts);
     };
     for (const at of names.keys()) await write("PUT", at, 0);
     const readers = urls.map((url) => collect(`${url}/__ursula/live?`, names));

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { Ursula } from "../../client/mod.ts";
 import { clusterTest } from "./cluster_case.ts";
+import { send } from "./send.ts";
 
 const STREAMS = 10;
 const WRITERS = 5;
@@ -12,8 +13,7 @@ clusterTest("readers of all nodes learn that a stream begins again", {}, async (
   const clients = urls.map((url) => new Ursula(url));
 
   async function begin(name: string, epoch: number): Promise<string> {
-    const response = await fetch(`${urls[epoch % urls.length]}/v1/stream/${name}`, {
-      method: "PUT",
+    const response = await send(`${urls[epoch % urls.length]}/v1/stream/${name}`, "PUT", {
       headers: {
         "content-type": "application/json",
         "stream-replace": "true",
@@ -22,7 +22,7 @@ clusterTest("readers of all nodes learn that a stream begins again", {}, async (
         "producer-seq": "0",
       },
     });
-    assert.equal(response.status, 201, await response.text());
+    assert.equal(response.status, 201, response.text);
     return response.headers.get("stream-incarnation") ?? "";
   }
 

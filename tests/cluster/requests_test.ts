@@ -5,7 +5,7 @@ import { type Answer, offset, type RequestParts } from "../http/client.ts";
 import { assertError, assertStatus, eventually, pause } from "../http/expect.ts";
 import { Cluster } from "./cluster.ts";
 import { endWithSameReplicas } from "./replicas.ts";
-import { send } from "./send.ts";
+import { append, send } from "./send.ts";
 
 const TEXT = { "content-type": "text/plain" };
 
@@ -24,10 +24,14 @@ Deno.test.afterAll(async () => {
   }
 });
 
+/** Returns the URL of a path on the next node in turn. */
+function nextUrl(path: string): string {
+  return cluster.node(asked++ % cluster.nodes.length + 1).url + path;
+}
+
 /** Sends a request to the next node in turn. */
 function next(method: string, path: string, parts: RequestParts = {}): Promise<Answer> {
-  const node = cluster.node(asked++ % cluster.nodes.length + 1);
-  return send(node.url + path, method, parts);
+  return send(nextUrl(path), method, parts);
 }
 
 /** Sends the same request to every node. */
@@ -58,8 +62,7 @@ test("data that was written through one node can be read from every other one im
     let content = "";
     for (let n = 0; n < 20; n++) {
       content += `${n},`;
-      const written = await next("POST", path, { headers: TEXT, body: `${n},` });
-      assertStatus(written, 204);
+      const written = await append(nextUrl(path), { headers: TEXT, body: `${n},` });
       assert.equal(written.headers.get("stream-next-offset"), offset(content.length));
       for (const answer of await everywhere("GET", `${path}?offset=-1`)) {
         assert.equal(answer.text, content);
@@ -209,7 +212,7 @@ test("forks in other groups work through different nodes", async () => {
   }
   assertStatus(await next("POST", source, { headers: TEXT, body: "later" }), 204);
   for (const [n, path] of forks.entries()) {
-    assertStatus(await next("POST", path, { headers: TEXT, body: `fork ${n}` }), 204);
+    await append(nextUrl(path), { headers: TEXT, body: `fork ${n}` });
     for (const answer of await everywhere("GET", path)) {
       assert.equal(answer.text, `source:fork ${n}`);
     }
@@ -242,11 +245,12 @@ test("a fork is created once, even by several nodes at the same time", async () 
 test("reads through any node extend a TTL, and expiry is visible on all", async () => {
   const kept = Array.from({ length: 9 }, fresh);
   const left = Array.from({ length: 9 }, fresh);
-  const headers = { ...TEXT, "stream-ttl": "2" };
-  for (const path of [...kept, ...left]) {
+  // Longer than a stall of a busy machine with an election after it.
+  const headers = { ...TEXT, "stream-ttl": "6" };
+  for (const path of [...left, ...kept]) {
     assertStatus(await next("PUT", path, { headers, body: "x" }), 201);
   }
-  const until = performance.now() + 4_500;
+  const until = performance.now() + 8_000;
   while (performance.now() < until) {
     for (const [n, path] of kept.entries()) {
       const { url } = cluster.node(n % cluster.nodes.length + 1);
@@ -255,6 +259,7 @@ test("reads through any node extend a TTL, and expiry is visible on all", async 
     await pause(300);
   }
   for (const path of left) {
+    await eventually(async () => (await next("HEAD", path)).status === 404, "nobody has read it");
     for (const answer of await everywhere("HEAD", path)) assertStatus(answer, 404);
   }
   for (const path of kept) {

@@ -8,7 +8,7 @@ import { clusterTest } from "./cluster_case.ts";
 import type { ClusterNode } from "./cluster_node.ts";
 import { Load } from "./load.ts";
 import { groupOn, orderLeader } from "./operator.ts";
-import { send } from "./send.ts";
+import { append, send } from "./send.ts";
 
 /** Checks that writes continue at all. A busy machine can be slow. */
 const GAP = { gapMsMax: 20_000 };
@@ -39,7 +39,7 @@ clusterTest(
     await third.kill();
     for (let count = 0; count < 8; count++) {
       const body = new Uint8Array(MESSAGE_BYTES);
-      assertStatus(await send(first.url + path, "POST", { headers, body }), 204);
+      await append(first.url + path, { headers, body });
     }
     // Followers keep little in memory, so the new leader has to read its journal.
     const { leader_id } = await groupOn(first, 0);

@@ -10,7 +10,7 @@ import { isLong } from "../long.ts";
 import { Bulk } from "./bulk.ts";
 import type { Cluster } from "./cluster.ts";
 import { withCluster } from "./cluster_case.ts";
-import { send } from "./send.ts";
+import { append, send } from "./send.ts";
 
 const MIB = 1 << 20;
 const GROUPS = 4;
@@ -71,7 +71,7 @@ Deno.test("a snapshot that was uploaded through one node can be read from the ot
     assertStatus(await send(writer.url + path, "PUT", { headers: TYPE, body: "before" }), 201);
     const at = `${writer.url}${path}/snapshot/6`;
     assertStatus(await send(at, "PUT", { headers: TYPE, body }), 204);
-    assertStatus(await send(writer.url + path, "POST", { headers: TYPE, body: "after" }), 204);
+    await append(writer.url + path, { headers: TYPE, body: "after" });
     for (const reader of readers) {
       const found = await send(`${reader.url}${path}/snapshot`, "GET", { redirect: "follow" });
       assertStatus(found, 200);

@@ -14,7 +14,7 @@ import type { ClusterNode } from "./cluster_node.ts";
 import { settled } from "./joining.ts";
 import { order } from "./operator.ts";
 import { caughtUp } from "./replicas.ts";
-import { openEvents, send } from "./send.ts";
+import { append, openEvents, send } from "./send.ts";
 
 const KIB = 1 << 10, MIB = 1 << 20;
 /** The messages of each stream. */
@@ -44,7 +44,7 @@ function assertSame(bytes: Uint8Array, { name, messages }: Written, how: string)
 async function write(nodes: readonly ClusterNode[], stream: Written): Promise<void> {
   for (const [at, body] of stream.messages.entries()) {
     const node = nodes[at % nodes.length] as ClusterNode;
-    assertStatus(await send(urlOf(node, stream), "POST", { headers: TYPE, body }), 204);
+    await append(urlOf(node, stream), { headers: TYPE, body });
   }
 }
 

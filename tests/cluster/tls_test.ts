@@ -13,7 +13,7 @@ import {
 } from "../given/certificates.ts";
 import { eventually } from "../http/expect.ts";
 import { withCluster } from "./cluster_case.ts";
-import { send } from "./send.ts";
+import { append, send } from "./send.ts";
 
 const TYPE = { "content-type": "text/plain" };
 
@@ -34,10 +34,7 @@ Deno.test("a cluster works with TLS, and rejects everybody else", async () => {
       );
       // Larger than a frame and the maximum queue of a reader.
       const body = "x".repeat(1 << 20);
-      for (const { url } of cluster.nodes) {
-        const appended = await send(url + path, "POST", { headers: TYPE, body });
-        assert.equal(appended.status, 204);
-      }
+      for (const { url } of cluster.nodes) await append(url + path, { headers: TYPE, body });
       for (const { url } of cluster.nodes) {
         const read = await send(
           `${url}${path}?offset=${String(body.length).padStart(20, "0")}`,

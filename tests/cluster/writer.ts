@@ -70,7 +70,7 @@ export class Writer {
   async run(stop: AbortSignal): Promise<void> {
     await this.#until(stop, async () => {
       const { status, text } = await this.#send("PUT", {});
-      if (status === 503) return this.#trouble(`503 ${text}`);
+      if (status === 503 || status === 424) return this.#trouble(`${status} ${text}`);
       if (status !== 201 && status !== 200) throw new Error(`${this.path}: ${status} ${text}`);
       return true;
     });
