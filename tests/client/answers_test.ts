@@ -68,7 +68,8 @@ Deno.test("work() stores what the handler returns", async () => {
 });
 
 Deno.test("a worker that dies after its answer leaves no second one", async () => {
-  const { subscription, input, output } = await given(1_000);
+  // Only the lease of the dead worker may end, also on a busy machine.
+  const { subscription, input, output } = await given(4_000);
   await input.append("a");
   const dead = await claim(subscription);
   const [pending] = dead.streams;

@@ -103,7 +103,8 @@ Deno.test("a source ends when its stream is deleted or the caller aborts", async
   for await (const _ of stream.open()) break;
   await stream.delete();
   await stream.create({ contentType: "text/plain" });
-  second.control.enqueue("b");
+  // If the client has already noticed the deletion, it has cancelled the source.
+  if (second.control.desiredSize !== 0) second.control.enqueue("b");
   await interrupted;
 
   const stop = new AbortController();

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { type SubscribeOptions, Ursula } from "../../client/mod.ts";
+import { eventually } from "../http/expect.ts";
 import { startServer } from "../server.ts";
 
 const server = await startServer({ memory: true, args: ["--core-count", "1"] });
@@ -75,6 +76,7 @@ async function survive(name: string, options: SubscribeOptions): Promise<void> {
   }
   const last = work(ursula);
   await written;
+  await eventually(async () => !!await ursula.stream(output).info(), "a worker has an output");
   const answers: Answer[] = [];
   for await (const answer of ursula.stream<Answer>(output).open()) {
     answers.push(answer);

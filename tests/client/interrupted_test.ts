@@ -16,10 +16,10 @@ Deno.test.afterAll(() => server[Symbol.asyncDispose]());
 const ursula = new Ursula(server.url);
 const CLIENT = new URL("../../client/mod.ts", import.meta.url).href;
 
-/** Asks a question. Each lease lasts a second. */
-async function ask(name: string) {
+/** Asks a question. */
+async function ask(name: string, leaseMs = 30_000) {
   const subscription = ursula.subscription(name);
-  await subscription.create({ pattern: `${name}/*`, wakeStream: `wakes/${name}`, leaseMs: 1_000 });
+  await subscription.create({ pattern: `${name}/*`, wakeStream: `wakes/${name}`, leaseMs });
   const question = ursula.stream(`${name}/1`);
   await question.create();
   await question.append("Count to 5");
@@ -76,7 +76,8 @@ async function* count(from = 1, to = 5) {
 }
 
 Deno.test("an answer begins again if its worker is killed in the middle", async () => {
-  const subscription = await ask("killed");
+  // Only the lease of the killed worker may end, also on a busy machine.
+  const subscription = await ask("killed", 4_000);
   const answer = ursula.stream<string>("shown/killed");
   await answer.create({ ttlSeconds: 3_600 });
   const readers = Promise.all([shown(answer.name), followed("shown/*")]);

@@ -39,7 +39,9 @@ Deno.test("readers and workers notice that the server's disk was put back", asyn
   await new Deno.Command("cp", { args: ["-r", server.dataDir, copy] }).output();
   await server.restart();
   for (let lost = 0; lost < LOST; lost++) await finish(`lost ${lost}`);
-  const reader = jobs.open({ from: "now" })[Symbol.asyncIterator]();
+  const reader = jobs.open({ from: "now" }).batches();
+  // After its first batch, it knows the end of the stream.
+  await reader.next();
   const next = reader.next();
   next.catch(() => {});
   const saved = (await jobs.info())?.offset;

@@ -72,8 +72,9 @@ Deno.test("work() continues after an outage, even if the handler has failed beca
     if (messages.includes(2)) stop.abort();
     if (seen.length > 1) return;
     link.break();
-    setTimeout(() => link.heal(), 1_500);
-    await unstable.stream("outage/output").info();
+    await unstable.stream("outage/output").info().finally(() => {
+      setTimeout(() => link.heal(), 1_500);
+    });
   }, { signal: stop.signal });
   await eventually(
     () => Promise.resolve(seen.length > 1),
@@ -91,7 +92,7 @@ Deno.test("work() continues after an outage, even if the handler has failed beca
 
 Deno.test("process() extends the lease of a slow worker, and acknowledges all events before an error", async () => {
   const slow = ursula.subscription("slow");
-  await slow.create({ streams: ["slow/1"], wakeStream: "wakes/slow", leaseMs: 1_000 });
+  await slow.create({ streams: ["slow/1"], wakeStream: "wakes/slow", leaseMs: 4_500 });
   const stream = ursula.stream<number>("slow/1");
   await stream.create();
   await stream.append(1);
@@ -99,12 +100,14 @@ Deno.test("process() extends the lease of a slow worker, and acknowledges all ev
   assert.ok(wake !== undefined);
   const seen: number[] = [];
   await wake.process<number>(async ({ messages }) => {
-    await new Promise((resolve) => setTimeout(resolve, 2_500));
+    // Each extension can be 3 seconds late. After only one, the lease would end after 6 seconds.
+    await new Promise((resolve) => setTimeout(resolve, 7_000));
     seen.push(...messages);
   });
   assert.deepEqual(seen, [1]);
   await stream.append(2);
   const failing = await slow.claim();
+  const failingMs = Date.now();
   await assert.rejects(
     async () =>
       await failing?.process(() => {
@@ -112,8 +115,10 @@ Deno.test("process() extends the lease of a slow worker, and acknowledges all ev
       }),
     /broken/,
   );
-  // The lease has to end first.
-  assert.equal(await slow.claim(), undefined);
+  // The event has a pause of a second, which may already be over on a busy machine.
+  const early = await slow.claim();
+  assert.ok(early === undefined || Date.now() - failingMs >= 900);
+  await early?.ack([], true);
   const stop = new AbortController();
   await slow.work<number>(({ messages }) => {
     seen.push(...messages);

@@ -70,6 +70,7 @@ class Tabs implements AsyncDisposable {
       start();
     }, { server, names, token });
     await page.goto(`http://127.0.0.1:${this.#origin.addr.port}/`);
+    await started(page);
     return page;
   }
 
@@ -77,6 +78,11 @@ class Tabs implements AsyncDisposable {
     await this.#browser.close();
     await this.#origin.shutdown();
   }
+}
+
+/** Waits until a tab has the client, which it imports after it has loaded. */
+async function started(page: Page): Promise<void> {
+  await page.waitForFunction("globalThis.ursula !== undefined", undefined, { polling: 50 });
 }
 
 /** Waits until a tab has all numbers up to this one, each once and in order. */
@@ -152,6 +158,7 @@ Deno.test(
       await devTools.send("Page.setWebLifecycleState", { state: "active" });
       await assertAll(pages);
       await page.reload();
+      await started(page);
       await assertAll(pages);
     }
   },
