@@ -6,6 +6,7 @@ import { createThreadHistory, type ThreadEntry } from "../../adapters/assistant_
 import { Ursula } from "../../client/mod.ts";
 import { bundle } from "../client/bundle.ts";
 import { browserOptions, openPage } from "../http/browser.ts";
+import { eventually } from "../http/expect.ts";
 import { startServer } from "../server.ts";
 
 const RUN = `await import(URL.createObjectURL(new Blob([url], { type: "text/javascript" })))`;
@@ -15,19 +16,25 @@ Deno.test("a thread of assistant-ui is there again after a reload", browserOptio
   const program = await bundle(new URL("assistant_ui_page.ts", import.meta.url));
   await using page = await openPage();
   const open = async () => {
-    await page.evaluate("globalThis.server = url", server.url);
+    await page.evaluate("globalThis.server = url; document.body.replaceChildren()", server.url);
     await page.evaluate(RUN, program);
   };
   const shows = (text: string) =>
     page.until(`[...document.querySelectorAll("p")].at(-1)?.textContent === "${text}"`);
+  // The page shows a message before it is stored.
+  const history = createThreadHistory(new Ursula(server.url).stream("threads/1"));
+  const stored = (text: string) =>
+    eventually(async () => JSON.stringify(await history.load()).includes(text), text);
   await open();
   await page.until("globalThis.ask !== undefined");
   await page.value(`ask("one")`);
   await shows("one, answer 1");
+  await stored("answer 1");
   await open();
   await shows("one, answer 1");
   await page.value(`ask("two")`);
   await shows("one, answer 1, two, answer 3");
+  await stored("answer 3");
   await open();
   await shows("one, answer 1, two, answer 3");
 });

@@ -61,7 +61,8 @@ browserTest("the console can be used with the keyboard", async () => {
   await type(page, "Enter");
   await page.keyboard.type('"b3"');
   await type(page, "Control+Enter");
-  await see('"b3"');
+  // The command for a terminal has this text, too.
+  await page.getByRole("row", { name: '"b3"' }).waitFor();
   await type(page, "Escape");
   await tabTo(page, "More actions");
   await type(page, "Enter", "ArrowDown", "Enter");

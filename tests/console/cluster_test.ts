@@ -14,6 +14,7 @@ browserTest("operators see all nodes, drain one and move a leader", async () => 
     await page.getByRole("link", { name: "Cluster" }).click();
     const row = (node: number) => page.getByRole("row").nth(node);
     for (const node of [1, 2, 3]) await row(node).getByText("Ready").waitFor();
+    await page.locator("canvas").nth(8).waitFor();
     assert.equal(await page.locator("canvas").count(), 9);
 
     await row(2).getByRole("button", { name: "Drain" }).click();
@@ -21,18 +22,22 @@ browserTest("operators see all nodes, drain one and move a leader", async () => 
     await press("Drain node");
     await row(2).getByText("Drained").waitFor();
     await row(2).getByText("0 of 4").waitFor();
+
+    // Other groups return to their usual leader after 5 seconds. That of this one is drained.
+    await page.getByRole("link", { name: "Groups" }).click();
+    await page.getByRole("gridcell", { name: /^Node/ }).nth(3).waitFor();
+    const to = await row(2).getByText(/^Node [13]$/).innerText() === "Node 1" ? "3" : "1";
+    await row(2).click();
+    await page.getByLabel("New leader").selectOption(to);
+    await press("Move leader");
+    await row(2).getByText(`Node ${to}`, { exact: true }).waitFor();
+    // If the nodes were slow, the dialog is still there and says that they didn't answer in time.
+    await page.keyboard.press("Escape");
+
+    await page.getByRole("link", { name: "Cluster" }).click();
     await row(2).getByRole("button", { name: "Lead again" }).click();
     await page.getByRole("dialog").getByRole("button", { name: "Lead again" }).click();
     await row(2).getByText("Ready").waitFor();
-
-    await page.getByRole("link", { name: "Groups" }).click();
-    await page.getByRole("gridcell", { name: /^Node/ }).nth(3).waitFor();
-    await row(1).click();
-    const to = await page.getByLabel("New leader").inputValue();
-    await press("Move leader");
-    await row(1).getByText(`Node ${to}`, { exact: true }).waitFor();
-    // If the nodes were slow, the dialog is still there and says that they didn't answer in time.
-    await page.keyboard.press("Escape");
 
     await page.getByRole("link", { name: "Storage" }).click();
     await row(3).waitFor();

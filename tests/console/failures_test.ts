@@ -97,8 +97,8 @@ browserTest("a page shows that its stream was created again, with the new messag
     await answer.catch(() => {});
   });
   await page.goto(`${url}/#/buckets/anew/a`);
-  await see("old");
-  await see("Live");
+  await page.getByText("old", { exact: true }).waitFor();
+  await page.getByText("Live", { exact: true }).waitFor();
   isAway = true;
   await Promise.all(answered);
   await send(`${url}/anew/a`, { method: "DELETE" });

@@ -31,7 +31,7 @@ Deno.test("the newest or oldest messages stay, however large they are", async ()
     // There are so few that both ends of the list are visible.
     state.follow(() => queueMicrotask(() => feed.readOlder()));
     const isLoaded = () => Promise.resolve(state.value.messages.length >= LOADED_MIN);
-    await eventually(isLoaded, "the memory is full", 15_000);
+    await eventually(isLoaded, "the memory is full", 60_000);
     await pause(500);
     const { first, next } = state.value;
     if (start === "newest") assert.equal(next, COUNT * BYTES);

@@ -39,6 +39,8 @@ browserTest("one message among a million is found by its content", async () => {
 
   await find.fill("m.user === ");
   await see("SyntaxError");
+  // This search gets no messages, so it can't end before it is stopped.
+  await page.route(/until=/, () => {});
   await find.fill('m.user === "u8"');
   await page.getByRole("button", { name: "Stop" }).click();
   await see("Stopped: ");

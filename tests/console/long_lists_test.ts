@@ -10,7 +10,7 @@ const MESSAGES = 1_000_000;
 const PAGE = 1000;
 /** Maximum number of elements on the page, independent of the list's length. */
 const ELEMENTS_MAX = 1500;
-/** Maximum time for the script per frame, on a busy machine. */
+/** Maximum CPU time for the script per frame. */
 const SCRIPT_MS_MAX = 50;
 
 const server = serverFixture({ memory: true, args: ["--core-count", "1"] });
@@ -18,7 +18,7 @@ const server = serverFixture({ memory: true, args: ["--core-count", "1"] });
 /** Scrolls ten screens per frame until the condition is true, and checks the time per frame. */
 async function scrollUntil(page: Page, isDone: string): Promise<void> {
   const session = await page.context().newCDPSession(page);
-  await session.send("Performance.enable");
+  await session.send("Performance.enable", { timeDomain: "threadTicks" });
   const scriptMs = async () => {
     const { metrics } = await session.send("Performance.getMetrics");
     return (metrics.find(({ name }) => name === "ScriptDuration")?.value ?? 0) * 1000;

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { serverFixture } from "../server.ts";
 import { browserTest, createStream, openConsole, send } from "./console.ts";
 
-/** Other tests keep the machine busy. */
+/** CPU time of the page, since other tests keep the machine busy. */
 const OPENING_MS_MAX = 5000;
 
 const server = serverFixture({ memory: true, args: ["--core-count", "1"] });
@@ -51,7 +51,7 @@ browserTest("a paused page leaves out new messages until you resume", async () =
   await createStream(url, "paused/a", "application/json", "[1]");
   await using opened = await openConsole(url, "#/buckets/paused/a");
   const { page, press, see } = opened;
-  await see("Live");
+  await page.getByText("Live", { exact: true }).waitFor();
   await press("Pause");
   const headers = { "content-type": "application/json" };
   await send(`${url}/paused/a`, { method: "POST", headers, body: "[1234567]" });
@@ -123,10 +123,13 @@ browserTest("a message of 10 MB opens at once", async () => {
   await using opened = await openConsole(url, "#/buckets/large/a");
   const { page, see } = opened;
   await see("11.");
-  const started = performance.now();
+  const session = await page.context().newCDPSession(page);
+  await session.send("Performance.enable", { timeDomain: "threadTicks" });
   await page.getByRole("row").nth(1).click();
   await page.getByRole("button", { name: "items" }).click();
   await see("Show more (99,900 left)");
-  assert.ok(performance.now() - started < OPENING_MS_MAX, `${performance.now() - started} ms`);
+  const { metrics } = await session.send("Performance.getMetrics");
+  const ms = (metrics.find(({ name }) => name === "TaskDuration")?.value ?? 0) * 1000;
+  assert.ok(ms > 0 && ms < OPENING_MS_MAX, `${ms} ms`);
   assert.ok(await page.locator("*").count() < 3000);
 });

@@ -54,7 +54,8 @@ browserTest("operators see why workers fail, and retry events that were given up
   await press("Retry");
   await see("Workers get 1 event again.");
   await press("Done");
-  await see("Everything works.");
+  // The longer a webhook has failed, the later is its next attempt: up to a minute.
+  await page.getByText("Everything works.").first().waitFor({ timeout: 90_000 });
 });
 
 browserTest("on a phone, the list has the names of subscriptions", async () => {

@@ -102,12 +102,15 @@ browserTest("the back button closes a message, and returns to the same row", asy
   }
   await using opened = await openConsole(url, "#/buckets/back");
   const { page, see } = opened;
-  await see("100");
+  await page.getByRole("link", { name: "100", exact: true }).waitFor();
   const list = page.getByRole("grid");
   await list.focus();
+  const focused = (name: string) =>
+    page.getByRole("grid", { name }).and(page.locator(":focus")).waitFor();
   await page.keyboard.press("End");
   await page.keyboard.press("Enter");
   await see('"199b"');
+  await focused("Messages");
   await page.keyboard.press("ArrowDown");
   await page.keyboard.press("Enter");
   await see("Message at 7");
@@ -118,9 +121,11 @@ browserTest("the back button closes a message, and returns to the same row", asy
   await page.goBack();
   await see("199");
   // The list has the focus, with its last row at the same position.
+  await focused("Streams");
   await page.keyboard.press("ArrowUp");
   await page.keyboard.press("Enter");
   await see('"198b"');
+  await focused("Messages");
   await page.keyboard.press("ArrowDown");
   await page.keyboard.press("Enter");
   await see("Message at 7");

@@ -2,6 +2,8 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { connect } from "node:net";
+import { Ursula } from "../../client/mod.ts";
+import { storageIn } from "../../client/fetch.ts";
 import { App, browserTest } from "./app.ts";
 import { send } from "../cluster/send.ts";
 import { eventually } from "../http/expect.ts";
@@ -46,10 +48,13 @@ browserTest("an answer continues after a reload, until somebody stops the model"
   await question.fill("How far can you count?");
   await question.press("Enter");
   await counts(5);
+  const { hash } = new URL(page.url());
+  // The page shows the answer without waiting until it has stored where to find it.
+  const storage = storageIn(new Ursula(server.url), "answers");
+  await eventually(async () => !!await storage.getItem(`ursula:${hash.slice(1)}`), "it is stored");
   await page.reload();
   await counts(15);
   await page.getByText("How far can you count?").waitFor();
-  const { hash } = new URL(page.url());
   const phone = await app.open(`/${hash}`);
   await page.getByText(/^Guest \d+ is here$/).waitFor();
   await phone.getByRole("button", { name: "Stop" }).click();

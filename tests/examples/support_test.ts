@@ -19,16 +19,20 @@ browserTest("agents answer in many chats, even if a tool fails or they are kille
   await page.getByRole("button", { name: `Ask in ${CHATS} chats` }).click();
   await page.getByText("I have looked it up").nth(2).waitFor();
   await app.kill();
-  const isPartial = (text: string) => text !== "" && !text.endsWith("for you?");
+  // After the start, the agents may have replaced them before anybody can look.
+  const answers = page.locator("section p:nth-child(2)");
+  const isPartial = (text: string) => text.startsWith("Thank") && !text.endsWith("for you?");
+  assert.ok((await answers.allTextContents()).some(isPartial), "some answers were interrupted");
   await app.startAgain();
-  assert.ok((await textsIn(app, "answers")).some(isPartial), "some answers were interrupted");
-  await page.getByText("anything else that I can do for you?").nth(CHATS - 1).waitFor();
+  // Leases have to end, and the pauses after failures of the tool grow.
+  await page.getByText("anything else that I can do for you?").nth(CHATS - 1)
+    .waitFor({ timeout: 90_000 });
 
   const isWhole = (text: string) =>
     /^Thank you [^.]*\. I have [^.]*\. Is there [^.]*\?$/.test(text);
   await eventually(async () => (await textsIn(app, "answers")).every(isWhole), "each word once");
   assert.equal((await textsIn(app, "answers")).length, CHATS);
-  const shown = await page.locator("section p:nth-child(2)").allTextContents();
+  const shown = await answers.allTextContents();
   assert.ok(shown.length === CHATS && shown.every(isWhole), shown.join("\n"));
 
   const reply = page.getByLabel("Reply").first();
