@@ -30,7 +30,7 @@ const TYPED = ["ts", "js"];
 
 const BUILT = new URL("../folds/", import.meta.url);
 
-const BLOCK_MS_MAX = 60_000;
+const BLOCK_MS_MAX = 180_000;
 
 /**
  * Runs all examples in order with a new node.

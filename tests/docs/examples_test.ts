@@ -112,7 +112,7 @@ Deno.test("the errors of runExamples() contain the page and line", async () => {
     await assert.rejects(runExamples(page, "page.md"), complaint);
   }
   const endless = "```sh\nsleep 50 &\necho begun\nwait\n```";
-  await assert.rejects(runExamples(endless, "page.md", 1_000), /page\.md:1 does not end[^]*begun/);
+  await assert.rejects(runExamples(endless, "page.md", 4_000), /page\.md:1 does not end[^]*begun/);
 });
 
 Deno.test("wrongTypes() returns the page and line of a program", async () => {

@@ -17,7 +17,7 @@ const MACHINES = [1, 2, 3];
 /** Programs that must be replaced. */
 const STAND_INS = ["ursula", "ursulactl", "ssh", "scp", "systemctl", "mount"];
 const BLOCK_MS_MAX = 240_000;
-const AGAIN_MS_MAX = 40_000;
+const AGAIN_MS_MAX = 120_000;
 const AGAIN_MS = 250;
 
 /** The result of a block of commands. */
@@ -131,12 +131,13 @@ export class Machines implements AsyncDisposable {
   #here(commands: string, machine: number): string {
     const folder = `${this.#folder}/${machine}`;
     return commands
+      // First, because the random name of the folder can have these digits.
+      .replaceAll("4437", String(this.port))
       .replaceAll("/etc/ursula", `${folder}/etc`)
       .replaceAll("/var/lib/ursula", `${folder}/lib/ursula`)
       // The tunnels to the admin ports.
       .replace(/127\.0\.0\.1:500(\d)/g, `127.0.0.$1:${this.port + 1}`)
-      .replaceAll("10.0.0.", "127.0.0.")
-      .replaceAll("4437", String(this.port));
+      .replaceAll("10.0.0.", "127.0.0.");
   }
 
   /** Replaces the addresses of this test with those of the page. */

@@ -7,6 +7,7 @@ import assert from "node:assert/strict";
 import { freePorts } from "../cluster/ports.ts";
 import { certify, makeAuthority } from "../given/certificates.ts";
 import { readProjectFile } from "../house/source.ts";
+import { eventually } from "../http/expect.ts";
 import { DEPLOY_PAGE, deployBlocks } from "./deploy_page.ts";
 import { Machines } from "./machines.ts";
 import { missing } from "./programs.ts";
@@ -76,8 +77,12 @@ Deno.test({
       const failed = await send("/v1/stream/chats/1?token=secret", "GET");
       await failed.body?.cancel();
       assert.equal(failed.status, 502);
-      const log = await Deno.readTextFile(`${folder}/ursula.log`);
-      assert.match(log, /"GET \/v1\/stream\/chats\/1" 502 /);
+      let log = "";
+      // nginx writes this line after the response.
+      await eventually(async () => {
+        log = await Deno.readTextFile(`${folder}/ursula.log`);
+        return /"GET \/v1\/stream\/chats\/1" 502 /.test(log);
+      }, "the failure is in the log");
       const errors = await Deno.readTextFile(`${folder}/error.log`);
       assert.doesNotMatch(log + errors, /secret/);
     } catch (reason) {
