@@ -48,6 +48,17 @@ async function write(nodes: readonly ClusterNode[], stream: Written): Promise<vo
   }
 }
 
+/** The same without a producer. Returns false if the outcome of an append is unknown. */
+async function writePlain(nodes: readonly ClusterNode[], stream: Written): Promise<boolean> {
+  for (const [at, body] of stream.messages.entries()) {
+    const node = nodes[at % nodes.length] as ClusterNode;
+    const answer = await send(urlOf(node, stream), "POST", { headers: TYPE, body });
+    if (answer.status === 424) return false;
+    assertStatus(answer, 204);
+  }
+  return true;
+}
+
 async function create(node: ClusterNode, stream: Written): Promise<void> {
   assertStatus(await send(urlOf(node, stream), "PUT", { headers: TYPE }), 201);
 }
@@ -63,10 +74,10 @@ async function writeLive(nodes: readonly [ClusterNode, ...ClusterNode[]], stream
   for (let tries = 1;; tries++) {
     await create(nodes[0], stream);
     await using live = await openEvents(`${url}?offset=now&live=sse`);
-    await write(nodes, stream);
+    const isWritten = await writePlain(nodes, stream);
     const parts: Uint8Array[] = [];
     let left = length;
-    while (left > 0) {
+    while (isWritten && left > 0) {
       // The server cuts the connection if it has to end the response within an event.
       const event = await live.next().catch((reason) => void assert.ok(broken(reason), reason));
       if (event === undefined) break;
