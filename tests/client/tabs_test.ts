@@ -5,6 +5,7 @@ import { type Browser, chromium, type Page } from "playwright-core";
 import { Ursula } from "../../client/mod.ts";
 import { freePorts } from "../cluster/ports.ts";
 import { browserOptions, launchBrowser } from "../http/browser.ts";
+import { eventually } from "../http/expect.ts";
 import { startServer } from "../server.ts";
 import { bundle } from "./bundle.ts";
 
@@ -176,10 +177,13 @@ Deno.test("only tabs with the same token share a response", browserOptions, asyn
   await news.append(0);
   for (const page of pages) await assertGot(page, news.name, 0);
   const waitForLocks = (count: readonly [held: number, pending: number]) =>
-    pages[0]?.waitForFunction(async ([count, waiting]) => {
-      const { held = [], pending = [] } = await navigator.locks.query();
-      return held.length === count && pending.length === waiting;
-    }, count);
+    eventually(async () => {
+      const found = await pages[0]?.evaluate(async () => {
+        const { held = [], pending = [] } = await navigator.locks.query();
+        return [held.length, pending.length];
+      });
+      return `${found}` === `${count}`;
+    }, `${count[0]} locks are held, and ${count[1]} tabs wait`);
   await waitForLocks([2, 1]);
   // A tab that follows nothing any more leaves the others.
   await pages[0]?.evaluate("stop.abort()");
