@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { certify, makeAuthority } from "../tests/given/certificates.ts";
+import { VirtualTime } from "../tests/client/virtual_time.ts";
 import { SimClock } from "../tests/sim/clock.ts";
 import { SimDisk } from "../tests/sim/disk.ts";
 import { SimNetwork } from "../tests/sim/network.ts";
@@ -187,7 +188,11 @@ async function onRealClock(
   work: (clock: Clock, wait: (ms: number) => Promise<void>) => Promise<void>,
 ) {
   const clock = new SystemClock();
-  await work(clock, (ms) => new Promise((resolve) => setTimeout(resolve, ms + 5)));
+  await work(clock, async (ms) => {
+    await new Promise((resolve) => setTimeout(resolve, ms + 5));
+    // After a stall, this timer comes before the callbacks of this turn and the next one.
+    for (let turn = 0; turn < 2; turn++) await new Promise((resolve) => setImmediate(resolve));
+  });
   clock.close();
 }
 
@@ -286,6 +291,8 @@ function networkTest(name: string, work: (between: Between) => Promise<void>): v
       settle: (outcome) => outcome,
     }));
   Deno.test(`TlsNetwork: ${name}`, async () => {
+    // Time stands still, because a handshake can take longer than its limit on a busy machine.
+    using _time = new VirtualTime();
     const authority = await makeAuthority();
     const network = async () =>
       new TlsNetwork({ ...await certify(authority), authorities: authority.pem });

@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
+import { setTimeout as pause } from "node:timers/promises";
 import { connect } from "node:tls";
+import { VirtualTime } from "../tests/client/virtual_time.ts";
 import {
   type Authority,
   type CertificateOptions,
@@ -20,20 +22,27 @@ async function keyOf(
   return { ...await certify(authority, options), authorities: believed.pem };
 }
 
-/** Listens during `work`. `accepted` contains the accepted connections. */
+/**
+ * Listens during `work`. `accepted` contains the accepted connections. Time only passes with `pass`,
+ * because a handshake can take longer than its limit on a busy machine.
+ */
 async function listening(
   key: NetworkKey,
   work: (found: {
     network: TlsNetwork;
     listener: NetworkListener;
     accepted: Connection[];
+    pass: (ms: number) => Promise<void>;
+    time: VirtualTime;
   }) => Promise<void>,
 ): Promise<void> {
+  using time = new VirtualTime();
+  const pass = (ms: number) => time.until(new Promise<void>((resolve) => setTimeout(resolve, ms)));
   const network = new TlsNetwork(key);
   const accepted: Connection[] = [];
   const listener = await network.listen(LOCAL, false, (found) => accepted.push(found));
   try {
-    await work({ network, listener, accepted });
+    await work({ network, listener, accepted, pass, time });
   } finally {
     for (const connection of accepted) connection.close();
     await listener.close();
@@ -58,9 +67,7 @@ async function attempt(key: NetworkKey, listener: NetworkListener, accepted: Con
   } catch {
     // The other side may have closed the connection already.
   }
-  while (!isOver && accepted.length === before) {
-    await new Promise((resolve) => setTimeout(resolve, 5));
-  }
+  while (!isOver && accepted.length === before) await pause(5);
   connection.close();
   await over;
   return accepted.length > before ? "in" : "refused";
@@ -145,7 +152,7 @@ Deno.test("renew() only affects new connections", async () => {
   const [before, after] = [await makeAuthority(), await makeAuthority("the next authority")];
   await listening(await keyOf(before), async ({ network, listener, accepted }) => {
     const standing = await new TlsNetwork(await keyOf(before)).connect(listener);
-    while (accepted.length === 0) await new Promise((resolve) => setTimeout(resolve, 5));
+    while (accepted.length === 0) await pause(5);
     network.renew(await keyOf(after));
     assert.match(await attempt(await keyOf(before), listener, accepted), /^refused/);
     assert.equal(await attempt(await keyOf(after), listener, accepted), "in");
@@ -159,28 +166,38 @@ Deno.test("renew() only affects new connections", async () => {
 
 Deno.test("TlsNetwork limits connections without a handshake, and closes them after 2 s", async () => {
   const authority = await makeAuthority();
-  await listening(await keyOf(authority), async ({ listener, accepted }) => {
+  await listening(await keyOf(authority), async ({ listener, accepted, pass, time }) => {
     const address = { hostname: "127.0.0.1", port: listener.port };
     const rubbish = crypto.getRandomValues(new Uint8Array(4_096));
     for (let length = 1; length < rubbish.length; length *= 2) {
       const connection = await Deno.connect(address);
       await connection.write(rubbish.subarray(-length));
+      // The listener may wait for more bytes.
+      let isOver = false;
+      const passing = (async () => {
+        while (!isOver) await pass(1_000);
+      })();
       while (await connection.read(new Uint8Array(64)).catch(() => null) !== null) {
         /* an alert */
       }
+      isOver = true;
+      await passing;
       connection.close();
     }
-    const startMs = performance.now();
+    while (time.pending > 0) await pass(1_000);
+    let ended = 0;
     const ends = Array.from({ length: 100 }, async () => {
       const connection = await Deno.connect(address);
       await connection.read(new Uint8Array(1)).catch(() => null);
       connection.close();
-      return performance.now() - startMs;
+      ended++;
     });
-    const tookMs = (await Promise.all(ends)).sort((a, b) => a - b);
-    const early = tookMs.filter((ms) => ms < 1_900);
-    assert.equal(early.length, 36, `${early.length} of 100 were sent away at once`);
-    assert.ok(tookMs.every((ms) => ms < 30_000), `${tookMs.at(-1)} ms`);
+    // Each connection that stays has a timer.
+    while (ended + time.pending < 100) await pause(5);
+    await pass(1_900);
+    assert.equal(ended, 36, `${ended} of 100 were sent away at once`);
+    await pass(100);
+    await Promise.all(ends);
     assert.equal(await attempt(await keyOf(authority), listener, accepted), "in");
   });
 });

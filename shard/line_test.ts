@@ -44,7 +44,12 @@ Deno.test("what was sent before close() still arrives, and nothing later", async
   one.close();
   one.send([messageOf(6, 1)]);
   const received: number[] = [];
-  other.receive(({ length }) => received.push(length));
+  const first = Promise.withResolvers<void>();
+  other.receive(({ length }) => {
+    received.push(length);
+    first.resolve();
+  });
+  await first.promise;
   await new Promise((resolve) => setTimeout(resolve, 20));
   assert.deepEqual(received, [5]);
   other.close();
