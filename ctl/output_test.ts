@@ -93,7 +93,7 @@ Deno.test("Screen shows progress on a terminal in one line, after a second", asy
     const { written, machine: on } = machine(terminal);
     const screen = new Screen(on, false);
     screen.progress("at once");
-    await new Promise((resolve) => setTimeout(resolve, waitMs));
+    if (waitMs > 0) await new Promise((resolve) => setTimeout(resolve, waitMs));
     screen.progress("a text that is wider than the screen");
     await screen.settle();
     return written.stderr;

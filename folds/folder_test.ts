@@ -187,7 +187,8 @@ Deno.test("Folder lets short folds overtake a long one", async () => {
   await withFolder(async (folder) => {
     const { module } = await folder.check(await exampleModule("last_messages"));
     const ended: string[] = [];
-    const many = Array.from({ length: 20_000 }, () => "message");
+    // At least three turns, because a short fold can need two on a busy machine.
+    const many = Array.from({ length: 33_000 }, () => "message");
     const few = Array.from({ length: 10 }, () => "message");
     await Promise.all([
       foldTexts(folder, module, many).then(() => ended.push("long")),

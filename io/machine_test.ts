@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import v8 from "node:v8";
+import { runInNewContext } from "node:vm";
 import { SimClock } from "../tests/sim/clock.ts";
 import {
   availableCores,
@@ -140,6 +141,10 @@ Deno.test("availableCores() is the limit of the cgroup, if the machine has more"
 Deno.test("memoryRoom() has V8 collect garbage if there is no room", async () => {
   const MiB = 2 ** 20;
   const clock = new SimClock();
+  // Garbage of earlier tests would be freed in the background, and make room. The second collection
+  // waits until the first one has finished.
+  v8.setFlagsFromString("--expose-gc");
+  runInNewContext("gc(); gc()");
   let garbage = Array.from({ length: 16 }, () => new Uint8Array(4 * MiB));
   const { total_heap_size, external_memory } = v8.getHeapStatistics();
   const hasRoom = memoryRoom(clock, total_heap_size + external_memory + 130 * MiB);

@@ -131,10 +131,12 @@ Deno.test("a worker that dies, or says it can't go on, is fatal once", async () 
   ];
   for (const [body, reason] of ways) {
     const { workers, fatal, start } = workersOf(
-      spawnOf(`${OBEDIENT} setTimeout(() => { ${body} }, 20);`),
+      spawnOf(`${OBEDIENT} if (order.type === "renew") setTimeout(() => { ${body} }, 20);`),
       1,
     );
     await start();
+    // On a busy machine, the worker's error can overtake its answer.
+    await workers.renew("").catch(() => {});
     await until(() => fatal.length > 0);
     await new Promise((resolve) => setTimeout(resolve, 20));
     assert.equal(fatal.length, 1);

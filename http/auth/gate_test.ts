@@ -387,6 +387,7 @@ Deno.test("keys from a URL are fetched once, and for unknown keys, but not too o
     for (let at = 0; at < 20; at++) {
       assert.equal(await shown(gate, await first.sign({ jti: `x${at}` })), "login: read write");
     }
+    while (gate.problem === undefined) await new Promise((resolve) => setTimeout(resolve, 5));
     await untilAsked(state, 3);
     clock.atMs += 5_000;
     state.broken = false;

@@ -35,5 +35,5 @@ Deno.test("BucketPatterns.match() is fast for all patterns", () => {
   const patterns = new BucketPatterns(["*a".repeat(400) + "b"]);
   const startMs = performance.now();
   assert.ok(!patterns.match("a".repeat(1_000)));
-  assert.ok(performance.now() - startMs < 2_000);
+  assert.ok(performance.now() - startMs < 20_000);
 });

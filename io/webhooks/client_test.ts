@@ -74,6 +74,8 @@ async function receiving(
     listener.close();
     await accepting;
   }
+  // A request that has timed out can be accepted after the end of `work`.
+  await Promise.all(underWay);
 }
 
 function isWhole(request: string): boolean {
