@@ -51,7 +51,14 @@ async function lockedByDeno(path: string, readOnly: boolean): Promise<DiskLock |
   } finally {
     if (!isHeld) file.close();
   }
-  return isHeld ? { release: () => file.close() } : undefined;
+  if (!isHeld) return undefined;
+  return {
+    release() {
+      // A program that another thread is starting has a copy of the handle, which would keep the lock.
+      file.unlockSync();
+      file.close();
+    },
+  };
 }
 
 /**
