@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { Ursula } from "../../client/mod.ts";
+import { failure } from "../client/answers.ts";
 import { breakOff, change, type Deed, Follower, type Written } from "../client/broken.ts";
 import { pause, random, SEED } from "../crash/random.ts";
 import { isLong } from "../long.ts";
@@ -57,7 +58,9 @@ async function disturb(cluster: Cluster, next: () => number, signal: AbortSignal
 const fetchSafely: typeof fetch = async (input, init) => {
   if (!/^(POST|PATCH|DELETE)$/.test(init?.method ?? "")) return await fetch(input, init);
   const found = await fetch(input, { method: "HEAD", signal: init?.signal ?? null });
-  if (!found.ok) return await fetch(input, init);
+  // Without an incarnation, the request must not be sent at all.
+  if (found.status === 404) return failure(404, "stream_not_found");
+  if (!found.ok) return failure(503, "unavailable");
   return await fetch(`${input}?incarnation=${found.headers.get("stream-incarnation")}`, init);
 };
 
