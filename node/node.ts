@@ -139,7 +139,7 @@ export class Node {
       await shared?.claim.look();
     } catch (reason) {
       await shared?.close();
-      store.release();
+      await store.undoStart().finally(() => store.release());
       throw reason;
     }
     const node = new Node(config, parts, store, coldLock, shared);
@@ -147,7 +147,7 @@ export class Node {
       await node.#cluster.listen();
       if (!await node.#cluster.isOldCopy()) return node;
     } catch (reason) {
-      node.abandon();
+      await store.undoStart().finally(() => node.abandon());
       throw reason;
     }
     node.abandon();

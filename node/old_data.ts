@@ -98,9 +98,12 @@ function problemOf({ originalWroteMs, runs = [] }: Identity): string {
       "missing";
   }
   // The last run has only found out that this is a copy.
-  const from = timeOf(runs.at(-2)?.wroteMs ?? 0);
+  const run = runs.at(-2);
+  const copy = run === undefined
+    ? "an old copy of the node's data"
+    : `a copy of the node's data from ${timeOf(run.wroteMs)}`;
   const until = originalWroteMs === 0 ? "later, too" : `until ${timeOf(originalWroteMs)}`;
-  return `the disk had a copy of the node's data from ${from}, but the node has written ${until}`;
+  return `the disk had ${copy}, but the node has written ${until}`;
 }
 
 function timeOf(ms: number): string {

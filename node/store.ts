@@ -81,6 +81,11 @@ export interface Store {
   becomeOldCopy(originalWroteMs: number): Promise<void>;
   /** Records that the directory is complete. */
   started(): Promise<void>;
+  /**
+   * Records that this start has failed before it wrote any data, so that the next one judges the
+   * data by the run before it.
+   */
+  undoStart(): Promise<void>;
   /** Records that all data is durable, and releases the directory. */
   close(): Promise<void>;
   /** Releases the directory without a change. */
@@ -157,6 +162,7 @@ export async function openStore(
     return new OpenStore({
       directory,
       identity,
+      previous: found,
       write: (identity) => writeIdentity(io.disk, directory, identity),
       release: () => lock.release(),
     });
@@ -175,6 +181,8 @@ export function newId(io: Pick<StoreIo, "random">): string {
 interface StoreParts {
   readonly directory: string | undefined;
   readonly identity: Identity;
+  /** The identity as the previous run has left it. */
+  readonly previous?: Identity | undefined;
   /** Stores an identity durably. */
   readonly write: (identity: Identity) => Promise<void>;
   /** Releases the directory. */
@@ -293,6 +301,12 @@ class OpenStore implements Store {
   started(): Promise<void> {
     if (this.hasStarted) return Promise.resolve();
     return this.#change((identity) => ({ ...identity, hasStarted: true }));
+  }
+
+  undoStart(): Promise<void> {
+    if (this.#parts.previous === undefined) return Promise.resolve();
+    const { fsync, clean, bootId } = this.#parts.previous;
+    return this.#change((identity) => ({ ...identity, fsync, clean, bootId }));
   }
 
   async close(): Promise<void> {

@@ -1,4 +1,6 @@
 import assert from "node:assert/strict";
+import { crc32 } from "node:zlib";
+import { replaceFile } from "../storage/identity.ts";
 import { SimDisk } from "../tests/sim/disk.ts";
 import { SimRandom } from "../tests/sim/random.ts";
 import { configFromInput } from "./config/mod.ts";
@@ -337,3 +339,76 @@ for (const fsync of ["always", "never"] as const) {
     assert.equal(third.storeId, first.storeId);
   });
 }
+
+/** Rewrites the identity like a release that doesn't know runs, which also drops the other new fields. */
+async function startOlderRelease(disk: SimDisk): Promise<void> {
+  const { sum: _, runs: _runs, heard: _heard, originalWroteMs: _old, restored: _name, ...known } =
+    JSON.parse(new TextDecoder().decode(disk.content("/data/identity.json")));
+  const sum = crc32(JSON.stringify(known)).toString(16).padStart(8, "0");
+  const content = new TextEncoder().encode(JSON.stringify({ ...known, sum }));
+  await replaceFile(disk, "/data", "identity.json", content);
+}
+
+/** A node of a cluster that has run once. */
+async function withRuns(more: Partial<StoreConfig> = {}) {
+  const at = machine();
+  const store = await at.open({ ...CLUSTER, ...more });
+  await store.adopt({ ...FORMED, members: [store.member, "2.b"] });
+  await store.started();
+  await store.keepRuns([{ id: "a", wroteMs: 5_000 }], { "2.b": { id: "b", wroteMs: 4_000 } });
+  return { at, store };
+}
+
+Deno.test("openStore() still knows its runs after an older release was started", async () => {
+  const { at, store } = await withRuns();
+  await store.close();
+  await startOlderRelease(at.disk);
+  const again = await at.open(CLUSTER);
+  assert.deepEqual([again.storeId, again.runs], [store.storeId, store.runs]);
+  // The other nodes may have run the older release, too, and lost the runs that this one knew of.
+  assert.deepEqual(again.heard, {});
+});
+
+Deno.test("openStore() doesn't recover a restored disk twice after an older release", async () => {
+  const { at, store } = await withRuns({ restored: "monday" });
+  await store.close();
+  await startOlderRelease(at.disk);
+  assert.equal((await at.open({ ...CLUSTER, restored: "monday" })).storeId, store.storeId);
+});
+
+Deno.test("openStore() sets an old copy aside although an older release was started", async () => {
+  const { at, store } = await withRuns();
+  await store.becomeOldCopy(9_000);
+  store.release();
+  await startOlderRelease(at.disk);
+  const anew = await at.open(CLUSTER);
+  assert.notEqual(anew.storeId, store.storeId);
+  await anew.close();
+  const again = await at.open(CLUSTER);
+  assert.deepEqual([again.storeId, again.runs], [anew.storeId, []]);
+});
+
+Deno.test("openStore() names no date for an old copy that has none", async () => {
+  const { at, store } = await withRuns();
+  await store.becomeOldCopy(9_000);
+  store.release();
+  await at.open(CLUSTER);
+  assert.match(at.lines.join(), /an old copy of the node's data, but the node has written until/);
+});
+
+Deno.test("openStore() trusts data after a start that was refused, and a reboot", async () => {
+  const never = { fsync: "never" } as const;
+  const at = machine();
+  const store = await at.open(never);
+  await store.started();
+  await store.close();
+  await (await at.open(never)).undoStart();
+  at.die(true);
+  const again = await at.open(never, "boot 2");
+  assert.equal(again.storeId, store.storeId);
+  // A refused start doesn't make the unsynced writes of the run before it durable.
+  at.die();
+  await (await at.open(never, "boot 2")).undoStart();
+  at.die(true);
+  await assert.rejects(at.open(never, "boot 3"), /acknowledged writes may be missing/);
+});

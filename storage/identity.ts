@@ -16,6 +16,13 @@ const WHOLE_FORMAT_VERSION = 1;
 
 /** Name of the identity file. */
 export const IDENTITY_FILE = "identity.json";
+/**
+ * A copy of the identity that older releases leave alone. They rewrite the identity without the
+ * fields that they don't know, even if they then refuse to start. Without its runs, intact data
+ * would look like an old copy.
+ */
+const COPY_FILE = "identity.copy.json";
+
 /** A folder that only one process can use at a time. */
 export interface LockedFolder {
   /** Its name in messages. */
@@ -146,15 +153,34 @@ export async function lockDirectory(
  * @throws IdentityMismatch if the file is damaged or has another format version
  */
 export async function readIdentity(disk: Disk, directory: string): Promise<Identity | undefined> {
-  const path = `${directory}/${IDENTITY_FILE}`;
-  let text: string;
+  const identity = await readFile(disk, `${directory}/${IDENTITY_FILE}`);
+  if (!identity?.hasStarted || identity.runs !== undefined) return identity;
+  const copy = await readFile(disk, `${directory}/${COPY_FILE}`).catch((error) => {
+    // The next write replaces a damaged copy.
+    if (!(error instanceof IdentityMismatch)) throw error;
+  });
+  return copy?.storeId === identity.storeId ? { ...fieldsToKeep(copy), ...identity } : identity;
+}
+
+async function readFile(disk: Disk, path: string): Promise<Identity | undefined> {
   try {
-    text = await readText(disk, path);
+    return identityFrom(path, await readText(disk, path));
   } catch (error) {
     if (error instanceof DiskError && error.code === "not_found") return undefined;
     throw error;
   }
-  return identityFrom(path, text);
+}
+
+/**
+ * The fields that must outlast a start of an older release. `heard` isn't among them, because the
+ * other nodes may have lost their runs in the same way.
+ */
+function fieldsToKeep({ runs, originalWroteMs, restored }: Identity): Partial<Identity> {
+  return {
+    ...(runs !== undefined && { runs }),
+    ...(originalWroteMs !== undefined && { originalWroteMs }),
+    ...(restored !== undefined && { restored }),
+  };
 }
 
 /**
@@ -169,15 +195,25 @@ export async function writeIdentity(
   const format = identity.isPartial ? DATA_FORMAT_VERSION : WHOLE_FORMAT_VERSION;
   const members = { format, ...identity };
   const text = JSON.stringify({ ...members, sum: sumOf(members) }, null, 2) + "\n";
-  await replaceFile(disk, directory, IDENTITY_FILE, new TextEncoder().encode(text));
-  const file = await disk.open(`${directory}/${IDENTITY_FILE}.new`, { create: true });
+  const content = new TextEncoder().encode(text);
+  await replaceFile(disk, directory, IDENTITY_FILE, content);
+  await reserve(disk, `${directory}/${IDENTITY_FILE}.new`);
+  if (Object.keys(fieldsToKeep(identity)).length === 0) return;
+  await replaceFile(disk, directory, COPY_FILE, content).catch(ignoreFullDisk);
+  await reserve(disk, `${directory}/${COPY_FILE}.new`).catch(ignoreFullDisk);
+}
+
+async function reserve(disk: Disk, path: string): Promise<void> {
+  const file = await disk.open(path, { create: true });
   try {
-    await file.write(new Uint8Array(RESERVED_BYTES), 0);
-  } catch (error) {
-    if (!(error instanceof DiskError) || error.code !== "full") throw error;
+    await file.write(new Uint8Array(RESERVED_BYTES), 0).catch(ignoreFullDisk);
   } finally {
     file.close();
   }
+}
+
+function ignoreFullDisk(error: unknown): void {
+  if (!(error instanceof DiskError) || error.code !== "full") throw error;
 }
 
 /**
