@@ -1,10 +1,10 @@
-/** URLs that an operator allows, such as `https://api.openai.com/*`, in the syntax of `URLPattern`. */
+/** URLs that an operator allows, such as `https://api.openai.com/*`. Only `*` is a wildcard. */
 export class UrlPatterns {
   readonly #patterns: readonly URLPattern[];
 
   /** @param patterns valid ones, see {@linkcode urlPatterns} */
   constructor(patterns: readonly string[]) {
-    this.#patterns = patterns.map((pattern) => new URLPattern(pattern));
+    this.#patterns = patterns.map(compile);
   }
 
   matches(url: URL): boolean {
@@ -33,8 +33,21 @@ function isPattern(text: string): boolean {
   // Without a scheme and a host, a pattern could match more than its author thinks.
   if (!/^https?:\/\/[^/?#]/.test(text)) return false;
   try {
-    return new URLPattern(text).hostname !== "";
+    return compile(text).hostname !== "";
   } catch {
     return false;
   }
+}
+
+/**
+ * Escapes the syntax of `URLPattern`, except for `*`. Otherwise, `flash:generateContent` would be
+ * "flash" followed by any text. What is escaped already stays as it is.
+ */
+function compile(pattern: string): URLPattern {
+  const start = pattern.indexOf("//");
+  const rest = pattern.slice(start).replace(
+    /(\\.)|[:(){}+?]/g,
+    (all, escaped) => escaped ?? `\\${all}`,
+  );
+  return new URLPattern(pattern.slice(0, start) + rest);
 }

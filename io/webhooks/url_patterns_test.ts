@@ -33,6 +33,36 @@ Deno.test("UrlPatterns matches whole URLs", () => {
   assert.ok(!new UrlPatterns([]).matches(new URL("https://one.example/")));
 });
 
+Deno.test("UrlPatterns gives no character but * a special meaning", () => {
+  const cases: [pattern: string, allowed: string, ...refused: string[]][] = [
+    ["/flash:generate", "/flash:generate", "/flash-image:generate", "/flash:batch", "/flashy"],
+    ["/flash\\:generate", "/flash:generate", "/flash:batch"],
+    ["/*:generate", "/flash:generate", "/flash:delete", "/flash"],
+    ["/claude-v2:1/invoke", "/claude-v2:1/invoke", "/claude-v2:2/invoke"],
+    ["/items(1)", "/items(1)", "/items1"],
+    ["/(.*)", "/(.x)", "/admin"],
+    ["/{model}/run", "/{model}/run", "/model/run"],
+    ["/a+b/*+", "/a+b/c+", "/a+b/c"],
+    ["/*?version=1", "/chat?version=1", "/chat?version=2", "/chatversion=1"],
+    ["/chat?model=a:b", "/chat?model=a:b", "/chat?model=admin"],
+  ];
+  for (const [pattern, allowed, ...refused] of cases) {
+    const patterns = new UrlPatterns(urlPatterns.read(`https://a.example${pattern}`) ?? []);
+    const matches = (path: string) => patterns.matches(new URL(`https://a.example${path}`));
+    assert.deepEqual([allowed, ...refused].filter(matches), [allowed], pattern);
+  }
+});
+
+Deno.test("UrlPatterns matches IPv6 addresses", () => {
+  const patterns = new UrlPatterns(urlPatterns.read("http://[::1]:11434/*") ?? []);
+  assert.ok(patterns.matches(new URL("http://[::1]:11434/api")));
+  assert.ok(!patterns.matches(new URL("http://[::2]:11434/api")));
+});
+
+Deno.test("urlPatterns refuses a word in place of a port, which would match other hosts", () => {
+  assert.equal(urlPatterns.read("https://api.example.com:PORT/*"), undefined);
+});
+
 Deno.test("urlPatterns reads lists, and writes them back", () => {
   const { read, write } = urlPatterns;
   const list = ["https://api.openai.example/*", "http://localhost:*/*"];
@@ -52,7 +82,7 @@ Deno.test("urlPatterns refuses patterns without a scheme or a host", () => {
     "/v1",
     "a,,b",
   ];
-  for (const raw of [...wrong, "https://[", "https://a.example/(", 7, undefined, [1]]) {
+  for (const raw of [...wrong, "https://[", 7, undefined, [1]]) {
     assert.equal(read(raw), undefined, String(raw));
   }
   function read(raw: unknown) {

@@ -307,7 +307,8 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     fallback: [],
     fallbackText: "none",
     help: "URLs that /v1/proxy can send requests to",
-    details: "`*` stands for any text, as in `https://api.openai.com/*`.",
+    details:
+      "`*` stands for any text, as in `https://api.openai.com/*`, and all other characters for themselves.",
     repeatable: true,
   },
   ...SECURITY_OPTIONS,
