@@ -67,6 +67,33 @@ function withKeys(signers: readonly Signer[], issuer: object = {}, clock?: Clock
   return gateOf({ jwks_file: "keys.json" }, { keyText, issuer, clock });
 }
 
+Deno.test("Gate tells users apart whose sub claim is a number", async () => {
+  const key = await signer("one");
+  const subjectOf = async (sub: unknown) => {
+    const visitor = await identify(withKeys([key]), await key.sign({ sub: sub as string }));
+    return typeof visitor === "string" ? assert.fail(visitor) : visitor.subject;
+  };
+  assert.deepEqual(await Promise.all([17, "17", ""].map(subjectOf)), ["17", "17", undefined]);
+});
+
+Deno.test("Gate logs once that tokens without a sub claim share their issuer's limits", async () => {
+  const key = await signer("one");
+  const keyText = JSON.stringify({ keys: [key.jwk] });
+  const linesFor = async (issuer: object, claims: JWTPayload) => {
+    const lines: string[] = [];
+    const gate = gateOf({ jwks_file: "keys.json" }, { keyText, issuer, lines });
+    for (const jti of ["a", "b"]) await identify(gate, await key.sign({ ...claims, jti }));
+    return lines;
+  };
+  const limits = { requests: "5/h" };
+  const [line, ...others] = await linesFor({ limits }, {});
+  assert.match(line ?? "", /issuer login has no sub claim/);
+  assert.deepEqual(others, []);
+  assert.deepEqual(await linesFor({ limits }, { sub: "17" }), []);
+  assert.deepEqual(await linesFor({ limits: { ...limits, per_address: true } }, {}), []);
+  assert.deepEqual(await linesFor({}, {}), []);
+});
+
 async function identify(gate: Gate, token: string): Promise<Visitor> {
   return await gate.identify(new Headers({ authorization: `Bearer ${token}` }));
 }

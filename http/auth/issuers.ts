@@ -40,6 +40,8 @@ export class Issuers {
   readonly #keys = new Map<IssuerEntry, KeySet>();
   /** When each reason for refusing a token was last logged. */
   readonly #refusals = new Map<string, number>();
+  /** Issuers that have limits, and have signed a token that names no user. */
+  readonly #withoutSubject = new Set<IssuerEntry>();
   #jose: Promise<Jose> | undefined;
 
   /** @param keyFiles content of the JWKS files, by the path in the auth file */
@@ -106,6 +108,8 @@ export class Issuers {
       const limits = limitsOf(entry, payload);
       if (limits === "invalid") return this.#refuse(`its ${LIMITS_CLAIM} claim is invalid`, entry);
       const rights = isInUrl ? readerOf(entry, payload) : credentialsOf(entry, payload);
+      const isShared = limits !== undefined && limits.isPerAddress === undefined;
+      if (isShared && rights.subject === undefined) this.#warnOfSharedLimits(entry);
       return { credentials: { ...rights, limits }, keysUntilMs };
     } catch (reason) {
       if (reason instanceof KeysUnavailable) return "no keys";
@@ -121,6 +125,15 @@ export class Issuers {
     if (nowMs - (this.#refusals.get(line) ?? -Infinity) < REFUSAL_MS) return;
     this.#refusals.set(line, nowMs);
     this.#log(line);
+  }
+
+  #warnOfSharedLimits(entry: IssuerEntry): void {
+    if (this.#withoutSubject.has(entry)) return;
+    this.#withoutSubject.add(entry);
+    this.#log(
+      `a token of issuer ${entry.name} has no sub claim, so all its users at one address share ` +
+        "their limits; put the user's ID in sub",
+    );
   }
 
   #keysOf(jose: Jose, entry: IssuerEntry): KeySet {
@@ -272,8 +285,10 @@ function limitsOf(
   }
 }
 
-function subjectOf({ sub }: JWTPayload): string | undefined {
-  return typeof sub === "string" ? sub : undefined;
+/** RFC 7519 asks for text, but many backends put the number of a user there. */
+function subjectOf({ sub }: { readonly sub?: unknown }): string | undefined {
+  if (typeof sub === "number") return String(sub);
+  return typeof sub === "string" && sub !== "" ? sub : undefined;
 }
 
 /** The scopes that both the claim and the issuer allow. */
