@@ -38,7 +38,7 @@ const ERROR_MS_MAX = 10_000;
  * one must get them.
  */
 const NOT_FORWARDED =
-  /^(?:connection|keep-alive|proxy-.*|te|trailers?|transfer-encoding|upgrade|expect|host|cookie|authorization|accept-encoding|content-length|stream-replace|upstream-(?:url|method|authorization))$/;
+  /^(?:connection|keep-alive|proxy-.*|te|trailers?|transfer-encoding|upgrade|expect|host|forwarded|x-forwarded-for|cookie|authorization|accept-encoding|content-length|stream-replace|upstream-(?:url|method|authorization))$/;
 
 /** `POST /v1/proxy`: sends a request, and stores the response while it arrives. */
 export function ask(context: HttpContext, exchange: Exchange): void {

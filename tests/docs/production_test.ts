@@ -73,6 +73,20 @@ Deno.test({
       assert.equal(large.status, 204);
       assert.equal((await send("/chats/a%2Fb", "PUT")).status, 201);
 
+      // Limits count for the visitor's address, whatever the visitor writes in headers.
+      const limit = "echo URSULA_LIMIT_REQUESTS=2/h >> /etc/ursula/ursula.env";
+      await machines.run(`${limit}; systemctl restart ursula`, 1);
+      await eventually(async () => (await send("/readyz", "HEAD")).ok, "the server is ready again");
+      const visit = async (address: string, ...headers: string[]) => {
+        const curl = `curl -s -o /dev/null -w '%{http_code}' --interface ${address}`;
+        const options = headers.map((header) => `-H '${header}'`).join(" ");
+        return (await machines.run(`${curl} ${options} ${origin}/`, 1)).stdout;
+      };
+      for (const status of ["401", "401", "429"]) assert.equal(await visit("127.0.0.2"), status);
+      assert.equal(await visit("127.0.0.2", "X-Forwarded-For: 192.0.2.1"), "429");
+      assert.equal(await visit("127.0.0.2", "Forwarded: for=192.0.2.1"), "429");
+      assert.equal(await visit("127.0.0.3"), "401");
+
       await machines.run("systemctl stop ursula", 1);
       const failed = await send("/v1/stream/chats/1?token=secret", "GET");
       await failed.body?.cancel();

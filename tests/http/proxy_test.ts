@@ -83,7 +83,10 @@ Deno.test("the other server gets the request, but neither cookies nor the token 
     "content-type": "application/json",
     "x-own": "1",
     cookie: "session=secret",
+    "x-forwarded-for": "192.0.2.7",
+    forwarded: "for=192.0.2.7",
   });
+  assert.doesNotMatch(JSON.stringify(asked.headers), /192\.0\.2\.7/);
   assert.equal(`${asked.method} ${asked.path} ${asked.body}`, 'POST /chat {"prompt":"tea"}');
   const { authorization, cookie, host } = asked.headers;
   assert.deepEqual([authorization, cookie], ["Bearer sk-secret", undefined]);
