@@ -48,8 +48,7 @@ import { Listings } from "./listing.ts";
 import { RecentRefusals } from "./recent_refusals.ts";
 import { RetentionDriver } from "./retention.ts";
 import { Placement } from "./placement/placement.ts";
-import type { Placements } from "./placement/placements.ts";
-import type { PlacementTable } from "./placement/table.ts";
+import type { FirstTable, Placements } from "./placement/placements.ts";
 import { StreamSnapshots } from "./stream_snapshots.ts";
 import { Signals } from "./signals/signals.ts";
 import { Streams } from "./streams.ts";
@@ -184,7 +183,6 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
       shard,
       access,
       peers,
-      groups: () => this.groups(),
       io,
       log: hooks.log,
     });
@@ -283,7 +281,7 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
   }
 
   /** The first table of a cluster in which all nodes have all groups. */
-  firstPlacement(replicas: number): Promise<PlacementTable | undefined> {
+  firstPlacement(replicas: number): Promise<FirstTable | undefined> {
     return this.#placement?.first(replicas) ?? Promise.resolve(undefined);
   }
 

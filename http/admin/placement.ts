@@ -1,5 +1,6 @@
+import { isUnavailable } from "../../node/cluster.ts";
 import { describePlacement, setLeaving, setReplicas } from "../../node/placement/operate.ts";
-import { parseDecimal } from "../../protocol/mod.ts";
+import { ERRORS, parseDecimal } from "../../protocol/mod.ts";
 import { type Reply, respondError, respondFailure, respondJson } from "../answer.ts";
 import type { AdminNode, Asked } from "./answers.ts";
 import type { AdminRoute } from "./routes.ts";
@@ -26,7 +27,15 @@ export async function answerPlacement(
     } else {
       const replicas = parseDecimal(REPLICAS.exec(search)?.[1] ?? "");
       if (replicas === undefined) return respondError("invalid_replicas");
-      changed = await setReplicas(placements, replicas, await node.firstPlacement(replicas));
+      const table = await placements.read();
+      if (isUnavailable(table)) return respondFailure(table);
+      const first = table ?? await node.firstPlacement(replicas);
+      if (isUnavailable(first)) return respondFailure(first);
+      if (first !== undefined && "unlisted" in first) {
+        const message = `${ERRORS.invalid_node.message} (node ${first.unlisted.join(", ")})`;
+        return respondError("invalid_node", {}, { message });
+      }
+      changed = await setReplicas(placements, replicas, first);
     }
     if (changed !== undefined) {
       return "refused" in changed ? respondError(changed.refused) : respondFailure(changed);

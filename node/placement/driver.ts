@@ -7,7 +7,7 @@ import { COMMANDS } from "../../stream/mod.ts";
 import { isUnavailable } from "../cluster.ts";
 import { type ClusterPeer, isAnyHost } from "../config/mod.ts";
 import { observed, type Sighting } from "./absence.ts";
-import { PLACEMENT_GROUP, type Placements } from "./placements.ts";
+import { type FirstTable, PLACEMENT_GROUP, type Placements } from "./placements.ts";
 import { isSame, peersOf, type PlacedNode, type PlacementTable } from "./table.ts";
 
 /** How often the table is read, and groups are moved. */
@@ -35,7 +35,7 @@ export interface PlacementDriverOptions {
   /** Set on the first shard, which speaks for the node. */
   readonly own?: OwnPlace | undefined;
   /** The first table, for a cluster that has none; undefined if all nodes should have all groups. */
-  readonly first?: (() => PlacementTable | undefined) | undefined;
+  readonly first?: (() => Promise<FirstTable>) | undefined;
   /** The nodes as they are known at the start. */
   readonly nodes: readonly ClusterPeer[];
   /** Stores the nodes for the next start; undefined if another shard does it, or there is no disk. */
@@ -105,9 +105,12 @@ export class PlacementDriver {
     }
     const leading = groups.find(({ id, leads }) => id === PLACEMENT_GROUP && leads);
     if (table === undefined) {
-      const first = leading && this.#options.first?.();
-      if (first !== undefined) await this.#change(() => first);
-      return first !== undefined;
+      const first = leading && await this.#options.first?.();
+      if (first === undefined) return false;
+      if ("unlisted" in first) {
+        this.#tell(`cannot move groups: --raft-peer lacks node ${first.unlisted.join(" and ")}`);
+      } else if (!isUnavailable(first)) await this.#change(() => first);
+      return true;
     }
     await this.#meet(table);
     const nowMs = clock.monotonicMs();
@@ -254,7 +257,7 @@ export class PlacementDriver {
 /**
  * The first table of a cluster in which all nodes have all groups.
  *
- * @param members of group 0
+ * @param members of its groups, one for each node
  * @param addressOf where a node is; undefined if it isn't in the list of nodes
  */
 export function firstTable(

@@ -30,8 +30,8 @@ import { OPTIONS } from "../config/options.ts";
 import { newId } from "../store.ts";
 import { type CommonSettings, withCommonSettings } from "./common_settings.ts";
 import { readKnownCluster } from "./known_nodes.ts";
-import type { Placements } from "./placements.ts";
-import { isSame, peersOf, type PlacedNode, type PlacementTable, withNode } from "./table.ts";
+import type { FirstTable, Placements } from "./placements.ts";
+import { isSame, peersOf, type PlacedNode, withNode } from "./table.ts";
 
 /** Pause between two attempts. */
 const ASK_MS = 500;
@@ -47,6 +47,8 @@ export interface JoinRequest {
   readonly store: string;
   /** Its id, if it has been in the cluster before. */
   readonly nodeId?: number | undefined;
+  /** Id of the formation that its data belongs to, if any. Older releases don't send it. */
+  readonly formation?: string | undefined;
   /** The cluster that it wants to join, unless it takes any. */
   readonly clusterId?: string | undefined;
   /** Its host for other nodes and clients. By default, where the request comes from. */
@@ -79,7 +81,7 @@ export async function welcome(
   placements: Placements,
   request: JoinRequest,
   from: Pick<PeerInfo, "remote">,
-  first: () => Promise<PlacementTable | undefined>,
+  first: () => Promise<FirstTable>,
   settings: CommonSettings,
 ): Promise<JoinAnswer> {
   const { store, port, zone, role, clusterId } = request;
@@ -89,6 +91,11 @@ export async function welcome(
   const host = request.host ?? hostOf(from.remote);
   const url = `${request.scheme}://${formatHostPort(host, request.clientPort)}`;
   const firstTable = placements.table === undefined ? await first() : undefined;
+  if (isUnavailable(firstTable)) return { refused: "it has no leader now" };
+  if (firstTable !== undefined && "unlisted" in firstTable) {
+    const nodes = firstTable.unlisted.join(" and ");
+    return { refused: `its --raft-peer lacks node ${nodes}; add that, or join another node` };
+  }
   let nodeId = 0;
   const table = await placements.change((present) => {
     const now = present ?? firstTable;
@@ -120,7 +127,9 @@ export function readJoinRequest(bytes: Uint8Array): JoinRequest {
   const isPort = (value: unknown) => Number.isInteger(value) && Number(value) > 0;
   const isValid = [store, scheme, zone].every((text) => typeof text === "string") &&
     isPort(port) && Number.isInteger(clientPort) && (nodeId === undefined || isPort(nodeId)) &&
-    [host, clusterId, asks].every((text) => text === undefined || typeof text === "string") &&
+    [host, clusterId, asks, request.formation].every((text) =>
+      text === undefined || typeof text === "string"
+    ) &&
     (role === "full" || role === "reader");
   if (!isValid) throw new Error("malformed request to join");
   return request;
@@ -160,7 +169,8 @@ export async function withNodes(config: Config, io: JoinIo, log: LogLine): Promi
   const found = raftMemory ? undefined : await readIdentity(io.disk, dataDir);
   const storeId = found?.storeId ?? newId(io);
   const isKnown = found?.formation !== undefined && known !== undefined;
-  const answer = await askAny(cluster.join, config, { storeId, nodeId: found?.nodeId }, {
+  const self = { storeId, nodeId: found?.nodeId, formation: found?.formation?.id };
+  const answer = await askAny(cluster.join, config, self, {
     io,
     log,
     waitMsMax: isKnown ? KNOWN_MS_MAX : Infinity,
@@ -196,13 +206,14 @@ function byId(nodes: readonly ClusterPeer[]): ClusterPeer[] {
 async function askAny(
   addresses: readonly HostPort[],
   config: Config,
-  { storeId, nodeId }: { readonly storeId: string; readonly nodeId: number | undefined },
+  { storeId, nodeId, formation }: { storeId: string } & Pick<JoinRequest, "nodeId" | "formation">,
   { io, log, waitMsMax }: { io: JoinIo; log: LogLine; waitMsMax: number },
 ): Promise<Extract<JoinAnswer, { nodeId: number }> | undefined> {
   const { cluster, zone = "", role } = config;
   const request: JoinRequest = {
     store: storeId,
     nodeId,
+    formation,
     clusterId: wantedCluster(config),
     host: config.advertise,
     port: cluster.listen?.port ?? 0,

@@ -109,3 +109,18 @@ Deno.test("welcome() refuses nodes of another cluster", async () => {
   assert.equal(placements.table, undefined);
   assert.ok("nodeId" in await join({ clusterId: "c" }));
 });
+
+Deno.test("welcome() makes no table unless all members are known", async () => {
+  for (
+    const [first, why] of [
+      [{ unavailable: "no_leader" }, /no leader/],
+      [{ unlisted: [4, 5] }, /lacks node 4 and 5/],
+    ] as const
+  ) {
+    const { placements } = given();
+    const from = { remote: "10.0.0.9:1" };
+    const answer = await welcome(placements, REQUEST, from, () => Promise.resolve(first), {});
+    assert.match("refused" in answer ? answer.refused : "", why);
+    assert.equal(placements.table, undefined);
+  }
+});

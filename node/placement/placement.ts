@@ -1,6 +1,7 @@
 import type { Clock, Disk, LogLine } from "../../io/mod.ts";
 import type { PeerInfo, PeerPlane } from "../../peer/mod.ts";
 import type { GroupAccess, GroupFacts, Shard, ShardSetup } from "../../shard/mod.ts";
+import { nodeOf, storeOf } from "../../storage/member.ts";
 import { COMMAND_VERSION } from "../../stream/mod.ts";
 import { askAll, isUnavailable } from "../cluster.ts";
 import { isAnyHost } from "../config/mod.ts";
@@ -8,8 +9,8 @@ import { firstTable, type OwnPlace, PlacementDriver } from "./driver.ts";
 import type { CommonSettings } from "./common_settings.ts";
 import { readJoinRequest, welcome } from "./join.ts";
 import { writeKnownCluster } from "./known_nodes.ts";
-import { PLACEMENT_GROUP, Placements } from "./placements.ts";
-import { peersOf, type PlacementTable } from "./table.ts";
+import { type FirstTable, Placements } from "./placements.ts";
+import { peersOf, type PlacedNode } from "./table.ts";
 
 /** Nodes that have each group once there are enough: one can be lost. */
 const REPLICAS = 3;
@@ -22,8 +23,6 @@ export interface PlacementOptions {
   readonly shard: Pick<Shard, "groups" | "group" | "balancer">;
   readonly access: GroupAccess;
   readonly peers: PeerPlane;
-  /** Status of this node's replicas. */
-  readonly groups: () => Promise<readonly GroupFacts[]>;
   readonly io: { readonly clock: Clock; readonly disk: Disk };
   readonly log: LogLine;
 }
@@ -56,10 +55,7 @@ export class Placement {
       self: cluster.self,
       isMemory: directory === undefined,
       own: isFirst ? this.#placeOf(cluster.self.nodeId) : undefined,
-      first: replicas === undefined ? undefined : () => {
-        const group = groups.find(({ id }) => id === PLACEMENT_GROUP);
-        return group && this.#firstTable(group.status().membership, replicas);
-      },
+      first: replicas === undefined ? undefined : () => this.first(replicas),
       nodes: placement.nodes,
       save: isFirst && directory !== undefined
         ? (nodes) => writeKnownCluster(disk, directory, { nodes, settings })
@@ -68,20 +64,39 @@ export class Placement {
   }
 
   /**
-   * The first table of a cluster in which all nodes have all groups; undefined if there is none.
+   * The first table of a cluster in which all nodes have all groups.
+   *
+   * Groups leave every node that the table doesn't name. So the members come from the leaders of all
+   * groups, and not from this node's replicas, which may be empty, behind or removed.
    *
    * @param host by which others reach this node, if its configuration doesn't say
    */
-  async first(replicas?: number, host?: string): Promise<PlacementTable | undefined> {
-    const groups = await this.#options.groups();
-    const group = groups.find(({ id }) => id === PLACEMENT_GROUP);
-    if (group === undefined) return undefined;
-    const most = Math.max(REPLICAS, group.voters.length);
-    return this.#firstTable(
-      group,
-      replicas ?? this.#options.setup.placement?.replicas ?? most,
-      host,
-    );
+  async first(replicas?: number, host?: string): Promise<FirstTable> {
+    const { access, setup: { groupCount, placement } } = this.#options;
+    const groups = await askAll(access, "members", {});
+    if (isUnavailable(groups)) return groups;
+    const members = new Map<number, string>();
+    for (const member of groups.flatMap(({ voters, learners }) => [...voters, ...learners])) {
+      // While a node is being replaced, some groups still have its old store.
+      const id = nodeOf(member);
+      if (!members.has(id) || storeOf(member) === this.#storeOn(id)) members.set(id, member);
+    }
+    const placeOf = (id: number) => this.#placeOf(id, host);
+    const unlisted = [...members.keys()].filter((id) => placeOf(id) === undefined);
+    if (unlisted.length > 0) return { unlisted };
+    const most = Math.max(REPLICAS, ...groups.map(({ voters }) => voters.length));
+    const settings = {
+      replicas: replicas ?? placement?.replicas ?? most,
+      replaceAfterMs: placement?.replaceAfterMs ?? 0,
+    };
+    const table = firstTable([...members.values()], groupCount, settings, placeOf);
+    // Listed nodes without groups keep their ids and their connections, and get no groups.
+    const idle = (placement?.nodes ?? []).flatMap(({ nodeId: id }): PlacedNode[] => {
+      const place = placeOf(id);
+      if (members.has(id) || place === undefined) return [];
+      return [{ id, store: this.#storeOn(id), ...place, state: "leaving" }];
+    });
+    return { ...table, nodes: [...table.nodes, ...idle] };
   }
 
   /** Whether this node has a group. Without a table, it should. */
@@ -96,14 +111,21 @@ export class Placement {
       const { table } = this.placements;
       return table === undefined ? NOTHING : encoder.encode(JSON.stringify(peersOf(table)));
     }
-    const { setup: { placement } } = this.#options;
+    const { setup: { placement, cluster } } = this.#options;
     const request = readJoinRequest(bytes);
+    // This node may have lost its disk and begun a new cluster, in which the ids mean other nodes.
+    if (request.formation !== undefined && request.formation !== cluster.self.formationId) {
+      const refused =
+        "it has the data of another cluster than this node; check which of them has " +
+        "the wrong data directory";
+      return encoder.encode(JSON.stringify({ refused }));
+    }
     const settings = placement?.settings as CommonSettings;
     const table = await this.placements.read();
-    if (table === undefined && this.#options.peers.nodes.length === 0) {
-      await this.#useVersions(from);
-    }
-    const first = () => this.first(undefined, request.asks);
+    const first = async () => {
+      if (this.#options.peers.nodes.length === 0) await this.#useVersions(from);
+      return await this.first(undefined, request.asks);
+    };
     const answer = isUnavailable(table)
       ? { refused: "it has no leader now" }
       : await welcome(this.placements, request, from, first, settings);
@@ -125,18 +147,10 @@ export class Placement {
     this.#driver.stop();
   }
 
-  #firstTable(
-    { voters, learners }: {
-      readonly voters: readonly string[];
-      readonly learners: readonly string[];
-    },
-    replicas: number,
-    ownHost?: string,
-  ): PlacementTable {
-    const { setup: { groupCount, placement } } = this.#options;
-    const settings = { replicas, replaceAfterMs: placement?.replaceAfterMs ?? 0 };
-    const placeOf = (id: number) => this.#placeOf(id, ownHost);
-    return firstTable([...voters, ...learners], groupCount, settings, placeOf);
+  /** The store that a node runs with now; empty if it isn't connected. */
+  #storeOn(nodeId: number): string {
+    const { setup: { cluster: { self } }, peers } = this.#options;
+    return (nodeId === self.nodeId ? self : peers.peer(nodeId))?.storeId ?? "";
   }
 
   /** A configured node. Its zone and its role are only known if it is this one. */

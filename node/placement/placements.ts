@@ -15,6 +15,12 @@ export interface PlacementRefused {
   readonly refused: "upgrade_unfinished";
 }
 
+/**
+ * The first table of a cluster, or why this node can't make it: a group has no leader, or has members
+ * on `unlisted` nodes, whose addresses this node doesn't know.
+ */
+export type FirstTable = PlacementTable | Unavailable | { readonly unlisted: readonly number[] };
+
 /** Access to the table of nodes and groups. */
 export class Placements {
   readonly #access: Pick<GroupAccess, "ask" | "submit">;

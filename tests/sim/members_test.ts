@@ -1,0 +1,155 @@
+/** Nodes that join, and requests of operators, must not cost a group its members. */
+
+import assert from "node:assert/strict";
+import { answerRoute, type Operated } from "../../http/admin/answers.ts";
+import type { AdminRoute } from "../../http/admin/routes.ts";
+import type { JoinAnswer, JoinRequest } from "../../node/placement/join.ts";
+import type { PlacementTable } from "../../node/placement/table.ts";
+import type { PeerMessage } from "../../peer/mod.ts";
+import { PEER_KINDS } from "../../shard/mod.ts";
+import { nodeOf } from "../../storage/member.ts";
+import { COMMAND_VERSION } from "../../stream/mod.ts";
+import { ClusterStage } from "./cluster_stage.ts";
+import type { SimNode } from "./sim_node.ts";
+
+const GROUPS = [0, 1];
+/** Long enough for any move, and for removed replicas to drop their data. */
+const QUIET_MS = 30_000;
+
+/** A cluster from a list. With `replicas`, it gets a table. */
+async function given(nodes: number, replicas?: number): Promise<ClusterStage> {
+  const placed = { zones: 1, replaceAfterMs: 900_000 };
+  const cluster = { placed, ...replicas !== undefined && { replicas } };
+  const stage = new ClusterStage(1, { nodes, groups: GROUPS.length }, cluster);
+  await stage.start();
+  await stage.clock.run(QUIET_MS);
+  return stage;
+}
+
+function leaderOf(stage: ClusterStage, group: number): SimNode {
+  const leader = stage.leader(group);
+  assert.ok(leader);
+  return leader;
+}
+
+/** The nodes that vote in a group, and those that only have a copy, such as `1,2/3`. */
+function membersOf(stage: ClusterStage, group: number): string {
+  const { voters, learners } = stage.group(leaderOf(stage, group), group).status().membership;
+  return [voters, learners].map((members) => members.map(nodeOf).sort()).join("/");
+}
+
+async function tableOf(stage: ClusterStage): Promise<PlacementTable | undefined> {
+  const table = await stage.do(leaderOf(stage, 0), ({ placements }) => placements?.read());
+  assert.ok(table === undefined || "nodes" in table);
+  return table;
+}
+
+/** Asks a node for a place in its cluster, like one that was started with `--join`. */
+async function join(
+  stage: ClusterStage,
+  through: SimNode,
+  more: Partial<JoinRequest> = {},
+): Promise<JoinAnswer> {
+  const request: JoinRequest = {
+    ...{ store: "new", host: "newcomer", port: 14_437, scheme: "http", clientPort: 4437 },
+    ...{ zone: "", role: "full", ...more },
+  };
+  const message = {
+    from: { remote: "newcomer:1", commandVersions: { min: 1, max: COMMAND_VERSION } },
+    kind: PEER_KINDS.JOIN,
+    bytes: new TextEncoder().encode(JSON.stringify(request)),
+  } as PeerMessage; // all that a join uses
+  const answer = await stage.do(
+    through,
+    (runtime) => new Promise<Uint8Array>((resolve) => runtime.answer(message, resolve)),
+  );
+  assert.ok(answer instanceof Uint8Array);
+  return JSON.parse(new TextDecoder().decode(answer));
+}
+
+/** Sends a request to the admin API of a node. Returns `ok` or the error code. */
+async function operate(
+  stage: ClusterStage,
+  node: SimNode,
+  route: AdminRoute,
+  search = "",
+  method = "POST",
+): Promise<string> {
+  const reply = await stage.do(node, (runtime) => {
+    const on = { nodeId: node.id, node: runtime } as unknown as Operated; // all that these routes use
+    return answerRoute(on, route, { method, search });
+  });
+  assert.ok("status" in reply);
+  return reply.status === 200 ? "ok" : JSON.parse(`${reply.body}`).error.code;
+}
+
+/** Sets the voters of a group, and follows its leader as `ursulactl` does. */
+async function setVoters(stage: ClusterStage, group: number, voters: string): Promise<string> {
+  for (;;) {
+    await stage.until(() => stage.leader(group) !== undefined);
+    const route = { kind: "membership", group } as const;
+    const code = await operate(stage, leaderOf(stage, group), route, `?voters=${voters}`);
+    if (code !== "not_leader") return code;
+  }
+}
+
+async function restartEmpty(stage: ClusterStage, node: SimNode): Promise<void> {
+  node.kill();
+  node.wipe();
+  await stage.clock.until(node.start());
+  await stage.clock.run(5_000);
+}
+
+Deno.test("a node that joins through an empty one gets a new id, and all members stay", async () => {
+  const stage = await given(3);
+  const members = stage.nodes.map(({ member }) => member);
+  await restartEmpty(stage, stage.node(3));
+  const answer = await join(stage, stage.node(3));
+  assert.equal("nodeId" in answer && answer.nodeId, 4);
+  await stage.clock.run(QUIET_MS);
+  const nodes = (await tableOf(stage))?.nodes.map(({ id, store }) => `${id}.${store}`);
+  assert.deepEqual(nodes, [...members, "4.new"]);
+  for (const group of GROUPS) assert.equal(membersOf(stage, group), "1,2,3/");
+});
+
+Deno.test("replicas can be set through an empty node", async () => {
+  const stage = await given(3);
+  await restartEmpty(stage, stage.node(3));
+  assert.equal(await operate(stage, stage.node(3), { kind: "placement" }, "?replicas=3"), "ok");
+  assert.deepEqual((await tableOf(stage))?.nodes.map(({ id }) => id), [1, 2, 3]);
+});
+
+Deno.test("a node that joins doesn't get the id of a listed node without groups", async () => {
+  const stage = await given(4);
+  for (const group of GROUPS) assert.equal(await setVoters(stage, group, "1,2,3"), "ok");
+  await stage.clock.run(QUIET_MS);
+  const answer = await join(stage, stage.node(4));
+  assert.equal("nodeId" in answer && answer.nodeId, 5);
+  await stage.clock.run(QUIET_MS);
+  for (const group of GROUPS) assert.equal(membersOf(stage, group), "1,2,3/");
+});
+
+Deno.test("a node that joins costs no voter its place, even if group 0 has fewer", async () => {
+  const stage = await given(5);
+  assert.equal(await setVoters(stage, 0, "1,2,3"), "ok");
+  const answer = await join(stage, stage.node(1));
+  assert.equal("nodeId" in answer && answer.nodeId, 6);
+  await stage.clock.run(QUIET_MS);
+  assert.equal(membersOf(stage, 1), "1,2,3,4,5/");
+});
+
+Deno.test("a node that reaches no leader lets nobody join", async () => {
+  const stage = await given(3);
+  await restartEmpty(stage, stage.node(3));
+  for (const id of [1, 2]) stage.node(id).kill();
+  assert.deepEqual(await join(stage, stage.node(3)), { refused: "it has no leader now" });
+});
+
+Deno.test("a node with the data of another cluster gets no place", async () => {
+  const stage = await given(3);
+  const first = stage.node(1);
+  const answer = await join(stage, first, { nodeId: 2, formation: "other" });
+  assert.match("refused" in answer ? answer.refused : "", /another cluster/);
+  assert.equal(await tableOf(stage), undefined);
+  assert.ok("nodeId" in await join(stage, first, { formation: first.formationId }));
+});
