@@ -11,6 +11,8 @@ const COPYING_SMALL_MAX = 32;
 const SMALL_BYTES = 256 << 10;
 /** A new replica that has been silent for longer is given up, so that another group can move. */
 const GIVEN_UP_MS = 10_000;
+/** With this many voters up, a group doesn't depend on the copy of a learner. */
+const VOTERS_ENOUGH = 3;
 
 /** A member that has been silent for longer holds a move up. */
 const SILENT_MS = 500;
@@ -50,14 +52,19 @@ export interface Obstacle {
  * Moves groups that this node leads to other voters, without ever making them weaker. The new
  * replicas are learners until they have everything. Then one joint change swaps old and new ones.
  *
- * Every step follows from the group's membership alone. So another leader can continue at any point,
- * and the wanted voters can change at any time.
+ * A learner that has the data is a copy, too, and in a cluster of two the only other one. It stays
+ * until the move is complete, whatever becomes of the new replicas.
+ *
+ * Every step follows from the group's membership. So another leader can continue at any point, and the
+ * wanted voters can change at any time.
  */
 export class Moves {
   readonly #peers: Peers;
   readonly #learners: LearnersSource | undefined;
   /** Groups whose new replicas get data. */
   readonly #copying = new Set<number>();
+  /** By group: the learners that this leader has added, until they have the data. */
+  readonly #incomplete = new Map<number, readonly MemberId[]>();
   readonly #obstacles = new Map<number, Obstacle>();
 
   /** @param learners tells which learners have all objects; undefined if none can be missing */
@@ -113,40 +120,64 @@ export class Moves {
     if (!isSettled(status) || status.transferringTo !== undefined) return "changing";
     const { voters, learners } = status.membership;
     const coming = [...wanted, ...following].filter((member) => !voters.includes(member));
-    const isCopying = coming.length > 0 && areSame(coming, learners);
+    const isCopying = coming.length > 0 && coming.every((member) => learners.includes(member));
     if (!isCopying) this.#copying.delete(group.id);
-    if (learners.some((member) => !coming.includes(member))) return change(group, voters, []);
-    if (coming.length === 0 && areSame(wanted, voters)) return "arrived";
+    const late = coming.filter((member) =>
+      !learners.includes(member) || !mayVote(group, member, this.#learners, nowMs)
+    );
+    const isSilent = (member: MemberId) =>
+      status.others.some(({ id, silentMs }) => id === member && silentMs > GIVEN_UP_MS);
+    const hasNewVoters = !areSame(wanted, voters);
+    const useless = this.#dispensable(group, status, coming.filter((id) => !late.includes(id)))
+      .filter((member) => !coming.includes(member) || (hasNewVoters && isSilent(member)));
+    if (useless.length > 0) {
+      return change(group, voters, learners.filter((member) => !useless.includes(member)));
+    }
+    if (coming.length === 0 && !hasNewVoters) {
+      return learners.length === 0 ? "arrived" : change(group, voters, []);
+    }
     // Otherwise, those that leave would keep their data.
     if (!group.versions.isUsed(DROP_VERSION, group)) return "waiting";
-    if (coming.length > 0 && !isCopying) return this.#begin(group, voters, coming);
-    const late = coming.filter((member) => !mayVote(group, member, this.#learners, nowMs));
-    if (areSame(wanted, voters)) {
-      if (late.length > 0) return "copying";
+    if (coming.length > 0 && !isCopying) return this.#begin(group, status, coming);
+    if (coming.some(isSilent)) {
       this.#copying.delete(group.id);
-      return "arrived";
+      return "waiting";
     }
-    const others = status.others.filter(({ id }) => coming.includes(id));
-    if (others.some(({ silentMs }) => silentMs > GIVEN_UP_MS)) return change(group, voters, []);
     if (late.length > 0) {
-      this.#copying.add(group.id);
+      if (hasNewVoters) this.#copying.add(group.id);
       return "copying";
     }
     this.#copying.delete(group.id);
-    if (!isAsSafe(wanted, status)) return "waiting";
+    if (!hasNewVoters && areSame(following, learners)) return "arrived";
+    if (!isAsSafe(wanted, status) || !following.every((id) => isUp(id, status))) return "waiting";
     if (!wanted.includes(group.member) && handsOver(group, wanted, status)) return "changing";
     return change(group, wanted, following);
+  }
+
+  /**
+   * The learners that can go at any time: they have no complete copy, or enough voters have one.
+   *
+   * @param complete learners that have everything now
+   */
+  #dispensable(group: Group, status: RaftStatus, complete: readonly MemberId[]): MemberId[] {
+    const { voters, learners } = status.membership;
+    const incomplete = (this.#incomplete.get(group.id) ?? [])
+      .filter((member) => learners.includes(member) && !complete.includes(member));
+    this.#incomplete.set(group.id, incomplete);
+    const hasEnough = voters.filter((member) => isUp(member, status)).length >= VOTERS_ENOUGH;
+    return learners.filter((member) => hasEnough || incomplete.includes(member));
   }
 
   /** Forgets a group that this node doesn't lead any more. */
   forget(group: number): void {
     this.#copying.delete(group);
+    this.#incomplete.delete(group);
     this.#obstacles.delete(group);
   }
 
   #begin(
     group: Group,
-    voters: readonly MemberId[],
+    { membership: { voters, learners } }: RaftStatus,
     coming: readonly MemberId[],
   ): MoveProgress {
     const { hotBytes, cold } = group.state;
@@ -154,8 +185,11 @@ export class Moves {
     if (this.#copying.size >= (isSmall ? COPYING_SMALL_MAX : COPYING_MAX)) return "waiting";
     const isPresent = (member: MemberId) => presentMember(this.#peers, nodeOf(member)) === member;
     if (!coming.every(isPresent)) return "waiting";
-    const progress = change(group, voters, coming);
-    if (progress === "changing") this.#copying.add(group.id);
+    const added = coming.filter((member) => !learners.includes(member));
+    const progress = change(group, voters, [...learners, ...added]);
+    if (progress !== "changing") return progress;
+    this.#copying.add(group.id);
+    this.#incomplete.set(group.id, [...this.#incomplete.get(group.id) ?? [], ...added]);
     return progress;
   }
 }
@@ -186,8 +220,11 @@ function handsOver(group: Group, wanted: readonly MemberId[], status: RaftStatus
  * are up, or at least as many more than a majority.
  */
 function isAsSafe(wanted: readonly MemberId[], status: RaftStatus): boolean {
-  const isUp = (member: MemberId) => member === status.id || canLead(member, status);
-  const spare = (members: readonly MemberId[]) =>
-    members.filter(isUp).length - Math.floor(members.length / 2) - 1;
-  return wanted.every(isUp) || spare(wanted) >= spare(status.membership.voters);
+  const up = (members: readonly MemberId[]) => members.filter((id) => isUp(id, status)).length;
+  const spare = (members: readonly MemberId[]) => up(members) - Math.floor(members.length / 2) - 1;
+  return up(wanted) === wanted.length || spare(wanted) >= spare(status.membership.voters);
+}
+
+function isUp(member: MemberId, status: RaftStatus): boolean {
+  return member === status.id || canLead(member, status);
 }

@@ -41,15 +41,27 @@ class MovingGroup {
   }
 
   /** Takes a step on the leader, as the driver does every second. */
-  step(nodes: readonly number[]) {
+  step(nodes: readonly number[], learners: readonly number[] = []) {
     const { id, group } = this.shards.leader;
     let moves = this.#moves.get(id);
     if (moves === undefined) this.#moves.set(id, moves = new Moves(this.#peers, undefined));
     return moves.step(
       group,
-      { voters: nodes.map((node) => `${node}.a`) },
+      { voters: nodes.map((node) => `${node}.a`), learners: learners.map((node) => `${node}.a`) },
       this.shards.clock.monotonicMs(),
     );
+  }
+
+  get learners(): string[] {
+    return [...this.shards.leader.group.status().membership.learners].sort();
+  }
+
+  /** Takes steps for longer than a silent learner is waited for. */
+  async keepTrying(nodes: readonly number[], learners: readonly number[] = []): Promise<void> {
+    for (let step = 0; step < 20; step++) {
+      this.step(nodes, learners);
+      await this.shards.clock.run(STEP_MS);
+    }
   }
 
   get obstacle() {
@@ -153,4 +165,67 @@ Deno.test("step() doesn't replace voters while that would make the group weaker"
   }
   await moving.until([1, 2, 4]);
   await shards.stop();
+});
+
+/** Node 1 votes, and node 2 keeps a copy. */
+async function givenPair(): Promise<MovingGroup> {
+  const moving = new MovingGroup([1, 2, 3, 4]);
+  await moving.start();
+  await moving.until([1]);
+  await moving.keepTrying([1], [2]);
+  assert.deepEqual([moving.voters, moving.learners], [["1.a"], ["2.a"]]);
+  return moving;
+}
+
+for (
+  const [what, voters, learners] of [
+    ["is still wanted", [1, 2, 3], []],
+    ["is removed", [1], [2]],
+    ["should vote in its place", [1, 3, 4], []],
+    ["should keep the copy in its place", [1], [3]],
+  ] as const
+) {
+  Deno.test(`step() keeps the second node's copy if a third one fails and ${what}`, async () => {
+    const moving = await givenPair();
+    const { shards } = moving;
+    moving.step([1, 2, 3]);
+    shards.kill(3);
+    await shards.clock.run(STEP_MS);
+    assert.deepEqual(moving.learners, ["2.a", "3.a"]);
+    for (let step = 0; step < 20; step++) {
+      moving.step(voters, learners);
+      assert.ok(moving.learners.includes("2.a"));
+      await shards.clock.run(STEP_MS);
+    }
+    await moving.until([1, 2, 4]);
+    assert.deepEqual([moving.voters, moving.learners], [["1.a", "2.a", "4.a"], []]);
+    await shards.stop();
+  });
+}
+
+Deno.test("step() keeps the second node's copy if it is down while a third one joins", async () => {
+  const moving = await givenPair();
+  const { shards } = moving;
+  moving.step([1, 2, 3]);
+  const disk = shards.kill(2);
+  shards.kill(3);
+  await shards.clock.run(STEP_MS);
+  await shards.submit(appendOf(KEY, "x"));
+  await moving.keepTrying([1, 2, 3]);
+  assert.deepEqual(moving.learners, ["2.a"]);
+  await shards.startOnDisk(2, "a", disk);
+  await moving.until([1, 2, 4]);
+  await shards.stop();
+});
+
+Deno.test("step() removes the second node once others have its copy, or none is wanted", async () => {
+  const moving = await givenPair();
+  await moving.keepTrying([1], [3]);
+  assert.deepEqual(moving.learners, ["3.a"]);
+  await moving.keepTrying([1]);
+  assert.deepEqual(moving.learners, []);
+  await moving.keepTrying([1], [2]);
+  await moving.until([1, 3, 4]);
+  assert.deepEqual([moving.voters, moving.learners], [["1.a", "3.a", "4.a"], []]);
+  await moving.shards.stop();
 });

@@ -195,6 +195,12 @@ async function replaceIn(
   if (voters === undefined) throw new Aborted(whyUnled(view, group));
   const stage = stageOf(view, group, id);
   if (stage === "done") return;
+  const node = nodeOf(view, id);
+  if (voters.length === 1 && node !== undefined && isPlaced(node)) {
+    // Naming two voters would cost another learner its copy. The cluster knows when they should vote.
+    await cluster.atLeader(group, (leader) => leader.addLearner(group, id));
+    return;
+  }
   if (stage === "out") {
     // Look again before giving up: the problem may be a leadership that is moving.
     const problem = whyUnsafeToStop(view, id, LAG_MAX) &&

@@ -22,8 +22,9 @@ function given(areLeadersBack: boolean) {
     Object.assign(group, { store_id: "empty" });
   }
   const changes = new Set<string>();
+  const added = new Set<number>();
   const leader = {
-    addLearner: () => {},
+    addLearner: (_group: number, node: number) => added.add(node),
     setVoters: (_group: number, voters: number[]) => changes.add(voters.join()),
   };
   let looks = 0;
@@ -38,7 +39,8 @@ function given(areLeadersBack: boolean) {
   };
   const screen = { progress: () => {}, line: () => {}, result: () => {} };
   // The only parts that are used.
-  return { context: { cluster: () => cluster, screen } as unknown as Context, changes };
+  const context = { cluster: () => cluster, screen } as unknown as Context;
+  return { context, changes, added, view };
 }
 
 Deno.test("replaceNode() keeps the other voters of a group whose leader is changing", async () => {
@@ -51,4 +53,14 @@ Deno.test("replaceNode() changes nothing in a group that stays without a leader"
   const { context, changes } = given(false);
   await assert.rejects(replaceNode(context, { node: 3, timeout: 1_000 }), /group 0 has no leader/);
   assert.deepEqual([...changes], []);
+});
+
+Deno.test("replaceNode() names no voters while a cluster grows from one server", async () => {
+  const { context, changes, added, view } = given(true);
+  for (const { metrics, groups } of view.nodes) {
+    Object.assign(metrics ?? {}, { groups_elsewhere: 0 });
+    for (const group of groups.values()) Object.assign(group, { voters: [1], learners: [2, 3] });
+  }
+  await replaceNode(context, { node: 3, timeout: 1_000 });
+  assert.deepEqual([[...added], [...changes]], [[3], []]);
 });

@@ -32,6 +32,8 @@ export interface PlacementDriverOptions {
   readonly self: { readonly nodeId: number; readonly storeId: string };
   /** Whether a restarted node has no data, so that it replaces itself at once. */
   readonly isMemory: boolean;
+  /** Asks a group's leader for all its members; undefined if there is no answer. */
+  readonly membersOf?: (group: number) => Promise<readonly string[] | undefined>;
   /** Set on the first shard, which speaks for the node. */
   readonly own?: OwnPlace | undefined;
   /** The first table, for a cluster that has none; undefined if all nodes should have all groups. */
@@ -205,7 +207,8 @@ export class PlacementDriver {
     // The table knows better by which address others reach this node.
     const { host, url } = isAnyHost(own.host) ? known : own;
     const place = { ...own, host, url };
-    const next = { ...known, ...place, store: isMember ? storeId : known.store };
+    const isNew = known.store !== storeId && (isMember || await this.#hasNoGroups(table, known));
+    const next = { ...known, ...place, store: isNew ? storeId : known.store };
     if (isSame(known, next)) return;
     await this.#change((now) => {
       const node = now?.nodes.find(({ id }) => id === nodeId);
@@ -213,6 +216,19 @@ export class PlacementDriver {
       const changed = { ...node, ...place, store: next.store };
       return { ...now, nodes: now.nodes.map((other) => other === node ? changed : other) };
     });
+  }
+
+  /**
+   * Whether a node failed before it got any of its groups. Then there is nothing on its old disk to
+   * wait for, and no member that an operator could replace.
+   */
+  async #hasNoGroups({ groups }: PlacementTable, { id, store }: PlacedNode): Promise<boolean> {
+    const planned = [...groups.keys()].filter((group) => groups[group]?.includes(id));
+    for (const group of planned) {
+      const members = await this.#options.membersOf?.(group);
+      if (members?.includes(memberOf({ nodeId: id, storeId: store })) !== false) return false;
+    }
+    return planned.length > 0;
   }
 
   /** Notes which nodes are gone or back. */

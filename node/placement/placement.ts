@@ -54,6 +54,10 @@ export class Placement {
       peers,
       self: cluster.self,
       isMemory: directory === undefined,
+      membersOf: async (group) => {
+        const members = await options.access.ask(group, "members", {});
+        return isUnavailable(members) ? undefined : [...members.voters, ...members.learners];
+      },
       own: isFirst ? this.#placeOf(cluster.self.nodeId) : undefined,
       first: replicas === undefined ? undefined : () => this.first(replicas),
       nodes: placement.nodes,

@@ -153,3 +153,25 @@ Deno.test("a node with the data of another cluster gets no place", async () => {
   assert.equal(await tableOf(stage), undefined);
   assert.ok("nodeId" in await join(stage, first, { formation: first.formationId }));
 });
+
+Deno.test("a node that lost its disk before it had any group gets groups at once", async () => {
+  const stage = await given(4, 3);
+  const [first, fourth] = [stage.node(1), stage.node(4)];
+  const route = { kind: "node", node: 4 } as const;
+  assert.equal(await operate(stage, first, route, "", "DELETE"), "ok");
+  await stage.clock.run(QUIET_MS);
+  fourth.kill();
+  assert.equal(await operate(stage, first, route), "ok");
+  fourth.wipe();
+  await stage.clock.until(fourth.start());
+  await stage.clock.run(QUIET_MS);
+  assert.ok(GROUPS.some((group) => membersOf(stage, group).endsWith("4/")));
+});
+
+Deno.test("a voter that comes back empty waits for an operator", async () => {
+  const stage = await given(3, 3);
+  const { member } = stage.node(3);
+  await restartEmpty(stage, stage.node(3));
+  await stage.clock.run(QUIET_MS);
+  assert.equal(`3.${(await tableOf(stage))?.nodes[2]?.store}`, member);
+});
