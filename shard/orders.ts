@@ -114,6 +114,11 @@ export class Orders {
     }
   }
 
+  /** Whether an operator is changing a group's members, so that nothing else should. */
+  holds(group: number): boolean {
+    return this.#memberships.holds(group);
+  }
+
   /** Orders that wait are answered `shutting_down`. */
   stop(): void {
     this.#stopped = true;
@@ -223,6 +228,11 @@ const SETTLE_LOOK_MS = 5;
  */
 export const CATCH_UP_MS_MAX = 30_000;
 const CATCH_UP_LOOK_MS = 100;
+/**
+ * How long a group stays as an order has left it. In this time, the new voters are written to the
+ * table of nodes and groups, or the operator repeats an order that isn't complete.
+ */
+const HELD_MS = 5_000;
 
 /** Options of {@linkcode Memberships}. */
 export interface MembershipOptions {
@@ -242,24 +252,31 @@ export class Memberships {
   readonly #options: MembershipOptions;
   /** Groups that are being changed. Two orders at the same time would undo each other's steps. */
   readonly #busy = new Set<number>();
+  /** When the last order for each group ended that got past its checks, on the monotonic clock. */
+  readonly #endedMs = new Map<number, number>();
 
   constructor(options: MembershipOptions) {
     this.#options = options;
   }
 
+  /** Whether an order for a group is in progress, or has just ended. */
+  holds(group: number): boolean {
+    const endedMs = this.#endedMs.get(group) ?? -Infinity;
+    return this.#busy.has(group) || this.#options.polling.nowMs() - endedMs < HELD_MS;
+  }
+
   /** Adds a node as a learner. A node that is already a member doesn't change. */
   addLearner(group: Group, node: number): Promise<OrderAnswer<"learner">> {
-    return this.#exclusively(group, () => {
-      const members = this.#membersOn([node]);
-      return "refused" in members ? members : this.#settle(group, (now) => joined(now, members));
-    });
+    return this.#exclusively(
+      group,
+      [node],
+      (members) => this.#settle(group, (now) => joined(now, members)),
+    );
   }
 
   /** Makes these nodes the only voters. New ones have to catch up as learners first. */
   setVoters(group: Group, nodes: readonly number[]): Promise<OrderAnswer<"membership">> {
-    return this.#exclusively(group, async () => {
-      const voters = this.#membersOn(nodes);
-      if ("refused" in voters) return voters;
+    return this.#exclusively(group, nodes, async (voters) => {
       const known = await this.#settle(group, (now) => joined(now, voters));
       if ("refused" in known) return known;
       const coming = voters.filter((member) => !known.voters.includes(member));
@@ -271,13 +288,21 @@ export class Memberships {
     });
   }
 
-  async #exclusively<T>(group: Group, work: () => T | Promise<T>): Promise<T | OrderRefused> {
+  /** Calls `work` with the members on these nodes, unless the order has to be refused. */
+  async #exclusively<T>(
+    group: Group,
+    nodes: readonly number[],
+    work: (members: readonly MemberId[]) => Promise<T>,
+  ): Promise<T | OrderRefused> {
     if (!group.leads) return notLeader(group.status());
     if (this.#busy.has(group.id)) return { refused: "membership_busy" };
+    const members = this.#membersOn(nodes);
+    if ("refused" in members) return members;
     this.#busy.add(group.id);
     try {
-      return await work();
+      return await work(members);
     } finally {
+      this.#endedMs.set(group.id, this.#options.polling.nowMs());
       this.#busy.delete(group.id);
     }
   }

@@ -80,9 +80,6 @@ export async function answerRoute(
   if ("group" in route) {
     const order = orderOf(route, search);
     if (order === undefined) return respondError("invalid_voters");
-    if (order.order === "membership" && node.placements !== undefined) {
-      await setGroup(node.placements, route.group, order.voters);
-    }
     return await runOrder(node, route.group, order);
   }
   if (route.kind === "placement" || route.kind === "node") {
@@ -148,6 +145,16 @@ async function runOrder(node: AdminNode, group: number, order: GroupOrder): Prom
   if ("unavailable" in answer) {
     const isUnknown = answer.unavailable === "outcome_unknown";
     return renderRefusal({ refused: isUnknown ? "outcome_unknown" : "shutting_down" });
+  }
+  // Leaders follow the table, so it only gets voters that the group has accepted.
+  if (order.order === "membership" && "voters" in answer && node.placements !== undefined) {
+    const isKept = await setGroup(
+      node.placements,
+      group,
+      order.voters,
+      answer.learners.map(nodeOf),
+    );
+    if (!isKept) return renderRefusal({ refused: "outcome_unknown" });
   }
   return renderOrder(group, order, answer);
 }

@@ -28,6 +28,8 @@ export interface PlacementDriverOptions {
   /** The groups of this shard. */
   readonly groups: readonly Group[];
   readonly balancer: Pick<LeaderBalancer, "moveTowards">;
+  /** Whether an operator is changing a group's members. The table only gets them afterwards. */
+  readonly isHeld?: (group: number) => boolean;
   readonly peers: Pick<PeerPlane, "setPeers" | "peer" | "nodes" | "call">;
   readonly self: { readonly nodeId: number; readonly storeId: string };
   /** Whether a restarted node has no data, so that it replaces itself at once. */
@@ -97,9 +99,11 @@ export class PlacementDriver {
 
   /** Returns whether there is a table. */
   async #look(): Promise<boolean> {
-    const { placements, groups, clock } = this.#options;
+    const { placements, groups, clock, isHeld } = this.#options;
     // There can't be a table yet, and older releases would complain about the question.
     if (this.#hasOlderPeers) return false;
+    // An order that ends while the table is being read may not be in it yet.
+    const held = groups.filter(({ id }) => isHeld?.(id));
     const table = await placements.read();
     if (isUnavailable(table)) {
       await this.#askForNodes();
@@ -118,7 +122,7 @@ export class PlacementDriver {
     const nowMs = clock.monotonicMs();
     this.#progress.clear();
     for (const group of groups) {
-      if (!group.leads) continue;
+      if (!group.leads || held.includes(group) || isHeld?.(group.id)) continue;
       const place = this.#placeOf(table, group);
       if (place !== undefined) {
         this.#progress.set(group.id, this.#options.balancer.moveTowards(group, place, nowMs));

@@ -178,19 +178,28 @@ export async function setReplicas(
 }
 
 /**
- * Puts a group on these nodes, until the nodes of the cluster change. Does nothing if there is no table.
+ * Keeps a group on the voters that an operator gave it, until the nodes of the cluster change. Does
+ * nothing if there is no table.
+ *
+ * @param learners nodes that only have a copy
+ * @returns false if the table may still name other nodes, so that the group would move back
  */
 export async function setGroup(
   placements: Pick<Placements, "table" | "change">,
   group: number,
-  nodes: readonly number[],
-): Promise<void> {
-  if (placements.table === undefined) return;
-  await placements.change(
-    (table) =>
-      table && { ...table, groups: table.groups.map((now, at) => at === group ? nodes : now) },
-    (table) => table,
-  );
+  voters: readonly number[],
+  learners: readonly number[],
+): Promise<boolean> {
+  if (placements.table === undefined) return true;
+  const changed = await placements.change((table) => {
+    if (table === undefined) return undefined;
+    // The second node of two doesn't vote, so nobody who names the voters means to remove it.
+    const isPair = voters.length === 1 && table.replicas > 2;
+    const second = learners.filter((id) => isPair && table.groups[group]?.includes(id)).slice(0, 1);
+    const nodes = [...voters, ...second];
+    return { ...table, groups: table.groups.map((now, at) => at === group ? nodes : now) };
+  }, (table) => table);
+  return changed === undefined || "groups" in changed;
 }
 
 /** Changes the table, unless `decide` refuses that. */

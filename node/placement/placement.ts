@@ -20,7 +20,7 @@ const encoder = new TextEncoder();
 /** Options of {@linkcode Placement}. */
 export interface PlacementOptions {
   readonly setup: ShardSetup;
-  readonly shard: Pick<Shard, "groups" | "group" | "balancer">;
+  readonly shard: Pick<Shard, "groups" | "group" | "balancer" | "orders">;
   readonly access: GroupAccess;
   readonly peers: PeerPlane;
   readonly io: { readonly clock: Clock; readonly disk: Disk };
@@ -51,6 +51,7 @@ export class Placement {
       log,
       groups,
       balancer: shard.balancer,
+      isHeld: (group) => shard.orders.holds(group),
       peers,
       self: cluster.self,
       isMemory: directory === undefined,

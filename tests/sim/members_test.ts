@@ -175,3 +175,67 @@ Deno.test("a voter that comes back empty waits for an operator", async () => {
   await stage.clock.run(QUIET_MS);
   assert.equal(`3.${(await tableOf(stage))?.nodes[2]?.store}`, member);
 });
+
+Deno.test("voters that are refused change neither the table nor the group", async () => {
+  const stage = await given(3, 3);
+  const before = (await tableOf(stage))?.groups;
+  const unchanged = async () => {
+    await stage.clock.run(QUIET_MS);
+    assert.deepEqual((await tableOf(stage))?.groups, before);
+    assert.equal(membersOf(stage, 1), "1,2,3/");
+  };
+  assert.equal(await setVoters(stage, 1, "1,22,33"), "invalid_node");
+  await unchanged();
+  const [follower] = stage.followers(1);
+  const route = { kind: "membership", group: 1 } as const;
+  assert.equal(await operate(stage, follower, route, "?voters=1"), "not_leader");
+  await unchanged();
+  stage.node(3).kill();
+  await stage.clock.run(5_000);
+  assert.equal(await setVoters(stage, 1, "1,3"), "node_absent");
+  await unchanged();
+});
+
+Deno.test("voters that are refused because a new one fails don't take effect later", async () => {
+  const stage = await given(4, 3);
+  assert.equal(await setVoters(stage, 1, "1,2,3"), "ok");
+  await stage.clock.run(QUIET_MS);
+  stage.node(4).pause();
+  assert.notEqual(await setVoters(stage, 1, "1,2,4"), "ok");
+  stage.node(4).resume();
+  await stage.clock.run(QUIET_MS);
+  assert.equal(membersOf(stage, 1), "1,2,3/");
+});
+
+Deno.test("voters that are accepted stay, in a cluster with a table", async () => {
+  const stage = await given(5, 3);
+  for (const voters of ["1,2,3", "3,4,5", "1,2", "1,2,3,4,5", "4"]) {
+    for (const group of GROUPS) assert.equal(await setVoters(stage, group, voters), "ok");
+    await stage.clock.run(QUIET_MS);
+    for (const group of GROUPS) assert.equal(membersOf(stage, group), `${voters}/`);
+  }
+});
+
+Deno.test("a slow new voter isn't taken out again while it catches up", async () => {
+  const stage = await given(4, 3);
+  assert.equal(await setVoters(stage, 1, "1,2,3"), "ok");
+  await stage.clock.run(QUIET_MS);
+  const fourth = stage.node(4);
+  fourth.pause();
+  stage.clock.setTimer(1_500, () => fourth.resume());
+  assert.equal(await setVoters(stage, 1, "1,2,3,4"), "ok");
+});
+
+Deno.test("the second node of two keeps its copy if the first is named as the voter", async () => {
+  const stage = await given(2, 3);
+  const first = stage.node(1);
+  const route = { kind: "node", node: 2 } as const;
+  for (const method of ["DELETE", "POST"]) {
+    assert.equal(await operate(stage, first, route, "", method), "ok");
+    await stage.clock.run(QUIET_MS);
+  }
+  assert.equal(membersOf(stage, 1), "1/2");
+  assert.equal(await setVoters(stage, 1, "1"), "ok");
+  await stage.clock.run(QUIET_MS);
+  assert.equal(membersOf(stage, 1), "1/2");
+});
