@@ -76,6 +76,7 @@ export type JoinAnswer =
  * Adds a node to the table, or corrects its address there.
  *
  * @param first returns the first table of a cluster in which all nodes have all groups
+ * @param storeOn returns the store that a node runs with now; empty if it isn't connected
  */
 export async function welcome(
   placements: Placements,
@@ -83,6 +84,7 @@ export async function welcome(
   from: Pick<PeerInfo, "remote">,
   first: () => Promise<FirstTable>,
   settings: CommonSettings,
+  storeOn: (nodeId: number) => string = () => "",
 ): Promise<JoinAnswer> {
   const { store, port, zone, role, clusterId } = request;
   if (clusterId !== undefined && clusterId !== settings.clusterId) {
@@ -97,6 +99,7 @@ export async function welcome(
     return { refused: `its --raft-peer lacks node ${nodes}; add that, or join another node` };
   }
   let nodeId = 0;
+  let isTaken = false;
   const table = await placements.change((present) => {
     const now = present ?? firstTable;
     if (now === undefined) return undefined;
@@ -105,6 +108,10 @@ export async function welcome(
       now.nodes.find(({ id }) => id === request.nodeId) ??
       now.nodes.find((node) => node.host === host && node.port === port);
     nodeId = known?.id ?? 1 + Math.max(0, ...now.nodes.map(({ id }) => id));
+    // Unless that one still runs. Then the address is wrong, and would cost it its place.
+    isTaken = known !== undefined && known.store !== store &&
+      !["", store].includes(storeOn(nodeId));
+    if (isTaken) return undefined;
     // It was removed, or others have replaced it. Without its data, it is a new node.
     const isNew = known === undefined || (known.state !== "active" && known.store !== store);
     const node: PlacedNode = {
@@ -116,6 +123,9 @@ export async function welcome(
   if (table === undefined || isUnavailable(table)) return { refused: "it has no leader now" };
   if ("refused" in table) {
     return { refused: "its upgrade isn't finished; run ursulactl upgrade --finish" };
+  }
+  if (isTaken) {
+    return { refused: `node ${nodeId} is running with this address or id; check --advertise` };
   }
   return { nodeId, nodes: peersOf(table), settings };
 }

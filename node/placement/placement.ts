@@ -133,7 +133,7 @@ export class Placement {
     };
     const answer = isUnavailable(table)
       ? { refused: "it has no leader now" }
-      : await welcome(this.placements, request, from, first, settings);
+      : await welcome(this.placements, request, from, first, settings, (id) => this.#storeOn(id));
     if (table === undefined) this.#driver.hurry();
     return encoder.encode(JSON.stringify(answer));
   }

@@ -239,3 +239,17 @@ Deno.test("the second node of two keeps its copy if the first is named as the vo
   await stage.clock.run(QUIET_MS);
   assert.equal(membersOf(stage, 1), "1/2");
 });
+
+Deno.test("a node that joins with the address of a running one doesn't take its place", async () => {
+  const stage = await given(3, 3);
+  const before = await tableOf(stage);
+  for (const { host } of before?.nodes ?? []) {
+    const answer = await join(stage, stage.node(1), { host, role: "reader" });
+    assert.match("refused" in answer ? answer.refused : "", /node \d is running/);
+  }
+  assert.deepEqual(await tableOf(stage), before);
+  stage.node(3).kill();
+  await stage.clock.run(5_000);
+  const answer = await join(stage, stage.node(1), { host: before?.nodes[2]?.host });
+  assert.equal("nodeId" in answer && answer.nodeId, 3);
+});
