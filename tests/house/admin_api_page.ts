@@ -25,6 +25,10 @@ export function adminApiPage(): string {
     "Send requests for a group or a stream to its leader, except for Raft snapshots and purges. " +
     "Other nodes respond with 409 `not_leader` and the `leader_id`.",
     "",
+    "If a request for voters is refused, the group doesn't move to them later. It may already have " +
+    "added new nodes as learners, and removed the members that these replace. After " +
+    "`not_caught_up` or `outcome_unknown`, repeat the request until it succeeds.",
+    "",
     "Making or verifying a backup returns an operation with an `id`. Ask the same node for it until " +
     "its `state` is `done` or `failed`.",
     "",
