@@ -8,7 +8,7 @@ import { segments } from "../boundaries.ts";
 import type { ColdRange } from "../cold_ranges.ts";
 import type { GroupData } from "../group_data.ts";
 import { rowBytesOf } from "../message_ends.ts";
-import type { Stream } from "../stream.ts";
+import { earliestOf, type Stream } from "../stream.ts";
 import { retryOf } from "./retries.ts";
 import type { Watch } from "./watch.ts";
 
@@ -50,7 +50,13 @@ export function countMessages(state: GroupData, watch: Watch): MessageCounts {
   };
 }
 
-function countBetween({ cold }: GroupData, { log }: Stream, from: number, to: number): number {
+/**
+ * Counts the messages that still exist. A cursor stays in front of a StreamSnapshot until a worker has
+ * loaded it, so it can be before the first message.
+ */
+function countBetween({ cold }: GroupData, stream: Stream, cursor: number, to: number): number {
+  const { log } = stream;
+  const from = Math.max(cursor, earliestOf(stream));
   let count = 0;
   if (log === undefined) return count;
   for (const segment of segments(log, from, to, (number, at) => cold.findPinned(number, at))) {

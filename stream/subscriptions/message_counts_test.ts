@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import type { Command } from "../commands.ts";
 import { sliceOf } from "../log.ts";
 import { GroupState } from "../state.ts";
-import { linkedStreams } from "./linked_streams.ts";
+import { linkedStreams, pendingIn } from "./linked_streams.ts";
 
 const ID = "/bot";
 
@@ -38,6 +38,10 @@ function given(streams: number) {
       if (offset === undefined) return;
       const acks = [{ key, offset }];
       run({ type: "ack", id: ID, version, generation, end: { as: "done" }, acks });
+    },
+    publish(key: string, offset: number) {
+      const object = { number: state.cold.nextNumber, term: 1, length: 3 };
+      run({ type: "publish", key, offset, contentType: "text/plain", object, digest: "d" });
     },
     counts() {
       const { messages = 0, claimed = 0 } = linkedStreams(state, ID, 2);
@@ -78,4 +82,35 @@ Deno.test("the number of messages in objects is estimated", () => {
     const [found = 0] = counts();
     assert.ok(found > 120 && found < 320, `${found} of 200 with up to ${length} bytes`);
   }
+});
+
+for (const isCold of [false, true]) {
+  Deno.test(`messages that a snapshot has replaced aren't counted; cold: ${isCold}`, () => {
+    const { state, run, append, work, publish, counts } = given(1);
+    append("jobs/0", [3, 4]);
+    work("jobs/0", 1);
+    append("jobs/0", [5]);
+    append("jobs/0", [6]);
+    if (isCold) {
+      const { key, incarnation } = state.streams.get("jobs/0")!; // created above
+      const object = { number: 1, term: 1, length: 100 };
+      run({ type: "flush", object, ranges: [{ key, incarnation, from: 0, to: 7, at: 0 }] });
+    }
+    publish("jobs/0", 7);
+    assert.deepEqual(counts(), [2, 0]);
+    publish("jobs/0", 18);
+    assert.deepEqual(pendingIn(state, 0).map((one) => [one.streams, one.messages]), [[1, 0]]);
+    // The worker still has to load the snapshot, so the cursor stays in front of it.
+    const [{ acked, tail, lost } = {}] = linkedStreams(state, ID, 2).streams;
+    assert.deepEqual([acked, tail, lost], [0, 18, undefined]);
+  });
+}
+
+Deno.test("messages that a snapshot has replaced aren't counted if a fork still has them", () => {
+  const { run, append, work, publish, counts } = given(1);
+  append("jobs/0", [3, 4, 5]);
+  work("jobs/0", 1);
+  run({ type: "create", key: "jobs/a/b", closed: false, fork: { source: "jobs/0", subOffset: 0 } });
+  publish("jobs/0", 7);
+  assert.deepEqual(counts(), [1, 1]);
 });
