@@ -2,9 +2,9 @@ import type { GroupData } from "../group_data.ts";
 import type { OfferedStream } from "../outcomes.ts";
 import type { Stream } from "../stream.ts";
 import type { StreamKey } from "../types.ts";
-import { countMessages } from "./message_counts.ts";
+import { countMessages, type MessageCounts } from "./message_counts.ts";
 import type { Queue } from "./queue.ts";
-import { offered } from "./watch.ts";
+import { offered, type Watch } from "./watch.ts";
 
 /** The streams of a subscription in a group. */
 export interface LinkedStreams {
@@ -109,8 +109,20 @@ export function pendingIn(state: GroupData, nowMs: number): PendingEvents[] {
     const { id, open: streams, waitsSinceMs = nowMs, queue } = watch;
     if (streams === 0 && !queue?.givenUp && !queue?.retries.size) continue;
     const waitedMs = Math.max(0, nowMs - waitsSinceMs);
-    const counts = countMessages(state, watch);
+    const counts = countIfPossible(state, watch);
     found.push({ id, streams, waitedMs, ...counts, ...failuresIn(queue) });
   }
   return found;
+}
+
+/**
+ * Operators need the list of all subscriptions most when something is wrong, so one that can't be counted
+ * is listed without numbers. A request for that subscription alone reports the error.
+ */
+function countIfPossible(state: GroupData, watch: Watch): MessageCounts | undefined {
+  try {
+    return countMessages(state, watch);
+  } catch {
+    return undefined;
+  }
 }

@@ -114,3 +114,13 @@ Deno.test("messages that a snapshot has replaced aren't counted if a fork still 
   publish("jobs/0", 7);
   assert.deepEqual(counts(), [1, 1]);
 });
+
+Deno.test("pendingIn() lists all subscriptions if the messages of one can't be counted", () => {
+  const { state, run, append } = given(2);
+  run({ type: "watch", id: "/other", version: 9, revision: 9, home: 0, links: ["jobs/1"] });
+  append("jobs/0", [3, 4]);
+  append("jobs/1", [5]);
+  state.streams.get("jobs/0")?.log?.takeBefore(3);
+  const found = pendingIn(state, 0).map(({ id, streams, messages }) => [id, streams, messages]);
+  assert.deepEqual(found, [[ID, 2, undefined], ["/other", 1, 1]]);
+});
