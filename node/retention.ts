@@ -1,7 +1,7 @@
 import type { Group } from "../group/mod.ts";
 import { type Clock, pause, type Timer } from "../io/mod.ts";
 import type { Shard } from "../shard/mod.ts";
-import type { GroupState, StreamSeek, TrimStreams } from "../stream/mod.ts";
+import { type GroupState, neededFrom, type StreamSeek, type TrimStreams } from "../stream/mod.ts";
 
 /** How often to look for streams above their limits. */
 const LOOK_MS = 1_000;
@@ -71,7 +71,10 @@ export class RetentionDriver {
       measures: true,
       touch: false,
     });
-    return "plan" in answer ? [{ key, incarnation, to: answer.plan.from }] : [];
+    const { streams, folds } = group.state;
+    const stream = streams.get(key);
+    if (!("plan" in answer) || stream === undefined) return [];
+    return [{ key, incarnation, to: Math.min(answer.plan.from, neededFrom(folds, stream)) }];
   }
 }
 

@@ -3,7 +3,7 @@ import type { Answer } from "../group/mod.ts";
 import type { Shard } from "../shard/mod.ts";
 import type { Retention } from "../stream/mod.ts";
 import { appendOf, createOf, openBucketOf } from "../tests/given/commands.ts";
-import { givenShard } from "../tests/given/shard.ts";
+import { followOlderRules, givenShard } from "../tests/given/shard.ts";
 import { RetentionDriver } from "./retention.ts";
 
 const KEY = "demo/a";
@@ -40,7 +40,7 @@ async function given(retention: Retention) {
     return "plan" in answer ? answer.plan.facts.earliest : assert.fail(JSON.stringify(answer));
   };
   const driver = new RetentionDriver(access, clock);
-  return { clock, state, write, earliest, driver };
+  return { clock, shard, submit, state, write, earliest, driver };
 }
 
 Deno.test("a stream keeps its newest messages, up to `Stream-Max-Bytes`", async () => {
@@ -83,3 +83,33 @@ for (const retention of [{ maxBytes: 10 }, { maxAgeSeconds: 1 }]) {
     driver.stop();
   });
 }
+
+Deno.test("a cut that is looked up in an object ends where a fold has failed", async () => {
+  const { clock, shard, submit, write, earliest, driver } = await given({ maxBytes: 10 });
+  // Until an upgrade is finished, only the leader keeps these messages.
+  followOlderRules(shard, 9);
+  const settings = {
+    fold: "yjs",
+    contentType: "",
+    takes: "all",
+    storeEvery: 99,
+    trims: false,
+  } as const;
+  await submit({ type: "fold", key: KEY, settings, body: undefined });
+  await write(5);
+  const { state } = shard.group(0);
+  const stream = state.streams.get(KEY);
+  assert.ok(stream !== undefined);
+  const { incarnation } = stream;
+  const at = { key: KEY, incarnation, fold: state.folds.of(stream)?.version ?? 0, origin: 0 };
+  const object = { number: 1, term: 1, length: 3 };
+  await submit(
+    { type: "store_state", ...at, position: 20, object, digest: "d" },
+    { type: "fail_fold", ...at, position: 20, reason: "trapped", detail: "" },
+  );
+  const seeks = [{ key: KEY, incarnation, last: { messages: 1, bytesMax: 10 } }];
+  state.retention.due = () => ({ cuts: [], seeks, hasMore: false });
+  await clock.run(2_000);
+  assert.equal(await earliest(), 20);
+  driver.stop();
+});

@@ -48,6 +48,7 @@ export function applyFold(state: GroupData, command: CommandOf<"fold">): Outcome
   else folds.own.add(stream);
   folds.release(old?.settings);
   folds.look(stream);
+  if (state.retention.isUsed) state.retention.look(stream);
   return { ok: "folding", created: settings !== undefined, version, settled: true };
 }
 

@@ -173,12 +173,17 @@ export function foldedTo(stream: Stream): number {
   return Math.max(stream.rare?.folded?.stored?.position ?? 0, earliestOf(stream));
 }
 
-/** Returns the position before which the fold of a stream doesn't need any messages. */
+/**
+ * Returns the position before which the fold of a stream doesn't need any messages. A failed fold needs
+ * the later ones, too, because it goes on with them once it is repaired.
+ */
 export function neededFrom(folds: FoldTable, stream: Stream): number {
-  if (!folds.any || folds.of(stream) === undefined) return Infinity;
-  const position = foldedTo(stream);
-  // A failed fold can't go on, so it only needs the messages before that.
-  return position >= (stream.rare?.folded?.failure?.position ?? Infinity) ? Infinity : position;
+  return folds.any && folds.of(stream) !== undefined ? foldedTo(stream) : Infinity;
+}
+
+/** Whether a fold has failed, and its last good state is stored. */
+export function isStuck(stream: Stream): boolean {
+  return foldedTo(stream) >= (stream.rare?.folded?.failure?.position ?? Infinity);
 }
 
 /** After the message that a fold can't process was deleted, the fold continues with the next one. */

@@ -198,6 +198,7 @@ export class GroupData {
       if (stream.rare?.fold !== undefined) continue;
       this.cold.forgetFolded(stream);
       this.folds.look(stream);
+      if (this.retention.isUsed) this.retention.look(stream);
     }
   }
 

@@ -144,7 +144,14 @@ export {
   linkChange,
   retention,
 } from "./commands.ts";
-export { foldedTo, type FoldTable, originOf, storeAfter, type UnsettledFold } from "./folds.ts";
+export {
+  foldedTo,
+  type FoldTable,
+  neededFrom,
+  originOf,
+  storeAfter,
+  type UnsettledFold,
+} from "./folds.ts";
 export { coarseIntervalMs } from "./deadlines.ts";
 export type { StreamSeek } from "./retention_queue.ts";
 export { EXPORT_PIECE_BYTES } from "./export.ts";

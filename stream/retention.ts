@@ -10,7 +10,7 @@
 
 import type { Bucket } from "./buckets.ts";
 import type { CommandOf, Retention } from "./commands.ts";
-import { continueFold, neededFrom } from "./folds.ts";
+import { continueFold, isStuck, neededFrom } from "./folds.ts";
 import type { GroupData } from "./group_data.ts";
 import type { Outcome } from "./outcomes.ts";
 import { earliestOf, factsOf, rareOf, recount, retentionOf, Stream } from "./stream.ts";
@@ -65,7 +65,9 @@ export function applyTrim(state: GroupData, { cuts }: CommandOf<"trim">): Outcom
     const stream = state.streams.get(key);
     if (stream?.incarnation !== incarnation || stream.softDeleted) continue;
     if (retentionOf(stream) === undefined) continue;
-    deleteBefore(state, stream, Math.min(to, stream.tail, neededFrom(state.folds, stream)));
+    // Logs of older releases have cuts beyond the message at which a fold has failed.
+    const needed = isStuck(stream) ? Infinity : neededFrom(state.folds, stream);
+    deleteBefore(state, stream, Math.min(to, stream.tail, needed));
     state.retention.look(stream);
   }
   return { ok: "done" };

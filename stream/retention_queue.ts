@@ -9,7 +9,7 @@
 
 import { endBehind, isBoundary, lastBoundary, noneKnown, segmentAt } from "./boundaries.ts";
 import type { TrimStreams } from "./commands.ts";
-import { type FoldTable, neededFrom } from "./folds.ts";
+import { type FoldTable, isStuck, neededFrom } from "./folds.ts";
 import { Heap } from "./heap.ts";
 import type { LastMessages } from "./last.ts";
 import { earliestOf, retentionOf, type Stream } from "./stream.ts";
@@ -108,14 +108,14 @@ export class RetentionQueue {
       if (to > earliestOf(stream)) cuts.push({ key, incarnation, to });
       if (seek !== undefined && needed > wanted) seeks.push({ key, incarnation, ...seek });
       const end = seek === undefined ? wanted : partAt(stream, wanted)?.to ?? wanted;
-      if (needed < end) folds.pressing.add(stream);
+      if (needed < end && !isStuck(stream)) folds.pressing.add(stream);
       return needed < end;
     };
     let looks = 0;
     const isFull = () => cuts.length + seeks.length >= limit || ++looks > LOOKS_MAX;
     for (const stream of this.#full) {
       if (isFull()) return { cuts, seeks, hasMore: true };
-      // The next append adds it again, and so does a stored state.
+      // The next append adds it again, and so does a stored state or a change to its fold.
       this.#full.delete(stream);
       const { maxBytes = Infinity } = retentionOf(stream) ?? {};
       const to = endFor(stream, maxBytes);

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { appendOf, createOf, openBucketOf } from "../tests/given/commands.ts";
 import type { Command, FoldSettings, Retention } from "./commands.ts";
+import { originOf } from "./folds.ts";
 import { newSlab } from "./log.ts";
 import { GroupState } from "./state.ts";
 import type { Stream } from "./stream.ts";
@@ -59,6 +60,28 @@ class Log {
     const { key, incarnation } = this.stream;
     const object = { number: this.state.cold.nextNumber, term: 1, length: 100 };
     this.do({ type: "flush", object, ranges: [{ key, incarnation, from, to, at: 0 }] });
+  }
+
+  /** The fields with which commands name the fold of the stream. */
+  get #fold() {
+    const fold = this.state.folds.of(this.stream);
+    assert.ok(fold !== undefined);
+    const { key, incarnation } = this.stream;
+    return { key, incarnation, fold: fold.version, origin: originOf(this.stream, fold) };
+  }
+
+  store(position: number): void {
+    const object = { number: this.state.cold.nextNumber, term: 1, length: 3 };
+    this.do({ type: "store_state", ...this.#fold, position, object, digest: "d" });
+  }
+
+  fail(position: number): void {
+    this.do({ type: "fail_fold", ...this.#fold, position, reason: "trapped", detail: "" });
+  }
+
+  publish(offset: number): void {
+    const object = { number: this.state.cold.nextNumber, term: 1, length: 3 };
+    this.do({ type: "publish", key: KEY, offset, contentType: "text/plain", object, digest: "d" });
   }
 
   get stream(): Stream {
@@ -226,3 +249,43 @@ Deno.test("due() asks for the place in an object if it would be much too late ot
   large.append("3");
   assert.equal(large.due().seeks[0]?.last?.bytesMax, 10);
 });
+
+for (const retention of [{ maxBytes: 4 }, AGE]) {
+  for (const trims of [false, true]) {
+    const name = `${Object.keys(retention)}, trims: ${trims}`;
+    Deno.test(`due() keeps the state of a failed fold, and all later messages (${name})`, () => {
+      const log = new Log(retention);
+      log.do({ type: "fold", key: KEY, settings: { ...FOLD, trims }, body: undefined });
+      log.append("1234", "bad!", "5678", "9012");
+      log.fail(4);
+      assert.equal(log.trim(200_000), 0);
+      assert.ok(log.state.folds.pressing.has(log.stream), "the last good state is stored first");
+      log.store(4);
+      // Without `trims`, the fold tries the message once more after its state is stored.
+      log.fail(4);
+      assert.equal(log.trim(300_000), 4);
+      assert.equal(log.trim(400_000), 4);
+      const { snapshot, folded } = log.stream.rare ?? {};
+      assert.equal(trims ? snapshot?.offset : folded?.stored?.position, 4);
+      assert.equal(folded?.failure?.position, 4);
+      assert.ok(!log.state.folds.pressing.has(log.stream), "there is nothing more to store");
+    });
+  }
+
+  Deno.test(`a limit goes on once a failed fold is repaired (${Object.keys(retention)})`, () => {
+    for (const repair of ["skip", "delete"]) {
+      const log = new Log(retention);
+      log.do({ type: "fold", key: KEY, settings: FOLD, body: undefined });
+      log.append("bad!", "1234", "5678");
+      log.fail(0);
+      assert.equal(log.trim(200_000), 0);
+      if (repair === "skip") {
+        log.publish(4);
+        assert.equal(log.trim(300_000), 4);
+        assert.ok(log.state.folds.pressing.has(log.stream));
+        log.store(12);
+      } else log.do({ type: "fold", key: KEY, settings: undefined, body: undefined });
+      assert.equal(log.trim(400_000), retention === AGE ? 12 : 8);
+    }
+  });
+}

@@ -69,6 +69,7 @@ export function applyPublish(state: GroupData, command: PublishSnapshot): Outcom
   const rare = rareOf(stream);
   if (rare.ttlSeconds !== undefined) rare.touchedMs = state.stampMs;
   if (folds.any) folds.look(stream);
+  if (state.retention.isUsed) state.retention.look(stream);
   return { ok: "published", facts: factsOf(stream), repeated: false };
 }
 
