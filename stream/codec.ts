@@ -26,6 +26,7 @@
  * | 7 | Workers can say that they begin to process events. From then on, other leases only count once for an event. A producer can replace an open stream. |
  * | 8 | Subscriptions count the events that are given up now, instead of all that ever were, and remember since when something fails. A lease can go on to the next stream of its group. |
  * | 9 | A fold can compact a stream. |
+ * | 10 | A stored state that may be the only copy of deleted messages outlasts the binding of its fold, and forks inherit it. |
  *
  * @module
  */
@@ -38,14 +39,14 @@ import { rowBytesOf, writeLengths } from "./message_ends.ts";
 import type { Body, Slab } from "./types.ts";
 
 /** Newest command version that this release supports. */
-export const COMMAND_VERSION = 9;
+export const COMMAND_VERSION = 10;
 
 /** Oldest supported command version. All commands except `use_version` are encoded with it. */
 export const COMMAND_VERSION_FIRST = 1;
 
 /** Commands that do something else since command version 6. */
 const CHANGED_IN_6 = new Set<Command["type"]>([
-  ...["intend_bucket", "reserve", "fold_bucket"] as const,
+  ...["intend_bucket", "reserve"] as const,
   ...["subscribe", "relink", "unsubscribe", "watch", "rewatch"] as const,
 ]);
 
@@ -70,9 +71,12 @@ function changedIn8(command: Command): boolean {
     (command.type === "ack" && command.end !== undefined && command.end.as !== "done");
 }
 
+/** Commands that do something else since command version 10, or prepare what does. */
+const CHANGED_IN_10 = new Set<Command["type"]>(["fold", "fold_bucket", "store_state"]);
+
 /** Returns the lowest command version whose rules support everything in a command. */
 export function versionFor(command: Command): number {
-  if (isNewIn9(command)) return 9;
+  if (CHANGED_IN_10.has(command.type)) return 10;
   if (changedIn8(command)) return 8;
   if (isNewIn7(command)) return 7;
   if (command.type === "append") {

@@ -16,7 +16,14 @@ import { Objects, type ObjectView, pieceOf } from "./objects.ts";
 import type { StreamSnapshot } from "./outcomes.ts";
 import { packedObject, PackedRanges, type PlacedRange } from "./packed_ranges.ts";
 import type { ColdPiece } from "./read_plan.ts";
-import { earliestOf, type ExportWatch, factsOf, rareOf, type Stream } from "./stream.ts";
+import {
+  earliestOf,
+  type ExportWatch,
+  factsOf,
+  rareOf,
+  type SpareState,
+  type Stream,
+} from "./stream.ts";
 import type { Slice, StreamKey } from "./types.ts";
 
 /** Number of streams and ranges that {@linkcode ColdState.ranges} checks per step. */
@@ -340,6 +347,16 @@ export class ColdState {
     if (stored !== undefined) this.objects.drop(stored.number, stored.length, this.state.stampMs);
   }
 
+  /** Replaces the spare state of a stream, or removes it. */
+  setSpare(stream: Stream, spare: SpareState | undefined): void {
+    const old = stream.rare?.spare;
+    if (old === spare) return;
+    this.state.watch?.preserve(stream);
+    rareOf(stream).spare = spare;
+    if (spare !== undefined) this.objects.refer(spare.number, spare.length, true);
+    if (old !== undefined) this.objects.drop(old.number, old.length, this.state.stampMs);
+  }
+
   /** Adds a reference at the end of a stream's cold ranges. */
   refer(stream: Stream, range: ColdRange): void {
     (stream.log ??= new StreamLog()).obtainCold().push(range);
@@ -367,6 +384,7 @@ export class ColdState {
   /** Removes all data of a stream that has ended. */
   end(stream: Stream): void {
     this.dropStored(stream);
+    this.setSpare(stream, undefined);
     this.setSnapshot(stream, undefined);
     const { log } = stream;
     if (log === undefined) return;

@@ -254,9 +254,9 @@ function inherit(
   const inherited = cut.end === 0 ? undefined : cut.source.log;
   if (inherited !== undefined) state.cold.inherit(stream, inherited, cut.end);
   recount(stream);
-  if (inherited === undefined || !state.folds.any) return;
+  if (inherited === undefined) return;
   inheritProgress(state, stream, cut.source);
-  state.folds.look(stream);
+  if (state.folds.any) state.folds.look(stream);
 }
 
 /** Uses the lifetime of the request or of the source, see the table in protocol §4.2. */

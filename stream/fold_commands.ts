@@ -10,6 +10,7 @@ import { foldedTo, originOf, takes } from "./folds.ts";
 import type { GroupData } from "./group_data.ts";
 import type { Outcome } from "./outcomes.ts";
 import { adoptObject, publishSnapshot } from "./snapshot_commands.ts";
+import { changeFold, inheritStates } from "./spare_states.ts";
 import { earliestOf, factsOf, rareOf, refuse, Stream, type StreamFold } from "./stream.ts";
 import { ownText } from "./text.ts";
 import type { StreamKey } from "./types.ts";
@@ -41,14 +42,13 @@ export function applyFold(state: GroupData, command: CommandOf<"fold">): Outcome
     if (!folds.use(settings, command.body)) return refuse("fold_limit", stream);
   }
   state.watch?.preserve(stream);
-  state.cold.forgetFolded(stream);
+  const before = folds.of(stream)?.settings;
   const version = 2 * state.index;
   rareOf(stream).fold = settings && { version, settings: ownSettings(settings) };
   if (settings === undefined) folds.own.delete(stream);
   else folds.own.add(stream);
   folds.release(old?.settings);
-  folds.look(stream);
-  if (state.retention.isUsed) state.retention.look(stream);
+  changeFold(state, stream, before);
   return { ok: "folding", created: settings !== undefined, version, settled: true };
 }
 
@@ -82,7 +82,7 @@ export function applyFoldBucket(state: GroupData, command: CommandOf<"fold_bucke
   });
   const isOther = old?.settings === undefined || settings === undefined ||
     !isSame(old.settings, settings);
-  if (isOther) state.restartFolds(bucket);
+  if (isOther) state.restartFolds(bucket, old?.settings);
   if (state.commandVersion < 6) tidy(state);
   return { ok: "folding", created: settings !== undefined, version, settled: !isHome };
 }
@@ -141,6 +141,12 @@ export function applyStoreState(state: GroupData, command: StoreState): Outcome 
   if (settings.trims) {
     const { contentType } = settings;
     publishSnapshot(state, stream, { ...object, offset: position, contentType, digest });
+    // The fold may have begun with the state of one that doesn't trim.
+    const { stored, failure } = stream.rare?.folded ?? {};
+    if (stored !== undefined) {
+      state.cold.dropStored(stream);
+      rareOf(stream).folded = failure && { failure };
+    }
   } else {
     const { number, term, length } = object;
     objects.refer(number, length, true);
@@ -191,9 +197,11 @@ function findFold(
 /** A new fork can start with the state of its source if both have the same fold. */
 export function inheritProgress(state: GroupData, stream: Stream, source: Stream): void {
   const stored = source.rare?.folded?.stored;
-  if (stored === undefined || stored.position > stream.tail) return;
   const fold = state.folds.of(stream)?.settings, other = state.folds.of(source)?.settings;
-  if (fold?.fold !== other?.fold || fold?.trims !== other?.trims) return;
-  state.cold.objects.refer(stored.number, stored.length, true);
-  rareOf(stream).folded = { stored };
+  const isAlike = fold?.fold === other?.fold && fold?.trims === other?.trims;
+  if (stored !== undefined && stored.position <= stream.tail && isAlike) {
+    state.cold.objects.refer(stored.number, stored.length, true);
+    rareOf(stream).folded = { stored };
+  }
+  inheritStates(state, stream, source);
 }

@@ -47,7 +47,7 @@ export function foldReaders({ folds }: GroupData): Pick<RecordReaders, "module" 
 export function addFold(
   { folds, cold }: GroupData,
   stream: Stream,
-  { fold, stored, failure }: NonNullable<RecordOf<"stream">["rare"]>,
+  { fold, stored, failure, spare }: NonNullable<RecordOf<"stream">["rare"]>,
 ): void {
   const rare = rareOf(stream);
   if (fold !== undefined) {
@@ -56,6 +56,7 @@ export function addFold(
     folds.own.add(stream);
     rare.fold = { version, settings };
   }
+  cold.setSpare(stream, spare && { ...spare, term: cold.objects.get(spare.number)?.term ?? 0 });
   if (stored === undefined && failure === undefined) return;
   if (stored !== undefined) cold.objects.refer(stored.number, stored.length, true);
   const term = stored && cold.objects.get(stored.number)?.term;

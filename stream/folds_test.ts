@@ -330,3 +330,103 @@ Deno.test("an export contains all folds, states and failures", async () => {
   assert.deepEqual([copy.folds.failed.size, copy.folds.own.size], [1, 1]);
   assert.deepEqual(copy.folds.unsettled(), log.state.folds.unsettled());
 });
+
+/** A stream of 15 bytes whose first 5 are only in the state at 10, which is object 110. */
+function withOnlyCopy(bind: (log: Log) => unknown, version = 10): Log {
+  const log = new Log();
+  log.do({ type: "use_version", version });
+  log.do({ type: "retain", key: KEY, retention: { maxBytes: 10 } });
+  bind(log);
+  for (const text of ["12345", "67890", "12345"]) log.do(appendOf(KEY, text));
+  log.store(10);
+  cut(log, 5);
+  return log;
+}
+
+function cut(log: Log, to: number): void {
+  log.do({ type: "trim", cuts: [{ key: KEY, incarnation: log.stream.incarnation, to }] });
+  assert.equal(log.stream.rare?.earliest, to);
+}
+
+/** The object that the fold of a stream begins with. */
+function storedOf(log: Log, key = KEY): number | undefined {
+  return log.state.streams.get(key)?.rare?.folded?.stored?.number;
+}
+
+Deno.test("a state that is the only copy of messages passes between stream and bucket", () => {
+  const log = withOnlyCopy((log) => log.bindBucket(SETTINGS));
+  log.bind({ ...SETTINGS, storeEvery: 99 });
+  assert.deepEqual([storedOf(log), log.objects], [110, [110]]);
+  log.bind(undefined);
+  assert.deepEqual([storedOf(log), log.objects], [110, [110]]);
+  log.bind(TRIMMING);
+  assert.equal(storedOf(log), 110);
+  log.store(15);
+  assert.deepEqual([storedOf(log), log.stream.rare?.snapshot?.number], [undefined, 115]);
+  assert.deepEqual(log.objects, [115]);
+});
+
+Deno.test("before command version 10, another binding of a fold starts without a state", () => {
+  const log = withOnlyCopy((log) => log.bindBucket(SETTINGS), 9);
+  log.bind(SETTINGS);
+  assert.deepEqual([storedOf(log), log.objects], [undefined, []]);
+});
+
+Deno.test("the only copy of messages waits for its fold, and no other fold gets it", async () => {
+  const log = withOnlyCopy((log) => log.bindBucket(SETTINGS));
+  log.bind({ ...SETTINGS, fold: "yjs" });
+  assert.equal(storedOf(log), undefined);
+  log.store(15);
+  const hash = log.state.stateHash();
+  const options = { group: 0, formation: "f", allocate: newSlab };
+  log.state = await GroupState.import(log.state.export(), options);
+  assert.equal(log.state.stateHash(), hash);
+  cut(log, 10);
+  log.bind(undefined);
+  assert.equal(storedOf(log), 110);
+  log.do({ type: "delete", key: KEY });
+  assert.deepEqual(log.objects, []);
+});
+
+Deno.test("a state without its fold goes with the messages after it, or with its stream", () => {
+  const object = { number: 200, term: 1, length: 3 };
+  const ends: ((log: Log) => unknown)[] = [
+    (log) => cut(log, 15),
+    (log) => log.do({ type: "delete", key: KEY }),
+    (log) => log.do({ type: "publish", key: KEY, offset: 5, object, contentType: "", digest: "d" }),
+    (log) => [log.bind({ ...TRIMMING, fold: "yjs" }), log.store(15)],
+  ];
+  for (const end of ends) {
+    const log = withOnlyCopy((log) => log.bind(SETTINGS));
+    log.bind(undefined);
+    assert.deepEqual(log.objects, [110]);
+    end(log);
+    assert.ok(!log.objects.includes(110));
+  }
+});
+
+Deno.test("a state outlasts a cut that arrives while its fold is being bound again", () => {
+  const log = new Log();
+  log.do({ type: "use_version", version: 10 });
+  log.do({ type: "retain", key: KEY, retention: { maxBytes: 5 } });
+  log.bind(SETTINGS);
+  for (const text of ["12345", "67890"]) log.do(appendOf(KEY, text));
+  log.store(10);
+  log.bind(undefined);
+  cut(log, 5);
+  log.bind(SETTINGS);
+  assert.equal(storedOf(log), 110);
+});
+
+Deno.test("a fork gets the only copy of messages, for a fold that it has now or later", () => {
+  const log = withOnlyCopy((log) => log.bind(SETTINGS));
+  const fork = (key: string) => log.do(createOf(key, { fork: { source: KEY, subOffset: 0 } }));
+  fork("demo/unfolded");
+  log.bind(undefined);
+  fork("demo/both-unfolded");
+  log.bindBucket(TRIMMING);
+  log.bind(SETTINGS);
+  fork("demo/trimming");
+  for (const key of log.state.streams.keys()) assert.equal(storedOf(log, key), 110, key);
+  assert.equal(log.state.cold.objects.get(110)?.references, 4);
+});

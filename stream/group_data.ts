@@ -7,7 +7,7 @@
 import { type Bucket, BucketTable } from "./buckets.ts";
 import { COMMAND_VERSION_FIRST } from "./codec.ts";
 import { ColdState } from "./cold_state.ts";
-import type { ProducerStamp } from "./commands.ts";
+import type { FoldSettings, ProducerStamp } from "./commands.ts";
 import { DeadlineQueue } from "./deadlines.ts";
 import { FoldTable } from "./folds.ts";
 import { inputBytes } from "./inputs.ts";
@@ -18,6 +18,7 @@ import { NO_PLACEMENT, type Placement } from "./placement.ts";
 import { Producers } from "./producers.ts";
 import { Recoveries } from "./recoveries.ts";
 import { RetentionQueue } from "./retention_queue.ts";
+import { changeFold } from "./spare_states.ts";
 import { ContentTypes, type ExportWatch, rareOf, recount, refuse, Stream } from "./stream.ts";
 import { SubscriptionTable } from "./subscriptions/subscriptions.ts";
 import { WatchTable } from "./subscriptions/watches.ts";
@@ -187,18 +188,16 @@ export class GroupData {
 
   /** Removes the fold of a bucket in this group. */
   removeBucketFold(id: string): void {
-    this.folds.release(this.folds.buckets.get(id)?.settings);
+    const before = this.folds.buckets.get(id)?.settings;
+    this.folds.release(before);
     this.folds.buckets.delete(id);
-    this.restartFolds(this.buckets.get(id));
+    this.restartFolds(this.buckets.get(id), before);
   }
 
-  /** Starts the folds of a bucket's streams again, after the bucket's fold has changed. */
-  restartFolds(bucket: Bucket | undefined): void {
+  /** Starts the folds of a bucket's streams again, after the bucket's fold has changed from `before`. */
+  restartFolds(bucket: Bucket | undefined, before: FoldSettings | undefined): void {
     for (const stream of bucket?.all() ?? []) {
-      if (stream.rare?.fold !== undefined) continue;
-      this.cold.forgetFolded(stream);
-      this.folds.look(stream);
-      if (this.retention.isUsed) this.retention.look(stream);
+      if (stream.rare?.fold === undefined) changeFold(this, stream, before);
     }
   }
 

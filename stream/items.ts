@@ -152,12 +152,12 @@ export function* streamItems(frozen: FrozenStream): Generator<Item, void, void> 
 /** Returns undefined if all fields have their defaults. The number of forks isn't exported. */
 function rareFields(rare: Readonly<RareParts>): RecordOf<"stream">["rare"] {
   const { ttlSeconds, expiresAtMs, lastStreamSeq, earliest, closedBy, link, snapshot } = rare;
-  const { fold, folded, retention } = rare;
+  const { fold, folded, retention, spare } = rare;
   const fork = rare.fork && { ...rare.fork, source: rare.fork.source.key };
   const isPlain = ttlSeconds === undefined && expiresAtMs === undefined &&
     lastStreamSeq === undefined && earliest === 0 && closedBy === undefined &&
     link === undefined && fork === undefined && snapshot === undefined &&
-    fold === undefined && folded === undefined && retention === undefined;
+    fold === undefined && folded === undefined && retention === undefined && spare === undefined;
   if (isPlain) return undefined;
   return {
     ttlSeconds,
@@ -173,6 +173,7 @@ function rareFields(rare: Readonly<RareParts>): RecordOf<"stream">["rare"] {
     stored: folded?.stored,
     failure: folded?.failure,
     retention,
+    spare,
   };
 }
 

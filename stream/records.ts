@@ -89,6 +89,11 @@ const rare = {
   /** Why the fold can't go on. */
   failure: since(4, optional(group({ position: number, reason: text, detail: text }))),
   retention: since(6, optional(retention)),
+  /** The last state of a fold that the stream had before. */
+  spare: since(
+    10,
+    optional(group({ number, length: number, position: number, digest: text, fold: text })),
+  ),
 };
 
 /** A range of a stream in an object. */
@@ -154,6 +159,7 @@ export const RECORDS = {
       to.stored = from.stored;
       to.failure = from.failure;
       to.retention = from.retention;
+      to.spare = from.spare;
     })),
     gaps: since(2, optional(list(number))),
   }, (to, from) => {

@@ -13,6 +13,7 @@ import type { CommandOf, Retention } from "./commands.ts";
 import { continueFold, isStuck, neededFrom } from "./folds.ts";
 import type { GroupData } from "./group_data.ts";
 import type { Outcome } from "./outcomes.ts";
+import { tidySpare } from "./spare_states.ts";
 import { earliestOf, factsOf, rareOf, recount, retentionOf, Stream } from "./stream.ts";
 
 /** Changes the limits of a stream. */
@@ -86,4 +87,5 @@ function deleteBefore(state: GroupData, stream: Stream, to: number): void {
   recount(stream);
   state.cold.trimUpwards(stream);
   continueFold(state.folds, stream);
+  tidySpare(state, stream);
 }

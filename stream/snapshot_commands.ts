@@ -11,6 +11,7 @@ import type { GroupData } from "./group_data.ts";
 import { StreamLog } from "./log.ts";
 import type { Objects } from "./objects.ts";
 import type { Outcome, StreamSnapshot } from "./outcomes.ts";
+import { tidySpare } from "./spare_states.ts";
 import { earliestOf, factsOf, rareOf, recount, refuse, Stream } from "./stream.ts";
 import { ownText } from "./text.ts";
 
@@ -65,6 +66,7 @@ export function applyPublish(state: GroupData, command: PublishSnapshot): Outcom
   if (folds.any && folds.of(stream)?.settings.trims) return refuse("fold_publishes", stream);
   if (!adoptObject(state, object)) return { ok: "condemned" };
   state.cold.forgetFolded(stream);
+  state.cold.setSpare(stream, undefined);
   publishSnapshot(state, stream, { ...object, offset, contentType, digest });
   const rare = rareOf(stream);
   if (rare.ttlSeconds !== undefined) rare.touchedMs = state.stampMs;
@@ -98,4 +100,5 @@ export function publishSnapshot(
   rareOf(stream).earliest = offset;
   recount(stream);
   state.cold.trimUpwards(stream);
+  tidySpare(state, stream);
 }

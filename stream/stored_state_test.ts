@@ -18,7 +18,7 @@ const rewrite = mayReadEnvironment && Deno.env.get("STREAM_REWRITE") === "1";
 
 const GROUP = { group: 3, formation: "f", pinsFlushed: true };
 
-function after(release: 0 | 1 | 2 | 3 | 4): GroupState {
+function after(release: 0 | 1 | 2 | 3 | 4 | 5): GroupState {
   const state = new GroupState(GROUP);
   applyHistory(state, release);
   return state;
@@ -61,10 +61,10 @@ async function reads(bytes: Uint8Array, original: GroupState): Promise<void> {
   same(await exported(state), bytes);
 }
 
-const RELEASES = ["first", "folds", "sharing", "begun", "newest"] as const;
+const RELEASES = ["first", "folds", "sharing", "begun", "turns", "newest"] as const;
 for (const [release, name] of RELEASES.entries()) {
   Deno.test(`states are read and written as in testdata/${name}.gz`, async () => {
-    const state = after(release as 0 | 1 | 2 | 3 | 4);
+    const state = after(release as 0 | 1 | 2 | 3 | 4 | 5);
     const bytes = await exported(state);
     const file = await stored(name, bytes);
     same(bytes, file);

@@ -49,6 +49,12 @@ export interface StoredState extends ObjectName {
   readonly digest: string;
 }
 
+/** A stored state whose fold the stream doesn't have at the moment. */
+export interface SpareState extends StoredState {
+  /** The name or the digest of that fold. */
+  readonly fold: string;
+}
+
 /** Why a fold has failed. */
 export interface FoldFailure {
   /** Start of the message that it can't fold. */
@@ -92,6 +98,8 @@ export class RareParts {
   fold: StreamFold | undefined = undefined;
   /** Progress of this fold or the bucket's. */
   folded: FoldProgress | undefined = undefined;
+  /** See `spare_states.ts`. */
+  spare: SpareState | undefined = undefined;
 }
 
 /**

@@ -307,8 +307,8 @@ const BEGUN: Step[] = [
   },
 ];
 
-/** Commands of this release. */
-const NEWEST: Step[] = [
+/** Commands up to version 8. */
+const TURNS: Step[] = [
   { type: "use_version", version: 8 },
   subscribe("work/unreachable", { parallel, links: [] }),
   {
@@ -328,9 +328,24 @@ const NEWEST: Step[] = [
   },
 ];
 
-/** Applies all commands up to a release: 0 is the first one, 4 the current one. */
-export function applyHistory(state: GroupState, release: 0 | 1 | 2 | 3 | 4): void {
-  for (const step of [FIRST, LATER, SHARING, BEGUN, NEWEST].slice(0, release + 1).flat()) {
+/** Commands of this release. */
+const NEWEST: Step[] = [
+  { type: "use_version", version: 10 },
+  create("demo/spare", { body: bodyOf("rows"), retention: { maxBytes: 1 } }),
+  { type: "fold", key: "demo/spare", settings: { ...settings, fold: "yjs" }, body: undefined },
+  (state) => ({
+    type: "store_state",
+    ...folded(state, "demo/spare"),
+    position: 4,
+    object: { number: 900, term: 3, length: 4 },
+    digest: "digest",
+  }),
+  { type: "fold", key: "demo/spare", settings: undefined, body: undefined },
+];
+
+/** Applies all commands up to a release: 0 is the first one, 5 the current one. */
+export function applyHistory(state: GroupState, release: 0 | 1 | 2 | 3 | 4 | 5): void {
+  for (const step of [FIRST, LATER, SHARING, BEGUN, TURNS, NEWEST].slice(0, release + 1).flat()) {
     const command = typeof step === "function" ? step(state) : step;
     const index = state.index + 1;
     const outcome = state.apply(command, index, BEGAN_MS + 1_000 * index);

@@ -1,0 +1,101 @@
+/** Once a limit has deleted messages, only the state of a fold has them. It outlasts other settings. */
+
+import assert from "node:assert/strict";
+import { freshBucket, serve } from "./client.ts";
+import { assertStatus, eventually } from "./expect.ts";
+
+const api = serve();
+
+const headers = { "content-type": "application/json" };
+const PLAIN = { builtin: "state-protocol" };
+const COMPACT = { ...PLAIN, compact: true };
+const TRIM = { ...PLAIN, trim: true };
+const ROWS = 10;
+
+async function bind(path: string, fold: object): Promise<void> {
+  assertStatus(await api.send("PUT", `${path}/fold`, { headers, body: JSON.stringify(fold) }), 201);
+}
+
+async function unbind(path: string): Promise<void> {
+  assertStatus(await api.delete(`${path}/fold`), 204);
+}
+
+/** A stream in a new bucket. */
+async function given(): Promise<{ all: string; path: string }> {
+  const bucket = `/${freshBucket()}`, path = `${bucket}/users`;
+  assertStatus(await api.send("PUT", bucket), 201);
+  const limited = { ...headers, "stream-max-bytes": "100" };
+  assertStatus(await api.send("PUT", path, { headers: limited }), 201);
+  return { all: `${bucket}/streams`, path };
+}
+
+/** Inserts rows, and waits until all messages but the last one are deleted. */
+async function insert(path: string, from: number): Promise<void> {
+  const changes = Array.from({ length: ROWS }, (_, at) => {
+    const n = from + at;
+    return { type: "user", key: `${n}`, value: { n }, headers: { operation: "insert" } };
+  });
+  for (const change of changes) await api.append(path, "application/json", JSON.stringify(change));
+  await eventually(async () => {
+    const found = (await api.head(path)).headers;
+    const [earliest, tail] = ["earliest", "next"].map((name) => found.get(`stream-${name}-offset`));
+    return Number(tail) - Number(earliest) <= 100;
+  }, "old messages are deleted");
+}
+
+async function assertRows(path: string, fold: object, count: number): Promise<void> {
+  const user = Object.fromEntries(Array.from({ length: count }, (_, n) => [n, { n }]));
+  assert.deepEqual(JSON.parse((await api.get(`${path}/state`)).text), { user });
+  if (fold !== COMPACT) return;
+  const changes: { value: object }[] = JSON.parse((await api.get(`${path}?offset=-1`)).text);
+  assert.deepEqual(changes.map(({ value }) => value), Object.values(user));
+}
+
+const CHANGES: Record<string, readonly [object, object]> = {
+  "the same settings": [COMPACT, COMPACT],
+  "compact added": [PLAIN, COMPACT],
+  "compact removed": [COMPACT, PLAIN],
+  "trim added": [COMPACT, TRIM],
+  "trim removed": [TRIM, COMPACT],
+};
+
+for (const [name, [first, second]] of Object.entries(CHANGES)) {
+  Deno.test(`all rows stay if a fold is bound again with ${name}`, async () => {
+    const ways: ((all: string, path: string) => Promise<void>)[] = [
+      async (all, path) => {
+        await bind(all, first);
+        await insert(path, 0);
+        await bind(path, second);
+      },
+      async (all, path) => {
+        await bind(path, first);
+        await insert(path, 0);
+        await bind(all, second);
+        await unbind(path);
+      },
+      ...[true, false].map((isBucket) => async (all: string, path: string) => {
+        await bind(isBucket ? all : path, first);
+        await insert(path, 0);
+        await unbind(isBucket ? all : path);
+        await bind(isBucket ? all : path, second);
+      }),
+    ];
+    await Promise.all(ways.map(async (way) => {
+      const { all, path } = await given();
+      await way(all, path);
+      await assertRows(path, second, ROWS);
+      await insert(path, ROWS);
+      await assertRows(path, second, 2 * ROWS);
+    }));
+  });
+}
+
+Deno.test("a fork has all rows once it gets the fold of its source", async () => {
+  const { path } = await given();
+  await bind(path, COMPACT);
+  await insert(path, 0);
+  const fork = `${path}-fork`;
+  assertStatus(await api.send("PUT", fork, { headers: { "stream-forked-from": path } }), 201);
+  await bind(fork, COMPACT);
+  await assertRows(fork, COMPACT, ROWS);
+});
