@@ -63,15 +63,18 @@ export class CommandVersions {
   /**
    * Proposes `use_version` before a command that needs a newer version than the state's, if the group
    * may use it. Otherwise, the command has its old effect. Returns why it can't be proposed.
+   *
+   * @param since the version before which it is refused instead
    */
   prepare(
     command: Command,
     leader: Leader,
     raft: { readonly term: number; readonly membership: Membership },
+    since: number = sinceOf(command),
   ): Exclude<Answer, { ok: unknown }> | undefined {
     const failure = this.#prepare(versionFor(command), leader, raft);
     // Other commands did something in older versions, too.
-    const isNew = sinceOf(command) > Math.max(leader.state.commandVersion, this.#logged);
+    const isNew = since > Math.max(leader.state.commandVersion, this.#logged);
     return failure ?? (isNew ? { refused: "upgrade_unfinished" } : undefined);
   }
 

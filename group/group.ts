@@ -14,7 +14,9 @@ import type { ReadableLog } from "../storage/types.ts";
 import {
   type Command,
   type GroupState,
+  needsSpare,
   type Outcome,
+  SPARE_VERSION,
   type StreamFacts,
   type StreamKey,
   versionFor,
@@ -164,7 +166,8 @@ export class Group {
     // The timestamp would be in 1970, and the stream would expire as soon as the time is known.
     if (!this.time.known) return done({ unavailable: "not_leader" });
     if (versionFor(command) > this.state.commandVersion) {
-      const failure = this.versions.prepare(command, this, raft);
+      const since = needsSpare(this.state, command) ? SPARE_VERSION : undefined;
+      const failure = this.versions.prepare(command, this, raft, since);
       if (failure !== undefined) return done(failure);
     }
     // Entries that the core has added itself must be in the journal before later ones.

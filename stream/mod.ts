@@ -152,6 +152,7 @@ export {
   storeAfter,
   type UnsettledFold,
 } from "./folds.ts";
+export { needsSpare, SPARE_VERSION } from "./spare_states.ts";
 export { coarseIntervalMs } from "./deadlines.ts";
 export type { StreamSeek } from "./retention_queue.ts";
 export { EXPORT_PIECE_BYTES } from "./export.ts";

@@ -10,7 +10,7 @@
  * @module
  */
 
-import type { FoldSettings } from "./commands.ts";
+import type { Command, FoldSettings } from "./commands.ts";
 import { COMPACTING_FOLD, foldedTo } from "./folds.ts";
 import type { GroupData } from "./group_data.ts";
 import { earliestOf, rareOf, retentionOf, type SpareState, type Stream } from "./stream.ts";
@@ -42,6 +42,22 @@ export function inheritStates(state: GroupData, fork: Stream, source: Stream): v
 export function tidySpare({ cold }: GroupData, stream: Stream): void {
   const spare = stream.rare?.spare;
   if (spare !== undefined && spare.position < earliestOf(stream)) cold.setSpare(stream, undefined);
+}
+
+/**
+ * Whether a command moves a fold between a stream and its bucket, and would lose a state that may be the
+ * only copy of messages under the rules before {@linkcode SPARE_VERSION}.
+ */
+export function needsSpare({ streams, folds }: GroupData, command: Command): boolean {
+  if (command.type !== "fold") return false;
+  const stream = streams.get(command.key);
+  if (stream?.rare?.folded?.stored === undefined || !mayBeOnlyCopy(stream)) return false;
+  const ofBucket = folds.buckets.get(stream.bucket.id)?.settings;
+  const own = stream.rare.fold?.settings;
+  // The command adds the stream's own fold or removes it. Otherwise, nothing changes.
+  const isChange = (own === undefined) !== (command.settings === undefined);
+  return isChange && ofBucket !== undefined &&
+    reads((own ?? command.settings)?.fold, ofBucket.fold);
 }
 
 /** Returns the states of a stream that must not get lost, the one of its fold first. */

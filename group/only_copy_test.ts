@@ -1,0 +1,52 @@
+import assert from "node:assert/strict";
+import type { Command, FoldSettings } from "../stream/mod.ts";
+import { appendOf, createOf, openBucketOf } from "../tests/given/commands.ts";
+import { followOlderRules, givenShard } from "../tests/given/shard.ts";
+
+const KEY = "demo/a";
+const SETTINGS: FoldSettings = {
+  fold: "yjs",
+  contentType: "text/plain",
+  takes: "all",
+  storeEvery: 10,
+  trims: false,
+};
+
+function bind(settings: FoldSettings | undefined): Command {
+  return { type: "fold", key: KEY, settings, body: undefined };
+}
+
+for (const isOwn of [false, true]) {
+  Deno.test(`propose() refuses to drop the only copy until an upgrade is finished; own: ${isOwn}`, async () => {
+    const { clock, shard } = await givenShard();
+    followOlderRules(shard, 9);
+    const submit = async (command: Command) => {
+      const answer = await clock.until(shard.submit(0, command));
+      return "refused" in answer ? answer.refused : "ok" in answer ? "ok" : answer.unavailable;
+    };
+    const commands: Command[] = [
+      openBucketOf("demo"),
+      createOf(KEY, { retention: { maxBytes: 1 } }),
+      { type: "fold_bucket", bucket: "demo", version: 0, settings: SETTINGS, body: undefined },
+      ...isOwn ? [bind(SETTINGS)] : [],
+      appendOf(KEY, "12345"),
+    ];
+    for (const command of commands) assert.equal(await submit(command), "ok");
+    const { state } = shard.group(0);
+    const stream = state.streams.get(KEY);
+    assert.ok(stream !== undefined);
+    const { incarnation } = stream;
+    const at = { key: KEY, incarnation, fold: state.folds.of(stream)?.version ?? 0, origin: 0 };
+    const object = { number: 1, term: 1, length: 3 };
+    await submit({ type: "store_state", ...at, position: 5, object, digest: "d" });
+    await submit({ type: "trim", cuts: [{ key: KEY, incarnation, to: 5 }] });
+    if (isOwn) assert.equal(await submit(bind(SETTINGS)), "ok", "nothing changes");
+
+    const change = bind(isOwn ? undefined : SETTINGS);
+    assert.equal(await submit(change), "upgrade_unfinished");
+    assert.deepEqual([state.commandVersion, stream.rare?.folded?.stored?.number], [9, 1]);
+    followOlderRules(shard, 10);
+    assert.equal(await submit(change), "ok");
+    assert.equal(stream.rare?.folded?.stored?.number, 1);
+  });
+}
