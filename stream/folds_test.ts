@@ -430,3 +430,20 @@ Deno.test("a fork gets the only copy of messages, for a fold that it has now or 
   for (const key of log.state.streams.keys()) assert.equal(storedOf(log, key), 110, key);
   assert.equal(log.state.cold.objects.get(110)?.references, 4);
 });
+
+Deno.test("a snapshot can skip the message at which a fold that trims has failed", () => {
+  for (const [version, expected] of [[9, "fold_publishes"], [10, "published"]] as const) {
+    const log = new Log();
+    log.do({ type: "use_version", version });
+    log.bind(TRIMMING);
+    for (const text of ["12345", "67890", "12345"]) log.do(appendOf(KEY, text));
+    const object = { number: 1, term: 1, length: 3 };
+    const publish = (offset: number) =>
+      brief(log.do({ type: "publish", key: KEY, offset, object, contentType: "", digest: "d" }));
+    assert.equal(publish(10), "fold_publishes");
+    log.fail(5);
+    assert.equal(publish(5), "fold_publishes");
+    assert.equal(publish(10), expected);
+    assert.equal(log.state.folds.failed.size, version === 10 ? 0 : 1);
+  }
+});

@@ -63,7 +63,12 @@ export function applyPublish(state: GroupData, command: PublishSnapshot): Outcom
     if (typeof whole === "object") return { ok: "unproven" };
     if (!whole) return refuse("offset_not_boundary", stream);
   }
-  if (folds.any && folds.of(stream)?.settings.trims) return refuse("fold_publishes", stream);
+  // Deleting a failed fold to skip its message would let a limit delete the last good state.
+  const isSkipping = state.commandVersion >= 10 &&
+    offset > (stream.rare?.folded?.failure?.position ?? Infinity);
+  if (folds.any && folds.of(stream)?.settings.trims && !isSkipping) {
+    return refuse("fold_publishes", stream);
+  }
   if (!adoptObject(state, object)) return { ok: "condemned" };
   state.cold.forgetFolded(stream);
   state.cold.setSpare(stream, undefined);

@@ -99,3 +99,26 @@ Deno.test("a fork has all rows once it gets the fold of its source", async () =>
   await bind(fork, COMPACT);
   await assertRows(fork, COMPACT, ROWS);
 });
+
+for (const fold of [PLAIN, TRIM]) {
+  Deno.test(`a failed fold loses no row to a limit: ${JSON.stringify(fold)}`, async () => {
+    const { path } = await given();
+    await bind(path, fold);
+    await insert(path, 0);
+    const value = "x".repeat(17_000_000);
+    const change = { type: "user", key: "big", value, headers: { operation: "insert" } };
+    await api.append(path, "application/json", JSON.stringify(change));
+    const after = (await api.head(path)).headers.get("stream-next-offset");
+    const last = { ...change, key: `${ROWS}`, value: { n: ROWS } };
+    await api.append(path, "application/json", JSON.stringify(last));
+    await eventually(async () => {
+      const { error } = JSON.parse((await api.get(`${path}/fold`)).text);
+      return (await api.head(path)).headers.get("stream-earliest-offset") === error?.offset;
+    }, "the limit has come to the message that is too large");
+    await assertRows(path, fold, ROWS);
+
+    const { text: body } = await api.get(`${path}/state`);
+    assertStatus(await api.send("PUT", `${path}/snapshot/${after}`, { headers, body }), 204);
+    await assertRows(path, fold, ROWS + 1);
+  });
+}
