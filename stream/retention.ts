@@ -15,6 +15,7 @@ import type { GroupData } from "./group_data.ts";
 import type { Outcome } from "./outcomes.ts";
 import { tidySpare } from "./spare_states.ts";
 import { earliestOf, factsOf, rareOf, recount, retentionOf, Stream } from "./stream.ts";
+import { dropDeletedRetries } from "./subscriptions/retries.ts";
 
 /** Changes the limits of a stream. */
 export function applyRetain(state: GroupData, command: CommandOf<"retain">): Outcome {
@@ -88,4 +89,5 @@ function deleteBefore(state: GroupData, stream: Stream, to: number): void {
   state.cold.trimUpwards(stream);
   continueFold(state.folds, stream);
   tidySpare(state, stream);
+  dropDeletedRetries(state, stream);
 }

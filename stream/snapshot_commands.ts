@@ -13,6 +13,7 @@ import type { Objects } from "./objects.ts";
 import type { Outcome, StreamSnapshot } from "./outcomes.ts";
 import { tidySpare } from "./spare_states.ts";
 import { earliestOf, factsOf, rareOf, recount, refuse, Stream } from "./stream.ts";
+import { dropDeletedRetries } from "./subscriptions/retries.ts";
 import { ownText } from "./text.ts";
 
 /** Adds the next part of an object. Ignores parts that were already added. */
@@ -106,4 +107,5 @@ export function publishSnapshot(
   recount(stream);
   state.cold.trimUpwards(stream);
   tidySpare(state, stream);
+  dropDeletedRetries(state, stream);
 }

@@ -78,3 +78,29 @@ export function ackRetry(
   else queue.retries.delete(stream);
   return !isDone;
 }
+
+/**
+ * Call this after messages were deleted. A worker that asked for such an event would get the snapshot
+ * or the oldest messages instead, and process them a second time.
+ */
+export function dropDeletedRetries({ watches, commandVersion }: GroupData, stream: Stream): void {
+  if (commandVersion < 10 || watches.size === 0) return;
+  for (const watch of watches.of(stream)) {
+    const { queue } = watch;
+    const retries = queue?.retries.get(stream);
+    if (queue === undefined || retries === undefined) continue;
+    for (const retry of retries) {
+      retry.from = Math.max(retry.from, Math.min(earliestOf(stream), retry.to));
+    }
+    // One that a worker has ends when the worker gives it back.
+    const rest = retries.filter(({ from, to, claimedBy }) => from < to || claimedBy !== 0);
+    if (rest.length > 0) {
+      queue.retries.set(stream, rest);
+      continue;
+    }
+    queue.retries.delete(stream);
+    const cursor = watch.cursors.get(stream);
+    const isIdle = cursor?.claimedBy === 0 && cursor.position >= stream.tail;
+    if (isIdle) enqueue(watch, queue, stream, cursor);
+  }
+}

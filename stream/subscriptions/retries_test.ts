@@ -9,7 +9,7 @@ const KEY = "chats/a";
 const PARALLEL = { concurrency: 1, maxAttempts: 1, deadLetters: "chats/failures" };
 
 /** A group with a stream whose first two events, of a byte each, were processed or given up. */
-function given() {
+function given(commandVersion = 6) {
   const state = new GroupState({ group: 0, formation: "f0000000" });
   let generation = 0;
   let nowMs = 0;
@@ -18,7 +18,7 @@ function given() {
     assert.ok("ok" in answer, JSON.stringify(answer));
     return answer;
   };
-  run({ type: "use_version", version: 6 });
+  run({ type: "use_version", version: commandVersion });
   run({ type: "set_bucket", bucket: "chats", phase: "open", version: 2 });
   run({ type: "create", key: KEY, contentType: "text/plain", closed: false });
   const version = state.index;
@@ -52,7 +52,18 @@ function given() {
   assert.equal(take()?.tail, 2);
   end("done", 2);
   assert.equal(take(), undefined);
-  return { take, end, retry, append };
+  /** Deletes the messages before a position. */
+  const remove = (by: "limit" | "snapshot", to: number) => {
+    if (by === "snapshot") {
+      const object = { number: state.cold.nextNumber, term: 1, length: 3 };
+      run({ type: "publish", key: KEY, offset: to, contentType: "", object, digest: "d" });
+      return;
+    }
+    run({ type: "retain", key: KEY, retention: { maxBytes: 1 } });
+    const incarnation = state.streams.get(KEY)?.incarnation ?? "";
+    run({ type: "trim", cuts: [{ key: KEY, incarnation, to }] });
+  };
+  return { take, end, retry, append, remove };
 }
 
 /** The part of an event that a worker needs. */
@@ -97,3 +108,32 @@ Deno.test("only events that are still there can be processed once more", () => {
   assert.equal(take(), undefined);
   assert.equal(retry(1, 2), true);
 });
+
+for (const by of ["limit", "snapshot"] as const) {
+  Deno.test(`an event isn't processed once more after a ${by} has deleted it`, () => {
+    const { take, end, retry, remove } = given(10);
+    retry(0, 1);
+    retry(1, 2);
+    remove(by, 1);
+    assert.deepEqual(partOf(take()), [1, 2, true]);
+    remove(by, 2);
+    end("expired");
+    assert.equal(take(), undefined);
+  });
+
+  Deno.test(`a stream only has its new events after a ${by} has deleted all others`, () => {
+    const { take, retry, append, remove } = given(10);
+    retry(0, 2);
+    remove(by, 2);
+    assert.equal(take(), undefined);
+    append("c");
+    assert.deepEqual(partOf(take()), [2, 3, false]);
+  });
+
+  Deno.test(`before command version 10, a ${by} leaves events to be processed once more`, () => {
+    const { take, retry, remove } = given(9);
+    retry(0, 1);
+    remove(by, 1);
+    assert.deepEqual(partOf(take()), [0, 1, true]);
+  });
+}
