@@ -89,7 +89,7 @@ export type * from "./commands.ts";
 export type * from "./outcomes.ts";
 export type * from "./read_plan.ts";
 export type { ColdState, HeldRange } from "./cold_state.ts";
-export { isPattern, Pattern } from "./subscriptions/pattern.ts";
+export { isPattern, Pattern, PATTERN_LENGTH_MAX } from "./subscriptions/pattern.ts";
 export { type Leftover, leftovers } from "./subscriptions/leftovers.ts";
 export {
   isWakeDue,

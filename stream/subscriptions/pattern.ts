@@ -8,55 +8,129 @@
 const ANY = "*";
 const ANY_NUMBER = "**";
 
+/** Maximum length of a pattern in a request. */
+export const PATTERN_LENGTH_MAX = 1_024;
+
+/** Segments of a pattern without `**`. */
+type Run = readonly string[];
+
 /** A parsed pattern. */
 export class Pattern {
   readonly text: string;
-  readonly #segments: readonly string[];
+  /** The segments before the first `**`; all if there is none. */
+  readonly #head: Run;
+  /** Those between one `**` and the next, unless there are none. */
+  readonly #middle: readonly Run[];
+  /** Those after the last `**`; undefined if there is none. */
+  readonly #tail: Run | undefined;
 
   /** @param text must be valid, see {@linkcode isPattern} */
   constructor(text: string) {
     this.text = text;
-    this.#segments = text.split("/");
+    const runs: string[][] = [[]];
+    for (const segment of text.split("/")) {
+      if (segment === ANY_NUMBER) runs.push([]);
+      else runs.at(-1)?.push(segment);
+    }
+    this.#head = runs.shift() ?? [];
+    this.#tail = runs.pop();
+    this.#middle = runs.filter((run) => run.length > 0);
   }
 
   /** The first segment of all matching paths, or undefined if it can differ. */
   get first(): string | undefined {
-    const [first = ""] = this.#segments;
-    return first === ANY || first === ANY_NUMBER ? undefined : first;
+    const [first] = this.#head;
+    return first === ANY ? undefined : first;
   }
 
   /** The start of all matching paths. */
   get prefix(): string {
-    const at = this.#segments.findIndex((segment) => segment === ANY || segment === ANY_NUMBER);
-    if (at < 0) return this.text;
-    return this.#segments.slice(0, at).map((segment) => `${segment}/`).join("");
+    const at = this.#head.indexOf(ANY);
+    if (at < 0 && this.#tail === undefined) return this.text;
+    return this.#head.slice(0, at < 0 ? undefined : at).map((segment) => `${segment}/`).join("");
   }
 
-  /** Whether a path matches. Takes time in proportion to the product of both lengths at most. */
+  /** Whether a path matches. Takes time in proportion to its length, whatever the pattern is. */
   matches(path: string): boolean {
-    const pattern = this.#segments;
-    const segments = path.split("/");
-    // Position after the last `**`, and the number of segments up to the end of its match.
-    let retry = -1, skipped = 0;
-    let at = 0, to = 0;
-    while (to < segments.length) {
-      const wanted = pattern[at];
-      if (wanted === ANY_NUMBER) {
-        retry = ++at;
-        skipped = to;
-      } else if (wanted !== undefined && (wanted === ANY || wanted === segments[to])) {
-        at++;
-        to++;
-      } else if (retry >= 0) {
-        at = retry;
-        to = ++skipped;
-      } else {
-        return false;
-      }
+    const segments = segmentsOf(path);
+    const head = this.#head, tail = this.#tail;
+    if (tail === undefined) return segments.length === head.length && isAt(head, segments, 0);
+    const end = segments.length - tail.length;
+    if (end < head.length || !isAt(head, segments, 0) || !isAt(tail, segments, end)) return false;
+    // The first place of each run leaves the most segments for the others.
+    let at: number | undefined = head.length;
+    for (const run of this.#middle) {
+      at = endOfFirst(run, segments, at, end);
+      if (at === undefined) return false;
     }
-    while (pattern[at] === ANY_NUMBER) at++;
-    return at === pattern.length;
+    return true;
   }
+}
+
+/** The last path that was split. Tokens and subscriptions try many patterns with the same one. */
+let latest: { readonly path: string; readonly segments: readonly string[] } | undefined;
+
+function segmentsOf(path: string): readonly string[] {
+  if (latest?.path !== path) latest = { path, segments: path.split("/") };
+  return latest.segments;
+}
+
+function isAt(run: Run, segments: readonly string[], start: number): boolean {
+  for (let at = 0; at < run.length; at++) {
+    if (run[at] !== ANY && run[at] !== segments[start + at]) return false;
+  }
+  return true;
+}
+
+/** For runs up to this length, trying each start is faster than making masks. */
+const SHORT_RUN_MAX = 8;
+
+/** Bits in each number of a mask. With more, V8 may have to allocate the numbers. */
+const WORD_BITS = 30;
+
+/**
+ * Returns where the first match of a run between `from` and `end` ends, if there is one.
+ *
+ * Trying each start takes the product of both lengths. So for long runs, this follows all starts at
+ * once (the Shift-And algorithm): bit `n` says that the last `n + 1` segments match the start of
+ * the run.
+ */
+function endOfFirst(
+  run: Run,
+  segments: readonly string[],
+  from: number,
+  end: number,
+): number | undefined {
+  if (end - from < run.length) return undefined;
+  if (run.length <= SHORT_RUN_MAX) {
+    for (let at = from; at + run.length <= end; at++) {
+      if (isAt(run, segments, at)) return at + run.length;
+    }
+    return undefined;
+  }
+  const words = Math.ceil(run.length / WORD_BITS);
+  const noBits = (): number[] => Array<number>(words).fill(0);
+  // Where the run has `*`, and where it has each other segment.
+  const anywhere = noBits();
+  const places = new Map<string, number[]>([[ANY, anywhere]]);
+  for (const [at, wanted] of run.entries()) {
+    const mask = places.get(wanted) ?? noBits();
+    const word = Math.floor(at / WORD_BITS);
+    mask[word] = (mask[word] ?? 0) | 1 << at % WORD_BITS;
+    places.set(wanted, mask);
+  }
+  const matched = noBits();
+  const whole = 1 << (run.length - 1) % WORD_BITS;
+  for (let at = from; at < end; at++) {
+    const mask = places.get(segments[at] ?? "") ?? anywhere;
+    for (let word = 0, carry = 1; word < words; word++) {
+      const before = matched[word] ?? 0;
+      matched[word] = (before << 1 | carry) & ((mask[word] ?? 0) | (anywhere[word] ?? 0));
+      carry = before >> WORD_BITS - 1;
+    }
+    if (((matched[words - 1] ?? 0) & whole) !== 0) return at + 1;
+  }
+  return undefined;
 }
 
 /** The bucket that a pattern names; empty if it has none, or several. */

@@ -40,3 +40,47 @@ Deno.test("matches() has the same result as a regular expression", () => {
     assert.equal(new Pattern(parts.join("/")).matches(path.join("/")), expected);
   }));
 });
+
+Deno.test("matches() finds long runs of segments between two **", () => {
+  const run = fc.array(fc.constantFrom("a", "a", "a", "*", "b"), { maxLength: 100, size: "max" });
+  const gap = fc.array(fc.constantFrom("a", "b"), { maxLength: 4 });
+  const cases = fc.array(fc.tuple(run, gap), { minLength: 1, maxLength: 3 });
+  fc.assert(fc.property(cases, fc.nat(400), (runs, changed) => {
+    const parts = ["x", ...runs.flatMap(([run]) => ["**", ...run]), "**"];
+    const path = ["x", ...runs.flatMap(([run, gap]) => [...gap, ...run])]
+      .map((part, at) => at === changed ? "c" : part === "*" ? "b" : part);
+    const source = parts.filter((part, at) => part !== "**" || parts[at - 1] !== "**")
+      .map((part) => part === "**" ? "(?:[^/]+/)*" : part === "*" ? "[^/]+/" : `${part}/`);
+    const expected = new RegExp(`^${source.join("")}$`).test(`${path.join("/")}/`);
+    assert.equal(new Pattern(parts.join("/")).matches(path.join("/")), expected);
+  }));
+});
+
+/** A path that counts how often it is split, and how often one of its segments is read. */
+function countingPath(segments: readonly string[]) {
+  const counts = { splits: 0, looks: 0 };
+  const watched = new Proxy(segments, {
+    get(target, name) {
+      if (name !== "length") counts.looks++;
+      return Reflect.get(target, name);
+    },
+  });
+  const split = () => (counts.splits++, watched);
+  return { path: { split } as unknown as string, counts };
+}
+
+Deno.test("matches() doesn't go through a long pattern for each segment of a path", () => {
+  const run = "a/*/".repeat(100);
+  for (const text of [`**/${run}b`, `**/${run}b/**`, `${"**/a/".repeat(200)}**/b/**`]) {
+    const { path, counts } = countingPath(Array(500).fill("a"));
+    assert.equal(new Pattern(text).matches(path), false);
+    assert.ok(counts.looks <= 500, `${counts.looks} looks`);
+  }
+});
+
+Deno.test("matches() splits a path once for many patterns", () => {
+  const { path, counts } = countingPath(["a", "7"]);
+  const patterns = Array.from({ length: 100 }, (_, at) => new Pattern(`*/${at}`));
+  assert.equal(patterns.findIndex((pattern) => pattern.matches(path)), 7);
+  assert.equal(counts.splits, 1);
+});
