@@ -124,6 +124,7 @@ export function parseStreamReference(text: string, host?: string): string | unde
  * @param bucket empty if the path begins with the bucket
  */
 export function streamKeyOf(bucket: string, path: string): string | undefined {
+  if (path.length > STREAM_KEY_BYTES_MAX) return undefined;
   const segments = bucket === "" ? path.split("/") : [bucket, ...path.split("/")];
   return parseStreamReference(`/v1/stream/${segments.map(encodeURIComponent).join("/")}`);
 }

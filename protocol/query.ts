@@ -74,8 +74,9 @@ export function parseQuery(search: string): Query | ErrorCode {
     let end = search.indexOf("&", at);
     if (end < 0) end = length;
     if (end > at) {
-      let equals = search.indexOf("=", at);
-      if (equals < 0 || equals > end) equals = end;
+      // `indexOf()` would go on through all later parameters.
+      let equals = at;
+      while (equals < end && search.charCodeAt(equals) !== 0x3d) equals++;
       const rawName = search.slice(at, equals);
       const rawValue = search.slice(equals + 1, end);
       const name = coded ? decodeParameter(rawName) : rawName;

@@ -98,3 +98,20 @@ Deno.test("parseTimeoutMs(), parseMaxBytes(), parseLast() and parseLimit() check
   assert.deepEqual(["0", "1", "-1", ""].map(parseLast), [undefined, 1, undefined, undefined]);
   assert.deepEqual(["0", "1", "1000", "1001"].map(parseLimit), [undefined, 1, 1000, undefined]);
 });
+
+Deno.test("parseQuery() doesn't search the whole query for the value of each parameter", () => {
+  const search = `${"a&".repeat(1_000)}live&limit=5`;
+  const { indexOf } = String.prototype;
+  let passed = 0;
+  String.prototype.indexOf = function (text, from = 0) {
+    const at = indexOf.call(this, text, from);
+    passed += (at < 0 ? this.length : at) - from;
+    return at;
+  };
+  try {
+    assert.deepEqual(parseQuery(search), { ...EMPTY_QUERY, live: "", limit: "5" });
+  } finally {
+    String.prototype.indexOf = indexOf;
+  }
+  assert.ok(passed <= 2 * search.length, `${passed} characters`);
+});
