@@ -8,8 +8,9 @@ import {
   type Route,
 } from "../protocol/mod.ts";
 import type { Unavailable } from "../group/mod.ts";
+import type { Clock } from "../io/mod.ts";
 import type { Listing } from "../node/listing.ts";
-import type { ListRange } from "../shard/mod.ts";
+import { type ListRange, TimeSlices } from "../shard/mod.ts";
 import { type ListedStream, offsetAt } from "../stream/mod.ts";
 import { coversBucket, type Credentials, respondForbidden } from "./auth/mod.ts";
 import { type Reply, respond, respondError, respondFailure, respondJson } from "./answer.ts";
@@ -96,6 +97,7 @@ export async function listStreams(
   const listing = streams === undefined
     ? await context.listings.streams(bucket, page)
     : await covered(
+      context.clock,
       page,
       prefix,
       (page) => context.listings.streams(bucket, page),
@@ -126,7 +128,9 @@ export async function listBuckets(
   const list = (page: ListRange) => context.listings.buckets(page);
   const listing = credentials === undefined
     ? await list(page)
-    : await covered(page, "", list, (bucket) => bucket, (bucket) => sees(credentials, bucket));
+    : await covered(context.clock, page, "", list, (bucket) =>
+      bucket, (bucket) =>
+      sees(credentials, bucket));
   if ("unavailable" in listing) return respondFailure(listing);
   const { items, hasMore } = listing;
   const reply = respondJson(200, {
@@ -154,6 +158,7 @@ function sees(credentials: Credentials, bucket: string): boolean {
  * @param prefix common start of all names that the token covers
  */
 export async function covered<T>(
+  clock: Clock,
   page: ListRange,
   prefix: string,
   list: (page: ListRange) => Promise<Listing<T> | Unavailable>,
@@ -165,10 +170,12 @@ export async function covered<T>(
   if (!longer.startsWith(prefix) || !longer.startsWith(page.prefix)) {
     return { items: found, hasMore: false };
   }
+  const slices = new TimeSlices(clock);
   for (let { after } = page;;) {
     const listing = await list({ prefix: longer, after, limit: LIST_LIMIT_MAX });
     if ("unavailable" in listing) return listing;
     for (const item of listing.items) {
+      if (slices.isOver) await slices.rest();
       if (!covers(nameOf(item))) continue;
       if (found.length === page.limit) return { items: found, hasMore: true };
       found.push(item);

@@ -1,4 +1,5 @@
 import { type Route, streamIdOf } from "../protocol/mod.ts";
+import { TimeSlices } from "../shard/mod.ts";
 import { pathIn, type SubscriptionView } from "../stream/mod.ts";
 import { type Reply, respondFailure, respondJson } from "./answer.ts";
 import type { HttpContext } from "./context.ts";
@@ -8,14 +9,16 @@ import { lackFor } from "./subscription_rights.ts";
 
 /** `GET …/__ds/subscriptions`: returns the subscriptions whose streams the token covers. */
 export async function listSubscriptions(
-  { subscriptions }: HttpContext,
+  { clock, subscriptions }: HttpContext,
   { credentials }: Exchange,
   { bucket }: Route,
 ): Promise<Reply> {
   const all = await subscriptions.all(bucket);
   if ("unavailable" in all) return respondFailure(all);
   const covered: SubscriptionView[] = [];
+  const slices = new TimeSlices(clock);
   for (const view of all) {
+    if (slices.isOver) await slices.rest();
     if (credentials !== undefined) {
       // Most can be excluded without asking their group for the links.
       if (lackFor(credentials, bucket, view.settings, []) !== undefined) continue;

@@ -80,7 +80,11 @@ export function parseStreams(bucket: string, value: unknown): StreamKey[] | stri
 
 /** A path without slashes at its ends. */
 export function trimmed(path: string): string {
-  return path.replace(/^\/+|\/+$/g, "");
+  // A regular expression would search for the end from each slash in between.
+  let start = 0, end = path.length;
+  while (path[start] === "/") start++;
+  while (end > start && path[end - 1] === "/") end--;
+  return path.slice(start, end);
 }
 
 /** Streams with new events, as clients see them. */

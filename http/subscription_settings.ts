@@ -5,6 +5,7 @@ import {
   isPattern,
   type ParallelSettings,
   pathIn,
+  PATTERN_LENGTH_MAX,
   type StreamKey,
   type SubscriptionView,
 } from "../stream/mod.ts";
@@ -42,9 +43,10 @@ export function parseSubscription(
   }
   const pattern = typeof values["pattern"] === "string" ? trimmed(values["pattern"]) : undefined;
   const hasPattern = (values["pattern"] ?? undefined) !== undefined;
-  const isValid = pattern !== undefined && pattern.length <= TEXT_LENGTH_MAX && isPattern(pattern);
+  const isValid = pattern !== undefined && pattern.length <= PATTERN_LENGTH_MAX &&
+    isPattern(pattern);
   if (hasPattern && !isValid) {
-    const path = `a path of up to ${TEXT_LENGTH_MAX} characters`;
+    const path = `a path of up to ${PATTERN_LENGTH_MAX} characters`;
     return NOT_VALID(`pattern must be ${path} whose segments can be * or **`);
   }
   if (origin.length > TEXT_LENGTH_MAX || !URL.canParse(origin)) {

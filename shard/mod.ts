@@ -22,6 +22,7 @@
 export { Admission, proposeAdmitted } from "./admission.ts";
 export type { ColdFacts, ColdTrouble } from "./cold/facts.ts";
 export type { BackupStep } from "./cold/group_backups.ts";
+export { TimeSlices } from "./cold/jobs.ts";
 export { createObject, type ObjectGroup, STAGED_BYTES_MAX } from "./cold/new_object.ts";
 export type { NewObjectName } from "./cold/object_numbers.ts";
 export type { ColdTier } from "./cold/tier.ts";

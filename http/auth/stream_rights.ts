@@ -127,12 +127,18 @@ const PLACES_MAX = 20_000;
  */
 export function isCovered(pattern: string, covering: readonly Pattern[]): boolean {
   const segments = pattern.split("/");
-  const others = covering.map(({ text }) => text.split("/"));
+  // A token can have hundreds of patterns, most of them for other buckets.
+  const others = covering
+    .filter(({ first }) => first === undefined || first === segments[0] || segments[0] === "**")
+    .map(({ text }) => text.split("/"));
   const reached = (places: Iterable<readonly [number, number]>): Places => {
     const found = new Map<string, readonly [number, number]>();
     for (let [other, at] of places) {
-      found.set(`${other}:${at}`, [other, at]);
-      while (others[other]?.[at] === "**") found.set(`${other}:${++at}`, [other, at]);
+      // What follows a known position is known, too.
+      for (; !found.has(`${other}:${at}`); at++) {
+        found.set(`${other}:${at}`, [other, at]);
+        if (others[other]?.[at] !== "**") break;
+      }
     }
     return found;
   };

@@ -19,6 +19,7 @@ Deno.test("isCovered() is true if patterns match everything that another one can
     [["a", "a/*/**"], "a/**", true],
     [["a/*/**"], "a/**", false],
     [["**/a/**"], "**/a", true],
+    [["a", "*/**/a"], "**/a", true],
     [[], "a", false],
   ];
   for (const [covering, pattern, expected] of rows) {
@@ -86,4 +87,31 @@ Deno.test("invalid rights are an error in the auth file, and ignored in claims",
   }
   const later = StreamRights.claimed({ a: ["rename", "read"], "b*": ["read"] });
   assert.ok(later.allow("read", "_default/a"));
+});
+
+/** Counts the positions that `isCovered()` notes. */
+function countPlaces(work: () => void): number {
+  const { set } = Map.prototype;
+  let count = 0;
+  Map.prototype.set = function (key, value) {
+    count++;
+    return set.call(this, key, value);
+  };
+  try {
+    work();
+  } finally {
+    Map.prototype.set = set;
+  }
+  return count;
+}
+
+Deno.test("isCovered() passes a run of ** once for each segment", () => {
+  const count = countPlaces(() => assert.ok(covers([`a/${"**/".repeat(1_000)}b`], "a/x/y/b")));
+  assert.ok(count < 10_000, `${count} places`);
+});
+
+Deno.test("isCovered() skips the patterns of other buckets", () => {
+  const covering = Array.from({ length: 256 }, (_, at) => `bucket-${at}/**`);
+  const count = countPlaces(() => assert.ok(covers(covering, "bucket-7/**")));
+  assert.ok(count < 20, `${count} places`);
 });

@@ -47,7 +47,7 @@ export interface MatchesReader {
 
 /** Finds the streams that a pattern matches, then new ones until the returned function is called. */
 export async function findMatches(
-  { streams, listings }: HttpContext,
+  { clock, streams, listings }: HttpContext,
   pattern: Pattern,
   { credentials, places, limits: { existing } }: Search,
   reader: MatchesReader,
@@ -68,6 +68,7 @@ export async function findMatches(
   let pages = 0;
   let isCut = false;
   const listing = await covered(
+    clock,
     { prefix: pattern.prefix.slice(bucket.length + 1), after: "", limit: Infinity },
     credentials?.streams?.prefixIn(bucket) ?? "",
     async (page) => {

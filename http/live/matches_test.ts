@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { Pattern } from "../../stream/mod.ts";
+import { SimClock } from "../../tests/sim/clock.ts";
 import type { HttpContext } from "../context.ts";
 import { findMatches, HEADER_LIMITS } from "./matches.ts";
 
@@ -7,6 +8,7 @@ import { findMatches, HEADER_LIMITS } from "./matches.ts";
 async function search(thousands: number): Promise<unknown[]> {
   let pages = 0;
   const context = {
+    clock: new SimClock(),
     streams: { newStreams: { follow: () => Promise.resolve(() => {}) } },
     listings: {
       streams: () => {

@@ -11,6 +11,7 @@
  */
 
 import { CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE } from "../../protocol/mod.ts";
+import { TimeSlices } from "../../shard/mod.ts";
 import { NO_TRANSFORM, OF_CLIENTS, type Reply, respond, respondError } from "../answer.ts";
 import type { HttpContext } from "../context.ts";
 import { isEventSource } from "../event_source.ts";
@@ -32,14 +33,15 @@ export async function readLive(context: HttpContext, exchange: Exchange): Promis
   const { request, method, credentials, usage } = exchange;
   const isPost = method === "POST";
   await context.liveReaders.turns.next(usage?.share);
-  let fields = new URL(request.url).searchParams;
+  let text = new URL(request.url).search;
   if (isPost) {
     const bytes = await context.bodies.read(request, BODY_BYTES_MAX);
     if (typeof bytes === "string") return respondBodyError(bytes, BODY_BYTES_MAX);
-    fields = new URLSearchParams(new TextDecoder().decode(bytes));
+    text = new TextDecoder().decode(bytes);
   }
   const { headers } = request;
-  const params = parseLiveParams(fields, headers, isPost ? BODY_STREAMS_MAX : URL_STREAMS_MAX);
+  const streamsMax = isPost ? BODY_STREAMS_MAX : URL_STREAMS_MAX;
+  const params = await parseLiveParams(text, headers, streamsMax, new TimeSlices(context.clock));
   if ("code" in params) return respondError(params.code, {}, { message: params.message });
   const { streams, known, patterns, channels, places, hasOneId } = params;
   const count = streams.length + known.length;

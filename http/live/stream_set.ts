@@ -18,6 +18,8 @@ const SHORT_MAX = 1_000;
 /** The streams of a response, and the `id` with the client's place in each. */
 export class StreamSet {
   readonly #named: readonly FollowedStream[];
+  /** The same by their keys. Only patterns need this, so it is made on first use. */
+  #namedByKey: ReadonlyMap<StreamKey, FollowedStream> | undefined;
   /** Those that patterns have found, the oldest first. Undefined without patterns. */
   readonly #matched: Map<StreamKey, FollowedStream> | undefined;
   /** By their hashes: streams that the client knows, and that no pattern has found. */
@@ -65,7 +67,9 @@ export class StreamSet {
   }
 
   find(key: StreamKey): FollowedStream | undefined {
-    return this.#matched?.get(key) ?? this.#named.find((stream) => stream.key === key);
+    // If a stream is named twice, the first one counts.
+    this.#namedByKey ??= new Map(this.#named.toReversed().map((stream) => [stream.key, stream]));
+    return this.#matched?.get(key) ?? this.#namedByKey.get(key);
   }
 
   /** Adds a stream that a pattern has found. */

@@ -19,8 +19,10 @@ import { onceForAll, respondSignalFailure, respondSignals } from "./events.ts";
 export { onceForAll, respondSignalFailure, respondSignals };
 
 /** Maximum length of a channel's name in UTF-8. */
-const CHANNEL_BYTES_MAX = 256;
-const LONG_CHANNEL = `the name of a channel can have up to ${CHANNEL_BYTES_MAX} bytes`;
+export const CHANNEL_BYTES_MAX = 256;
+/** The message for a longer one. */
+export const LONG_CHANNEL: string =
+  `the name of a channel can have up to ${CHANNEL_BYTES_MAX} bytes`;
 /** What curl sends by default. */
 const FORM = "application/x-www-form-urlencoded";
 
@@ -60,7 +62,8 @@ export async function sendSignal(
   return failure === undefined ? respond(204, {}) : respondSignalFailure(failure);
 }
 
-function isTooLong(channel: string): boolean {
+/** Whether no channel can have this name. */
+export function isTooLong(channel: string): boolean {
   return utf8Length(channel) > CHANNEL_BYTES_MAX;
 }
 

@@ -4,7 +4,9 @@ import {
   MODULE_BYTES_MAX,
   STATE_BYTES_MAX,
 } from "../../folds/bounds.ts";
+import { PARAMETERS_MAX, PATTERNS_MAX } from "../../http/live/request.ts";
 import { RESPONSE_BYTES_MAX } from "../../http/read_request.ts";
+import { CHANNEL_BYTES_MAX } from "../../http/signals/mod.ts";
 import { MESSAGES_MAX } from "../../http/write_request.ts";
 import {
   nameOf,
@@ -23,6 +25,7 @@ import { MODULE_BYTES_MAX as ALL_MODULES_BYTES_MAX } from "../../stream/folds.ts
 import { INPUTS_PER_STREAM_MAX } from "../../stream/inputs.ts";
 import { JSON_DEPTH_MAX } from "../../stream/json.ts";
 import { PRODUCERS_PER_STREAM_MAX } from "../../stream/producers.ts";
+import { PATTERN_LENGTH_MAX } from "../../stream/subscriptions/pattern.ts";
 import { LINKS_MAX, SUBSCRIPTIONS_MAX } from "../../stream/subscriptions/subscriptions.ts";
 
 const MIB = 1024 * 1024;
@@ -32,6 +35,11 @@ const count = (number: number) => number.toLocaleString("en");
 /** Limits that no option changes. */
 const FIXED_LIMITS: readonly string[] = [
   `Bucket and stream name together can have ${STREAM_KEY_BYTES_MAX} bytes.`,
+  `A pattern can have ${PATTERN_LENGTH_MAX} characters, and the name of a channel ` +
+  `${CHANNEL_BYTES_MAX} bytes.`,
+  `A read of many streams can have ${PATTERNS_MAX} patterns and ${
+    count(PARAMETERS_MAX)
+  } parameters.`,
   `A request can have ${
     count(MESSAGES_MAX)
   } JSON messages, nested ${JSON_DEPTH_MAX} levels deep, ` +

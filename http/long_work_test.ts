@@ -1,0 +1,82 @@
+/** Requests that match many names let other requests be handled in between. */
+
+import assert from "node:assert/strict";
+import { Pattern } from "../stream/mod.ts";
+import { givenPlane } from "../tests/given/plane.ts";
+import { authFileOf, bearer } from "../tests/given/tokens.ts";
+import { SimClock } from "../tests/sim/clock.ts";
+import { trimmed } from "./subscription_requests.ts";
+
+/** A clock for which each match of a pattern takes a millisecond. */
+class SlowClock extends SimClock {
+  matched = 0;
+  /** The most matches between two timers. */
+  longest = 0;
+  #atTimer = 0;
+
+  match(): void {
+    this.longest = Math.max(this.longest, ++this.matched - this.#atTimer);
+  }
+
+  override monotonicMs(): number {
+    return super.monotonicMs() + this.matched;
+  }
+
+  override setTimer(delayMs: number, callback: () => void) {
+    return super.setTimer(delayMs, () => {
+      this.#atTimer = this.matched;
+      callback();
+    });
+  }
+}
+
+const NAMES = Array.from({ length: 60 }, (_, at) => `demo/${at}`);
+const FILE = authFileOf({
+  all: { scopes: ["read", "write"], buckets: ["*"] },
+  user: { streams: { "demo/*": ["read", "subscribe"] } },
+});
+const POLL = "live=long-poll&timeout_ms=0";
+const REQUESTS: Record<string, [method: string, path: string, body?: string]> = {
+  "a listing of streams": ["GET", "/demo/streams"],
+  "a listing of subscriptions": ["GET", "/v1/stream/__ds/subscriptions"],
+  "the search of a live read": ["GET", `/__ursula/live?pattern=demo/*/none&${POLL}`],
+  "the list of a live read": [
+    "POST",
+    "/__ursula/live",
+    `ids=first&pattern=other/*&${POLL}${NAMES.map((name) => `&stream=${name}`).join("")}`,
+  ],
+};
+
+for (const [name, [method, path, body]] of Object.entries(REQUESTS)) {
+  Deno.test(`${name} gives the event loop back`, async () => {
+    const clock = new SlowClock();
+    const node = await givenPlane({}, {}, undefined, FILE, clock);
+    for (const [at, stream] of NAMES.entries()) {
+      await node.ask("PUT", `/v1/stream/${stream}`, undefined, bearer("all"));
+      const settings = JSON.stringify({ type: "pull-wake", streams: [stream], wake_stream: "w" });
+      await node.ask("PUT", `/v1/stream/__ds/subscriptions/s${at}`, settings, bearer("all"));
+    }
+    const { matches } = Pattern.prototype;
+    Pattern.prototype.matches = function (path) {
+      clock.match();
+      return matches.call(this, path);
+    };
+    try {
+      const token = method === "POST" ? "all" : "user";
+      const response = await node.ask(method, path, body, bearer(token));
+      assert.equal(response.status, 200, await clock.until(response.text()));
+    } finally {
+      Pattern.prototype.matches = matches;
+      await node.close();
+    }
+    assert.ok(clock.matched >= NAMES.length);
+    assert.ok(clock.longest <= 10, `${clock.longest} matches in a row`);
+  });
+}
+
+Deno.test("trimmed() removes slashes at the ends, however many there are in between", () => {
+  // A search for the last slashes that begins at each of these would take a quarter of an hour.
+  const inner = `a${"/".repeat(1 << 20)}b`;
+  assert.ok(trimmed(`//${inner}//`) === inner);
+  assert.deepEqual(["", "/", "///", "a", "/a/b/"].map(trimmed), ["", "", "", "a", "a/b"]);
+});
