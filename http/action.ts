@@ -10,6 +10,7 @@ import type { Reply } from "./answer.ts";
 import type { Need } from "./auth/mod.ts";
 import type { HttpContext } from "./context.ts";
 import type { Exchange } from "./exchange.ts";
+import type { HttpHeaders } from "./request.ts";
 import type { Precondition } from "./write_request.ts";
 
 /** What a token needs. Without scopes, no token is needed. */
@@ -23,8 +24,11 @@ export interface Action {
   readonly access: Access;
   /** Type of request for metrics. */
   readonly operation: number;
-  /** Whether it adds data to the bucket in the path, which may be full. */
-  readonly stores?: true;
+  /**
+   * Whether it adds its body to the bucket in the path, which may be full. A function if that depends
+   * on the request.
+   */
+  readonly stores?: true | ((query: Query, headers: HttpHeaders) => boolean);
   /**
    * `none` for health checks, and for the end of work that was counted when it began. `own` if the route
    * checks the token, and then applies the limits of its sender.

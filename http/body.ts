@@ -30,6 +30,14 @@ const BREAK_OFF_MS = 5_000;
 /** Gets a body, or why there is none. */
 export type TakeBody = (body: Uint8Array | ErrorCode) => void;
 
+/** Counts a body whose length wasn't announced. */
+export interface BodyCounter {
+  /** Called for each piece. */
+  onBytes(bytes: number): void;
+  /** Called when the body is complete. Resolves with an error code to refuse it. */
+  onEnd(length: number): Promise<ErrorCode | undefined>;
+}
+
 const EMPTY = new Uint8Array(0);
 
 /** A body that hasn't arrived completely. */
@@ -56,7 +64,7 @@ export class BodyReader {
   readonly #blocksMax: number;
   readonly #hasRoom: (bytes: number) => boolean;
   readonly #arriving = new Set<Arriving>();
-  readonly #counters = new WeakMap<HttpRequest, (bytes: number) => void>();
+  readonly #counters = new WeakMap<HttpRequest, BodyCounter>();
   #look = 0;
   #breaksOffUntilMs = -Infinity;
   #sweep: Timer | undefined;
@@ -93,8 +101,8 @@ export class BodyReader {
   }
 
   /** Has the pieces of a body counted while they arrive. */
-  count(request: HttpRequest, onBytes: (bytes: number) => void): void {
-    this.#counters.set(request, onBytes);
+  count(request: HttpRequest, counter: BodyCounter): void {
+    this.#counters.set(request, counter);
   }
 
   /** Reads a whole body. Returns an error code if that isn't possible. */
@@ -210,16 +218,16 @@ export class BodyReader {
       isStalled = true;
       reader.cancel().catch(() => {});
     });
-    const onBytes = this.#counters.get(request);
+    const counter = this.#counters.get(request);
     let length = 0;
     try {
       for (;;) {
         const { done, value } = await reader.read();
         if (isStalled) return "request_timeout";
-        if (done) return into.end();
+        if (done) return (counter && await counter.onEnd(length)) ?? into.end();
         body.progressAtLook = this.#look;
         length += value.length;
-        onBytes?.(value.length);
+        counter?.onBytes(value.length);
         this.bytesInFlight += value.length;
         if (length > limit) return "payload_too_large";
         // The log needs a copy.

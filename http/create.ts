@@ -38,6 +38,7 @@ import { respondBodyError, unexpected } from "./append.ts";
 import { respondForbidden, writeLack } from "./auth/mod.ts";
 import type { HttpContext } from "./context.ts";
 import type { Exchange } from "./exchange.ts";
+import { refuseFork } from "./limits/new_streams.ts";
 import { locationOf } from "./location.ts";
 import { incarnationOf } from "./read_request.ts";
 import type { HttpHeaders, HttpRequest } from "./request.ts";
@@ -90,17 +91,20 @@ export async function create(
 
 async function createWith(
   context: HttpContext,
-  { fields, request }: Exchange,
+  exchange: Exchange,
   route: Route,
   query: Query,
   params: CreateParams,
   bytes: Uint8Array,
 ): Promise<Reply> {
+  const { fields, request } = exchange;
   const incarnation = incarnationOf(query, request.headers);
   const { incarnation: forked } = parseEventId(request.headers.get(STREAM_FORK_OFFSET) ?? "");
   const mismatch = await checkIncarnation(context, route.key, incarnation) ??
     (params.fork && await checkIncarnation(context, params.fork.source, forked));
   if (mismatch !== undefined) return mismatch;
+  const full = params.fork && await refuseFork(context, exchange, route.key, params.fork);
+  if (full !== undefined) return full;
   let contentType = params.contentType;
   if (contentType === undefined && bytes.length > 0) {
     // The content type of the source decides how data in a new fork is stored.

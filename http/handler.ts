@@ -169,7 +169,7 @@ function limit(
   if (refusal !== undefined) {
     return limiter.admit(exchange, { isRefused: true }, () => exchange.answer(refusal));
   }
-  const stores = action?.stores === true && query.awareness === undefined;
+  const stores = action?.stores === true || action?.stores?.(query, exchange.request.headers);
   const purpose = { bucket: stores ? route.bucket : undefined, isFree: action?.limits === "none" };
   limiter.admit(exchange, purpose, () => serve(context, exchange, route, query, action));
 }

@@ -7,14 +7,17 @@
 
 import {
   bucketOf,
+  CONTENT_TYPE,
   type ErrorCode,
   IF_MATCH,
   IF_NONE_MATCH,
   parsePath,
   parseStreamReference,
+  type Query,
   type Route,
   STREAM_FORKED_FROM,
 } from "../protocol/mod.ts";
+import { isJson } from "../stream/mod.ts";
 import {
   type Access,
   type Action,
@@ -169,6 +172,7 @@ export const ROUTES: Readonly<Record<string, Actions>> = {
       purpose: "[Fold a stream into a state](#folds)",
       access: MANAGE,
       operation: OPERATION.fold,
+      stores: hasModule,
       handle: putFold,
     },
     GET: {
@@ -198,6 +202,7 @@ export const ROUTES: Readonly<Record<string, Actions>> = {
       purpose: "[Fold all streams of a bucket](#folds)",
       access: MANAGE,
       operation: OPERATION.fold,
+      stores: hasModule,
       handle: putFold,
     },
     GET: {
@@ -418,6 +423,11 @@ export const ROUTES: Readonly<Record<string, Actions>> = {
     },
   },
 };
+
+/** Whether a request for a fold brings a module. A full bucket accepts built-in folds, which can make room. */
+function hasModule(_query: Query, headers: HttpHeaders): boolean {
+  return !isJson(headers.get(CONTENT_TYPE) ?? "");
+}
 
 const PATTERNS: ReadonlySet<string> = new Set(Object.keys(ROUTES));
 /** Without the proxy, its paths are those of streams. */

@@ -13,6 +13,7 @@ import { type Reply, respond, respondFailure, respondJson } from "./answer.ts";
 import { type Credentials, respondForbidden, writeLack } from "./auth/mod.ts";
 import type { HttpContext } from "./context.ts";
 import type { Exchange } from "./exchange.ts";
+import { refuseNewStream } from "./limits/new_streams.ts";
 import { locationOf } from "./location.ts";
 import type { HttpRequest } from "./request.ts";
 import {
@@ -30,9 +31,10 @@ import { parseChange, parseSubscription } from "./subscription_settings.ts";
 /** PUT: creates a subscription, or confirms that it already exists with the same settings. */
 export async function putSubscription(
   context: HttpContext,
-  { request, credentials }: Exchange,
+  exchange: Exchange,
   route: Route,
 ): Promise<Reply> {
+  const { request, credentials } = exchange;
   const body = await readJson(context, request);
   if ("status" in body) return body;
   const { bucket, key: id } = route;
@@ -49,7 +51,7 @@ export async function putSubscription(
     const problem = await context.webhooks.check(command.url);
     if (problem?.failure === "refused") return refuse("webhook_url_rejected", problem.detail);
   }
-  const unready = failures && await createForFailures(context, bucket, failures);
+  const unready = failures && await createForFailures(context, exchange, bucket, failures);
   if (unready) return unready;
   const creator = credentials && creatorOf(credentials);
   let answer = await context.subscriptions.change({ ...command, creator });
@@ -70,9 +72,10 @@ export async function putSubscription(
 /** PATCH: changes settings. Events that wait stay. */
 export async function changeSubscription(
   context: HttpContext,
-  { request, credentials }: Exchange,
+  exchange: Exchange,
   { bucket, key: id }: Route,
 ): Promise<Reply> {
+  const { request, credentials } = exchange;
   const body = await readJson(context, request);
   if ("status" in body) return body;
   const refusal = await refusalFor(context, credentials, bucket, id);
@@ -88,7 +91,7 @@ export async function changeSubscription(
   if (failures !== undefined) {
     const lack = writeLack(credentials, failures, true, false);
     if (lack !== undefined) return respondForbidden(lack);
-    const unready = await createForFailures(context, bucket, failures);
+    const unready = await createForFailures(context, exchange, bucket, failures);
     if (unready !== undefined) return unready;
   }
   const answer = await context.subscriptions.configure<Reply>(
@@ -102,13 +105,16 @@ export async function changeSubscription(
 
 /** Creates the stream for events that are given up, unless it exists. Returns why it can't be used. */
 async function createForFailures(
-  { streams }: HttpContext,
+  context: HttpContext,
+  exchange: Exchange,
   bucket: string,
   key: StreamKey,
 ): Promise<Reply | undefined> {
+  const full = await refuseNewStream(context, exchange, key);
+  if (full !== undefined) return full;
   const contentType = "application/json";
   const command = { type: "create", key, contentType, closed: false, body: undefined } as const;
-  const answer = await streams.create(command, bucket === "" ? "make" : "refuse");
+  const answer = await context.streams.create(command, bucket === "" ? "make" : "refuse");
   if ("unavailable" in answer) return respondFailure(answer);
   if ("ok" in answer) return undefined;
   const { refused, facts } = answer;

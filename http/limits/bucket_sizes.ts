@@ -19,8 +19,15 @@ interface Known {
   askedMs: number;
   /** What this shard has accepted since then. */
   written: number;
+  /** What it has accepted for requests that have no response yet. */
+  open: number;
+  /** What was open when it asked, so that `bytes` may lack it. */
+  openBefore: number;
   asking: Promise<void> | undefined;
 }
+
+/** Says that the request for which bytes were accepted is over. */
+export type Release = () => void;
 
 /** The sizes of buckets with a limit. The fuller a bucket is, the more often its groups are asked. */
 export class BucketSizes {
@@ -33,43 +40,53 @@ export class BucketSizes {
     this.#listings = listings;
   }
 
-  /** Whether a bucket can take more bytes without getting larger than `most`. Counts them if so. */
-  admits(bucket: string, bytes: number, most: number, nowMs: number): Eventually<boolean> {
+  /** Keeps room for more bytes in a bucket. Returns undefined if it would get larger than `most`. */
+  reserve(
+    bucket: string,
+    bytes: number,
+    most: number,
+    nowMs: number,
+  ): Eventually<Release | undefined> {
     const known = this.#known.get(bucket) ?? this.#begin(bucket);
     const room = Math.max(0, most - known.bytes);
     const knownMs = Math.min(KNOWN_MS_MAX, Math.max(KNOWN_MS_MIN, room * MS_PER_BYTE));
-    const isSure = known.written + bytes <= room * ROOM_PART || (bytes > room && !known.written);
+    const isSure = known.written + bytes <= (room - known.openBefore) * ROOM_PART ||
+      (bytes > room && !known.written);
     if (isSure && nowMs - known.askedMs < knownMs) return take(known, bytes, most);
     known.asking ??= this.#ask(bucket, known).finally(() => known.asking = undefined);
     return known.asking.then(() => take(known, bytes, most));
   }
 
-  /** Counts bytes of a request that hasn't announced its length. */
-  add(bucket: string, bytes: number): void {
-    const known = this.#known.get(bucket);
-    if (known !== undefined) known.written += bytes;
-  }
-
   #begin(bucket: string): Known {
-    const known = { bytes: 0, askedMs: -Infinity, written: 0, asking: undefined };
+    const known = {
+      bytes: 0,
+      askedMs: -Infinity,
+      written: 0,
+      open: 0,
+      openBefore: 0,
+      asking: undefined,
+    };
     this.#known.set(bucket, known);
     return known;
   }
 
   async #ask(bucket: string, known: Known): Promise<void> {
+    const { written, open } = known;
     const deadlineMs = this.#clock.monotonicMs() + ASK_MS_MAX;
     const described = this.#listings.describe(bucket).then((found) => found ?? { bytes: 0 });
     const found = await withDeadline(this.#clock, deadlineMs, described);
     const isKnown = found !== undefined && !isUnavailable(found);
-    known.bytes = isKnown ? found.bytes : known.bytes + known.written;
-    known.written = 0;
+    known.bytes = isKnown ? found.bytes : known.bytes + written;
+    if (isKnown) known.openBefore = open;
+    known.written -= written;
     known.askedMs = this.#clock.monotonicMs();
   }
 }
 
-function take(known: Known, bytes: number, most: number): boolean {
+function take(known: Known, bytes: number, most: number): Release | undefined {
   // A full bucket takes no empty streams either.
-  if (known.bytes + known.written + Math.max(1, bytes) > most) return false;
+  if (known.bytes + known.openBefore + known.written + Math.max(1, bytes) > most) return undefined;
   known.written += bytes;
-  return true;
+  known.open += bytes;
+  return () => void (known.open -= bytes);
 }

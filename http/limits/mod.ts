@@ -16,13 +16,21 @@
 import type { Clock, Random } from "../../io/mod.ts";
 import { LIMIT_KINDS } from "../../node/config/limit_options.ts";
 import type { Listings } from "../../node/listing.ts";
-import { type BusySender, type LimitName, parseDecimal, RETRY_AFTER } from "../../protocol/mod.ts";
+import {
+  type BusySender,
+  type LimitName,
+  parseDecimal,
+  RETRY_AFTER,
+  STREAM_CLOSED,
+  STREAM_INPUT,
+} from "../../protocol/mod.ts";
 import type { Admission, Eventually, GroupAccess } from "../../shard/mod.ts";
 import { type Reply, respondError } from "../answer.ts";
 import type { Limits } from "../auth/mod.ts";
 import type { BodyReader } from "../body.ts";
 import { type Exchange, OPERATION } from "../exchange.ts";
 import type { TaskQueue } from "../task_queue.ts";
+import { isTrue } from "../write_request.ts";
 import { Addresses } from "./address.ts";
 import { BucketSizes } from "./bucket_sizes.ts";
 import { BYTES_PER_COST, Fairness, type SenderShare } from "./fairness.ts";
@@ -116,7 +124,7 @@ export class Limiter {
     const usage = exchange.usage = new Usage(this.#counters, sender, share);
     const needsLength = isBusy || sender.bytes !== undefined || senders.bytes.isCounting ||
       (purpose.bucket !== undefined && sender.limits.bucketBytes !== undefined);
-    const bytes = needsLength ? this.#lengthOf(exchange, usage) : 0;
+    const bytes = needsLength ? this.#lengthOf(exchange, usage, purpose) : 0;
     const refusal = purpose.isFree ? undefined : this.#checkRates(usage, bytes ?? 0, nowMs);
     let cost = purpose.isRefused ? REFUSED_COST : 1;
     if (refusal === undefined) cost += (bytes ?? 0) / BYTES_PER_COST;
@@ -136,6 +144,12 @@ export class Limiter {
         exchange.fail(reason);
       }
     });
+  }
+
+  /** For bytes that only a route knows of: keeps room for them in a bucket, or returns the refusal. */
+  async refuseBytes(usage: Usage, bucket: string, bytes: number): Promise<Reply | undefined> {
+    const hasRoom = await usage.reserve(bucket, bytes);
+    return hasRoom ? undefined : this.#refuse(usage.sender, "bucket_bytes");
   }
 
   /** Who uses the most; undefined until requests have been counted for a second. */
@@ -167,15 +181,24 @@ export class Limiter {
     return this.#fairness.shareOf(isFree ? `free ${own}` : own, nowMs);
   }
 
-  /** The announced length of a body. Without one, its bytes are counted while they arrive. */
-  #lengthOf({ method, request }: Exchange, usage: Usage): number | undefined {
+  /**
+   * The announced length of a body. Without one, its bytes are counted while they arrive, and have to
+   * fit into the bucket in the end.
+   */
+  #lengthOf({ method, request }: Exchange, usage: Usage, { bucket }: Purpose): number | undefined {
     if (method === "GET" || method === "HEAD") return 0;
     const { bodies } = this.#options;
     const length = parseDecimal(request.headers.get("content-length") ?? "");
     // The route refuses a longer one without reading it.
     if (length !== undefined) return length > bodies.bytesMax ? 0 : length;
     if (request.body === null) return 0;
-    bodies.count(request, (bytes) => usage.addUnannounced(bytes, true));
+    bodies.count(request, {
+      onBytes: (bytes) => usage.addUnannounced(bytes, true),
+      onEnd: async (length) => {
+        const refusal = bucket && await this.refuseBytes(usage, bucket, length);
+        return refusal ? "bucket_full" : undefined;
+      },
+    });
   }
 
   /** Counts a request, or returns its refusal. */
@@ -198,7 +221,7 @@ export class Limiter {
   ): void {
     const { sender } = usage;
     const { bucketBytes } = sender.limits;
-    const { reports, sizes } = this.#counters;
+    const { reports } = this.#counters;
     const isConnection = isLive(exchange) && !isRefused;
     let hasRoom: Eventually<boolean>;
     if (isConnection) {
@@ -206,10 +229,8 @@ export class Limiter {
     } else if (bucket === undefined || bucketBytes === undefined) {
       return goOn();
     } else {
-      // A stream in a full bucket can still be closed.
-      if (bytes === 0 && exchange.method === "POST") return goOn();
-      usage.bucket = bucket;
-      hasRoom = sizes.admits(bucket, bytes ?? 0, bucketBytes, exchange.startMs);
+      if (bytes === 0 && canOnlyClose(exchange)) return goOn();
+      hasRoom = usage.reserve(bucket, bytes ?? 0);
     }
     const decide = (hasRoom: boolean) => {
       if (hasRoom && isConnection) usage.hold();
@@ -228,6 +249,15 @@ export class Limiter {
     if (waitMs > 0) reply.headers[RETRY_AFTER] = String(Math.ceil(waitMs / 1_000));
     return reply;
   }
+}
+
+/**
+ * Whether a write without a body can do no more than close its stream, which a full bucket allows.
+ * With `Stream-Input` alone, it stores the position of an input.
+ */
+function canOnlyClose({ method, request: { headers } }: Exchange): boolean {
+  return method === "POST" &&
+    (!headers.has(STREAM_INPUT) || isTrue(headers.get(STREAM_CLOSED) ?? undefined));
 }
 
 function isLive({ operation }: Exchange): boolean {

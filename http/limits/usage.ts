@@ -1,6 +1,7 @@
 import type { Clock } from "../../io/mod.ts";
+import type { Eventually } from "../../shard/mod.ts";
 import type { TaskQueue } from "../task_queue.ts";
-import type { BucketSizes } from "./bucket_sizes.ts";
+import type { BucketSizes, Release } from "./bucket_sizes.ts";
 import { BYTES_PER_COST, type SenderShare, SENT_BYTES_PER_COST } from "./fairness.ts";
 import type { Reports } from "./reports.ts";
 import type { Sender } from "./sender.ts";
@@ -20,8 +21,6 @@ export class Usage {
   readonly sender: Sender;
   /** Only known for live reads, and while the shard is overloaded. */
   readonly share: SenderShare | undefined;
-  /** The bucket that it writes to, if that has a limit. */
-  bucket: string | undefined;
   /** Whether a live reader has written the response, and has counted that itself. */
   isFollowed = false;
   readonly #counters: Counters;
@@ -29,6 +28,8 @@ export class Usage {
   #holders = 0;
   /** For a request that has waited for its turn: tells its share that its work is done. */
   #finish: (() => void) | undefined;
+  /** The room that it has in buckets with a limit. */
+  #reserved: Release[] | undefined;
 
   constructor(counters: Counters, sender: Sender, share: SenderShare | undefined) {
     this.#counters = counters;
@@ -58,7 +59,19 @@ export class Usage {
     const cost = bytes / (isReceived ? BYTES_PER_COST : SENT_BYTES_PER_COST);
     // Parts come in many turns of the event loop anyway, so the queue doesn't pause for them.
     this.#addLate(bytes, cost, this.#counters.clock.monotonicMs())?.owe(cost);
-    if (isReceived && this.bucket !== undefined) this.#counters.sizes.add(this.bucket, bytes);
+  }
+
+  /** Whether the sender can add bytes to a bucket. If so, they keep their room until the response. */
+  reserve(bucket: string, bytes: number): Eventually<boolean> {
+    const { bucketBytes } = this.sender.limits;
+    if (bucketBytes === undefined) return true;
+    const keep = (release: Release | undefined): boolean => {
+      if (release !== undefined) (this.#reserved ??= []).push(release);
+      return release !== undefined;
+    };
+    const { clock, sizes } = this.#counters;
+    const room = sizes.reserve(bucket, bytes, bucketBytes, clock.monotonicMs());
+    return room instanceof Promise ? room.then(keep) : keep(room);
   }
 
   /** Whether the sender has got more bytes than its limit allows, so that its live reads must end. */
@@ -74,6 +87,7 @@ export class Usage {
   /** The request has its response, with a body of this length. */
   answered(bytes: number, nowMs: number): void {
     this.#finish?.();
+    this.#reserved?.splice(0).forEach((release) => release());
     const cost = bytes / SENT_BYTES_PER_COST;
     const share = bytes > 0 ? this.#addLate(bytes, cost, nowMs) : undefined;
     if (share !== undefined) this.#counters.queue.charge(share, cost);

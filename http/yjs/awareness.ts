@@ -34,6 +34,7 @@ import {
 import { lackOf, respondForbidden } from "../auth/mod.ts";
 import type { HttpContext } from "../context.ts";
 import { type Exchange, OPERATION } from "../exchange.ts";
+import { refuseNewStream } from "../limits/new_streams.ts";
 import { leftMs } from "../read_request.ts";
 import { onceForAll, respondSignalFailure, respondSignals, sendSignal } from "../signals/mod.ts";
 import { DataEvent, joinBytes } from "../sse_events.ts";
@@ -66,13 +67,16 @@ export function answerAwareness(
       exchange.operation = OPERATION.signal;
       return refuse(exchange, route, SIGNAL) ?? send(context, exchange, channel);
     case "PUT":
-      return refuse(exchange, route, CREATE) ?? create(context, key, name);
+      return refuse(exchange, route, CREATE) ?? create(context, exchange, key, name);
     case "DELETE":
       return remove(context, key, name);
+    // It doesn't count as a live read, so it must not wait like one.
+    case "HEAD":
+      return find(context, key);
   }
   if (live === "sse") return follow(context, exchange, channel);
   if (live === "long-poll") return poll(context, exchange, channel);
-  return exchange.method === "GET" ? begin(context, channel) : find(context, key);
+  return begin(context, channel);
 }
 
 /** Other methods of the same path need other rights. */
@@ -134,9 +138,16 @@ async function find({ streams }: HttpContext, key: string): Promise<Reply> {
   return "plan" in found ? respond(200, { ...HEADERS }) : respondFailure(found);
 }
 
-async function create(context: HttpContext, key: string, name: string): Promise<Reply> {
+async function create(
+  context: HttpContext,
+  exchange: Exchange,
+  key: string,
+  name: string,
+): Promise<Reply> {
   const found = await find(context, key);
   if (found.status !== 200 || name === DEFAULT) return found;
+  const full = await refuseNewStream(context, exchange, createdKey(key, name));
+  if (full !== undefined) return full;
   const answer = await context.streams.create({
     type: "create",
     key: createdKey(key, name),

@@ -1,4 +1,4 @@
-import { IF_MATCH, IF_NONE_MATCH, YJS_PATTERN } from "../../protocol/mod.ts";
+import { IF_MATCH, IF_NONE_MATCH, type Query, YJS_PATTERN } from "../../protocol/mod.ts";
 import {
   type Action,
   type Actions,
@@ -13,10 +13,14 @@ import { head } from "../head.ts";
 import { answerAwareness } from "./awareness.ts";
 import { appendUpdates, createDocument, readDocument } from "./documents.ts";
 
-/** Requests with `?awareness=NAME` aren't for the document itself. */
+/** Requests with `?awareness=NAME` aren't for the document itself, and their bodies aren't stored. */
+function isForDocument(query: Query): boolean {
+  return query.awareness === undefined;
+}
+
 function either(handle: Action["handle"]): Action["handle"] {
   return (context, exchange, route, query) =>
-    (query.awareness === undefined ? handle : answerAwareness)(context, exchange, route, query);
+    (isForDocument(query) ? handle : answerAwareness)(context, exchange, route, query);
 }
 
 /** Documents for `YjsProvider`. */
@@ -27,7 +31,7 @@ export const YJS_ROUTES: Readonly<Record<string, Actions>> = {
       access: CREATE_OR_READ,
       operation: OPERATION.create,
       checks: IF_NONE_MATCH,
-      stores: true,
+      stores: isForDocument,
       handle: either(createDocument),
     },
     POST: {
@@ -35,7 +39,7 @@ export const YJS_ROUTES: Readonly<Record<string, Actions>> = {
       access: APPEND_OR_SIGNAL,
       operation: OPERATION.append,
       checks: IF_MATCH,
-      stores: true,
+      stores: isForDocument,
       handle: either(appendUpdates),
     },
     GET: {

@@ -1,0 +1,45 @@
+/**
+ * The limit of a bucket, for new streams whose size or bucket only their route knows.
+ *
+ * @module
+ */
+
+import { bucketOf } from "../../protocol/mod.ts";
+import { type CreateStream, isJson, positionAt, type StreamKey } from "../../stream/mod.ts";
+import { type Reply, respondFailure } from "../answer.ts";
+import type { HttpContext } from "../context.ts";
+import type { Exchange } from "../exchange.ts";
+
+const NO_DATA = { from: "now", maxBytes: 0, touch: false } as const;
+
+/** Returns the response if a stream doesn't exist yet, and its bucket has no room for it. */
+export async function refuseNewStream(
+  { limiter, streams }: HttpContext,
+  { usage }: Exchange,
+  key: StreamKey,
+  bytes: number = 0,
+): Promise<Reply | undefined> {
+  if (usage?.sender.limits.bucketBytes === undefined) return undefined;
+  const found = await streams.read({ key, ...NO_DATA });
+  if ("unavailable" in found) return respondFailure(found);
+  return "plan" in found ? undefined : await limiter?.refuseBytes(usage, bucketOf(key), bytes);
+}
+
+/** The same for a fork, which counts with all that it inherits. */
+export async function refuseFork(
+  context: HttpContext,
+  exchange: Exchange,
+  key: StreamKey,
+  { source, offset, subOffset }: NonNullable<CreateStream["fork"]>,
+): Promise<Reply | undefined> {
+  if (exchange.usage?.sender.limits.bucketBytes === undefined) return undefined;
+  const found = await context.streams.read({ key: source, ...NO_DATA });
+  if ("unavailable" in found) return respondFailure(found);
+  // Without a source, the fork fails with an error of its own.
+  if (!("plan" in found)) return undefined;
+  const { contentType, earliest, gaps, tail } = found.plan.facts;
+  // In JSON, the sub-offset counts messages, which can reach up to the tail.
+  const isToTail = offset === undefined || (subOffset > 0 && isJson(contentType));
+  const end = isToTail ? tail : Math.min(tail, positionAt(gaps, offset) + subOffset);
+  return await refuseNewStream(context, exchange, key, Math.max(0, end - earliest));
+}
