@@ -13,9 +13,10 @@ export function creatorOf({ source: { type, name, id } }: Credentials): string {
 export function lackFor(
   credentials: Credentials | undefined,
   bucket: string,
-  { pattern, wakeStream }: {
+  { pattern, wakeStream, parallel }: {
     readonly pattern?: string | undefined;
     readonly wakeStream?: StreamKey | undefined;
+    readonly parallel?: { readonly deadLetters?: StreamKey | undefined } | undefined;
   },
   links: readonly StreamKey[],
 ): string | undefined {
@@ -26,7 +27,7 @@ export function lackFor(
       (pattern === undefined || streams.allowAllIn(bucket, "subscribe", pattern)));
   if (!isAllowed) return "lacks the right subscribe for all streams of the subscription";
   if (bucket !== "") return undefined;
-  const keys = wakeStream === undefined ? links : [wakeStream, ...links];
+  const keys = [wakeStream, parallel?.deadLetters, ...links].filter((key) => key !== undefined);
   const buckets = keys.map(bucketOf);
   if (pattern !== undefined) buckets.push(...bucketsOf(pattern));
   return buckets.every((bucket) => coversBucket(credentials, bucket))

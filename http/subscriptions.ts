@@ -24,6 +24,7 @@ import {
   refuse,
   respondRefusal,
   streamsOf,
+  trimmed,
 } from "./subscription_requests.ts";
 import { covered, creatorOf, lackFor, refusalFor } from "./subscription_rights.ts";
 import { parseChange, parseSubscription } from "./subscription_settings.ts";
@@ -66,7 +67,8 @@ export async function putSubscription(
     }
   }
   if (!("created" in answer)) return respondRefusal(answer);
-  return await describe(context, bucket, id, answer.created ? 201 : 200);
+  // Others may have added streams to one that exists.
+  return await describe(context, bucket, id, answer.created ? 201 : 200, credentials);
 }
 
 /** PATCH: changes settings. Events that wait stay. */
@@ -87,9 +89,10 @@ export async function changeSubscription(
     if (problem?.failure === "refused") return refuse("webhook_url_rejected", problem.detail);
   }
   const path = values["dead_letter_stream"];
-  const failures = typeof path === "string" ? streamKeyOf(bucket, path) : undefined;
+  const failures = typeof path === "string" ? streamKeyOf(bucket, trimmed(path)) : undefined;
   if (failures !== undefined) {
-    const lack = writeLack(credentials, failures, true, false);
+    const lack = lackFor(credentials, bucket, { parallel: { deadLetters: failures } }, []) ??
+      writeLack(credentials, failures, true, false);
     if (lack !== undefined) return respondForbidden(lack);
     const unready = await createForFailures(context, exchange, bucket, failures);
     if (unready !== undefined) return unready;
