@@ -71,6 +71,6 @@ export const MANAGE: Access = { scopes: ["write"], rights: ["manage"] };
 /** The route itself checks the rights for streams. */
 export const READ_SOME: Access = { scopes: ["read"], rights: [] };
 export const CHANGE_SOME: Access = { scopes: ["write"], rights: [] };
-/** Metrics don't contain names of buckets or streams. */
+/** The route itself leaves out the buckets that the token doesn't cover. */
 export const READ_OR_ADMIN: Access = { scopes: ["read", "admin"], rights: ["read"] };
 export const EVERYBODY: Access = { scopes: [], rights: [] };

@@ -403,7 +403,7 @@ export const ROUTES: Readonly<Record<string, Actions>> = {
       purpose: "[Metrics for Prometheus](#health-and-metrics)",
       access: READ_OR_ADMIN,
       operation: OPERATION.metrics,
-      handle: ({ facts }) => facts().then(metricsText),
+      handle: async ({ facts }, { credentials }) => metricsText(await facts(), credentials),
     },
   },
   "/__ursula/metrics": {
@@ -411,7 +411,7 @@ export const ROUTES: Readonly<Record<string, Actions>> = {
       purpose: "[Metrics as JSON](#health-and-metrics)",
       access: READ_OR_ADMIN,
       operation: OPERATION.metrics,
-      handle: ({ facts }) => facts().then(metricsJson),
+      handle: async ({ facts }, { credentials }) => metricsJson(await facts(), credentials),
     },
   },
   "/__ursula/health": {

@@ -10,19 +10,20 @@
 
 import type { MetricInstrument, MetricRow } from "../../io/mod.ts";
 import { type Reply, respond, respondJson } from "../answer.ts";
+import type { Credentials } from "../auth/mod.ts";
 import type { NodeFacts } from "../context.ts";
 import { reportOf } from "./report.ts";
 import { samplesOf } from "./samples.ts";
 import { METRICS } from "./table.ts";
 
-/** `GET /__ursula/metrics` */
-export function metricsJson(facts: NodeFacts): Reply {
-  return respondJson(200, reportOf(facts));
+/** `GET /__ursula/metrics`. Without credentials, it has everything. */
+export function metricsJson(facts: NodeFacts, credentials?: Credentials): Reply {
+  return respondJson(200, reportOf(facts, credentials));
 }
 
 /** `GET /metrics` in Prometheus text format 0.0.4. Leaves out metrics without a value. */
-export function metricsText(facts: NodeFacts): Reply {
-  const report = reportOf(facts);
+export function metricsText(facts: NodeFacts, credentials?: Credentials): Reply {
+  const report = reportOf(facts, credentials);
   let text = "";
   for (const metric of METRICS) {
     const samples = samplesOf(metric, report);

@@ -13,6 +13,7 @@ import {
 } from "../../shard/mod.ts";
 import { HEALTH_CODES } from "../../protocol/mod.ts";
 import { nodeOf, storeOf } from "../../storage/member.ts";
+import { coversBucket, type Credentials } from "../auth/mod.ts";
 import { daysUntil } from "../certificates.ts";
 import type { NodeFacts } from "../context.ts";
 import { isPlaced, whyNotReady } from "../readiness.ts";
@@ -32,8 +33,18 @@ export interface Histogram {
 /** An object in the JSON. */
 export type JsonObject = Readonly<Record<string, unknown>>;
 
-/** Creates the body of `GET /__ursula/metrics`. Parts that the node doesn't have are null. */
-export function reportOf(facts: NodeFacts): JsonObject {
+/** Replaces texts that can quote files and errors, and so can name anybody's buckets or tokens. */
+const FOR_OPERATORS = "the details need a token with the scope admin, or for all buckets";
+
+/**
+ * Creates the body of `GET /__ursula/metrics`. Parts that the node doesn't have are null.
+ *
+ * @param credentials of who asks. Only operators learn about buckets that they don't cover
+ */
+export function reportOf(facts: NodeFacts, credentials?: Credentials): JsonObject {
+  const isOperator = credentials === undefined || credentials.scopes.has("admin") ||
+    coversBucket(credentials, "");
+  const shown = (text: string): string => isOperator ? text : FOR_OPERATORS;
   const { shards, groups, process } = facts;
   const notReady = whyNotReady(facts);
   const aheadMs = clocksOf(facts).get(facts.nodeId);
@@ -69,19 +80,19 @@ export function reportOf(facts: NodeFacts): JsonObject {
     health: facts.health === undefined ? null : Object.fromEntries(
       Object.keys(HEALTH_CODES).map((code) => [code, code === facts.health?.code]),
     ),
-    warnings: warningsOf(facts),
+    warnings: warningsOf(facts).map((warning) => ({ ...warning, message: shown(warning.message) })),
     cores: shards.map((shard) => core(shard, shards)),
     groups: { ...groupTotals(groups, isPlaced(facts)), terms: sum(shards, ({ terms }) => terms) },
     raft_groups: groups.map(group),
     groups_elsewhere: isPlaced(facts)
       ? sum(shards, ({ groupsElsewhere }) => groupsElsewhere ?? 0)
       : null,
-    buckets: buckets(shards),
+    buckets: buckets(shards, (bucket) => isOperator || coversBucket(credentials, bucket)),
     bounds: bounds(shards, groups),
     limits: limits(shards),
     journal: journal(shards),
     cold: cold(shards),
-    backups: backups(shards),
+    backups: backups(shards, shown),
     subscriptions: subscriptions(shards),
     folds: folds(shards),
     http: http(shards),
@@ -157,10 +168,10 @@ function groupTotals(groups: readonly GroupFacts[], isPlaced: boolean): JsonObje
 }
 
 /** By bucket: its bytes in the groups that this node leads. */
-function buckets(shards: readonly ShardFacts[]): JsonObject {
+function buckets(shards: readonly ShardFacts[], isShown: (bucket: string) => boolean): JsonObject {
   const sizes = new Map<string, number>();
   for (const [id, bytes] of shards.flatMap(({ buckets = {} }) => Object.entries(buckets))) {
-    sizes.set(id, (sizes.get(id) ?? 0) + bytes);
+    if (isShown(id)) sizes.set(id, (sizes.get(id) ?? 0) + bytes);
   }
   return Object.fromEntries(sizes);
 }
@@ -302,7 +313,10 @@ function cold(shards: readonly ShardFacts[]): JsonObject | null {
   };
 }
 
-function backups(shards: readonly ShardFacts[]): JsonObject | null {
+function backups(
+  shards: readonly ShardFacts[],
+  shown: (text: string) => string,
+): JsonObject | null {
   const all = shards.flatMap(({ backups }) => backups ?? []);
   const rounds = all.find(({ rounds }) => rounds !== undefined)?.rounds;
   if (rounds === undefined) return null;
@@ -310,7 +324,7 @@ function backups(shards: readonly ShardFacts[]): JsonObject | null {
     interval_ms: rounds.intervalMs,
     last_ms: rounds.lastMs ?? null,
     due_ms: rounds.dueMs ?? null,
-    problem: rounds.problem ?? null,
+    problem: rounds.problem === undefined ? null : shown(rounds.problem),
     completed: rounds.completed,
     failed: rounds.failed,
     stored_bytes: sum(all, ({ storedBytes }) => storedBytes),

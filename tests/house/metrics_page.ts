@@ -49,6 +49,10 @@ export function metricsPage(): string {
     "the Prometheus format, with the type and a help text for each metric. " +
     "`GET /__ursula/metrics` has the same values as JSON, and more about each Raft group.",
     "",
+    "A token with the scope `admin`, or with `read` for all buckets, sees everything. Other tokens " +
+    "get the totals of the node and its groups, but `ursula_bucket_bytes` only for their own " +
+    "buckets, and warnings without their text.",
+    "",
     "```yaml",
     "scrape_configs:",
     "  - job_name: ursula",
