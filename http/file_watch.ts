@@ -1,5 +1,5 @@
 import { stat } from "node:fs/promises";
-import type { Clock, Timer } from "../io/mod.ts";
+import { BackgroundTask, type Clock, logFailure } from "../io/mod.ts";
 import type { Log } from "../node/log.ts";
 
 /** How often to check the files. */
@@ -23,7 +23,6 @@ export interface Watched<T> {
 /** Reads files again after a change. While the new version is wrong, the previous one is in use. */
 export class FileWatch<T> {
   readonly #files: Watched<T>;
-  readonly #clock: Clock;
   readonly #log: Log;
   #content: T;
   /** The last version that was read. */
@@ -31,16 +30,18 @@ export class FileWatch<T> {
   /** The last version that couldn't be read. */
   #failed = "";
   #problem: string | undefined;
-  #timer: Timer | undefined;
   #reading: Promise<unknown> = Promise.resolve();
-  #closed = false;
+  readonly #task: BackgroundTask;
 
   constructor(files: Watched<T>, clock: Clock, log: Log) {
     this.#files = files;
     this.#content = files.content;
-    this.#clock = clock;
     this.#log = log;
-    this.#schedule();
+    this.#task = new BackgroundTask({
+      step: () => this.#look(),
+      onError: logFailure((line) => log("error", line), "cannot check files for changes"),
+      repeat: { clock, everyMs: LOOK_MS },
+    }).start();
   }
 
   /** What is wrong with the files; undefined if the newest version is in use. */
@@ -54,16 +55,7 @@ export class FileWatch<T> {
   }
 
   close(): void {
-    this.#closed = true;
-    this.#timer?.cancel();
-  }
-
-  #schedule(): void {
-    if (this.#closed) return;
-    this.#timer = this.#clock.setTimer(LOOK_MS, async () => {
-      await this.#look();
-      this.#schedule();
-    });
+    void this.#task.stop();
   }
 
   /**
@@ -88,7 +80,9 @@ export class FileWatch<T> {
     const read = this.#reading.then(async (): Promise<Outcome> => {
       try {
         const content = await this.#files.read();
-        if (this.#closed || this.#files.isSame(content, this.#content)) return { isNew: false };
+        if (this.#task.signal.aborted || this.#files.isSame(content, this.#content)) {
+          return { isNew: false };
+        }
         await this.#files.use(content);
         this.#content = content;
         return { isNew: true };
@@ -102,7 +96,7 @@ export class FileWatch<T> {
 
   /** @param isAsked always logs the result */
   #report({ isNew, problem }: Outcome, isAsked: boolean): void {
-    if (this.#closed) return;
+    if (this.#task.signal.aborted) return;
     const isNews = isNew || isAsked || problem !== this.#problem;
     this.#problem = problem;
     if (!isNews) return;

@@ -22,6 +22,7 @@ class Given {
   readonly lines: string[] = [];
   readonly watch: FileWatch<number>;
   #next: () => unknown = () => {};
+  #onChecked: () => void = () => {};
 
   constructor(path: string) {
     this.path = path;
@@ -29,6 +30,7 @@ class Given {
     const clock: Clock = Object.assign(new SimClock(), {
       setTimer: (_delayMs: number, callback: () => void) => {
         this.#next = callback;
+        this.#onChecked();
         return { cancel: () => this.#next = () => {} };
       },
     });
@@ -51,9 +53,12 @@ class Given {
     return Deno.writeTextFile(this.path, text);
   }
 
-  /** Lets the next check happen. */
-  async look(): Promise<void> {
-    await this.#next();
+  /** Lets the next check happen. It has ended once the one after it is scheduled. */
+  look(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#onChecked = resolve;
+      this.#next();
+    });
   }
 }
 

@@ -6,7 +6,7 @@
 
 import { BUILTIN_FOLDS, type BuiltinFold, MODULE_BYTES_MAX, ModuleRefusal } from "../folds/mod.ts";
 import type { Unavailable } from "../group/mod.ts";
-import { pause } from "../io/mod.ts";
+import { type Backoff, backoffMs, pause } from "../io/mod.ts";
 import { builtinOf, type FoldRequest, settingsOf } from "../node/folds/folds.ts";
 import {
   CACHE_CONTROL,
@@ -59,8 +59,8 @@ import { snapshotBytes } from "./snapshots.ts";
 const WASM = "application/wasm";
 /** Default of `snapshot_every`. */
 export const STORE_EVERY: number = 1 << 20;
-/** Pause before asking again for a state without all messages. It doubles each time. */
-const AGAIN_MS = { min: 20, max: 200 };
+/** Pause before asking again for a state without all messages. */
+const BACKOFF: Backoff = { minMs: 20, maxMs: 200 };
 /** These clients don't get an error if there is no fold (RFC 7240 section 4.4). */
 const PREFERS_LENIENT = /\bhandling\s*=\s*"?lenient\b/i;
 const NO_TRIM =
@@ -199,8 +199,7 @@ export async function findFold(
   },
 ): Promise<Found | Reply> {
   const untilMs = clock.monotonicMs() + waitMs;
-  let againMs = AGAIN_MS.min;
-  for (;;) {
+  for (let tries = 1;; tries++) {
     const found: FoldedState | Unavailable = await folds.state({ key, ...question });
     if ("unavailable" in found) return respondFailure(found);
     const { refused, facts, folded } = found;
@@ -210,8 +209,7 @@ export async function findFold(
       return respondRefusal({ refused: why as Refusal, facts });
     }
     if (folded.isWhole || clock.monotonicMs() >= untilMs) return { facts, folded };
-    await pause(clock, againMs);
-    againMs = Math.min(2 * againMs, AGAIN_MS.max);
+    await pause(clock, backoffMs(BACKOFF, tries));
   }
 }
 

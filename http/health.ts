@@ -1,4 +1,4 @@
-import type { Clock, LogLine } from "../io/mod.ts";
+import { BackgroundTask, type Clock, type LogLine } from "../io/mod.ts";
 import type { ShardRuntime } from "../node/runtime.ts";
 import {
   type ClusterState,
@@ -50,7 +50,11 @@ export class HealthWatch {
 
   constructor(options: HealthWatchOptions) {
     this.#options = options;
-    this.#next();
+    new BackgroundTask({
+      step: () => this.#checkIfDue(),
+      onError: options.onError,
+      repeat: { clock: options.clock, everyMs: LOOK_MS },
+    }).hurry();
   }
 
   /** Undefined until the first check is complete. */
@@ -58,16 +62,15 @@ export class HealthWatch {
     return this.#latest;
   }
 
-  #next(): void {
-    const { clock, runtime, onError } = this.#options;
+  async #checkIfDue(): Promise<void> {
+    const { clock, runtime } = this.#options;
     const nowMs = clock.monotonicMs();
     const connections = runtime.peers.map(({ nodeId, connected }) => `${nodeId} ${connected}`)
       .join();
     const isQuiet = this.#latest?.code === "ok" && this.#logged === "ok" &&
       connections === this.#connections && nowMs < this.#dueMs;
     this.#connections = connections;
-    const look = isQuiet ? Promise.resolve() : this.#look();
-    look.catch(onError).finally(() => clock.setTimer(LOOK_MS, () => this.#next()));
+    if (!isQuiet) await this.#look();
   }
 
   async #look(): Promise<void> {

@@ -4,6 +4,7 @@
  * @module
  */
 
+import { type Backoff, backoffMs } from "../io/mod.ts";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { createSecureServer, type Http2SecureServer, type ServerHttp2Session } from "node:http2";
 import type { AddressInfo, Socket } from "node:net";
@@ -20,9 +21,8 @@ const HEADER_BYTES_MAX = 256 * 1024;
 const WINDOW_BYTES = 1024 * 1024;
 /** Maximum number of requests at a time on a connection with HTTP/2. */
 const STREAMS_MAX = 200;
-/** How often a server that stops looks for connections without a request. Doubles each time. */
-const LOOK_MS_MIN = 20;
-const LOOK_MS_MAX = 1_000;
+/** How often a server that stops looks for connections without a request. */
+const CLOSE_BACKOFF: Backoff = { minMs: 20, maxMs: 1_000 };
 /** How long a connection without a request stays open after it was opened, or the server stops. */
 const NEXT_REQUEST_MS = 300;
 
@@ -106,11 +106,11 @@ class Served implements HttpServer {
     const sinceMs = performance.now();
     return new Promise((resolve) => {
       let timer: ReturnType<typeof setTimeout>;
-      const look = (pauseMs: number) => {
+      const closeUnused = (round: number) => {
         this.#closeUnused(sinceMs);
-        timer = setTimeout(look, pauseMs, Math.min(2 * pauseMs, LOOK_MS_MAX));
+        timer = setTimeout(closeUnused, backoffMs(CLOSE_BACKOFF, round), round + 1);
       };
-      look(LOOK_MS_MIN);
+      closeUnused(1);
       this.#server.close(() => {
         clearTimeout(timer);
         resolve();

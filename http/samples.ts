@@ -1,5 +1,5 @@
 import type { ProcessUsage } from "../io/machine.ts";
-import type { Clock } from "../io/mod.ts";
+import { BackgroundTask, type Clock } from "../io/mod.ts";
 import type { NodeSample, NodeSamples } from "../protocol/mod.ts";
 import { DURATION_BOUNDS_MS, durationFactsOf, type PlaneFacts } from "../shard/mod.ts";
 import { OPERATION, responsesOf, STATUSES } from "./exchange.ts";
@@ -48,18 +48,16 @@ export class Samples {
 
   constructor(options: SamplesOptions) {
     this.#options = options;
-    this.#next();
+    new BackgroundTask({
+      step: async () => this.#take(await options.planes()),
+      onError: options.onError,
+      repeat: { clock: options.clock, everyMs: EVERY_MS },
+    }).hurry();
   }
 
   /** The body of `GET /__ursula/samples`. */
   get report(): NodeSamples {
     return { every_ms: EVERY_MS, samples: this.#samples };
-  }
-
-  #next(): void {
-    const { clock, planes, onError } = this.#options;
-    clock.setTimer(EVERY_MS, () => this.#next());
-    planes().then((found) => this.#take(found)).catch(onError);
   }
 
   #take(planes: readonly PlaneFacts[]): void {

@@ -1,6 +1,12 @@
 import { resolve } from "node:path";
 import { tcpNetwork } from "../io/tcp.ts";
-import type { CertifiedKey, Clock, Network, Timer } from "../io/mod.ts";
+import {
+  BackgroundTask,
+  type CertifiedKey,
+  type Clock,
+  logFailure,
+  type Network,
+} from "../io/mod.ts";
 import { type TlsMode, TlsNetwork } from "../io/tls.ts";
 import { type Config, isAlone } from "../node/config/mod.ts";
 import type { Log } from "../node/log.ts";
@@ -62,7 +68,7 @@ export class Security {
   readonly #watches: readonly Watch[];
   #setup: SecuritySetup;
   #certificates: readonly CertificateFacts[] = [];
-  #timer: Timer | undefined;
+  readonly #certificateCheck: BackgroundTask;
   #onRenew: (setup: SecuritySetup) => Promise<void> = () => Promise.resolve();
   #renewing: Promise<void> = Promise.resolve();
 
@@ -78,7 +84,12 @@ export class Security {
     this.#clock = clock;
     this.#log = log;
     this.#watches = this.#watch(files);
-    this.#checkCertificates();
+    this.#certificateCheck = new BackgroundTask({
+      step: () => this.#checkCertificates(),
+      onError: logFailure((line) => log("error", line), "cannot check the certificates"),
+      repeat: { clock, everyMs: DAY_MS },
+    });
+    this.#certificateCheck.hurry();
     this.#checkAuth();
   }
 
@@ -123,7 +134,7 @@ export class Security {
   }
 
   close(): void {
-    this.#timer?.cancel();
+    void this.#certificateCheck.stop();
     for (const watch of this.#watches) watch.close();
     this.#onRenew = () => Promise.resolve();
   }
@@ -167,10 +178,9 @@ export class Security {
   }
 
   /** Warns about certificates that expire soon, now and every day. */
-  #checkCertificates(): void {
-    this.#timer?.cancel();
+  #checkCertificates(): number | undefined {
     this.#certificates = expiriesOf(this.#setup);
-    if (this.#certificates.length === 0) return;
+    if (this.#certificates.length === 0) return Infinity;
     const { clients, nodes } = this.#hosts;
     const { tls, cluster } = this.#setup;
     const names = [
@@ -183,7 +193,6 @@ export class Security {
       const isOver = certificate.expiresMs <= this.#clock.wallMs();
       if (problem !== undefined) this.#log(isOver ? "error" : "warn", problem);
     }
-    this.#timer = this.#clock.setTimer(DAY_MS, () => this.#checkCertificates());
   }
 
   /** Warns about probable mistakes in the auth file. */
@@ -207,7 +216,7 @@ export class Security {
         this.#setup = before;
         throw reason;
       }
-      if (news.auth === undefined) this.#checkCertificates();
+      if (news.auth === undefined) this.#certificateCheck.hurry();
       else this.#checkAuth();
     });
     this.#renewing = renewed.catch(() => {});

@@ -1,4 +1,4 @@
-import type { CertifiedKey, LogLine } from "../io/mod.ts";
+import { type Backoff, backoffMs, type CertifiedKey, type LogLine } from "../io/mod.ts";
 import { canSharePort } from "../io/socket.ts";
 import { tcpNetwork } from "../io/tcp.ts";
 import { isSameKey } from "./certificates.ts";
@@ -38,9 +38,8 @@ export interface Listener {
 
 /** Maximum time for this. */
 const GRACE_MS = 5_000;
-/** Pause before listening again on a port. Doubles after each failure. */
-const PAUSE_MS_MIN = 2;
-const PAUSE_MS_MAX = 100;
+/** Pause before listening again on a port. */
+const BACKOFF: Backoff = { minMs: 2, maxMs: 100 };
 /** A server that worked for this number of pauses doesn't count as a failure. */
 const LIFE_PAUSES = 10;
 /** How long the old and the new listener share a port. */
@@ -80,7 +79,7 @@ class ServedPlane implements Listener {
   #looks = 0;
   #looksDue = 1;
   #saidMs = -Infinity;
-  #pauseMs = PAUSE_MS_MIN;
+  #failures = 1;
   #stopped = false;
 
   constructor(answer: Handler, options: ListenOptions) {
@@ -145,14 +144,16 @@ class ServedPlane implements Listener {
       try {
         this.#server = await this.#serve(this.port);
       } catch (reason) {
-        if (this.#pauseMs === PAUSE_MS_MAX) this.#say(`cannot listen on port ${this.port}`, reason);
-        this.#failed();
+        if (this.#pauseMs === BACKOFF.maxMs) {
+          this.#say(`cannot listen on port ${this.port}`, reason);
+        }
+        this.#failures++;
       }
     }
   }
 
-  #failed(): void {
-    this.#pauseMs = Math.min(2 * this.#pauseMs, PAUSE_MS_MAX);
+  get #pauseMs(): number {
+    return backoffMs(BACKOFF, this.#failures);
   }
 
   #leave(server: HttpServer): void {
@@ -177,8 +178,8 @@ class ServedPlane implements Listener {
     const server = await serve(this.#answer, options);
     server.finished.catch((reason) => {
       this.#say(`cannot accept connections on port ${this.port}`, reason);
-      if (performance.now() - sinceMs < LIFE_PAUSES * this.#pauseMs) this.#failed();
-      else this.#pauseMs = PAUSE_MS_MIN;
+      if (performance.now() - sinceMs < LIFE_PAUSES * this.#pauseMs) this.#failures++;
+      else this.#failures = 1;
       if (server === this.#server && !this.#stopped) void this.#listenAgain();
     });
     return server;

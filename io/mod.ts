@@ -251,6 +251,8 @@ export class NetworkError extends Error {
   }
 }
 
+export { BackgroundTask, logFailure } from "./background_task.ts";
+export { type Backoff, backoffMs } from "./backoff.ts";
 export { formatHostPort } from "./host_port.ts";
 export { pause } from "./pause.ts";
 export { noProxyOf, proxyFor } from "./proxies.ts";

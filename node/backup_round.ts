@@ -1,4 +1,4 @@
-import { type Clock, pause, type Random } from "../io/mod.ts";
+import { type Backoff, backoffMs, type Clock, pause, type Random } from "../io/mod.ts";
 import type { BackupGroup, BackupManifest } from "../protocol/mod.ts";
 import type { BackupSetup, BackupStep, GroupAccess } from "../shard/mod.ts";
 import {
@@ -32,8 +32,8 @@ export interface NewBackup {
 
 /** Groups to ask at the same time. Each shard only saves one. */
 const GROUPS_AT_ONCE = 16;
-/** Pause before a group is asked again. It doubles each time. */
-const ASK_MS = { least: 20, most: 1_000 };
+/** Pause before a group is asked again. */
+const BACKOFF: Backoff = { minMs: 20, maxMs: 1_000 };
 /** How often a leader may fail to save its group. */
 const FAILURES_MAX = 3;
 /** How long a group may be without a leader. */
@@ -127,7 +127,7 @@ class Round {
     const last = this.last?.groups[group];
     let leaderlessMs: number | undefined;
     let failures = 0;
-    let pauseMs = ASK_MS.least;
+    let pauses = 0;
     let beganMs = clock.monotonicMs();
     for (;;) {
       this.signal.throwIfAborted();
@@ -154,8 +154,7 @@ class Round {
           return groupOf(group, step, last);
         }
       }
-      await pause(clock, pauseMs, this.signal);
-      pauseMs = Math.min(2 * pauseMs, ASK_MS.most);
+      await pause(clock, backoffMs(BACKOFF, ++pauses), this.signal);
     }
   }
 

@@ -1,4 +1,4 @@
-import type { LogLine, Timer } from "../io/mod.ts";
+import { BackgroundTask, logFailure, type LogLine } from "../io/mod.ts";
 import {
   type BackupManifest,
   type BackupSummary,
@@ -56,10 +56,9 @@ export class Backups {
   readonly #options: BackupsOptions;
   readonly #operations: Operations;
   readonly #pruner: BackupPruner | undefined;
-  readonly #stopping = new AbortController();
   /** Backups that were deleted here: a client may ask again after a lost response. */
   readonly #removed = new Set<string>();
-  #timer: Timer | undefined;
+  readonly #task: BackgroundTask;
   /** Whether this node leads group 0, and so makes the regular backups. */
   #leads = false;
   /** When the cluster's next backup is due. */
@@ -85,7 +84,12 @@ export class Backups {
     this.files = new StoredFiles(options.local, setup.formation);
     this.#pruner = store &&
       new BackupPruner(store, setup.formation, users?.backupMs ?? OWN_BACKUP_MS_MAX);
-    if (store !== undefined && setup.intervalMs > 0) this.#schedule();
+    this.#task = new BackgroundTask({
+      step: () => this.#look(),
+      onError: logFailure(options.log, "cannot make backups", "error"),
+      repeat: { clock: options.clock, everyMs: Math.min(LOOK_MS, setup.intervalMs / 4) },
+    });
+    if (store !== undefined && setup.intervalMs > 0) this.#task.start();
   }
 
   /** What this node has done, and what it knows about the last backup. */
@@ -122,7 +126,7 @@ export class Backups {
   /** Backups in the store, the newest first. @throws ColdError */
   async list(): Promise<BackupSummary[]> {
     const { store, setup: { formation } } = this.#options;
-    const { signal } = this.#stopping;
+    const { signal } = this.#task;
     if (store === undefined) return [];
     const found: BackupSummary[] = [];
     for (const id of await listBackups(store, formation, signal)) {
@@ -141,7 +145,7 @@ export class Backups {
     const { store, setup: { formation } } = this.#options;
     if (store === undefined || !isBackupId(id)) return false;
     if (this.#removed.has(id)) return true;
-    const { signal } = this.#stopping;
+    const { signal } = this.#task;
     if (await store.stat(manifestKey(formation, id), signal) === undefined) return false;
     await store.delete(manifestKey(formation, id), signal);
     this.#removed.add(id);
@@ -157,7 +161,7 @@ export class Backups {
     const { store, clock } = this.#options;
     const manifest = store && isBackupId(id) ? await this.#read(id) : undefined;
     if (store === undefined || manifest === undefined) return undefined;
-    const { signal } = this.#stopping;
+    const { signal } = this.#task;
     return this.#operations.begin(`verify ${id}`, async (tell) => {
       const onProgress = (done: number, total: number) => tell({ done, total });
       const problems = await verifyBackup(manifest, { store, clock, signal, onProgress });
@@ -170,27 +174,18 @@ export class Backups {
 
   /** Stops everything in progress. */
   stop(): void {
-    this.#stopping.abort(new Error("the node is stopping"));
-    this.#timer?.cancel();
+    void this.#task.stop();
   }
 
   /** The manifest of a backup; undefined if there is none. @throws ColdError */
   async #read(id: string): Promise<BackupManifest | undefined> {
     const { store, setup: { formation } } = this.#options;
     try {
-      return store && await readManifest(store, formation, id, this.#stopping.signal);
+      return store && await readManifest(store, formation, id, this.#task.signal);
     } catch (reason) {
       if (reason instanceof ColdError && reason.kind === "not_found") return undefined;
       throw reason;
     }
-  }
-
-  #schedule(): void {
-    if (this.#stopping.signal.aborted) return;
-    const { clock, setup } = this.#options;
-    this.#timer = clock.setTimer(Math.min(LOOK_MS, setup.intervalMs / 4), () => {
-      void this.#look().finally(() => this.#schedule());
-    });
   }
 
   /** Makes a backup if one is due and this node has to make it. Never throws. */
@@ -205,7 +200,7 @@ export class Backups {
       this.#tryMs = nowMs + intervalMs;
       if (await this.#isFirstUser()) await this.#make(false);
     } catch (reason) {
-      if (this.#stopping.signal.aborted) return;
+      if (this.#task.signal.aborted) return;
       this.#problems.made = `the backup failed: ${messageOf(reason)}`;
       log(`${this.#problems.made}; the next one is due in ${intervalMs / 1_000} s`, "warn");
     }
@@ -217,7 +212,7 @@ export class Backups {
     if (store === undefined) return;
     this.#readMs = clock.monotonicMs() + intervalMs;
     try {
-      const [newest] = await listBackups(store, formation, this.#stopping.signal);
+      const [newest] = await listBackups(store, formation, this.#task.signal);
       if (newest !== undefined) this.#madeAt(timeOfBackup(newest));
     } catch {
       // If a backup is due, it fails, too, and says why.
@@ -241,7 +236,7 @@ export class Backups {
    */
   async #isFirstUser(): Promise<boolean> {
     const { users, log } = this.#options;
-    await users?.look(this.#stopping.signal);
+    await users?.look(this.#task.signal);
     const older = users?.older;
     if (older === undefined) {
       this.#toldOfOlder = false;
@@ -272,7 +267,7 @@ export class Backups {
     const timer = clock.setTimer(users?.backupMs ?? OWN_BACKUP_MS_MAX, () => {
       late.abort(new Error("it took too long"));
     });
-    const signal = AbortSignal.any([this.#stopping.signal, late.signal]);
+    const signal = AbortSignal.any([this.#task.signal, late.signal]);
     try {
       const made = await makeBackup(this.#options, kept, signal, onGroup);
       this.#completed++;
@@ -286,7 +281,7 @@ export class Backups {
       // Otherwise, the states of failed backups would pile up until one works. If the store fails,
       // nothing can be removed either.
       if (!(reason instanceof ColdError)) {
-        await this.#prune(clock.wallMs() - SKEW_MS_MAX, this.#stopping.signal);
+        await this.#prune(clock.wallMs() - SKEW_MS_MAX, this.#task.signal);
       }
       throw reason;
     } finally {

@@ -18,7 +18,7 @@
  * @module
  */
 
-import type { Clock, LogLine, Random, Timer } from "../io/mod.ts";
+import { backoffMs, type Clock, type LogLine, type Random, type Timer } from "../io/mod.ts";
 import type { ClusterConfig } from "./config/mod.ts";
 import type { Store } from "./store.ts";
 import type { CallFailed, PeerInfo, PeerKind } from "../peer/mod.ts";
@@ -289,7 +289,7 @@ export class Formation {
 
   async #offer({ id, members }: FormationRecord, member: string): Promise<void> {
     const offer = encodeQuestion({ formation: { id, members } });
-    for (let pauseMs = ASK_MS; !this.#isClosed; pauseMs = Math.min(2 * pauseMs, OFFER_MS_MAX)) {
+    for (let tries = 1; !this.#isClosed; tries++) {
       const report = await this.#call(nodeOf(member), offer);
       if (this.#isClosed) return;
       // If the node belongs to the cluster with another store, the store that was meant is gone.
@@ -297,7 +297,7 @@ export class Formation {
       if (report?.formation !== undefined) {
         this.#warnOnce(`node ${nodeOf(member)} belongs to another cluster, ${report.formation.id}`);
       }
-      await this.#pause(pauseMs);
+      await this.#pause(backoffMs({ minMs: ASK_MS, maxMs: OFFER_MS_MAX }, tries));
     }
   }
 

@@ -1,5 +1,5 @@
 import type { Worker } from "node:worker_threads";
-import { type CertifiedKey, type DiskLock, pause, type Timer } from "../io/mod.ts";
+import { BackgroundTask, type CertifiedKey, type DiskLock, logFailure, pause } from "../io/mod.ts";
 import { type ColdStore, openColdStore } from "../storage/cold/mod.ts";
 import {
   type LineLevel,
@@ -75,7 +75,7 @@ export class Node {
   #runtime: ShardRuntime | undefined;
   /** Why the data directory has old data that can be deleted; undefined without any. */
   oldData: string | undefined;
-  #oldDataTimer: Timer | undefined;
+  #oldDataTask: BackgroundTask | undefined;
   #ended = false;
 
   private constructor(
@@ -206,7 +206,7 @@ export class Node {
       this.#runtime = runtime;
       await this.#shared?.claim.adopt();
       await this.#store.started();
-      await this.#lookForOldData();
+      await this.#monitorOldData();
       return runtime;
     } catch (reason) {
       this.abandon();
@@ -235,12 +235,20 @@ export class Node {
     this.#recovery = undefined;
   }
 
-  async #lookForOldData(): Promise<void> {
-    const { clock, disk } = this.#parts.io;
+  /** Keeps {@linkcode Node.oldData} up to date, because operators delete such data at any time. */
+  async #monitorOldData(): Promise<void> {
+    const { io: { clock, disk }, log } = this.#parts;
     const { directory } = this.#store;
     if (directory === undefined || this.#ended) return;
-    this.#oldDataTimer = clock.setTimer(OLD_DATA_MS, () => void this.#lookForOldData());
-    this.oldData = await oldDataIn(directory, disk).catch(() => undefined);
+    const step = async () => {
+      this.oldData = await oldDataIn(directory, disk).catch(() => undefined);
+    };
+    this.#oldDataTask = new BackgroundTask({
+      step,
+      onError: logFailure((line) => log("error", line), "cannot check for old data"),
+      repeat: { clock, everyMs: OLD_DATA_MS },
+    }).start();
+    await step();
   }
 
   /** The store that gets recovered objects. */
@@ -292,7 +300,7 @@ export class Node {
   async stop(): Promise<void> {
     if (this.#runtime === undefined) return this.abandon();
     this.#ended = true;
-    this.#oldDataTimer?.cancel();
+    void this.#oldDataTask?.stop();
     // Workers first, because this shard has to answer their last questions.
     await this.#workers.stop();
     await this.#runtime.stop();
@@ -306,7 +314,7 @@ export class Node {
   abandon(): void {
     if (this.#ended) return;
     this.#ended = true;
-    this.#oldDataTimer?.cancel();
+    void this.#oldDataTask?.stop();
     this.#workers.terminate();
     this.#runtime?.abandon();
     void this.#shared?.close();

@@ -1,4 +1,4 @@
-import { type Clock, type LogLine, pause } from "../io/mod.ts";
+import { BackgroundTask, backoffMs, type Clock, logFailure, type LogLine } from "../io/mod.ts";
 import {
   beginLife,
   type ColdStore,
@@ -65,8 +65,7 @@ export interface PresenceOptions {
  */
 export class Presence {
   readonly #options: PresenceOptions;
-  readonly #stopping = new AbortController();
-  #ended: Promise<void> = Promise.resolve();
+  #task: BackgroundTask | undefined;
   /** Ids of the lives that the data has belonged to. */
   #past: readonly string[];
   /** Those that this process has continued, or belonged to. */
@@ -112,7 +111,9 @@ export class Presence {
    */
   async start(clock: Clock, log: LogLine, waitMsMax: number): Promise<void> {
     const first = Promise.withResolvers<void>();
-    this.#ended = this.#run(clock, log, first.resolve);
+    this.#task = this.#announcer(clock, log, first.resolve);
+    this.#task.signal.addEventListener("abort", () => first.resolve());
+    this.#task.hurry();
     const timer = clock.setTimer(waitMsMax, first.resolve);
     await first.promise;
     timer.cancel();
@@ -120,8 +121,7 @@ export class Presence {
 
   /** Stops announcing this process. */
   async stop(): Promise<void> {
-    this.#stopping.abort();
-    await this.#ended;
+    await this.#task?.stop();
   }
 
   /** The same, and takes the last announcement back. @throws ColdError */
@@ -133,15 +133,16 @@ export class Presence {
     if (mine !== undefined) await hideLife(store, formation, mine.id, process);
   }
 
-  async #run(clock: Clock, log: LogLine, shown: () => void): Promise<void> {
+  /** @param shown is called when the start of the node no longer has to wait */
+  #announcer(clock: Clock, log: LogLine, shown: () => void): BackgroundTask {
     const { showMs } = this.#options.timing ?? LIVES_TIMING;
-    const { signal } = this.#stopping;
     const { company, peers, onShown } = this.#options;
+    const backoff = { minMs: RETRY_MS, maxMs: showMs / RETRIES_PER_SHOW };
     const startedMs = clock.monotonicMs();
     let aloneMs = startedMs;
-    let hasFailed = false;
-    let retryMs = RETRY_MS;
-    while (!signal.aborted) {
+    /** Announcements in a row that have failed, or that other processes didn't agree with. */
+    let unsettled = 0;
+    const step = async (signal: AbortSignal): Promise<number | undefined> => {
       // If every process began a life of its own, one that dies early would look like a copy.
       const { isMost, isFirst } = company?.() ?? { isMost: true, isFirst: true };
       const nowMs = clock.monotonicMs();
@@ -150,25 +151,19 @@ export class Presence {
         nowMs - startedMs >= ALONE_MS_MAX;
       if (!mayBegin && peers().length === 0) {
         shown();
-        await pause(clock, CONNECT_LOOK_MS, signal);
-        continue;
+        return CONNECT_LOOK_MS;
       }
-      let isSettled = false;
-      try {
-        isSettled = await this.show(signal, mayBegin) && isMost;
-        await onShown?.();
-        hasFailed = false;
-        shown();
-      } catch (reason) {
-        if (!signal.aborted && !hasFailed) {
-          log(`cannot tell other users of the cold storage about this node: ${reason}`, "warn");
-        }
-        hasFailed = true;
-      }
-      await pause(clock, isSettled ? showMs : Math.min(retryMs, showMs / RETRIES_PER_SHOW), signal);
-      retryMs = isSettled ? RETRY_MS : 2 * retryMs;
-    }
-    shown();
+      unsettled++;
+      if (await this.show(signal, mayBegin) && isMost) unsettled = 0;
+      await onShown?.();
+      shown();
+      return unsettled === 0 ? undefined : backoffMs(backoff, unsettled);
+    };
+    return new BackgroundTask({
+      step,
+      onError: logFailure(log, "cannot tell other users of the cold storage about this node"),
+      repeat: { clock, everyMs: showMs, retryMs: () => backoffMs(backoff, Math.max(1, unsettled)) },
+    });
   }
 
   /**

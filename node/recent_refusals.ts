@@ -1,4 +1,4 @@
-import type { Clock, Timer } from "../io/mod.ts";
+import { BackgroundTask, type Clock, logFailure, type LogLine } from "../io/mod.ts";
 import type { RefusedFor, ShardFacts } from "../shard/mod.ts";
 
 /** How long a refusal counts as recent. */
@@ -15,13 +15,17 @@ export class RecentRefusals {
   readonly #facts: () => Counted;
   readonly #counts = new Map<RefusedFor, number>();
   readonly #grewMs = new Map<RefusedFor, number>();
-  #timer: Timer;
+  readonly #task: BackgroundTask;
 
   /** @param facts returns the current status */
-  constructor(clock: Clock, facts: () => Counted) {
+  constructor(clock: Clock, facts: () => Counted, log: LogLine) {
     this.#clock = clock;
     this.#facts = facts;
-    this.#timer = this.#schedule();
+    this.#task = new BackgroundTask({
+      step: () => void this.look(),
+      onError: logFailure(log, "cannot count refusals", "error"),
+      repeat: { clock, everyMs: LOOK_MS },
+    }).start();
   }
 
   /** Returns the reasons for refusals of the last minute. */
@@ -37,14 +41,7 @@ export class RecentRefusals {
 
   /** Stops comparing the counters. */
   stop(): void {
-    this.#timer.cancel();
-  }
-
-  #schedule(): Timer {
-    return this.#clock.setTimer(LOOK_MS, () => {
-      this.look();
-      this.#timer = this.#schedule();
-    });
+    void this.#task.stop();
   }
 }
 

@@ -6,7 +6,7 @@ import { RecentRefusals } from "./recent_refusals.ts";
 Deno.test("RecentRefusals knows for a minute what a counter grew for", async () => {
   const clock = new SimClock();
   let facts = shardFacts();
-  const refusals = new RecentRefusals(clock, () => facts);
+  const refusals = new RecentRefusals(clock, () => facts, (line) => assert.fail(line));
   assert.deepEqual(refusals.look(), []);
   const writes = { now: 0, max: 9, refused: 2 };
   const cold = { ...COLD_FACTS, refusals: 1 };
@@ -28,7 +28,7 @@ Deno.test("RecentRefusals knows for a minute what a counter grew for", async () 
 Deno.test("RecentRefusals notices when something was refused, even if nobody asks", async () => {
   const clock = new SimClock();
   let facts = shardFacts();
-  const refusals = new RecentRefusals(clock, () => facts);
+  const refusals = new RecentRefusals(clock, () => facts, (line) => assert.fail(line));
   facts = shardFacts({ writes: { now: 0, max: 9, refused: 1 } });
   await clock.run(60_000);
   assert.deepEqual(refusals.look(), ["writes_in_flight"]);

@@ -1,5 +1,5 @@
 import type { Group } from "../group/mod.ts";
-import { type Clock, pause, type Timer } from "../io/mod.ts";
+import { BackgroundTask, type Clock, logFailure, type LogLine, pause } from "../io/mod.ts";
 import type { Shard } from "../shard/mod.ts";
 import { type GroupState, neededFrom, type StreamSeek, type TrimStreams } from "../stream/mod.ts";
 
@@ -16,34 +16,37 @@ const CUTS_MAX = 500;
 export class RetentionDriver {
   readonly #shard: Pick<Shard, "groups" | "group" | "submit" | "read">;
   readonly #clock: Clock;
-  #timer: Timer | undefined;
-  #isStopped = false;
+  readonly #task: BackgroundTask;
 
-  constructor(shard: Pick<Shard, "groups" | "group" | "submit" | "read">, clock: Clock) {
+  constructor(
+    shard: Pick<Shard, "groups" | "group" | "submit" | "read">,
+    clock: Clock,
+    log: LogLine,
+  ) {
     this.#shard = shard;
     this.#clock = clock;
-    this.#schedule();
+    this.#task = new BackgroundTask({
+      step: () => this.#trimAll(),
+      onError: logFailure(log, "cannot delete old messages", "error"),
+      repeat: { clock, everyMs: LOOK_MS },
+    }).start();
   }
 
   /** Starts nothing new. */
   stop(): void {
-    this.#isStopped = true;
-    this.#timer?.cancel();
+    void this.#task.stop();
   }
 
-  #schedule(): void {
-    if (this.#isStopped) return;
-    this.#timer = this.#clock.setTimer(LOOK_MS, () => {
-      // All groups at the same time, so that one sync is enough for them.
-      const groups = Array.from(this.#shard.groups, (id) => this.#shard.group(id));
-      const used = groups.filter(({ state }) => state.retention.isUsed);
-      Promise.all(used.map((group) => this.#trim(group))).finally(() => this.#schedule());
-    });
+  /** Trims all groups at the same time, so that one sync is enough for them. */
+  async #trimAll(): Promise<void> {
+    const groups = Array.from(this.#shard.groups, (id) => this.#shard.group(id));
+    const used = groups.filter(({ state }) => state.retention.isUsed);
+    await Promise.all(used.map((group) => this.#trim(group)));
   }
 
   async #trim(group: Group): Promise<void> {
     const { time } = group;
-    for (let hasMore = true; hasMore && !this.#isStopped && group.leads && group.ready;) {
+    for (let hasMore = true; hasMore && !this.#task.signal.aborted && group.leads && group.ready;) {
       const dateMs = time.date(this.#clock.monotonicMs());
       // Shortly after a start, a wrong clock could delete everything.
       if (dateMs === 0) return;

@@ -39,7 +39,7 @@ async function given(retention: Retention) {
     const answer = await clock.until(Promise.resolve(shard.read(0, request)));
     return "plan" in answer ? answer.plan.facts.earliest : assert.fail(JSON.stringify(answer));
   };
-  const driver = new RetentionDriver(access, clock);
+  const driver = new RetentionDriver(access, clock, (line) => assert.fail(line));
   return { clock, shard, submit, state, write, earliest, driver };
 }
 

@@ -208,9 +208,18 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
     const { tier } = open;
     this.#foldDriver = new FoldDriver({ shard, access: local, folder, tier, clock, log });
     const { buckets, subscriptions } = this;
-    this.#sweep = new Sweep({ access: local, clock, buckets, folds, forks, subscriptions, groups });
-    this.#retention = new RetentionDriver(shard, clock);
-    this.#refusals = new RecentRefusals(clock, () => this.#facts());
+    this.#sweep = new Sweep({
+      access: local,
+      clock,
+      log,
+      buckets,
+      folds,
+      forks,
+      subscriptions,
+      groups,
+    });
+    this.#retention = new RetentionDriver(shard, clock, log);
+    this.#refusals = new RecentRefusals(clock, () => this.#facts(), log);
     connections.setReceiver(this);
   }
 

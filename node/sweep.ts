@@ -1,5 +1,5 @@
 import type { Group } from "../group/mod.ts";
-import type { Clock, Timer } from "../io/mod.ts";
+import { BackgroundTask, type Clock, logFailure, type LogLine } from "../io/mod.ts";
 import type { GroupAccess } from "../shard/mod.ts";
 import { type BucketView, type GroupState, viewOf } from "../stream/mod.ts";
 import type { Buckets } from "./buckets.ts";
@@ -17,6 +17,7 @@ export interface SweepOptions {
   /** The groups on this node, without forwarding, so that it only sweeps those that it leads. */
   readonly access: Pick<GroupAccess, "ask">;
   readonly clock: Clock;
+  readonly log: LogLine;
   readonly buckets: Pick<Buckets, "finish" | "removeLeftovers">;
   readonly folds: Pick<Folds, "finish">;
   readonly forks: Pick<Forks, "finishReservation" | "removeLinks">;
@@ -41,25 +42,20 @@ export class Sweep {
   readonly #doneAt = new Map<number, number>();
   /** By group, the unfinished changes that the last sweep found. */
   readonly #changesSeen = new Map<number, ReadonlySet<string>>();
-  #timer: Timer | undefined;
-  #stopped = false;
+  readonly #task: BackgroundTask;
 
   constructor(options: SweepOptions) {
     this.#options = options;
-    this.#schedule();
+    this.#task = new BackgroundTask({
+      step: () => this.#sweep(),
+      onError: logFailure(options.log, "cannot finish interrupted changes", "error"),
+      repeat: { clock: options.clock, everyMs: SWEEP_MS },
+    }).start();
   }
 
   /** Stops sweeping. */
   stop(): void {
-    this.#stopped = true;
-    this.#timer?.cancel();
-  }
-
-  #schedule(): void {
-    if (this.#stopped) return;
-    this.#timer = this.#options.clock.setTimer(SWEEP_MS, () => {
-      this.#sweep().finally(() => this.#schedule());
-    });
+    void this.#task.stop();
   }
 
   /** Sweeps all groups at the same time, so that a slow one doesn't delay the others. */

@@ -24,9 +24,18 @@ async function given() {
   await clock.until(streams.create(createOf(SOURCE), "refuse"));
   const folds = new Folds(access, clock, streams, { check: () => Promise.reject() });
   const subscriptions = new SubscriptionChanges(access, clock);
-  const sweepOf = (ids: number[]) => {
+  const sweepOf = (ids: number[], log: (line: string) => void = assert.fail) => {
     const groups = ids.map((id) => shard.group(id));
-    return new Sweep({ access, clock, buckets, folds, forks, subscriptions, groups });
+    return new Sweep({
+      access,
+      clock,
+      log,
+      buckets,
+      folds,
+      forks,
+      subscriptions,
+      groups,
+    });
   };
   const left = () =>
     [0, 1].map((group) => {
@@ -144,4 +153,19 @@ Deno.test("stop() ends the sweeping, even from within one", async () => {
   access.sent.length = 0;
   await clock.run(5_000);
   assert.deepEqual(access.sent, []);
+});
+
+Deno.test("the sweep logs an unexpected error, and goes on", async () => {
+  const { clock, buckets, sweepOf, left, fork, losing } = await given();
+  await losing("link", fork);
+  const { removeLeftovers } = buckets;
+  buckets.removeLeftovers = () => Promise.reject(new Error("a bug"));
+  const lines: string[] = [];
+  const sweep = sweepOf([0, 1], (line) => lines.push(line));
+  await clock.run(3_000);
+  assert.deepEqual(lines, ["cannot finish interrupted changes: a bug; will try again"]);
+  buckets.removeLeftovers = removeLeftovers;
+  await clock.run(60_000);
+  assert.deepEqual(left(), [0, 0]);
+  sweep.stop();
 });

@@ -1,4 +1,4 @@
-import { type Clock, type Connection, NetworkError, type Timer } from "../io/mod.ts";
+import { backoffMs, type Clock, type Connection, NetworkError, type Timer } from "../io/mod.ts";
 import {
   BACKOFF_MS_MAX,
   BACKOFF_MS_MIN,
@@ -46,7 +46,8 @@ export class Link implements SessionOwner {
   /** Timer for the pause between attempts, or for the timeout of an attempt. */
   #timer: Timer | undefined;
   #isPausing = false;
-  #pauseMs = BACKOFF_MS_MIN;
+  /** Failures since the last connection that lasted. */
+  #failures = 0;
   /** Number of the current attempt. Results of earlier ones are ignored. */
   #attempt = 0;
   #upSinceMs = 0;
@@ -152,7 +153,7 @@ export class Link implements SessionOwner {
     if (this.#isLong) this.#breaks = 0;
     this.#hasBroken = true;
     log(`the connection to ${this.#name} is lost: ${messageOf(reason)}`, "warn");
-    if (clock.monotonicMs() - this.#upSinceMs >= BACKOFF_MS_MAX) this.#pauseMs = BACKOFF_MS_MIN;
+    if (clock.monotonicMs() - this.#upSinceMs >= BACKOFF_MS_MAX) this.#failures = 0;
     this.#pause();
     this.#onChange();
   }
@@ -230,8 +231,8 @@ export class Link implements SessionOwner {
 
   #pause(): void {
     this.#isPausing = true;
-    this.#timer = this.#context.clock.setTimer(this.#pauseMs, () => this.#dial());
-    this.#pauseMs = Math.min(2 * this.#pauseMs, BACKOFF_MS_MAX);
+    const pauseMs = backoffMs({ minMs: BACKOFF_MS_MIN, maxMs: BACKOFF_MS_MAX }, ++this.#failures);
+    this.#timer = this.#context.clock.setTimer(pauseMs, () => this.#dial());
   }
 }
 

@@ -1,4 +1,4 @@
-import type { Clock, Disk, LogLine, Timer } from "../io/mod.ts";
+import { BackgroundTask, type Clock, type Disk, type LogLine } from "../io/mod.ts";
 
 /** A disk is slow if a write takes this long ... */
 export const SLOW_MS = 1_000;
@@ -126,8 +126,7 @@ export class DiskSpace implements DiskRoom {
   readonly #path: string;
   readonly #log: LogLine;
   readonly #isAlone: () => boolean;
-  #timer: Timer | undefined;
-  #stopped = false;
+  readonly #task: BackgroundTask;
   readonly #written: () => number;
   /** Bytes that the journals had written at the last check. */
   #seenBytes = 0;
@@ -145,13 +144,18 @@ export class DiskSpace implements DiskRoom {
     this.#io = io;
     this.#path = path;
     this.#log = log;
-    this.#look();
+    this.#task = new BackgroundTask({
+      step: () => this.#measure(),
+      // Some file systems don't tell their free space. Writes show when they are full.
+      onError: () => {},
+      repeat: { clock: io.clock, everyMs: LOOK_MS },
+    });
+    this.#task.hurry();
   }
 
   /** Stops checking. */
   stop(): void {
-    this.#stopped = true;
-    this.#timer?.cancel();
+    void this.#task.stop();
   }
 
   /**
@@ -159,26 +163,20 @@ export class DiskSpace implements DiskRoom {
    * disk within a second.
    */
   tick(): void {
-    if (this.freeBytes === undefined || this.#timer === undefined) return;
+    if (this.freeBytes === undefined || this.#task.isRunning) return;
     const usableBytes = Math.max(0, this.freeBytes - this.freeBytesMin);
     if (this.#written() - this.#seenBytes <= usableBytes * WRITTEN_PART_MAX) return;
-    this.#timer.cancel();
-    this.#look();
+    this.#task.hurry();
   }
 
-  #look(): void {
+  async #measure(): Promise<void> {
     const { disk } = this.#io;
-    this.#timer = undefined;
     this.#seenBytes = this.#written();
-    const asked = [disk.freeBytes(this.#path), disk.volumeBytes(this.#path)] as const;
-    Promise.all(asked).then((seen) => this.#judge(...seen), () => {}).finally(() => {
-      if (this.#stopped) return;
-      this.#timer = this.#io.clock.setTimer(LOOK_MS, () => this.#look());
-    });
+    this.#judge(...await Promise.all([disk.freeBytes(this.#path), disk.volumeBytes(this.#path)]));
   }
 
   #judge(free: number, volume: number): void {
-    if (this.#stopped) return;
+    if (this.#task.signal.aborted) return;
     const min = this.freeBytesMin = Math.min(FREE_BYTES_MIN, Math.floor(volume * FREE_PART_MIN));
     this.freeBytes = free;
     const { low, full } = this;

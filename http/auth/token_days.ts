@@ -1,4 +1,4 @@
-import type { Clock, Disk } from "../../io/mod.ts";
+import { BackgroundTask, type Clock, type Disk } from "../../io/mod.ts";
 import type { TokenList, TokenStatus } from "../../protocol/mod.ts";
 import type { PlaneFacts } from "../../shard/mod.ts";
 import { replaceFile } from "../../storage/identity.ts";
@@ -41,7 +41,11 @@ export class TokenDays {
   private constructor(options: TokenDaysOptions, days: ReadonlyMap<string, Days>) {
     this.#options = options;
     this.#days = days;
-    this.#next();
+    new BackgroundTask({
+      step: () => this.#look(),
+      onError: options.onError,
+      repeat: { clock: options.clock, everyMs: LOOK_MS },
+    }).start();
   }
 
   /** Reads what is known. What can't be read begins anew. */
@@ -68,13 +72,6 @@ export class TokenDays {
 
   get #today(): string {
     return dayOf(this.#options.clock.wallMs());
-  }
-
-  #next(): void {
-    this.#options.clock.setTimer(LOOK_MS, () => {
-      this.#next();
-      void this.#look();
-    });
   }
 
   /** Never rejects. */

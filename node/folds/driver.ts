@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import type { Group, Unavailable } from "../../group/mod.ts";
-import { pause, type Timer } from "../../io/mod.ts";
+import { BackgroundTask, logFailure, pause } from "../../io/mod.ts";
 import {
   type ColdTier,
   createObject,
@@ -40,21 +40,21 @@ export class FoldDriver {
   /** Since when the states of streams are due, the oldest first. */
   readonly #dueSinceMs = new Map<StreamKey, number>();
   #stored = 0;
-  #timer: Timer | undefined;
-  #isStopped = false;
-  /** Whether the last look failed. Only the first failure is logged. */
-  #fails = false;
+  readonly #task: BackgroundTask;
 
   constructor(options: FoldDriverOptions) {
     this.#options = options;
     this.#streams = new FoldedStreams(options);
-    this.#schedule(LOOK_MS);
+    this.#task = new BackgroundTask({
+      step: (signal) => this.#storeDue(signal),
+      onError: logFailure(options.log, "cannot store the state of a fold"),
+      repeat: { clock: options.clock, everyMs: LOOK_MS, retryMs: () => RETRY_MS },
+    }).start();
   }
 
   /** Starts nothing new. */
   stop(): void {
-    this.#isStopped = true;
-    this.#timer?.cancel();
+    void this.#task.stop();
     this.#streams.stop();
   }
 
@@ -84,21 +84,8 @@ export class FoldDriver {
     return { ...found, ...counts, dueMs: nowMs - sinceMs, stateBytes, stored: this.#stored };
   }
 
-  #schedule(ms: number): void {
-    if (this.#isStopped) return;
-    this.#timer = this.#options.clock.setTimer(ms, async () => {
-      const failure = await this.#look();
-      const fails = failure !== undefined;
-      if (fails && !this.#fails && !this.#isStopped) {
-        this.#options.log(`cannot store the state of a fold: ${failure}; will try again`, "warn");
-      }
-      this.#fails = fails;
-      this.#schedule(fails ? RETRY_MS : LOOK_MS);
-    });
-  }
-
-  /** Does what is due, one after the other. Returns the first failure. */
-  async #look(): Promise<unknown> {
+  /** Stores the states that are due, one after the other. Then throws the first failure. */
+  async #storeDue(signal: AbortSignal): Promise<void> {
     this.#streams.tidy();
     this.#noteDue();
     const { clock } = this.#options;
@@ -107,7 +94,7 @@ export class FoldDriver {
       const { due, pressing } = group.state.folds;
       if (!group.leads || !group.ready) continue;
       for (const { key } of new Set([...pressing, ...due])) {
-        if (this.#isStopped || !group.leads) break;
+        if (signal.aborted || !group.leads) break;
         try {
           await this.#store(group, key);
         } catch (reason) {
@@ -116,7 +103,7 @@ export class FoldDriver {
         await pause(clock, 0);
       }
     }
-    return failure;
+    if (failure !== undefined) throw failure;
   }
 
   /** Groups with folds that are led here. */

@@ -1,5 +1,5 @@
 import type { Group } from "../../group/mod.ts";
-import type { Clock, LogLine, Timer } from "../../io/mod.ts";
+import { BackgroundTask, type Clock, logFailure, type LogLine } from "../../io/mod.ts";
 import type { PeerPlane } from "../../peer/mod.ts";
 import { type LeaderBalancer, type MoveProgress, PEER_KINDS, type Place } from "../../shard/mod.ts";
 import { memberOf, nodeOf, replaces, storeOf } from "../../storage/member.ts";
@@ -57,8 +57,7 @@ export class PlacementDriver {
   readonly #progress = new Map<number, MoveProgress>();
   /** Since when each node has been out of reach, in ms of the monotonic clock. */
   readonly #goneSinceMs = new Map<number, number>();
-  #timer: Timer | undefined;
-  #stopped = false;
+  readonly #task: BackgroundTask;
   #problem = "";
   /** The nodes of the last table, and the same as text while this node is connected to just these. */
   #nodes: readonly ClusterPeer[];
@@ -67,7 +66,11 @@ export class PlacementDriver {
   constructor(options: PlacementDriverOptions) {
     this.#options = options;
     this.#nodes = options.nodes;
-    this.#next(0);
+    this.#task = new BackgroundTask({
+      step: async () => await this.#look() ? LOOK_MS : LOOK_FOR_TABLE_MS,
+      onError: logFailure(options.log, "cannot move groups"),
+      repeat: { clock: options.clock, everyMs: LOOK_MS },
+    }).start(0);
   }
 
   /** How far the groups are that this node leads. */
@@ -77,24 +80,11 @@ export class PlacementDriver {
 
   /** Looks at the table now, because a node has joined. */
   hurry(): void {
-    this.#timer?.cancel();
-    this.#next(0);
+    this.#task.hurry();
   }
 
   stop(): void {
-    this.#stopped = true;
-    this.#timer?.cancel();
-  }
-
-  #next(delayMs: number): void {
-    if (this.#stopped) return;
-    this.#timer = this.#options.clock.setTimer(delayMs, async () => {
-      const hasTable = await this.#look().catch((reason) => {
-        this.#tell(`cannot move groups: ${(reason as Error).message}`);
-        return true;
-      });
-      this.#next(hasTable ? LOOK_MS : LOOK_FOR_TABLE_MS);
-    });
+    void this.#task.stop();
   }
 
   /** Returns whether there is a table. */

@@ -15,7 +15,7 @@
  * @module
  */
 
-import { type Clock, type LogLine, pause } from "../../io/mod.ts";
+import { BackgroundTask, type Clock, logFailure, type LogLine, pause } from "../../io/mod.ts";
 import type { PeerInfo } from "../../peer/mod.ts";
 import {
   type Eventually,
@@ -75,11 +75,16 @@ export class Signals {
   readonly #shards: readonly (Outlet | undefined)[];
   readonly #nodes = new Map<number, Outlet>();
   readonly #delivery: SignalDelivery;
-  readonly #closing = new AbortController();
-  #isLooking = false;
+  /** Runs while there are rooms. */
+  readonly #task: BackgroundTask;
 
   constructor(options: SignalsOptions) {
     this.#options = options;
+    this.#task = new BackgroundTask({
+      step: () => this.#endIdleRooms(),
+      onError: logFailure(options.log, "cannot forget idle signals", "error"),
+      repeat: { clock: options.clock, everyMs: IDLE_MS },
+    });
     const { clock, mailboxes } = options;
     this.#delivery = new SignalDelivery(clock);
     this.#shards = mailboxes.map((mailbox) =>
@@ -158,7 +163,7 @@ export class Signals {
 
   /** Ends everything. */
   close(): void {
-    this.#closing.abort();
+    void this.#task.stop();
     this.#delivery.close();
     for (const room of this.#rooms.values()) if (room instanceof Room) room.end("shutting_down");
     this.#rooms.clear();
@@ -213,7 +218,7 @@ export class Signals {
       room = new Room(key, feed, clock.monotonicMs(), (room) => void this.#lost(room));
       // Replaces this search at once. Otherwise, there could be two rooms.
       this.#rooms.set(key, room);
-      void this.#look();
+      this.#task.start();
       return room;
     } finally {
       if (room === undefined) this.#rooms.delete(key);
@@ -231,7 +236,7 @@ export class Signals {
   /** Ends a room whose feed has ended, unless the stream may still exist. */
   async #lost(room: Room): Promise<void> {
     const { clock } = this.#options;
-    const { signal } = this.#closing;
+    const { signal } = this.#task;
     while (room.isLost && !signal.aborted) {
       const feed = await this.#watch(room.key, room.incarnation);
       if (feed instanceof Feed) return room.isOver ? feed.cancel() : room.follow(feed);
@@ -247,20 +252,13 @@ export class Signals {
     room.end("stream_not_found");
   }
 
-  /** Stops to watch streams without signals. */
-  async #look(): Promise<void> {
-    if (this.#isLooking) return;
-    this.#isLooking = true;
-    const { clock } = this.#options;
-    const { signal } = this.#closing;
-    while (!signal.aborted && this.#rooms.size > 0) {
-      await pause(clock, IDLE_MS, signal);
-      const beforeMs = clock.monotonicMs() - IDLE_MS;
-      for (const room of this.#rooms.values()) {
-        const isIdle = room instanceof Room && !room.hasListeners && room.usedMs <= beforeMs;
-        if (isIdle) this.#end(room);
-      }
+  /** Stops watching streams without signals. */
+  #endIdleRooms(): number {
+    const beforeMs = this.#options.clock.monotonicMs() - IDLE_MS;
+    for (const room of this.#rooms.values()) {
+      const isIdle = room instanceof Room && !room.hasListeners && room.usedMs <= beforeMs;
+      if (isIdle) this.#end(room);
     }
-    this.#isLooking = false;
+    return this.#rooms.size > 0 ? IDLE_MS : Infinity;
   }
 }

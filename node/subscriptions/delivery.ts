@@ -5,7 +5,7 @@
  */
 
 import type { Answer, Unavailable } from "../../group/mod.ts";
-import type { Clock, Random, Timer } from "../../io/mod.ts";
+import { type Backoff, backoffMs, type Clock, type Random, type Timer } from "../../io/mod.ts";
 import {
   isDelivered,
   type WebhookClient,
@@ -22,9 +22,8 @@ import { leaseOf } from "./leases.ts";
 import type { Subscriptions, Work } from "./subscriptions.ts";
 import { writeToken } from "./tokens.ts";
 
-/** Pause before the next delivery after a failed one. Doubles with each further one. */
-const RETRY_MS = 1_000;
-const RETRY_MS_MAX = 60_000;
+/** Pause before the next delivery after a failed one. */
+const BACKOFF: Backoff = { minMs: 1_000, maxMs: 60_000 };
 const JITTER = 0.2;
 /** Longest `Retry-After` that counts. */
 const RETRY_AFTER_MS_MAX = 3_600_000;
@@ -136,7 +135,7 @@ export class Delivery {
   /** How long to wait after a failure: longer each time, and at least as long as the receiver says. */
   retryMs(failures: number, result?: WebhookResult | Unavailable): number {
     const { clock, random } = this.#options;
-    const ms = Math.min(RETRY_MS * 2 ** failures, RETRY_MS_MAX);
+    const ms = backoffMs(BACKOFF, failures + 1);
     const ownMs = Math.round(ms * (1 + JITTER * (2 * random.next() - 1)));
     const header = result !== undefined && "status" in result ? result.retryAfter : undefined;
     return Math.max(ownMs, retryAfterMs(header, clock.wallMs()));

@@ -1,5 +1,5 @@
 import type { Group } from "../../group/mod.ts";
-import type { LogLine, Timer } from "../../io/mod.ts";
+import { BackgroundTask, logFailure, type LogLine } from "../../io/mod.ts";
 import type { GroupAccess, SubscriptionFacts } from "../../shard/mod.ts";
 import { isPaused, type WorkRun } from "../../stream/mod.ts";
 import { isUnavailable } from "../cluster.ts";
@@ -34,12 +34,11 @@ export interface SubscriptionDriverOptions extends DeliveryOptions {
  */
 export class SubscriptionDriver {
   readonly #options: SubscriptionDriverOptions;
-  readonly #stopping = new AbortController();
   /** What is in progress, by name. */
   readonly #busy = new Set<string>();
   readonly #wakes: Wakes;
   readonly #deadLetters: DeadLetters;
-  #timer: Timer | undefined;
+  readonly #task: BackgroundTask;
   /** When to look at all subscriptions again. */
   #allMs = 0;
   /** When it last looked at once for news of each kind. */
@@ -47,12 +46,16 @@ export class SubscriptionDriver {
 
   constructor(options: SubscriptionDriverOptions) {
     this.#options = options;
-    const { signal } = this.#stopping;
+    this.#task = new BackgroundTask({
+      step: () => this.#look(),
+      onError: logFailure(options.log, "cannot run subscriptions", "error"),
+      repeat: { clock: options.clock, everyMs: LOOK_MS },
+    }).start(IDLE_LOOK_MS);
+    const { signal } = this.#task;
     const once = (name: string, work: () => Promise<unknown>) => this.#once(name, work);
     const delivery = new Delivery(options, signal);
     this.#wakes = new Wakes({ ...options, delivery, signal, once });
     this.#deadLetters = new DeadLetters({ ...options, signal, once });
-    this.#schedule(IDLE_LOOK_MS);
     for (const group of options.groups) group.watches.onNews = (of) => this.#lookAtOnce(of);
   }
 
@@ -65,13 +68,7 @@ export class SubscriptionDriver {
 
   /** Starts nothing new, and aborts deliveries. */
   stop(): void {
-    this.#stopping.abort(new Error("the node is stopping"));
-    this.#timer?.cancel();
-  }
-
-  #schedule(ms: number): void {
-    if (this.#stopping.signal.aborted) return;
-    this.#timer = this.#options.clock.setTimer(ms, () => this.#schedule(this.#look()));
+    void this.#task.stop();
   }
 
   /** Looks after this turn, because workers wait. If there is much news, the next look is enough. */
@@ -80,9 +77,7 @@ export class SubscriptionDriver {
     const nowMs = clock.monotonicMs();
     if (nowMs - this.#atOnceMs[of] < LOOK_MS) return;
     this.#atOnceMs[of] = nowMs;
-    clock.defer(() => {
-      if (!this.#stopping.signal.aborted) this.#look();
-    });
+    clock.defer(() => this.#task.hurry());
   }
 
   /** Starts what is due. Returns when to look again. */
@@ -117,7 +112,7 @@ export class SubscriptionDriver {
     if (this.#busy.has(name)) return;
     this.#busy.add(name);
     work().catch((reason) => {
-      if (this.#stopping.signal.aborted) return;
+      if (this.#task.signal.aborted) return;
       this.#options.log(`a subscription failed: ${reason}; will try again`, "warn");
     }).finally(() => {
       this.#busy.delete(name);

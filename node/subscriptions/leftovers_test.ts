@@ -49,7 +49,16 @@ async function givenRules(version: number) {
     const folds = new Folds(access, clock, streams, { check: () => Promise.reject() });
     const groups = [0, 1, 2].map((id) => shard.group(id));
     const subscriptions = changes;
-    const sweep = new Sweep({ access, clock, buckets, folds, forks, subscriptions, groups });
+    const sweep = new Sweep({
+      access,
+      clock,
+      log: (line) => assert.fail(line),
+      buckets,
+      folds,
+      forks,
+      subscriptions,
+      groups,
+    });
     await meanwhile();
     sweep.stop();
   };

@@ -1,5 +1,5 @@
 import type { Group } from "../../group/mod.ts";
-import type { Clock, LogLine } from "../../io/mod.ts";
+import { type Backoff, backoffMs, type Clock, type LogLine } from "../../io/mod.ts";
 import {
   checkedParts,
   type ColdObject,
@@ -22,9 +22,8 @@ const FETCHES_MAX = 6;
 const URGENT_MAX = 4;
 /** How many of these can wait. */
 const URGENT_WAITING_MAX = 256;
-/** Pause after an object could not be fetched. It doubles each time. */
-const RETRY_MS_MIN = 500;
-const RETRY_MS_MAX = 30_000;
+/** Pause after an object could not be fetched. */
+const BACKOFF: Backoff = { minMs: 500, maxMs: 30_000 };
 /** Failures are logged at most this often. */
 const LOG_MS = 30_000;
 /** Parts of an object to request in advance, so that 2 MiB are in flight. */
@@ -60,7 +59,7 @@ export class ColdFetcher {
   /** By key. */
   readonly #underWay = new Map<string, Fetch>();
   readonly #urgent = new Semaphore(URGENT_MAX, URGENT_WAITING_MAX);
-  readonly #retries = new Map<string, { readonly delayMs: number; readonly atMs: number }>();
+  readonly #retries = new Map<string, { readonly failures: number; readonly atMs: number }>();
   readonly #stopping = new AbortController();
   /** Objects that were missing at the last check. The next one to fetch is last. */
   #queue: { readonly group: number; readonly name: ObjectName }[] = [];
@@ -90,7 +89,7 @@ export class ColdFetcher {
     this.#listing ??= this.#list().finally(() => this.#listing = undefined);
     this.#dropUnneeded();
     for (const [key, { atMs }] of this.#retries) {
-      if (atMs + RETRY_MS_MAX < nowMs) this.#retries.delete(key);
+      if (atMs + BACKOFF.maxMs < nowMs) this.#retries.delete(key);
     }
     this.#refill();
     this.#fetchNext();
@@ -232,9 +231,9 @@ export class ColdFetcher {
   }
 
   #postpone(key: string): void {
-    const delayMs = Math.min(RETRY_MS_MAX, 2 * (this.#retries.get(key)?.delayMs ?? 0)) ||
-      RETRY_MS_MIN;
-    this.#retries.set(key, { delayMs, atMs: this.#parts.clock.monotonicMs() + delayMs });
+    const failures = (this.#retries.get(key)?.failures ?? 0) + 1;
+    const atMs = this.#parts.clock.monotonicMs() + backoffMs(BACKOFF, failures);
+    this.#retries.set(key, { failures, atMs });
   }
 
   #logFailure(error: unknown): void {

@@ -5,7 +5,7 @@
  */
 
 import type { Group } from "../../group/mod.ts";
-import { type Clock, type LogLine, pause } from "../../io/mod.ts";
+import { BackgroundTask, type Clock, logFailure, type LogLine, pause } from "../../io/mod.ts";
 import type { HotBytes } from "../hot_bytes.ts";
 
 /** Longest time that work can block the event loop. */
@@ -65,30 +65,32 @@ export interface GroupJobOptions {
  */
 export abstract class GroupJob implements ColdJob {
   readonly #options: GroupJobOptions;
-  readonly #stopping = new AbortController();
+  /** The shard's ticks start its rounds, so it needs no timer. */
+  readonly #task: BackgroundTask;
   #dueMs: number | undefined;
-  #underWay: Promise<void> | undefined;
-  #problem: string | undefined;
 
   constructor(options: GroupJobOptions) {
     this.#options = options;
+    this.#task = new BackgroundTask({
+      step: (signal) => this.visitAll(signal),
+      onError: logFailure(options.log, `${options.name} failed`),
+    });
   }
 
   get problem(): string | undefined {
-    return this.#problem;
+    const { failure } = this.#task;
+    return failure && `${this.#options.name} failed: ${failure.message}`;
   }
 
   look(nowMs: number): void {
     this.#dueMs ??= nowMs + this.#options.firstMs;
-    if (nowMs < this.#dueMs || this.#underWay !== undefined) return;
-    if (this.#stopping.signal.aborted) return;
+    if (nowMs < this.#dueMs || this.#task.isRunning) return;
     this.#dueMs = nowMs + this.#options.everyMs;
-    this.#underWay = this.#run().finally(() => this.#underWay = undefined);
+    this.#task.hurry();
   }
 
-  async stop(): Promise<void> {
-    this.#stopping.abort();
-    await this.#underWay;
+  stop(): Promise<void> {
+    return this.#task.stop();
   }
 
   /** Processes one group. If this fails, the others are still visited. */
@@ -108,19 +110,5 @@ export abstract class GroupJob implements ColdJob {
       }
     }
     if (failure !== undefined) throw failure;
-  }
-
-  async #run(): Promise<void> {
-    const { signal } = this.#stopping;
-    try {
-      await this.visitAll(signal);
-      this.#problem = undefined;
-    } catch (reason) {
-      if (signal.aborted) return;
-      const isFirst = this.#problem === undefined;
-      const what = reason instanceof Error ? reason.message : reason;
-      this.#problem = `${this.#options.name} failed: ${what}`;
-      if (isFirst) this.#options.log(`${this.#problem}; will try again`, "warn");
-    }
   }
 }

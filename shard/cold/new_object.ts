@@ -22,7 +22,7 @@
  */
 
 import type { Answer, Eventually, Group, Unavailable } from "../../group/mod.ts";
-import { type Clock, pause, type Random } from "../../io/mod.ts";
+import { type Backoff, backoffMs, type Clock, pause } from "../../io/mod.ts";
 import {
   ColdError,
   type ColdObject,
@@ -61,9 +61,8 @@ const LARGE_STAGE_PAUSE_MS = { least: 32, most: 40 };
  * their syncs would wait behind it.
  */
 const LARGE_PAUSE_MS = { least: 12, most: 50 };
-/** Pause after the first failure. It doubles with each further one. */
-const BACKOFF_MS = 100;
-const BACKOFF_MS_MAX = 30_000;
+/** Pause after a failed upload. */
+export const UPLOAD_BACKOFF: Backoff = { minMs: 100, maxMs: 30_000 };
 
 const NO_LEADER: Unavailable = { unavailable: "no_leader" };
 
@@ -240,7 +239,7 @@ export class LedGroup implements ObjectGroup {
       if (!this.isLed) return NO_LEADER;
       const answer = await proposed(this.group, command, this.signal);
       if (!("unavailable" in answer) || answer.unavailable !== "overloaded") return answer;
-      await pause(clock, backoffMs(failures, tier.random), this.signal);
+      await pause(clock, backoffMs(UPLOAD_BACKOFF, failures, tier.random), this.signal);
       this.signal.throwIfAborted();
     }
   }
@@ -308,7 +307,7 @@ export async function upload(
       const mayPass = reason instanceof ColdError && reason.kind === "unavailable";
       if (failures >= triesMax || (health === undefined && !mayPass)) throw reason;
     }
-    await pause(clock, backoffMs(failures, tier.random), signal);
+    await pause(clock, backoffMs(UPLOAD_BACKOFF, failures, tier.random), signal);
   }
 }
 
@@ -328,10 +327,4 @@ export async function* paced(
     await pause(clock, isSlow ? Math.min(Math.max(tookMs, least), most) : 0);
     signal?.throwIfAborted();
   }
-}
-
-/** How long to wait after this many failures in a row, from 1. Half of the time is random. */
-export function backoffMs(failures: number, random: Random): number {
-  const longest = Math.min(BACKOFF_MS * 2 ** (failures - 1), BACKOFF_MS_MAX);
-  return longest * (0.5 + random.next() / 2);
 }

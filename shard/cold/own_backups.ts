@@ -1,5 +1,5 @@
 import type { Group } from "../../group/mod.ts";
-import { type Clock, type LogLine, pause } from "../../io/mod.ts";
+import { BackgroundTask, type Clock, logFailure, type LogLine } from "../../io/mod.ts";
 import { backupsPrefix, type StateName, statePartOf } from "../../storage/backups/mod.ts";
 import { objectKey } from "../../storage/cold/mod.ts";
 import type { HeldStore } from "./held_store.ts";
@@ -27,11 +27,9 @@ export class OwnBackups {
   readonly #store: HeldStore;
   readonly #formation: string;
   readonly #clock: Clock;
-  readonly #log: LogLine;
   /** By the random part of the states' names. */
   readonly #held = new Map<string, Held>();
-  readonly #stopping = new AbortController();
-  readonly #ended: Promise<void>;
+  readonly #task: BackgroundTask;
 
   constructor(
     store: HeldStore,
@@ -43,8 +41,13 @@ export class OwnBackups {
     this.#store = store;
     this.#formation = formation;
     this.#clock = clock;
-    this.#log = log;
-    this.#ended = this.#run(groups);
+    this.#task = new BackgroundTask({
+      step: async (signal) => {
+        for (const group of groups) await this.#clean(group, signal);
+      },
+      onError: logFailure(log, "cannot remove old backups"),
+      repeat: { clock, everyMs: EVERY_MS },
+    }).start(FIRST_MS);
   }
 
   /** Keeps what the current state of a group needs. */
@@ -70,23 +73,8 @@ export class OwnBackups {
   }
 
   /** Stops removing old files. */
-  async stop(): Promise<void> {
-    this.#stopping.abort();
-    await this.#ended;
-  }
-
-  async #run(groups: readonly number[]): Promise<void> {
-    const { signal } = this.#stopping;
-    await pause(this.#clock, FIRST_MS, signal);
-    while (!signal.aborted) {
-      try {
-        for (const group of groups) await this.#clean(group, signal);
-      } catch (reason) {
-        if (signal.aborted) return;
-        this.#log(`cannot remove old backups: ${reason}; will try again`, "warn");
-      }
-      await pause(this.#clock, EVERY_MS, signal);
-    }
+  stop(): Promise<void> {
+    return this.#task.stop();
   }
 
   async #clean(group: number, signal: AbortSignal): Promise<void> {

@@ -1,7 +1,8 @@
 import type { Group } from "../../group/mod.ts";
+import { backoffMs } from "../../io/mod.ts";
 import type { GroupState, ObjectName } from "../../stream/mod.ts";
 import type { ColdJob } from "./jobs.ts";
-import { backoffMs, upload } from "./new_object.ts";
+import { upload, UPLOAD_BACKOFF } from "./new_object.ts";
 import type { ColdParts } from "./tier.ts";
 
 /**
@@ -72,7 +73,7 @@ export class PinnedWriter implements ColdJob {
       const nowMs = clock.monotonicMs();
       // Writes that ran at the same time count as one failure.
       if (nowMs < this.#resumesMs) return;
-      this.#resumesMs = nowMs + backoffMs(++this.#failures, tier.random);
+      this.#resumesMs = nowMs + backoffMs(UPLOAD_BACKOFF, ++this.#failures, tier.random);
       return;
     }
     this.#failures = 0;

@@ -1,9 +1,9 @@
+import { backoffMs, type Clock, pause, type Random } from "../../io/mod.ts";
 import { createHash } from "node:crypto";
-import { type Clock, pause, type Random } from "../../io/mod.ts";
 import type { BackupFile } from "../../protocol/mod.ts";
 import { type StateName, statePartKey } from "../../storage/backups/mod.ts";
 import { ColdError, type ColdStore } from "../../storage/cold/mod.ts";
-import { backoffMs } from "./new_object.ts";
+import { UPLOAD_BACKOFF } from "./new_object.ts";
 
 /** Largest file of a state. The S3 client blocks the event loop longer for a larger one. */
 const PART_BYTES_MAX = 2 << 20;
@@ -101,7 +101,7 @@ export class StateFiles {
         const mayPass = reason instanceof ColdError && reason.kind === "unavailable";
         if (!mayPass || failures >= TRIES_MAX) throw reason;
       }
-      await pause(clock, backoffMs(failures, random), this.signal);
+      await pause(clock, backoffMs(UPLOAD_BACKOFF, failures, random), this.signal);
     }
   }
 

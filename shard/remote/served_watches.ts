@@ -1,5 +1,5 @@
 import type { LiveEvent, Watcher } from "../../group/mod.ts";
-import type { Clock, LogLine, Timer } from "../../io/mod.ts";
+import { BackgroundTask, type Clock, logFailure, type LogLine } from "../../io/mod.ts";
 import type { PeerInfo } from "../../peer/mod.ts";
 import { copySlices, sliceOf, type StreamFacts, type StreamKey } from "../../stream/mod.ts";
 import { decodeValue, encodeValue, MalformedCall } from "../sent_values.ts";
@@ -36,14 +36,19 @@ export class ServedWatches {
   readonly #clock: Clock;
   readonly #log: LogLine;
   readonly #channels = new Map<string, ServedChannel>();
-  #timer: Timer | undefined;
-  #closed = false;
+  /** Runs while there are channels. */
+  readonly #task: BackgroundTask;
 
   constructor(replicas: OwnReplicas, groupCount: number, clock: Clock, log: LogLine) {
     this.#replicas = replicas;
     this.#groupCount = groupCount;
     this.#clock = clock;
     this.#log = log;
+    this.#task = new BackgroundTask({
+      step: () => this.#keepAlive(),
+      onError: logFailure(log, "cannot serve the live readers of other nodes", "error"),
+      repeat: { clock, everyMs: KEEP_ALIVE_MS },
+    });
   }
 
   /** Answers a WATCH or FOLLOW call. An empty answer says that it is malformed. */
@@ -63,8 +68,7 @@ export class ServedWatches {
 
   /** Ends all watches. */
   close(): void {
-    this.#closed = true;
-    this.#timer?.cancel();
+    void this.#task.stop();
     for (const channel of this.#channels.values()) channel.end();
     this.#channels.clear();
   }
@@ -85,24 +89,22 @@ export class ServedWatches {
   }
 
   #open(id: string): ServedChannel | undefined {
-    if (this.#closed || this.#channels.size >= CHANNELS_MAX) return undefined;
+    if (this.#task.signal.aborted || this.#channels.size >= CHANNELS_MAX) return undefined;
     const channel = new ServedChannel(this.#replicas, this.#clock);
     this.#channels.set(id, channel);
-    if (this.#timer === undefined) this.#look();
+    this.#task.start();
     return channel;
   }
 
-  #look(): void {
-    this.#timer = this.#clock.setTimer(KEEP_ALIVE_MS, () => {
-      this.#timer = undefined;
-      const nowMs = this.#clock.monotonicMs();
-      for (const [id, channel] of this.#channels) {
-        if (channel.tick(nowMs)) continue;
-        channel.end();
-        this.#channels.delete(id);
-      }
-      if (this.#channels.size > 0) this.#look();
-    });
+  /** Lets each channel show that it is alive, and ends those that nobody follows. */
+  #keepAlive(): number {
+    const nowMs = this.#clock.monotonicMs();
+    for (const [id, channel] of this.#channels) {
+      if (channel.tick(nowMs)) continue;
+      channel.end();
+      this.#channels.delete(id);
+    }
+    return this.#channels.size > 0 ? KEEP_ALIVE_MS : Infinity;
   }
 }
 

@@ -1,5 +1,5 @@
 import type { Eventually, ReadAnswer, ReadRequest, Watcher } from "../../group/mod.ts";
-import { type Clock, type LogLine, pause, type Random } from "../../io/mod.ts";
+import { backoffMs, type Clock, type LogLine, pause, type Random } from "../../io/mod.ts";
 import type { StreamFacts, StreamKey } from "../../stream/mod.ts";
 import { Semaphore } from "../cold/semaphore.ts";
 import type { Peers } from "../peers.ts";
@@ -128,14 +128,14 @@ export class RemoteWatches {
     const { signal } = this.#closing;
     const untilMs = clock.monotonicMs() + BEGIN_MS_MAX;
     const request = { key, from: "now", maxBytes: 0, incarnation, touch: false } as const;
-    for (let pauseMs = PAUSE_MS; !signal.aborted && clock.monotonicMs() < untilMs; pauseMs *= 2) {
+    for (let tries = 1; !signal.aborted && clock.monotonicMs() < untilMs; tries++) {
       const begun = await this.#begins.run(signal, () => this.#tryBegin(stream)).catch(() => false);
       if (begun || stream.isOver) return;
       if (replicas.isAlone) break;
       // Without a replica that can tell, this says nothing.
       const found = await read(group, request);
       if ("refused" in found || "ok" in found) return stream.end({ lost: false });
-      await pause(clock, pauseMs, signal);
+      await pause(clock, backoffMs({ minMs: PAUSE_MS, maxMs: BEGIN_MS_MAX }, tries), signal);
     }
     stream.end({ lost: true });
   }

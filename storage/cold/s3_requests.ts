@@ -14,7 +14,7 @@
 
 import { Buffer } from "node:buffer";
 import { createHash, createHmac, type Hash, type Hmac } from "node:crypto";
-import { type Clock, pause, type Random } from "../../io/mod.ts";
+import { type Backoff, backoffMs, type Clock, pause, type Random } from "../../io/mod.ts";
 import { ColdError, type ColdErrorKind } from "./store.ts";
 
 export interface S3RequestsOptions {
@@ -44,9 +44,8 @@ export interface AskOptions {
   readonly firstMsMax?: number;
 }
 
-/** Pause after the first failure. Doubles each time. Up to half of it is random. */
-const PAUSE_MS = 100;
-const PAUSE_MS_MAX = 2_000;
+/** Pause after a failed request. */
+const BACKOFF: Backoff = { minMs: 100, maxMs: 2_000 };
 
 /** Sends requests. `s3_requests.ts` explains how. */
 export class S3Requests {
@@ -85,13 +84,8 @@ export class S3Requests {
         const isOutage = this.#failed() >= repeatMsMax / 2;
         if (isOnce || isOutage || clock.monotonicMs() - beganMs >= repeatMsMax) throw reason;
       }
-      await pause(clock, this.#pauseMs(failures), signal);
+      await pause(clock, backoffMs(BACKOFF, failures, this.#options.random), signal);
     }
-  }
-
-  #pauseMs(failures: number): number {
-    const longest = Math.min(PAUSE_MS * 2 ** (failures - 1), PAUSE_MS_MAX);
-    return longest * (0.5 + this.#options.random.next() / 2);
   }
 
   /** Notes a failure. Returns for how long all requests have failed. */

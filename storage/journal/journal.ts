@@ -77,7 +77,7 @@ export class Journal implements ReadableLog {
     }
     journal.#isOpen = true;
     journal.#maker.prepare();
-    journal.#retention.kick();
+    journal.#retention.hurry();
     return { journal, groups: recovered.groups };
   }
 
@@ -194,7 +194,7 @@ export class Journal implements ReadableLog {
     const flushed = this.#flush(mustSync);
     if (this.#holdsMark) {
       this.#holdsMark = false;
-      this.#retention.kick();
+      this.#retention.hurry();
     }
     return flushed;
   }
@@ -217,7 +217,7 @@ export class Journal implements ReadableLog {
    * new segments.
    */
   retire(): void {
-    this.#retention.kick();
+    this.#retention.hurry();
   }
 
   /** Call this with the free space on the disk, so that the journal can make some if needed. */
@@ -278,7 +278,7 @@ export class Journal implements ReadableLog {
   async endSegment(): Promise<void> {
     this.#rotate(0);
     await this.#settle();
-    this.#retention.kick();
+    this.#retention.hurry();
   }
 
   /** Adds a write, even without records, and syncs it even with `sync: false`. */
@@ -404,7 +404,7 @@ export class Journal implements ReadableLog {
       older.file?.close();
       older.file = undefined;
     }
-    this.#retention.kick();
+    this.#retention.hurry();
   }
 
   #gone(segment: Segment): void {

@@ -9,8 +9,7 @@
  * @module
  */
 
-import type { Disk } from "../../io/mod.ts";
-import { BackgroundLoop } from "./background_loop.ts";
+import type { BackgroundTask, Disk } from "../../io/mod.ts";
 import { JournalDamaged } from "./damaged.ts";
 import {
   COPY_FORWARD_LIVE_DIVISOR,
@@ -25,6 +24,7 @@ import type { Segment } from "./segment.ts";
 import { SEGMENT_HEADER_BYTES } from "./segment_header.ts";
 import { SegmentReader } from "./segment_reader.ts";
 import type { Slab } from "./slab.ts";
+import { taskOfJournal } from "./task.ts";
 
 /** Options of a {@linkcode Retention}. */
 export interface RetentionOptions {
@@ -48,26 +48,26 @@ export class Retention {
   /** Number of deleted segments. */
   removed = 0;
   copiedBytes = 0;
-  readonly #loop: BackgroundLoop;
+  readonly #task: BackgroundTask;
 
   constructor(options: RetentionOptions) {
     this.options = options;
-    this.#loop = new BackgroundLoop(() => this.#round(), (error) => options.onFailure(error));
+    this.#task = taskOfJournal(() => this.#round(), options);
   }
 
   /** Checks for segments that can be deleted. Call it after a snapshot mark or a new segment. */
-  kick(): void {
-    this.#loop.kick();
+  hurry(): void {
+    this.#task.hurry();
   }
 
   /** Stops after the current step. */
   stop(): Promise<void> {
-    return this.#loop.stop();
+    return this.#task.stop();
   }
 
   async #round(): Promise<void> {
     const { disk, directory, segments, settle, onGone } = this.options;
-    while (!this.#loop.stopped) {
+    while (!this.#task.signal.aborted) {
       const gone = segments.slice(0, this.#removable());
       if (gone.length === 0) {
         if (await this.#copyOldest()) continue;
@@ -76,7 +76,7 @@ export class Retention {
       // The records that make the segments unnecessary have to be durable first.
       await settle();
       for (const segment of gone) {
-        if (this.#loop.stopped) return;
+        if (this.#task.signal.aborted) return;
         segments.shift();
         onGone(segment);
         await disk.remove(segment.path);
@@ -120,7 +120,7 @@ export class Retention {
       const reader = new SegmentReader(file, oldest.size);
       const copier = this.#copierOf(oldest);
       const { tail } = await walk(reader, SEGMENT_HEADER_BYTES, oldest.end, oldest.salt, copier);
-      if (this.#loop.stopped) return false;
+      if (this.#task.signal.aborted) return false;
       if (tail !== oldest.end) {
         throw new JournalDamaged(oldest.path, tail, "a record is damaged");
       }
@@ -139,7 +139,7 @@ export class Retention {
         const { group, index, term, kind, length } = record;
         const track = tracks.get(group);
         const pin = pins.get(group);
-        if (track === undefined || pin === undefined || this.#loop.stopped) return false;
+        if (track === undefined || pin === undefined || this.#task.signal.aborted) return false;
         if (entryKindOf(kind) === undefined || index <= track.markIndex || index > pin.last) {
           return false;
         }

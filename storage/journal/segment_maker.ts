@@ -5,11 +5,18 @@
  * @module
  */
 
-import { type Clock, type Disk, DiskError, type DiskFile, pause } from "../../io/mod.ts";
-import { BackgroundLoop } from "./background_loop.ts";
+import {
+  type BackgroundTask,
+  type Clock,
+  type Disk,
+  DiskError,
+  type DiskFile,
+  pause,
+} from "../../io/mod.ts";
 import { ZERO_STEP_BYTES } from "./format.ts";
 import { spareName } from "./names.ts";
 import type { Segment } from "./segment.ts";
+import { taskOfJournal } from "./task.ts";
 
 const ZEROS = new Uint8Array(ZERO_STEP_BYTES);
 
@@ -61,11 +68,11 @@ export class SegmentMaker {
   #wanted: Segment[] = [];
   /** Aborted when a segment waits for its file. */
   #hurry = new AbortController();
-  readonly #loop: BackgroundLoop;
+  readonly #task: BackgroundTask;
 
   constructor(options: SegmentMakerOptions) {
     this.options = options;
-    this.#loop = new BackgroundLoop(() => this.#round(), (error) => options.onFailure(error));
+    this.#task = taskOfJournal(() => this.#round(), options);
   }
 
   /**
@@ -80,23 +87,23 @@ export class SegmentMaker {
       this.#wanted.push(segment);
       this.#hurry.abort();
     }
-    this.#loop.kick();
+    this.#task.hurry();
   }
 
   /** Starts to create a spare file if there is none. */
   prepare(): void {
-    this.#loop.kick();
+    this.#task.hurry();
   }
 
   /** Call this with the free space on the disk. The spare file is deleted if there is little. */
   fit(freeBytes: number): void {
-    if (this.#spare !== undefined && freeBytes < this.options.segmentBytes) this.#loop.kick();
+    if (this.#spare !== undefined && freeBytes < this.options.segmentBytes) this.#task.hurry();
   }
 
   /** Stops and deletes the spare file. */
   async close(): Promise<void> {
     this.#hurry.abort();
-    await this.#loop.stop();
+    await this.#task.stop();
     await this.#removeSpare();
   }
 
@@ -121,7 +128,7 @@ export class SegmentMaker {
       this.#spare = await this.#make(segmentBytes);
     }
     this.isShort = this.#spare === undefined;
-    if (this.#wanted.length > 0) this.#loop.kick();
+    if (this.#wanted.length > 0) this.#task.hurry();
     else if (this.isShort) await this.#waitForRoom();
   }
 
@@ -141,10 +148,10 @@ export class SegmentMaker {
   /** Tries again after a while, or as soon as a segment needs a file. */
   async #waitForRoom(): Promise<void> {
     const { clock } = this.options;
-    if (clock === undefined || this.#loop.stopped) return;
+    if (clock === undefined || this.#task.signal.aborted) return;
     this.#hurry = new AbortController();
     await pause(clock, FULL_MS, this.#hurry.signal);
-    this.#loop.kick();
+    this.#task.hurry();
   }
 
   /** Creates a file full of zeros. Returns undefined if the disk is full or after a stop. */
@@ -165,7 +172,7 @@ export class SegmentMaker {
   async #fill(file: DiskFile, size: number): Promise<boolean> {
     const { clock } = this.options;
     for (let at = 0; at < size; at += ZERO_STEP_BYTES) {
-      if (this.#loop.stopped) return false;
+      if (this.#task.signal.aborted) return false;
       const beganMs = clock?.monotonicMs() ?? 0;
       await file.write(ZEROS.subarray(0, Math.min(ZERO_STEP_BYTES, size - at)), at);
       // Without this sync, the zeros would go to the disk all at once and delay the syncs of

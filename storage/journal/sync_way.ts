@@ -1,3 +1,5 @@
+import { type Backoff, backoffMs } from "../../io/mod.ts";
+
 /** If the event loop notices the end of a sync sooner than this, syncs stay outside it. */
 const BUSY_MS = 4;
 /** If it takes longer than this, the disk is slow, and a sync on the event loop would block it. */
@@ -9,8 +11,8 @@ const GAIN = 16;
  * loop isn't busy any more.
  */
 const RUN = 32;
-/** Time until the next attempt after one that wasn't faster. It doubles each time. */
-const AGAIN_MS = { least: 1_000, most: 60_000 };
+/** Time until the next attempt after one that wasn't faster. */
+const BACKOFF: Backoff = { minMs: 1_000, maxMs: 60_000 };
 /** Weight of a new measurement in the average. */
 const SHARE = 1 / 2;
 
@@ -47,7 +49,8 @@ export class SyncWay {
   /** Number of syncs that are left to run on the event loop. */
   #left = 0;
   #triesAtMs = 0;
-  #againMs = AGAIN_MS.least;
+  /** Attempts in a row that weren't faster. */
+  #failures = 0;
 
   constructor(holdsLone: () => boolean = () => false) {
     this.#holdsLone = holdsLone;
@@ -76,13 +79,12 @@ export class SyncWay {
       else if (++this.#lone === LONE_SYNCS + LONE_RUN) this.#lone = LONE_SYNCS - 1;
     } else if (tookMs * GAIN > this.#toldMs) {
       this.#left = 0;
-      this.#triesAtMs = nowMs + this.#againMs;
-      this.#againMs = Math.min(this.#againMs * 2, AGAIN_MS.most);
+      this.#triesAtMs = nowMs + backoffMs(BACKOFF, ++this.#failures);
     } else if (this.#left === 0) {
       this.#left = RUN;
     } else if (--this.#left === 0) {
       this.#toldMs = 0;
-      this.#againMs = AGAIN_MS.least;
+      this.#failures = 0;
     }
   }
 

@@ -382,7 +382,11 @@ export class SimNode {
           ? new Uint8Array(0)
           : await doerOf(process.store, process.cluster)(task),
       onFatal: (reason: Error) => this.#failed(process, reason),
-      log: (line: string) => this.#trace.line(`node ${this.id} says: ${line}`),
+      log: (line: string, level?: string) => {
+        this.#trace.line(`node ${this.id} says: ${line}`);
+        // Background tasks survive bugs, but a simulation must not.
+        if (level === "error" && line.endsWith("will try again")) hooks.onFatal(new Error(line));
+      },
       onGroup: (group: Group) => {
         process.groups.push(group);
         this.#hooks.onGroup(this, group);
