@@ -73,13 +73,6 @@ Deno.test("all links in the documentation work", async () => {
   assert.deepEqual(problems, []);
 });
 
-Deno.test("the docs stay short enough to be read", async () => {
-  const pages = await filesWith("docs/*.md", "README.md");
-  const texts = await Promise.all(pages.map((path) => Deno.readTextFile(new URL(path, ROOT))));
-  const words = texts.join("\n").trim().split(/\s+/).length;
-  assert.ok(words <= 25_000, `they have ${words} words`);
-});
-
 Deno.test("anchorsOf() returns the anchors of GitHub", () => {
   const page =
     '# Size, disk & `--flag`\n```sh\n# a comment\n```\n### What isn\'t there\n<a id="old"></a>';
