@@ -45,7 +45,7 @@ export async function abortable<T>(
 }
 
 /** Returns the first result. Returns undefined after a timeout or an event of `RETURNS`. */
-export function within<T>(
+export function raceWithTimeout<T>(
   ms: number,
   results: readonly Promise<T>[],
   signal: AbortSignal | undefined,

@@ -1,4 +1,4 @@
-import { type Connection, unless } from "./connection.ts";
+import { type Connection, ignoreError } from "./connection.ts";
 import type { Source, StartSource } from "./content.ts";
 import { UrsulaError } from "./errors.ts";
 import { type CreateOptions, Stream } from "./stream.ts";
@@ -57,7 +57,7 @@ export class Answers {
     };
 
     // It is complete, or a reader has stopped it.
-    await unless(/stream_closed/, write());
+    await ignoreError(/stream_closed/, write());
     this.#unfinished.delete(path);
   }
 
@@ -65,7 +65,7 @@ export class Answers {
   async discard(): Promise<void> {
     await Promise.all(Array.from(this.#unfinished, async ([path, incarnation]) => {
       const request = { method: "DELETE", query: { incarnation } };
-      await unless(/^404|incarnation_mismatch/, this.#connection.send(path, request));
+      await ignoreError(/^404|incarnation_mismatch/, this.#connection.send(path, request));
     }));
   }
 

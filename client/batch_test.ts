@@ -3,8 +3,11 @@ import { clientOf, failure, JSON_STREAM } from "../tests/client/answers.ts";
 import { type Appended, UrsulaError } from "./mod.ts";
 
 /** The results of appending these messages, with `ok` for each that is stored. */
-async function resultsOf(answers: Response[], messages: readonly number[]) {
-  const { requests, ursula } = clientOf([new Response(null, { headers: JSON_STREAM }), ...answers]);
+async function resultsOf(responses: Response[], messages: readonly number[]) {
+  const { requests, ursula } = clientOf([
+    new Response(null, { headers: JSON_STREAM }),
+    ...responses,
+  ]);
   const error = await ursula.stream("a").appendBatch(messages).then(() => assert.fail(), (e) => e);
   assert.ok(error instanceof UrsulaError, `${error}`);
   const results = error.results?.map((one: Appended | UrsulaError) =>
@@ -16,8 +19,8 @@ async function resultsOf(answers: Response[], messages: readonly number[]) {
 const STORED = { status: 204, stream_next_offset: "2" };
 
 Deno.test("appendBatch() has a result for each message of a request that was refused", async () => {
-  const answers = [failure(409, "stream_closed")];
-  assert.deepEqual(await resultsOf(answers, [1, 2, 3]), {
+  const responses = [failure(409, "stream_closed")];
+  assert.deepEqual(await resultsOf(responses, [1, 2, 3]), {
     results: ["stream_closed", "stream_closed", "stream_closed"],
     requests: 1,
     maybeApplied: false,
@@ -26,12 +29,12 @@ Deno.test("appendBatch() has a result for each message of a request that was ref
 
 Deno.test("appendBatch() sends fewer messages at a time if a request is too large", async () => {
   const refused = { status: 409, stream_next_offset: "2", error_code: "stream_closed" };
-  const answers = [
+  const responses = [
     failure(413, "payload_too_large"),
     Response.json([STORED, STORED]),
     Response.json([STORED, refused]),
   ];
-  assert.deepEqual(await resultsOf(answers, [1, 2, 3, 4]), {
+  assert.deepEqual(await resultsOf(responses, [1, 2, 3, 4]), {
     results: ["ok", "ok", "ok", "stream_closed"],
     requests: 3,
     maybeApplied: true,

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { within } from "./abort.ts";
+import { raceWithTimeout } from "./abort.ts";
 import { baseUrls } from "./address.ts";
 import {
   type Attempt,
@@ -76,14 +76,14 @@ const AWAKE_GROWTH = 1 / 3;
 /** Browsers only have six connections to a server. */
 const ATTEMPTS_MAX = 2;
 /** Minimum time for a request that isn't repeated, even with a shorter `retryMs`. */
-const ANSWER_MS_MAX = 15_000;
+const RESPONSE_MS_MAX = 15_000;
 /** Uploads can take longer, with at least 50 kB/s. */
 const BYTES_PER_MS_MIN = 50;
 const RETRY_MS = 30_000;
 /** If a timer is this late, the machine has slept, and connections may be dead. */
 const SLEEP_MS_MIN = 5_000;
 /** Matches the status and code of errors after which the same request can succeed. */
-export const PASSING: RegExp =
+export const TRANSIENT_ERRORS: RegExp =
   /^(408|429|5..) (?!cold_damaged|bucket_full)|unreachable|bucket_busy|path_reserved|outcome_unknown/;
 
 /** The nodes of a server. Uses one node until it fails. */
@@ -175,7 +175,7 @@ export function connect(
         const tickMs = Math.min(ms, TICK_MS);
         const startMs = Date.now();
         const outcomes = attempts.map(({ outcome }) => outcome);
-        const found = await within(
+        const found = await raceWithTimeout(
           tickMs,
           outcomes,
           signal,
@@ -212,7 +212,7 @@ export function connect(
         if (attempts.length > (silenceMs ? 1 : ATTEMPTS_MAX)) drop(attempts.shift() as Attempt);
         const isLast = once || spentMs >= retryMs;
         const patienceMs = isLast
-          ? Math.max(ANSWER_MS_MAX, Math.min(retryMs, RETRY_MS)) - spentMs
+          ? Math.max(RESPONSE_MS_MAX, Math.min(retryMs, RETRY_MS)) - spentMs
           : silenceMs ?? Math.min(retryMs - spentMs, SILENCE_MS * growth);
         const busyMs = timeoutMs + (body?.length ?? 0) * Math.max(growth, 1) / BYTES_PER_MS_MIN;
         const leastMs = Math.min(SILENCE_MS, silenceMs ?? SILENCE_MS * growth);
@@ -243,7 +243,7 @@ export function connect(
             fields = { ...query, ...request.less };
           }
           maybeApplied ||= result.maybeApplied;
-          const mayPass = PASSING.test(`${status} ${code}`) || cause ||
+          const isTransient = TRANSIENT_ERRORS.test(`${status} ${code}`) || cause ||
             (isKnown && status && status < 400);
           if (found) {
             pauseMs = Math.max(
@@ -252,7 +252,7 @@ export function connect(
             );
           }
           const isOver = found ? spentMs + pauseMs > retryMs : isLast && !hasSlept;
-          if (!mayPass || isOver || (once && maybeApplied)) {
+          if (!isTransient || isOver || (once && maybeApplied)) {
             throw Object.assign(result, { maybeApplied });
           }
         } while ((found = await next(count < urls.length ? 0 : pauseMs)));
@@ -270,7 +270,7 @@ export function connect(
       return (await send(path, { ...request, method: "PUT" })).status === 201;
     },
     async remove(path, options) {
-      return !!await unless(/^404/, send(path, { ...options, method: "DELETE" }));
+      return !!await ignoreError(/^404/, send(path, { ...options, method: "DELETE" }));
     },
   };
 }
@@ -282,7 +282,7 @@ function drop({ control, outcome }: Attempt): void {
 }
 
 /** Returns undefined after an error whose status and code match, such as `404 not_found`. */
-export async function unless<T>(expected: RegExp, result: Promise<T>): Promise<T | undefined> {
+export async function ignoreError<T>(expected: RegExp, result: Promise<T>): Promise<T | undefined> {
   try {
     return await result;
   } catch (reason) {

@@ -197,8 +197,8 @@ Deno.test("a request is repeated if the body of its error breaks off", async () 
 Deno.test("a read is repeated once after an error without a body", async () => {
   // In Chromium, a response that ends within its headers looks like this.
   const empty = () => new Response("", { status: 412 });
-  const codeAfter = (...answers: Response[]) =>
-    Array.fromAsync(clientOf(answers).ursula.stream("a/b").open()).catch(({ code }) => code);
+  const codeAfter = (...responses: Response[]) =>
+    Array.fromAsync(clientOf(responses).ursula.stream("a/b").open()).catch(({ code }) => code);
   const whole = failure(412, "incarnation_mismatch");
   assert.equal(await codeAfter(empty(), whole), "incarnation_mismatch");
   assert.equal(await codeAfter(empty(), empty(), found()), "unexpected_response");

@@ -106,14 +106,14 @@ interface Kept {
  *
  * @throws {TypeError} for a value without JSON
  */
-export function keep(message: unknown): unknown {
+export function copyIfMutable(message: unknown): unknown {
   if (message instanceof Uint8Array) return new Uint8Array(message);
   const isFixed = typeof message === "string" || message instanceof Blob || isSource(message);
   return isFixed ? message : { json: toJson(message) };
 }
 
 /**
- * Returns what to send for a result of {@linkcode keep}.
+ * Returns what to send for a result of {@linkcode copyIfMutable}.
  *
  * @throws {TypeError} if the stream doesn't support this type
  */

@@ -84,7 +84,7 @@ export class UrsulaError extends Error {
  *
  * @param missing a header that it must have
  */
-export function altered(missing?: string, maybeApplied = false): UrsulaError {
+export function alteredResponseError(missing?: string, maybeApplied = false): UrsulaError {
   const problem = missing ? `has no ${missing}` : "belongs to another request";
   return new UrsulaError(
     "unexpected_response",

@@ -166,12 +166,12 @@ export function createDurableFetch(
     /** Also ends the response at its source. */
     function stop(): void {
       left.abort(signal.reason);
-      const tell = () => {
+      const notify = () => {
         end();
         send(path, { method: "PATCH", query: { ...signed, action: "abort" } }).catch(() => {});
       };
-      if (joins) timer = setTimeout(tell, RETURN_MS);
-      else tell();
+      if (joins) timer = setTimeout(notify, RETURN_MS);
+      else notify();
     }
 
     const forget = onAbort(signal, stop);
@@ -253,19 +253,19 @@ export function createDurableFetch(
     }
     // The AI SDK expects this if there is nothing to continue.
     if (joined) return new Response(null, { status: 204 });
-    let answer = await ask(request, body, interrupted);
+    let response = await ask(request, body, interrupted);
     // The token can't replace anything.
-    if (interrupted && answer.status === 403) {
-      discard(answer);
-      answer = await ask(request, body, undefined);
+    if (interrupted && response.status === 403) {
+      discard(response);
+      response = await ask(request, body, undefined);
     }
-    const { status, headers } = answer;
+    const { status, headers } = response;
     const upstreamStatus = Number(headers.get("upstream-status"));
-    if (upstreamStatus) return new Response(answer.body, { status: upstreamStatus, headers });
+    if (upstreamStatus) return new Response(response.body, { status: upstreamStatus, headers });
     // Another device was faster.
     const replaced = /409|412/.test(`${status}`) ? interrupted : undefined;
-    if (!replaced && status !== 201 && status !== 404) return answer;
-    discard(answer);
+    if (!replaced && status !== 201 && status !== 404) return response;
+    discard(response);
     if (replaced) return read(name, replaced, signal, false);
     if (status === 404) throw new TypeError(PROXY_OFF);
     // The server's URL can have a prefix.

@@ -1,4 +1,4 @@
-import { type Connection, unless } from "./connection.ts";
+import { type Connection, ignoreError } from "./connection.ts";
 import { CONTENT_TYPE, JSON_TYPE, toJson } from "./content.ts";
 import type { RequestOptions } from "./stream.ts";
 
@@ -64,7 +64,7 @@ export function foldOf({ put, remove, send }: Connection, target: string): Fold 
       });
     },
     async info(options) {
-      const response = await unless(/^404/, send(path, options));
+      const response = await ignoreError(/^404/, send(path, options));
       const found = await response?.json();
       return found && {
         fold: found.builtin ?? found.module,

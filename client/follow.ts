@@ -5,10 +5,10 @@
  * @module
  */
 
-import { within } from "./abort.ts";
-import { type Connection, PASSING } from "./connection.ts";
+import { raceWithTimeout } from "./abort.ts";
+import { type Connection, TRANSIENT_ERRORS } from "./connection.ts";
 import { fromBytes, JSON_TYPE, toBytes } from "./content.ts";
-import { altered, truncated, UrsulaError } from "./errors.ts";
+import { alteredResponseError, truncated, UrsulaError } from "./errors.ts";
 import { bytesOf, eventsOf, type LiveEvent } from "./events.ts";
 import { splitJson } from "./json_array.ts";
 import { RECONNECT_MS } from "./reader.ts";
@@ -182,7 +182,7 @@ export async function* batchesOf<T, S>(
     });
     if (!/^text\/event-stream/.test(typeOf(response))) {
       await response.body?.cancel();
-      throw altered();
+      throw alteredResponseError();
     }
     isConnected = true;
     let isUpToDate = false;
@@ -204,7 +204,7 @@ export async function* batchesOf<T, S>(
         } else if (!error || error.code === "stream_not_found") {
           const batch = batchOf(event);
           if (batch) yield batch;
-        } else if (!PASSING.test(`${error.status} ${error.code}`)) {
+        } else if (!TRANSIENT_ERRORS.test(`${error.status} ${error.code}`)) {
           const { status, code, message } = error;
           throw new UrsulaError(code, `${stream}: ${message}`, { status });
         }
@@ -212,7 +212,7 @@ export async function* batchesOf<T, S>(
       }
     }
     // The response was old, or the connection broke.
-    await within(Math.random() * pauseMs, [], signal);
+    await raceWithTimeout(Math.random() * pauseMs, [], signal);
   }
 }
 

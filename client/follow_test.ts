@@ -16,7 +16,7 @@ function news(stream: string, offset: string, ...data: unknown[]): Event {
 
 /** A client, and the fields of the requests to a server that answers like this. */
 function given(
-  answer: (fields: URLSearchParams, path: string) => Response,
+  respond: (fields: URLSearchParams, path: string) => Response,
   options: ConnectOptions = {},
 ) {
   const asked: URLSearchParams[] = [];
@@ -25,7 +25,7 @@ function given(
     fetch(input, init) {
       const fields = new URLSearchParams(`${init?.body ?? ""}`);
       asked.push(fields);
-      return Promise.resolve(answer(fields, new URL(`${input}`).pathname));
+      return Promise.resolve(respond(fields, new URL(`${input}`).pathname));
     },
   });
   return { ursula, asked };

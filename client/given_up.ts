@@ -4,7 +4,7 @@
  * @module
  */
 
-import { type Connection, unless } from "./connection.ts";
+import { type Connection, ignoreError } from "./connection.ts";
 import { toJson } from "./content.ts";
 import { type RequestOptions, Stream } from "./stream.ts";
 
@@ -87,7 +87,7 @@ export async function infoOf(
   path: string,
   { signal }: RequestOptions,
 ): Promise<SubscriptionInfo | undefined> {
-  const response = await unless(/^404/, connection.send(path, { signal }));
+  const response = await ignoreError(/^404/, connection.send(path, { signal }));
   if (!response) return undefined;
   const found = await response.json();
   const { messages_waiting: waiting, messages_running: running, failing_since: since } = found;
@@ -122,7 +122,7 @@ export async function* failedEvents<T>(
     // Several subscriptions can have the same stream for this.
     if (letter.subscription !== id) continue;
     const { stream, incarnation, offset, end_offset: before, attempts, error } = letter;
-    const page = await unless(
+    const page = await ignoreError(
       GONE,
       new Stream<T>(connection, stream).last(1, { before, incarnation, signal }),
     );

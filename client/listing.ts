@@ -8,7 +8,7 @@
 import type { DeleteStreamsOptions, Deletion, ListedStream, ListOptions } from "./bucket.ts";
 import { type Connection, toOffset } from "./connection.ts";
 import { toBytes } from "./content.ts";
-import { altered, UrsulaError } from "./errors.ts";
+import { alteredResponseError, UrsulaError } from "./errors.ts";
 import { inParallel } from "./parallel.ts";
 import { pathsOf } from "./path.ts";
 
@@ -50,7 +50,7 @@ export async function* pagesOf(
     for (const item of page.streams ?? page.buckets ?? []) {
       const name = "stream_id" in item ? item.stream_id : item.bucket_id;
       const isAfter = sortable(name) > sortable(cursor ?? "");
-      if (!isAfter || !name.startsWith(prefix ?? "")) throw altered();
+      if (!isAfter || !name.startsWith(prefix ?? "")) throw alteredResponseError();
     }
     yield page;
     cursor = page.next_cursor;

@@ -5,7 +5,7 @@
  * @module
  */
 
-import { toOffset, unless } from "./connection.ts";
+import { ignoreError, toOffset } from "./connection.ts";
 import { fromBytes, isJson, type JsonMode } from "./content.ts";
 import { splitJson } from "./json_array.ts";
 import { type Part, readMultipart } from "./multipart.ts";
@@ -43,7 +43,7 @@ export async function locate(
   if (stored && !isSimple) {
     const query = { last: Number.MAX_SAFE_INTEGER, until: to, max_bytes: stored };
     const headers = { accept: "multipart/mixed" };
-    const found = await unless(GONE, get(path, query, { headers }));
+    const found = await ignoreError(GONE, get(path, query, { headers }));
     for await (const part of found ? readMultipart(found) : []) parts.push(part);
   }
   // The oldest ones may be missing now.

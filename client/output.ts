@@ -4,7 +4,7 @@
  * @module
  */
 
-import { type Connection, unless } from "./connection.ts";
+import { type Connection, ignoreError } from "./connection.ts";
 import { arrayOf, CONTENT_TYPE, isJson, isSource, joinBytes, toBytes, toJson } from "./content.ts";
 import { UrsulaError } from "./errors.ts";
 import { pathsOf } from "./path.ts";
@@ -42,7 +42,7 @@ export async function targetOf(
   const stream = typeof found === "string" ? new Stream(connection, found) : found;
   const path = pathsOf(stream.name).flat;
   const head = () => connection.send(path, { method: "HEAD", query: { input: answers }, signal });
-  let response = await unless(/^404/, head());
+  let response = await ignoreError(/^404/, head());
   if (!response) {
     await stream.create({ signal });
     response = await head();

@@ -4,8 +4,8 @@
  * @module
  */
 
-import { abortable, within } from "./abort.ts";
-import { type Connection, toOffset, unless } from "./connection.ts";
+import { abortable, raceWithTimeout } from "./abort.ts";
+import { type Connection, ignoreError, toOffset } from "./connection.ts";
 import {
   arrayOf,
   type Body,
@@ -150,7 +150,7 @@ export function createProducer(
     const query = { offset: stored, incarnation: storedIn };
     const request = send(flat, { method: "HEAD", query, signal });
     // A token that can only append isn't allowed to read this. Or there is another stream.
-    const response = await unless(/^4(03|12)/, request);
+    const response = await ignoreError(/^4(03|12)/, request);
     isStored = true;
     const offset = response?.headers.get("stream-truncated-offset");
     if (!offset) return;
@@ -250,7 +250,7 @@ export function createProducer(
   async function watch(signal: AbortSignal): Promise<void> {
     let headers: Headers;
     do {
-      await within(WATCH_PAUSE_MS, [], signal);
+      await raceWithTimeout(WATCH_PAUSE_MS, [], signal);
       ({ headers } = await send(flat, {
         // With this offset, the request doesn't return new messages.
         query: { offset: Number.MAX_SAFE_INTEGER, live: "long-poll" },

@@ -65,7 +65,7 @@ Deno.test("append() fails once after a recovery that has lost earlier appends", 
   for (const failure of [refusal(409, "producer_gap"), refusal(503, "outcome_unknown")]) {
     const asked: (string | null)[] = [];
     const stored: string[] = [];
-    let answers: Response[] = [];
+    let responses: Response[] = [];
     const ursula = new Ursula("http://one", {
       retryMs: 0,
       async fetch(input, init) {
@@ -77,7 +77,7 @@ Deno.test("append() fails once after a recovery that has lost earlier appends", 
           asked.push(offset);
           return new Response(null, { headers: { ...headers, "stream-truncated-offset": "40" } });
         }
-        const answer = answers.shift();
+        const answer = responses.shift();
         if (answer !== undefined) return answer;
         stored.push(await request.text());
         return new Response(null, { headers });
@@ -85,7 +85,7 @@ Deno.test("append() fails once after a recovery that has lost earlier appends", 
     });
     const stream = ursula.stream("a/b");
     await stream.append("lost");
-    answers = [failure];
+    responses = [failure];
     const isLoss = { code: "stream_truncated", offset: "40", maybeApplied: false };
     if (failure.status === 503) await assert.rejects(stream.append("x"), { maybeApplied: true });
     await assert.rejects(stream.append("later"), isLoss);
@@ -104,10 +104,10 @@ Deno.test("changing a message after append() has no effect", async () => {
 });
 
 Deno.test("an aborted append doesn't affect others in the same request", async () => {
-  const answers = [Promise.withResolvers<Response>(), Promise.withResolvers<Response>()];
+  const responses = [Promise.withResolvers<Response>(), Promise.withResolvers<Response>()];
   let count = 0;
   const { stream, bodies, requests } = streamOf("application/json", () => {
-    const answer = answers[count++] as typeof answers[0];
+    const answer = responses[count++] as typeof responses[0];
     return answer.promise;
   });
   const [early, late] = [new AbortController(), new AbortController()];
@@ -118,12 +118,12 @@ Deno.test("an aborted append doesn't affect others in the same request", async (
   const other = stream.append(4);
   early.abort();
   await assert.rejects(before, { name: "AbortError" });
-  answers[0]?.resolve(stored());
+  responses[0]?.resolve(stored());
   await first;
   while (count < 2) await new Promise((resolve) => setTimeout(resolve));
   late.abort();
   await assert.rejects(during, { name: "AbortError" });
-  answers[1]?.resolve(stored());
+  responses[1]?.resolve(stored());
   await other;
   assert.deepEqual(bodies, ["1", "[3,4]"]);
   assert.equal(requests[1]?.signal.aborted, false);

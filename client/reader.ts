@@ -5,8 +5,8 @@
  * @module
  */
 
-import { abortable, within } from "./abort.ts";
-import { altered, truncated, UrsulaError } from "./errors.ts";
+import { abortable, raceWithTimeout } from "./abort.ts";
+import { alteredResponseError, truncated, UrsulaError } from "./errors.ts";
 import type { Batch, Session } from "./session.ts";
 
 /** Where to start and end. */
@@ -97,7 +97,7 @@ export function createReader<T, S>(
           const isNews = messages.length > 0 || snapshot || truncatedOffset ||
             upToDate && !wasUpToDate;
           if (isGone && parseInt(batch.offset) <= parseInt(offset) && batch.offset > "0") {
-            throw altered();
+            throw alteredResponseError();
           }
           isGone = false;
           ({ offset } = batch);
@@ -109,7 +109,7 @@ export function createReader<T, S>(
           if ((reason as UrsulaError).code === "offset_trimmed") isGone = true;
           // The connection broke during the response.
           else if (reason instanceof TypeError) {
-            await within(Math.random() * RECONNECT_MS, [], signal);
+            await raceWithTimeout(Math.random() * RECONNECT_MS, [], signal);
           } else throw reason;
         }
       }

@@ -12,14 +12,14 @@ function recoveredStream() {
         "stream-up-to-date": "true",
         "stream-incarnation": "a",
       });
-      const answer = (next: string, body: string | null) => {
+      const respond = (next: string, body: string | null) => {
         headers.set("stream-next-offset", next);
         return Promise.resolve(new Response(body, { status: body === null ? 204 : 200, headers }));
       };
-      if (offset === "-1") return answer("100", "[1,2]");
-      if (offset !== "100") return answer("300", "[3]");
+      if (offset === "-1") return respond("100", "[1,2]");
+      if (offset !== "100") return respond("300", "[3]");
       headers.set("stream-truncated-offset", "40");
-      return answer("200", null);
+      return respond("200", null);
     },
   });
   return ursula.stream<number>("a/b");

@@ -4,9 +4,9 @@
  * @module
  */
 
-import { onAbort, within } from "./abort.ts";
+import { onAbort, raceWithTimeout } from "./abort.ts";
 import type { ServerRequest } from "./connection.ts";
-import { altered, UrsulaError } from "./errors.ts";
+import { alteredResponseError, UrsulaError } from "./errors.ts";
 
 /** Timers stop while a machine sleeps. Short timers show how long it was awake. */
 export const TICK_MS = 5_000;
@@ -18,7 +18,7 @@ const SILENT_TICKS_MAX = 2;
 export const BODY_MS_MAX = 10_000;
 const BROKEN = "the response broke off";
 /** URLs whose responses always have the end of the stream. */
-const OF_STREAM = /\/v1\/stream\/(?!__ds\/)|\/(bootstrap|state)(\?|$)/;
+const STREAM_URL = /\/v1\/stream\/(?!__ds\/)|\/(bootstrap|state)(\?|$)/;
 /** Errors if there was no connection. Browsers don't have such messages. */
 const NOT_SENT =
   /\(Connect\)|^connect |ECONNREFUSED|ENOTFOUND|EAI_AGAIN|Connect Timeout|^Unable to connect/;
@@ -61,32 +61,32 @@ export async function resultOf(
   const url = response?.url || attempt.url;
   // The user's function has failed, but not because of the network.
   if (reason && !isSent && !(reason instanceof TypeError)) throw reason;
-  let answer = response;
+  let received = response;
   // Chromium accepts a response that ends within its headers.
-  const isCut = answer?.ok && !!headers?.["producer-id"] && !offsetOf(answer);
-  if (answer?.ok && !isCut && isFromServer(answer, method, url)) {
+  const isCut = received?.ok && !!headers?.["producer-id"] && !offsetOf(received);
+  if (received?.ok && !isCut && isFromServer(received, method, url)) {
     try {
       // An abort just after the arrival has no event any more.
       signal?.throwIfAborted();
-      if (isSlow || streams) answer = watched(answer, control, signal);
-      if (streams || !answer.body) return answer;
-      const whole = answer.arrayBuffer();
-      const bytes = isSlow ? await whole : await within(BODY_MS_MAX, [whole], signal);
+      if (isSlow || streams) received = withSilenceTimeout(received, control, signal);
+      if (streams || !received.body) return received;
+      const whole = received.arrayBuffer();
+      const bytes = isSlow ? await whole : await raceWithTimeout(BODY_MS_MAX, [whole], signal);
       if (!bytes) throw new TypeError(BROKEN);
       // Some responses can't have a body, not even an empty one.
-      return new Response(bytes.byteLength ? bytes : null, answer);
+      return new Response(bytes.byteLength ? bytes : null, received);
     } catch (error) {
       control.abort();
       signal?.throwIfAborted();
-      answer = undefined;
+      received = undefined;
       reason = error;
     }
   }
-  const status = answer?.status ?? 0;
+  const status = received?.status ?? 0;
   let error;
   // Without a response, the attempt continues.
-  if (answer) {
-    const text = await within(BODY_MS_MAX, [answer.text().catch(() => {})], signal)
+  if (received) {
+    const text = await raceWithTimeout(BODY_MS_MAX, [received.text().catch(() => {})], signal)
       .finally(() => control.abort());
     // An empty error may have ended within its headers, unless it comes twice.
     const isEmpty = text === "" && status >= 400 && status !== lastStatus && method !== "HEAD";
@@ -98,8 +98,8 @@ export async function resultOf(
     }
   }
   // The login page of a network has no offset either, but another type.
-  if (answer?.ok && !offsetOf(answer) && !/html|^$/.test(typeOf(answer))) {
-    throw altered("Stream-Next-Offset", !READS.test(method));
+  if (received?.ok && !offsetOf(received) && !/html|^$/.test(typeOf(received))) {
+    throw alteredResponseError("Stream-Next-Offset", !READS.test(method));
   }
   const isOurs = typeof error?.code === "string";
   const why = status
@@ -113,7 +113,7 @@ export async function resultOf(
     isOurs ? error.message : `${method} ${url}: ${why}`,
     {
       status,
-      offset: answer && offsetOf(answer) || undefined,
+      offset: received && offsetOf(received) || undefined,
       maybeApplied: isUnknown && !READS.test(method),
       cause: reason,
     },
@@ -121,7 +121,7 @@ export async function resultOf(
 }
 
 /** Returns the same response, but reading it fails after an abort, or without data for a while. */
-function watched(
+function withSilenceTimeout(
   response: Response,
   control: AbortController,
   signal: AbortSignal | undefined,
@@ -177,7 +177,7 @@ function isFromServer(response: Response, method: string, url: string): boolean 
   // After some redirects, fetch() sends a GET instead of a POST.
   if (redirected && method === "POST" && headers.has("etag")) return false;
   return headers.has("stream-next-offset") || (status === 204 && method !== "GET") ||
-    (!OF_STREAM.test(url) && !/html/.test(typeOf(response)));
+    (!STREAM_URL.test(url) && !/html/.test(typeOf(response)));
 }
 
 /** Returns a message such as `connect ECONNREFUSED 127.0.0.1:4437` in any runtime. */

@@ -6,7 +6,7 @@
 
 import type { Connection, RequestFields, ServerRequest } from "./connection.ts";
 import { fromBytes, isJson, type JsonMode } from "./content.ts";
-import { altered, UrsulaError } from "./errors.ts";
+import { alteredResponseError, UrsulaError } from "./errors.ts";
 import { readMultipart } from "./multipart.ts";
 import { offsetOf, typeOf } from "./response.ts";
 import { followerOf } from "./shared.ts";
@@ -119,7 +119,7 @@ export function startSession(
       const body = await bytesOf(response);
       // Differs after a search for a time, or if the oldest messages were deleted.
       const start = headers.get("stream-first-offset") ?? offset;
-      if (session.since && start === "-1") throw altered("Stream-First-Offset");
+      if (session.since && start === "-1") throw alteredResponseError("Stream-First-Offset");
       session.since = undefined;
       const lastCursor = cursor;
       cursor = headers.get("stream-cursor") ?? undefined;
@@ -130,11 +130,13 @@ export function startSession(
       const from = parseInt(offset === "now" ? next : offset);
       const bytes = body.length - (isJson(contentType) ? EMPTY_BYTES_MAX : 0);
       // There are messages from before the offset.
-      if (from > 0 && bytes > parseInt(next) - from) throw altered();
+      if (from > 0 && bytes > parseInt(next) - from) throw alteredResponseError();
       const isIdle = next === offset && cursor === lastCursor && Date.now() - startMs < IDLE_MS;
       idle = isIdle && !closed ? idle + 1 : 0;
       if (idle === IDLE_MAX) {
-        throw altered(upToDate ? "Stream-Cursor or Stream-Closed" : "Stream-Up-To-Date");
+        throw alteredResponseError(
+          upToDate ? "Stream-Cursor or Stream-Closed" : "Stream-Up-To-Date",
+        );
       }
       const found = mode || session.times
         ? await (await import("./locate.ts")).locate(

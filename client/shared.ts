@@ -5,7 +5,7 @@
  * @module
  */
 
-import { within } from "./abort.ts";
+import { raceWithTimeout } from "./abort.ts";
 import type { Connection, RequestFields } from "./connection.ts";
 import { BYTES_TYPE, JSON_TYPE } from "./content.ts";
 import { bytesOf, eventsOf, type LiveEvent } from "./events.ts";
@@ -124,7 +124,7 @@ function createFollowers(
     const next: Shared = { places, hasEvents: false };
     let response: Response | undefined;
     try {
-      await within(GATHER_MS, [], signal);
+      await raceWithTimeout(GATHER_MS, [], signal);
       isStale = false;
       const ids = new Map<string, string>();
       for (const { name, offset, incarnation, isShared } of loops) {
@@ -154,7 +154,7 @@ function createFollowers(
     if (response) {
       // A connection may be dead after a sleep. Otherwise, it breaks, or the response is old.
       const reading = read(response, next).catch(() => true);
-      while (!await within(LONG_MS, [reading], undefined, renew));
+      while (!await raceWithTimeout(LONG_MS, [reading], undefined, renew));
       if (present !== next || signal.aborted) return;
       if (next.hasEvents) return renew();
     }

@@ -4,8 +4,8 @@
  * @module
  */
 
-import { abortable, within } from "./abort.ts";
-import { type Connection, unless } from "./connection.ts";
+import { abortable, raceWithTimeout } from "./abort.ts";
+import { type Connection, ignoreError } from "./connection.ts";
 import { BYTES_TYPE, CONTENT_TYPE, isJson, JSON_TYPE, toJson } from "./content.ts";
 import { typeOf } from "./response.ts";
 import { followerOf } from "./shared.ts";
@@ -28,7 +28,7 @@ const FIRST_MS = 500;
 /** Who says nothing for this long has gone. */
 const GONE_MS = 12_000;
 /** How often changes are sent. */
-const LOOK_MS = 250;
+const TICK_MS = 250;
 /** New ones hear at once from so many. With more, everybody's next heartbeat is enough. */
 const GREETINGS_MAX = 20;
 
@@ -63,7 +63,7 @@ export function signalsOf<T>(
         signal,
         retryMs: LATE_MS,
       });
-      await unless(LOST, request);
+      await ignoreError(LOST, request);
     },
     open: (options) => listen<T>(connection, `${name}//${channel}`, flat, options),
     presence: (own, options) => presence(signals as Signals<Heartbeat<typeof own>>, own, options),
@@ -91,7 +91,7 @@ async function* listen<T>(
       }
       // This finds out what is wrong.
       await connection.send(flat, { query: { offset: "now" }, signal });
-      await within(PAUSE_MS, [], signal);
+      await raceWithTimeout(PAUSE_MS, [], signal);
     }
   } finally {
     follower.leave();
@@ -118,27 +118,27 @@ async function* presence<T>(
   const stop = new AbortController();
   let isNews = true;
   let wake = () => {};
-  let sentMs = 0, lookedMs = Date.now();
+  let sentMs = 0, tickedMs = Date.now();
   let isNew = true;
   let sent: string | undefined;
   let failure: unknown;
 
-  const tell = () => {
+  const notify = () => {
     isNews = true;
     wake();
   };
   const fail = (reason: unknown) => {
     failure ??= reason;
-    tell();
+    notify();
   };
 
-  function look(): void {
+  function tick(): void {
     const nowMs = Date.now();
     // Browsers wake hidden pages once per minute. Others would see them come and go.
-    const hasSlept = nowMs - lookedMs > GONE_MS;
-    lookedMs = nowMs;
+    const hasSlept = nowMs - tickedMs > GONE_MS;
+    tickedMs = nowMs;
     for (const [other, { seenMs }] of others) {
-      if (nowMs - seenMs > GONE_MS && others.delete(other)) tell();
+      if (nowMs - seenMs > GONE_MS && others.delete(other)) notify();
     }
     const json = JSON.stringify(own);
     const everyMs = isNew ? FIRST_MS : HEARTBEAT_MS;
@@ -158,17 +158,17 @@ async function* presence<T>(
       const json = JSON.stringify(state);
       if (json === undefined) others.delete(other);
       else others.set(other, { json, seenMs: Date.now() });
-      if (known?.json !== json) tell();
+      if (known?.json !== json) notify();
       if (isOtherNew && others.size <= GREETINGS_MAX) sent = undefined;
     }
   }
 
   const leave = () => void send({ id }).catch(() => {});
-  const timer = setInterval(look, LOOK_MS);
+  const timer = setInterval(tick, TICK_MS);
   globalThis.addEventListener?.("pagehide", leave);
   hear().catch(fail);
   try {
-    look();
+    tick();
     for (;;) {
       if (!isNews) {
         await abortable(signal, () =>

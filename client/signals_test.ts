@@ -19,7 +19,7 @@ class Hub {
 
   /** A client of its own, such as a page. */
   signals<T>(channel = "people") {
-    const send = (path: string, request: ServerRequest = {}) => this.#answer(path, request);
+    const send = (path: string, request: ServerRequest = {}) => this.#respond(path, request);
     // The only parts that are used.
     const connection = { urls: ["http://one"], options: { fetch }, send } as unknown as Connection;
     return signalsOf<T>(connection, NAME, "/v1/stream/chats/1", "/chats/1", channel);
@@ -30,7 +30,7 @@ class Hub {
     for (const response of this.#responses) response.enqueue(bytes);
   }
 
-  #answer(path: string, { body, signal }: ServerRequest): Promise<Response> {
+  #respond(path: string, { body, signal }: ServerRequest): Promise<Response> {
     if (this.failure) return Promise.reject(this.failure);
     if (path.startsWith("/v1/stream/")) {
       return this.exists

@@ -85,8 +85,8 @@ function page(messages: number[], offset: string): Response {
 
 Deno.test("a reader sends a new request as soon as the page or the network is available again", async () => {
   using time = new VirtualTime();
-  const answers = [page([1], "1"), "silence" as const, "silence" as const, page([2], "2")];
-  const { ursula, requests } = clientOf(answers, { urls: ONE });
+  const responses = [page([1], "1"), "silence" as const, "silence" as const, page([2], "2")];
+  const { ursula, requests } = clientOf(responses, { urls: ONE });
   const messages = ursula.stream<number>("a/b").open()[Symbol.asyncIterator]();
   await time.until(messages.next());
   const next = messages.next();
@@ -119,13 +119,13 @@ Deno.test("a reader that was connected tries again until it is aborted", async (
   });
   const refused = Array.from({ length: 50 }, () => new TypeError("refused"));
   const late = failure(503, "overloaded", { "retry-after": "86400" });
-  const answers = [
+  const responses = [
     Response.json([1], { headers: headersAt("2") }),
     ...refused,
     late,
     Response.json([2], { headers: headersAt("4") }),
   ];
-  const { ursula } = clientOf(answers);
+  const { ursula } = clientOf(responses);
   const messages = ursula.stream<number>("a/b").open()[Symbol.asyncIterator]();
   await time.until(messages.next());
   const startMs = time.nowMs;

@@ -1,17 +1,17 @@
 import { abortable } from "./abort.ts";
-import { type Connection, unless } from "./connection.ts";
+import { type Connection, ignoreError } from "./connection.ts";
 import {
   type Bytes,
   BYTES_TYPE,
   CONTENT_TYPE,
+  copyIfMutable,
   fromBytes,
   JSON_TYPE,
-  keep,
   type Source,
   type StartSource,
   toJson,
 } from "./content.ts";
-import { altered, type Appended } from "./errors.ts";
+import { alteredResponseError, type Appended } from "./errors.ts";
 import { type Fold, foldOf } from "./fold.ts";
 import { readMultipart } from "./multipart.ts";
 import { pathsOf } from "./path.ts";
@@ -229,7 +229,7 @@ export class Stream<T = unknown, S = unknown> {
       if (!/^4(?!04)/.test(error.status)) throw error;
       return this.#connection.send(this.#flat, { query: { offset: "now" }, signal });
     });
-    const response = await unless(/^404/, request);
+    const response = await ignoreError(/^404/, request);
     if (!response) return undefined;
     const header = (name: string) => response.headers.get(name) ?? undefined;
     const expiresAt = header("stream-expires-at");
@@ -268,8 +268,10 @@ export class Stream<T = unknown, S = unknown> {
     const { headers } = response;
     const start = headers.get("stream-first-offset");
     const offset = offsetOf(response);
-    if (!start) throw altered("Stream-First-Offset");
-    if (offset > (before ?? offset) || !/^multipart/.test(typeOf(response))) throw altered();
+    if (!start) throw alteredResponseError("Stream-First-Offset");
+    if (offset > (before ?? offset) || !/^multipart/.test(typeOf(response))) {
+      throw alteredResponseError();
+    }
     const messages: unknown[] = [];
     const offsets: string[] = [];
     const times: (Date | undefined)[] = [];
@@ -315,7 +317,7 @@ export class Stream<T = unknown, S = unknown> {
    */
   append(message: Message<T> | Source<Chunk<T>>, options?: AppendOptions): Promise<Appended>;
   async append(message: unknown, { ifMatch, seq, signal }: AppendOptions = {}): Promise<Appended> {
-    return { offset: await this.#send({ message: keep(message), ifMatch, seq, signal }) };
+    return { offset: await this.#send({ message: copyIfMutable(message), ifMatch, seq, signal }) };
   }
 
   /**
@@ -329,7 +331,7 @@ export class Stream<T = unknown, S = unknown> {
     messages: readonly Message<T>[],
     { signal }: RequestOptions = {},
   ): Promise<Appended[]> {
-    const kept = messages.map(keep);
+    const kept = messages.map(copyIfMutable);
     const contentType = await abortable(signal, () => this.#type());
     const path = `${this.#bucketed}/append-batch`;
     const { sendBatch } = await import("./batch.ts");
@@ -386,7 +388,7 @@ export class Stream<T = unknown, S = unknown> {
       signal,
     });
     // In this case, another snapshot was faster.
-    return !!await unless(/snapshot_conflict|offset_trimmed/, request);
+    return !!await ignoreError(/snapshot_conflict|offset_trimmed/, request);
   }
 
   /**

@@ -105,18 +105,18 @@ export interface Subscription {
 /** Creates a {@linkcode Subscription} without sending a request. */
 export function subscriptionOf(connection: Connection, id: string): Subscription {
   const path = `/v1/stream/__ds/subscriptions/${encodeURIComponent(id)}`;
-  const look = () => import("./given_up.ts");
+  const load = () => import("./given_up.ts");
   const change = () => import("./subscription_settings.ts");
 
   return {
     create: async (options) => (await change()).createAt(connection, path, options),
     update: async (options) => (await change()).updateAt(connection, path, options),
     delete: (options) => connection.remove(path, options),
-    info: async (options = {}) => (await look()).infoOf(connection, path, options),
+    info: async (options = {}) => (await load()).infoOf(connection, path, options),
     async *failed<T>(options: FailedOptions = {}) {
-      yield* (await look()).failedEvents<T>(connection, path, options);
+      yield* (await load()).failedEvents<T>(connection, path, options);
     },
-    retry: async (options = {}) => (await look()).retryEvents(connection, path, options),
+    retry: async (options = {}) => (await load()).retryEvents(connection, path, options),
     async claim(options = {}) {
       const { claimNext } = await import("./worker.ts");
       const claim = await claimNext(connection, path, options);

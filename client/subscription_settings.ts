@@ -4,7 +4,7 @@
  * @module
  */
 
-import { type Connection, unless } from "./connection.ts";
+import { type Connection, ignoreError } from "./connection.ts";
 import { toJson } from "./content.ts";
 import { Stream } from "./stream.ts";
 import type { SubscribeOptions, UpdateOptions } from "./subscription.ts";
@@ -34,7 +34,7 @@ export async function createAt(
   const { webhook, wakeStream, deadLetterStream, signal } = options;
   for (const name of [wakeStream, deadLetterStream]) {
     // It may exist with other settings.
-    if (name) await unless(/stream_exists/, new Stream(connection, name).create({ signal }));
+    if (name) await ignoreError(/stream_exists/, new Stream(connection, name).create({ signal }));
   }
   const put = (concurrency?: number) =>
     connection.put(path, {
@@ -51,7 +51,7 @@ export async function createAt(
   if (options.concurrency) return put(options.concurrency);
   const first = put(webhook ? WEBHOOKS_MAX : WORKERS_MAX);
   // An older client may have created it, or the cluster still has an older server.
-  return await unless(/ALREADY_EXISTS|upgrade_unfinished/, first) ?? put();
+  return await ignoreError(/ALREADY_EXISTS|upgrade_unfinished/, first) ?? put();
 }
 
 /** See `Subscription.update()`. */

@@ -30,7 +30,7 @@ interface Wish {
 }
 
 /** The next response for a loop, or none if it has to send a request itself. */
-interface Answer {
+interface SharedResponse {
   /** Where it begins. */
   readonly from: string;
   readonly body?: ArrayBuffer | undefined;
@@ -49,7 +49,7 @@ interface News {
 /** A loop of any tab, for the one that leads. */
 interface Served {
   readonly follower: Follower;
-  readonly answers: BroadcastChannel;
+  readonly responses: BroadcastChannel;
   /** Where the response begins that it waits for. */
   from?: string | undefined;
   /** Where its last one ended. */
@@ -165,7 +165,7 @@ function share(key: string, create: CreateFollower): CreateFollower {
   /** What the loops of this tab wait for. */
   const wishes = new Map<string, Wish>();
   /** Pass responses to the loops of this tab. */
-  const loops = new Map<string, (answer: Answer) => void>();
+  const loops = new Map<string, (shared: SharedResponse) => void>();
   /** The loops of all tabs, if this one leads. */
   const served = new Map<string, Served>();
   /** The request for the lock that this tab has. */
@@ -174,13 +174,13 @@ function share(key: string, create: CreateFollower): CreateFollower {
   let isLeaderHidden = false;
   let timer: ReturnType<typeof setInterval> | undefined;
 
-  const tell = (news: News) => tabs?.postMessage(news);
+  const broadcast = (news: News) => tabs?.postMessage(news);
   const isHidden = () => tab.document?.hidden ?? false;
 
   function hear({ wishes: theirs, left, leader }: News): void {
     if (left) drop(left);
     if (theirs && lock && !isFrozen) {
-      tell({ leader: isHidden() ? "hidden" : "visible" });
+      broadcast({ leader: isHidden() ? "hidden" : "visible" });
       theirs.forEach(serve);
     }
     if (!leader) return;
@@ -191,7 +191,7 @@ function share(key: string, create: CreateFollower): CreateFollower {
 
   function ask(wanted: readonly Wish[]): void {
     if (lock) wanted.forEach(serve);
-    else if (wanted.length) tell({ wishes: wanted });
+    else if (wanted.length) broadcast({ wishes: wanted });
   }
 
   function tick(): void {
@@ -209,7 +209,7 @@ function share(key: string, create: CreateFollower): CreateFollower {
     const begin = () => {
       hadLock = true;
       lock = own;
-      tell({ leader: "new" });
+      broadcast({ leader: "new" });
       ask([...wishes.values()]);
     };
     silentTicks = 0;
@@ -246,7 +246,7 @@ function share(key: string, create: CreateFollower): CreateFollower {
       loop = undefined;
     }
     if (!loop) {
-      loop = { follower: create(name), answers: new BroadcastChannel(id), seenMs: nowMs };
+      loop = { follower: create(name), responses: new BroadcastChannel(id), seenMs: nowMs };
       served.set(id, loop);
     }
     loop.from = offset;
@@ -255,10 +255,14 @@ function share(key: string, create: CreateFollower): CreateFollower {
     if (served.get(id) !== loop) return;
     loop.from = undefined;
     loop.end = response?.headers.get("stream-next-offset") ?? undefined;
-    const answer: Answer = { from: offset, body, headers: response && [...response.headers] };
+    const shared: SharedResponse = {
+      from: offset,
+      body,
+      headers: response && [...response.headers],
+    };
     const pass = loops.get(id);
-    if (pass) pass(answer);
-    else loop.answers.postMessage(answer);
+    if (pass) pass(shared);
+    else loop.responses.postMessage(shared);
   }
 
   function start(): void {
@@ -282,23 +286,23 @@ function share(key: string, create: CreateFollower): CreateFollower {
     const loop = served.get(id);
     served.delete(id);
     loop?.follower.leave();
-    loop?.answers.close();
+    loop?.responses.close();
   }
 
   return (name) => {
     const id = crypto.randomUUID();
-    const answers = new BroadcastChannel(id);
+    const responses = new BroadcastChannel(id);
     return {
       next: (offset, incarnation) =>
         new Promise((resolve) => {
-          const pass = ({ from, body, headers }: Answer) => {
+          const pass = ({ from, body, headers }: SharedResponse) => {
             // Two tabs may have answered.
             if (from !== wishes.get(id)?.offset) return;
             wishes.delete(id);
             resolve(body && new Response(body, { headers: headers ?? [] }));
           };
           loops.set(id, pass);
-          answers.onmessage = ({ data }) => pass(data);
+          responses.onmessage = ({ data }) => pass(data);
           const wish = { id, name, offset, incarnation };
           wishes.set(id, wish);
           if (timer === undefined) start();
@@ -307,9 +311,9 @@ function share(key: string, create: CreateFollower): CreateFollower {
       leave() {
         wishes.delete(id);
         loops.delete(id);
-        answers.close();
+        responses.close();
         drop(id);
-        tell({ left: id });
+        broadcast({ left: id });
         if (!loops.size && timer !== undefined) stop();
       },
     };

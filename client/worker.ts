@@ -5,9 +5,9 @@
  * @module
  */
 
-import { abortable, onAbort, within } from "./abort.ts";
+import { abortable, onAbort, raceWithTimeout } from "./abort.ts";
 import { Answers } from "./answer.ts";
-import { type Connection, PASSING, unless } from "./connection.ts";
+import { type Connection, ignoreError, TRANSIENT_ERRORS } from "./connection.ts";
 import { toJson } from "./content.ts";
 import { UrsulaError } from "./errors.ts";
 import { messagesOf, store, type Target, targetOf } from "./output.ts";
@@ -71,7 +71,7 @@ interface WorkerContext {
   /** Aborted when running handlers must end. By default, the program's signal also tells them. */
   readonly over?: AbortSignal | undefined;
   /** Gets the next events together with the last acknowledgement. Called before that is sent. */
-  readonly takesNext?: () => void;
+  readonly requestNext?: () => void;
   /** Called if the server takes a third of the lease to answer. */
   readonly onSlow?: (claim: Claim) => void;
 }
@@ -83,7 +83,7 @@ export async function processClaim<T, S>(
   claim: Claim,
   handler: Handler<T, S>,
   { signal, concurrency = 1, output, timeoutMs }: ProcessOptions = {},
-  { over, takesNext, onSlow = () => {} }: WorkerContext = {},
+  { over, requestNext, onSlow = () => {} }: WorkerContext = {},
 ): Promise<Outcome> {
   const offsets = new Map<string, string>();
   let failure: Outcome["failure"];
@@ -120,7 +120,7 @@ export async function processClaim<T, S>(
   /** Whether an error only concerns the event, and not the server or this program. */
   function isFault(reason: unknown, isOfHandler = false): boolean {
     const code = codeOf(reason);
-    return isApart && !stop.signal.aborted && !PASSING.test(code) &&
+    return isApart && !stop.signal.aborted && !TRANSIENT_ERRORS.test(code) &&
       // With an invalid token or a broken proxy, this program can't get the next events, either.
       (isOfHandler || !/^40[13]|unexpected|unfinished/.test(code));
   }
@@ -165,7 +165,7 @@ export async function processClaim<T, S>(
           continue;
         }
       }
-      const batch = await unless(DELETED, next());
+      const batch = await ignoreError(DELETED, next());
       if (!batch) return;
       incarnation ??= batch.incarnation;
       const { messages, snapshot, offset } = batch;
@@ -198,7 +198,10 @@ export async function processClaim<T, S>(
           if (failure) return;
           if (target) {
             const position = `${offset}~${incarnation}`;
-            target = await unless(OUTRUN, store(connection, target, inputPath, position, answer));
+            target = await ignoreError(
+              OUTRUN,
+              store(connection, target, inputPath, position, answer),
+            );
             if (!target) continue;
           }
         }
@@ -235,8 +238,8 @@ export async function processClaim<T, S>(
   let refusal: Outcome["refusal"];
   // After other errors, the events wait until the lease ends or the webhook is sent again.
   const end = { done: isWell || isApart, failed };
-  const mayHaveNext = !!takesNext && isApart && isWell && !signal?.aborted || undefined;
-  if (mayHaveNext) takesNext?.();
+  const mayHaveNext = !!requestNext && isApart && isWell && !signal?.aborted || undefined;
+  if (mayHaveNext) requestNext?.();
   let again: AbortController | undefined;
   const cancel = after(mayHaveNext ? ACK_MS_MAX : Infinity, () => {
     const { signal } = again = new AbortController();
@@ -292,7 +295,7 @@ export async function claimNext(
 ): Promise<Claim | undefined> {
   const sentMs = Date.now();
   const request = { method: "POST", body: toJson({ worker }), signal, silenceMs: CLAIM_MS_MAX };
-  const response = await unless(IDLE, connection.send(`${path}/claim`, request));
+  const response = await ignoreError(IDLE, connection.send(`${path}/claim`, request));
   return response && { ...await response.json(), sentMs };
 }
 
@@ -331,20 +334,22 @@ export async function workOn<T, S>(
   async function persist(action: () => Promise<void>): Promise<void> {
     for (let pauseMs = 0;; pauseMs = Math.random() * PAUSE_MS_MAX) {
       try {
-        await within(pauseMs, [], signal);
+        await raceWithTimeout(pauseMs, [], signal);
         return await action();
       } catch (reason) {
         const { status, code } = Object(reason);
-        if (signal.aborted || !isConnected || !PASSING.test(`${status} ${code}`)) throw reason;
+        if (signal.aborted || !isConnected || !TRANSIENT_ERRORS.test(`${status} ${code}`)) {
+          throw reason;
+        }
       }
     }
   }
 
   /** Tells the program why an event has failed. */
   function report(reason: unknown): void {
-    const told = (async () => await onError(reason))();
+    const reported = (async () => await onError(reason))();
     // Some values can't even be printed.
-    told.catch(console.error).catch(() => {});
+    reported.catch(console.error).catch(() => {});
   }
 
   /** Tells the program, once, why events may be processed again and again. */
@@ -370,7 +375,9 @@ export async function workOn<T, S>(
     try {
       const restMs = restsUntilMs - Date.now();
       // The clock can jump.
-      if (restMs > 0 && restMs <= REST_MS * 2 ** MISSES_MAX) await within(restMs, [], signal);
+      if (restMs > 0 && restMs <= REST_MS * 2 ** MISSES_MAX) {
+        await raceWithTimeout(restMs, [], signal);
+      }
       ask();
       // After the signal is aborted, the answer can still have events, which are then given back.
       const claim = await claimNext(connection, path, { ...options, signal: over.signal });
@@ -399,7 +406,7 @@ export async function workOn<T, S>(
         claim,
         handler,
         { ...options, signal },
-        { over: over.signal, takesNext: ask, onSlow },
+        { over: over.signal, requestNext: ask, onSlow },
       );
       if (isFault) report(failure?.reason);
       const problem = isFault ? refusal : failure;
@@ -439,7 +446,7 @@ export async function workOn<T, S>(
       }
       return true;
     };
-    while (!await unless(FORGOTTEN, listen()));
+    while (!await ignoreError(FORGOTTEN, listen()));
   }).catch((reason) => stop.abort(reason));
   await Promise.all(workers);
   forget();

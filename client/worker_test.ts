@@ -20,8 +20,8 @@ function claim(attempt?: number): Response {
 for (const attempt of [undefined, 1]) {
   const more = attempt === undefined ? "" : ", of a subscription with `concurrency`";
   Deno.test(`an event whose handler has failed is not acknowledged${more}`, async () => {
-    const answers = [claim(attempt), page(1, "2"), page(2, "4"), Response.json({})];
-    const { requests, ursula } = clientOf(answers);
+    const responses = [claim(attempt), page(1, "2"), page(2, "4"), Response.json({})];
+    const { requests, ursula } = clientOf(responses);
     const wake = await ursula.subscription("orders").claim();
     const seen: unknown[] = [];
     const processing = wake?.process(({ messages }) => {
@@ -37,8 +37,8 @@ for (const attempt of [undefined, 1]) {
 }
 
 Deno.test("a second attempt begins once the server knows of it", async () => {
-  const answers = [claim(2), page(1, "4"), Response.json({}), Response.json({})];
-  const { requests, ursula } = clientOf(answers);
+  const responses = [claim(2), page(1, "4"), Response.json({}), Response.json({})];
+  const { requests, ursula } = clientOf(responses);
   const wake = await ursula.subscription("orders").claim();
   await wake?.process(() => assert.equal(requests.length, 3));
   const [begin, end] = await Promise.all(requests.slice(2).map((request) => request.json()));
@@ -46,8 +46,8 @@ Deno.test("a second attempt begins once the server knows of it", async () => {
 });
 
 Deno.test("events are acknowledged once the promise of their handler has settled", async () => {
-  const answers = [claim(), page(1, "2"), page(2, "4"), Response.json({})];
-  const { requests, ursula } = clientOf(answers);
+  const responses = [claim(), page(1, "2"), page(2, "4"), Response.json({})];
+  const { requests, ursula } = clientOf(responses);
   const wake = await ursula.subscription("orders").claim();
   const { promise, resolve } = Promise.withResolvers<void>();
   const reached = Promise.withResolvers<void>();
@@ -92,7 +92,7 @@ function serverOf(
     return { ...lease, streams: [stream], more_streams };
   };
   let isWoken = false;
-  const answer = async (request: Request): Promise<Response> => {
+  const respond = async (request: Request): Promise<Response> => {
     const { pathname } = new URL(request.url);
     const isOver = new Promise((resolve) => request.signal.addEventListener("abort", resolve));
     if (pathname.endsWith("/subscriptions/orders")) {
@@ -119,7 +119,7 @@ function serverOf(
     return isFenced ? failure(409, "FENCED") : Response.json({ next });
   };
   const ursula = new Ursula("http://one", {
-    fetch: (input, init) => answer(new Request(input, init)),
+    fetch: (input, init) => respond(new Request(input, init)),
   });
   return { subscription: ursula.subscription("orders"), acks, renewals };
 }

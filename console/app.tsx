@@ -1,6 +1,6 @@
 import { render } from "preact";
 import { useEffect, useRef } from "preact/hooks";
-import { watchHealth } from "./api/health.ts";
+import { pollHealth } from "./api/health.ts";
 import { isForOperators } from "./api/server.ts";
 import { BucketPage } from "./pages/bucket.tsx";
 import { BucketsPage } from "./pages/buckets.tsx";
@@ -112,7 +112,7 @@ function titleOf(to: Route): string {
   return to.page === "buckets" ? "Ursula" : `${TITLES[to.page]} · Ursula`;
 }
 
-watchHealth();
+pollHealth();
 // Until now, the page shows that it is loading.
 document.body.replaceChildren();
 render(<App />, document.body);

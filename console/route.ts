@@ -12,7 +12,7 @@ export type Route =
     readonly from: FeedStart;
     /** What messages have to contain, or an expression that is true for them. */
     readonly find?: string | undefined;
-    readonly beside?: Beside | undefined;
+    readonly beside?: SidePanel | undefined;
     /** Whether to show the messages as a conversation. */
     readonly isText?: boolean | undefined;
   }
@@ -28,7 +28,7 @@ export type Route =
  * What is shown next to a stream's messages: a message at an offset, the stream's state, or
  * information about the stream. On a phone, this covers the list.
  */
-export type Beside = number | "state" | "details";
+export type SidePanel = number | "state" | "details";
 
 /** Pages that only exist at the address for operators. */
 export type OperatorPage = typeof OPERATOR_PAGES[number];
@@ -70,7 +70,7 @@ export function parseRoute(hash: string): Route {
   return { page: "stream", bucket, stream, from: start, ...view };
 }
 
-function besideOf(query: URLSearchParams): Beside | undefined {
+function besideOf(query: URLSearchParams): SidePanel | undefined {
   const message = query.get("message") ?? "";
   if (/^\d+$/.test(message)) return Number(message);
   return (["state", "details"] as const).find((name) => query.has(name));

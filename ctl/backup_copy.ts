@@ -2,14 +2,14 @@ import { type BackupFile, type BackupManifest, isStoreKey } from "../protocol/mo
 import type { FolderChange, WantedFile } from "./backup_folder.ts";
 import { CallError, type NodeClient } from "./client.ts";
 import type { Cluster } from "./cluster.ts";
-import { Failure, messageOf } from "./failure.ts";
+import { CliError, messageOf } from "./failure.ts";
 import { inParallel } from "../client/parallel.ts";
 import { askInTurn } from "./turns.ts";
 
 const FILES_AT_A_TIME = 8;
 
 /** No node has a file of the backup, or can send it. A newer backup may do without. */
-export class FileMissing extends Failure {}
+export class FileMissing extends CliError {}
 
 /** What was copied so far. */
 export interface Copied {
@@ -48,7 +48,7 @@ export async function copyBackup(
   await inParallel(wanted.values(), FILES_AT_A_TIME, async ({ file, nodes }) => {
     const { key, size } = file;
     if (!isStoreKey(key)) {
-      throw new Failure(`a node returned an invalid file name ${JSON.stringify(key)}`);
+      throw new CliError(`a node returned an invalid file name ${JSON.stringify(key)}`);
     }
     let kept = await folder.find(file);
     if (kept === undefined) {
@@ -74,7 +74,8 @@ async function fromAny<T>(
   ask: (node: NodeClient) => Promise<T>,
 ): Promise<T> {
   // The node may restart, or have the file in a moment.
-  const mayHelp = ({ mayPass, status }: CallError) => mayPass || status === 404 || status >= 500;
+  const mayHelp = ({ isTransient, status }: CallError) =>
+    isTransient || status === 404 || status >= 500;
   try {
     return await askInTurn(nodes, ask, mayHelp);
   } catch (error) {

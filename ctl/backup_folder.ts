@@ -22,7 +22,7 @@ import {
   parseManifest,
 } from "../protocol/mod.ts";
 import { CallError } from "./client.ts";
-import { Failure, messageOf, UsageError } from "./failure.ts";
+import { CliError, messageOf, UsageError } from "./failure.ts";
 import type { LockedFile, Machine } from "./machine.ts";
 
 const UNFINISHED = ".unfinished";
@@ -82,13 +82,13 @@ export class BackupFolder {
     }
   }
 
-  /** @throws {Failure} when another process changes the folder */
+  /** @throws {CliError} when another process changes the folder */
   async change(): Promise<FolderChange> {
     const { files } = this.#machine;
     const unfinished = `${this.path}/${UNFINISHED}`;
     const lock = await writing(unfinished, files.lock(`${unfinished}/${CHECKSUMS}`));
     if (lock === undefined) {
-      throw new Failure(`${this.path}: another ursulactl is using this folder`);
+      throw new CliError(`${this.path}: another ursulactl is using this folder`);
     }
     try {
       for (const name of await files.list(unfinished)) {
@@ -190,12 +190,12 @@ export class FolderChange implements Disposable {
 
   /**
    * Removes a backup, and files that no other one needs.
-   * @throws {Failure} when a manifest can't be read, because it may need them
+   * @throws {CliError} when a manifest can't be read, because it may need them
    */
   async remove(backup: NamedBackup): Promise<void> {
     const [problem] = this.problems;
     if (problem !== undefined) {
-      throw new Failure(`${problem}; delete this file if you can't restore it`);
+      throw new CliError(`${problem}; delete this file if you can't restore it`);
     }
     this.backups = this.backups.filter((one) => one !== backup);
     await this.#removeUnneeded(backupFiles(backup.manifest));
@@ -251,7 +251,7 @@ async function writing<T>(path: string, result: Promise<T>): Promise<T> {
   try {
     return await result;
   } catch (error) {
-    if (error instanceof Failure) throw error;
-    throw new Failure(`cannot write ${path}: ${messageOf(error)}`);
+    if (error instanceof CliError) throw error;
+    throw new CliError(`cannot write ${path}: ${messageOf(error)}`);
   }
 }

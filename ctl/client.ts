@@ -26,14 +26,14 @@ import {
   type WebhookKeyRotated,
   type WebhooksResumed,
 } from "../protocol/mod.ts";
-import { Failure, messageOf } from "./failure.ts";
+import { CliError, messageOf } from "./failure.ts";
 import type { NodeAddress } from "./manifest.ts";
 import { pause } from "./time.ts";
 
 /** Time limit for reading the state of a node. */
-const LOOK_MS_MAX = 5_000;
+const READ_MS_MAX = 5_000;
 /** Time limit for a change. The node has shorter ones for a transfer or a catch-up. */
-const ACT_MS_MAX = 60_000;
+const CHANGE_MS_MAX = 60_000;
 /** Time limit for the next bytes of a file. */
 const BYTES_MS_MAX = 30_000;
 /** Pause before the only retry. */
@@ -55,7 +55,7 @@ export interface Refusal {
 }
 
 /** A node refused a request, or did not respond. */
-export class CallError extends Failure {
+export class CallError extends CliError {
   /** Status of the response; 0 if there was none. */
   readonly status: number;
   readonly code: ErrorCode | undefined;
@@ -85,7 +85,7 @@ export class CallError extends Failure {
   }
 
   /** Whether the same request may succeed in a moment. */
-  get mayPass(): boolean {
+  get isTransient(): boolean {
     if (this.status === 0 || this.status === 503) return true;
     return this.code !== undefined && ERRORS[this.code]?.retryable === true;
   }
@@ -113,7 +113,7 @@ export class NodeClient {
 
   async whyNotReady(): Promise<string | undefined> {
     try {
-      await call(`${this.address.httpUrl}/readyz`, "GET", this.#token, LOOK_MS_MAX, "lost");
+      await call(`${this.address.httpUrl}/readyz`, "GET", this.#token, READ_MS_MAX, "lost");
     } catch (error) {
       return messageOf(error);
     }
@@ -164,7 +164,7 @@ export class NodeClient {
    * again within a minute, it responds with the same operation.
    */
   beginBackup(): Promise<Operation> {
-    return this.#unlessOld(this.#act("POST", ADMIN_PATHS.backups, LOOK_MS_MAX, "nothing"));
+    return this.#unlessOld(this.#act("POST", ADMIN_PATHS.backups, READ_MS_MAX, "nothing"));
   }
 
   verifyBackup(id: string): Promise<Operation> {
@@ -224,12 +224,12 @@ export class NodeClient {
 
   /** Those of any node's clients. */
   busyStreams(node: number): Promise<BusyStreamList> {
-    return this.#act("GET", ADMIN_PATHS.onNode(node, ADMIN_PATHS.busyStreams), LOOK_MS_MAX);
+    return this.#act("GET", ADMIN_PATHS.onNode(node, ADMIN_PATHS.busyStreams), READ_MS_MAX);
   }
 
   /** Those of any node. */
   tokens(node: number): Promise<TokenList> {
-    return this.#act("GET", ADMIN_PATHS.onNode(node, ADMIN_PATHS.tokens), LOOK_MS_MAX);
+    return this.#act("GET", ADMIN_PATHS.onNode(node, ADMIN_PATHS.tokens), READ_MS_MAX);
   }
 
   rotateWebhookKey(): Promise<WebhookKeyRotated> {
@@ -240,9 +240,9 @@ export class NodeClient {
   async *file(key: string): AsyncGenerator<Uint8Array<ArrayBuffer>> {
     const url = this.address.adminUrl + ADMIN_PATHS.file(key);
     const stop = new AbortController();
-    const soon = async <T>(answer: Promise<T>): Promise<T> => {
+    const soon = async <T>(response: Promise<T>): Promise<T> => {
       const timer = setTimeout(() => stop.abort(), BYTES_MS_MAX);
-      return await answer.finally(() => clearTimeout(timer));
+      return await response.finally(() => clearTimeout(timer));
     };
     try {
       const init = { headers: headersWith(this.#token), signal: stop.signal } as const;
@@ -257,14 +257,19 @@ export class NodeClient {
       }
     } catch (error) {
       if (error instanceof CallError) throw error;
-      throw unanswered(url, error, stop.signal.aborted ? BYTES_MS_MAX : undefined);
+      throw noResponseError(url, error, stop.signal.aborted ? BYTES_MS_MAX : undefined);
     } finally {
       // Whoever needs no more bytes ends the connection.
       stop.abort();
     }
   }
 
-  async #act<T>(method: string, path: string, msMax = ACT_MS_MAX, repeats?: Repeats): Promise<T> {
+  async #act<T>(
+    method: string,
+    path: string,
+    msMax = CHANGE_MS_MAX,
+    repeats?: Repeats,
+  ): Promise<T> {
     const { adminUrl } = this.address;
     return JSON.parse(await call(adminUrl + path, method, this.#token, msMax, repeats)) as T;
   }
@@ -286,7 +291,7 @@ export async function metricsAt(
   { adminUrl }: NodeAddress,
   token: string | undefined,
 ): Promise<NodeMetrics> {
-  const text = await call(adminUrl + ADMIN_PATHS.metrics, "GET", token, LOOK_MS_MAX);
+  const text = await call(adminUrl + ADMIN_PATHS.metrics, "GET", token, READ_MS_MAX);
   const metrics = parseObject(text) as Partial<NodeMetrics> | undefined;
   if (typeof metrics?.node_id !== "number" || !Array.isArray(metrics.raft_groups)) {
     throw new CallError(`${adminUrl} is not the admin address of a node`, 0);
@@ -311,7 +316,7 @@ async function call(
       text = await response.text();
     } catch (error) {
       const isLate = error instanceof DOMException && error.name === "TimeoutError";
-      if (isLast || isLate) throw unanswered(url, error, isLate ? msMax : undefined);
+      if (isLast || isLate) throw noResponseError(url, error, isLate ? msMax : undefined);
       await pause(REPEAT_MS);
       continue;
     }
@@ -326,7 +331,7 @@ function headersWith(token: string | undefined): Record<string, string> {
 }
 
 /** @param lateMs the time limit, if it is over */
-function unanswered(url: string, error: unknown, lateMs: number | undefined): CallError {
+function noResponseError(url: string, error: unknown, lateMs: number | undefined): CallError {
   const why = lateMs === undefined ? reasonOf(error) : `no response within ${lateMs / 1000} s`;
   return new CallError(`${new URL(url).origin}: ${why}`, 0, {}, causeOf(error));
 }

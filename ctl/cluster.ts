@@ -1,21 +1,21 @@
 import type { Absence, ClusterState } from "../protocol/mod.ts";
 import { CallError, metricsAt, NodeClient } from "./client.ts";
-import { Aborted, Failure, messageOf } from "./failure.ts";
+import { Aborted, CliError, messageOf } from "./failure.ts";
 import type { Manifest } from "./manifest.ts";
 import { inParallel } from "../client/parallel.ts";
 import { pause } from "./time.ts";
 import {
   type ClusterView,
+  groupsAwaitingLeader,
   leaderOf,
   type NodeView,
   nodeView,
-  unsettled,
-  whyUnled,
+  whyNoLeader,
 } from "./view.ts";
 
 /** How long to wait for a group that has no leader, or whose leader refuses for the moment. */
 const LEADER_MS_MAX = 15_000;
-const LOOK_EVERY_MS = 200;
+const POLL_MS = 200;
 /** How long concurrent callers share a view. */
 const FRESH_MS = 400;
 /** Groups that are changed at the same time. */
@@ -47,7 +47,7 @@ export class Cluster {
    * {@linkcode UNKNOWN_ID}.
    * @throws {CallError} if no node responds
    */
-  static async openToLook({ nodes }: Manifest, token: string | undefined): Promise<Cluster> {
+  static async openToInspect({ nodes }: Manifest, token: string | undefined): Promise<Cluster> {
     const failures: unknown[] = [];
     const clients = await Promise.all(nodes.map(async (address) => {
       const id = address.id ?? await metricsAt(address, token).then(
@@ -63,19 +63,19 @@ export class Cluster {
     return new Cluster(clients);
   }
 
-  /** @throws {Failure} when the manifest has no such node */
+  /** @throws {CliError} when the manifest has no such node */
   node(id: number): NodeClient {
     const node = this.nodes.find((node) => node.id === id);
     if (node === undefined) {
       const known = this.nodes.map(({ id }) => id).join(", ");
-      throw new Failure(`node ${id} is not in the manifest, which lists ${known}`);
+      throw new CliError(`node ${id} is not in the manifest, which lists ${known}`);
     }
     return node;
   }
 
   /** Reads the state of every node. */
   async view(): Promise<ClusterView> {
-    const nodes = await Promise.all(this.nodes.map(look));
+    const nodes = await Promise.all(this.nodes.map(fetchView));
     return { atMs: performance.now(), nodes };
   }
 
@@ -108,8 +108,8 @@ export class Cluster {
     const deadlineMs = performance.now() + LEADER_MS_MAX;
     for (;;) {
       const view = await this.view();
-      if (unsettled(view).length === 0 || view.atMs > deadlineMs) return view;
-      await pause(LOOK_EVERY_MS);
+      if (groupsAwaitingLeader(view).length === 0 || view.atMs > deadlineMs) return view;
+      await pause(POLL_MS);
     }
   }
 
@@ -120,19 +120,19 @@ export class Cluster {
     for (;;) {
       const view = await this.recentView();
       const id = hint ?? leaderOf(view, group)?.node.id;
-      let failure = new Failure(whyUnled(view, group));
+      let failure = new CliError(whyNoLeader(view, group));
       hint = undefined;
       try {
         if (id !== undefined) return await act(this.node(id));
       } catch (error) {
-        if (!(error instanceof CallError) || !error.mayPass) throw named(group, error);
+        if (!(error instanceof CallError) || !error.isTransient) throw named(group, error);
         // This can take long. The caller decides when to give up.
         if (error.code === "not_caught_up") throw error;
         failure = named(group, error);
         hint = error.refusal.leaderId;
       }
       if (performance.now() > deadlineMs) throw failure;
-      await pause(LOOK_EVERY_MS);
+      await pause(POLL_MS);
     }
   }
 
@@ -145,7 +145,7 @@ export class Cluster {
   }
 }
 
-async function look(node: NodeClient): Promise<NodeView> {
+async function fetchView(node: NodeClient): Promise<NodeView> {
   const { id } = node;
   const [metrics, whyNotReady] = await Promise.all([
     node.metrics().catch((error: unknown) => ({ error })),
@@ -169,7 +169,7 @@ function absenceOf(error: unknown): Absence {
   return error.code === "not_ready" ? "forming" : "down";
 }
 
-function named(group: number, error: unknown): Failure {
+function named(group: number, error: unknown): CliError {
   const text = `group ${group}: ${messageOf(error)}`;
-  return error instanceof Aborted ? new Aborted(text) : new Failure(text);
+  return error instanceof Aborted ? new Aborted(text) : new CliError(text);
 }

@@ -35,8 +35,8 @@ export class Context {
   }
 
   /** The nodes, to look at them only: some may refuse access or not respond. */
-  async nodesToLookAt(): Promise<Cluster> {
-    return await Cluster.openToLook(await this.#manifest(), this.token);
+  async clusterToInspect(): Promise<Cluster> {
+    return await Cluster.openToInspect(await this.#manifest(), this.token);
   }
 
   /** The streams, through any node that responds. */

@@ -1,19 +1,19 @@
 /** Why a command failed, in one line: exit code 1. */
-export class Failure extends Error {
+export class CliError extends Error {
   readonly exitCode: number = 1;
   /** The prefix of the message on standard error. */
-  readonly word: string = "failed";
+  readonly prefix: string = "failed";
 }
 
 /** A command stopped early to keep the cluster safe: exit code 2. It can be run again. */
-export class Aborted extends Failure {
+export class Aborted extends CliError {
   override readonly exitCode = 2;
-  override readonly word = "aborted";
+  override readonly prefix = "aborted";
 }
 
 /** The command line or the manifest is invalid. */
-export class UsageError extends Failure {
-  override readonly word = "usage";
+export class UsageError extends CliError {
+  override readonly prefix = "usage";
 }
 
 /** The reader of the output is gone, as with `| head`. This is not a failure. */

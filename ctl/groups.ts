@@ -1,8 +1,8 @@
 import type { NodeClient } from "./client.ts";
 import type { Cluster } from "./cluster.ts";
 import type { Context } from "./context.ts";
-import { Aborted, Failure, messageOf, UsageError } from "./failure.ts";
-import { counted, type Screen } from "./output.ts";
+import { Aborted, CliError, messageOf, UsageError } from "./failure.ts";
+import { plural, type Screen } from "./output.ts";
 import { type ClusterView, groupIds } from "./view.ts";
 
 /** The groups that a command applies to. */
@@ -21,14 +21,14 @@ export function checkGroups({ group, all }: GroupOptions): void {
   }
 }
 
-/** The numbers of the chosen groups. @throws {Failure} when one does not exist */
+/** The numbers of the chosen groups. @throws {CliError} when one does not exist */
 export function chosenGroups(view: ClusterView, { group }: GroupOptions): number[] {
   const known = groupIds(view);
   if (known.length === 0) {
-    throw new Failure(`no node responds: ${view.nodes[0]?.trouble ?? "the manifest is empty"}`);
+    throw new CliError(`no node responds: ${view.nodes[0]?.trouble ?? "the manifest is empty"}`);
   }
   const unknown = group?.find((id) => !known.includes(id));
-  if (unknown !== undefined) throw new Failure(`group ${unknown} does not exist`);
+  if (unknown !== undefined) throw new CliError(`group ${unknown} does not exist`);
   return group === undefined ? known : [...new Set(group)];
 }
 
@@ -75,7 +75,7 @@ export async function assignRole(
   }
   await screen.result({ node_id: node, groups, dry_run: dryRun });
   const would = dryRun === true ? "would become" : "became";
-  await screen.line(`node ${node} ${would} ${role} of ${counted(groups.length, "group")}`);
+  await screen.line(`node ${node} ${would} ${role} of ${plural(groups.length, "group")}`);
 }
 
 /** The result of a change to several groups. */

@@ -1,4 +1,4 @@
-import { Failure } from "./failure.ts";
+import { CliError } from "./failure.ts";
 import { pause } from "./time.ts";
 
 const encoder = new TextEncoder();
@@ -52,7 +52,7 @@ export async function* batchesOfLines(
       if (start < value.length) rest.push(value.slice(start));
       restBytes += value.length - start;
       if (restBytes > LINE_BYTES_MAX) {
-        throw new Failure(`a line is longer than ${LINE_BYTES_MAX} bytes`);
+        throw new CliError(`a line is longer than ${LINE_BYTES_MAX} bytes`);
       }
     }
     if (rest.length > 0) batch.push(joined(rest, new Uint8Array()));
@@ -89,7 +89,7 @@ export function inUtf8(source: ReadableStream<Uint8Array>): ReadableStream<Uint8
   );
 }
 
-/** All of the input. @throws {Failure} when it is larger than `bytesMax` */
+/** All of the input. @throws {CliError} when it is larger than `bytesMax` */
 export async function wholeOf(
   source: ReadableStream<Uint8Array>,
   bytesMax: number,
@@ -100,7 +100,7 @@ export async function wholeOf(
     pieces.push(piece);
     bytes += piece.length;
     if (bytes > bytesMax) {
-      throw new Failure(
+      throw new CliError(
         `standard input is larger than ${bytesMax} bytes; use --lines to append many messages`,
       );
     }

@@ -15,14 +15,14 @@ export interface Messages {
 
 /** Formats messages for the output of `cat` and `tail`. */
 export interface Format {
-  take(messages: Messages): Uint8Array;
+  encode(messages: Messages): Uint8Array;
   /** What is left at the end. */
   end(): Uint8Array;
 }
 
 /** The stored bytes, and JSON messages one per line. */
 export const AS_STORED: Format = {
-  take: ({ messages }) =>
+  encode: ({ messages }) =>
     joined(
       messages.map((message) =>
         typeof message === "string" ? encoder.encode(`${message}\n`) : message
@@ -38,7 +38,7 @@ export class AsObjects implements Format {
   #rest = new Uint8Array();
   #restFrom = 0;
 
-  take({ messages, offsets = [], upToDate }: Messages): Uint8Array {
+  encode({ messages, offsets = [], upToDate }: Messages): Uint8Array {
     const lines = messages.map((message, at) => {
       const from = Number(offsets[at]);
       if (typeof message !== "string") return this.#bytes(message, from, upToDate);

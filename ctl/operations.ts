@@ -7,16 +7,16 @@
 import type { NamedBackup, Operation } from "../protocol/mod.ts";
 import { CallError, type NodeClient } from "./client.ts";
 import type { Cluster } from "./cluster.ts";
-import { Failure, messageOf } from "./failure.ts";
+import { CliError, messageOf } from "./failure.ts";
 import { pause } from "./time.ts";
 import { askInTurn } from "./turns.ts";
 
 /** How long a node may not respond: it may restart. */
 const SILENT_MS_MAX = 30_000;
-const LOOK_EVERY_MS = 300;
+const POLL_MS = 300;
 
 /** Nobody knows how an operation ended, because its node has restarted or doesn't respond. */
-export class OperationLost extends Failure {}
+export class OperationLost extends CliError {}
 
 /** Gets how far an operation is. */
 export type OnProgress = (operation: Operation) => void;
@@ -24,7 +24,7 @@ export type OnProgress = (operation: Operation) => void;
 /** Has the cluster make a backup, and keep it. @throws {OperationLost} */
 export async function makeBackup(cluster: Cluster, onProgress: OnProgress): Promise<NamedBackup> {
   const { backup } = await follow(cluster, (node) => node.beginBackup(), onProgress);
-  if (backup === undefined) throw new Failure("the node did not return the id of the backup");
+  if (backup === undefined) throw new CliError("the node did not return the id of the backup");
   return backup;
 }
 
@@ -44,7 +44,7 @@ async function follow(
   begin: (node: NodeClient) => Promise<Operation>,
   onProgress: OnProgress,
 ): Promise<Operation> {
-  const isUndone = (error: CallError) => error.mayPass && !error.mayBeDone;
+  const isUndone = (error: CallError) => error.isTransient && !error.mayBeDone;
   const begun = await askInTurn(nodes, async (node) => {
     const operation = await begin(node).catch((error) => {
       if (!(error instanceof CallError) || !error.mayBeDone) throw error;
@@ -55,19 +55,23 @@ async function follow(
   }, isUndone);
   const { node } = begun;
   let { operation } = begun;
-  let answeredMs = performance.now();
+  let respondedMs = performance.now();
   while (operation.state === "running") {
     onProgress(operation);
-    await pause(LOOK_EVERY_MS);
+    await pause(POLL_MS);
     try {
       operation = await node.operation(operation.id);
-      answeredMs = performance.now();
+      respondedMs = performance.now();
     } catch (error) {
       if (!(error instanceof CallError)) throw error;
-      if (!error.mayPass || performance.now() - answeredMs > SILENT_MS_MAX) throw lost(node, error);
+      if (!error.isTransient || performance.now() - respondedMs > SILENT_MS_MAX) {
+        throw lost(node, error);
+      }
     }
   }
-  if (operation.state === "failed") throw new Failure(operation.error ?? "the node gave no reason");
+  if (operation.state === "failed") {
+    throw new CliError(operation.error ?? "the node gave no reason");
+  }
   return operation;
 }
 

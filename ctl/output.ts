@@ -97,7 +97,7 @@ export function table(head: readonly string[], rows: readonly (readonly string[]
 }
 
 /** `1 group`, `2 groups`. */
-export function counted(count: number, noun: string): string {
+export function plural(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? "" : "s"}`;
 }
 
@@ -110,7 +110,7 @@ export function sizeText(bytes: number): string {
 }
 
 /** Comma-separated numbers, shortened after `most`. */
-export function listed(numbers: readonly number[], most = 8): string {
+export function numberList(numbers: readonly number[], most = 8): string {
   const shown = numbers.slice(0, most).join(", ");
   return numbers.length > most ? `${shown} and ${numbers.length - most} more` : shown;
 }

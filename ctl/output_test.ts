@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { counted, duration, listed, Screen, sizeText, table } from "./output.ts";
+import { duration, numberList, plural, Screen, sizeText, table } from "./output.ts";
 import type { Machine, Output } from "./machine.ts";
 
 function machine(terminal: boolean, env: Record<string, string> = {}) {
@@ -48,11 +48,11 @@ Deno.test("sizeText() uses the best unit", () => {
   for (const [bytes, text] of rows) assert.equal(sizeText(bytes), text);
 });
 
-Deno.test("counted() and listed() return readable text", () => {
-  assert.equal(counted(1, "group"), "1 group");
-  assert.equal(counted(2, "group"), "2 groups");
-  assert.equal(listed([1, 2, 3], 3), "1, 2, 3");
-  assert.equal(listed([1, 2, 3, 4], 2), "1, 2 and 2 more");
+Deno.test("plural() and numberList() return readable text", () => {
+  assert.equal(plural(1, "group"), "1 group");
+  assert.equal(plural(2, "group"), "2 groups");
+  assert.equal(numberList([1, 2, 3], 3), "1, 2, 3");
+  assert.equal(numberList([1, 2, 3, 4], 2), "1, 2 and 2 more");
 });
 
 Deno.test("Screen only uses colors on a terminal, and not with NO_COLOR", async () => {

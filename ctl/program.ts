@@ -1,7 +1,7 @@
 import { Argument, Command, CommanderError, Option } from "commander";
 import manifest from "../deno.json" with { type: "json" };
 import { type CommonOptions, Context } from "./context.ts";
-import { BrokenPipe, Failure, messageOf } from "./failure.ts";
+import { BrokenPipe, CliError, messageOf } from "./failure.ts";
 import type { Machine } from "./machine.ts";
 import {
   checkSince,
@@ -73,8 +73,8 @@ export async function run(args: readonly string[], machine: Machine): Promise<nu
       exitCode = error.exitCode === 0 ? 0 : EXIT_FAILED;
       if (exitCode !== 0 && help.length === 0) complaint = `usage: ${plainly(error)}`;
     } else {
-      exitCode = error instanceof Failure ? error.exitCode : EXIT_FAILED;
-      const word = error instanceof Failure ? error.word : "failed";
+      exitCode = error instanceof CliError ? error.exitCode : EXIT_FAILED;
+      const word = error instanceof CliError ? error.prefix : "failed";
       complaint = `${opened[0]?.verb}: ${word}: ${whyFailed(error)}`;
     }
   }

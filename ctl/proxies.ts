@@ -5,7 +5,7 @@
  */
 
 /** What can be wrong with a proxy. */
-export type Fault =
+export type ProxyProblem =
   | "path"
   | "methods"
   | "request headers"
@@ -18,7 +18,7 @@ export type Fault =
   | "time limit";
 
 /** What to change in any proxy. */
-const REMEDIES: Readonly<Record<Fault, string>> = {
+const REMEDIES: Readonly<Record<ProxyProblem, string>> = {
   path: "pass the path on as it is, without decoding it",
   methods: "allow GET, HEAD, PUT, POST, PATCH, DELETE and OPTIONS",
   "request headers": "pass on all request headers",
@@ -35,7 +35,7 @@ const REMEDIES: Readonly<Record<Fault, string>> = {
 interface Proxy {
   readonly name: string;
   readonly isIn: (headers: Headers) => boolean;
-  readonly remedies: Partial<Record<Fault, string>>;
+  readonly remedies: Partial<Record<ProxyProblem, string>>;
 }
 
 const CLOUDFRONT_CACHE = "choose the cache policy CachingDisabled";
@@ -88,8 +88,8 @@ const PROXIES: readonly Proxy[] = [
 ];
 
 /** What to change, for the proxy that has sent these headers. */
-export function remedyFor(fault: Fault, headers: Headers): string {
+export function remedyFor(problem: ProxyProblem, headers: Headers): string {
   const proxy = PROXIES.find(({ isIn }) => isIn(headers));
-  const special = proxy?.remedies[fault];
-  return special === undefined ? REMEDIES[fault] : `${proxy?.name}: ${special}`;
+  const special = proxy?.remedies[problem];
+  return special === undefined ? REMEDIES[problem] : `${proxy?.name}: ${special}`;
 }

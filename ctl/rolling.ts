@@ -1,15 +1,15 @@
-import { counted } from "./output.ts";
+import { plural } from "./output.ts";
 import { groupOfLostStore, nodeProblem, whyUnhealthy, whyUnsafeToStop } from "./safety.ts";
 import { ProgressDeadline } from "./time.ts";
 import {
   type ClusterView,
-  figuresOf,
   groupIds,
+  groupsAwaitingLeader,
   leaderOf,
   leaderships,
   nodeOf,
   type NodeView,
-  unsettled,
+  progressFiguresOf,
 } from "./view.ts";
 
 /** Options of a {@linkcode RollingRestart}. */
@@ -25,10 +25,10 @@ export interface RollingOptions {
 /** The next step. */
 export type Step =
   /** Look again after a while. */
-  | { readonly act: "look"; readonly why: string }
-  /** Drain or undrain the node; then look again. */
+  | { readonly act: "poll"; readonly why: string }
+  /** Drain or undrain the node; then poll again. */
   | { readonly act: "drain" | "undrain"; readonly node: number; readonly why: string }
-  /** Run the command for the node, call {@linkcode RollingRestart.ran}, then look again. */
+  /** Run the command for the node, call {@linkcode RollingRestart.ran}, then poll again. */
   | { readonly act: "run"; readonly node: number; readonly why: string }
   /** Stop; `aborted` is the reason if nodes are left. */
   | { readonly act: "end"; readonly aborted: string | undefined };
@@ -159,7 +159,7 @@ export class RollingRestart {
     // A group without a leader hides the real problem for a moment.
     const moves = this.#isMoving(view);
     if (isOver && !moves) return this.#end(problem);
-    return { act: "look", why: `before node ${id}: ${problem}` };
+    return { act: "poll", why: `before node ${id}: ${problem}` };
   }
 
   #drain(view: ClusterView, stop: boolean): Step | undefined {
@@ -170,19 +170,19 @@ export class RollingRestart {
       whyUnsafeToStop(view, id, this.#options.lagMax);
     if (node === undefined || problem !== undefined) {
       // While leaderships move, some groups have no leader for a moment.
-      if (!this.#unhealthyDeadline.isOver(view.atMs)) return { act: "look", why: `${problem}` };
+      if (!this.#unhealthyDeadline.isOver(view.atMs)) return { act: "poll", why: `${problem}` };
       return this.#giveUp(`${problem}`);
     }
     this.#unhealthyDeadline = new ProgressDeadline(UNHEALTHY_MS_MAX);
     const led = leaderships(node);
     if (isDraining(node) && led === 0 && isFollowed(view, id)) return this.#run(id);
     if (this.#deadline.isOver(view.atMs, [-led])) {
-      return this.#giveUp(`node ${id} still leads ${counted(led, "group")}`);
+      return this.#giveUp(`node ${id} still leads ${plural(led, "group")}`);
     }
     return {
       act: "drain",
       node: id,
-      why: `draining node ${id}, which still leads ${counted(led, "group")}`,
+      why: `draining node ${id}, which still leads ${plural(led, "group")}`,
     };
   }
 
@@ -205,10 +205,10 @@ export class RollingRestart {
       ? `node ${id} has not restarted yet`
       : whyUnhealthy(view, id, this.#options.lagMax);
     if (problem === undefined) return this.#enter("settle");
-    if (this.#deadline.isOver(view.atMs, isOld ? [0] : figuresOf(node))) {
+    if (this.#deadline.isOver(view.atMs, isOld ? [0] : progressFiguresOf(node))) {
       return this.#giveUp(problem);
     }
-    return { act: "look", why: `waiting for node ${id}: ${problem}` };
+    return { act: "poll", why: `waiting for node ${id}: ${problem}` };
   }
 
   #settle(view: ClusterView): Step | undefined {
@@ -225,7 +225,7 @@ export class RollingRestart {
     const rests = view.atMs - this.#leadersSinceMs >= SETTLED_MS && !leaders.includes("-");
     // If they never settle, the next check decides.
     if (!rests && !this.#deadline.isOver(view.atMs)) {
-      return { act: "look", why: `node ${id} is back; waiting until no more leaderships move` };
+      return { act: "poll", why: `node ${id} is back; waiting until no more leaderships move` };
     }
     this.done.push(id);
     this.#left.shift();
@@ -234,7 +234,7 @@ export class RollingRestart {
 
   /** Whether groups are electing leaders, and not for too long. */
   #isMoving(view: ClusterView): boolean {
-    if (unsettled(view).length > 0) return !this.#unhealthyDeadline.isOver(view.atMs);
+    if (groupsAwaitingLeader(view).length > 0) return !this.#unhealthyDeadline.isOver(view.atMs);
     this.#unhealthyDeadline = new ProgressDeadline(UNHEALTHY_MS_MAX);
     return false;
   }
@@ -290,6 +290,6 @@ function isFollowed(view: ClusterView, id: number): boolean {
 
 /** Figures that grow while a node catches up. */
 function catchUpFigures(node: NodeView): number[] {
-  const [answers = 0, votes = 0, caughtUp = 0, _applied, lacking = 0] = figuresOf(node);
-  return [answers, votes, caughtUp, lacking];
+  const [responds = 0, votes = 0, caughtUp = 0, _applied, lacking = 0] = progressFiguresOf(node);
+  return [responds, votes, caughtUp, lacking];
 }

@@ -6,7 +6,7 @@ import {
   leaderOf,
   nodeOf,
   whyAbsent,
-  whyUnled,
+  whyNoLeader,
 } from "./view.ts";
 
 /** A voter that its leader has not heard from for longer counts as unreachable. */
@@ -51,7 +51,7 @@ export function whyUnhealthy(view: ClusterView, id: number, lagMax: number): str
   if (node === undefined || problem !== undefined) return problem;
   for (const [number, group] of node.groups) {
     const led = leaderOf(view, number);
-    if (led === undefined) return whyUnled(view, number);
+    if (led === undefined) return whyNoLeader(view, number);
     const problem = led.group.voters.includes(id)
       ? memberProblem(view, id, led.node.id, led.group, lagMax)
       : led.group.learners.includes(id)
@@ -82,7 +82,7 @@ function causeOfNoLeader(view: ClusterView, id: number, group: number): string {
     const problem = node.id === id ? undefined : nodeProblem(view, node.id);
     if (problem !== undefined) return problem;
   }
-  return whyUnled(view, group);
+  return whyNoLeader(view, group);
 }
 
 function memberProblem(

@@ -20,7 +20,7 @@ export function connect(
         if (response.status >= 500) onTrouble(`the node responded with status ${response.status}`);
         return response;
       } catch (reason) {
-        if (init?.signal?.aborted !== true) onTrouble(unanswered(`${input}`, reason));
+        if (init?.signal?.aborted !== true) onTrouble(noResponseText(`${input}`, reason));
         throw reason;
       }
     },
@@ -32,13 +32,13 @@ export function whyFailed(error: unknown): string {
   if (!(error instanceof UrsulaError)) return messageOf(error);
   const { code, status, message, cause } = error;
   const url = /^[A-Z]+ (\S+): /.exec(message)?.[1];
-  if (code === "unreachable" && url !== undefined) return unanswered(url, cause);
+  if (code === "unreachable" && url !== undefined) return noResponseText(url, cause);
   return code === "unexpected_response" && status >= 400
     ? `the node responded with status ${status}`
     : messageOf(error);
 }
 
-function unanswered(url: string, reason: unknown): string {
+function noResponseText(url: string, reason: unknown): string {
   return `${new URL(url).origin}: ${reason === undefined ? "no response" : reasonOf(reason)}`;
 }
 

@@ -16,7 +16,7 @@ let turn = 0;
 export async function askInTurn<T>(
   nodes: readonly NodeClient[],
   ask: (node: NodeClient) => Promise<T>,
-  mayHelp = (error: CallError): boolean => error.mayPass,
+  mayHelp = (error: CallError): boolean => error.isTransient,
 ): Promise<T> {
   let untilMs: number | undefined;
   for (let failures = 0;;) {

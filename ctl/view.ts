@@ -22,7 +22,7 @@ export interface ClusterView {
 }
 
 /** A group with its leader. */
-export interface Led {
+export interface LedGroup {
   readonly node: NodeView;
   readonly group: GroupMetrics;
 }
@@ -68,8 +68,8 @@ export function isPlaced({ metrics }: NodeView): boolean {
 }
 
 /** The leader of a group. If several nodes claim it, the highest term wins. */
-export function leaderOf(view: ClusterView, id: number): Led | undefined {
-  let led: Led | undefined;
+export function leaderOf(view: ClusterView, id: number): LedGroup | undefined {
+  let led: LedGroup | undefined;
   for (const node of view.nodes) {
     const group = node.groups.get(id);
     if (group?.leads !== true) continue;
@@ -102,7 +102,7 @@ export function leaderless(view: ClusterView): number[] {
 }
 
 /** Groups whose leader did not respond, but may soon: a node of the manifest, or one still to be elected. */
-export function unsettled(view: ClusterView): number[] {
+export function groupsAwaitingLeader(view: ClusterView): number[] {
   return groupIds(view).filter((id) => {
     if (leaderOf(view, id) !== undefined) return false;
     const leader = leaderIdOf(view, id);
@@ -111,7 +111,7 @@ export function unsettled(view: ClusterView): number[] {
 }
 
 /** Why a group can't be managed: no node that responds leads it. */
-export function whyUnled(view: ClusterView, id: number): string {
+export function whyNoLeader(view: ClusterView, id: number): string {
   const leader = leaderIdOf(view, id);
   if (leader === undefined) return `group ${id} has no leader`;
   const node = nodeOf(view, leader);
@@ -133,7 +133,7 @@ export function lags({ nodes }: ClusterView): ReadonlyMap<number, number> {
 }
 
 /** Figures of a starting node, at least one of which grows while it makes progress. */
-export function figuresOf(node: NodeView | undefined): number[] {
+export function progressFiguresOf(node: NodeView | undefined): number[] {
   if (node?.metrics === undefined) return [0];
   let votes = 0;
   let caughtUp = 0;

@@ -1,19 +1,19 @@
 import { Worker } from "node:worker_threads";
 import type { Clock, Timer } from "../io/mod.ts";
 import { CheckJob, FoldJob, type Job } from "./jobs.ts";
-import type { Answer, Order } from "./orders.ts";
+import type { Order, WorkerReply } from "./orders.ts";
 import type { CheckedModule, FoldRequest, FoldResult } from "./types.ts";
 
 /** The worker answers sooner than this, even if a message times out while the machine is busy. */
-const ANSWER_MS = 120_000;
+const REPLY_MS = 120_000;
 /** Without work, the worker ends after this time, and frees its memory. */
 const IDLE_MS = 60_000;
 
 /** Memory for the worker's objects. A Yjs document of 16 MiB takes up to 850 MiB. */
 const HEAP_MIB = 1_280;
 
-/** What a {@linkcode Folder} needs. */
-export interface FolderOptions {
+/** What a {@linkcode FoldExecutor} needs. */
+export interface FoldExecutorOptions {
   readonly clock: Pick<Clock, "setTimer">;
   /** Starts `worker.ts`. */
   readonly spawn?: () => Worker;
@@ -25,8 +25,8 @@ export interface FolderOptions {
  * The worker does one thing at a time. If a call needs longer than a turn of about 50 ms, the other
  * calls go on before it gets its next turn.
  */
-export class Folder {
-  readonly #clock: FolderOptions["clock"];
+export class FoldExecutor {
+  readonly #clock: FoldExecutorOptions["clock"];
   readonly #spawn: () => Worker;
   #worker: Worker | undefined;
   /** Whether the worker has started. If it can't, no fold is to blame. */
@@ -38,7 +38,7 @@ export class Folder {
   #timer: Timer | undefined;
   #isClosed = false;
 
-  constructor({ clock, spawn = spawnWorker }: FolderOptions) {
+  constructor({ clock, spawn = spawnWorker }: FoldExecutorOptions) {
     this.#clock = clock;
     this.#spawn = spawn;
   }
@@ -88,7 +88,7 @@ export class Folder {
       return;
     }
     const worker = this.#worker ??= this.#start();
-    this.#timer = this.#clock.setTimer(ANSWER_MS, () => this.#lose(worker, "it doesn't respond"));
+    this.#timer = this.#clock.setTimer(REPLY_MS, () => this.#lose(worker, "it doesn't respond"));
     const order = job.order((digest) => this.#sentModules.has(digest));
     if (order.type === "fold" && typeof order.fold !== "string") {
       this.#sentModules.add(order.fold.digest);
@@ -98,24 +98,24 @@ export class Folder {
 
   #start(): Worker {
     const worker = this.#spawn();
-    worker.on("message", (answer: Answer) => {
+    worker.on("message", (reply: WorkerReply) => {
       if (worker !== this.#worker) return;
-      if (answer.type === "ready") this.#isReady = true;
-      else this.#take(answer);
+      if (reply.type === "ready") this.#isReady = true;
+      else this.#receive(reply);
     });
     worker.on("error", (error: Error) => this.#lose(worker, error.message));
     worker.on("exit", () => this.#lose(worker, "it ended"));
     return worker;
   }
 
-  #take(answer: Answer): void {
+  #receive(reply: WorkerReply): void {
     const job = this.#current;
     this.#current = undefined;
-    if (answer.type === "failed") job?.fail(new Error(answer.reason));
-    else if (answer.type === "forgotten") {
+    if (reply.type === "failed") job?.fail(new Error(reply.reason));
+    else if (reply.type === "forgotten") {
       this.#sentModules.clear();
       if (job !== undefined) this.#waiting.unshift(job);
-    } else if (job?.take(answer) === false) this.#waiting.push(job);
+    } else if (job?.receive(reply) === false) this.#waiting.push(job);
     this.#next();
   }
 

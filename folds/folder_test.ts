@@ -8,7 +8,7 @@ import {
   moduleWith,
   number,
 } from "../tests/folds/modules.ts";
-import { Folder, type FolderOptions } from "./folder.ts";
+import { FoldExecutor, type FoldExecutorOptions } from "./folder.ts";
 import { ModuleRefusal } from "./module_reader.ts";
 import type { Fold, FoldModule, FoldResult } from "./types.ts";
 
@@ -21,33 +21,33 @@ function readable({ state, failure, ...rest }: FoldResult) {
 }
 
 async function withFolder(
-  test: (folder: Folder) => Promise<void>,
-  spawn?: FolderOptions["spawn"],
+  test: (executor: FoldExecutor) => Promise<void>,
+  spawn?: FoldExecutorOptions["spawn"],
 ): Promise<void> {
   const clock = new SystemClock();
-  const folder = new Folder(spawn === undefined ? { clock } : { clock, spawn });
+  const executor = new FoldExecutor(spawn === undefined ? { clock } : { clock, spawn });
   try {
-    await test(folder);
+    await test(executor);
   } finally {
-    folder.close();
+    executor.close();
     clock.close();
   }
 }
 
-const foldTexts = async (folder: Folder, fold: Fold, messages: string[], state = "") =>
-  readable(await folder.fold({ fold, state: bytes(state), messages: messages.map(bytes) }));
+const foldTexts = async (executor: FoldExecutor, fold: Fold, messages: string[], state = "") =>
+  readable(await executor.fold({ fold, state: bytes(state), messages: messages.map(bytes) }));
 
-async function moduleOf(folder: Folder, parts: ModuleParts): Promise<FoldModule> {
-  return (await folder.check(moduleWith(parts))).module;
+async function moduleOf(executor: FoldExecutor, parts: ModuleParts): Promise<FoldModule> {
+  return (await executor.check(moduleWith(parts))).module;
 }
 
-Deno.test("Folder folds with the folds of the server", async () => {
-  await withFolder(async (folder) => {
+Deno.test("FoldExecutor folds with the folds of the server", async () => {
+  await withFolder(async (executor) => {
     const patches = [`{"a":1,"b":{"c":2}}`, `{"b":{"c":null}}`];
     const [patched, latest, yjs] = await Promise.all([
-      foldTexts(folder, "json-merge-patch", patches),
-      foldTexts(folder, "latest-by-key", [`{"key":"a","value":1}`, `{}`], `{"b":2}`),
-      folder.fold({ fold: "yjs", state: EMPTY, messages: [] }),
+      foldTexts(executor, "json-merge-patch", patches),
+      foldTexts(executor, "latest-by-key", [`{"key":"a","value":1}`, `{}`], `{"b":2}`),
+      executor.fold({ fold: "yjs", state: EMPTY, messages: [] }),
     ]);
     assert.deepEqual(patched, {
       state: `{"a":1,"b":{}}`,
@@ -60,38 +60,38 @@ Deno.test("Folder folds with the folds of the server", async () => {
   });
 });
 
-Deno.test("Folder folds with the example modules", async () => {
-  await withFolder(async (folder) => {
-    const balance = await folder.check(await exampleModule("balance"));
+Deno.test("FoldExecutor folds with the example modules", async () => {
+  await withFolder(async (executor) => {
+    const balance = await executor.check(await exampleModule("balance"));
     assert.equal(balance.contentType, "application/json");
     const amounts = ["250", "-30", "-1000", `"no number"`];
-    const result = await foldTexts(folder, balance.module, amounts);
+    const result = await foldTexts(executor, balance.module, amounts);
     assert.deepEqual(result, { state: "-780", folded: 4, skipped: 0, failure: undefined });
 
-    const last = await folder.check(await exampleModule("last_messages"));
+    const last = await executor.check(await exampleModule("last_messages"));
     assert.equal(last.contentType, "application/x-ndjson");
     const messages = Array.from({ length: 5_000 }, (_, at) => `{"at":${at}}`);
-    const { state, folded } = await foldTexts(folder, last.module, messages);
+    const { state, folded } = await foldTexts(executor, last.module, messages);
     assert.equal(folded, 5_000);
     assert.equal(state, messages.slice(-100).map((message) => `${message}\n`).join(""));
   });
 });
 
-Deno.test("Folder refuses modules, also those that fail when they start", async () => {
-  await withFolder(async (folder) => {
-    await assert.rejects(folder.check(bytes("text")), ModuleRefusal);
+Deno.test("FoldExecutor refuses modules, also those that fail when they start", async () => {
+  await withFolder(async (executor) => {
+    await assert.rejects(executor.check(bytes("text")), ModuleRefusal);
     const start = (code: readonly number[]): ModuleParts => ({
       functions: [[0, code]],
       sections: [[7, [8, 1, 3]]],
     });
-    await assert.rejects(folder.check(moduleWith(start([0x00]))), /it fails: unreachable/);
+    await assert.rejects(executor.check(moduleWith(start([0x00]))), /it fails: unreachable/);
     await assert.rejects(
-      folder.check(moduleWith(start([0x03, 0x40, 0x0c, 0, 0x0b]))),
+      executor.check(moduleWith(start([0x03, 0x40, 0x0c, 0, 0x0b]))),
       /it fails: it took longer than 1000 ms/,
     );
     // 4 GiB at the end of the address space, and an empty name.
     for (const contentType of [[0x42, 0x7f], [0x42, 0]]) {
-      await assert.rejects(folder.check(moduleWith({ contentType })), ModuleRefusal);
+      await assert.rejects(executor.check(moduleWith({ contentType })), ModuleRefusal);
     }
   });
 });
@@ -131,15 +131,15 @@ const HARMFUL: readonly (readonly [string, Bytes])[] = [
   ],
 ];
 
-Deno.test("Folder stops a harmful module, and other folds go on", async () => {
-  await withFolder(async (folder) => {
+Deno.test("FoldExecutor stops a harmful module, and other folds go on", async () => {
+  await withFolder(async (executor) => {
     for (const [reason, code] of HARMFUL) {
       const whenX = [0x20, 2, 0x2d, 0, 0, 0x41, ...[0xf8, 0], 0x46, 0x04, 0x40, code, 0x0b];
       const fold = [whenX, 0x20, 2, 0xad, 0x42, 32, 0x86, 0x20, 3, 0xad, 0x84];
-      const module = await moduleOf(folder, { fold });
+      const module = await moduleOf(executor, { fold });
       const [harmful, other] = await Promise.all([
-        foldTexts(folder, module, ["a", "b", "x", "c"]),
-        foldTexts(folder, "latest-by-key", [`{"key":"a","value":1}`]),
+        foldTexts(executor, module, ["a", "b", "x", "c"]),
+        foldTexts(executor, "latest-by-key", [`{"key":"a","value":1}`]),
       ]);
       assert.deepEqual(harmful, { state: "b", folded: 2, skipped: 0, failure: reason });
       assert.equal(other.state, `{"a":1}`);
@@ -147,23 +147,23 @@ Deno.test("Folder stops a harmful module, and other folds go on", async () => {
   });
 });
 
-Deno.test("Folder finds out that alloc returns nonsense", async () => {
-  await withFolder(async (folder) => {
+Deno.test("FoldExecutor finds out that alloc returns nonsense", async () => {
+  await withFolder(async (executor) => {
     for (const alloc of [[0x41, 0x7f], [0x41, ...number(131_071)]]) {
-      const module = await moduleOf(folder, { alloc });
-      assert.equal((await foldTexts(folder, module, ["ab"])).failure, "invalid_result");
+      const module = await moduleOf(executor, { alloc });
+      assert.equal((await foldTexts(executor, module, ["ab"])).failure, "invalid_result");
     }
   });
 });
 
-Deno.test("Folder gives a module a new instance when it has too much memory", async () => {
-  await withFolder(async (folder) => {
+Deno.test("FoldExecutor gives a module a new instance when it has too much memory", async () => {
+  await withFolder(async (executor) => {
     // Each message takes 1 MiB more, and never gives it back.
     const grow = [0x41, 16, 0x40, 0, 0x41, 0x7f, 0x46, 0x04, 0x40, 0x00, 0x0b];
     const fold = [grow, 0x20, 2, 0xad, 0x42, 32, 0x86, 0x20, 3, 0xad, 0x84];
-    const module = await moduleOf(folder, { fold });
+    const module = await moduleOf(executor, { fold });
     const messages = Array.from({ length: 500 }, (_, at) => String(at));
-    assert.deepEqual(await foldTexts(folder, module, messages), {
+    assert.deepEqual(await foldTexts(executor, module, messages), {
       state: "499",
       folded: 500,
       skipped: 0,
@@ -172,27 +172,27 @@ Deno.test("Folder gives a module a new instance when it has too much memory", as
   });
 });
 
-Deno.test("Folder starts each fold with a new instance", async () => {
-  await withFolder(async (folder) => {
+Deno.test("FoldExecutor starts each fold with a new instance", async () => {
+  await withFolder(async (executor) => {
     // The state is the number of messages that this instance has seen.
     const count = [0x41, 0, 0x41, 0, 0x28, 2, 0, 0x41, 1, 0x6a, 0x36, 2, 0];
-    const module = await moduleOf(folder, { fold: [count, 0x42, 1] });
+    const module = await moduleOf(executor, { fold: [count, 0x42, 1] });
     for (let round = 0; round < 3; round++) {
-      assert.equal((await foldTexts(folder, module, ["a", "b"])).state, "\u0002");
+      assert.equal((await foldTexts(executor, module, ["a", "b"])).state, "\u0002");
     }
   });
 });
 
-Deno.test("Folder lets short folds overtake a long one", async () => {
-  await withFolder(async (folder) => {
-    const { module } = await folder.check(await exampleModule("last_messages"));
+Deno.test("FoldExecutor lets short folds overtake a long one", async () => {
+  await withFolder(async (executor) => {
+    const { module } = await executor.check(await exampleModule("last_messages"));
     const ended: string[] = [];
     // At least three turns, because a short fold can need two on a busy machine.
     const many = Array.from({ length: 33_000 }, () => "message");
     const few = Array.from({ length: 10 }, () => "message");
     await Promise.all([
-      foldTexts(folder, module, many).then(() => ended.push("long")),
-      ...few.map(() => foldTexts(folder, module, few).then(() => ended.push("short"))),
+      foldTexts(executor, module, many).then(() => ended.push("long")),
+      ...few.map(() => foldTexts(executor, module, few).then(() => ended.push("short"))),
     ]);
     assert.equal(ended.at(-1), "long");
   });
@@ -210,16 +210,16 @@ const FRAGILE = `
   parentPort.postMessage({ type: "ready" });
 `;
 
-Deno.test("Folder replaces a worker that crashes, and names the message", async () => {
+Deno.test("FoldExecutor replaces a worker that crashes, and names the message", async () => {
   let workers = 0;
   const spawn = () => {
     workers++;
     return new Worker(FRAGILE, { eval: true });
   };
-  await withFolder(async (folder) => {
+  await withFolder(async (executor) => {
     const [harmful, other] = await Promise.all([
-      foldTexts(folder, "yjs", ["a", "b", "x", "c"]),
-      foldTexts(folder, "yjs", ["d"]),
+      foldTexts(executor, "yjs", ["a", "b", "x", "c"]),
+      foldTexts(executor, "yjs", ["d"]),
     ]);
     assert.deepEqual(harmful, { state: "b", folded: 2, skipped: 0, failure: "crashed" });
     assert.equal(other.state, "d");
@@ -255,7 +255,7 @@ class HandClock {
   }
 }
 
-Deno.test("Folder replaces a worker that doesn't respond, and ends one without work", async () => {
+Deno.test("FoldExecutor replaces a worker that doesn't respond, and ends one without work", async () => {
   const clock = new HandClock();
   let workers = 0;
   let ready = Promise.withResolvers<void>();
@@ -266,28 +266,28 @@ Deno.test("Folder replaces a worker that doesn't respond, and ends one without w
     worker.on("message", () => ready.resolve());
     return worker;
   };
-  const folder = new Folder({ clock, spawn });
+  const executor = new FoldExecutor({ clock, spawn });
   const request = { fold: "yjs", state: EMPTY, messages: [bytes("a")] } as const;
-  const silent = folder.fold(request);
+  const silent = executor.fold(request);
   await ready.promise;
   clock.ring();
   await ready.promise;
   clock.ring();
   assert.equal((await silent).failure?.reason, "crashed");
-  assert.equal((await folder.fold(request)).failure, undefined);
+  assert.equal((await executor.fold(request)).failure, undefined);
   assert.equal(workers, 3);
   clock.ring();
-  await folder.fold(request);
+  await executor.fold(request);
   assert.equal(workers, 4);
-  folder.close();
+  executor.close();
   assert.equal(clock.count, 0);
 });
 
-Deno.test("Folder blames no fold if the worker can't start", async () => {
+Deno.test("FoldExecutor blames no fold if the worker can't start", async () => {
   const spawn = () => new Worker("this is no program", { eval: true });
-  await withFolder(async (folder) => {
+  await withFolder(async (executor) => {
     const request = { fold: "yjs", state: EMPTY, messages: [] } as const;
-    for (const call of [folder.fold(request), folder.fold(request), folder.check(EMPTY)]) {
+    for (const call of [executor.fold(request), executor.fold(request), executor.check(EMPTY)]) {
       await assert.rejects(call, (error: Error) => {
         assert.ok(!(error instanceof ModuleRefusal));
         assert.match(error.message, /^the worker for folds doesn't start: /);
@@ -297,12 +297,12 @@ Deno.test("Folder blames no fold if the worker can't start", async () => {
   }, spawn);
 });
 
-Deno.test("Folder.close() ends all calls", async () => {
-  const folder = new Folder({ clock: new HandClock() });
+Deno.test("FoldExecutor.close() ends all calls", async () => {
+  const executor = new FoldExecutor({ clock: new HandClock() });
   const request = { fold: "yjs", state: EMPTY, messages: [] } as const;
-  const calls = [folder.fold(request), folder.fold(request), folder.check(EMPTY)];
-  folder.close();
-  for (const call of [...calls, folder.fold(request)]) {
+  const calls = [executor.fold(request), executor.fold(request), executor.check(EMPTY)];
+  executor.close();
+  for (const call of [...calls, executor.fold(request)]) {
     await assert.rejects(call, /the server stops/);
   }
 });

@@ -10,7 +10,7 @@ const script = new Script(`globalThis[Symbol.for("ursula.folds.work")]()`);
 /**
  * Runs `work`, and stops it after `limitMs`, even in an endless loop. It takes 30 µs to set the limit.
  *
- * If `work` ends in the very moment of the limit, the whole worker can end. `Folder` replaces it.
+ * If `work` ends in the very moment of the limit, the whole worker can end. `FoldExecutor` replaces it.
  *
  * @throws FoldError with the reason `timeout`, or whatever `work` throws
  */

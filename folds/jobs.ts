@@ -1,5 +1,5 @@
 import { ModuleRefusal } from "./module_reader.ts";
-import type { Answer, Order } from "./orders.ts";
+import type { Order, WorkerReply } from "./orders.ts";
 import type { CheckedModule, FoldRequest, FoldResult } from "./types.ts";
 
 /** Bytes of messages that the worker gets at once, unless the state is larger. */
@@ -13,8 +13,8 @@ const CRASHES_MAX = 2;
 export interface Job {
   /** The next step. @param isKnown whether the worker has a module, by digest */
   order(isKnown: (digest: string) => boolean): Order;
-  /** Takes the answer. Returns whether the job is done. */
-  take(answer: Answer): boolean;
+  /** Handles the reply. Returns whether the job is done. */
+  receive(reply: WorkerReply): boolean;
   /** The worker has crashed during the last step. Returns whether the job is done. */
   crash(reason: string): boolean;
   /** The server can't do it. */
@@ -78,9 +78,9 @@ export class FoldJob implements Job {
     };
   }
 
-  take(answer: Answer): boolean {
-    if (answer.type !== "folded") return false;
-    const { state, folded, skipped, failure } = answer.result;
+  receive(reply: WorkerReply): boolean {
+    if (reply.type !== "folded") return false;
+    const { state, folded, skipped, failure } = reply.result;
     this.#state = state;
     this.#folded += folded;
     this.#skipped += skipped;
@@ -124,9 +124,9 @@ export class CheckJob implements Job {
     return { type: "check", bytes: this.#bytes.slice().buffer };
   }
 
-  take(answer: Answer): boolean {
-    if (answer.type === "checked") this.#resolve(answer.module);
-    else if (answer.type === "refused") this.fail(new ModuleRefusal(answer.reason));
+  receive(reply: WorkerReply): boolean {
+    if (reply.type === "checked") this.#resolve(reply.module);
+    else if (reply.type === "refused") this.fail(new ModuleRefusal(reply.reason));
     else return false;
     return true;
   }

@@ -2,11 +2,11 @@
  * Folds: functions that take a state and a message, and return the next state.
  *
  * A fold is either one that the server has (`builtin/`) or a WebAssembly module of a user. A
- * {@linkcode Folder} runs them in a worker, part by part:
+ * {@linkcode FoldExecutor} runs them in a worker, part by part:
  *
  * ```text
- * Folder ── order ──► worker.ts ──► attempts.ts ──► builtin/, or an instance of the module
- *        ◄─ answer ──               under a time limit
+ * FoldExecutor ── order ──► worker.ts ──► attempts.ts ──► builtin/, or an instance of the module
+ *              ◄── reply ──               under a time limit
  * ```
  *
  * Modules are not trusted. `module.ts` only accepts what can't harm the process, and limits their
@@ -18,7 +18,7 @@
  */
 
 export * from "./bounds.ts";
-export { Folder, type FolderOptions } from "./folder.ts";
+export { FoldExecutor, type FoldExecutorOptions } from "./folder.ts";
 export { ModuleRefusal } from "./module_reader.ts";
 export * from "./types.ts";
 export { storedChanges } from "./builtin/compacted_changes.ts";

@@ -59,7 +59,7 @@ export class ModuleReducer implements Reducer {
     try {
       const stateAt = this.#place(this.#state, memory, alloc);
       const messageAt = this.#place(message, memory, alloc);
-      this.#take(fold(stateAt, this.#state.length, messageAt, message.length), memory);
+      this.#copyState(fold(stateAt, this.#state.length, messageAt, message.length), memory);
     } catch (error) {
       instanceMemory.use(memory.buffer.byteLength);
       throw error;
@@ -82,7 +82,7 @@ export class ModuleReducer implements Reducer {
   }
 
   /** Copies the next state. */
-  #take(result: bigint, memory: WebAssembly.Memory): void {
+  #copyState(result: bigint, memory: WebAssembly.Memory): void {
     const { address, length } = split(result);
     const all = this.#bytesOf(memory);
     checkResult(address, length, all.length);

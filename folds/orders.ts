@@ -1,7 +1,7 @@
 import type { BuiltinFold, CheckedModule, FoldResult } from "./types.ts";
 
 /**
- * What the worker is asked to do. It gets the next order after its answer.
+ * What the worker is asked to do. It gets the next order after its reply.
  *
  * Bytes are in buffers, because Deno needs 40 ms to send an array of 100 KiB to such a worker.
  */
@@ -18,9 +18,9 @@ export type Order =
   }
   | { readonly type: "check"; readonly bytes: ArrayBuffer };
 
-/** What the worker answers. */
-export type Answer =
-  /** It has started. This comes once, before all answers. */
+/** What the worker replies. */
+export type WorkerReply =
+  /** It has started. This comes once, before all replies. */
   | { readonly type: "ready" }
   /** Some of the messages have been folded, at least one unless there is a failure. */
   | { readonly type: "folded"; readonly result: FoldResult }

@@ -11,7 +11,7 @@ import { Builtins } from "./builtin/mod.ts";
 import { checkModule } from "./module.ts";
 import { ModuleRefusal } from "./module_reader.ts";
 import { contentTypeOf, ModuleReducer, OutOfMemory } from "./module_reducer.ts";
-import type { Answer, Order } from "./orders.ts";
+import type { Order, WorkerReply } from "./orders.ts";
 import { Recent } from "../io/recent.ts";
 
 /** Most bytes of modules that stay compiled. */
@@ -23,7 +23,7 @@ const modules = new Recent<WebAssembly.Module>(MODULES_BYTES_MAX);
 const now = () => performance.now();
 const ranMs = () => threadCoreTime()?.ranMs;
 
-async function obey(order: Order): Promise<Answer> {
+async function obey(order: Order): Promise<WorkerReply> {
   if (order.type === "check") return check(new Uint8Array(order.bytes));
   const { fold } = order;
   const state = new Uint8Array(order.state);
@@ -56,7 +56,7 @@ function compile(
   return module;
 }
 
-function check(bytes: Uint8Array): Answer {
+function check(bytes: Uint8Array): WorkerReply {
   try {
     const module = checkModule(bytes);
     const compiled = new WebAssembly.Module(module.bytes as Uint8Array<ArrayBuffer>);
@@ -72,17 +72,17 @@ function check(bytes: Uint8Array): Answer {
 }
 
 /** Moves the state instead of copying it, unless `Builtins` keeps it. */
-function movable(order: Order, answer: Answer): ArrayBuffer[] {
-  if (order.type !== "fold" || order.fold === "yjs" || answer.type !== "folded") return [];
-  return [answer.result.state.buffer as ArrayBuffer]; // no state is in shared memory
+function movable(order: Order, reply: WorkerReply): ArrayBuffer[] {
+  if (order.type !== "fold" || order.fold === "yjs" || reply.type !== "folded") return [];
+  return [reply.result.state.buffer as ArrayBuffer]; // no state is in shared memory
 }
 
 if (parentPort === null) throw new Error("this program is a worker");
 const port = parentPort;
 port.on("message", (order: Order) => {
-  obey(order).catch((error): Answer => ({
+  obey(order).catch((error): WorkerReply => ({
     type: "failed",
     reason: error instanceof Error ? error.message : String(error),
-  })).then((answer) => port.postMessage(answer, movable(order, answer)));
+  })).then((reply) => port.postMessage(reply, movable(order, reply)));
 });
-port.postMessage({ type: "ready" } satisfies Answer);
+port.postMessage({ type: "ready" } satisfies WorkerReply);

@@ -15,7 +15,7 @@ import type { GroupTime } from "./group_time.ts";
 import { factsOf, type StreamFacts } from "../stream/mod.ts";
 
 /** A value, or a promise if something has to be asked first. */
-export type Eventually<T> = T | Promise<T>;
+export type MaybePromise<T> = T | Promise<T>;
 
 /** Why a group could not process a command or a read. */
 export interface Unavailable {
@@ -46,8 +46,8 @@ export interface Unavailable {
   readonly isDiskFull?: boolean;
 }
 
-/** The answer to a command. */
-export type Answer = Outcome | Unavailable;
+/** The result of a command. */
+export type CommandResult = Outcome | Unavailable;
 
 /** A read of a stream in its group. */
 export interface ReadRequest {
@@ -65,45 +65,45 @@ export interface ReadRequest {
   /** Asks for the position in this input, with `maxBytes: 0`. */
   readonly input?: StreamKey | undefined;
   /**
-   * Continues within a message that didn't fit into the last answer. The answer can begin and end
+   * Continues within a message that didn't fit into the last result. The result can begin and end
    * anywhere.
    */
-  readonly within?: boolean;
-  /** Only asks where an answer would end, not for its bytes. */
-  readonly measures?: boolean;
-  /** Allows a shorter answer if there is much to do. The rest is read later. */
-  readonly beginning?: boolean;
+  readonly midMessage?: boolean;
+  /** Only asks where a result would end, not for its bytes. */
+  readonly omitBytes?: boolean;
+  /** Allows a shorter result if there is much to do. The rest is read later. */
+  readonly allowPartial?: boolean;
   /**
    * Refuses the read with `fold_exists` if the stream is compacted, because the caller then gets its
    * rows from the fold.
    */
-  readonly compacts?: boolean | undefined;
+  readonly refuseIfCompacted?: boolean | undefined;
   /** Only names the objects that have data of the stream, because the caller reads them itself. */
-  readonly refers?: boolean;
+  readonly skipColdFetch?: boolean;
   /** Whether the read extends a TTL. All reads do, except HEAD (protocol §5.1). */
   readonly touch: boolean;
 }
 
-/** The answer to a read: a plan, or why there is none. */
-export type ReadAnswer =
+/** The result of a read: a plan, or why there is none. */
+export type ReadResult =
   | { readonly plan: ReadPlan }
   | Extract<Outcome, { refused: unknown } | { ok: "moved" }>
   | Unavailable;
 
 /**
- * Completes an answer whose plan needs data from objects. Returns other answers unchanged. Called
+ * Completes a result whose plan needs data from objects. Returns other results unchanged. Called
  * before any more entries are applied.
  */
 export type Completion = (
   group: Group,
   request: ReadRequest,
-  answer: ReadAnswer,
-) => Eventually<ReadAnswer>;
+  result: ReadResult,
+) => MaybePromise<ReadResult>;
 
-/** Returns every answer unchanged. */
-export const AS_IS: Completion = (_group, _request, answer) => answer;
+/** Returns every result unchanged. */
+export const AS_IS: Completion = (_group, _request, result) => result;
 
-/** The answer to a read if this replica can't prove that it is current. */
+/** The result of a read if this replica can't prove that it is current. */
 export const NO_LEADER: Unavailable = { unavailable: "no_leader" };
 
 /** Reads a stream in a state. */
@@ -111,17 +111,20 @@ export function readState(
   state: GroupState,
   request: ReadRequest,
   time: Pick<GroupTime, "now" | "dateOf" | "stampOf">,
-): ReadAnswer {
-  const { key, from, maxBytes, incarnation, input, within, isOffset, measures, last } = request;
+): ReadResult {
+  const { key, from, maxBytes, incarnation, input, midMessage, isOffset, omitBytes, last } =
+    request;
   const { since } = request;
-  const stream = request.compacts ? state.streams.get(key) : undefined;
-  if (state.folds.compacts(stream) && (incarnation ?? stream.incarnation) === stream.incarnation) {
+  const stream = request.refuseIfCompacted ? state.streams.get(key) : undefined;
+  if (
+    state.folds.isCompacted(stream) && (incarnation ?? stream.incarnation) === stream.incarnation
+  ) {
     return { refused: "fold_exists", facts: factsOf(stream) };
   }
   const found = since !== undefined
     ? state.readSince(key, stampFor(since, time), maxBytes, incarnation)
     : last === undefined
-    ? state.read(key, from, maxBytes, incarnation, within, isOffset)
+    ? state.read(key, from, maxBytes, incarnation, midMessage, isOffset)
     : state.readLast(key, from, maxBytes, last, incarnation, isOffset);
   if ("refused" in found) return found;
   if ("moved" in found) {
@@ -131,7 +134,7 @@ export function readState(
     const position = state.positionIn(key, input);
     return { plan: { ...withoutBytes(found), facts: { ...found.facts, input: position } } };
   }
-  return { plan: measures && found.cold === undefined ? withoutBytes(found) : found };
+  return { plan: omitBytes && found.cold === undefined ? withoutBytes(found) : found };
 }
 
 /** The group time for a date, or for how long ago that was. */
@@ -172,11 +175,11 @@ export function cutSlices(slices: readonly Slice[], bytesMax: number): Slice[] {
 }
 
 /** The facts of a stream that was read, also if its rows come from its fold. */
-export function factsRead(answer: ReadAnswer): StreamFacts | undefined {
-  return "plan" in answer ? answer.plan.facts : compactedFacts(answer);
+export function factsRead(result: ReadResult): StreamFacts | undefined {
+  return "plan" in result ? result.plan.facts : compactedFacts(result);
 }
 
-/** The facts of a stream if a read with `compacts` has found that it is compacted. */
-export function compactedFacts(answer: ReadAnswer): StreamFacts | undefined {
-  return "refused" in answer && answer.refused === "fold_exists" ? answer.facts : undefined;
+/** The facts of a stream if a read with `refuseIfCompacted` has found that it is compacted. */
+export function compactedFacts(result: ReadResult): StreamFacts | undefined {
+  return "refused" in result && result.refused === "fold_exists" ? result.facts : undefined;
 }

@@ -15,7 +15,7 @@ import {
   type TimeEnds,
   type TrimStreams,
 } from "../stream/mod.ts";
-import type { ReadAnswer } from "./answers.ts";
+import type { ReadResult } from "./answers.ts";
 
 /** Longest time for a bootstrap. Default of `--bootstrap-max-age`. */
 export const BOOTSTRAP_AGE_MS_MAX = 60 * 60 * 1000;
@@ -61,10 +61,10 @@ export interface BootstrapStart {
   readonly snapshot: PublishedSnapshot | undefined;
 }
 
-/** The answer to a {@linkcode BootstrapRequest}. */
-export type BootstrapAnswer =
+/** The result of a {@linkcode BootstrapRequest}. */
+export type BootstrapResult =
   | { readonly bootstrap: BootstrapStart }
-  | Exclude<ReadAnswer, { plan: unknown }>;
+  | Exclude<ReadResult, { plan: unknown }>;
 
 /** A stretch of messages. The first and the last one can be incomplete. */
 export interface BootstrapStretch {
@@ -119,7 +119,7 @@ export class Bootstraps {
     { key, part, touch }: Pick<BootstrapRequest, "key" | "part" | "touch">,
     facts: StreamFacts,
     nowMs: number,
-  ): BootstrapAnswer {
+  ): BootstrapResult {
     const { from, to } = part ?? { from: facts.earliest, to: facts.tail };
     if (from < facts.earliest) return { refused: "offset_trimmed", facts };
     const { kept } = this.#bounds;
@@ -145,7 +145,7 @@ export class Bootstraps {
     const session = this.sessions.get(id);
     if (session === undefined) return { broken: "the bootstrap has ended" };
     session.usedMs = nowMs;
-    const plan = session.take(state, admits);
+    const plan = session.nextStretch(state, admits);
     if (plan === undefined) return { broken: session.broken ?? "" };
     return { session, plan, isLast: plan.to === session.end };
   }
@@ -271,7 +271,7 @@ class BootstrapSession {
    * The next stretch; undefined if the session has ended. Valid until the next `apply`. If it isn't
    * admitted, the next call returns it again.
    */
-  take(state: GroupState, admits: (plan: MessagePlan) => boolean): MessagePlan | undefined {
+  nextStretch(state: GroupState, admits: (plan: MessagePlan) => boolean): MessagePlan | undefined {
     if (this.broken !== undefined) return undefined;
     const kept = this.#kept[0];
     const plan = kept ?? this.#plan(state, this.#position, this.end);

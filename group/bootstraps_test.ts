@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { appendOf, createOf, openBucketOf, textOf } from "../tests/given/commands.ts";
 import { type GivenGroup, givenGroup } from "../tests/given/group.ts";
 import { type Command, copySlices, GAP_BYTES, GroupState, newSlab } from "../stream/mod.ts";
-import type { BootstrapAnswer, BootstrapBounds, BootstrapStart } from "./mod.ts";
+import type { BootstrapBounds, BootstrapResult, BootstrapStart } from "./mod.ts";
 import { KeptBytes } from "./mod.ts";
 
 const KEY = "demo/a";
@@ -20,9 +20,9 @@ function given(bounds: Partial<BootstrapBounds> = {}, state?: GroupState) {
 }
 
 function done(given: GivenGroup, command: Command): void {
-  const answers = given.propose(command);
+  const results = given.propose(command);
   while (given.group.dirty) given.turn();
-  assert.ok(answers[0] !== undefined && "ok" in answers[0], JSON.stringify(answers));
+  assert.ok(results[0] !== undefined && "ok" in results[0], JSON.stringify(results));
 }
 
 function publish(given: GivenGroup, offset: number, number = offset): void {
@@ -32,15 +32,15 @@ function publish(given: GivenGroup, offset: number, number = offset): void {
 }
 
 function begin(given: GivenGroup, incarnation?: string): BootstrapStart {
-  const answer = begun(given, incarnation);
-  assert.ok("bootstrap" in answer, JSON.stringify(answer));
-  return answer.bootstrap;
+  const result = begun(given, incarnation);
+  assert.ok("bootstrap" in result, JSON.stringify(result));
+  return result.bootstrap;
 }
 
-function begun({ group }: GivenGroup, incarnation?: string): BootstrapAnswer {
-  const answer = group.bootstrap({ key: KEY, incarnation, touch: true });
-  assert.ok(!(answer instanceof Promise));
-  return answer;
+function begun({ group }: GivenGroup, incarnation?: string): BootstrapResult {
+  const result = group.bootstrap({ key: KEY, incarnation, touch: true });
+  assert.ok(!(result instanceof Promise));
+  return result;
 }
 
 /** The remaining messages, separated by `|`, or why there are none. */
@@ -77,8 +77,8 @@ Deno.test("bootstrap() begins at the snapshot and ends where the tail was", () =
 
 Deno.test("bootstrap() refuses as a read does", () => {
   const group = given();
-  const answer = begun(group, "another");
-  assert.ok("refused" in answer && answer.refused === "incarnation_mismatch");
+  const result = begun(group, "another");
+  assert.ok("refused" in result && result.refused === "incarnation_mismatch");
   done(group, { type: "delete", key: KEY });
   const gone = begun(group);
   assert.ok("refused" in gone && gone.refused === "stream_not_found");

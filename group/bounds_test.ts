@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { appendOf, createOf, openBucketOf } from "../tests/given/commands.ts";
 import { GivenReplicas } from "../tests/given/replicas.ts";
-import type { Answer, Group, LiveEvent } from "./mod.ts";
+import type { CommandResult, Group, LiveEvent } from "./mod.ts";
 
 const KEY = "demo/a";
 const NOW = { key: KEY, from: "now", maxBytes: 0, touch: false } as const;
-const OVERLOADED: Answer = { unavailable: "overloaded" };
+const OVERLOADED: CommandResult = { unavailable: "overloaded" };
 
 /** Three replicas with a leader and the stream `demo/a`. */
 async function given() {
@@ -19,10 +19,10 @@ async function given() {
   return { replicas, leader, one, other, incarnation };
 }
 
-function propose(group: Group, text: string): Answer[] {
-  const answers: Answer[] = [];
-  group.propose(appendOf(KEY, text), (answer) => answers.push(answer));
-  return answers;
+function propose(group: Group, text: string): CommandResult[] {
+  const results: CommandResult[] = [];
+  group.propose(appendOf(KEY, text), (result) => results.push(result));
+  return results;
 }
 
 Deno.test("a follower without room acknowledges nothing new, and is caught up later", async () => {
@@ -70,23 +70,23 @@ Deno.test("a follower that lacks entries for want of room ends its live reads", 
   assert.ok("ok" in await replicas.submit(leader, appendOf(KEY, "new")));
   await replicas.run(2_000);
   assert.deepEqual(events.map(({ ended, lost }) => [ended, lost]), [[true, true]]);
-  let answer: unknown;
-  Promise.resolve(one.watch(KEY, incarnation, () => {})).then((facts) => answer = [facts]);
+  let result: unknown;
+  Promise.resolve(one.watch(KEY, incarnation, () => {})).then((facts) => result = [facts]);
   await replicas.run(1_000);
-  assert.equal(answer, undefined, "nobody is told what the stream was");
+  assert.equal(result, undefined, "nobody is told what the stream was");
   one.acceptEntries(true);
   await replicas.run(500);
-  assert.ok(Array.isArray(answer) && answer[0] !== undefined);
+  assert.ok(Array.isArray(result) && result[0] !== undefined);
 });
 
 Deno.test("a leader takes 64 MiB of proposals that nobody acknowledges, and no more", async () => {
   const { replicas, leader, one, other } = await given();
   replicas.cut = (from) => from === leader.member;
   const body = "x".repeat(4 << 20);
-  const taken: Answer[][] = [];
+  const taken: CommandResult[][] = [];
   for (let count = 0; count < 15; count++) taken.push(propose(leader, body));
   assert.deepEqual(propose(leader, body + body), [OVERLOADED]);
-  assert.ok(taken.every((answers) => answers.length === 0));
+  assert.ok(taken.every((results) => results.length === 0));
   const { uncommittedBytes } = leader.status();
   assert.ok(uncommittedBytes <= 64 << 20, `${uncommittedBytes} bytes`);
   replicas.cut = () => false;

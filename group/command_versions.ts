@@ -6,7 +6,7 @@ import {
   sinceOf,
   versionFor,
 } from "../stream/mod.ts";
-import type { Answer, Unavailable } from "./answers.ts";
+import type { CommandResult, Unavailable } from "./answers.ts";
 
 /** The newest command version that a member is known to support, connected or not. */
 export type VersionOf = (member: MemberId) => number;
@@ -21,7 +21,7 @@ export interface VersionUse {
 /** The part of a leading replica that is needed here. */
 interface Leader {
   readonly state: { readonly commandVersion: number };
-  propose(command: Command, done: (answer: Answer) => void): void;
+  propose(command: Command, done: (result: CommandResult) => void): void;
 }
 
 /**
@@ -71,7 +71,7 @@ export class CommandVersions {
     leader: Leader,
     raft: { readonly term: number; readonly membership: Membership },
     since: number = sinceOf(command),
-  ): Exclude<Answer, { ok: unknown }> | undefined {
+  ): Exclude<CommandResult, { ok: unknown }> | undefined {
     const failure = this.#prepare(versionFor(command), leader, raft);
     // Other commands did something in older versions, too.
     const isNew = since > Math.max(leader.state.commandVersion, this.#logged);
@@ -96,8 +96,8 @@ export class CommandVersions {
     if (this.#proposed.term === term && this.#proposed.version >= version) return undefined;
     if (this.#outdatedOf(raft.membership, version).length > 0) return undefined;
     let failure: Unavailable | undefined;
-    this.#begin(version, leader, term, (answer) => {
-      if ("unavailable" in answer) failure = answer;
+    this.#begin(version, leader, term, (result) => {
+      if ("unavailable" in result) failure = result;
     });
     return failure;
   }
@@ -118,8 +118,8 @@ export class CommandVersions {
     const use = { used, outdated };
     if (used >= version || outdated.length > 0 || !begins) return Promise.resolve(use);
     return new Promise((resolve) => {
-      this.#begin(version, leader, term, (answer) => {
-        resolve("unavailable" in answer ? answer : use);
+      this.#begin(version, leader, term, (result) => {
+        resolve("unavailable" in result ? result : use);
       });
     });
   }
@@ -140,13 +140,18 @@ export class CommandVersions {
     );
   }
 
-  #begin(version: number, leader: Leader, term: number, done: (answer: Answer) => void): void {
+  #begin(
+    version: number,
+    leader: Leader,
+    term: number,
+    done: (result: CommandResult) => void,
+  ): void {
     const use: Command = { type: "use_version", version };
     // Answers that come at once are failures: nothing is in the log then.
     let failed = false;
-    leader.propose(use, (answer) => {
-      failed = "unavailable" in answer;
-      done(answer);
+    leader.propose(use, (result) => {
+      failed = "unavailable" in result;
+      done(result);
     });
     if (failed) return;
     this.#proposed = { term, version };

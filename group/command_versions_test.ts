@@ -1,7 +1,7 @@
 import { COMMAND_VERSION } from "../stream/mod.ts";
 import assert from "node:assert/strict";
 import type { Command } from "../stream/mod.ts";
-import type { Answer } from "./answers.ts";
+import type { CommandResult } from "./answers.ts";
 import { CommandVersions } from "./command_versions.ts";
 
 const MEMBERS = ["1.a", "2.b", "3.c"];
@@ -25,10 +25,10 @@ class Leader {
   term = 1;
   membership = { voters: MEMBERS, outgoing: [], learners: [] as string[] };
   /** Why it can't propose. */
-  failure: Answer | undefined;
+  failure: CommandResult | undefined;
   #applied: (() => void)[] = [];
 
-  propose(command: Command, done: (answer: Answer) => void): void {
+  propose(command: Command, done: (result: CommandResult) => void): void {
     if (this.failure !== undefined) return done(this.failure);
     assert.equal(command.type, "use_version");
     const { version } = command as Extract<Command, { type: "use_version" }>;

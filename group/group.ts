@@ -22,18 +22,18 @@ import {
   versionFor,
 } from "../stream/mod.ts";
 import {
-  type Answer,
   AS_IS,
+  type CommandResult,
   type Completion,
-  type Eventually,
   factsRead,
+  type MaybePromise,
   NO_LEADER,
-  type ReadAnswer,
   type ReadRequest,
+  type ReadResult,
   readState,
   type Unavailable,
 } from "./answers.ts";
-import { type BootstrapAnswer, type BootstrapRequest, Bootstraps } from "./bootstraps.ts";
+import { type BootstrapRequest, type BootstrapResult, Bootstraps } from "./bootstraps.ts";
 import { CommandVersions } from "./command_versions.ts";
 import { Deadlines, GroupTime, QUIET_TICK_MS } from "./group_time.ts";
 import {
@@ -160,7 +160,7 @@ export class Group {
   }
 
   /** Proposes a command. `done` is called once, when it was applied or can't be. */
-  propose(command: Command, done: (answer: Answer) => void, sharedBody?: SharedBody): void {
+  propose(command: Command, done: (result: CommandResult) => void, sharedBody?: SharedBody): void {
     const raft = this.#raft;
     if (raft.role !== "leader") return done({ unavailable: "not_leader", leader: raft.leader });
     // The timestamp would be in 1970, and the stream would expire as soon as the time is known.
@@ -171,7 +171,7 @@ export class Group {
       if (failure !== undefined) return done(failure);
     }
     // Entries that the core has added itself must be in the journal before later ones.
-    if (raft.lastIndex !== this.#placed) this.#take();
+    if (raft.lastIndex !== this.#placed) this.#drainCore();
     const nowMs = this.#turnNowMs();
     const stampMs = this.time.now(nowMs);
     const payload = placeCommand(this.#log, command, stampMs, sharedBody);
@@ -193,26 +193,26 @@ export class Group {
    * Reads from this replica, once it has applied everything that was acknowledged before the call:
    * immediately if it leads with a lease, otherwise after a read index.
    */
-  read(request: ReadRequest, complete: Completion = AS_IS): Eventually<ReadAnswer> {
+  read(request: ReadRequest, complete: Completion = AS_IS): MaybePromise<ReadResult> {
     if (this.#reads.isCurrent) return complete(this, request, this.#readNow(request));
     return this.#reads.proven((proven) => {
       if (!proven) return NO_LEADER;
-      const answer = this.#readNow(request);
+      const result = this.#readNow(request);
       // Looks up the slices now, because they may be flushed before the promise resolves.
-      if ("plan" in answer && answer.plan.cold === undefined) void answer.plan.slices;
-      return complete(this, request, answer);
+      if ("plan" in result && result.plan.cold === undefined) void result.plan.slices;
+      return complete(this, request, result);
     });
   }
 
   /** Begins a bootstrap, as current as a read. Continue with {@linkcode Group.bootstraps}. */
-  bootstrap(asked: BootstrapRequest): Eventually<BootstrapAnswer> {
+  bootstrap(asked: BootstrapRequest): MaybePromise<BootstrapResult> {
     const { key, incarnation, touch } = asked;
     const request: ReadRequest = { key, from: "now", maxBytes: 0, incarnation, touch };
-    return this.#reads.whenCurrent((): BootstrapAnswer => {
-      const answer = this.#closed ? { unavailable: "stopping" } as const : this.#readNow(request);
-      if (!("plan" in answer)) return answer;
+    return this.#reads.whenCurrent((): BootstrapResult => {
+      const result = this.#closed ? { unavailable: "stopping" } as const : this.#readNow(request);
+      if (!("plan" in result)) return result;
       const nowMs = this.#clock.monotonicMs();
-      return this.bootstraps.begin(this.state, asked, answer.plan.facts, nowMs);
+      return this.bootstraps.begin(this.state, asked, result.plan.facts, nowMs);
     }, NO_LEADER);
   }
 
@@ -226,15 +226,15 @@ export class Group {
     incarnation: string,
     watcher: Watcher,
     touch = true,
-  ): Eventually<StreamFacts | undefined> {
+  ): MaybePromise<StreamFacts | undefined> {
     // The read before this has extended the TTL, if it should.
     const request: ReadRequest = { key, from: "now", maxBytes: 0, incarnation, touch: false };
     // Start here, because more entries may be applied before the promise resolves.
     return this.#reads.whenCurrent(() => {
       if (key.endsWith("/")) return this.watches.addBucket(key, watcher);
-      const answer = this.#readNow(request);
-      return "plan" in answer
-        ? this.watches.add(key, answer.plan.facts, watcher, touch)
+      const result = this.#readNow(request);
+      return "plan" in result
+        ? this.watches.add(key, result.plan.facts, watcher, touch)
         : undefined;
     }, undefined);
   }
@@ -247,7 +247,7 @@ export class Group {
    * Makes sure that this replica leads and has applied everything that was acknowledged before the
    * call. Returns why it can't, or undefined.
    */
-  lead(): Eventually<Unavailable | undefined> {
+  lead(): MaybePromise<Unavailable | undefined> {
     return this.#reads.lead();
   }
 
@@ -285,10 +285,10 @@ export class Group {
 
   /** First half of a turn: adds what is new to the log's batch. Pass the result to `complete`. */
   absorb(): readonly Ready<CommandPayload>[] {
-    // Otherwise, `#take()` would ask for another turn, with nothing to write.
+    // Otherwise, `#drainCore()` would ask for another turn, with nothing to write.
     this.dirty = true;
     if (this.#reads.pending.length > 0) this.#reads.close();
-    this.#take();
+    this.#drainCore();
     this.dirty = false;
     const taken = this.#taken;
     if (taken.length > 0) this.#taken = [];
@@ -307,7 +307,7 @@ export class Group {
     const raft = this.#raft;
     const committed = raft.takeCommitted();
     if (committed.length > 0) this.#apply(committed);
-    if (raft.hasReads) this.#reads.answered(raft.takeReads());
+    if (raft.hasReads) this.#reads.receive(raft.takeReads());
     if (this.#reads.pending.length > 0) this.#reads.applied(raft.appliedIndex);
   }
 
@@ -334,7 +334,7 @@ export class Group {
     nowMs: number,
   ): boolean {
     this.#raft.step(message, nowMs);
-    this.#take(state);
+    this.#drainCore(state);
     return this.state === state;
   }
 
@@ -343,7 +343,7 @@ export class Group {
     if (!this.#raft.drop()) return;
     this.bootstraps.endAll();
     this.caughtUp = false;
-    this.#take(state);
+    this.#drainCore(state);
     // Nothing more is applied here that could answer them.
     this.proposals.giveUpAll();
     this.#reads.refuseAll();
@@ -395,12 +395,12 @@ export class Group {
     this.watches.endAll();
   }
 
-  #readNow(request: ReadRequest): ReadAnswer {
+  #readNow(request: ReadRequest): ReadResult {
     this.tickDueMs = 0;
-    const answer = readState(this.state, request, this.time);
-    const touches = request.touch && factsRead(answer)?.ttlSeconds !== undefined;
+    const result = readState(this.state, request, this.time);
+    const touches = request.touch && factsRead(result)?.ttlSeconds !== undefined;
     if (touches) this.deadlines.touch(this.state, [request.key], this.time.now());
-    return answer;
+    return result;
   }
 
   #apply(committed: readonly Entry<CommandPayload>[]): void {
@@ -428,7 +428,7 @@ export class Group {
     raft.applied(last);
     raft.release(last);
     if (!this.caughtUp && this.#reads.isCurrent) this.caughtUp = true;
-    this.watches.tell(this.state);
+    this.watches.notify(this.state);
   }
 
   /**
@@ -437,14 +437,14 @@ export class Group {
    *
    * @param arrived the state from a RaftSnapshot, in case Raft installs it
    */
-  #take(arrived?: GroupState): void {
+  #drainCore(arrived?: GroupState): void {
     const raft = this.#raft;
     for (let ready = raft.ready(); ready !== undefined; ready = raft.ready()) {
       for (const message of ready.messages) this.#send(this, message);
       if (!ready.durable) continue;
       const { hardState, snapshot } = ready;
       if (hardState) this.#log.putHardState(this.id, hardState.term, hardState.votedFor);
-      if (snapshot !== undefined) this.#takeOver(snapshot, arrived);
+      if (snapshot !== undefined) this.#installSnapshot(snapshot, arrived);
       for (const entry of ready.entries) {
         if (entry.kind === "command") this.logBytes += entry.payload.length;
         if (entry.kind !== "command" || !entry.payload.isPlaced) this.#place(entry);
@@ -476,7 +476,7 @@ export class Group {
   }
 
   /** Replaces log and state with a RaftSnapshot. */
-  #takeOver(mark: SnapshotMark, state: GroupState | undefined): void {
+  #installSnapshot(mark: SnapshotMark, state: GroupState | undefined): void {
     if (state === undefined) throw new Error("invariant: Raft installs what arrived");
     this.#log.putSnapshotMark(this.id, mark.index, mark.term, true);
     this.state = state;

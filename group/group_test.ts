@@ -3,10 +3,10 @@ import { appendOf, createOf, openBucketOf, textOf } from "../tests/given/command
 import { type GivenGroup, givenGroup } from "../tests/given/group.ts";
 import { SimClock } from "../tests/sim/clock.ts";
 import {
-  type Answer,
-  type Eventually,
+  type CommandResult,
   joinSlices,
   type LiveEvent,
+  type MaybePromise,
   type RaftMessage,
 } from "./mod.ts";
 import { RAFT_TIMING } from "./options.ts";
@@ -24,24 +24,24 @@ function withStream(options: Parameters<typeof givenGroup>[0] & { ttlSeconds?: n
   return Object.assign(given, { incarnation: created.facts.incarnation });
 }
 
-function turned<T>(given: GivenGroup, answers: T[]): T[] {
+function turned<T>(given: GivenGroup, results: T[]): T[] {
   given.turn();
-  return answers;
+  return results;
 }
 
-function tailOf(answer: Answer | undefined): number | undefined {
-  return answer !== undefined && "facts" in answer ? answer.facts?.tail : undefined;
+function tailOf(result: CommandResult | undefined): number | undefined {
+  return result !== undefined && "facts" in result ? result.facts?.tail : undefined;
 }
 
 function textIn({ group }: GivenGroup, key = KEY): string {
-  const answer = now(group.read({ key, from: "start", maxBytes: 1000, touch: false }));
-  return "plan" in answer ? textOf(joinSlices(answer.plan.slices)) : JSON.stringify(answer);
+  const result = now(group.read({ key, from: "start", maxBytes: 1000, touch: false }));
+  return "plan" in result ? textOf(joinSlices(result.plan.slices)) : JSON.stringify(result);
 }
 
 /** The leader's immediate answer. */
-function now<T>(answer: Eventually<T>): T {
-  assert.ok(!(answer instanceof Promise));
-  return answer;
+function now<T>(result: MaybePromise<T>): T {
+  assert.ok(!(result instanceof Promise));
+  return result;
 }
 
 /**
@@ -127,7 +127,7 @@ Deno.test("propose() says overloaded when too much waits, and leaves the rest as
   assert.deepEqual(given.propose(empty), [{ unavailable: "overloaded" }]);
   const entries = given.log.entries.length;
   given.turn();
-  assert.ok(waiting.every((answers) => answers.length === 1));
+  assert.ok(waiting.every((results) => results.length === 1));
   assert.equal(given.log.entries.length, entries, "a refused command is not sealed");
   assert.equal(turned(given, given.propose(empty)).length, 1);
 });
@@ -275,13 +275,13 @@ Deno.test("close() answers outcome_unknown to whoever waits, once, and ends watc
   const given = withStream();
   const events: LiveEvent[] = [];
   given.group.watch(KEY, given.incarnation, (event) => events.push(event));
-  const answers = given.propose(appendOf(KEY, "one"));
+  const results = given.propose(appendOf(KEY, "one"));
   const readies = given.group.absorb();
   given.group.close();
-  assert.deepEqual(answers, [{ unavailable: "outcome_unknown" }]);
+  assert.deepEqual(results, [{ unavailable: "outcome_unknown" }]);
   assert.deepEqual(events.map(({ ended }) => ended), [true]);
   given.group.complete(readies);
-  assert.equal(answers.length, 1);
+  assert.equal(results.length, 1);
 });
 
 Deno.test("a follower asks for a turn when it only has to apply, or to answer reads", async () => {

@@ -5,7 +5,7 @@ import {
   KEYS_PER_COMMAND_MAX,
   type StreamKey,
 } from "../stream/mod.ts";
-import type { Answer } from "./answers.ts";
+import type { CommandResult } from "./answers.ts";
 
 /**
  * If the time jumps ahead by less than this, the node may have been off, and idle streams expire.
@@ -174,7 +174,7 @@ export const QUIET_TICK_MS = 1_000;
 const READ_TICK_MS = 100;
 
 /** `touch` commands for a stream are never closer together than this. */
-const LOOK_MS = 100;
+const CHECK_MS = 100;
 
 /** Most streams to check or extend per tick. */
 const KEYS_PER_TICK_MAX = 960;
@@ -182,8 +182,8 @@ const KEYS_PER_TICK_MAX = 960;
 /** Finds the streams of a group whose deadlines reads extend, and those that have ended. */
 export class Deadlines {
   readonly #touched = new Set<StreamKey>();
-  /** Group time of the last look at all streams that are being read. */
-  #lookedMs = -Infinity;
+  /** Group time of the last check of all streams that are being read. */
+  #checkedMs = -Infinity;
   #expiriesInFlight = 0;
 
   /** Extends the deadlines of streams that are being read, unless this was done recently. */
@@ -196,8 +196,8 @@ export class Deadlines {
 
   /** The same for all streams with live readers, of which there may be thousands. Call it often. */
   touchAll(state: GroupState, groupMs: number, ...all: Iterable<StreamKey>[]): void {
-    if (groupMs - this.#lookedMs < LOOK_MS) return;
-    this.#lookedMs = groupMs;
+    if (groupMs - this.#checkedMs < CHECK_MS) return;
+    this.#checkedMs = groupMs;
     for (const keys of all) this.touch(state, keys, groupMs);
   }
 
@@ -226,7 +226,7 @@ export class Deadlines {
     state: GroupState,
     time: GroupTime,
     monotonicMs: number,
-    propose: (command: Command, done: (answer: Answer) => void) => void,
+    propose: (command: Command, done: (result: CommandResult) => void) => void,
   ): void {
     if (this.#expiriesInFlight > 0) return;
     const due = state.due(time.now(monotonicMs), KEYS_PER_TICK_MAX, time.date(monotonicMs));

@@ -1,5 +1,5 @@
 import { decode as decodeCbor, encode as encodeCbor } from "cbor-x";
-import type { Answer } from "./answers.ts";
+import type { CommandResult } from "./answers.ts";
 import type { Entry, MemberId, Membership } from "../raft/mod.ts";
 import { type RecordLog, ROOM_BEFORE, type StoredEntry } from "../storage/types.ts";
 import {
@@ -158,13 +158,13 @@ export function toEntries(stored: readonly StoredEntry[]): Entry<CommandPayload>
 /** A command without a result after this time is answered `outcome_unknown`. */
 const TIMEOUT_MS = 5_000;
 
-const UNKNOWN: Answer = { unavailable: "outcome_unknown" };
+const UNKNOWN: CommandResult = { unavailable: "outcome_unknown" };
 
 interface Proposal {
   readonly index: number;
   readonly term: number;
   readonly sinceMs: number;
-  readonly done: (answer: Answer) => void;
+  readonly done: (result: CommandResult) => void;
 }
 
 /**
@@ -176,15 +176,15 @@ interface Proposal {
 export class PendingProposals {
   #pending: Proposal[] = [];
   /** Answered proposals at the front. They are removed together. */
-  #answered = 0;
+  #resolved = 0;
 
   /** Whether all proposals are answered. */
   get isEmpty(): boolean {
-    return this.#pending.length === this.#answered;
+    return this.#pending.length === this.#resolved;
   }
 
   /** Adds a proposal. */
-  add(index: number, term: number, sinceMs: number, done: (answer: Answer) => void): void {
+  add(index: number, term: number, sinceMs: number, done: (result: CommandResult) => void): void {
     const last = this.#pending[this.#pending.length - 1];
     // Another leader has truncated the log before this index, but a node that still has the entry
     // may commit it.
@@ -199,9 +199,9 @@ export class PendingProposals {
     outcome: Outcome | undefined,
     leader: MemberId | undefined,
   ): void {
-    const proposal = this.#pending[this.#answered];
+    const proposal = this.#pending[this.#resolved];
     if (proposal === undefined || proposal.index > index) return;
-    this.#answered++;
+    this.#resolved++;
     if (proposal.index < index) {
       // A RaftSnapshot has covered its index.
       proposal.done(UNKNOWN);
@@ -213,11 +213,11 @@ export class PendingProposals {
 
   /** Removes answered proposals. Call this after one or more calls of {@linkcode applied}. */
   settle(): void {
-    if (this.#answered === 0) return;
-    this.#pending = this.#answered === this.#pending.length
+    if (this.#resolved === 0) return;
+    this.#pending = this.#resolved === this.#pending.length
       ? []
-      : this.#pending.slice(this.#answered);
-    this.#answered = 0;
+      : this.#pending.slice(this.#resolved);
+    this.#resolved = 0;
   }
 
   /** Gives up proposals that have waited too long, because no majority answers. */
@@ -233,8 +233,8 @@ export class PendingProposals {
   }
 
   #giveUp(isHopeless: (proposal: Proposal) => boolean): void {
-    const pending = this.#pending.slice(this.#answered);
-    this.#answered = 0;
+    const pending = this.#pending.slice(this.#resolved);
+    this.#resolved = 0;
     this.#pending = pending.filter((one) => !isHopeless(one));
     for (const one of pending) if (isHopeless(one)) one.done(UNKNOWN);
   }

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { type Answer, joinSlices } from "./answers.ts";
+import { type CommandResult, joinSlices } from "./answers.ts";
 import {
   adoptBody,
   commandOf,
@@ -75,16 +75,16 @@ Deno.test("commandOf() decodes when the payload was made of bytes alone", () => 
 });
 
 const DONE: Outcome = { ok: "done" };
-const UNKNOWN: Answer = { unavailable: "outcome_unknown" };
+const UNKNOWN: CommandResult = { unavailable: "outcome_unknown" };
 
 function given() {
   const proposals = new PendingProposals();
-  const answers: [number, Answer][] = [];
+  const results: [number, CommandResult][] = [];
   return {
     proposals,
-    answers,
+    answers: results,
     wait(index: number, term: number, sinceMs = 0) {
-      proposals.add(index, term, sinceMs, (answer) => answers.push([index, answer]));
+      proposals.add(index, term, sinceMs, (result) => results.push([index, result]));
     },
   };
 }

@@ -1,6 +1,6 @@
 import { decode } from "cbor-x";
 import { isSoleVoter, type MemberId, type Membership, type SnapshotMark } from "../raft/mod.ts";
-import type { EntryTaker, StoredEntry } from "../storage/types.ts";
+import type { EntrySink, StoredEntry } from "../storage/types.ts";
 import { decode as decodeCommand, type GroupState } from "../stream/mod.ts";
 import { RAFT_TIMING, type Replayed } from "./options.ts";
 
@@ -12,7 +12,7 @@ import { RAFT_TIMING, type Replayed } from "./options.ts";
  * proves that all entries are committed that are further before it. Journals of all releases were
  * written with these limits: raising them needs a new way to tell which entries are committed.
  */
-export class LogReplay implements EntryTaker, Replayed {
+export class LogReplay implements EntrySink, Replayed {
   private readonly state: GroupState;
   private readonly alone: MemberId | undefined;
   index: number;
@@ -44,7 +44,7 @@ export class LogReplay implements EntryTaker, Replayed {
       (entry.kind !== "membership" || isSoleVoter(membershipOf(entry), this.alone));
   }
 
-  take(entry: StoredEntry): void {
+  accept(entry: StoredEntry): void {
     const { index, term, kind, payload: { slab, start, end } } = entry;
     if (index <= this.index) return;
     this.index = index;

@@ -40,20 +40,20 @@ Deno.test("LogReplay.isFinal() is true on a single node, until it gets others", 
   assert.equal(replay.isFinal(command(3, BUCKET), 0, 0), true);
   assert.equal(replay.isFinal(change(3, ALONE), 0, 0), true);
   assert.equal(replay.isFinal(change(3, TWO), 0, 0), false);
-  replay.take(change(3, TWO));
+  replay.accept(change(3, TWO));
   assert.equal(replay.isFinal(command(4, BUCKET), 0, 0), false);
   assert.equal(replayOf(ALONE).replay.isFinal(command(3, BUCKET), 0, 0), false, "in a cluster");
 });
 
-Deno.test("LogReplay.take() applies what the RaftSnapshot doesn't have", () => {
+Deno.test("LogReplay.accept() applies what the RaftSnapshot doesn't have", () => {
   const { replay, state } = replayOf(ALONE);
-  replay.take(command(2, { type: "use_version", version: 2 }));
+  replay.accept(command(2, { type: "use_version", version: 2 }));
   assert.equal(state.commandVersion, 1);
   const entry = command(3, BUCKET);
-  replay.take(entry);
-  replay.take(change(4, TWO));
+  replay.accept(entry);
+  replay.accept(change(4, TWO));
   assert.equal(state.bucket("demo")?.phase, "open");
-  replay.take({ ...command(5, BUCKET), term: 7 });
+  replay.accept({ ...command(5, BUCKET), term: 7 });
   const { index, terms, bytes, memberships } = replay;
   assert.deepEqual({ index, terms, memberships }, {
     index: 5,

@@ -10,22 +10,22 @@
  */
 export { Group } from "./group.ts";
 export {
-  type Answer,
+  type CommandResult,
   type Completion,
   cutSlices,
-  type Eventually,
   joinSlices,
-  type ReadAnswer,
+  type MaybePromise,
   type ReadRequest,
+  type ReadResult,
   type Unavailable,
 } from "./answers.ts";
 export type { VersionOf, VersionUse } from "./command_versions.ts";
 export { BOOTSTRAP_AGE_MS_MAX, KEPT_BYTES_MAX, KeptBytes } from "./bootstraps.ts";
 export type {
-  BootstrapAnswer,
   BootstrapBounds,
   BootstrapBroken,
   BootstrapRequest,
+  BootstrapResult,
   BootstrapStart,
   BootstrapStretch,
   PublishedSnapshot,

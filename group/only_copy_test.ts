@@ -21,8 +21,8 @@ for (const isOwn of [false, true]) {
     const { clock, shard } = await givenShard();
     followOlderRules(shard, 9);
     const submit = async (command: Command) => {
-      const answer = await clock.until(shard.submit(0, command));
-      return "refused" in answer ? answer.refused : "ok" in answer ? "ok" : answer.unavailable;
+      const result = await clock.until(shard.submit(0, command));
+      return "refused" in result ? result.refused : "ok" in result ? "ok" : result.unavailable;
     };
     const commands: Command[] = [
       openBucketOf("demo"),

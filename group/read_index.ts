@@ -1,6 +1,6 @@
 import type { Clock } from "../io/mod.ts";
-import type { Raft, ReadAnswer as RaftAnswer } from "../raft/mod.ts";
-import type { Eventually, Unavailable } from "./answers.ts";
+import type { Raft, ReadIndexResult } from "../raft/mod.ts";
+import type { MaybePromise, Unavailable } from "./answers.ts";
 import type { CommandPayload } from "./log_entries.ts";
 import { SILENT_MS_MAX } from "./options.ts";
 
@@ -31,7 +31,7 @@ type Consensus = Pick<
  * of a turn share one question to the leader.
  */
 export class ReadIndex {
-  /** Questions without an answer, oldest first. */
+  /** Questions without a result, oldest first. */
   pending: readonly ReadBatch[] = [];
   /** The question that more reads can join. */
   #open: ReadBatch | undefined;
@@ -41,7 +41,7 @@ export class ReadIndex {
   readonly #clock: Clock;
   readonly #onAsked: () => void;
 
-  /** @param onAsked called after a question to the core, which may already have the answer */
+  /** @param onAsked called after a question to the core, which may already have the result */
   constructor(raft: Consensus, clock: Clock, onAsked: () => void) {
     this.#raft = raft;
     this.#clock = clock;
@@ -54,13 +54,13 @@ export class ReadIndex {
     return raft.appliedIndex === raft.commitIndex && raft.hasLease(this.#clock.monotonicMs());
   }
 
-  /** Returns `answer()` once this replica is current, or `lost` if that can't be proven. */
-  whenCurrent<T>(answer: () => T, lost: T): Eventually<T> {
-    return this.isCurrent ? answer() : this.proven((proven) => proven ? answer() : lost);
+  /** Returns `result()` once this replica is current, or `lost` if that can't be proven. */
+  whenCurrent<T>(result: () => T, lost: T): MaybePromise<T> {
+    return this.isCurrent ? result() : this.proven((proven) => proven ? result() : lost);
   }
 
   /** Why this replica doesn't lead or can't prove it; undefined if it does. */
-  lead(): Eventually<Unavailable | undefined> {
+  lead(): MaybePromise<Unavailable | undefined> {
     const raft = this.#raft;
     if (this.isCurrent) return undefined;
     const refusal = (): Unavailable => ({ unavailable: "not_leader", leader: raft.leader });
@@ -85,8 +85,8 @@ export class ReadIndex {
    * Calls `answer` as soon as it is proven that this replica has applied everything that was
    * acknowledged before the call, or that can't be proven. No more entries are applied before that.
    */
-  proven<T>(answer: (proven: boolean) => Eventually<T>): Promise<T> {
-    return new Promise((resolve) => this.confirm((proven) => resolve(answer(proven))));
+  proven<T>(result: (proven: boolean) => MaybePromise<T>): Promise<T> {
+    return new Promise((resolve) => this.confirm((proven) => resolve(result(proven))));
   }
 
   /** Calls `read` as soon as this is known. */
@@ -113,9 +113,9 @@ export class ReadIndex {
     this.#open = undefined;
   }
 
-  /** Processes Raft's answers. */
-  answered(answers: readonly RaftAnswer[]): void {
-    for (const { context, index } of answers) {
+  /** Processes Raft's results. */
+  receive(results: readonly ReadIndexResult[]): void {
+    for (const { context, index } of results) {
       const batch = this.pending.find((one) => one.context === context);
       if (batch === undefined) continue;
       if (batch === this.#open) this.#open = undefined;

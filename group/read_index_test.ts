@@ -33,12 +33,12 @@ Deno.test("ReadIndex asks once for all reads of a turn, and anew after it", () =
   const [first, second] = asked as [number, number];
   assert.equal(asked.length, 2);
   assert.notEqual(second, first);
-  reads.answered([{ context: first, index: 7 }]);
+  reads.receive([{ context: first, index: 7 }]);
   reads.applied(6);
   assert.deepEqual(ended, []);
   reads.applied(7);
   assert.deepEqual(ended, [["a", true], ["b", true]]);
-  reads.answered([{ context: second, index: 3 }]);
+  reads.receive([{ context: second, index: 3 }]);
   reads.applied(7);
   assert.deepEqual(ended.slice(2), [["c", true]]);
   assert.deepEqual(reads.pending, []);
@@ -52,14 +52,14 @@ Deno.test("ReadIndex refuses what Raft refuses, and later reads ask again", () =
   raft.refuses = false;
   ask("b");
   assert.equal(asked.length, 2);
-  reads.answered([{ context: asked[1] as number, index: undefined }]);
+  reads.receive([{ context: asked[1] as number, index: undefined }]);
   assert.deepEqual(ended.slice(1), [["b", false]]);
 });
 
-Deno.test("ReadIndex.answered() is deaf to contexts that it does not know", () => {
+Deno.test("ReadIndex.receive() is deaf to contexts that it does not know", () => {
   const { reads, asked, ended, ask } = given();
   ask("a");
-  reads.answered([{ context: asked[0] as number + 5, index: 1 }]);
+  reads.receive([{ context: asked[0] as number + 5, index: 1 }]);
   reads.applied(100);
   assert.deepEqual(ended, []);
 });

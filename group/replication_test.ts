@@ -1,7 +1,13 @@
 import assert from "node:assert/strict";
 import { appendOf, createOf, openBucketOf, textOf } from "../tests/given/commands.ts";
 import { GivenReplicas } from "../tests/given/replicas.ts";
-import { type Answer, type Group, joinSlices, type LiveEvent, type ReadAnswer } from "./mod.ts";
+import {
+  type CommandResult,
+  type Group,
+  joinSlices,
+  type LiveEvent,
+  type ReadResult,
+} from "./mod.ts";
 import { GroupState, newSlab } from "../stream/mod.ts";
 
 const KEY = "demo/a";
@@ -18,9 +24,9 @@ async function withStream(options: { retainedBytesMax?: number; count?: number }
 }
 
 async function textIn(replicas: GivenReplicas, group: Group): Promise<string> {
-  let answer: ReadAnswer | undefined;
-  Promise.resolve(group.read(READ)).then((given) => answer = given);
-  const found = await replicas.until(() => answer);
+  let result: ReadResult | undefined;
+  Promise.resolve(group.read(READ)).then((given) => result = given);
+  const found = await replicas.until(() => result);
   return "plan" in found ? textOf(joinSlices(found.plan.slices)) : JSON.stringify(found);
 }
 
@@ -48,8 +54,8 @@ function transferAtOnce(replicas: GivenReplicas): string[] {
 Deno.test("what a leader acknowledges lies on all replicas, and every one of them reads it", async () => {
   const { replicas, leader } = await withStream();
   for (const text of ["one", "two", "three"]) {
-    const answer = await replicas.submit(leader, appendOf(KEY, text));
-    assert.ok("ok" in answer);
+    const result = await replicas.submit(leader, appendOf(KEY, text));
+    assert.ok("ok" in result);
   }
   for (const group of replicas.groups) assert.equal(await textIn(replicas, group), "onetwothree");
   const hashes = new Set(replicas.groups.map(({ state }) => state.stateHash()));
@@ -58,8 +64,8 @@ Deno.test("what a leader acknowledges lies on all replicas, and every one of the
 
 Deno.test("a replica that does not lead takes no command, and says who does", async () => {
   const { replicas, leader, follower } = await withStream();
-  const answer = await replicas.submit(follower, appendOf(KEY, "x"));
-  assert.deepEqual(answer, { unavailable: "not_leader", leader: leader.member });
+  const result = await replicas.submit(follower, appendOf(KEY, "x"));
+  assert.deepEqual(result, { unavailable: "not_leader", leader: leader.member });
   assert.deepEqual(follower.lead(), { unavailable: "not_leader", leader: leader.member });
   assert.equal(leader.lead(), undefined);
 });
@@ -69,12 +75,12 @@ Deno.test("a follower that lags does not answer before it has what was acknowled
   const [late, other] = followers as [Group, Group];
   isolate(replicas, late);
   assert.ok("ok" in await replicas.submit(leader, appendOf(KEY, "new")));
-  let answer: ReadAnswer | undefined;
-  Promise.resolve(late.read(READ)).then((given) => answer = given);
+  let result: ReadResult | undefined;
+  Promise.resolve(late.read(READ)).then((given) => result = given);
   await replicas.run(100);
-  assert.equal(answer, undefined, "nothing is said before it is sure");
+  assert.equal(result, undefined, "nothing is said before it is sure");
   replicas.cut = () => false;
-  const found = await replicas.until(() => answer);
+  const found = await replicas.until(() => result);
   assert.ok("plan" in found && textOf(joinSlices(found.plan.slices)) === "new");
   assert.equal(await textIn(replicas, other), "new");
 });
@@ -91,9 +97,9 @@ Deno.test("a replica that is cut off refuses reads in the end, and ends its live
   isolate(replicas, follower);
   await replicas.run(2_000);
   assert.deepEqual(events.map(({ ended }) => ended), [true]);
-  let answer: ReadAnswer | undefined;
-  Promise.resolve(follower.read(READ)).then((given) => answer = given);
-  assert.deepEqual(await replicas.until(() => answer), { unavailable: "no_leader" });
+  let result: ReadResult | undefined;
+  Promise.resolve(follower.read(READ)).then((given) => result = given);
+  assert.deepEqual(await replicas.until(() => result), { unavailable: "no_leader" });
 });
 
 Deno.test("a watch misses nothing that is applied before its caller has heard that it began", async () => {
@@ -114,8 +120,8 @@ Deno.test("a watch misses nothing that is applied before its caller has heard th
 Deno.test("a leader that is cut off answers nothing from its replica, and what it took is not known", async () => {
   const { replicas, leader } = await withStream();
   isolate(replicas, leader);
-  const lost: Answer[] = [];
-  leader.propose(appendOf(KEY, "lost"), (answer) => lost.push(answer));
+  const lost: CommandResult[] = [];
+  leader.propose(appendOf(KEY, "lost"), (result) => lost.push(result));
   await replicas.run(3_000);
   const next = replicas.groups.find((group) => group !== leader && group.leads);
   assert.ok(next !== undefined, "the others go on");
@@ -132,16 +138,16 @@ Deno.test("a leader that is cut off answers nothing from its replica, and what i
 Deno.test("a command whose fate is not learnt within 5 s has an unknown outcome", async () => {
   const { replicas, leader } = await withStream();
   isolate(replicas, leader);
-  const answer = await replicas.submit(leader, appendOf(KEY, "lost"));
-  assert.deepEqual(answer, { unavailable: "outcome_unknown" });
+  const result = await replicas.submit(leader, appendOf(KEY, "lost"));
+  assert.deepEqual(result, { unavailable: "outcome_unknown" });
 });
 
 Deno.test("transfer() hands over at once, and commands meanwhile enter no log", async () => {
   const { replicas, leader, follower } = await withStream();
   const beganMs = replicas.clock.monotonicMs();
   assert.equal(leader.transfer(follower.member), undefined);
-  const answer = await replicas.submit(leader, appendOf(KEY, "x"));
-  assert.ok("unavailable" in answer && answer.unavailable === "not_leader");
+  const result = await replicas.submit(leader, appendOf(KEY, "x"));
+  assert.ok("unavailable" in result && result.unavailable === "not_leader");
   await replicas.until(() => follower.leads || undefined);
   assert.ok(replicas.clock.monotonicMs() - beganMs < 100);
   assert.ok("ok" in await replicas.submit(follower, appendOf(KEY, "y")));

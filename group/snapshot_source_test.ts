@@ -8,9 +8,9 @@ import { givenGroup } from "../tests/given/group.ts";
 function given() {
   const { group, propose, turn } = givenGroup();
   const run = (command: Command) => {
-    const answers = propose(command);
+    const results = propose(command);
     while (group.dirty) turn();
-    const [answer] = answers;
+    const [answer] = results;
     assert.ok(answer !== undefined && "ok" in answer, JSON.stringify(answer));
   };
   run(openBucketOf("demo"));

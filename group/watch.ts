@@ -95,15 +95,15 @@ export class Watches {
     return this.add(key, facts, watcher);
   }
 
-  /** Remembers a created stream for {@linkcode Watches.tell}. */
+  /** Remembers a created stream for {@linkcode Watches.notify}. */
   created(key: StreamKey): void {
     if (this.streams.size > 0) this.#created.push(key);
   }
 
   /** Tells all watchers what has changed. */
-  tell(state: GroupState): void {
-    const { changed, watches, subscriptions } = state;
-    if (watches.untold.size > 0) this.onNews?.("streams");
+  notify(state: GroupState): void {
+    const { changed, cursorSets, subscriptions } = state;
+    if (cursorSets.unreported.size > 0) this.onNews?.("streams");
     if (subscriptions.news.size > 0) this.onNews?.("subscriptions");
     if (this.streams.size > 0) { for (const key of changed) this.wake(key, state); }
     changed.clear();
@@ -130,9 +130,9 @@ export class Watches {
   wake(key: StreamKey, state: GroupState): void {
     const watched = this.streams.get(key);
     if (watched === undefined) return;
-    const answer = state.read(key, watched.sent, EVENT_BYTES_MAX, watched.incarnation);
-    if (!("slices" in answer)) return this.#end(key, watched, false);
-    const event = eventOf(answer, watched.sent);
+    const result = state.read(key, watched.sent, EVENT_BYTES_MAX, watched.incarnation);
+    if (!("slices" in result)) return this.#end(key, watched, false);
+    const event = eventOf(result, watched.sent);
     watched.sent = event.to;
     for (const watcher of [...watched.watchers]) watcher(event);
   }

@@ -5,7 +5,7 @@
  */
 
 import type { Query, Route } from "../protocol/mod.ts";
-import type { Eventually } from "../shard/mod.ts";
+import type { MaybePromise } from "../shard/mod.ts";
 import type { Reply } from "./answer.ts";
 import type { Need } from "./auth/mod.ts";
 import type { HttpContext } from "./context.ts";
@@ -42,7 +42,7 @@ export interface Action {
     exchange: Exchange,
     route: Route,
     query: Query,
-  ) => Eventually<Reply> | void;
+  ) => MaybePromise<Reply> | void;
 }
 
 /** Methods, in the order of `Allow`. */
@@ -53,7 +53,7 @@ export type Actions = { readonly [Method in typeof METHODS[number]]?: Action };
 
 export const READ: Access = { scopes: ["read"], rights: ["read"] };
 export const APPEND: Access = { scopes: ["write"], rights: ["append"] };
-/** The request decides which one it needs, see `writeLack()`. */
+/** The request decides which one it needs, see `missingWritePermission()`. */
 export const APPEND_OR_CLOSE: Access = { scopes: ["write"], rights: ["append", "close"] };
 export const CREATE: Access = { scopes: ["write"], rights: ["create"] };
 /** The route itself checks which one it needs. */
@@ -69,8 +69,8 @@ export const SIGNAL: Access = { scopes: ["write"], rights: ["signal"] };
 export const APPEND_OR_SIGNAL: Access = { scopes: ["write"], rights: ["append", "signal"] };
 export const MANAGE: Access = { scopes: ["write"], rights: ["manage"] };
 /** The route itself checks the rights for streams. */
-export const READ_SOME: Access = { scopes: ["read"], rights: [] };
-export const CHANGE_SOME: Access = { scopes: ["write"], rights: [] };
+export const READ_CHECKED_BY_ROUTE: Access = { scopes: ["read"], rights: [] };
+export const WRITE_CHECKED_BY_ROUTE: Access = { scopes: ["write"], rights: [] };
 /** The route itself leaves out the buckets that the token doesn't cover. */
 export const READ_OR_ADMIN: Access = { scopes: ["read", "admin"], rights: ["read"] };
 export const EVERYBODY: Access = { scopes: [], rights: [] };

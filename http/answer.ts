@@ -1,4 +1,4 @@
-import type { Answer, Unavailable } from "../group/mod.ts";
+import type { CommandResult, Unavailable } from "../group/mod.ts";
 import {
   type ErrorCode,
   ERRORS,
@@ -36,7 +36,7 @@ export const RETRY_AFTER_SECONDS = "1";
  * `Content-Security-Policy` for all data from clients. If a browser displays HTML or SVG from a
  * stream, it can't run scripts or access the server like the server's own pages.
  */
-export const OF_CLIENTS = "sandbox";
+export const CLIENT_DATA_CSP = "sandbox";
 
 /**
  * `Cache-Control` directive for live responses. Without it, proxies such as development servers
@@ -68,7 +68,7 @@ export function respondJson(status: number, value: unknown): Reply {
 }
 
 /** What is wrong with a request or an item of a batch, independently of the stream. */
-export interface Fault {
+export interface RequestProblem {
   readonly error: ErrorCode;
   /** Replaces the default message. */
   readonly message?: string;
@@ -89,14 +89,14 @@ export function respondError(
 
 /** Why a command or read failed: the state machine has refused it, or there is no result. */
 export type Failure =
-  | (Omit<Extract<Answer, { refused: unknown }>, "refused"> & {
+  | (Omit<Extract<CommandResult, { refused: unknown }>, "refused"> & {
     readonly refused: Refusal | "bucket_not_empty";
   })
   | Unavailable;
 
-/** Creates the response for a {@linkcode Failure}. @param asked values for the message */
-export function respondFailure(failure: Failure, asked: Asked = {}): Reply {
-  const { producer } = asked;
+/** Creates the response for a {@linkcode Failure}. @param requested values for the message */
+export function respondFailure(failure: Failure, requested: RequestValues = {}): Reply {
+  const { producer } = requested;
   if ("unavailable" in failure) return respondUnavailable(failure, producer !== undefined);
   const headers = failure.facts === undefined ? {} : tailHeaders(failure.facts);
   if (failure.refused === "offset_trimmed" && failure.facts !== undefined) {
@@ -113,19 +113,19 @@ export function respondFailure(failure: Failure, asked: Asked = {}): Reply {
     const { gaps } = failure.facts;
     const cut = failure.recovered === true ? lastCut(gaps) : undefined;
     if (cut !== undefined) headers[STREAM_TRUNCATED_OFFSET] = formatOffset(cut);
-    else Object.assign(headers, truncationHeaders(failure.facts, asked.ifMatch));
+    else Object.assign(headers, truncationHeaders(failure.facts, requested.ifMatch));
     if (failure.facts.input !== undefined) headers[STREAM_INPUT] = failure.facts.input;
   }
   if (failure.lastStreamSeq !== undefined) {
     headers["stream-seq"] = headerSafe(failure.lastStreamSeq);
   }
-  return respondError(failure.refused, headers, { message: explain(failure, asked) });
+  return respondError(failure.refused, headers, { message: refusalMessage(failure, requested) });
 }
 
-const LOST =
+const APPENDS_LOST_HINT =
   "the cluster was recovered from a backup, so appends may be lost: send them again from that number on";
 
-const REPEAT =
+const REPEAT_APPEND_HINT =
   "the server does not know whether the append was applied; repeat it with the same producer headers";
 
 function respondUnavailable(
@@ -142,7 +142,7 @@ function respondUnavailable(
   const status = outcomeUnknownStatus(hasProducer);
   if (!hasProducer) return respondError(reason, {}, { status });
   const headers: HeaderMap = { [RETRY_AFTER]: RETRY_AFTER_SECONDS };
-  return respondError(reason, headers, { status, message: REPEAT });
+  return respondError(reason, headers, { status, message: REPEAT_APPEND_HINT });
 }
 
 /** Headers for end, closure and incarnation, which all responses for an existing stream have. */
@@ -169,7 +169,7 @@ export function headerSafe(value: string): string {
 }
 
 /** Values of a request that can occur in messages. */
-export interface Asked {
+export interface RequestValues {
   readonly contentType?: string | undefined;
   readonly closed?: boolean;
   readonly producer?: ProducerStamp | undefined;
@@ -177,7 +177,7 @@ export interface Asked {
 }
 
 /** Reasons for a refusal that can occur in messages. */
-export interface Refused {
+export interface RefusalDetails {
   readonly refused: ErrorCode;
   readonly facts?: StreamFacts;
   readonly producerEpoch?: number | undefined;
@@ -190,21 +190,21 @@ export interface Refused {
  * response and not its headers. It contains offsets, numbers and content types, but never stored
  * data. Undefined if the default message is enough.
  */
-export function explain(why: Refused, asked: Asked): string | undefined {
+export function refusalMessage(why: RefusalDetails, requested: RequestValues): string | undefined {
   const { facts } = why;
   switch (why.refused) {
     case "producer_gap":
     case "producer_epoch_stale":
-      return ofProducer(why, asked.producer);
+      return producerMessage(why, requested.producer);
     case "stream_exists":
       return facts === undefined
         ? "a deleted stream holds this path until its last fork is deleted"
-        : ofExisting(facts, asked);
+        : existingStreamMessage(facts, requested);
     case "content_type_mismatch":
       if (facts === undefined) {
         return "a fork has the content type of its source: leave Content-Type out, or send that one";
       }
-      return `Content-Type is ${asked.contentType}, but the stream has ${facts.contentType}`;
+      return `Content-Type is ${requested.contentType}, but the stream has ${facts.contentType}`;
   }
   if (facts === undefined) return undefined;
   const tail = offsetText(facts, facts.tail);
@@ -218,20 +218,23 @@ export function explain(why: Refused, asked: Asked): string | undefined {
   }
 }
 
-function ofProducer(
-  { refused, producerEpoch, expectedSeq, recovered }: Refused,
+function producerMessage(
+  { refused, producerEpoch, expectedSeq, recovered }: RefusalDetails,
   producer: ProducerStamp | undefined,
 ): string | undefined {
   if (producer === undefined) return undefined;
   if (refused === "producer_gap") {
     const next =
       `Producer-Seq is ${producer.seq}, but this producer's next number is ${expectedSeq}`;
-    return recovered === true ? `${next}; ${LOST}` : next;
+    return recovered === true ? `${next}; ${APPENDS_LOST_HINT}` : next;
   }
   return `Producer-Epoch is ${producer.epoch}, but this producer already uses ${producerEpoch}`;
 }
 
-function ofExisting(facts: StreamFacts, { contentType, closed }: Asked): string | undefined {
+function existingStreamMessage(
+  facts: StreamFacts,
+  { contentType, closed }: RequestValues,
+): string | undefined {
   if (contentType !== undefined && mediaType(contentType) !== mediaType(facts.contentType)) {
     return `a stream already exists at this path, with content type ${facts.contentType} ` +
       `instead of ${contentType}`;

@@ -3,9 +3,9 @@ import { ERRORS } from "../protocol/mod.ts";
 import type { Refusal, StreamFacts } from "../stream/mod.ts";
 import { factsOf } from "../tests/given/facts.ts";
 import {
-  explain,
   type Failure,
-  type Refused,
+  type RefusalDetails,
+  refusalMessage,
   type Reply,
   respondError,
   respondFailure,
@@ -69,14 +69,14 @@ Deno.test("respondFailure() uses the error table for every refusal", () => {
 
 Deno.test("respondFailure() has a response for every reason without a result", () => {
   const producer = { id: "p", epoch: 0, seq: 0 };
-  const answers = [
+  const replies = [
     ["no_leader", 503, "no_leader", "1"],
     ["overloaded", 503, "overloaded", "1"],
     ["stopping", 503, "shutting_down", "1"],
     ["cold_unavailable", 503, "cold_unavailable", "1"],
     ["cold_damaged", 500, "cold_damaged", undefined],
   ] as const;
-  for (const [unavailable, status, code, retryAfter] of answers) {
+  for (const [unavailable, status, code, retryAfter] of replies) {
     const reply = respondFailure({ unavailable });
     assert.deepEqual([reply.status, codeOf(reply)], [status, code]);
     assert.equal(reply.headers["retry-after"], retryAfter);
@@ -112,9 +112,9 @@ Deno.test("respondError() only has Retry-After for temporary errors", () => {
 
 const TEXT_FACTS: StreamFacts = factsOf({ tail: 7, earliest: 3, contentType: "text/plain" });
 
-Deno.test("explain() contains the values that differ", () => {
+Deno.test("refusalMessage() contains the values that differ", () => {
   const producer = { id: "secret", epoch: 2, seq: 9 };
-  const rows: [Refused, Parameters<typeof explain>[1], RegExp][] = [
+  const rows: [RefusalDetails, Parameters<typeof refusalMessage>[1], RegExp][] = [
     [{ refused: "producer_gap", expectedSeq: 5 }, { producer }, /is 9, but .* next number is 5$/],
     [{ refused: "producer_epoch_stale", producerEpoch: 4 }, { producer }, /is 2, but .* uses 4$/],
     [
@@ -139,17 +139,17 @@ Deno.test("explain() contains the values that differ", () => {
     ],
   ];
   for (const [why, asked, message] of rows) {
-    const found = explain(why, asked);
+    const found = refusalMessage(why, asked);
     assert.match(found ?? "", message);
     assert.doesNotMatch(found ?? "", /secret|\.$|\n/);
   }
 });
 
-Deno.test("explain() is undefined without such values", () => {
-  assert.equal(explain({ refused: "stream_closed", facts: TEXT_FACTS }, {}), undefined);
+Deno.test("refusalMessage() is undefined without such values", () => {
+  assert.equal(refusalMessage({ refused: "stream_closed", facts: TEXT_FACTS }, {}), undefined);
   assert.equal(
-    explain({ refused: "stream_exists", facts: TEXT_FACTS }, { closed: false }),
+    refusalMessage({ refused: "stream_exists", facts: TEXT_FACTS }, { closed: false }),
     undefined,
   );
-  assert.equal(explain({ refused: "stream_not_found" }, {}), undefined);
+  assert.equal(refusalMessage({ refused: "stream_not_found" }, {}), undefined);
 });

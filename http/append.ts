@@ -8,17 +8,17 @@ import {
   STREAM_INCARNATION,
   STREAM_NEXT_OFFSET,
 } from "../protocol/mod.ts";
-import type { Answer } from "../group/mod.ts";
+import type { CommandResult } from "../group/mod.ts";
 import { type AppendStream, type Body, offsetAt, type StreamFacts } from "../stream/mod.ts";
 import { type HeaderMap, type Reply, respondError, respondFailure } from "./answer.ts";
-import { respondForbidden, writeLack } from "./auth/mod.ts";
+import { missingWritePermission, respondForbidden } from "./auth/mod.ts";
 import type { HttpContext } from "./context.ts";
 import type { Exchange } from "./exchange.ts";
 import { offsetText } from "./offsets.ts";
 import {
   type AppendParams,
-  contentTypeFault,
-  headerFault,
+  contentTypeProblem,
+  headerProblem,
   isMediaType,
   parseAppend,
   storedBody,
@@ -41,16 +41,16 @@ export function append(
   if (!context.admission.admits()) return respondError("overloaded");
   const params = parseAppend(fields, settings);
   if (typeof params === "string") {
-    return respondError(params, {}, headerFault(params, fields, settings));
+    return respondError(params, {}, headerProblem(params, fields, settings));
   }
-  context.bodies.take(request, settings.appendBytesMax, (bytes) => {
+  context.bodies.readThen(request, settings.appendBytesMax, (bytes) => {
     try {
       const command = commandOf(bytes, params, route, query, settings.appendBytesMax);
-      if ("status" in command) return exchange.answer(command);
+      if ("status" in command) return exchange.reply(command);
       const { body, closed } = command;
       const appends = body !== undefined || command.input !== undefined;
-      const lack = writeLack(exchange.credentials, route.key, appends, closed);
-      if (lack !== undefined) exchange.answer(respondForbidden(lack));
+      const missing = missingWritePermission(exchange.credentials, route.key, appends, closed);
+      if (missing !== undefined) exchange.reply(respondForbidden(missing));
       else submit(context, exchange, command, bytes.length);
     } catch (reason) {
       exchange.fail(reason);
@@ -72,7 +72,7 @@ function commandOf(
     if (contentType === undefined) return respondError("missing_content_type");
     // `parseAppend()` doesn't check it if the request closes the stream.
     if (closed && !isMediaType(contentType)) {
-      return respondError("invalid_content_type", {}, contentTypeFault(contentType));
+      return respondError("invalid_content_type", {}, contentTypeProblem(contentType));
     }
     const stored = storedBody(bytes, contentType);
     if (stored === undefined) return respondError("empty_json_array");
@@ -104,17 +104,17 @@ function submit(
   bodies.bytesInFlight += bodyBytes;
   const entered = admission.enter();
   streams.append(command).then(
-    (answer) => {
+    (result) => {
       bodies.bytesInFlight -= bodyBytes;
-      admission.leave(entered, !("unavailable" in answer));
-      if (!("ok" in answer)) return exchange.answer(respondFailure(answer, command));
-      if (answer.ok === "repeated" && isClosedElsewhere(answer.facts, command)) {
-        const failure = { refused: "offset_mismatch", facts: answer.facts } as const;
-        return exchange.answer(respondFailure(failure, command));
+      admission.leave(entered, !("unavailable" in result));
+      if (!("ok" in result)) return exchange.reply(respondFailure(result, command));
+      if (result.ok === "repeated" && isClosedElsewhere(result.facts, command)) {
+        const failure = { refused: "offset_mismatch", facts: result.facts } as const;
+        return exchange.reply(respondFailure(failure, command));
       }
-      const isOurs = answer.ok === "appended" || answer.ok === "repeated";
-      if (isOurs) exchange.answer(respondAppended(answer, command));
-      else exchange.fail(unexpected(answer.ok));
+      const isOurs = result.ok === "appended" || result.ok === "repeated";
+      if (isOurs) exchange.reply(respondAppended(result, command));
+      else exchange.fail(unexpected(result.ok));
     },
     (reason) => {
       bodies.bytesInFlight -= bodyBytes;
@@ -139,7 +139,7 @@ function isClosedElsewhere(
 
 /** Creates the response for a successful append. */
 export function respondAppended(
-  { ok, facts, producer }: Extract<Answer, { ok: "appended" | "repeated" }>,
+  { ok, facts, producer }: Extract<CommandResult, { ok: "appended" | "repeated" }>,
   command: AppendStream,
 ): Reply {
   const headers: HeaderMap = {

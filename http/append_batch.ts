@@ -25,11 +25,11 @@ import {
   type StreamFacts,
 } from "../stream/mod.ts";
 import {
-  explain,
   type Failure,
-  type Fault,
   type HeaderMap,
+  refusalMessage,
   type Reply,
+  type RequestProblem,
   respond,
   respondError,
   respondFailure,
@@ -42,7 +42,7 @@ import type { Exchange } from "./exchange.ts";
 import { markLength } from "./json_cause.ts";
 import type { HttpHeaders, HttpRequest } from "./request.ts";
 import {
-  headerFault,
+  headerProblem,
   invalidJson,
   isMediaType,
   MESSAGES_MAX,
@@ -75,7 +75,7 @@ interface BatchParams {
 }
 
 /** Result of a batch for an existing stream. */
-interface Decided {
+interface BatchResult {
   /** The stream right after the batch. */
   readonly facts: StreamFacts;
   /** Why no item was appended. */
@@ -103,7 +103,7 @@ export async function appendBatch(
   const { admission, bodies, settings } = context;
   const params = parseBatchHeaders(request.headers, fields, query, settings);
   if (typeof params === "string") {
-    return respondError(params, {}, headerFault(params, fields, settings));
+    return respondError(params, {}, headerProblem(params, fields, settings));
   }
   if (!admission.admits()) return respondError("overloaded");
   const bytes = await bodies.read(request, settings.batchBytesMax);
@@ -117,8 +117,8 @@ export async function appendBatch(
   let decides = false;
   try {
     const batch = storedBatch(bytes, lengths, params.contentType, settings.appendBytesMax);
-    const fault = params.producer && batch.items.find((item) => typeof item !== "number");
-    if (fault !== undefined) return respondError(fault.error, {}, fault);
+    const problem = params.producer && batch.items.find((item) => typeof item !== "number");
+    if (problem !== undefined) return respondError(problem.error, {}, problem);
     const decided = await decide(context, route, params, batch.body);
     decides = !("failure" in decided);
     if ("failure" in decided) return respondFailure(decided.failure, params);
@@ -151,7 +151,7 @@ async function decide(
   route: Route,
   params: BatchParams,
   body: Body | undefined,
-): Promise<Decided | Reply | { readonly failure: Failure }> {
+): Promise<BatchResult | Reply | { readonly failure: Failure }> {
   const { key } = route;
   const { contentType, incarnation, producer } = params;
   if (body === undefined) {
@@ -168,27 +168,31 @@ async function decide(
     producer,
     incarnation,
   };
-  const answer = await context.streams.append(command);
+  const result = await context.streams.append(command);
   if (producer !== undefined) {
-    if (!("ok" in answer)) return { failure: answer };
-    if (answer.ok === "appended" || answer.ok === "repeated") {
-      return respondAppended(answer, command);
+    if (!("ok" in result)) return { failure: result };
+    if (result.ok === "appended" || result.ok === "repeated") {
+      return respondAppended(result, command);
     }
   }
-  if ("ok" in answer) {
-    if (answer.ok !== "appended") throw unexpected(answer.ok);
-    return { facts: answer.facts };
+  if ("ok" in result) {
+    if (result.ok !== "appended") throw unexpected(result.ok);
+    return { facts: result.facts };
   }
-  if ("unavailable" in answer) return { failure: answer };
-  const { refused, facts } = answer;
-  if (facts === undefined) return { failure: answer };
+  if ("unavailable" in result) return { failure: result };
+  const { refused, facts } = result;
+  if (facts === undefined) return { failure: result };
   if (refused !== "stream_closed" && refused !== "content_type_mismatch") {
-    return { failure: answer };
+    return { failure: result };
   }
-  return { refused, facts, message: explain(answer, params) };
+  return { refused, facts, message: refusalMessage(result, params) };
 }
 
-async function render(request: HttpRequest, batch: StoredBatch, decided: Decided): Promise<Reply> {
+async function render(
+  request: HttpRequest,
+  batch: StoredBatch,
+  decided: BatchResult,
+): Promise<Reply> {
   const headers = tailHeaders(decided.facts);
   const isWhole = decided.refused === undefined &&
     batch.items.every((item) => typeof item === "number");
@@ -203,7 +207,7 @@ async function render(request: HttpRequest, batch: StoredBatch, decided: Decided
 }
 
 /** Each item has the offset right after it. */
-function renderItems({ items }: StoredBatch, { facts, refused, message }: Decided): string {
+function renderItems({ items }: StoredBatch, { facts, refused, message }: BatchResult): string {
   const rest = facts.closed ? ',"stream_closed":true' : "";
   let tail = facts.tail;
   if (refused === undefined) {
@@ -214,14 +218,14 @@ function renderItems({ items }: StoredBatch, { facts, refused, message }: Decide
   const parts = items.map((item) => {
     if (typeof item === "number" && refused === undefined) tail += item;
     const offset = offsetAt(facts.gaps, tail);
-    if (typeof item !== "number") return renderFault(item, offset, rest);
-    if (refused !== undefined) return renderFault({ error: refused, message }, offset, rest);
+    if (typeof item !== "number") return renderProblem(item, offset, rest);
+    if (refused !== undefined) return renderProblem({ error: refused, message }, offset, rest);
     return `{"status":204,"stream_next_offset":${offset}${rest}}`;
   });
   return `[${parts.join(",")}]`;
 }
 
-function renderFault({ error, message }: Fault, offset: number, rest: string): string {
+function renderProblem({ error, message }: RequestProblem, offset: number, rest: string): string {
   const { status, message: usual } = ERRORS[error];
   const text = JSON.stringify(message ?? usual);
   return `{"status":${status},"stream_next_offset":${offset}${rest},` +
@@ -241,7 +245,7 @@ export interface StoredBatch {
   /** Undefined if no item is valid. */
   readonly body: Body | undefined;
   /** For each item, the bytes that it adds to the stream, or what is wrong with it. */
-  readonly items: readonly (number | Fault)[];
+  readonly items: readonly (number | RequestProblem)[];
 }
 
 /**
@@ -269,7 +273,7 @@ function storedBytes(
   lengths: readonly number[],
   itemBytesMax: number,
 ): StoredBatch {
-  const items: (number | Fault)[] = [];
+  const items: (number | RequestProblem)[] = [];
   const stored: number[] = [];
   let from = 0, to = 0;
   for (const length of lengths) {
@@ -292,7 +296,7 @@ function storedJson(
   lengths: readonly number[],
   itemBytesMax: number,
 ): StoredBatch {
-  const items: (number | Fault)[] = [];
+  const items: (number | RequestProblem)[] = [];
   const stored: NormalizedJson["lengths"][] = [];
   // An item gets at most one byte longer, and its length took four.
   const output = new Uint8Array(bytes.length);
@@ -332,7 +336,7 @@ function joined(all: readonly NormalizedJson["lengths"][]): NormalizedJson["leng
   return lengths;
 }
 
-function tooLarge(itemBytesMax: number): Fault {
+function tooLarge(itemBytesMax: number): RequestProblem {
   return {
     error: "payload_too_large",
     message:

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { Answer } from "../group/mod.ts";
+import type { CommandResult } from "../group/mod.ts";
 import { EMPTY_QUERY, type Route } from "../protocol/mod.ts";
 import { Admission } from "../shard/mod.ts";
 import type { AppendStream } from "../stream/mod.ts";
@@ -24,9 +24,9 @@ const settled = () => new Promise((resolve) => setTimeout(resolve, 10));
 /** A plane whose group answers when the test decides. */
 function given(bytesInFlightMax = 1_000) {
   const bodies = new BodyReader(new SimClock(), bytesInFlightMax);
-  const asked: { command: AppendStream; answer: (answer: Answer) => void }[] = [];
+  const asked: { command: AppendStream; resolve: (result: CommandResult) => void }[] = [];
   const append = (command: AppendStream) =>
-    new Promise<Answer>((answer) => asked.push({ command, answer }));
+    new Promise<CommandResult>((resolve) => asked.push({ command, resolve }));
   const context = {
     admission: new Admission(new SimClock(), () => {}),
     bodies,
@@ -55,7 +55,7 @@ Deno.test("appendBatch() has the response of an append if the outcome is unknown
   for (const [unavailable, status, retryAfter] of rows) {
     const reply = ask(["one", "two"]);
     await settled();
-    asked.pop()?.answer({ unavailable });
+    asked.pop()?.resolve({ unavailable });
     const { status: found, headers } = await reply;
     assert.deepEqual([found, headers["retry-after"]], [status, retryAfter], unavailable);
   }
@@ -69,7 +69,7 @@ Deno.test("appendBatch() counts its body until the response", async () => {
   const refused = await ask(["x".repeat(200)]);
   assert.equal(refused.status, 503);
   assert.equal(asked.length, 1);
-  asked[0]?.answer({ unavailable: "no_leader" });
+  asked[0]?.resolve({ unavailable: "no_leader" });
   await held;
   assert.equal(bodies.bytesInFlight, 0);
 });
@@ -79,8 +79,8 @@ Deno.test("a batch has limits for items and bytes, and each item has that of an 
   const { ask, close } = await givenPlane(settings);
   await ask("PUT", "/v1/stream/a");
   const post = async (items: string[]) => {
-    const answer = await ask("POST", BATCH, batchOf(items), TEXT);
-    return { status: answer.status, text: await answer.text() };
+    const result = await ask("POST", BATCH, batchOf(items), TEXT);
+    return { status: result.status, text: await result.text() };
   };
   const many = await post(["1", "2", "3", "4"]);
   assert.equal(many.status, 413);
@@ -103,10 +103,10 @@ Deno.test("a batch is never stored partly if the stream is deleted meanwhile", a
     const deleted = round % 2 === 0 ? begin("DELETE", path) : undefined;
     const batch = begin("POST", `/v1/append-batch/s${round}`, { body, headers: TEXT });
     const later = deleted ?? begin("DELETE", path);
-    const answer = await clock.until(batch);
+    const result = await clock.until(batch);
     assert.equal((await clock.until(later)).status, 204);
-    const text = await answer.text();
-    if (answer.status === 404) assert.match(text, /stream_not_found/);
+    const text = await result.text();
+    if (result.status === 404) assert.match(text, /stream_not_found/);
     else assert.equal(JSON.parse(text).at(-1).stream_next_offset, 3);
   }
   await close();
@@ -117,9 +117,9 @@ Deno.test("a batch has the message limit of an append for all its items", async 
   const half = `[${"0,".repeat(MESSAGES_MAX / 2 - 1)}0]`;
   const reply = ask([half, half, "[1,2]", "3"], "application/json");
   while (asked.length === 0) await settled();
-  const { command, answer } = asked[0] as typeof asked[0]; // length 1
+  const { command, resolve } = asked[0] as typeof asked[0]; // length 1
   assert.equal(command.body?.lengths?.length, MESSAGES_MAX + 1);
-  answer({ ok: "appended", facts: factsOf({ tail: 2 * MESSAGES_MAX + 2 }) });
+  resolve({ ok: "appended", facts: factsOf({ tail: 2 * MESSAGES_MAX + 2 }) });
   const items = JSON.parse(textOf((await reply).body as Uint8Array));
   assert.deepEqual(
     items.map(({ error_code }: { error_code?: string }) => error_code),

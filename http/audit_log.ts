@@ -53,16 +53,16 @@ export class AuditLog {
   async add(fields: LogFields): Promise<void> {
     const time = new Date(this.#clock.wallMs()).toISOString();
     const line = JSON.stringify({ time, node: this.#nodeId, ...fields });
-    const tell = (why: string) =>
+    const warn = (why: string) =>
       this.#log(`the audit log is missing a line, ${why}: ${line}`, "error");
-    if (this.#waiting >= WAITING_MAX) return tell("because the disk is too slow");
+    if (this.#waiting >= WAITING_MAX) return warn("because the disk is too slow");
     this.#waiting++;
     const stored = this.#last.then(() => this.#append(this.#path, `${line}\n`))
-      .then(() => true, (reason) => (tell(reason.message), true))
+      .then(() => true, (reason) => (warn(reason.message), true))
       .finally(() => this.#waiting--);
     this.#last = stored;
     const deadlineMs = this.#clock.monotonicMs() + WAIT_MS;
-    if (await withDeadline(this.#clock, deadlineMs, stored) === undefined) tell("as yet");
+    if (await withDeadline(this.#clock, deadlineMs, stored) === undefined) warn("as yet");
   }
 }
 

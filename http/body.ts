@@ -11,7 +11,7 @@ const SMALL_RESERVE = 1 / 64;
 /** Timeout if no more of a body arrives. */
 const STALL_MS = 30_000;
 /** How often bodies are checked in this time. */
-const LOOKS_PER_STALL = 10;
+const CHECKS_PER_STALL = 10;
 
 /**
  * Pause after each block of a large body. Without it, a fast client could occupy the event loop,
@@ -24,11 +24,11 @@ const BLOCK_PAUSE_MS = 12;
  * off within `BREAK_OFF_MS` afterwards, it isn't the client's fault.
  */
 const SETTLE_MS_MAX = 3_000;
-const SETTLE_LOOK_MS = 10;
+const SETTLE_POLL_MS = 10;
 const BREAK_OFF_MS = 5_000;
 
 /** Gets a body, or why there is none. */
-export type TakeBody = (body: Uint8Array | ErrorCode) => void;
+export type OnBody = (body: Uint8Array | ErrorCode) => void;
 
 /** Counts a body whose length wasn't announced. */
 export interface BodyCounter {
@@ -43,7 +43,7 @@ const EMPTY = new Uint8Array(0);
 /** A body that hasn't arrived completely. */
 interface Arriving {
   /** Number of the last check before more of the body arrived. */
-  progressAtLook: number;
+  progressAtCheck: number;
   /** Called after the timeout. */
   readonly giveUp: () => void;
 }
@@ -65,7 +65,7 @@ export class BodyReader {
   readonly #hasRoom: (bytes: number) => boolean;
   readonly #arriving = new Set<Arriving>();
   readonly #counters = new WeakMap<HttpRequest, BodyCounter>();
-  #look = 0;
+  #checks = 0;
   #breaksOffUntilMs = -Infinity;
   #sweep: Timer | undefined;
 
@@ -95,7 +95,7 @@ export class BodyReader {
     const bodies = [...this.#arriving];
     const untilMs = this.#clock.monotonicMs() + SETTLE_MS_MAX;
     while (bodies.some((body) => this.#arriving.has(body)) && this.#clock.monotonicMs() < untilMs) {
-      await pause(this.#clock, SETTLE_LOOK_MS);
+      await pause(this.#clock, SETTLE_POLL_MS);
     }
     this.#breaksOffUntilMs = this.#clock.monotonicMs() + BREAK_OFF_MS;
   }
@@ -107,14 +107,14 @@ export class BodyReader {
 
   /** Reads a whole body. Returns an error code if that isn't possible. */
   read(request: HttpRequest, limit: number): Promise<Uint8Array | ErrorCode> {
-    return new Promise((resolve) => this.take(request, limit, resolve));
+    return new Promise((resolve) => this.readThen(request, limit, resolve));
   }
 
   /**
    * Like {@linkcode BodyReader.read}, but without a promise. Errors that the headers already show
    * are reported before anything is read, so `done` may be called immediately. It must not throw.
    */
-  take(request: HttpRequest, limit: number, done: TakeBody): void {
+  readThen(request: HttpRequest, limit: number, done: OnBody): void {
     const announced = request.headers.get("content-length");
     const length = announced === null ? undefined : parseDecimal(announced);
     if (length === undefined) {
@@ -179,11 +179,11 @@ export class BodyReader {
     return "overloaded";
   }
 
-  #readWhole(request: HttpRequest, limit: number, done: TakeBody): void {
+  #readWhole(request: HttpRequest, limit: number, done: OnBody): void {
     const end = (result: Uint8Array | ErrorCode) => {
       if (this.#arriving.delete(body)) done(result);
     };
-    const body = this.#watch(() => end("request_timeout"));
+    const body = this.#trackProgress(() => end("request_timeout"));
     request.bytes().then(
       (bytes) => {
         // The announced length may be wrong if the request didn't arrive over HTTP.
@@ -200,7 +200,7 @@ export class BodyReader {
     stream: ReadableStream<Uint8Array>,
     limit: number,
     announced: number,
-    done: TakeBody,
+    done: OnBody,
   ): void {
     if (!this.#hasRoom(2 * announced)) return done(this.#refuse());
     this.#gather(request, copiedPieces(stream), limit, new Joined(announced)).then(done);
@@ -214,7 +214,7 @@ export class BodyReader {
     inFlightMax = this.#bytesMax,
   ): Promise<T | ErrorCode> {
     let isStalled = false;
-    const body = this.#watch(() => {
+    const body = this.#trackProgress(() => {
       isStalled = true;
       reader.cancel().catch(() => {});
     });
@@ -225,7 +225,7 @@ export class BodyReader {
         const { done, value } = await reader.read();
         if (isStalled) return "request_timeout";
         if (done) return (counter && await counter.onEnd(length)) ?? into.end();
-        body.progressAtLook = this.#look;
+        body.progressAtCheck = this.#checks;
         length += value.length;
         counter?.onBytes(value.length);
         this.bytesInFlight += value.length;
@@ -244,19 +244,19 @@ export class BodyReader {
     }
   }
 
-  #watch(giveUp: () => void): Arriving {
-    const body = { progressAtLook: this.#look, giveUp };
+  #trackProgress(giveUp: () => void): Arriving {
+    const body = { progressAtCheck: this.#checks, giveUp };
     this.#arriving.add(body);
     if (this.#sweep === undefined) this.#schedule();
     return body;
   }
 
   #schedule(): void {
-    this.#sweep = this.#clock.setTimer(STALL_MS / LOOKS_PER_STALL, () => {
+    this.#sweep = this.#clock.setTimer(STALL_MS / CHECKS_PER_STALL, () => {
       this.#sweep = undefined;
-      this.#look++;
+      this.#checks++;
       for (const body of this.#arriving) {
-        if (this.#look - body.progressAtLook > LOOKS_PER_STALL) body.giveUp();
+        if (this.#checks - body.progressAtCheck > CHECKS_PER_STALL) body.giveUp();
       }
       if (this.#arriving.size > 0) this.#schedule();
     });

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { Answer } from "../group/mod.ts";
+import type { CommandResult } from "../group/mod.ts";
 import { Admission } from "../shard/mod.ts";
 import { givenPlane, SETTINGS } from "../tests/given/plane.ts";
 import { SimClock } from "../tests/sim/clock.ts";
@@ -14,9 +14,9 @@ import { Traffic } from "./exchange.ts";
 /** A plane whose groups answer when the test decides. */
 function given(bytesMax: number) {
   const bodies = new BodyReader(new SimClock(), bytesMax);
-  const waiting: PromiseWithResolvers<Answer>[] = [];
+  const waiting: PromiseWithResolvers<CommandResult>[] = [];
   const later = () => {
-    waiting.push(Promise.withResolvers<Answer>());
+    waiting.push(Promise.withResolvers<CommandResult>());
     return waiting.at(-1)?.promise;
   };
   const context = {
@@ -30,12 +30,12 @@ function given(bytesMax: number) {
     streams: { append: later, create: later },
   } as unknown as HttpContext; // the parts that writes use
   const errors: unknown[] = [];
-  const answer = createHandler(context, (reason) => void errors.push(reason));
+  const handle = createHandler(context, (reason) => void errors.push(reason));
   const ask = (method: string, length: number, more = {}) => {
     const body = "x".repeat(length);
     const headers = { "content-type": "text/plain", "content-length": String(length), ...more };
     const request = new Request("http://node/v1/stream/a", { method, body, headers });
-    return answer(request).then(responseOf);
+    return handle(request).then(responseOf);
   };
   return { bodies, waiting, errors, ask };
 }

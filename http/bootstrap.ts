@@ -13,8 +13,8 @@ import {
 } from "../protocol/mod.ts";
 import { DEFAULT_CONTENT_TYPE, type ReadPlan, type StreamKey } from "../stream/mod.ts";
 import {
+  CLIENT_DATA_CSP,
   type HeaderMap,
-  OF_CLIENTS,
   type Reply,
   respond,
   respondError,
@@ -109,7 +109,7 @@ function snapshotBeginning(bootstrap: Bootstrap): ReturnType<Bootstrap["fetch"]>
 function bootstrapHeaders({ facts, snapshot }: Bootstrap, boundary: string): HeaderMap {
   const headers = tailHeaders(facts);
   headers[CONTENT_TYPE] = `${PARTS_TYPE}; boundary=${boundary}`;
-  headers[CONTENT_SECURITY_POLICY] = OF_CLIENTS;
+  headers[CONTENT_SECURITY_POLICY] = CLIENT_DATA_CSP;
   headers[STREAM_SNAPSHOT_OFFSET] = snapshot === undefined
     ? "-1"
     : offsetText(facts, snapshot.offset);
@@ -123,7 +123,7 @@ const PIECE_BYTES = 1024 * 1024;
 /** A client that reads nothing for this long is disconnected. */
 const STALL_MS = 30_000;
 /** How often the bootstrap learns that its client still reads. */
-const TELL_MS = 10_000;
+const KEEP_ALIVE_MS = 10_000;
 
 /** Body of a bootstrap. Only a few chunks of it are in memory. */
 class BootstrapBody {
@@ -137,7 +137,7 @@ class BootstrapBody {
   #stall: Timer | undefined;
   #isFetching = false;
   #takenMs: number;
-  #toldMs: number;
+  #keptAliveMs: number;
 
   constructor(
     bootstrap: Bootstrap,
@@ -148,7 +148,7 @@ class BootstrapBody {
     this.#clock = clock;
     this.#stalled = stalled;
     this.#chunks = chunks;
-    this.#takenMs = this.#toldMs = clock.monotonicMs();
+    this.#takenMs = this.#keptAliveMs = clock.monotonicMs();
     // Has room for one chunk. When the client has taken it, the next one is requested.
     this.stream = new ReadableStream<Uint8Array<ArrayBuffer>>({
       start: (controller) => {
@@ -157,14 +157,14 @@ class BootstrapBody {
       pull: () => this.#pull(),
       cancel: () => this.#end(),
     });
-    this.#watch(STALL_MS);
+    this.#checkStallAfter(STALL_MS);
   }
 
   /** Called when the client has taken a part of the data. */
   async #pull(): Promise<void> {
     const nowMs = this.#clock.monotonicMs();
-    if (nowMs - this.#toldMs >= TELL_MS) {
-      this.#toldMs = nowMs;
+    if (nowMs - this.#keptAliveMs >= KEEP_ALIVE_MS) {
+      this.#keptAliveMs = nowMs;
       this.#bootstrap.renew();
     }
     this.#isFetching = true;
@@ -184,11 +184,11 @@ class BootstrapBody {
     }
   }
 
-  #watch(delayMs: number): void {
+  #checkStallAfter(delayMs: number): void {
     this.#stall = this.#clock.setTimer(delayMs, () => {
       const silentMs = this.#clock.monotonicMs() - this.#takenMs;
-      if (this.#isFetching) return this.#watch(STALL_MS);
-      if (silentMs < STALL_MS) return this.#watch(STALL_MS - silentMs);
+      if (this.#isFetching) return this.#checkStallAfter(STALL_MS);
+      if (silentMs < STALL_MS) return this.#checkStallAfter(STALL_MS - silentMs);
       this.#end();
       const fail = () => this.#controller.error(new Error("the client stopped reading"));
       this.#stalled.cutOff(this.stream, fail);
@@ -259,7 +259,7 @@ async function* messagesOf(
         "broken" in next ? next.broken : `cannot read the messages: ${next.unavailable}`,
       );
     }
-    parts.take(next);
+    parts.setStretch(next);
     // Fetch the next messages while the client takes these.
     const ahead = next.isLast ? undefined : bootstrap.next();
     for (let chunk = parts.render(); chunk !== undefined; chunk = parts.render()) yield chunk;

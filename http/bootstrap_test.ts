@@ -46,10 +46,10 @@ async function given(kind: "s3" | "memory" = "s3") {
       const object = { number: state.cold.nextNumber, term: 1, length };
       const name = { formation: COLD_FORMATION, group: id, number: object.number, term: 1 };
       await putObject(store, { ...name, bytes: length }, [copySlices(slices)]);
-      const answer = await plane.clock.until(
+      const result = await plane.clock.until(
         plane.runtime.access.submit(id, { type: "flush", object, ranges }),
       );
-      assert.ok("ok" in answer && answer.ok === "stored", JSON.stringify(answer));
+      assert.ok("ok" in result && result.ok === "stored", JSON.stringify(result));
     },
     /** Stages and publishes a snapshot. */
     async publish(key: string, offset: number, text: string) {
@@ -65,7 +65,7 @@ async function given(kind: "s3" | "memory" = "s3") {
         await plane.clock.until(access.submit(id, { type: "stage", object, at: 0, body }));
       }
       const facts = state.find(key);
-      const answer = await plane.clock.until(access.submit(id, {
+      const result = await plane.clock.until(access.submit(id, {
         type: "publish",
         key,
         offset,
@@ -74,7 +74,7 @@ async function given(kind: "s3" | "memory" = "s3") {
         digest: String(text.length),
         provenIn: "incarnation" in facts ? facts.incarnation : undefined,
       }));
-      assert.ok("ok" in answer && answer.ok === "published", JSON.stringify(answer));
+      assert.ok("ok" in result && result.ok === "published", JSON.stringify(result));
     },
   });
 }
@@ -386,7 +386,7 @@ function rendered(messages: readonly Uint8Array[], cuts: readonly number[], isJs
     const bytes = stored.subarray(from, to);
     // Later messages have a time.
     const times = [100 - from, 0, Infinity, TIME_MS].slice(from < 100 ? 0 : 2);
-    parts.take({ bytes, ends: Uint32Array.from(within), times, isLast: false });
+    parts.setStretch({ bytes, ends: Uint32Array.from(within), times, isLast: false });
     for (let chunk = parts.render(); chunk !== undefined; chunk = parts.render()) {
       assert.ok(chunk.length > 0 && chunk.length <= CHUNK_BYTES);
       chunks.push(chunk);
@@ -413,7 +413,7 @@ Deno.test("MultipartMessages says when messages were appended, if that is known"
   const parts = new MultipartMessages("b", "a/b", true);
   const bytes = new TextEncoder().encode("1,2,3,4,");
   const times = [2, 0, 6, TIME_MS, 8, TIME_MS + 1];
-  parts.take({ bytes, ends: Uint32Array.of(2, 4, 6, 8), times, isLast: true });
+  parts.setStretch({ bytes, ends: Uint32Array.of(2, 4, 6, 8), times, isLast: true });
   const head = "\r\n--b\r\nContent-Type: a/b\r\n";
   const timed = (second: string) =>
     `${head}Stream-Appended-At: 2030-01-31T14:05:${second}Z\r\n\r\n`;

@@ -37,11 +37,11 @@ export async function createBucket(
   if (retention !== undefined && "error" in retention) {
     return respondError(retention.error, {}, retention);
   }
-  const answer = await context.buckets.create(bucket);
-  if ("refused" in answer || "unavailable" in answer) return respondFailure(answer);
+  const result = await context.buckets.create(bucket);
+  if ("refused" in result || "unavailable" in result) return respondFailure(result);
   const retained = retention && await context.buckets.retain(bucket, retention);
   if (retained !== undefined && !("ok" in retained)) return respondFailure(retained);
-  return respond(answer.ok === "created" ? 201 : 200, {});
+  return respond(result.ok === "created" ? 201 : 200, {});
 }
 
 /** `GET /{bucket}` */
@@ -72,9 +72,9 @@ export async function deleteBucket(
   { method, request, who }: Exchange,
   { bucket }: Route,
 ): Promise<Reply> {
-  const answer = await context.buckets.delete(bucket);
-  const failed = "refused" in answer || "unavailable" in answer;
-  const reply = failed ? respondFailure(answer) : respond(204, {});
+  const result = await context.buckets.delete(bucket);
+  const failed = "refused" in result || "unavailable" in result;
+  const reply = failed ? respondFailure(result) : respond(204, {});
   await context.audit?.add(changeOf(method, pathOf(request.url), reply, who));
   return reply;
 }

@@ -18,7 +18,7 @@ const TRIES_MAX = 30;
 const PAUSE_MS = 1_000;
 
 /** The part of a response's plan that is needed to read more. */
-export type Begun = Pick<ReadPlan, "facts">;
+export type PlanFacts = Pick<ReadPlan, "facts">;
 
 /**
  * Reads stored bytes from `from` up to `to` at most. The result can end within a message.
@@ -28,20 +28,20 @@ export type Begun = Pick<ReadPlan, "facts">;
 export async function readOn(
   { streams, clock }: HttpContext,
   key: StreamKey,
-  { facts }: Begun,
+  { facts }: PlanFacts,
   from: number,
   to: number,
 ): Promise<Uint8Array> {
   const maxBytes = Math.min(PIECE_BYTES, to - from);
   const { incarnation } = facts;
-  const request = { key, from, maxBytes, incarnation, within: true, touch: false };
+  const request = { key, from, maxBytes, incarnation, midMessage: true, touch: false };
   for (let tries = 1;; tries++) {
-    const answer = await streams.read(request);
-    if ("plan" in answer) return joinSlices(answer.plan.slices);
-    const passes = "unavailable" in answer && answer.unavailable !== "stopping" &&
-      answer.unavailable !== "cold_damaged";
+    const result = await streams.read(request);
+    if ("plan" in result) return joinSlices(result.plan.slices);
+    const passes = "unavailable" in result && result.unavailable !== "stopping" &&
+      result.unavailable !== "cold_damaged";
     if (!passes || tries === TRIES_MAX) {
-      const reason = "unavailable" in answer ? answer.unavailable : answer.refused;
+      const reason = "unavailable" in result ? result.unavailable : result.refused;
       throw new Error(`cannot continue reading at ${offsetText(facts, from)}: ${reason}`);
     }
     await pause(clock, PAUSE_MS);

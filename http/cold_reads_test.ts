@@ -71,8 +71,8 @@ Deno.test("catch-up, long-poll and SSE return the same from objects as from memo
       let offset = "-1";
       for (let page = 0; page < 40; page++) {
         const query = `offset=${offset}&max_bytes=${max}`;
-        const answer = await asked(nodes, `${path}?${query}`) as { headers: [string, string][] };
-        const headers = new Map(answer.headers);
+        const response = await asked(nodes, `${path}?${query}`) as { headers: [string, string][] };
+        const headers = new Map(response.headers);
         await asked(nodes, `${path}?${query}&live=long-poll`);
         offset = headers.get("stream-next-offset") ?? "";
         if (headers.has("stream-up-to-date")) break;

@@ -66,9 +66,9 @@ export async function readBeginning(
   context: HttpContext,
   asked: ReadRequest,
 ): Promise<Awaited<ReturnType<HttpContext["streams"]["read"]>>> {
-  const answer = await context.streams.read({ ...asked, compacts: true });
-  const facts = compactedFacts(answer);
-  if (facts === undefined) return answer;
+  const result = await context.streams.read({ ...asked, refuseIfCompacted: true });
+  const facts = compactedFacts(result);
+  if (facts === undefined) return result;
   const found = await findCompacted(context, asked.key, facts, 0);
   if (found === undefined) return await context.streams.read(asked);
   return "status" in found ? { unavailable: "overloaded" } : { plan: planOf(found) };

@@ -1,7 +1,7 @@
 import { promisify } from "node:util";
 import { constants, gzip } from "node:zlib";
 import { ETAG } from "../protocol/mod.ts";
-import type { Eventually } from "../shard/mod.ts";
+import type { MaybePromise } from "../shard/mod.ts";
 import { accepts } from "./accept.ts";
 import { type HeaderMap, varyBy } from "./answer.ts";
 import type { HttpRequest } from "./request.ts";
@@ -24,7 +24,7 @@ export function compressed(
   contentType: string,
   headers: HeaderMap,
   body: Uint8Array | SharedBody,
-): Eventually<Uint8Array | SharedBody> {
+): MaybePromise<Uint8Array | SharedBody> {
   if (!mayCompress(contentType, body.length)) return body;
   varyBy(headers, "accept-encoding");
   if (!acceptsGzip(request.headers.get("accept-encoding"))) return body;

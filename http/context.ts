@@ -16,10 +16,10 @@ import type { AuditLog } from "./audit_log.ts";
 import type { Gate, Limits, TokenDays } from "./auth/mod.ts";
 import type { CertificateFacts } from "./certificates.ts";
 import type { BodyReader } from "./body.ts";
-import type { LargeAnswers, Outgoing } from "./outgoing.ts";
+import type { LargeReplies, Outgoing } from "./outgoing.ts";
 import type { Limiter } from "./limits/mod.ts";
 import type { LiveReaders } from "./live_readers.ts";
-import type { Answers } from "./proxy/answers.ts";
+import type { UpstreamProxy } from "./proxy/answers.ts";
 import type { RecentReads } from "./shared_body.ts";
 import type { Samples } from "./samples.ts";
 import type { SecuritySetup } from "./security.ts";
@@ -55,7 +55,7 @@ export interface NodeFacts extends NodeIdentity {
   /** Health of the cluster; undefined while the node starts. */
   readonly health?: Health | undefined;
   /** Whether the member of another node is connected. */
-  readonly hears: (member: string) => boolean;
+  readonly isConnected: (member: string) => boolean;
 }
 
 /** Everything that handlers of requests use. */
@@ -80,9 +80,9 @@ export interface HttpContext {
   readonly bodies: BodyReader;
   readonly liveReaders: LiveReaders;
   /** What the proxy does on this shard. */
-  readonly answers: Answers;
+  readonly proxy: UpstreamProxy;
   readonly recentReads: RecentReads;
-  readonly largeAnswers: LargeAnswers;
+  readonly largeReplies: LargeReplies;
   readonly outgoing: Outgoing;
   readonly stalled: StalledClients;
   readonly traffic: Traffic;

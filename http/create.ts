@@ -19,7 +19,7 @@ import {
   STREAM_REPLACE,
   STREAM_TTL,
 } from "../protocol/mod.ts";
-import type { Answer } from "../group/mod.ts";
+import type { CommandResult } from "../group/mod.ts";
 import {
   type CreateStream,
   DEFAULT_CONTENT_TYPE,
@@ -27,15 +27,15 @@ import {
   type StreamKey,
 } from "../stream/mod.ts";
 import {
-  type Fault,
   type Reply,
+  type RequestProblem,
   respond,
   respondError,
   respondFailure,
   tailHeaders,
 } from "./answer.ts";
 import { respondBodyError, unexpected } from "./append.ts";
-import { respondForbidden, writeLack } from "./auth/mod.ts";
+import { missingWritePermission, respondForbidden } from "./auth/mod.ts";
 import type { HttpContext } from "./context.ts";
 import type { Exchange } from "./exchange.ts";
 import { refuseFork } from "./limits/new_streams.ts";
@@ -44,8 +44,8 @@ import { incarnationOf } from "./read_request.ts";
 import type { HttpHeaders, HttpRequest } from "./request.ts";
 import { parseRetention, retentionHeaders } from "./retention.ts";
 import {
-  contentTypeFault,
-  headerFault,
+  contentTypeProblem,
+  headerProblem,
   isMediaType,
   isTrue,
   parseProducer,
@@ -73,8 +73,8 @@ export async function create(
   const { closed, replaces = false } = params;
   // What is replaced may be from others.
   const appends = bytes.length > 0 || replaces;
-  const lack = writeLack(credentials, route.key, appends, closed, replaces);
-  if (lack !== undefined) return respondForbidden(lack);
+  const missing = missingWritePermission(credentials, route.key, appends, closed, replaces);
+  if (missing !== undefined) return respondForbidden(missing);
   const { admission, bodies } = context;
   bodies.bytesInFlight += bytes.length;
   const entered = admission.enter();
@@ -113,46 +113,46 @@ async function createWith(
   const body = storedBody(bytes, contentType ?? DEFAULT_CONTENT_TYPE);
   if (body !== undefined && "error" in body) return respondError(body.error, {}, body);
   const command: CreateStream = { type: "create", key: route.key, ...params, contentType, body };
-  const answer = await context.streams.create(command, route.flat ? "make" : "refuse");
+  const result = await context.streams.create(command, route.flat ? "make" : "refuse");
   // A create without a producer changes nothing if the stream exists.
-  const existing = fields.ifNoneMatch === undefined ? undefined : existingOf(answer);
+  const existing = fields.ifNoneMatch === undefined ? undefined : existingOf(result);
   if (existing !== undefined) return respondError("precondition_failed", tailHeaders(existing));
-  if (!("ok" in answer)) {
-    const isMissing = "refused" in answer && answer.refused === "bucket_not_found";
+  if (!("ok" in result)) {
+    const isMissing = "refused" in result && result.refused === "bucket_not_found";
     if (isMissing && !isRegularBucketId(bucketOf(route.key))) {
       // No bucket can have this name.
       return respondError("invalid_bucket_id");
     }
     const asksForType = params.contentType ?? (params.fork ? undefined : DEFAULT_CONTENT_TYPE);
     const { closed, producer } = params;
-    return respondFailure(answer, { contentType: asksForType, closed, producer });
+    return respondFailure(result, { contentType: asksForType, closed, producer });
   }
-  if (answer.ok !== "created" && answer.ok !== "existed") throw unexpected(answer.ok);
-  const headers = { ...tailHeaders(answer.facts), ...retentionHeaders(answer.facts.retention) };
-  headers[CONTENT_TYPE] = answer.facts.contentType;
-  if (answer.producer !== undefined) {
-    headers[PRODUCER_EPOCH] = String(answer.producer.epoch);
-    headers[PRODUCER_SEQ] = String(answer.producer.seq);
+  if (result.ok !== "created" && result.ok !== "existed") throw unexpected(result.ok);
+  const headers = { ...tailHeaders(result.facts), ...retentionHeaders(result.facts.retention) };
+  headers[CONTENT_TYPE] = result.facts.contentType;
+  if (result.producer !== undefined) {
+    headers[PRODUCER_EPOCH] = String(result.producer.epoch);
+    headers[PRODUCER_SEQ] = String(result.producer.seq);
   }
-  if (answer.ok === "existed") return respond(200, headers);
+  if (result.ok === "existed") return respond(200, headers);
   headers["location"] = locationOf(request, context.settings.publicUrl);
   return respond(201, headers);
 }
 
 /** The stream that was at the path before the request. */
-function existingOf(answer: Answer): StreamFacts | undefined {
-  if ("ok" in answer) return answer.ok === "existed" ? answer.facts : undefined;
-  return "refused" in answer && answer.refused === "stream_exists" ? answer.facts : undefined;
+function existingOf(result: CommandResult): StreamFacts | undefined {
+  if ("ok" in result) return result.ok === "existed" ? result.facts : undefined;
+  return "refused" in result && result.refused === "stream_exists" ? result.facts : undefined;
 }
 
 function parseCreate(
   { headers, url }: HttpRequest,
   fields: WriteFields,
   limits: WriteLimits,
-): CreateParams | Fault {
+): CreateParams | RequestProblem {
   const { contentType, streamSeq } = fields;
   if (contentType !== undefined && !isMediaType(contentType)) {
-    return contentTypeFault(contentType);
+    return contentTypeProblem(contentType);
   }
   if (fields.input !== undefined) {
     return { error: "invalid_input", message: "Stream-Input is only for appends" };
@@ -176,7 +176,7 @@ function parseCreate(
   const fork = parseFork(headers, url);
   if (fork !== undefined && "error" in fork) return fork;
   const producer = parseProducer(fields, limits);
-  if (typeof producer === "string") return headerFault(producer, fields, limits);
+  if (typeof producer === "string") return headerProblem(producer, fields, limits);
   const { ifNoneMatch = "*" } = fields;
   if (ifNoneMatch !== "*") return invalidCondition("can only be *, to create a new stream");
   // If the stream exists, it could remember the producer.
@@ -190,19 +190,19 @@ function parseCreate(
   return { contentType, ...lifetime, closed, fork, producer, streamSeq, replaces };
 }
 
-const NOT_REPLACING: Fault = {
+const NOT_REPLACING: RequestProblem = {
   error: "invalid_header",
   message: "Stream-Replace needs a producer, and doesn't work with a body, Stream-Closed or a fork",
 };
 
-function invalidCondition(why: string): Fault {
+function invalidCondition(why: string): RequestProblem {
   return { error: "invalid_header", message: `with PUT, If-None-Match ${why}` };
 }
 
 /** 100 years. With higher values, sums of times could become inexact. */
 const TTL_SECONDS_MAX = 3_155_760_000;
 
-function parseFork(headers: HttpHeaders, url: string): CreateStream["fork"] | Fault {
+function parseFork(headers: HttpHeaders, url: string): CreateStream["fork"] | RequestProblem {
   const from = headers.get(STREAM_FORKED_FROM);
   const offsetText = headers.get(STREAM_FORK_OFFSET);
   const subOffsetText = headers.get(STREAM_FORK_SUB_OFFSET);
@@ -237,7 +237,7 @@ function parseFork(headers: HttpHeaders, url: string): CreateStream["fork"] | Fa
   };
 }
 
-function invalidFork(message: string): Fault {
+function invalidFork(message: string): RequestProblem {
   return { error: "invalid_fork", message };
 }
 
@@ -275,8 +275,8 @@ export async function remove(
   query: Query,
 ): Promise<Reply> {
   const incarnation = query.incarnation ?? fields.incarnation;
-  const answer = await context.streams.delete({ type: "delete", key: route.key, incarnation });
-  if (!("ok" in answer)) return respondFailure(answer);
-  if (answer.ok !== "deleted") throw unexpected(answer.ok);
-  return respond(204, { [STREAM_INCARNATION]: answer.incarnation });
+  const result = await context.streams.delete({ type: "delete", key: route.key, incarnation });
+  if (!("ok" in result)) return respondFailure(result);
+  if (result.ok !== "deleted") throw unexpected(result.ok);
+  return respond(204, { [STREAM_INCARNATION]: result.incarnation });
 }

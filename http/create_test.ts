@@ -19,10 +19,10 @@ Deno.test("a created stream has its first data, its type and its limits", async 
 Deno.test("with If-None-Match, only one of two writers creates a stream", async () => {
   const { begin, clock, ask, close } = await givenPlane();
   const headers = { ...TEXT, "if-none-match": "*" };
-  const answers = await clock.until(
+  const responses = await clock.until(
     Promise.all(["one", "two"].map((body) => begin("PUT", "/v1/stream/a", { headers, body }))),
   );
-  assert.deepEqual(answers.map(({ status }) => status), [201, 412]);
+  assert.deepEqual(responses.map(({ status }) => status), [201, 412]);
   assert.equal((await ask("PUT", "/v1/stream/a", undefined, headers)).status, 412);
   assert.equal((await ask("PUT", "/v1/stream/a", undefined, TEXT)).status, 200);
   assert.equal(await (await ask("GET", "/v1/stream/a")).text(), "one");

@@ -3,7 +3,7 @@ import { responseOf } from "./response.ts";
 import type { HttpServer, ServerOptions } from "./server.ts";
 
 /** Starts a server of Deno. */
-export function serveOnDeno(answer: Handler, options: ServerOptions): HttpServer {
+export function serveOnDeno(handle: Handler, options: ServerOptions): HttpServer {
   const { hostname, port, reusePort, tls } = options;
   const server = Deno.serve({
     hostname,
@@ -11,7 +11,7 @@ export function serveOnDeno(answer: Handler, options: ServerOptions): HttpServer
     ...(reusePort ? { reusePort } : {}),
     ...(tls === undefined ? {} : { cert: tls.certificate, key: tls.key }),
     onListen() {},
-  }, (request, arrival) => answer(request, arrival).then(responseOf));
+  }, (request, arrival) => handle(request, arrival).then(responseOf));
   const { addr, finished } = server;
   const { hostname: host, port: own } = addr;
   return { hostname: host, port: own, finished, shutdown: () => server.shutdown() };

@@ -36,9 +36,9 @@ import { type AdminOptions, createAdminHandler } from "./admin/plane.ts";
 import type { Reply } from "./answer.ts";
 import { auditLogOf } from "./audit_log.ts";
 import { Gate, refusalOf, TokenDays } from "./auth/mod.ts";
-import { answerConsole } from "./console/mod.ts";
+import { handleConsole } from "./console/mod.ts";
 import type { PlaneSetup } from "./context.ts";
-import { HandleWatch } from "./handle_watch.ts";
+import { FileHandleMonitor } from "./handle_watch.ts";
 import type { Handler } from "./handler.ts";
 import { respondPublicHealth, unformedHealth } from "./health.ts";
 import { passOn } from "./location.ts";
@@ -131,7 +131,7 @@ export async function startNode(given: Config, log: Log): Promise<UrsulaNode> {
   await audit?.check();
   const webhooks = webhooksOf(settings, clock);
   const io = { clock, random: systemRandom, disk: systemDisk, network, tracer, webhooks };
-  const handles = new HandleWatch(clock, handleUse);
+  const handles = new FileHandleMonitor(clock, handleUse);
   const { nodeId, clusterId } = config;
   const identity = {
     nodeId,
@@ -164,10 +164,10 @@ export async function startNode(given: Config, log: Log): Promise<UrsulaNode> {
     clock.close();
     throw reason;
   });
-  const tellRequest = (fields: LogFields) => log("info", "request", { ...fields, shard: 0 });
+  const logRequest = (fields: LogFields) => log("info", "request", { ...fields, shard: 0 });
   const embedded: EmbeddedNode = new EmbeddedNode({
     audit,
-    requestLog: config.logRequests ? { clock, tell: tellRequest } : undefined,
+    requestLog: config.logRequests ? { clock, write: logRequest } : undefined,
     config,
     log,
     clock,
@@ -218,7 +218,7 @@ export async function startNode(given: Config, log: Log): Promise<UrsulaNode> {
       connections: ownConnections(),
       onError,
       audit,
-      tellRequest,
+      logRequest,
     });
     await embedded.begin(runtime, plane);
     await exportMetrics(VERSION, INSTRUMENTS, () => plane.metrics());
@@ -237,7 +237,7 @@ class EmbeddedNode implements UrsulaNode {
   readonly #node: Node;
   readonly #security: Security;
   readonly #gate: Gate | undefined;
-  readonly #handles: HandleWatch;
+  readonly #handles: FileHandleMonitor;
   readonly #logs: Pick<AdminOptions, "audit" | "requestLog">;
   #resolveClosed!: (reason: Error | undefined) => void;
   #plane: ClientPlane | undefined;
@@ -254,7 +254,7 @@ class EmbeddedNode implements UrsulaNode {
       readonly node: Node;
       readonly security: Security;
       readonly gate: Gate | undefined;
-      readonly handles: HandleWatch;
+      readonly handles: FileHandleMonitor;
     } & Pick<AdminOptions, "audit" | "requestLog">,
   ) {
     this.#logs = { audit: parts.audit, requestLog: parts.requestLog };
@@ -269,13 +269,13 @@ class EmbeddedNode implements UrsulaNode {
   }
 
   readonly fetch = async (request: Request): Promise<Response> =>
-    responseOf(await this.#answer(passOn(request)));
+    responseOf(await this.#handle(passOn(request)));
 
   /** Connections may start before there is a plane. */
-  readonly #answer: Handler = (request, arrival) =>
+  readonly #handle: Handler = (request, arrival) =>
     this.#plane === undefined
-      ? this.#answerUnformed(request)
-      : this.#plane.answer(request, arrival);
+      ? this.#handleUnformed(request)
+      : this.#plane.handle(request, arrival);
 
   async listen(
     address: { readonly hostname?: string; readonly port?: number } = {},
@@ -290,7 +290,7 @@ class EmbeddedNode implements UrsulaNode {
       );
     }
     const listener = this.#listener = await this.#listenOn(
-      this.#plane?.answer ?? this.#answer,
+      this.#plane?.handle ?? this.#handle,
       { hostname, port, shared, flag: "--listen" },
     );
     if (this.#plane !== undefined) await this.#listenEverywhere();
@@ -310,11 +310,11 @@ class EmbeddedNode implements UrsulaNode {
     const { hostname, port } = { ...this.#config.adminListen, ...address };
     const problem = adminProblem({ hostname, port }, asksForTokens(this.#config));
     if (problem !== undefined) throw new Error(problem);
-    const answer = createAdminHandler({
+    const handle = createAdminHandler({
       serving: () => {
         const [node, plane] = [this.#runtime, this.#plane];
         if (node === undefined || plane === undefined) return undefined;
-        const streams: Handler = (request, arrival) => plane.adminAnswer(request, arrival);
+        const streams: Handler = (request, arrival) => plane.handleAdmin(request, arrival);
         return { nodeId: this.#config.nodeId, node, context: plane.context, streams };
       },
       problem: () => this.#node.formationProblem,
@@ -331,7 +331,7 @@ class EmbeddedNode implements UrsulaNode {
       onError: (reason) => this.#log("error", describe(reason)),
     });
     const options = { hostname, port, shared: false, flag: "--admin-listen" };
-    const listener = this.#adminListener = await this.#listenOn(answer, options);
+    const listener = this.#adminListener = await this.#listenOn(handle, options);
     return this.#addressOf(listener);
   }
 
@@ -368,11 +368,11 @@ class EmbeddedNode implements UrsulaNode {
   }
 
   async #listenOn(
-    answer: Handler,
+    handle: Handler,
     { flag, ...options }: Pick<ListenOptions, "hostname" | "port" | "shared"> & { flag: string },
   ): Promise<Listener> {
     try {
-      return await listen(answer, {
+      return await listen(handle, {
         ...options,
         tls: this.#security.setup.tls,
         log: (line, level = "info") => this.#log(level, line),
@@ -390,9 +390,9 @@ class EmbeddedNode implements UrsulaNode {
   }
 
   /** Responses to clients before the cluster has formed. */
-  async #answerUnformed(request: HttpRequest): Promise<Reply> {
+  async #handleUnformed(request: HttpRequest): Promise<Reply> {
     const { pathname } = new URL(request.url);
-    const file = this.#config.console ? await answerConsole(pathname, request) : undefined;
+    const file = this.#config.console ? await handleConsole(pathname, request) : undefined;
     const reply = file ?? await this.#replyUnformed(pathname, request.headers);
     return request.method === "HEAD" ? { ...reply, body: null } : reply;
   }

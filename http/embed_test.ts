@@ -73,13 +73,13 @@ test("close() ends the workers of a node with several cores", async () => {
   await withDirectory(async (dataDir) => {
     const node = await createNode({ dataDir, cores: 3, logLevel: "error" });
     const { url } = await node.listen({ hostname: "127.0.0.1", port: 0 });
-    const answers = await Promise.all(Array.from({ length: 30 }, async (_, at) => {
+    const responses = await Promise.all(Array.from({ length: 30 }, async (_, at) => {
       const path = `${url}/v1/stream/s${at}`;
       const response = await fetch(path, { method: "PUT", headers: TYPE, body: path });
       await response.body?.cancel();
       return response.status;
     }));
-    assert.deepEqual(new Set(answers), new Set([201]));
+    assert.deepEqual(new Set(responses), new Set([201]));
     await node.close();
     const again = await createNode({ dataDir, cores: 1, logLevel: "error" });
     assert.equal(await ask(again, "GET", "s7"), `200 ${url}/v1/stream/s7`);

@@ -38,11 +38,11 @@ class Tab {
       response.headers.get("content-type") === "text/event-stream";
     const text = await clock.until(response.text(), 70_000);
     const before = this.seen.length;
-    if (this.isOpen) text.split("\n\n").forEach((event) => this.#take(event));
+    if (this.isOpen) text.split("\n\n").forEach((event) => this.#receive(event));
     return this.seen.slice(before);
   }
 
-  #take(event: string): void {
+  #receive(event: string): void {
     const fields = new Map(
       event.split("\n").map((line): [string, string] => {
         const colon = line.indexOf(":");

@@ -5,7 +5,7 @@
  */
 
 import type { Clock, Span } from "../io/mod.ts";
-import { Durations, type Eventually, type TrafficFacts } from "../shard/mod.ts";
+import { Durations, type MaybePromise, type TrafficFacts } from "../shard/mod.ts";
 import { CACHE_CONTROL, ERROR_CODES, ERRORS, PRODUCER_ID } from "../protocol/mod.ts";
 import type { LogFields } from "../node/log.ts";
 import { type HeaderMap, type Reply, respondError, respondFailure } from "./answer.ts";
@@ -14,7 +14,7 @@ import type { Cors } from "./cors.ts";
 import { visibleError } from "./event_source.ts";
 import type { Addresses } from "./limits/address.ts";
 import type { Usage } from "./limits/usage.ts";
-import { ANSWER_BYTES_MIN, type Outgoing } from "./outgoing.ts";
+import { type Outgoing, REPLY_BYTES_MIN } from "./outgoing.ts";
 import type { HttpRequest } from "./request.ts";
 import { SharedBody } from "./shared_body.ts";
 import type { Arrival, StalledClients } from "./stalled_clients.ts";
@@ -74,7 +74,7 @@ export const STATUSES: readonly number[] = [
 ].sort((one, other) => one - other);
 
 /** Position of each status in {@linkcode STATUSES}. */
-const PLACE_OF = Uint8Array.from({ length: 600 }, (_, status) => {
+const STATUS_INDEX = Uint8Array.from({ length: 600 }, (_, status) => {
   const place = STATUSES.indexOf(status);
   return place < 0 ? 0 : place;
 });
@@ -95,7 +95,7 @@ export class Traffic implements TrafficFacts {
   /** Counts a response. @param operation one of {@linkcode OPERATION} */
   record(operation: number, status: number, durationMs: number): void {
     const { responses } = this;
-    const cell = operation * STATUSES.length + (PLACE_OF[status] ?? 0);
+    const cell = operation * STATUSES.length + (STATUS_INDEX[status] ?? 0);
     responses[cell] = (responses[cell] ?? 0) + 1;
     this.#durations.record(durationMs, operation);
   }
@@ -172,7 +172,7 @@ export class Exchange {
   }
 
   /** Sends a response, with the common headers. */
-  answer(reply: Reply): void {
+  reply(reply: Reply): void {
     const { method, operation, request } = this;
     const { status, headers } = reply;
     if (this.span !== undefined) endSpan(this.span, reply);
@@ -233,12 +233,12 @@ export class Exchange {
   #counted(usage: Usage, reply: Reply, nowMs: number): Reply {
     const { status, headers, body } = reply;
     if (body === null || status >= 400 || this.method === "HEAD") {
-      usage.answered(0, nowMs);
+      usage.countReply(0, nowMs);
       return reply;
     }
     const isStream = body instanceof ReadableStream;
     const length = isStream ? Number(headers["content-length"] ?? 0) : body.length;
-    usage.answered(length, nowMs);
+    usage.countReply(length, nowMs);
     if (!isStream || length > 0 || usage.isFollowed) return reply;
     return { status, headers, body: this.countedBody(body, (n) => usage.addUnannounced(n, false)) };
   }
@@ -251,7 +251,7 @@ export class Exchange {
     if (isShared && body.length <= SHARED_BYTES_MAX && body.ask()) return reply;
     const bytes = isShared ? body.bytes : body;
     if (bytes instanceof ReadableStream) this.#noteBody(bytes);
-    if (!(bytes instanceof Uint8Array) || bytes.length <= ANSWER_BYTES_MIN) {
+    if (!(bytes instanceof Uint8Array) || bytes.length <= REPLY_BYTES_MIN) {
       return { status, headers, body: bytes };
     }
     // Streams them from where they are. A `Response` would copy them first.
@@ -262,9 +262,9 @@ export class Exchange {
   }
 
   /** Sends a response now or later. */
-  answerWith(reply: Eventually<Reply>): void {
-    if (!(reply instanceof Promise)) return this.answer(reply);
-    reply.then((value) => this.answer(value), (reason) => this.fail(reason));
+  replyWith(reply: MaybePromise<Reply>): void {
+    if (!(reply instanceof Promise)) return this.reply(reply);
+    reply.then((value) => this.reply(value), (reason) => this.fail(reason));
   }
 
   /** Handles an unexpected error: passes it on, and sends an error response. */
@@ -273,7 +273,7 @@ export class Exchange {
     // Clients repeat requests after 500. Without a producer, this could append the data twice.
     const isHarmless = this.method !== "POST" || this.request.headers.has(PRODUCER_ID);
     const unknown = { unavailable: "outcome_unknown" } as const;
-    this.answer(isHarmless ? respondError("internal") : respondFailure(unknown));
+    this.reply(isHarmless ? respondError("internal") : respondFailure(unknown));
   }
 }
 

@@ -40,8 +40,8 @@ Deno.test("the response to POST only has CORS headers for web pages", async () =
   const type = { "content-type": "text/plain" };
   await ask("PUT", "/v1/stream/a", undefined, type);
   for (const [headers, allowed] of [[{}, null], [{ origin: "https://a.example" }, "*"]] as const) {
-    const answer = await ask("POST", "/v1/stream/a", "x", { ...type, ...headers });
-    assert.equal(answer.headers.get("access-control-allow-origin"), allowed);
+    const response = await ask("POST", "/v1/stream/a", "x", { ...type, ...headers });
+    assert.equal(response.headers.get("access-control-allow-origin"), allowed);
   }
   await close();
 });

@@ -3,10 +3,10 @@ import { BackgroundTask, type Clock, logFailure } from "../io/mod.ts";
 import type { Log } from "../node/log.ts";
 
 /** How often to check the files. */
-const LOOK_MS = 500;
+const POLL_MS = 500;
 
 /** Files that belong together, and what to do when they change. */
-export interface Watched<T> {
+export interface WatchedFiles<T> {
   /** Log line for a new version. */
   readonly loaded: string;
   /** Their content at the start. */
@@ -22,7 +22,7 @@ export interface Watched<T> {
 
 /** Reads files again after a change. While the new version is wrong, the previous one is in use. */
 export class FileWatch<T> {
-  readonly #files: Watched<T>;
+  readonly #files: WatchedFiles<T>;
   readonly #log: Log;
   #content: T;
   /** The last version that was read. */
@@ -33,14 +33,14 @@ export class FileWatch<T> {
   #reading: Promise<unknown> = Promise.resolve();
   readonly #task: BackgroundTask;
 
-  constructor(files: Watched<T>, clock: Clock, log: Log) {
+  constructor(files: WatchedFiles<T>, clock: Clock, log: Log) {
     this.#files = files;
     this.#content = files.content;
     this.#log = log;
     this.#task = new BackgroundTask({
-      step: () => this.#look(),
+      step: () => this.#poll(),
       onError: logFailure((line) => log("error", line), "cannot check files for changes"),
-      repeat: { clock, everyMs: LOOK_MS },
+      repeat: { clock, everyMs: POLL_MS },
     }).start();
   }
 
@@ -62,7 +62,7 @@ export class FileWatch<T> {
    * Programs write files in several steps, or a certificate before its key. So errors only count if
    * the files are still the same at the next check.
    */
-  async #look(): Promise<void> {
+  async #poll(): Promise<void> {
     const version = await versionOf(this.#files.paths(this.#content));
     // The first check always reads the files, because they may have changed since the node has
     // started.

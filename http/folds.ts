@@ -35,10 +35,10 @@ import {
   type Refusal,
 } from "../stream/mod.ts";
 import {
+  CLIENT_DATA_CSP,
   type Failure,
   type HeaderMap,
   headerSafe,
-  OF_CLIENTS,
   type Reply,
   respond,
   respondBeyondTail,
@@ -81,11 +81,11 @@ export async function putFold(
 ): Promise<Reply> {
   const wanted = await readFold(context, exchange, query);
   if ("status" in wanted) return wanted;
-  const answer = key === ""
+  const result = key === ""
     ? await context.folds.changeBucket(bucket, wanted)
     : await context.folds.change(key, incarnationOf(query, exchange.request.headers), wanted);
-  if (!("ok" in answer)) return respondRefusal(answer);
-  return respondJson(answer.created ? 201 : 200, settingsJson(settingsOf(wanted)));
+  if (!("ok" in result)) return respondRefusal(result);
+  return respondJson(result.created ? 201 : 200, settingsJson(settingsOf(wanted)));
 }
 
 /** `DELETE …/fold`: removes a fold. Snapshots and messages stay. */
@@ -95,10 +95,10 @@ export async function deleteFold(
   { key, bucket }: Route,
   query: Query,
 ): Promise<Reply> {
-  const answer = key === ""
+  const result = key === ""
     ? await context.folds.changeBucket(bucket, undefined)
     : await context.folds.change(key, incarnationOf(query, exchange.request.headers), undefined);
-  return "ok" in answer ? respond(204, {}) : respondRefusal(answer);
+  return "ok" in result ? respond(204, {}) : respondRefusal(result);
 }
 
 /** `GET …/fold`: returns the settings and the progress of a fold. */
@@ -109,7 +109,7 @@ export async function getFold(
   query: Query,
 ): Promise<Reply> {
   if (key === "") {
-    const settings = await context.folds.ofBucket(bucket);
+    const settings = await context.folds.bucketFold(bucket);
     if (settings === undefined) return respondError("fold_not_found");
     return "unavailable" in settings
       ? respondFailure(settings)
@@ -165,7 +165,7 @@ export async function getState(
     return respond(304, headers);
   }
   headers[CONTENT_TYPE] = settings.contentType;
-  headers[CONTENT_SECURITY_POLICY] = OF_CLIENTS;
+  headers[CONTENT_SECURITY_POLICY] = CLIENT_DATA_CSP;
   if (state === undefined) return respond(200, headers);
   headers["content-length"] = String(state.length);
   const part = (at: number, length: number) => Promise.resolve(state.subarray(at, at + length));
@@ -268,11 +268,11 @@ function notValid(message: string): Reply {
   return respondError("invalid_fold", {}, { message });
 }
 
-function respondRefusal(answer: Failure): Reply {
-  if ("refused" in answer && answer.refused === "content_type_mismatch") {
-    return notValid(`this fold can't read streams of type ${answer.facts?.contentType}`);
+function respondRefusal(result: Failure): Reply {
+  if ("refused" in result && result.refused === "content_type_mismatch") {
+    return notValid(`this fold can't read streams of type ${result.facts?.contentType}`);
   }
-  return respondFailure(answer);
+  return respondFailure(result);
 }
 
 function settingsJson(settings: FoldSettings) {

@@ -6,7 +6,7 @@ const JSON_TYPE = { "content-type": "application/json" };
 
 /** A node with a fold whose state is the last message. */
 async function given() {
-  const folder = {
+  const executor = {
     fold({ messages, state }: FoldRequest): Promise<FoldResult> {
       return Promise.resolve({
         state: messages.at(-1) ?? state,
@@ -17,7 +17,7 @@ async function given() {
     check: () => Promise.reject(new Error("not used")),
     close: () => {},
   };
-  const node = await givenPlane({}, {}, undefined, undefined, undefined, undefined, folder);
+  const node = await givenPlane({}, {}, undefined, undefined, undefined, undefined, executor);
   await node.ask("PUT", "/demo");
   await node.ask("PUT", "/demo/a", undefined, JSON_TYPE);
   await node.ask("PUT", "/demo/a/fold", '{"builtin":"latest-by-key"}', JSON_TYPE);

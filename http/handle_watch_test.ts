@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { SimClock } from "../tests/sim/clock.ts";
-import { HandleWatch } from "./handle_watch.ts";
+import { FileHandleMonitor } from "./handle_watch.ts";
 
 /** A watch for handles that the test opens, with the number of its checks. */
 function given(max: number) {
   const clock = new SimClock();
   const state = { open: 0, looks: 0 };
-  const watch = new HandleWatch(clock, () => {
+  const watch = new FileHandleMonitor(clock, () => {
     state.looks++;
     return { open: state.open, max };
   });
@@ -14,7 +14,7 @@ function given(max: number) {
   return { watch, state, later };
 }
 
-Deno.test("HandleWatch reserves an eighth of the handles, but at most 256", async () => {
+Deno.test("FileHandleMonitor reserves an eighth of the handles, but at most 256", async () => {
   for (const [max, reserve] of [[160, 20], [1_024, 128], [1_000_000, 256]] as const) {
     const { watch, state, later } = given(max);
     state.open = max - reserve;
@@ -28,7 +28,7 @@ Deno.test("HandleWatch reserves an eighth of the handles, but at most 256", asyn
   }
 });
 
-Deno.test("HandleWatch checks every half second, and on every fourth request", async () => {
+Deno.test("FileHandleMonitor checks every half second, and on every fourth request", async () => {
   const { watch, state, later } = given(160);
   for (let asked = 0; asked < 160; asked++) assert.equal(watch.scarce, false);
   assert.equal(state.looks, 40);
@@ -37,11 +37,11 @@ Deno.test("HandleWatch checks every half second, and on every fourth request", a
   assert.equal(state.looks, 41);
 });
 
-Deno.test("HandleWatch checks less often if a check takes long", () => {
+Deno.test("FileHandleMonitor checks less often if a check takes long", () => {
   let nowMs = 0;
   let looks = 0;
   const clock = Object.assign(new SimClock(), { monotonicMs: () => nowMs });
-  const watch = new HandleWatch(clock, () => {
+  const watch = new FileHandleMonitor(clock, () => {
     looks++;
     nowMs += 20;
     return { open: 1, max: 1_000_000 };
@@ -50,12 +50,12 @@ Deno.test("HandleWatch checks less often if a check takes long", () => {
   assert.ok(looks > 40 && looks <= 50, `${looks} looks`);
 });
 
-Deno.test("HandleWatch keeps the reserve if checks take long and many clients come at once", () => {
+Deno.test("FileHandleMonitor keeps the reserve if checks take long and many clients come at once", () => {
   let nowMs = 0;
   let open = 30;
   const clock = Object.assign(new SimClock(), { monotonicMs: () => nowMs });
   // On a busy machine, any check can take this long.
-  const watch = new HandleWatch(clock, () => {
+  const watch = new FileHandleMonitor(clock, () => {
     nowMs += 20;
     return { open, max: 160 };
   });
@@ -63,6 +63,6 @@ Deno.test("HandleWatch keeps the reserve if checks take long and many clients co
   assert.ok(open > 140 && open <= 144, `${open} are open`);
 });
 
-Deno.test("HandleWatch never reports scarce handles if the system doesn't tell", () => {
-  assert.equal(new HandleWatch(new SimClock(), () => undefined).scarce, false);
+Deno.test("FileHandleMonitor never reports scarce handles if the system doesn't tell", () => {
+  assert.equal(new FileHandleMonitor(new SimClock(), () => undefined).scarce, false);
 });

@@ -79,7 +79,7 @@ export function createHandler(
         ? new Exchange(services, request, method, resolve, arrival)
         : new LoggedExchange(services, request, method, resolve, log, arrival);
       try {
-        if (isRefused) exchange.answer(respondError("overloaded"));
+        if (isRefused) exchange.reply(respondError("overloaded"));
         else if (method === "OPTIONS") preflight(cors, exchange);
         else dispatch(context, routes, exchange);
       } catch (reason) {
@@ -107,7 +107,7 @@ function overloadedReply(corsOrigins: HttpSettings["corsOrigins"]): Reply {
 function preflight(cors: Cors, exchange: Exchange): void {
   exchange.operation = OPERATION.preflight;
   const asked = exchange.request.headers.get("access-control-request-headers");
-  exchange.answer(respond(204, cors.preflight(asked)));
+  exchange.reply(respond(204, cors.preflight(asked)));
 }
 
 function dispatch(context: HttpContext, routes: RouteCache, exchange: Exchange): void {
@@ -119,7 +119,7 @@ function dispatch(context: HttpContext, routes: RouteCache, exchange: Exchange):
     pathEnd = url.length;
   } else {
     const parsed = parseQuery(url.slice(pathEnd));
-    if (typeof parsed === "string") return exchange.answer(respondError(parsed));
+    if (typeof parsed === "string") return exchange.reply(respondError(parsed));
     query = parsed;
   }
   let path = url.slice(pathStart, pathEnd);
@@ -129,7 +129,7 @@ function dispatch(context: HttpContext, routes: RouteCache, exchange: Exchange):
   const route = routes.of(path);
   if (typeof route === "string") {
     const message = route === "not_found" && path.startsWith(ADMIN_PREFIX) ? NO_ADMIN : undefined;
-    return exchange.answer(respondError(route, {}, { message }));
+    return exchange.reply(respondError(route, {}, { message }));
   }
   const action = actionOf(route, exchange.method);
   exchange.operation = operationOf(action, query.live);
@@ -164,10 +164,10 @@ function limit(
 ): void {
   const { limiter } = context;
   if (limiter?.concerns(exchange) !== true || action?.limits === "own") {
-    return refusal ? exchange.answer(refusal) : serve(context, exchange, route, query, action);
+    return refusal ? exchange.reply(refusal) : serve(context, exchange, route, query, action);
   }
   if (refusal !== undefined) {
-    return limiter.admit(exchange, { isRefused: true }, () => exchange.answer(refusal));
+    return limiter.admit(exchange, { isRefused: true }, () => exchange.reply(refusal));
   }
   const stores = action?.stores === true || action?.stores?.(query, exchange.request.headers);
   const purpose = { bucket: stores ? route.bucket : undefined, isFree: action?.limits === "none" };
@@ -190,16 +190,16 @@ function serve(
     const mayChange = exchange.operation !== OPERATION.sse;
     if (origin !== undefined && refusesForeignPages && arrival !== undefined && mayChange) {
       if (isForeignPage(request, origin, corsOrigins)) {
-        return exchange.answer(respondError("origin_forbidden"));
+        return exchange.reply(respondError("origin_forbidden"));
       }
     }
   }
   if (action === undefined) {
-    return exchange.answer(respondError("method_not_allowed", { [ALLOW]: methodsOf(route) }));
+    return exchange.reply(respondError("method_not_allowed", { [ALLOW]: methodsOf(route) }));
   }
   const reply = refusePrecondition(exchange.fields, action.checks) ??
     action.handle(context, exchange, route, query);
-  if (reply !== undefined) exchange.answerWith(reply);
+  if (reply !== undefined) exchange.replyWith(reply);
 }
 
 const APPENDS: readonly number[] = [OPERATION.append, OPERATION.append_batch];

@@ -18,12 +18,12 @@ Deno.test("an overloaded node refuses writes without reading them, and handles a
     ] as const
   ) {
     const request = new Request(`http://node${path}`, { method, body: "x", headers: TEXT });
-    const answer = await plane.fetch(request);
-    assert.equal(answer.status, 503, `${method} ${path}`);
-    assert.equal(answer.headers.get("retry-after"), "1");
-    assert.equal(answer.headers.get("content-type"), "application/json");
-    assert.equal(answer.headers.get("access-control-allow-origin"), "*");
-    assert.equal((await answer.json()).error.code, "overloaded");
+    const response = await plane.fetch(request);
+    assert.equal(response.status, 503, `${method} ${path}`);
+    assert.equal(response.headers.get("retry-after"), "1");
+    assert.equal(response.headers.get("content-type"), "application/json");
+    assert.equal(response.headers.get("access-control-allow-origin"), "*");
+    assert.equal((await response.json()).error.code, "overloaded");
     assert.equal(request.bodyUsed, false);
   }
   assert.equal(admission.refused - refusedBefore, 4);

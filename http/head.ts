@@ -28,19 +28,19 @@ import { mayCompress } from "./compress.ts";
 import type { HttpContext } from "./context.ts";
 import type { Exchange } from "./exchange.ts";
 import { isBeyondTail, offsetText, truncationHeaders } from "./offsets.ts";
-import { incarnationOf, parseRead, type ReadParams, tellsStart } from "./read_request.ts";
+import { incarnationOf, mustReportStart, parseRead, type ReadParams } from "./read_request.ts";
 import { retentionHeaders } from "./retention.ts";
 import { parseInputPath } from "./stream_input.ts";
 import { bodyBytes } from "./client_bytes.ts";
 import type { HttpRequest } from "./request.ts";
 
 import {
-  answerOf,
   etagOf,
   isCompactable,
   lastOf,
   matches,
   needsFirstOffset,
+  replyPlanOf,
   wantsParts,
 } from "./read.ts";
 
@@ -60,7 +60,7 @@ export async function head(
   const incarnation = incarnationOf(query, request.headers);
   const input = query.input === undefined ? undefined : parseInputPath(query.input);
   if (query.input !== undefined && input === undefined) return respondError("invalid_input");
-  const answer = await context.streams.read({
+  const result = await context.streams.read({
     key: route.key,
     from: "now",
     maxBytes: 0,
@@ -68,17 +68,17 @@ export async function head(
     input,
     touch: false,
   });
-  if (!("plan" in answer)) return respondFailure(answer);
-  const headers = headHeaders(answer.plan);
+  if (!("plan" in result)) return respondFailure(result);
+  const headers = headHeaders(result.plan);
   const params = parseRead(query, request.headers);
   if (typeof params === "string") return respond(200, headers);
-  const { facts: current } = answer.plan;
+  const { facts: current } = result.plan;
   Object.assign(headers, truncationHeaders(current, params.from));
   // Without the incarnation, the offset can be that of an earlier stream.
   if (incarnation !== undefined && isBeyondTail(current, params.from)) {
     headers[STREAM_TRUNCATED_OFFSET] = offsetText(current, current.tail);
   }
-  const found = await measure(context, request, route, params, answer.plan);
+  const found = await measure(context, request, route, params, result.plan);
   if (found === undefined) return respond(200, headers);
   if (params.since === undefined) {
     const etag = headers[ETAG] = etagOf(found);
@@ -106,17 +106,22 @@ async function measure(
   { facts, snapshot }: ReadPlan,
 ): Promise<ReadPlan | undefined> {
   if (params.live !== undefined || wantsParts(params, headers)) return undefined;
-  const maxBytes = Math.min(params.maxBytes, outgoing.answerBytesMax);
+  const maxBytes = Math.min(params.maxBytes, outgoing.replyBytesMax);
   const { incarnation } = facts;
-  const asked = { key, incarnation, maxBytes, measures: true, touch: false };
-  if (tellsStart(params)) {
+  const asked = { key, incarnation, maxBytes, omitBytes: true, touch: false };
+  if (mustReportStart(params)) {
     const { from, since } = params, last = lastOf(params, maxBytes);
     const found = await streams.read({ ...asked, from, isOffset: true, last, since });
-    return "plan" in found ? answerOf(found.plan, params) : undefined;
+    return "plan" in found ? replyPlanOf(found.plan, params) : undefined;
   }
   if (params.from === "now") return undefined;
   if (isCompactable(params)) {
-    const found = await streams.read({ ...asked, from: "now", maxBytes: 0, compacts: true });
+    const found = await streams.read({
+      ...asked,
+      from: "now",
+      maxBytes: 0,
+      refuseIfCompacted: true,
+    });
     if (!("plan" in found)) return undefined;
   }
   const beginning = snapshot === undefined ? facts.earliest : 0;
@@ -126,7 +131,7 @@ async function measure(
     return { facts, from, next: facts.tail, upToDate: true, snapshot, slices: [] };
   }
   const found = await streams.read({ ...asked, from });
-  return "plan" in found ? answerOf(found.plan, params) : undefined;
+  return "plan" in found ? replyPlanOf(found.plan, params) : undefined;
 }
 
 function headHeaders({ facts, snapshot }: ReadPlan): HeaderMap {

@@ -12,7 +12,7 @@ import { decodeReply } from "./admin/nodes.ts";
 import type { NodeFacts } from "./context.ts";
 import { reportOf } from "./metrics/report.ts";
 
-const LOOK_MS = 2_000;
+const CHECK_MS = 2_000;
 /**
  * Pause between two checks for each group that a node reports, up to a maximum. Otherwise, large clusters
  * would do little else while nobody uses them.
@@ -20,11 +20,11 @@ const LOOK_MS = 2_000;
 const REST_MS_PER_GROUP = 5;
 const REST_MS_MAX = 15_000;
 /** Maximum time for responses of other nodes. */
-const ANSWER_MS_MAX = 1_000;
+const RESPONSE_MS_MAX = 1_000;
 const REQUEST = new TextEncoder().encode("GET /metrics");
 
-/** Options of {@linkcode HealthWatch}. */
-export interface HealthWatchOptions {
+/** Options of {@linkcode HealthMonitor}. */
+export interface HealthMonitorOptions {
   readonly clock: Clock;
   readonly runtime: Pick<ShardRuntime, "peers" | "operate" | "stopping">;
   readonly facts: () => Promise<NodeFacts>;
@@ -39,21 +39,21 @@ export interface HealthWatchOptions {
  * Checks the health of the cluster, using this node and those that it can reach: every 2 seconds, or
  * less often if there are many groups and all is well. Logs changes. Requests get the last result, so they never wait for other nodes.
  */
-export class HealthWatch {
-  readonly #options: HealthWatchOptions;
+export class HealthMonitor {
+  readonly #options: HealthMonitorOptions;
   #latest: Health | undefined;
   #logged: Health["code"] = "ok";
-  /** Which nodes were connected at the last look. */
+  /** Which nodes were connected at the last check. */
   #connections = "";
   /** When the next check is due, if nothing happens before. */
   #dueMs = 0;
 
-  constructor(options: HealthWatchOptions) {
+  constructor(options: HealthMonitorOptions) {
     this.#options = options;
     new BackgroundTask({
       step: () => this.#checkIfDue(),
       onError: options.onError,
-      repeat: { clock: options.clock, everyMs: LOOK_MS },
+      repeat: { clock: options.clock, everyMs: CHECK_MS },
     }).hurry();
   }
 
@@ -70,10 +70,10 @@ export class HealthWatch {
     const isQuiet = this.#latest?.code === "ok" && this.#logged === "ok" &&
       connections === this.#connections && nowMs < this.#dueMs;
     this.#connections = connections;
-    if (!isQuiet) await this.#look();
+    if (!isQuiet) await this.#check();
   }
 
-  async #look(): Promise<void> {
+  async #check(): Promise<void> {
     const { facts, runtime, log } = this.#options;
     const hosts = this.#options.hosts();
     const own = await facts();
@@ -103,11 +103,11 @@ export class HealthWatch {
   async #ask(nodeId: number): Promise<HealthMetrics | undefined> {
     const { clock, runtime } = this.#options;
     const late = Promise.withResolvers<undefined>();
-    const timer = clock.setTimer(ANSWER_MS_MAX, () => late.resolve(undefined));
-    const answer = await Promise.race([runtime.operate(nodeId, REQUEST), late.promise]);
+    const timer = clock.setTimer(RESPONSE_MS_MAX, () => late.resolve(undefined));
+    const result = await Promise.race([runtime.operate(nodeId, REQUEST), late.promise]);
     timer.cancel();
-    if (!(answer instanceof Uint8Array)) return undefined;
-    const { status, body } = decodeReply(answer);
+    if (!(result instanceof Uint8Array)) return undefined;
+    const { status, body } = decodeReply(result);
     return status === 200 ? JSON.parse(new TextDecoder().decode(body as Uint8Array)) : undefined;
   }
 }

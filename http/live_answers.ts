@@ -39,17 +39,17 @@ export async function respondEnded(
   params: ReadParams,
   incarnation: string,
 ): Promise<Reply> {
-  const answer = await context.streams.read({
+  const result = await context.streams.read({
     key,
     from: "now",
     maxBytes: 0,
     incarnation,
     touch: false,
   });
-  if ("plan" in answer) return respondError("no_leader");
-  const renewed = "refused" in answer && answer.refused === "incarnation_mismatch";
+  if ("plan" in result) return respondError("no_leader");
+  const renewed = "refused" in result && result.refused === "incarnation_mismatch";
   if (renewed && (params.incarnation === undefined || params.follows)) {
     return respondError("stream_not_found");
   }
-  return respondFailure(answer);
+  return respondFailure(result);
 }

@@ -52,7 +52,7 @@ function given(max: number) {
     const params = { ...PARAMS, live };
     if (live === "sse") return serverSentEvents(context, request, "demo/a", params, PLAN);
     const { promise, resolve, reject } = Promise.withResolvers<Reply>();
-    const exchange = { request, answer: resolve, fail: reject } as unknown as Exchange;
+    const exchange = { request, reply: resolve, fail: reject } as unknown as Exchange;
     longPoll(context, exchange, "demo/a", params, PLAN);
     return promise;
   };

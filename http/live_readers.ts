@@ -1,7 +1,7 @@
 import type { Clock, Timer } from "../io/mod.ts";
 import { DenseList, type Feed, type Slot } from "../shard/mod.ts";
 import { type Cursor, cursorAfter } from "./read_request.ts";
-import type { HandleWatch } from "./handle_watch.ts";
+import type { FileHandleMonitor } from "./handle_watch.ts";
 import type { Usage } from "./limits/usage.ts";
 import { type Share, TaskQueue } from "./task_queue.ts";
 
@@ -13,9 +13,9 @@ const SOON_MS = 50;
 const RETURNS_PER_MS = 5;
 
 /** How often live reads are checked. */
-const LOOK_MS = 500;
+const CHECK_MS = 500;
 /** Maximum number of live reads to check in one turn of the event loop. */
-const TURN_LOOKS = 200;
+const CHECKS_PER_TURN = 200;
 /** How often to check live reads whose client hasn't taken its data yet. */
 const ROOM_MS = 10;
 
@@ -49,7 +49,7 @@ export class LiveReaders {
   readonly turns: TaskQueue;
   readonly #clock: Clock;
   readonly #max: number;
-  readonly #handles: HandleWatch | undefined;
+  readonly #handles: FileHandleMonitor | undefined;
   readonly #readers = new DenseList<LiveReader>();
   /** Streams of all readers. */
   #streams = 0;
@@ -64,7 +64,7 @@ export class LiveReaders {
   #shares: Shares | undefined;
 
   /** @param handles refuses new reads while file handles are scarce, as each needs a connection */
-  constructor(clock: Clock, max: number, handles?: HandleWatch) {
+  constructor(clock: Clock, max: number, handles?: FileHandleMonitor) {
     this.turns = new TaskQueue(clock);
     this.#clock = clock;
     this.#max = max;
@@ -163,7 +163,7 @@ export class LiveReaders {
   }
 
   /** Checks all live reads now, because tokens may have been removed. */
-  look(): void {
+  checkAll(): void {
     const nowMs = this.#clock.monotonicMs();
     for (const { index, item } of this.#readers.slots()) if (index >= 0) item.onTime(nowMs);
   }
@@ -196,19 +196,19 @@ export class LiveReaders {
     this.#shares = undefined;
     this.#nowMs = this.#clock.monotonicMs();
     this.#cursor = cursorAfter(undefined, this.#clock.wallMs(), 0);
-    this.#timer = this.#clock.setTimer(LOOK_MS, () => {
+    this.#timer = this.#clock.setTimer(CHECK_MS, () => {
       this.#nowMs = this.#clock.monotonicMs();
-      this.#lookAt(this.#readers.slots(), 0);
+      this.#checkFrom(this.#readers.slots(), 0);
     });
   }
 
-  #lookAt(slots: readonly Slot<LiveReader>[], from: number): void {
-    const end = Math.min(slots.length, from + TURN_LOOKS);
+  #checkFrom(slots: readonly Slot<LiveReader>[], from: number): void {
+    const end = Math.min(slots.length, from + CHECKS_PER_TURN);
     for (const slot of slots.slice(from, end)) {
       if (slot.index >= 0) slot.item.onTime(this.#nowMs);
     }
     if (this.#closed) return;
-    if (end < slots.length) return this.#clock.defer(() => this.#lookAt(slots, end));
+    if (end < slots.length) return this.#clock.defer(() => this.#checkFrom(slots, end));
     this.#timer = undefined;
     if (this.#readers.size > 0) this.#schedule();
   }

@@ -33,7 +33,13 @@ function schemeOf(headers: HttpHeaders): string | undefined {
 }
 
 /** Headers that proxies add. */
-const OF_PROXIES = ["forwarded", "via", "x-forwarded-for", "x-forwarded-host", "x-forwarded-proto"];
+const PROXY_HEADERS = [
+  "forwarded",
+  "via",
+  "x-forwarded-for",
+  "x-forwarded-host",
+  "x-forwarded-proto",
+];
 
 /** Requests that an app has passed to the node, whose paths may have another prefix outside. */
 const fromApps = new WeakSet<HttpRequest>();
@@ -54,7 +60,8 @@ export function passOn(request: HttpRequest): HttpRequest {
  */
 export function childOf(request: HttpRequest, child: string): string {
   const { pathname, search } = new URL(request.url);
-  const isPassedOn = fromApps.has(request) || OF_PROXIES.some((name) => request.headers.has(name));
+  const isPassedOn = fromApps.has(request) ||
+    PROXY_HEADERS.some((name) => request.headers.has(name));
   const parent = isPassedOn ? pathname.slice(pathname.lastIndexOf("/") + 1) : pathname;
   return `${parent}/${child}${search}`;
 }

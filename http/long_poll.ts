@@ -15,17 +15,17 @@ import {
   type Cursor,
   isMarked,
   isRevoked,
-  leftMs,
   markedCursorAfter,
   markOf,
+  msUntilTokenExpires,
+  mustReportStart,
   type ReadParams,
-  tellsStart,
 } from "./read_request.ts";
 import { respondEnded, respondNothing } from "./live_answers.ts";
 import type { Exchange } from "./exchange.ts";
 import { truncationHeaders } from "./offsets.ts";
 import type { LiveReader } from "./live_readers.ts";
-import { answerOf, cachedForAWhile, etagOf, planHeaders, respondLong } from "./read.ts";
+import { cachedForAWhile, etagOf, planHeaders, replyPlanOf, respondLong } from "./read.ts";
 import { SharedBody } from "./shared_body.ts";
 import { clientBytes, jsonArray } from "./client_bytes.ts";
 
@@ -33,7 +33,7 @@ import { clientBytes, jsonArray } from "./client_bytes.ts";
  * A wait is long once the live readers were checked this many times, after 0.5 to 1 s. Shorter ones
  * don't create the request's `AbortSignal`, which costs as much as a whole request.
  */
-const LONG_WAIT_LOOKS = 2;
+const LONG_WAIT_CHECKS = 2;
 /** Waits with a shorter timeout start their timer immediately. */
 const SHORT_WAIT_MS = 2_000;
 
@@ -45,7 +45,7 @@ export function longPoll(
   params: ReadParams,
   plan: ReadPlan,
 ): void {
-  new LongPoll(context, exchange, key, params, plan).look(plan);
+  new LongPoll(context, exchange, key, params, plan).replyOrWait(plan);
 }
 
 /**
@@ -68,7 +68,7 @@ class LongPoll implements FeedReader, LiveReader {
   #feed: Feed | undefined;
   #feedSlot: Slot<FeedReader> | undefined;
   #liveSlot: Slot<LiveReader> | undefined;
-  #looks = 0;
+  #checks = 0;
   #timer: Timer | undefined;
   #onAbort: (() => void) | undefined;
 
@@ -87,35 +87,37 @@ class LongPoll implements FeedReader, LiveReader {
     this.#params = params;
     this.#plan = plan;
     const waitMs = params.timeoutMs ?? settings.longPollTimeoutMs;
-    this.#deadlineMs = clock.monotonicMs() + Math.min(waitMs, leftMs(params, clock));
+    this.#deadlineMs = clock.monotonicMs() + Math.min(waitMs, msUntilTokenExpires(params, clock));
   }
 
   /** Responds with the data of a plan, or waits for more. */
-  look(plan: ReadPlan): void {
+  replyOrWait(plan: ReadPlan): void {
     this.#plan = plan;
     if (plan.next > plan.from) {
-      const told = answerOf(plan, this.#params);
-      const headers = this.#headersOf(told, this.#nextCursor(this.#context.random.next()));
-      if (told.next === plan.next) return this.#answer(respond(200, headers, clientBytes(plan)));
-      return this.#answer(respondLong(this.#context, this.#key, plan, told.next, headers));
+      const replyPlan = replyPlanOf(plan, this.#params);
+      const headers = this.#headersOf(replyPlan, this.#nextCursor(this.#context.random.next()));
+      if (replyPlan.next === plan.next) {
+        return this.#reply(respond(200, headers, clientBytes(plan)));
+      }
+      return this.#reply(respondLong(this.#context, this.#key, plan, replyPlan.next, headers));
     }
-    if (plan.facts.closed) return this.#answer(respondNothing(plan, this.#params, undefined));
+    if (plan.facts.closed) return this.#reply(respondNothing(plan, this.#params, undefined));
     const { liveReaders, streams } = this.#context;
-    if (!liveReaders.admits(this.usage)) return this.#answer(respondError("overloaded"));
+    if (!liveReaders.admits(this.usage)) return this.#reply(respondError("overloaded"));
     const feed = streams.watch(this.#key, plan.facts.incarnation);
     if (feed instanceof Promise) this.#soon(feed.then((opened) => this.#wait(opened)));
     else this.#wait(feed);
   }
 
   #wait(feed: Feed | undefined): void {
-    if (feed === undefined) return this.#soon(this.#answerEnded());
+    if (feed === undefined) return this.#soon(this.#replyEnded());
     const { liveReaders, clock } = this.#context;
-    if (!liveReaders.admits(this.usage, feed)) return this.#answer(respondError("overloaded"));
+    if (!liveReaders.admits(this.usage, feed)) return this.#reply(respondError("overloaded"));
     this.#feed = feed;
-    this.#looks = 0;
+    this.#checks = 0;
     this.#feedSlot = feed.add(this);
     if (feed.ended) return this.onEnd();
-    if (feed.position > this.#plan.from || feed.closed) return this.#lookAgain();
+    if (feed.position > this.#plan.from || feed.closed) return this.#leaveAndRead();
     this.#liveSlot = liveReaders.add(this);
     const leftMs = this.#deadlineMs - clock.monotonicMs();
     if (leftMs < SHORT_WAIT_MS) this.#setTimer(leftMs);
@@ -131,7 +133,7 @@ class LongPoll implements FeedReader, LiveReader {
     const { bytes } = batch;
     const isNext = batch.from === from && batch.to > from;
     if (!isNext || bytes === undefined || bytes.length > this.#params.maxBytes) {
-      return this.#lookAgain();
+      return this.#leaveAndRead();
     }
     this.#leave();
     try {
@@ -148,10 +150,10 @@ class LongPoll implements FeedReader, LiveReader {
       const { from } = this.#params;
       const cut = truncationHeaders(facts, from)[STREAM_TRUNCATED_OFFSET];
       const headers = batch.rendering(
-        `long-poll ${this.#cacheControl()} ${tellsStart(this.#params)} ${cursor} ${cut}`,
+        `long-poll ${this.#cacheControl()} ${mustReportStart(this.#params)} ${cursor} ${cut}`,
         () => this.#headersOf(planOf(facts, batch), cursor),
       );
-      this.#answer(respond(200, { ...headers }, body));
+      this.#reply(respond(200, { ...headers }, body));
     } catch (reason) {
       // Other readers are waiting for the same batch.
       this.#exchange.fail(reason);
@@ -162,17 +164,17 @@ class LongPoll implements FeedReader, LiveReader {
     const lost = this.#feed?.lost;
     if (!this.#leave()) return;
     // This node is no longer the leader. Waiting for a new one here would only delay the reader.
-    if (lost) this.#answer(respondError("no_leader"));
-    else this.#soon(this.#answerEnded());
+    if (lost) this.#reply(respondError("no_leader"));
+    else this.#soon(this.#replyEnded());
   }
 
   onShutdown(reason: "shutting_down" | "overloaded"): void {
-    if (this.#leave()) this.#answer(respondError(reason));
+    if (this.#leave()) this.#reply(respondError(reason));
   }
 
   onTime(nowMs: number): void {
     if (isRevoked(this.#params, nowMs)) return this.#timeIsUp();
-    if (++this.#looks !== LONG_WAIT_LOOKS) return;
+    if (++this.#checks !== LONG_WAIT_CHECKS) return;
     if (this.#timer === undefined) this.#setTimer(this.#deadlineMs - nowMs);
     const { signal } = this.#exchange.request;
     // There is no event if the client has already disconnected.
@@ -186,7 +188,7 @@ class LongPoll implements FeedReader, LiveReader {
   #timeIsUp(): void {
     if (!this.#leave()) return;
     const cursor = this.#nextCursor(this.#context.random.next());
-    this.#answer(respondNothing(this.#plan, this.#params, cursor));
+    this.#reply(respondNothing(this.#plan, this.#params, cursor));
   }
 
   /** Stops waiting. Returns whether it was waiting. */
@@ -203,34 +205,34 @@ class LongPoll implements FeedReader, LiveReader {
   }
 
   /** Reads the stream, since the feed doesn't have all of the data. */
-  #lookAgain(): void {
+  #leaveAndRead(): void {
     if (this.#leave()) this.#soon(this.#readAgain());
   }
 
   async #readAgain(): Promise<void> {
     const { from, facts } = this.#plan;
     const { streams, outgoing } = this.#context;
-    const answer = await streams.read({
+    const result = await streams.read({
       key: this.#key,
       from,
-      maxBytes: Math.min(this.#params.maxBytes, outgoing.answerBytesMax),
+      maxBytes: Math.min(this.#params.maxBytes, outgoing.replyBytesMax),
       incarnation: facts.incarnation,
       touch: false,
     });
-    if ("plan" in answer) return this.look(answer.plan);
+    if ("plan" in result) return this.replyOrWait(result.plan);
     // The stream still exists.
-    const goesOn = "unavailable" in answer || answer.refused === "offset_trimmed";
-    if (goesOn) this.#answer(respondFailure(answer));
-    else await this.#answerEnded();
+    const goesOn = "unavailable" in result || result.refused === "offset_trimmed";
+    if (goesOn) this.#reply(respondFailure(result));
+    else await this.#replyEnded();
   }
 
-  async #answerEnded(): Promise<void> {
+  async #replyEnded(): Promise<void> {
     const { incarnation } = this.#plan.facts;
-    this.#answer(await respondEnded(this.#context, this.#key, this.#params, incarnation));
+    this.#reply(await respondEnded(this.#context, this.#key, this.#params, incarnation));
   }
 
-  #answer(reply: Reply): void {
-    this.#exchange.answer(reply);
+  #reply(reply: Reply): void {
+    this.#exchange.reply(reply);
   }
 
   #soon(work: Promise<void>): void {

@@ -78,7 +78,7 @@ export class MultipartMessages {
   }
 
   /** Sets the next stretch. The previous one must be completely written. */
-  take(stretch: BootstrapStretch): void {
+  setStretch(stretch: BootstrapStretch): void {
     this.#from += this.#stretch.bytes.length;
     this.#stretch = stretch;
     this.#at = this.#next = this.#time = 0;

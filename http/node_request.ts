@@ -6,7 +6,7 @@ import type { HttpHeaders, HttpRequest } from "./request.ts";
  * A request that has arrived at a server of Node. Creating a `Request` would take longer than an
  * append.
  */
-export class NodeRequest implements HttpRequest {
+export class NodejsRequest implements HttpRequest {
   readonly method: string;
   readonly headers: HttpHeaders;
   readonly #message: IncomingMessage;
@@ -25,16 +25,16 @@ export class NodeRequest implements HttpRequest {
     this.#to = to;
     this.#isAwaited = isAwaited;
     this.method = message.method ?? "GET";
-    this.headers = new NodeHeaders(message.headers);
+    this.headers = new NodejsHeaders(message.headers);
   }
 
   /** Aborts when the client disconnects before it has the whole response. */
   get signal(): AbortSignal {
     if (this.#leaving === undefined) {
       const leaving = this.#leaving = new AbortController();
-      const look = () => this.#to.writableFinished || leaving.abort();
-      if (this.#to.destroyed) look();
-      else this.#to.once("close", look);
+      const abortIfUnfinished = () => this.#to.writableFinished || leaving.abort();
+      if (this.#to.destroyed) abortIfUnfinished();
+      else this.#to.once("close", abortIfUnfinished);
     }
     return this.#leaving.signal;
   }
@@ -130,7 +130,7 @@ export class NodeRequest implements HttpRequest {
   }
 }
 
-class NodeHeaders implements HttpHeaders {
+class NodejsHeaders implements HttpHeaders {
   readonly #fields: IncomingMessage["headers"];
 
   constructor(fields: IncomingMessage["headers"]) {

@@ -10,7 +10,7 @@ import { createSecureServer, type Http2SecureServer, type ServerHttp2Session } f
 import type { AddressInfo, Socket } from "node:net";
 import type { Handler } from "./handler.ts";
 import { send } from "./node_reply.ts";
-import { NodeRequest } from "./node_request.ts";
+import { NodejsRequest } from "./node_request.ts";
 import type { HttpServer, ServerOptions } from "./server.ts";
 
 /** Idle connections stay open this long. Proxies reuse theirs for up to a minute. */
@@ -37,30 +37,30 @@ const LIMITS = {
 };
 
 /** Starts a server of Node. */
-export async function serveOnNode(answer: Handler, options: ServerOptions): Promise<HttpServer> {
-  const served = new Served(answer, options);
+export async function serveOnNodejs(handle: Handler, options: ServerOptions): Promise<HttpServer> {
+  const served = new NodejsServer(handle, options);
   await served.listen(options);
   return served;
 }
 
-class Served implements HttpServer {
+class NodejsServer implements HttpServer {
   hostname = "";
   port = 0;
   readonly finished: Promise<void>;
-  readonly #answer: Handler;
+  readonly #handle: Handler;
   readonly #scheme: string;
   readonly #server: Server | Http2SecureServer;
   /** The last request of each connection with HTTP/1; before the first, when it was opened. */
-  readonly #connections = new Map<Socket, NodeRequest | number>();
+  readonly #connections = new Map<Socket, NodejsRequest | number>();
   readonly #sessions = new Set<ServerHttp2Session>();
   readonly #isFull: () => boolean;
   /** Closes more connections while file handles are scarce. */
   #relief: ReturnType<typeof setTimeout> | undefined;
   #isLeaving = false;
 
-  constructor(answer: Handler, { tls, isFull }: ServerOptions) {
+  constructor(handle: Handler, { tls, isFull }: ServerOptions) {
     this.#isFull = isFull;
-    this.#answer = answer;
+    this.#handle = handle;
     this.#scheme = tls === undefined ? "http" : "https";
     const server = this.#server = tls === undefined ? createServer(LIMITS) : createSecureServer({
       ...LIMITS,
@@ -72,11 +72,11 @@ class Served implements HttpServer {
     // The types of both versions of HTTP differ, but not the functions that are used here.
     const on = server.on.bind(server) as (
       name: string,
-      take: (message: IncomingMessage, to: ServerResponse) => void,
+      listener: (message: IncomingMessage, to: ServerResponse) => void,
     ) => void;
-    on("request", (message, to) => this.#take(message, to, false));
-    on("checkContinue", (message, to) => this.#take(message, to, true));
-    on("checkExpectation", (message, to) => this.#take(message, to, false));
+    on("request", (message, to) => this.#accept(message, to, false));
+    on("checkContinue", (message, to) => this.#accept(message, to, true));
+    on("checkExpectation", (message, to) => this.#accept(message, to, false));
     server.on(tls === undefined ? "connection" : "secureConnection", (socket: Socket) => {
       if (this.#relief === undefined && this.#isFull()) this.#relieve();
       if ("alpnProtocol" in socket && socket.alpnProtocol === "h2") return;
@@ -122,7 +122,7 @@ class Served implements HttpServer {
     });
   }
 
-  #take(message: IncomingMessage, to: ServerResponse, isAwaited: boolean): void {
+  #accept(message: IncomingMessage, to: ServerResponse, isAwaited: boolean): void {
     const { socket } = message;
     if (to.socket === null) {
       // The client hasn't waited for the previous response. This request could depend on it.
@@ -136,10 +136,10 @@ class Served implements HttpServer {
 
   #exchange(message: IncomingMessage, to: ServerResponse, isAwaited: boolean): void {
     const { socket } = message;
-    const request = new NodeRequest(message, this.#scheme, to, isAwaited);
+    const request = new NodejsRequest(message, this.#scheme, to, isAwaited);
     if (message.httpVersionMajor === 1) this.#connections.set(socket, request);
     const arrival = { remoteAddr: { hostname: socket.remoteAddress, port: socket.remotePort } };
-    this.#answer(request, arrival).then((reply) => {
+    this.#handle(request, arrival).then((reply) => {
       if (this.#isLeaving) to.shouldKeepAlive = false;
       send(reply, to);
     }, () => to.destroy());

@@ -1,5 +1,5 @@
 import type { Clock, Timer } from "../io/mod.ts";
-import type { Eventually } from "../shard/mod.ts";
+import type { MaybePromise } from "../shard/mod.ts";
 import { StalledClients } from "./stalled_clients.ts";
 
 /** Size of the parts of a large response. */
@@ -8,13 +8,13 @@ const PIECE_BYTES = 256 * 1024;
  * Responses can always have this length, whatever the other clients do. Most of it fits into the
  * system's buffers.
  */
-export const ANSWER_BYTES_MIN: number = 64 * 1024;
+export const REPLY_BYTES_MIN: number = 64 * 1024;
 /** Part of the remaining memory for a response. The less remains, the shorter they are. */
-const ANSWER_PART = 1 / 8;
+const REPLY_PART = 1 / 8;
 /** Time for a client to take a part, or it is disconnected. 2 KiB per second are enough. */
 const STALL_MS = 120_000;
 /** How often responses are checked in this time. */
-const LOOKS_PER_STALL = 10;
+const CHECKS_PER_STALL = 10;
 
 /**
  * Large responses that clients haven't taken completely. Limits their total size, and the time
@@ -27,7 +27,7 @@ export class Outgoing {
   readonly #bytesMax: number;
   readonly #stalled: StalledClients;
   /** Spreads the copies of parts over several turns, so that other requests run in between. */
-  readonly #turns: LargeAnswers;
+  readonly #turns: LargeReplies;
   readonly #underWay = new Set<OutgoingBody>();
   /** Number of responses that use the same bytes. They only count once. */
   readonly #holders = new Map<Uint8Array, number>();
@@ -40,7 +40,7 @@ export class Outgoing {
   ) {
     this.#stalled = stalled;
     this.#clock = clock;
-    this.#turns = new LargeAnswers(clock);
+    this.#turns = new LargeReplies(clock);
     this.#bytesMax = bytesMax;
   }
 
@@ -48,9 +48,9 @@ export class Outgoing {
    * Current maximum length of a response. This is a power of two, so that many clients get the same
    * part of a stream and share its memory.
    */
-  get answerBytesMax(): number {
-    const bytes = (this.#bytesMax - this.bytes) * ANSWER_PART;
-    return bytes <= ANSWER_BYTES_MIN ? ANSWER_BYTES_MIN : 2 ** Math.floor(Math.log2(bytes));
+  get replyBytesMax(): number {
+    const bytes = (this.#bytesMax - this.bytes) * REPLY_PART;
+    return bytes <= REPLY_BYTES_MIN ? REPLY_BYTES_MIN : 2 ** Math.floor(Math.log2(bytes));
   }
 
   /** Counts bytes in memory for a client. Call the returned function to release them. */
@@ -82,12 +82,12 @@ export class Outgoing {
    * @param held bytes in memory for the body
    * @param next returns the next part; if it throws, the connection is closed
    */
-  stream(held: number, next: () => Eventually<Piece>): ReadableStream<Uint8Array> {
+  stream(held: number, next: () => MaybePromise<Piece>): ReadableStream<Uint8Array> {
     this.bytes += held;
     return this.#stream(() => this.bytes -= held, next);
   }
 
-  #stream(letGo: () => void, next: () => Eventually<Piece>): ReadableStream<Uint8Array> {
+  #stream(letGo: () => void, next: () => MaybePromise<Piece>): ReadableStream<Uint8Array> {
     const inTurn = () => {
       const turn = this.#turns.turn(PIECE_BYTES);
       return turn === undefined ? next() : turn.then(next);
@@ -105,9 +105,9 @@ export class Outgoing {
   }
 
   #schedule(): void {
-    this.#timer = this.#clock.setTimer(STALL_MS / LOOKS_PER_STALL, () => {
+    this.#timer = this.#clock.setTimer(STALL_MS / CHECKS_PER_STALL, () => {
       this.#timer = undefined;
-      for (const body of this.#underWay) body.look();
+      for (const body of this.#underWay) body.checkStall();
       if (this.#underWay.size > 0) this.#schedule();
     });
   }
@@ -121,7 +121,7 @@ export interface Piece {
 
 class OutgoingBody {
   readonly stream: ReadableStream<Uint8Array>;
-  readonly #next: () => Eventually<Piece>;
+  readonly #next: () => MaybePromise<Piece>;
   readonly #stalled: StalledClients;
   readonly #onEnd: () => void;
   #controller!: ReadableStreamDefaultController<Uint8Array>;
@@ -129,10 +129,10 @@ class OutgoingBody {
    * Number of checks since the client has taken something. Doesn't count while the next part is
    * being fetched.
    */
-  #looks = 0;
+  #idleChecks = 0;
   #isFetching = false;
 
-  constructor(next: () => Eventually<Piece>, stalled: StalledClients, onEnd: () => void) {
+  constructor(next: () => MaybePromise<Piece>, stalled: StalledClients, onEnd: () => void) {
     this.#next = next;
     this.#stalled = stalled;
     this.#onEnd = onEnd;
@@ -146,8 +146,8 @@ class OutgoingBody {
     }, { highWaterMark: 0 });
   }
 
-  look(): void {
-    if (this.#isFetching || ++this.#looks <= LOOKS_PER_STALL) return;
+  checkStall(): void {
+    if (this.#isFetching || ++this.#idleChecks <= CHECKS_PER_STALL) return;
     this.#onEnd();
     this.#stalled.cutOff(
       this.stream,
@@ -156,7 +156,7 @@ class OutgoingBody {
   }
 
   #pull(): Promise<void> | void {
-    this.#looks = 0;
+    this.#idleChecks = 0;
     const next = this.#next();
     if (!(next instanceof Promise)) return this.#give(next);
     this.#isFetching = true;
@@ -188,7 +188,7 @@ const TURN_BYTES_MAX = 3 * 1024 * 1024;
  * the same data, all responses would otherwise start before the first byte is sent. Copies of their
  * bodies would also need a lot of new memory at once.
  */
-export class LargeAnswers {
+export class LargeReplies {
   readonly #clock: Clock;
   readonly #waiting: { readonly bytes: number; readonly go: () => void }[] = [];
   #bytesLeft = TURN_BYTES_MAX;

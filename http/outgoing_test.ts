@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { patterned } from "../tests/cold/expectations.ts";
 import { SimClock } from "../tests/sim/clock.ts";
-import { ANSWER_BYTES_MIN, LargeAnswers, Outgoing } from "./outgoing.ts";
+import { LargeReplies, Outgoing, REPLY_BYTES_MIN } from "./outgoing.ts";
 
 const MIB = 1024 * 1024;
 
@@ -28,16 +28,16 @@ Deno.test("body() sends pieces, and counts its bytes until the last one is taken
   assert.equal(await clock.step(), false, "nobody looks after answers that are over");
 });
 
-Deno.test("answerBytesMax depends on the data that clients haven't taken yet", async () => {
+Deno.test("replyBytesMax depends on the data that clients haven't taken yet", async () => {
   const { clock, outgoing } = given();
-  assert.equal(outgoing.answerBytesMax, 8 * MIB);
+  assert.equal(outgoing.replyBytesMax, 8 * MIB);
   const streams = Array.from({ length: 15 }, () => outgoing.body(new Uint8Array(4 * MIB)));
-  assert.equal(outgoing.answerBytesMax, MIB / 2);
+  assert.equal(outgoing.replyBytesMax, MIB / 2);
   streams.push(outgoing.body(new Uint8Array(4 * MIB)), outgoing.body(new Uint8Array(4 * MIB)));
-  assert.equal(outgoing.answerBytesMax, ANSWER_BYTES_MIN);
+  assert.equal(outgoing.replyBytesMax, REPLY_BYTES_MIN);
   for (const stream of streams.slice(0, 9)) await stream.cancel();
   for (const stream of streams.slice(9)) await clock.until(new Response(stream).bytes());
-  assert.equal(outgoing.answerBytesMax, 8 * MIB);
+  assert.equal(outgoing.replyBytesMax, 8 * MIB);
 });
 
 Deno.test("shared bytes count once, until the last response has ended", async () => {
@@ -109,11 +109,11 @@ const KIB = 1024;
 
 function givenTurns() {
   const clock = new SimClock();
-  const answers = new LargeAnswers(clock);
+  const replies = new LargeReplies(clock);
   let gone = 0;
   const ask = (bytes: number, times = 1) => {
     for (let i = 0; i < times; i++) {
-      const turn = answers.turn(bytes);
+      const turn = replies.turn(bytes);
       if (turn === undefined) gone++;
       else turn.then(() => gone++);
     }

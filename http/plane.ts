@@ -2,22 +2,22 @@ import { memoryRoom, type ProcessUsage } from "../io/machine.ts";
 import type { Connections } from "../io/connections.ts";
 import type { Clock, LogLine, MetricRow, Random, Tracer } from "../io/mod.ts";
 import { groupsOf, type ShardRuntime } from "../node/runtime.ts";
-import { answerNode } from "./admin/nodes.ts";
+import { handleForwarded } from "./admin/nodes.ts";
 import type { AuditLog } from "./audit_log.ts";
 import type { Gate, TokenDays } from "./auth/mod.ts";
 import { BodyReader } from "./body.ts";
 import type { CertificateFacts } from "./certificates.ts";
 import type { HttpContext, HttpSettings, NodeIdentity } from "./context.ts";
-import type { HandleWatch } from "./handle_watch.ts";
+import type { FileHandleMonitor } from "./handle_watch.ts";
 import { createHandler, type Handler } from "./handler.ts";
-import { HealthWatch } from "./health.ts";
-import { LargeAnswers, Outgoing } from "./outgoing.ts";
+import { HealthMonitor } from "./health.ts";
+import { LargeReplies, Outgoing } from "./outgoing.ts";
 import { Limiter } from "./limits/mod.ts";
 import { LiveReaders } from "./live_readers.ts";
 import { metricRows } from "./metrics/mod.ts";
-import { Answers } from "./proxy/mod.ts";
+import { UpstreamProxy } from "./proxy/mod.ts";
 import type { Samples } from "./samples.ts";
-import type { TellRequest } from "./request_log.ts";
+import type { LogRequest } from "./request_log.ts";
 import { responseOf } from "./response.ts";
 import { RecentReads } from "./shared_body.ts";
 import { type Arrival, StalledClients } from "./stalled_clients.ts";
@@ -28,13 +28,13 @@ const TOKENS_USED_MS = 60_000;
 
 /** Handles all requests of a shard, for clients. */
 export class ClientPlane {
-  readonly answer: Handler;
+  readonly handle: Handler;
   /** The admin API uses this, too. */
   readonly context: HttpContext;
   readonly #createHandler: (changed: Partial<HttpContext>) => Handler;
-  #adminAnswer: Handler | undefined;
+  #handleAdmin: Handler | undefined;
   readonly #bodies: BodyReader;
-  readonly #answers: Answers;
+  readonly #proxy: UpstreamProxy;
   readonly #liveReaders: LiveReaders;
   readonly #limiter: Limiter;
   readonly #outgoing: Outgoing;
@@ -64,12 +64,12 @@ export class ClientPlane {
     /** Log for operators. Only for the first shard. */
     log?: LogLine;
     /** Missing in a simulation. */
-    handles?: HandleWatch;
+    handles?: FileHandleMonitor;
     connections?: Connections | undefined;
     onError: (reason: unknown) => void;
     audit?: AuditLog | undefined;
     /** Logs every request if `settings.logRequests` is set. */
-    tellRequest?: TellRequest;
+    logRequest?: LogRequest;
   }) {
     const { runtime, io, settings, identity, gate, usage, handles } = options;
     const startedMs = io.clock.monotonicMs();
@@ -80,10 +80,10 @@ export class ClientPlane {
       memoryRoom(io.clock, settings.memoryBytesMax),
     );
     this.#liveReaders = new LiveReaders(io.clock, settings.liveReadersMax, handles);
-    if (gate !== undefined) gate.onRenew = () => this.#liveReaders.look();
+    if (gate !== undefined) gate.onRenew = () => this.#liveReaders.checkAll();
     this.#stalled = new StalledClients(io.clock, options.connections);
     this.#outgoing = new Outgoing(io.clock, settings.outgoingBytesMax, this.#stalled);
-    this.#answers = new Answers(settings, runtime.streams, io.clock, options.onError);
+    this.#proxy = new UpstreamProxy(settings, runtime.streams, io.clock, options.onError);
     const bodies = this.#bodies;
     const readers = this.#liveReaders;
     const limiter = this.#limiter = new Limiter({
@@ -110,7 +110,7 @@ export class ClientPlane {
       tokensUsed: gate?.usedSince(io.clock.wallMs() - TOKENS_USED_MS),
     });
     const { nodeId } = identity;
-    let health: HealthWatch | undefined;
+    let health: HealthMonitor | undefined;
     runtime.plane = {
       facts,
       busy: () => {
@@ -118,7 +118,7 @@ export class ClientPlane {
         return streams && senders && { streams, senders };
       },
       operate: (request) =>
-        answerNode({ nodeId, node: runtime, context }, request, options.onError),
+        handleForwarded({ nodeId, node: runtime, context }, request, options.onError),
     };
     const context: HttpContext = this.context = {
       streams: runtime.streams,
@@ -137,9 +137,9 @@ export class ClientPlane {
       admission: runtime.admission,
       bodies: this.#bodies,
       liveReaders: this.#liveReaders,
-      answers: this.#answers,
+      proxy: this.#proxy,
       recentReads: new RecentReads(),
-      largeAnswers: new LargeAnswers(io.clock),
+      largeReplies: new LargeReplies(io.clock),
       outgoing: this.#outgoing,
       stalled: this.#stalled,
       traffic,
@@ -162,36 +162,36 @@ export class ClientPlane {
           groups: groupsOf(shards),
           shards,
           health: shards.find(({ plane }) => plane?.health !== undefined)?.plane?.health,
-          hears: (member) => runtime.hears(member),
+          isConnected: (member) => runtime.isConnected(member),
         };
       },
     };
-    const { tellRequest, hosts, log, onError } = options;
+    const { logRequest, hosts, log, onError } = options;
     if (hosts !== undefined && log !== undefined) {
       const { clock } = io;
-      health = new HealthWatch({ clock, runtime, facts: context.facts, hosts, log, onError });
+      health = new HealthMonitor({ clock, runtime, facts: context.facts, hosts, log, onError });
     }
-    const requestLog = settings.logRequests && tellRequest !== undefined
-      ? { clock: io.clock, tell: tellRequest }
+    const requestLog = settings.logRequests && logRequest !== undefined
+      ? { clock: io.clock, write: logRequest }
       : undefined;
     this.#createHandler = (changed) =>
       createHandler({ ...context, ...changed }, options.onError, requestLog);
-    this.answer = this.#createHandler({});
+    this.handle = this.#createHandler({});
   }
 
   /** Handles a request of the program that contains this node. */
   async fetch(request: Request, arrival?: Arrival): Promise<Response> {
-    return responseOf(await this.answer(request, arrival));
+    return responseOf(await this.handle(request, arrival));
   }
 
   /**
    * Handles the same requests at the admin address. Pages of other origins can't use it, and its
    * handler writes the audit log.
    */
-  get adminAnswer(): Handler {
+  get handleAdmin(): Handler {
     const changed = { corsOrigins: "off", refusesForeignPages: false } as const;
     const settings = { ...this.context.settings, ...changed };
-    return this.#adminAnswer ??= this.#createHandler({
+    return this.#handleAdmin ??= this.#createHandler({
       settings,
       audit: undefined,
       limiter: undefined,
@@ -207,7 +207,7 @@ export class ClientPlane {
    * resolves when that is stored.
    */
   endLiveReads(): Promise<void> {
-    const ended = this.#answers.end();
+    const ended = this.#proxy.end();
     this.#liveReaders.close();
     return ended;
   }

@@ -16,7 +16,7 @@ import {
 } from "../protocol/mod.ts";
 import { accepts } from "./accept.ts";
 import { compactedFacts, cutSlices, joinSlices } from "../group/mod.ts";
-import type { Eventually } from "../shard/mod.ts";
+import type { MaybePromise } from "../shard/mod.ts";
 import {
   type LastMessages,
   offsetAt,
@@ -26,8 +26,8 @@ import {
   type StreamKey,
 } from "../stream/mod.ts";
 import {
+  CLIENT_DATA_CSP,
   type HeaderMap,
-  OF_CLIENTS,
   type Reply,
   respond,
   respondBeyondTail,
@@ -42,8 +42,8 @@ import type { HttpContext } from "./context.ts";
 import type { Exchange } from "./exchange.ts";
 import { longPoll } from "./long_poll.ts";
 import { isBeyondTail, offsetText, truncationHeaders } from "./offsets.ts";
-import { ANSWER_BYTES_MIN } from "./outgoing.ts";
-import { cursorAfter, parseRead, type ReadParams, tellsStart } from "./read_request.ts";
+import { REPLY_BYTES_MIN } from "./outgoing.ts";
+import { cursorAfter, mustReportStart, parseRead, type ReadParams } from "./read_request.ts";
 import { serverSentEvents } from "./sse_answer.ts";
 import { CATCH_UP_BYTES } from "./sse_reader.ts";
 import { SharedBody } from "./shared_body.ts";
@@ -77,7 +77,7 @@ export function read(
 ): void {
   const { headers } = exchange.request;
   const params = parseRead(query, headers, exchange);
-  if (typeof params === "string") return exchange.answer(respondError(params));
+  if (typeof params === "string") return exchange.reply(respondError(params));
   // The response has probably not changed, so only read the data if it has.
   const holdsPart = params.live === undefined && params.since === undefined &&
     PART_TAG.test(headers.get(IF_NONE_MATCH) ?? "");
@@ -93,7 +93,7 @@ function find(
   compares = false,
 ): void {
   const { from, incarnation } = params;
-  const maxBytes = Math.min(params.maxBytes, context.outgoing.answerBytesMax);
+  const maxBytes = Math.min(params.maxBytes, context.outgoing.replyBytesMax);
   const found = context.streams.read({
     key: route.key,
     from,
@@ -102,15 +102,15 @@ function find(
     since: params.since,
     maxBytes: params.live === "sse" ? Math.min(maxBytes, CATCH_UP_BYTES) : maxBytes,
     incarnation,
-    beginning: params.live === undefined,
-    compacts: isCompactable(params) || undefined,
-    measures: compares || wantsParts(params, exchange.request.headers),
+    allowPartial: params.live === undefined,
+    refuseIfCompacted: isCompactable(params) || undefined,
+    omitBytes: compares || wantsParts(params, exchange.request.headers),
     touch: true,
   });
   if (!(found instanceof Promise)) {
     return respondRead(context, exchange, route, params, found, compares);
   }
-  found.then((answer) => respondRead(context, exchange, route, params, answer, compares))
+  found.then((result) => respondRead(context, exchange, route, params, result, compares))
     .catch((reason) => exchange.fail(reason));
 }
 
@@ -132,10 +132,10 @@ async function readCompacted(
   if (found === undefined) {
     return find(context, exchange, route, { ...params, wantsMessages: true });
   }
-  if ("status" in found) return exchange.answer(found);
+  if ("status" in found) return exchange.reply(found);
   const plan = planOf(found);
   if (params.live === "sse") {
-    return exchange.answerWith(serverSentEvents(context, request, route.key, params, plan));
+    return exchange.replyWith(serverSentEvents(context, request, route.key, params, plan));
   }
   const headers = planHeaders(plan, params, request);
   // The messages after the rows may be deleted, so caches always have to ask.
@@ -145,9 +145,9 @@ async function readCompacted(
     headers[STREAM_CURSOR] = String(cursorAfter(params.cursor, clock.wallMs(), random.next()));
   }
   if (matches(request.headers.get(IF_NONE_MATCH), etag)) {
-    return exchange.answer(respond(304, headers));
+    return exchange.reply(respond(304, headers));
   }
-  exchange.answerWith(respondData(context, request, facts.contentType, headers, found.body));
+  exchange.replyWith(respondData(context, request, facts.contentType, headers, found.body));
 }
 
 /** Limits the newest messages to the current maximum length of a response. */
@@ -158,12 +158,12 @@ export function lastOf({ last }: ReadParams, maxBytes: number): LastMessages | u
 
 /** Whether the response says where it begins, because the client can't tell from its request. */
 export function needsFirstOffset(params: ReadParams, from: number): boolean {
-  return tellsStart(params) || (params.from === "start" && from > 0);
+  return mustReportStart(params) || (params.from === "start" && from > 0);
 }
 
 /** Whether the client wants each message in a part of its own. */
 export function wantsParts(params: ReadParams, headers: HttpHeaders): boolean {
-  return tellsStart(params) && params.live === undefined &&
+  return mustReportStart(params) && params.live === undefined &&
     accepts(headers.get("accept"), PARTS_TYPE);
 }
 
@@ -172,39 +172,39 @@ function respondRead(
   exchange: Exchange,
   route: Route,
   params: ReadParams,
-  answer: Awaited<ReturnType<HttpContext["streams"]["read"]>>,
+  result: Awaited<ReturnType<HttpContext["streams"]["read"]>>,
   compares: boolean,
 ): void {
-  if (!("plan" in answer)) {
-    const facts = compactedFacts(answer);
+  if (!("plan" in result)) {
+    const facts = compactedFacts(result);
     if (facts !== undefined) {
       const reading = readCompacted(context, exchange, route, params, facts);
       return void reading.catch((reason) => exchange.fail(reason));
     }
-    const isOver = "refused" in answer && answer.refused === "incarnation_mismatch";
-    if (!isOver || !params.follows) return exchange.answer(respondFailure(answer));
+    const isOver = "refused" in result && result.refused === "incarnation_mismatch";
+    if (!isOver || !params.follows) return exchange.reply(respondFailure(result));
     const renewed = { from: "start", incarnation: undefined } as const;
     return find(context, exchange, route, { ...params, ...renewed, isRenewed: true });
   }
-  const { plan } = answer;
+  const { plan } = result;
   if (params.last === undefined && isBeyondTail(plan.facts, params.from)) {
-    return exchange.answer(respondBeyondTail(plan.facts));
+    return exchange.reply(respondBeyondTail(plan.facts));
   }
   const { request } = exchange;
   const { key } = route;
   if (params.live === "long-poll") return longPoll(context, exchange, key, params, plan);
   if (params.live === "sse") {
-    return exchange.answerWith(serverSentEvents(context, request, key, params, plan));
+    return exchange.replyWith(serverSentEvents(context, request, key, params, plan));
   }
-  const told = answerOf(plan, params);
+  const replyPlan = replyPlanOf(plan, params);
   if (!wantsParts(params, request.headers)) {
-    if (compares && !matches(request.headers.get(IF_NONE_MATCH), etagOf(told))) {
+    if (compares && !matches(request.headers.get(IF_NONE_MATCH), etagOf(replyPlan))) {
       return find(context, exchange, route, params);
     }
-    return exchange.answerWith(catchUp(context, key, plan, params, request));
+    return exchange.replyWith(catchUp(context, key, plan, params, request));
   }
-  respondParts(context, key, told, planHeaders(told, params, request)).then((reply) => {
-    if (reply !== undefined) exchange.answer(reply);
+  respondParts(context, key, replyPlan, planHeaders(replyPlan, params, request)).then((reply) => {
+    if (reply !== undefined) exchange.reply(reply);
     else find(context, exchange, route, params);
   }).catch((reason) => exchange.fail(reason));
 }
@@ -215,34 +215,37 @@ function catchUp(
   plan: ReadPlan,
   params: ReadParams,
   request: HttpRequest,
-): Eventually<Reply> {
-  const told = answerOf(plan, params);
-  const headers = planHeaders(told, params, request);
+): MaybePromise<Reply> {
+  const replyPlan = replyPlanOf(plan, params);
+  const headers = planHeaders(replyPlan, params, request);
   if (params.from === "now" && params.last === undefined) {
     headers[CACHE_CONTROL] = "no-store";
     return respond(200, headers, clientBytes(plan));
   }
-  const etag = params.since === undefined ? etagOf(told) : undefined;
+  const etag = params.since === undefined ? etagOf(replyPlan) : undefined;
   if (etag === undefined) {
     headers[CACHE_CONTROL] = "no-store";
   } else {
     headers[ETAG] = etag;
-    headers[CACHE_CONTROL] = cachedForAWhile(context, !told.upToDate && params.isNamed === true);
+    headers[CACHE_CONTROL] = cachedForAWhile(
+      context,
+      !replyPlan.upToDate && params.isNamed === true,
+    );
   }
   const { contentType } = plan.facts;
-  const isLong = told.next > plan.next;
+  const isLong = replyPlan.next > plan.next;
   if (etag !== undefined && matches(request.headers.get(IF_NONE_MATCH), etag)) {
     if (!isLong && mayCompress(contentType, plan.next - plan.from)) {
       varyBy(headers, "accept-encoding");
     }
     return respond(304, headers);
   }
-  if (isLong) return respondLong(context, key, plan, told.next, headers);
+  if (isLong) return respondLong(context, key, plan, replyPlan.next, headers);
   const { incarnation } = plan.facts;
   const name = `${incarnation}:${plan.from}:${plan.next}`;
   if (context.recentReads.get(name) === undefined && !isForNow(context, plan)) {
     if (mayCompress(contentType, plan.next - plan.from)) varyBy(headers, "accept-encoding");
-    return respondLong(context, key, beginningOf(plan), told.next, headers);
+    return respondLong(context, key, beginningOf(plan), replyPlan.next, headers);
   }
   const body = context.recentReads.body(name, () => clientBytes(plan));
   return respondData(context, request, contentType, headers, body);
@@ -255,10 +258,10 @@ function respondData(
   contentType: string,
   headers: HeaderMap,
   body: Uint8Array | SharedBody,
-): Eventually<Reply> {
+): MaybePromise<Reply> {
   const packed = compressed(request, contentType, headers, body);
   if (packed instanceof Promise) return packed.then((bytes) => respond(200, headers, bytes));
-  const turn = context.largeAnswers.turn(body.length);
+  const turn = context.largeReplies.turn(body.length);
   if (turn === undefined) return respond(200, headers, body);
   const letGo = context.outgoing.hold(body instanceof SharedBody ? body.bytes : body);
   return turn.then(() => {
@@ -272,17 +275,17 @@ function respondData(
  * Otherwise, it is read while the client takes it. Without this, hundreds of clients would wait for
  * each other's copies.
  */
-function isForNow({ largeAnswers, outgoing }: HttpContext, plan: ReadPlan): boolean {
+function isForNow({ largeReplies, outgoing }: HttpContext, plan: ReadPlan): boolean {
   const length = plan.next - plan.from;
-  if (length <= ANSWER_BYTES_MIN) return true;
-  if (largeAnswers.isFull || length > outgoing.answerBytesMax) return false;
+  if (length <= REPLY_BYTES_MIN) return true;
+  if (largeReplies.isFull || length > outgoing.replyBytesMax) return false;
   return plan.slices.reduce((bytes, { start, end }) => bytes + end - start, 0) === length;
 }
 
 /** The same plan with less data, which any response can contain. */
 function beginningOf(plan: ReadPlan): ReadPlan {
   // A copy, because a view would keep the rest in memory, too.
-  const bytes = joinSlices(cutSlices(plan.slices, ANSWER_BYTES_MIN)).slice();
+  const bytes = joinSlices(cutSlices(plan.slices, REPLY_BYTES_MIN)).slice();
   const { facts, from, upToDate, snapshot } = plan;
   const next = from + bytes.length;
   return { facts, from, next, upToDate, snapshot, slices: [sliceOf(bytes)] };
@@ -301,7 +304,7 @@ export function respondLong(
 }
 
 /** What the client gets for a plan: all of the first message if it is too long for the plan. */
-export function answerOf(plan: ReadPlan, { all }: Pick<ReadParams, "all">): ReadPlan {
+export function replyPlanOf(plan: ReadPlan, { all }: Pick<ReadParams, "all">): ReadPlan {
   const { facts, from, messageEnd, snapshot } = plan;
   const next = all ? Math.max(plan.next, facts.tail) : messageEnd ?? plan.next;
   if (next === plan.next) return plan;
@@ -313,7 +316,7 @@ export function planHeaders(plan: ReadPlan, params: ReadParams, request: HttpReq
   const { facts } = plan;
   const headers: HeaderMap = {
     [CONTENT_TYPE]: facts.contentType,
-    [CONTENT_SECURITY_POLICY]: OF_CLIENTS,
+    [CONTENT_SECURITY_POLICY]: CLIENT_DATA_CSP,
     [STREAM_NEXT_OFFSET]: offsetText(facts, plan.next),
     [STREAM_INCARNATION]: facts.incarnation,
     ...truncationHeaders(facts, params.from),

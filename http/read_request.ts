@@ -149,12 +149,15 @@ function parseNewest(
 }
 
 /** Whether the client doesn't know where the response begins, so that it must say so. */
-export function tellsStart({ last, since }: Pick<ReadParams, "last" | "since">): boolean {
+export function mustReportStart({ last, since }: Pick<ReadParams, "last" | "since">): boolean {
   return last !== undefined || since !== undefined;
 }
 
 /** Time until the token of a live read expires. */
-export function leftMs({ credentials }: Pick<ReadParams, "credentials">, clock: Clock): number {
+export function msUntilTokenExpires(
+  { credentials }: Pick<ReadParams, "credentials">,
+  clock: Clock,
+): number {
   const { expiresAtMs } = credentials ?? {};
   return expiresAtMs === undefined ? Infinity : Math.max(0, expiresAtMs - clock.wallMs());
 }

@@ -49,13 +49,13 @@ Deno.test("many long responses at the same time are all complete", async () => {
     await ask("PUT", url);
     for (const part of "abcd") await ask("POST", url, `${n}${part}`.padEnd(MIB / 4, "."));
   }
-  const answers = await clock.until(Promise.all(urls.map((url) => begin("GET", url))));
+  const responses = await clock.until(Promise.all(urls.map((url) => begin("GET", url))));
   const held = plane.context.outgoing.bytes;
   assert.ok(held < 12 * MIB, `${held} bytes are held for 24 answers of 1 MiB`);
-  for (const [n, answer] of answers.entries()) {
-    assert.equal(answer.headers.get("stream-up-to-date"), "true");
-    assert.equal(answer.headers.get("content-length"), String(MIB));
-    const text = await clock.until(answer.text());
+  for (const [n, response] of responses.entries()) {
+    assert.equal(response.headers.get("stream-up-to-date"), "true");
+    assert.equal(response.headers.get("content-length"), String(MIB));
+    const text = await clock.until(response.text());
     assert.ok(text === [..."abcd"].map((part) => `${n}${part}`.padEnd(MIB / 4, ".")).join(""));
   }
   assert.equal(plane.context.outgoing.bytes, 0);

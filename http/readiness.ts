@@ -32,7 +32,7 @@ export function isPlaced({ shards }: Pick<NodeFacts, "shards">): boolean {
 
 /** The reason if the node isn't ready. */
 export function whyNotReady(facts: NodeFacts): string | undefined {
-  const { stopping, groups, nodeId, hears, shards } = facts;
+  const { stopping, groups, nodeId, isConnected, shards } = facts;
   if (stopping) return "this node is shutting down";
   if (isPlaced(facts)) {
     if (!peersOf(facts).some(({ connected }) => connected)) {
@@ -46,7 +46,7 @@ export function whyNotReady(facts: NodeFacts): string | undefined {
   for (const { id, voters } of groups) {
     let reached = 0;
     for (const voter of voters) {
-      if (nodeOf(voter) === nodeId || hears(voter)) reached++;
+      if (nodeOf(voter) === nodeId || isConnected(voter)) reached++;
     }
     if (2 * reached <= voters.length) {
       const why = peersOf(facts).find(isOtherVersion);

@@ -10,7 +10,7 @@ import { readiness, whyNotReady } from "./readiness.ts";
 /** Node 1 of three. It is only connected to some of the others. */
 function facts(group: Partial<GroupFacts>, heard: readonly string[] = ["2.b", "3.c"]): NodeFacts {
   const groups = [groupFacts(), groupFacts({ id: 7, ...group })];
-  return nodeFacts([], { groups, hears: (member) => heard.includes(member) });
+  return nodeFacts([], { groups, isConnected: (member) => heard.includes(member) });
 }
 
 Deno.test("whyNotReady() returns a reason with the group", () => {

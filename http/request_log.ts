@@ -7,12 +7,12 @@ import type { Arrival } from "./stalled_clients.ts";
 import { whoOf } from "./who.ts";
 
 /** Logs a request after its response. */
-export type TellRequest = (fields: LogFields) => void;
+export type LogRequest = (fields: LogFields) => void;
 
 /** What logging needs. */
 export interface RequestLog {
   readonly clock: Clock;
-  readonly tell: TellRequest;
+  readonly write: LogRequest;
 }
 
 const SCHEME_LENGTH = "http://".length;
@@ -38,23 +38,27 @@ export class LoggedExchange extends Exchange {
     this.#where = this.where;
   }
 
-  override answer(reply: Reply): void {
+  override reply(reply: Reply): void {
     const { status, body } = reply;
     if (!(body instanceof ReadableStream)) {
       const length = typeof body === "string" ? body.length : body?.length ?? 0;
-      super.answer(reply);
-      return this.#tell(status, this.method === "HEAD" ? 0 : length);
+      super.reply(reply);
+      return this.#writeLog(status, this.method === "HEAD" ? 0 : length);
     }
     let length = 0;
-    const counted = this.countedBody(body, (n) => length += n, () => this.#tell(status, length));
-    super.answer({ ...reply, body: counted });
+    const counted = this.countedBody(
+      body,
+      (n) => length += n,
+      () => this.#writeLog(status, length),
+    );
+    super.reply({ ...reply, body: counted });
   }
 
-  #tell(status: number, bytesOut: number): void {
-    const { clock, tell } = this.#log;
+  #writeLog(status: number, bytesOut: number): void {
+    const { clock, write } = this.#log;
     const { url, headers } = this.request;
     const bytesIn = Number(headers.get("content-length") ?? NaN);
-    tell({
+    write({
       method: this.method,
       path: pathOf(url),
       status,

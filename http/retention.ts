@@ -12,7 +12,13 @@ import {
   STREAM_MAX_BYTES,
 } from "../protocol/mod.ts";
 import type { Retention } from "../stream/mod.ts";
-import { type Fault, type Reply, respond, respondError, respondFailure } from "./answer.ts";
+import {
+  type Reply,
+  type RequestProblem,
+  respond,
+  respondError,
+  respondFailure,
+} from "./answer.ts";
 import { unexpected } from "./append.ts";
 import type { HttpContext } from "./context.ts";
 import type { Exchange } from "./exchange.ts";
@@ -40,14 +46,14 @@ export async function changeStream(
   }
   if ("error" in retention) return respondError(retention.error, {}, retention);
   const incarnation = incarnationOf(query, headers);
-  const answer = await context.streams.retain({ type: "retain", key, incarnation, retention });
-  if (!("ok" in answer)) return respondFailure(answer);
-  if (answer.ok !== "retained") throw unexpected(answer.ok);
-  return respond(204, retentionHeaders(answer.facts.retention));
+  const result = await context.streams.retain({ type: "retain", key, incarnation, retention });
+  if (!("ok" in result)) return respondFailure(result);
+  if (result.ok !== "retained") throw unexpected(result.ok);
+  return respond(204, retentionHeaders(result.facts.retention));
 }
 
 /** Returns the limits in a request, or undefined without any. 0 removes a limit. */
-export function parseRetention(headers: HttpHeaders): Retention | undefined | Fault {
+export function parseRetention(headers: HttpHeaders): Retention | undefined | RequestProblem {
   const age = headers.get(STREAM_MAX_AGE), bytes = headers.get(STREAM_MAX_BYTES);
   if (age === null && bytes === null) return undefined;
   const maxAgeSeconds = parseLimit(age, AGE_SECONDS_MAX);

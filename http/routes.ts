@@ -24,16 +24,16 @@ import {
   type Actions,
   APPEND,
   APPEND_OR_CLOSE,
-  CHANGE_SOME,
   CREATE,
   DELETE,
   EVERYBODY,
   MANAGE,
   METHODS,
   READ,
+  READ_CHECKED_BY_ROUTE,
   READ_OR_ADMIN,
-  READ_SOME,
   SNAPSHOT,
+  WRITE_CHECKED_BY_ROUTE,
 } from "./action.ts";
 import { respondError } from "./answer.ts";
 import { append } from "./append.ts";
@@ -221,7 +221,7 @@ export const ROUTES: Readonly<Record<string, Actions>> = {
   "/": {
     GET: {
       purpose: "[List buckets](#list-buckets-and-streams)",
-      access: READ_SOME,
+      access: READ_CHECKED_BY_ROUTE,
       operation: OPERATION.bucket_list,
       handle: listBuckets,
     },
@@ -229,7 +229,7 @@ export const ROUTES: Readonly<Record<string, Actions>> = {
   "/{bucket}/streams": {
     GET: {
       purpose: "[List streams](#list-buckets-and-streams)",
-      access: READ_SOME,
+      access: READ_CHECKED_BY_ROUTE,
       operation: OPERATION.stream_list,
       handle: listStreams,
     },
@@ -258,7 +258,7 @@ export const ROUTES: Readonly<Record<string, Actions>> = {
   "/__ds/subscriptions": {
     GET: {
       purpose: "[List subscriptions that the token covers](#subscriptions)",
-      access: READ_SOME,
+      access: READ_CHECKED_BY_ROUTE,
       operation: OPERATION.subscription,
       handle: listSubscriptions,
     },
@@ -266,25 +266,25 @@ export const ROUTES: Readonly<Record<string, Actions>> = {
   "/__ds/subscriptions/{id}": {
     PUT: {
       purpose: "[Create a subscription](#subscriptions)",
-      access: CHANGE_SOME,
+      access: WRITE_CHECKED_BY_ROUTE,
       operation: OPERATION.subscription,
       handle: putSubscription,
     },
     PATCH: {
       purpose: "[Change its settings](#subscriptions)",
-      access: CHANGE_SOME,
+      access: WRITE_CHECKED_BY_ROUTE,
       operation: OPERATION.subscription,
       handle: changeSubscription,
     },
     GET: {
       purpose: "[Get a subscription and its streams](#subscriptions)",
-      access: READ_SOME,
+      access: READ_CHECKED_BY_ROUTE,
       operation: OPERATION.subscription,
       handle: getSubscription,
     },
     DELETE: {
       purpose: "[Delete a subscription](#subscriptions)",
-      access: CHANGE_SOME,
+      access: WRITE_CHECKED_BY_ROUTE,
       operation: OPERATION.subscription,
       handle: deleteSubscription,
     },
@@ -292,7 +292,7 @@ export const ROUTES: Readonly<Record<string, Actions>> = {
   "/__ds/subscriptions/{id}/streams": {
     POST: {
       purpose: "[Add streams by name](#subscriptions)",
-      access: CHANGE_SOME,
+      access: WRITE_CHECKED_BY_ROUTE,
       operation: OPERATION.subscription,
       handle: linkStreams,
     },
@@ -300,7 +300,7 @@ export const ROUTES: Readonly<Record<string, Actions>> = {
   "/__ds/subscriptions/{id}/streams/{path}": {
     DELETE: {
       purpose: "[Remove a stream that was added by name](#subscriptions)",
-      access: CHANGE_SOME,
+      access: WRITE_CHECKED_BY_ROUTE,
       operation: OPERATION.subscription,
       handle: unlinkStream,
     },
@@ -308,7 +308,7 @@ export const ROUTES: Readonly<Record<string, Actions>> = {
   "/__ds/subscriptions/{id}/claim": {
     POST: {
       purpose: "[Get streams with new events](#subscriptions)",
-      access: CHANGE_SOME,
+      access: WRITE_CHECKED_BY_ROUTE,
       operation: OPERATION.subscription,
       handle: claim,
     },
@@ -334,7 +334,7 @@ export const ROUTES: Readonly<Record<string, Actions>> = {
   "/__ds/subscriptions/{id}/retry": {
     POST: {
       purpose: "[Process events once more that were given up](#subscriptions)",
-      access: CHANGE_SOME,
+      access: WRITE_CHECKED_BY_ROUTE,
       operation: OPERATION.subscription,
       handle: retry,
     },
@@ -360,13 +360,13 @@ export const ROUTES: Readonly<Record<string, Actions>> = {
   "/__ursula/live": {
     GET: {
       purpose: "[Read many streams](#many-streams-at-once) with one live response",
-      access: READ_SOME,
+      access: READ_CHECKED_BY_ROUTE,
       operation: OPERATION.sse,
       handle: readLive,
     },
     POST: {
       purpose: "[The same](#many-streams-at-once) for longer lists",
-      access: READ_SOME,
+      access: READ_CHECKED_BY_ROUTE,
       operation: OPERATION.sse,
       handle: readLive,
     },
@@ -501,5 +501,5 @@ export function needsOf(route: Route, method: string, headers: HttpHeaders): Nee
 /** Permissions for a method that the path doesn't support. */
 function accessOf({ bucket, pattern }: Route, method: string): Access {
   if (bucket === "") return ROUTES[pattern]?.GET?.access ?? EVERYBODY;
-  return method === "GET" || method === "HEAD" ? READ : CHANGE_SOME;
+  return method === "GET" || method === "HEAD" ? READ : WRITE_CHECKED_BY_ROUTE;
 }

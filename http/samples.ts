@@ -49,7 +49,7 @@ export class Samples {
   constructor(options: SamplesOptions) {
     this.#options = options;
     new BackgroundTask({
-      step: async () => this.#take(await options.planes()),
+      step: async () => this.#record(await options.planes()),
       onError: options.onError,
       repeat: { clock: options.clock, everyMs: EVERY_MS },
     }).hurry();
@@ -60,7 +60,7 @@ export class Samples {
     return { every_ms: EVERY_MS, samples: this.#samples };
   }
 
-  #take(planes: readonly PlaneFacts[]): void {
+  #record(planes: readonly PlaneFacts[]): void {
     const { clock, usage } = this.#options;
     const { residentBytes, cpuMs } = usage();
     const last = this.#last;

@@ -11,10 +11,10 @@ import { type TlsMode, TlsNetwork } from "../io/tls.ts";
 import { type Config, isAlone } from "../node/config/mod.ts";
 import type { Log } from "../node/log.ts";
 import {
+  authFileWarnings,
   authPaths,
   type AuthTexts,
   isSameAuth,
-  oddities,
   parseAuthFile,
   readAuthTexts,
 } from "./auth/mod.ts";
@@ -30,7 +30,7 @@ import {
   readCertifiedKey,
   readClusterKey,
 } from "./certificates.ts";
-import { FileWatch, type Watched } from "./file_watch.ts";
+import { FileWatch, type WatchedFiles } from "./file_watch.ts";
 
 const DAY_MS = 86_400_000;
 
@@ -58,14 +58,14 @@ interface Hosts {
   readonly nodes: string | undefined;
 }
 
-type Watch = Pick<FileWatch<unknown>, "problem" | "reload" | "close">;
+type AnyFileWatch = Pick<FileWatch<unknown>, "problem" | "reload" | "close">;
 
 /** Reads the files of {@linkcode SecuritySetup} at the start, and again when they change. */
 export class Security {
   readonly #clock: Clock;
   readonly #log: Log;
   readonly #hosts: Hosts;
-  readonly #watches: readonly Watch[];
+  readonly #fileWatches: readonly AnyFileWatch[];
   #setup: SecuritySetup;
   #certificates: readonly CertificateFacts[] = [];
   readonly #certificateCheck: BackgroundTask;
@@ -83,7 +83,7 @@ export class Security {
     this.#setup = setup;
     this.#clock = clock;
     this.#log = log;
-    this.#watches = this.#watch(files);
+    this.#fileWatches = this.#watchFiles(files);
     this.#certificateCheck = new BackgroundTask({
       step: () => this.#checkCertificates(),
       onError: logFailure((line) => log("error", line), "cannot check the certificates"),
@@ -118,7 +118,7 @@ export class Security {
 
   /** Problems with new versions of files, instead of which the previous ones are in use. */
   get problems(): readonly string[] {
-    return this.#watches.flatMap(({ problem }) => problem ?? []);
+    return this.#fileWatches.flatMap(({ problem }) => problem ?? []);
   }
 
   /** Called with changes. Before the node handles requests, nobody needs them. */
@@ -128,21 +128,21 @@ export class Security {
 
   /** Reads all files again. Logs errors, and keeps the previous version then. Never rejects. */
   async reload(): Promise<void> {
-    await Promise.all(this.#watches.map((watch) => watch.reload()));
-    if (this.#watches.length > 0) return;
+    await Promise.all(this.#fileWatches.map((watch) => watch.reload()));
+    if (this.#fileWatches.length > 0) return;
     this.#log("info", "nothing to reload: the node has no auth file and no certificates");
   }
 
   close(): void {
     void this.#certificateCheck.stop();
-    for (const watch of this.#watches) watch.close();
+    for (const watch of this.#fileWatches) watch.close();
     this.#onRenew = () => Promise.resolve();
   }
 
-  #watch({ auth, tls, cluster }: Files): Watch[] {
+  #watchFiles({ auth, tls, cluster }: Files): AnyFileWatch[] {
     const { setup } = this;
-    const watches: Watch[] = [];
-    const watch = <T>(files: Watched<T>) =>
+    const watches: AnyFileWatch[] = [];
+    const watch = <T>(files: WatchedFiles<T>) =>
       watches.push(new FileWatch(files, this.#clock, this.#log));
     if (auth !== undefined && setup.auth !== undefined) {
       watch({
@@ -199,7 +199,7 @@ export class Security {
   #checkAuth(): void {
     const { auth } = this.#setup;
     if (auth === undefined) return;
-    for (const oddity of oddities(parseAuthFile(auth.text))) {
+    for (const oddity of authFileWarnings(parseAuthFile(auth.text))) {
       this.#log("warn", `auth file: ${oddity}`);
     }
   }

@@ -2,7 +2,7 @@ import { type Backoff, backoffMs, type CertifiedKey, type LogLine } from "../io/
 import { canSharePort } from "../io/socket.ts";
 import { tcpNetwork } from "../io/tcp.ts";
 import { isSameKey } from "./certificates.ts";
-import type { HandleWatch } from "./handle_watch.ts";
+import type { FileHandleMonitor } from "./handle_watch.ts";
 import type { Handler } from "./handler.ts";
 import { type HttpServer, serve } from "./server.ts";
 
@@ -21,7 +21,7 @@ export interface ListenOptions {
   /** Called before connections are closed, so that request bodies can still arrive. */
   readonly settle?: () => Promise<void> | undefined;
   /** If file handles are scarce, idle connections are closed. */
-  readonly handles?: HandleWatch | undefined;
+  readonly handles?: FileHandleMonitor | undefined;
 }
 
 /** A server for HTTP requests. */
@@ -45,14 +45,14 @@ const LIFE_PAUSES = 10;
 /** How long the old and the new listener share a port. */
 const TAKE_OVER_MS = 50;
 /** How often to check file handles, and minimum time between two log lines. */
-const LOOK_MS = 1_000;
+const CHECK_MS = 1_000;
 const LINE_MS = 60_000;
 /** Maximum number of checks before connections are closed again. Doubles if that doesn't help. */
-const LOOKS_MAX = 32;
+const CHECKS_MAX = 32;
 
 /** Listens and handles requests. @throws if the address is in use or doesn't exist */
-export async function listen(answer: Handler, options: ListenOptions): Promise<Listener> {
-  const plane = new ServedPlane(answer, options);
+export async function listen(handle: Handler, options: ListenOptions): Promise<Listener> {
+  const plane = new ServedPlane(handle, options);
   await plane.begin(options);
   return plane;
 }
@@ -66,24 +66,24 @@ class ServedPlane implements Listener {
   hostname: string;
   port = 0;
   readonly shared: boolean;
-  readonly #answer: Handler;
+  readonly #handle: Handler;
   readonly #log: LogLine;
   readonly #settle: ListenOptions["settle"];
-  readonly #handles: HandleWatch | undefined;
+  readonly #handles: FileHandleMonitor | undefined;
   #tls: CertifiedKey | undefined;
   /** The current server. Undefined for moments while it is being replaced. */
   #server: HttpServer | undefined;
   /** Earlier servers that finish their requests. */
   readonly #leaving = new Set<Promise<void>>();
-  #watch: ReturnType<typeof setInterval> | undefined;
-  #looks = 0;
-  #looksDue = 1;
+  #handleChecks: ReturnType<typeof setInterval> | undefined;
+  #checks = 0;
+  #checksDue = 1;
   #saidMs = -Infinity;
   #failures = 1;
   #stopped = false;
 
-  constructor(answer: Handler, options: ListenOptions) {
-    this.#answer = answer;
+  constructor(handle: Handler, options: ListenOptions) {
+    this.#handle = handle;
     this.#log = options.log;
     this.#settle = options.settle;
     this.#handles = options.handles;
@@ -97,7 +97,9 @@ class ServedPlane implements Listener {
     const server = this.#server = await this.#serve(options.port);
     this.hostname = server.hostname;
     this.port = server.port;
-    if (this.#handles !== undefined) this.#watch = setInterval(() => this.#look(), LOOK_MS);
+    if (this.#handles !== undefined) {
+      this.#handleChecks = setInterval(() => this.#checkHandles(), CHECK_MS);
+    }
   }
 
   async renew(tls: CertifiedKey): Promise<void> {
@@ -112,7 +114,7 @@ class ServedPlane implements Listener {
 
   async stop(): Promise<void> {
     this.#stopped = true;
-    clearInterval(this.#watch);
+    clearInterval(this.#handleChecks);
     let timer: ReturnType<typeof setTimeout> | undefined;
     const grace = new Promise<void>((resolve) => timer = setTimeout(resolve, GRACE_MS));
     if (this.#server !== undefined) this.#leave(this.#server);
@@ -175,7 +177,7 @@ class ServedPlane implements Listener {
     const isFull = () => this.#isFull;
     const options = { hostname, port, reusePort: this.#reusesPort, tls: this.#tls, isFull };
     const sinceMs = performance.now();
-    const server = await serve(this.#answer, options);
+    const server = await serve(this.#handle, options);
     server.finished.catch((reason) => {
       this.#say(`cannot accept connections on port ${this.port}`, reason);
       if (performance.now() - sinceMs < LIFE_PAUSES * this.#pauseMs) this.#failures++;
@@ -194,15 +196,15 @@ class ServedPlane implements Listener {
     return true;
   }
 
-  #look(): void {
+  #checkHandles(): void {
     if (!this.#isFull) {
-      this.#looks = 0;
-      this.#looksDue = 1;
+      this.#checks = 0;
+      this.#checksDue = 1;
       return;
     }
-    if (++this.#looks < this.#looksDue) return;
-    this.#looks = 0;
-    this.#looksDue = Math.min(2 * this.#looksDue, LOOKS_MAX);
+    if (++this.#checks < this.#checksDue) return;
+    this.#checks = 0;
+    this.#checksDue = Math.min(2 * this.#checksDue, CHECKS_MAX);
     this.#replace().catch((reason) =>
       this.#say(`cannot close idle connections to port ${this.port}`, reason)
     );

@@ -49,12 +49,12 @@ Deno.test("listen() throws if another server shares the port between its shards"
 });
 
 Deno.test("stop() finishes current requests, and accepts no new ones", async () => {
-  const answer = Promise.withResolvers<Reply>();
+  const reply = Promise.withResolvers<Reply>();
   const begun = Promise.withResolvers<void>();
   const listener = await listen(
     () => {
       begun.resolve();
-      return answer.promise;
+      return reply.promise;
     },
     LOCAL,
   );
@@ -63,7 +63,7 @@ Deno.test("stop() finishes current requests, and accepts no new ones", async () 
   await begun.promise;
   const stopped = listener.stop();
   await assert.rejects(fetch(url));
-  answer.resolve(respond(200, {}, "done"));
+  reply.resolve(respond(200, {}, "done"));
   assert.equal(await (await underWay).text(), "done");
   await stopped;
 });

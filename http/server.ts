@@ -8,7 +8,7 @@ import type { CertifiedKey } from "../io/mod.ts";
 import { isDeno } from "../io/runtime.ts";
 import { serveOnDeno } from "./deno_server.ts";
 import type { Handler } from "./handler.ts";
-import { serveOnNode } from "./node_server.ts";
+import { serveOnNodejs } from "./node_server.ts";
 
 /** How to listen. */
 export interface ServerOptions {
@@ -37,6 +37,6 @@ export interface HttpServer {
 }
 
 /** Listens and answers requests. @throws if the address is in use or doesn't exist */
-export function serve(answer: Handler, options: ServerOptions): Promise<HttpServer> {
-  return isDeno ? Promise.try(() => serveOnDeno(answer, options)) : serveOnNode(answer, options);
+export function serve(handle: Handler, options: ServerOptions): Promise<HttpServer> {
+  return isDeno ? Promise.try(() => serveOnDeno(handle, options)) : serveOnNodejs(handle, options);
 }

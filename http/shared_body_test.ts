@@ -10,12 +10,12 @@ function headersOf({ headers }: Response): Record<string, string> {
 Deno.test("response() creates independent responses with the same bytes and headers", async () => {
   const body = new SharedBody(BYTES);
   const headers = { etag: "e", "content-type": "text/plain" };
-  const answers = [1, 2, 3].map(() => body.response(200, { ...headers }));
-  for (const answer of answers) {
-    assert.equal(answer.status, 200);
-    assert.deepEqual(headersOf(answer), headers);
-    answer.headers.set("etag", "mine");
-    assert.equal(await answer.text(), "for all");
+  const responses = [1, 2, 3].map(() => body.response(200, { ...headers }));
+  for (const response of responses) {
+    assert.equal(response.status, 200);
+    assert.deepEqual(headersOf(response), headers);
+    response.headers.set("etag", "mine");
+    assert.equal(await response.text(), "for all");
   }
 });
 
@@ -30,9 +30,9 @@ Deno.test("response() uses other headers if they differ", async () => {
     [206, { a: "2" }],
   ];
   for (const [status, headers] of asked) {
-    const answer = body.response(status, headers);
-    assert.deepEqual([answer.status, headersOf(answer)], [status, headers]);
-    assert.equal(await answer.text(), "for all");
+    const response = body.response(status, headers);
+    assert.deepEqual([response.status, headersOf(response)], [status, headers]);
+    assert.equal(await response.text(), "for all");
   }
 });
 

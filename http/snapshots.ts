@@ -32,8 +32,8 @@ import {
   type StreamSnapshot,
 } from "../stream/mod.ts";
 import {
+  CLIENT_DATA_CSP,
   type HeaderMap,
-  OF_CLIENTS,
   type Reply,
   respond,
   respondError,
@@ -49,7 +49,7 @@ import type { Outgoing } from "./outgoing.ts";
 import { matches } from "./read.ts";
 import { incarnationOf } from "./read_request.ts";
 import type { HttpHeaders, HttpRequest } from "./request.ts";
-import { contentTypeFault, isMediaType } from "./write_request.ts";
+import { contentTypeProblem, isMediaType } from "./write_request.ts";
 
 /** Part of a digest in the entity tag, which is 96 bits. */
 const DIGEST_LETTERS = 16;
@@ -109,7 +109,7 @@ export async function readSnapshot(
     });
   }
   headers[CONTENT_TYPE] = snapshot.contentType;
-  headers[CONTENT_SECURITY_POLICY] = OF_CLIENTS;
+  headers[CONTENT_SECURITY_POLICY] = CLIENT_DATA_CSP;
   const { from, to } = range ?? { from: 0, to: length };
   headers["content-length"] = String(to - from);
   if (range !== undefined) headers[CONTENT_RANGE] = `bytes ${from}-${to - 1}/${length}`;
@@ -206,7 +206,7 @@ export async function publishSnapshot(
   if (offset === undefined) return respondSnapshotError("invalid_offset");
   const contentType = fields.contentType ?? DEFAULT_CONTENT_TYPE;
   if (!isMediaType(contentType)) {
-    return respondError("invalid_content_type", {}, contentTypeFault(contentType));
+    return respondError("invalid_content_type", {}, contentTypeProblem(contentType));
   }
   const { bodies, settings } = context;
   // Hash each block when it arrives. Hashing everything at once would delay other requests.
@@ -221,7 +221,7 @@ export async function publishSnapshot(
   }
   bodies.bytesInFlight += length;
   try {
-    const answer = await context.snapshots.publish({
+    const result = await context.snapshots.publish({
       key: route.key,
       incarnation: agreedIncarnation(
         query.incarnation ?? fields.incarnation,
@@ -233,14 +233,14 @@ export async function publishSnapshot(
       length,
       digest: hash.digest("base64"),
     });
-    if ("ok" in answer) {
-      if (answer.ok !== "published") throw unexpected(answer.ok);
-      const { facts } = answer;
+    if ("ok" in result) {
+      if (result.ok !== "published") throw unexpected(result.ok);
+      const { facts } = result;
       const headers = tailHeaders(facts);
       headers[STREAM_SNAPSHOT_OFFSET] = offsetText(facts, positionAt(facts.gaps, offset));
       return respond(204, headers);
     }
-    return respondFailure(answer);
+    return respondFailure(result);
   } finally {
     bodies.bytesInFlight -= length;
   }

@@ -61,12 +61,12 @@ Deno.test("parseRange() ignores everything but a single range of bytes", () => {
 const MIB = 1024 * 1024;
 
 /** A snapshot whose pieces are fetched, and the offsets of these requests. */
-function given(length: number, failure?: { readonly from: number; readonly answer: Unavailable }) {
+function given(length: number, failure?: { readonly from: number; readonly result: Unavailable }) {
   const bytes = patterned(length);
   const asked: number[] = [];
   const fetch = (offset: number, wanted: number): Promise<Uint8Array | Unavailable> => {
     asked.push(offset);
-    if (failure !== undefined && offset >= failure.from) return Promise.resolve(failure.answer);
+    if (failure !== undefined && offset >= failure.from) return Promise.resolve(failure.result);
     return Promise.resolve(bytes.subarray(offset, offset + wanted));
   };
   return { asked, bytes, fetch, outgoing: new Outgoing(new SimClock(), 1024 * MIB) };
@@ -105,10 +105,10 @@ Deno.test("snapshotBytes() fetches a piece when the client has taken the last on
 });
 
 Deno.test("snapshotBytes() returns an error for the first piece, and ends the body later", async () => {
-  const answer = { unavailable: "cold_unavailable" } as const;
-  const first = given(3 * MIB, { from: 0, answer });
-  assert.deepEqual(await snapshotBytes(first.outgoing, first.fetch, 0, 3 * MIB), answer);
-  const later = given(3 * MIB, { from: 2 * MIB, answer });
+  const result = { unavailable: "cold_unavailable" } as const;
+  const first = given(3 * MIB, { from: 0, result });
+  assert.deepEqual(await snapshotBytes(first.outgoing, first.fetch, 0, 3 * MIB), result);
+  const later = given(3 * MIB, { from: 2 * MIB, result });
   const reader = (await streamOf(snapshotBytes(later.outgoing, later.fetch, 0, 3 * MIB)))
     .getReader();
   await reader.read();

@@ -9,9 +9,9 @@ import {
 import type { Feed } from "../shard/mod.ts";
 import type { ReadPlan, StreamKey } from "../stream/mod.ts";
 import {
+  CLIENT_DATA_CSP,
   type HeaderMap,
   NO_TRANSFORM,
-  OF_CLIENTS,
   type Reply,
   respond,
   respondError,
@@ -19,7 +19,7 @@ import {
 import type { HttpContext } from "./context.ts";
 import { respondEnded, respondNothing } from "./live_answers.ts";
 import { offsetText, truncationHeaders } from "./offsets.ts";
-import { type ReadParams, tellsStart } from "./read_request.ts";
+import { mustReportStart, type ReadParams } from "./read_request.ts";
 import type { HttpRequest } from "./request.ts";
 import { dataFormOf, eventHeaders } from "./sse_events.ts";
 import { SseReader } from "./sse_reader.ts";
@@ -56,14 +56,14 @@ export async function serverSentEvents(
   const reader = new SseReader({ context, key, params, plan, form, charset, feed });
   const headers: HeaderMap = {
     ...eventHeaders(request.headers),
-    [CONTENT_SECURITY_POLICY]: OF_CLIENTS,
+    [CONTENT_SECURITY_POLICY]: CLIENT_DATA_CSP,
     [CACHE_CONTROL]: `${params.since === undefined ? "no-cache" : "no-store"}, ${NO_TRANSFORM}`,
     // The response to the same URL depends on the reader's position.
     vary: LAST_EVENT_ID,
     [STREAM_INCARNATION]: incarnation,
     ...truncationHeaders(plan.facts, params.from),
   };
-  if (tellsStart(params)) headers[STREAM_FIRST_OFFSET] = offsetText(plan.facts, plan.from);
+  if (mustReportStart(params)) headers[STREAM_FIRST_OFFSET] = offsetText(plan.facts, plan.from);
   if (form === "base64") headers[STREAM_SSE_DATA_ENCODING] = "base64";
   return respond(200, headers, reader.body);
 }

@@ -5,7 +5,13 @@ import type { ReadPlan, StreamFacts, StreamKey } from "../stream/mod.ts";
 import type { HttpContext } from "./context.ts";
 import type { LiveReader } from "./live_readers.ts";
 import { offsetText, truncationHeaders } from "./offsets.ts";
-import { type Cursor, cursorAfter, isRevoked, leftMs, type ReadParams } from "./read_request.ts";
+import {
+  type Cursor,
+  cursorAfter,
+  isRevoked,
+  msUntilTokenExpires,
+  type ReadParams,
+} from "./read_request.ts";
 import {
   ALIVE,
   controlEvent,
@@ -86,7 +92,7 @@ export class SseReader implements FeedReader, LiveReader {
   /** Whether a part of an event was sent, but not its end. */
   #isWithin = false;
   /** Whether the reader already knows if a recovery has cut off data that it has read. */
-  #isTold = false;
+  #isTruncationReported = false;
   /** Called when there is space again. */
   #goOn: (() => void) | undefined;
   #done = false;
@@ -104,7 +110,10 @@ export class SseReader implements FeedReader, LiveReader {
     this.#offset = plan.from;
     this.#maxBytes = Math.min(CATCH_UP_BYTES, start.params.maxBytes);
     this.#lastSentMs = context.clock.monotonicMs();
-    const ageMs = Math.min(context.settings.sseMaxAgeMs, leftMs(start.params, context.clock));
+    const ageMs = Math.min(
+      context.settings.sseMaxAgeMs,
+      msUntilTokenExpires(start.params, context.clock),
+    );
     this.#endsAtMs = this.#lastSentMs + ageMs;
     this.body = new ReadableStream<Uint8Array<ArrayBuffer>>(
       {
@@ -268,7 +277,7 @@ export class SseReader implements FeedReader, LiveReader {
     this.#fetching = true;
     try {
       do {
-        const answer = await this.#context.streams.read({
+        const result = await this.#context.streams.read({
           key: this.#key,
           from: this.#offset,
           maxBytes: this.#maxBytes,
@@ -276,8 +285,8 @@ export class SseReader implements FeedReader, LiveReader {
           touch: false,
         });
         if (this.#done) return;
-        if (!("plan" in answer)) return this.#close();
-        const { plan } = answer;
+        if (!("plan" in result)) return this.#close();
+        const { plan } = result;
         if (this.#isTooLong(plan)) continue;
         const isSent = this.#isSimple(plan) ? this.#sendPlan(plan) : await this.#sendLater(plan);
         if (!isSent && feed.position <= plan.next) return;
@@ -386,8 +395,8 @@ export class SseReader implements FeedReader, LiveReader {
   /** Only in the first control event. */
   #truncated(): string | undefined {
     const { from } = this.#params;
-    if (this.#isTold) return undefined;
-    this.#isTold = true;
+    if (this.#isTruncationReported) return undefined;
+    this.#isTruncationReported = true;
     return truncationHeaders(this.#facts, from)[STREAM_TRUNCATED_OFFSET];
   }
 

@@ -36,7 +36,7 @@ class Stage {
   idle = 0;
   reads = 0;
   /** Responds to reads. Tests replace it to make reads slow or fail. */
-  answer: (plan: ReadPlan) => unknown = (plan) => ({ plan });
+  resultOf: (plan: ReadPlan) => unknown = (plan) => ({ plan });
   /** Length of the first message, which doesn't fit into one read. */
   messageEnd: number | undefined;
   #bytes: Uint8Array;
@@ -100,7 +100,7 @@ class Stage {
       streams: {
         read: async ({ from, maxBytes }: { from: ReadFrom; maxBytes: number }) => {
           this.reads++;
-          return await this.answer(this.plan(from as number, maxBytes));
+          return await this.resultOf(this.plan(from as number, maxBytes));
         },
       },
     } as unknown as HttpContext; // what a reader asks of it
@@ -206,7 +206,7 @@ Deno.test("batches during a read are sent exactly once", async () => {
   const client = stage.open();
   await client.next();
   const held = Promise.withResolvers<void>();
-  stage.answer = async (plan) => {
+  stage.resultOf = async (plan) => {
     await held.promise;
     return { plan };
   };
@@ -306,7 +306,7 @@ Deno.test("a reader ends if the stream was deleted, the node stops, or a read fa
     (stage) => stage.end(),
     (stage) => stage.liveReaders.close(),
     (stage) => {
-      stage.answer = () => ({ refused: "stream_not_found" });
+      stage.resultOf = () => ({ refused: "stream_not_found" });
       stage.append("a", { slices: undefined });
     },
   ];

@@ -66,7 +66,7 @@ export class StalledClients {
     if (remote === undefined || this.#ending.size >= ENDING_MAX) return;
     const ending = { remote, sinceMs: this.#clock.monotonicMs(), untaken: undefined };
     this.#ending.set(`${remote.port} ${remote.hostname}`, ending);
-    this.#endingTimer ??= this.#clock.setTimer(LAST_BYTES_MS, () => this.#lookAtEnds());
+    this.#endingTimer ??= this.#clock.setTimer(LAST_BYTES_MS, () => this.#checkEndings());
   }
 
   close(): void {
@@ -95,7 +95,7 @@ export class StalledClients {
     }
   }
 
-  #lookAtEnds(): void {
+  #checkEndings(): void {
     this.#endingTimer = undefined;
     const nowMs = this.#clock.monotonicMs();
     const due = [...this.#ending].filter(([, { sinceMs }]) => nowMs - sinceMs >= LAST_BYTES_MS);
@@ -111,6 +111,6 @@ export class StalledClients {
     }
     if (stalled.length > 0) this.#connections?.close(stalled);
     if (this.#ending.size === 0) return;
-    this.#endingTimer = this.#clock.setTimer(LAST_BYTES_MS, () => this.#lookAtEnds());
+    this.#endingTimer = this.#clock.setTimer(LAST_BYTES_MS, () => this.#checkEndings());
   }
 }

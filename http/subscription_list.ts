@@ -5,7 +5,7 @@ import { type Reply, respondFailure, respondJson } from "./answer.ts";
 import type { HttpContext } from "./context.ts";
 import type { Exchange } from "./exchange.ts";
 import { parallelOf } from "./subscription_requests.ts";
-import { lackFor } from "./subscription_rights.ts";
+import { missingPermissionFor } from "./subscription_rights.ts";
 
 /** `GET …/__ds/subscriptions`: returns the subscriptions whose streams the token covers. */
 export async function listSubscriptions(
@@ -21,10 +21,12 @@ export async function listSubscriptions(
     if (slices.isOver) await slices.rest();
     if (credentials !== undefined) {
       // Most can be excluded without asking their group for the links.
-      if (lackFor(credentials, bucket, view.settings, []) !== undefined) continue;
+      if (missingPermissionFor(credentials, bucket, view.settings, []) !== undefined) continue;
       const found = await subscriptions.find(view.id);
       if ("unavailable" in found) return respondFailure(found);
-      if (lackFor(credentials, bucket, view.settings, found.links) !== undefined) continue;
+      if (missingPermissionFor(credentials, bucket, view.settings, found.links) !== undefined) {
+        continue;
+      }
     }
     covered.push(view);
   }

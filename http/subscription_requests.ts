@@ -109,9 +109,9 @@ export function parallelOf(bucket: string, { parallel }: SubscriptionView["setti
 }
 
 /** Returns the response for a failed request. */
-export function respondRefusal(answer: SubscriptionRefusal): Reply {
-  if ("unavailable" in answer) return respondFailure(answer);
-  const { refused, subscription } = answer;
+export function respondRefusal(result: SubscriptionRefusal): Reply {
+  if ("unavailable" in result) return respondFailure(result);
+  const { refused, subscription } = result;
   const claimed = refused === "subscription_claimed" && subscription !== undefined
     ? { current_holder: subscription.worker, generation: subscription.generation }
     : {};

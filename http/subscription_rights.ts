@@ -10,7 +10,7 @@ export function creatorOf({ source: { type, name, id } }: Credentials): string {
 }
 
 /** What a token lacks for a subscription. It must cover all streams that can ever be in it. */
-export function lackFor(
+export function missingPermissionFor(
   credentials: Credentials | undefined,
   bucket: string,
   { pattern, wakeStream, parallel }: {
@@ -60,15 +60,15 @@ export async function refusalFor(
   if ("unavailable" in found) return respondFailure(found);
   if (found.subscription === undefined) return undefined;
   // A subscription can name thousands of streams. Only read them if the token may not cover them.
-  const coversAll = lackFor(credentials, bucket, { pattern: "**" }, []) === undefined;
+  const coversAll = missingPermissionFor(credentials, bucket, { pattern: "**" }, []) === undefined;
   if (!coversAll && covered.get(credentials)?.get(id) !== found.subscription.revision) {
     found = await subscriptions.find(id);
     if ("unavailable" in found) return respondFailure(found);
     if (found.subscription === undefined) return undefined;
   }
   const { settings, revision } = found.subscription;
-  const lack = lackFor(credentials, bucket, settings, [...found.links, ...links]);
-  if (lack !== undefined) return respondForbidden(lack);
+  const missing = missingPermissionFor(credentials, bucket, settings, [...found.links, ...links]);
+  if (missing !== undefined) return respondForbidden(missing);
   if (coversAll) return undefined;
   const known = covered.get(credentials) ?? new Map<string, number>();
   if (known.size >= COVERED_MAX) known.clear();

@@ -9,7 +9,7 @@ const JSON_TYPE = { "content-type": "application/json" };
 const SUBSCRIPTION = "/v1/stream/__ds/subscriptions/bot";
 const MINUTE_MS = 60_000;
 
-type Answer = (stream: string, nowMs: number) => WebhookResult | Promise<WebhookResult>;
+type Respond = (stream: string, nowMs: number) => WebhookResult | Promise<WebhookResult>;
 
 const DONE: WebhookResult = { status: 200, body: new TextEncoder().encode('{"done":true}') };
 
@@ -17,7 +17,7 @@ const DONE: WebhookResult = { status: 200, body: new TextEncoder().encode('{"don
 class Given {
   /** Each webhook that was sent: its stream, and when. */
   readonly sent: { stream: string; ms: number }[] = [];
-  answer: Answer = () => DONE;
+  respond: Respond = () => DONE;
   /** Number of webhooks at the moment, and at most. */
   open = 0;
   most = 0;
@@ -31,7 +31,7 @@ class Given {
       const [{ path: stream }] = streams;
       this.sent.push({ stream, ms: this.clock.monotonicMs() });
       this.most = Math.max(this.most, ++this.open);
-      const result = await this.answer(stream, this.clock.monotonicMs());
+      const result = await this.respond(stream, this.clock.monotonicMs());
       this.open--;
       return result;
     };
@@ -76,7 +76,7 @@ const names = Array.from({ length: 20 }, (_, at) => `${at}`);
 Deno.test("up to `concurrency` webhooks are sent at a time, each with one stream", async () => {
   const given = new Given();
   await given.start({ concurrency: 5 });
-  given.answer = async (stream) => {
+  given.respond = async (stream) => {
     await given.pause(stream === "chats/0" ? 20_000 : 100);
     return DONE;
   };
@@ -93,7 +93,7 @@ Deno.test("up to `concurrency` webhooks are sent at a time, each with one stream
 Deno.test("a failing event delays its stream alone, and is given up after `max_attempts`", async () => {
   const given = new Given();
   await given.start({ concurrency: 2, dead_letter_stream: "failures/bot", max_attempts: 3 });
-  given.answer = (stream) => stream === "chats/0" ? { status: 500, body: undefined } : DONE;
+  given.respond = (stream) => stream === "chats/0" ? { status: 500, body: undefined } : DONE;
   await given.write(...names);
   await given.clock.run(500);
   assert.deepEqual(await given.pending(), ["chats/0"]);
@@ -117,11 +117,11 @@ Deno.test("a failing event delays its stream alone, and is given up after `max_a
 Deno.test("a subscription says why events fail, and clients can retry those that were given up", async () => {
   const given = new Given();
   await given.start({ concurrency: 2, dead_letter_stream: "failures/bot", max_attempts: 2 });
-  given.answer = () => ({ status: 401, body: undefined });
+  given.respond = () => ({ status: 401, body: undefined });
   await given.write("0", "1");
   const facts = async () => {
-    const answer = await given.ask("GET", SUBSCRIPTION, undefined, 200) as Record<string, unknown>;
-    const { streams_pending, workers, streams_failing, given_up, last_error } = answer;
+    const result = await given.ask("GET", SUBSCRIPTION, undefined, 200) as Record<string, unknown>;
+    const { streams_pending, workers, streams_failing, given_up, last_error } = result;
     return [streams_pending, workers, streams_failing, given_up, last_error];
   };
   await given.clock.run(500);
@@ -130,7 +130,7 @@ Deno.test("a subscription says why events fail, and clients can retry those that
   await given.clock.run(10_000);
   assert.deepEqual(await facts(), [0, 0, 0, 2, null]);
 
-  given.answer = () => DONE;
+  given.respond = () => DONE;
   given.sent.length = 0;
   const retry = async (from: string, status = 200) =>
     await given.ask("POST", `${SUBSCRIPTION}/retry`, { from }, status) as Record<string, unknown>;
@@ -148,7 +148,7 @@ Deno.test("events wait while the stream for failures can't take them", async () 
   await given.start({ concurrency: 2, dead_letter_stream: "failures/bot", max_attempts: 1 });
   const failures = "/v1/stream/failures/bot";
   await given.ask("DELETE", failures, undefined, 204);
-  given.answer = () => ({ status: 500, body: undefined });
+  given.respond = () => ({ status: 500, body: undefined });
   await given.write("0", "1");
   await given.clock.run(30_000);
   assert.deepEqual(await given.pending(), ["chats/0", "chats/1"]);
@@ -172,11 +172,11 @@ for (const [what, answer] of DOWN) {
   Deno.test(`a receiver that ${what} for ten minutes loses no event`, async () => {
     const given = new Given();
     await given.start({ concurrency: 5, dead_letter_stream: "failures/bot", max_attempts: 1 });
-    given.answer = () => answer(given);
+    given.respond = () => answer(given);
     await given.write(...names);
     await given.clock.run(10 * MINUTE_MS);
     assert.ok(given.sent.length < 40, `${given.sent.length} requests`);
-    given.answer = () => DONE;
+    given.respond = () => DONE;
     await given.clock.run(2 * MINUTE_MS);
     assert.deepEqual(await given.pending(), []);
     assert.deepEqual(await given.ask("GET", "/v1/stream/failures/bot", undefined, 200), []);
@@ -187,14 +187,14 @@ for (const [what, answer] of DOWN) {
 Deno.test("a receiver is left alone for as long as `Retry-After` says", async () => {
   const given = new Given();
   await given.start({ concurrency: 5 });
-  given.answer = () => ({ status: 429, body: undefined, retryAfter: "120" });
+  given.respond = () => ({ status: 429, body: undefined, retryAfter: "120" });
   await given.write(...names);
   await given.clock.run(1_000);
   const { length } = given.sent;
   assert.ok(length <= 5, `${length} requests`);
   await given.clock.run(110_000);
   assert.equal(given.sent.length, length);
-  given.answer = () => DONE;
+  given.respond = () => DONE;
   await given.clock.run(20_000);
   assert.deepEqual(await given.pending(), []);
   await given.end();
@@ -203,7 +203,7 @@ Deno.test("a receiver is left alone for as long as `Retry-After` says", async ()
 Deno.test("an event that ends the receiver's process doesn't keep others waiting, and is given up", async () => {
   const given = new Given();
   await given.start({ concurrency: 2, dead_letter_stream: "failures/bot", max_attempts: 1 });
-  given.answer = async (stream) => {
+  given.respond = async (stream) => {
     await given.pause(500);
     return stream === "chats/0" ? { failure: "broken", detail: "the connection ended" } : DONE;
   };

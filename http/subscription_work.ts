@@ -101,9 +101,9 @@ export function acknowledge(purpose: TokenPurpose) {
     if (lease !== undefined) {
       return await acknowledgeOne(context, purpose, bucket, id, lease, acks, isDone, values);
     }
-    const answer = await context.subscriptions.acknowledge(id, wake, acks, isDone);
-    if (!("hasMore" in answer)) return respondRefusal(answer);
-    return respondJson(200, { ok: true, next_wake: answer.hasMore });
+    const result = await context.subscriptions.acknowledge(id, wake, acks, isDone);
+    if (!("hasMore" in result)) return respondRefusal(result);
+    return respondJson(200, { ok: true, next_wake: result.hasMore });
   };
 }
 
@@ -129,9 +129,9 @@ async function acknowledgeOne(
   const ring = wantsNext ? await keys.get() : undefined;
   if (ring !== undefined && "unavailable" in ring) return respondFailure(ring);
   const end = isDone ? failed ?? { as: "done" } as const : undefined;
-  const answer = await subscriptions.leases.acknowledge(id, lease, acks, end, wantsNext, begun);
-  if (!("hasMore" in answer)) return respondRefusal(answer);
-  const { hasMore, next, isLost } = answer;
+  const result = await subscriptions.leases.acknowledge(id, lease, acks, end, wantsNext, begun);
+  if (!("hasMore" in result)) return respondRefusal(result);
+  const { hasMore, next, isLost } = result;
   return respondJson(200, {
     ok: true,
     next_wake: hasMore,
@@ -163,10 +163,10 @@ export async function release(
   const found = await readWake(context, request, id, "claim");
   if ("status" in found) return found;
   const { wake, lease } = found;
-  const answer = lease === undefined
+  const result = lease === undefined
     ? await context.subscriptions.acknowledge(id, wake, [], true)
     : await context.subscriptions.leases.acknowledge(id, lease, [], { as: "done" });
-  return "hasMore" in answer ? respond(204, {}) : respondRefusal(answer);
+  return "hasMore" in result ? respond(204, {}) : respondRefusal(result);
 }
 
 /** POST …/retry: lets workers have events again that were given up. */

@@ -64,8 +64,8 @@ for (const concurrency of [undefined, 2]) {
       ["the other's own", "two/release", all(two), two.token, 204],
     ];
     for (const [what, path, body, token, status] of rows) {
-      const answer = await send(`${ROOT}/${path}`, body, token);
-      assert.equal(answer.status, status, `${what}: ${JSON.stringify(answer.body)}`);
+      const response = await send(`${ROOT}/${path}`, body, token);
+      assert.equal(response.status, status, `${what}: ${JSON.stringify(response.body)}`);
     }
     // Only the first worker has processed the event.
     assert.equal((await send(`${ROOT}/one/claim`, { worker: "w" })).status, 409);

@@ -10,7 +10,7 @@ import { callbackRoot, describeStream } from "../node/subscriptions/delivery.ts"
 import { STREAMS_PER_WAKE_MAX } from "../node/subscriptions/subscriptions.ts";
 import { isJson, LINKS_MAX, type StreamKey } from "../stream/mod.ts";
 import { type Reply, respond, respondFailure, respondJson } from "./answer.ts";
-import { type Credentials, respondForbidden, writeLack } from "./auth/mod.ts";
+import { type Credentials, missingWritePermission, respondForbidden } from "./auth/mod.ts";
 import type { HttpContext } from "./context.ts";
 import type { Exchange } from "./exchange.ts";
 import { refuseNewStream } from "./limits/new_streams.ts";
@@ -26,7 +26,7 @@ import {
   streamsOf,
   trimmed,
 } from "./subscription_requests.ts";
-import { covered, creatorOf, lackFor, refusalFor } from "./subscription_rights.ts";
+import { covered, creatorOf, missingPermissionFor, refusalFor } from "./subscription_rights.ts";
 import { parseChange, parseSubscription } from "./subscription_settings.ts";
 
 /** PUT: creates a subscription, or confirms that it already exists with the same settings. */
@@ -44,10 +44,10 @@ export async function putSubscription(
   const command = parseSubscription(id, bucket, body.values, root, nowMs);
   if ("status" in command) return command;
   const failures = command.parallel?.deadLetters;
-  const lack = lackFor(credentials, bucket, command, command.links) ??
-    (command.wakeStream && writeLack(credentials, command.wakeStream, true, false)) ??
-    (failures && writeLack(credentials, failures, true, false));
-  if (lack !== undefined) return respondForbidden(lack);
+  const missing = missingPermissionFor(credentials, bucket, command, command.links) ??
+    (command.wakeStream && missingWritePermission(credentials, command.wakeStream, true, false)) ??
+    (failures && missingWritePermission(credentials, failures, true, false));
+  if (missing !== undefined) return respondForbidden(missing);
   if (command.url !== undefined) {
     const problem = await context.webhooks.check(command.url);
     if (problem?.failure === "refused") return refuse("webhook_url_rejected", problem.detail);
@@ -55,20 +55,20 @@ export async function putSubscription(
   const unready = failures && await createForFailures(context, exchange, bucket, failures);
   if (unready) return unready;
   const creator = credentials && creatorOf(credentials);
-  let answer = await context.subscriptions.change({ ...command, creator });
-  if ("refused" in answer && answer.refused === "subscription_exists" && !command.parallel) {
+  let result = await context.subscriptions.change({ ...command, creator });
+  if ("refused" in result && result.refused === "subscription_exists" && !command.parallel) {
     const known = await context.subscriptions.find(id, true);
     const settings = "subscription" in known ? known.subscription?.settings : undefined;
     if (settings?.parallel) {
       // Clients that don't know `concurrency` leave it out.
       const values = { ...body.values, ...parallelOf(bucket, settings) };
       const whole = parseSubscription(id, bucket, values, root, nowMs);
-      if (!("status" in whole)) answer = await context.subscriptions.change({ ...whole, creator });
+      if (!("status" in whole)) result = await context.subscriptions.change({ ...whole, creator });
     }
   }
-  if (!("created" in answer)) return respondRefusal(answer);
+  if (!("created" in result)) return respondRefusal(result);
   // Others may have added streams to one that exists.
-  return await describe(context, bucket, id, answer.created ? 201 : 200, credentials);
+  return await describe(context, bucket, id, result.created ? 201 : 200, credentials);
 }
 
 /** PATCH: changes settings. Events that wait stay. */
@@ -91,18 +91,19 @@ export async function changeSubscription(
   const path = values["dead_letter_stream"];
   const failures = typeof path === "string" ? streamKeyOf(bucket, trimmed(path)) : undefined;
   if (failures !== undefined) {
-    const lack = lackFor(credentials, bucket, { parallel: { deadLetters: failures } }, []) ??
-      writeLack(credentials, failures, true, false);
-    if (lack !== undefined) return respondForbidden(lack);
+    const missing =
+      missingPermissionFor(credentials, bucket, { parallel: { deadLetters: failures } }, []) ??
+        missingWritePermission(credentials, failures, true, false);
+    if (missing !== undefined) return respondForbidden(missing);
     const unready = await createForFailures(context, exchange, bucket, failures);
     if (unready !== undefined) return unready;
   }
-  const answer = await context.subscriptions.configure<Reply>(
+  const result = await context.subscriptions.configure<Reply>(
     id,
     (subscription, links) => parseChange(bucket, subscription, links, values),
   );
-  if ("status" in answer) return answer;
-  if (!("created" in answer)) return respondRefusal(answer);
+  if ("status" in result) return result;
+  if (!("created" in result)) return respondRefusal(result);
   return await describe(context, bucket, id, 200);
 }
 
@@ -117,10 +118,10 @@ async function createForFailures(
   if (full !== undefined) return full;
   const contentType = "application/json";
   const command = { type: "create", key, contentType, closed: false, body: undefined } as const;
-  const answer = await context.streams.create(command, bucket === "" ? "make" : "refuse");
-  if ("unavailable" in answer) return respondFailure(answer);
-  if ("ok" in answer) return undefined;
-  const { refused, facts } = answer;
+  const result = await context.streams.create(command, bucket === "" ? "make" : "refuse");
+  if ("unavailable" in result) return respondFailure(result);
+  if ("ok" in result) return undefined;
+  const { refused, facts } = result;
   if (refused !== "stream_exists") return refuse(refused);
   return facts === undefined || !isJson(facts.contentType)
     ? NOT_VALID("dead_letter_stream must have the type application/json")
@@ -147,9 +148,9 @@ export async function deleteSubscription(
 ): Promise<Reply> {
   const refusal = await refusalFor(context, credentials, bucket, id);
   if (refusal !== undefined) return refusal;
-  const answer = await context.subscriptions.change({ type: "unsubscribe", id });
-  const isGone = "refused" in answer && answer.refused === "subscription_not_found";
-  return "created" in answer || isGone ? respond(204, {}) : respondRefusal(answer);
+  const result = await context.subscriptions.change({ type: "unsubscribe", id });
+  const isGone = "refused" in result && result.refused === "subscription_not_found";
+  return "created" in result || isGone ? respond(204, {}) : respondRefusal(result);
 }
 
 /** POST …/streams: adds streams by name. */
@@ -205,17 +206,17 @@ async function relink(
   const refusal = await refusalFor(context, credentials, bucket, id, keys);
   if (refusal !== undefined) return refusal;
   const links = keys.map((key) => ({ key, linked }));
-  const answer = await context.subscriptions.change({ type: "relink", id, links });
-  if ("created" in answer) {
+  const result = await context.subscriptions.change({ type: "relink", id, links });
+  if ("created" in result) {
     // If nobody else has changed it meanwhile, the next request only has to check its own streams.
     const known = credentials && covered.get(credentials);
-    if (known?.get(id) === answer.since) known?.set(id, answer.subscription.revision);
+    if (known?.get(id) === result.since) known?.set(id, result.subscription.revision);
     return respond(204, {});
   }
-  if ("refused" in answer && answer.refused === "subscription_limit") {
+  if ("refused" in result && result.refused === "subscription_limit") {
     return refuse("subscription_limit", `a subscription can name up to ${LINKS_MAX} streams`);
   }
-  return respondRefusal(answer);
+  return respondRefusal(result);
 }
 
 async function describe(
@@ -230,11 +231,11 @@ async function describe(
   if (!("streams" in found)) return respondRefusal(found);
   const { subscription } = found;
   const { settings } = subscription;
-  const lack = lackFor(credentials, bucket, settings, [
+  const missing = missingPermissionFor(credentials, bucket, settings, [
     ...found.links,
     ...found.streams.map(({ key }) => key),
   ]);
-  if (lack !== undefined) return respondForbidden(lack);
+  if (missing !== undefined) return respondForbidden(missing);
   const { url, origin } = settings;
   const root = callbackRoot(origin, context.settings.publicUrl);
   const ring = url === undefined ? undefined : await context.keys.get();

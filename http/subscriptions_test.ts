@@ -50,8 +50,8 @@ Deno.test("a token has to cover the buckets of all streams that a subscription c
     ["all", { pattern: "**" }, 201],
   ];
   for (const [at, [who, settings, status]] of rows.entries()) {
-    const answer = await ask(who, "PUT", `${ROOT}/${at}`, { ...PULL, ...settings });
-    assert.equal(answer.status, status, `${who} ${JSON.stringify(settings)}: ${answer.said}`);
+    const response = await ask(who, "PUT", `${ROOT}/${at}`, { ...PULL, ...settings });
+    assert.equal(response.status, status, `${who} ${JSON.stringify(settings)}: ${response.said}`);
   }
   await node.close();
 });
@@ -84,9 +84,9 @@ Deno.test("only tokens that could create a subscription can use it", async () =>
     ["DELETE", ""],
   ];
   for (const [method, path, body] of requests) {
-    const answer = await ask("team", method, `${ROOT}/s${path}`, body);
-    assert.equal(answer.status, 403, `${method} ${path}: ${answer.said}`);
-    assert.doesNotMatch(answer.said, /other/);
+    const response = await ask("team", method, `${ROOT}/s${path}`, body);
+    assert.equal(response.status, 403, `${method} ${path}: ${response.said}`);
+    assert.doesNotMatch(response.said, /other/);
   }
   const added = await ask("team", "POST", `${ROOT}/absent/streams`, { streams: ["other/x"] });
   assert.equal(added.status, 404);
@@ -149,10 +149,10 @@ Deno.test("a subscription with wrong settings is refused, and the answer says wh
     [{ ...WAKES, streams: ["a/x", "wakes"] }, /wake stream can't be one/],
   ];
   for (const [body, said] of rows) {
-    const answer = await ask(undefined, "PUT", `${ROOT}/s`, body);
+    const response = await ask(undefined, "PUT", `${ROOT}/s`, body);
     const what = (typeof body === "string" ? body : JSON.stringify(body)).slice(0, 200);
-    assert.equal(answer.status, 400, `${what}: ${answer.said}`);
-    assert.match(answer.json().error.message, said, what);
+    assert.equal(response.status, 400, `${what}: ${response.said}`);
+    assert.match(response.json().error.message, said, what);
   }
   const large = await ask(undefined, "PUT", `${ROOT}/s`, " ".repeat((1 << 20) + 1));
   assert.equal(large.status, 413);
@@ -198,8 +198,8 @@ Deno.test("requests of workers are refused when something in them is wrong", asy
     await node.ask("PUT", path, "event");
   }
   for (const worker of [undefined, "", 5, null, LONG]) {
-    const answer = await ask(undefined, "POST", `${ROOT}/s/claim`, { worker });
-    assert.equal(answer.status, 400, answer.said);
+    const response = await ask(undefined, "POST", `${ROOT}/s/claim`, { worker });
+    assert.equal(response.status, 400, response.said);
   }
   const claimed = await ask(undefined, "POST", `${ROOT}/s/claim`, { worker: "w" });
   const { wake_id, generation, token } = claimed.json();
@@ -258,15 +258,15 @@ Deno.test("streams are added and removed by names that are valid", async () => {
   const { node, ask } = await given();
   await ask(undefined, "PUT", `${ROOT}/s`, WAKES);
   for (const streams of [undefined, null, "a", [5], ["a/../b"], STREAMS]) {
-    const answer = await ask(undefined, "POST", `${ROOT}/s/streams`, { streams });
-    assert.equal(answer.status, 400, answer.said);
+    const response = await ask(undefined, "POST", `${ROOT}/s/streams`, { streams });
+    assert.equal(response.status, 400, response.said);
   }
   assert.equal((await ask(undefined, "DELETE", `${ROOT}/s/streams/__ds%2Fx`)).status, 400);
   assert.equal((await ask(undefined, "DELETE", `${ROOT}/s/streams/absent/x`)).status, 204);
   for (let at = 0; at < 10; at++) {
     const streams = Array.from({ length: 1_000 }, (_, one) => `b/${at}-${one}`);
-    const answer = await ask(undefined, "POST", `${ROOT}/s/streams`, { streams });
-    assert.equal(answer.status, 204, answer.said);
+    const response = await ask(undefined, "POST", `${ROOT}/s/streams`, { streams });
+    assert.equal(response.status, 204, response.said);
   }
   const full = await ask(undefined, "POST", `${ROOT}/s/streams`, { streams: ["b/more"] });
   assert.match(full.said, /up to 10000 streams/);

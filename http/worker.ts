@@ -23,7 +23,7 @@ import type { PlaneSetup } from "./context.ts";
 import { auditLogOf } from "./audit_log.ts";
 import { Gate } from "./auth/mod.ts";
 import { type CertificateFacts, expiriesOf } from "./certificates.ts";
-import { HandleWatch } from "./handle_watch.ts";
+import { FileHandleMonitor } from "./handle_watch.ts";
 import { listen, type Listener } from "./serve.ts";
 import { networkOf, renewNetwork, type SecuritySetup } from "./security.ts";
 import { ClientPlane } from "./plane.ts";
@@ -36,7 +36,7 @@ const machine = {
   disk: systemDisk,
   network: tcpNetwork as Network,
 };
-const handles = new HandleWatch(machine.clock, handleUse);
+const handles = new FileHandleMonitor(machine.clock, handleUse);
 let runtime: ShardRuntime | undefined;
 let connections: PeerConnections | undefined;
 let gate: Gate | undefined;
@@ -44,11 +44,12 @@ let plane: ClientPlane | undefined;
 let listener: Listener | undefined;
 let certificates: readonly CertificateFacts[] = [];
 
-const tell = (message: FromWorker) => port.postMessage(message);
-const log = (message: string, level: LineLevel = "info") => tell({ type: "log", level, message });
+const postToMain = (message: FromWorker) => port.postMessage(message);
+const log = (message: string, level: LineLevel = "info") =>
+  postToMain({ type: "log", level, message });
 const fail = (reason: unknown) => {
   const { name, message } = reason instanceof Error ? reason : new Error(String(reason));
-  tell({ type: "failed", reason: message, name });
+  postToMain({ type: "failed", reason: message, name });
 };
 
 async function obey(order: ToWorker): Promise<void> {
@@ -72,8 +73,8 @@ async function obey(order: ToWorker): Promise<void> {
       const onError = (reason: unknown) => log(describe(reason), "error");
       const { auth } = security;
       gate = auth && new Gate(auth, io.clock, (line) => log(line, "warn"));
-      const tellRequest = (fields: LogFields) =>
-        tell({
+      const logRequest = (fields: LogFields) =>
+        postToMain({
           type: "log",
           level: "info",
           message: "request",
@@ -91,18 +92,18 @@ async function obey(order: ToWorker): Promise<void> {
         connections: ownConnections(),
         onError,
         audit: auditLogOf(settings, identity.nodeId, machine.clock, log),
-        tellRequest,
+        logRequest,
       });
-      return tell({ type: "started" });
+      return postToMain({ type: "started" });
     }
     case "listen": {
       const { hostname, port, tls } = order;
       if (plane !== undefined) {
         const settle = () => plane?.settle();
         const options = { hostname, port, tls, shared: true, joins: true, log, settle, handles };
-        listener = await listen(plane.answer, options);
+        listener = await listen(plane.handle, options);
       }
-      return tell({ type: "listening" });
+      return postToMain({ type: "listening" });
     }
     case "renew": {
       const security = order.extra as SecuritySetup;
@@ -110,20 +111,20 @@ async function obey(order: ToWorker): Promise<void> {
       certificates = expiriesOf(security);
       if (security.auth !== undefined) gate?.renew(security.auth);
       if (security.tls !== undefined) await listener?.renew(security.tls);
-      return tell({ type: "renewed" });
+      return postToMain({ type: "renewed" });
     }
     case "hand_over":
       await runtime?.handOver();
-      return tell({ type: "handed_over" });
+      return postToMain({ type: "handed_over" });
     case "quiet":
       await Promise.all([plane?.endLiveReads(), listener?.stop()]);
-      return tell({ type: "quiet" });
+      return postToMain({ type: "quiet" });
     case "stop":
       plane?.close();
       await runtime?.stop();
       await connections?.close();
       machine.clock.close();
-      return tell({ type: "stopped" });
+      return postToMain({ type: "stopped" });
   }
 }
 

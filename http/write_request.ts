@@ -28,7 +28,7 @@ import {
   type ProducerStamp,
   sliceOf,
 } from "../stream/mod.ts";
-import { type Fault, type Reply, respondError } from "./answer.ts";
+import { type Reply, type RequestProblem, respondError } from "./answer.ts";
 import { explainJson, markLength } from "./json_cause.ts";
 import type { HttpHeaders } from "./request.ts";
 import { parseInput } from "./stream_input.ts";
@@ -151,8 +151,12 @@ export function parseAppend(fields: WriteFields, limits: WriteLimits): AppendPar
 }
 
 /** Explains an error code for the headers. */
-export function headerFault(error: ErrorCode, fields: WriteFields, limits: WriteLimits): Fault {
-  if (error === "invalid_content_type") return contentTypeFault(fields.contentType ?? "");
+export function headerProblem(
+  error: ErrorCode,
+  fields: WriteFields,
+  limits: WriteLimits,
+): RequestProblem {
+  if (error === "invalid_content_type") return contentTypeProblem(fields.contentType ?? "");
   if (error !== "header_too_long") return { error };
   const { length = 0 } = fields.producerId ?? "";
   const message = length > limits.producerIdBytesMax
@@ -164,7 +168,7 @@ export function headerFault(error: ErrorCode, fields: WriteFields, limits: Write
 }
 
 /** Explains why a `Content-Type` isn't valid. */
-export function contentTypeFault({ length }: string): Fault {
+export function contentTypeProblem({ length }: string): RequestProblem {
   const error = "invalid_content_type";
   if (length <= CONTENT_TYPE_BYTES_MAX) return { error };
   return {
@@ -234,7 +238,7 @@ const FLATTEN: NormalizeOptions = { flatten: true, messagesMax: MESSAGES_MAX };
 export function storedBody(
   bytes: Uint8Array,
   contentType: string,
-): Body | Fault | undefined {
+): Body | RequestProblem | undefined {
   if (bytes.length === 0) return undefined;
   if (!isJson(contentType)) return { data: sliceOf(bytes) };
   const text = bytes.subarray(markLength(bytes));
@@ -258,13 +262,13 @@ export function messagesBody(
 export function invalidJson(
   what: "body" | "item",
   text: Uint8Array,
-  fault: JsonFault,
-): Fault {
-  if (fault.tooMany) {
+  problem: JsonFault,
+): RequestProblem {
+  if (problem.tooMany) {
     const message =
       `the ${what} has more than ${MESSAGES_MAX} JSON messages, the most for one request`;
     return { error: "too_many_messages", message };
   }
-  const message = `the ${what} is not valid JSON: ${explainJson(text, fault)}`;
+  const message = `the ${what} is not valid JSON: ${explainJson(text, problem)}`;
   return { error: "invalid_json", message };
 }

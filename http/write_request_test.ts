@@ -18,9 +18,9 @@ Deno.test("a write with a precondition that it can't check is refused, and chang
   ];
   for (const [method, name] of rows) {
     const body = method === "POST" || method === "PUT" ? "after" : undefined;
-    const answer = await ask(method, url, body, { ...text, [name]: "*" });
-    assert.equal(answer.status, 400, `${method} with ${name}`);
-    assert.match(await answer.text(), new RegExp(`${name} is not supported`));
+    const response = await ask(method, url, body, { ...text, [name]: "*" });
+    assert.equal(response.status, 400, `${method} with ${name}`);
+    assert.match(await response.text(), new RegExp(`${name} is not supported`));
   }
   assert.equal(await (await ask("GET", url)).text(), "before");
   await close();

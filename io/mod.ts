@@ -52,17 +52,17 @@ export type LogLine = (line: string, level?: LineLevel) => void;
 export type SpanName = "append" | "read" | "forward" | "flush";
 
 /** Attributes of a span, with names from OpenTelemetry. They must not contain data of users. */
-export type SpanFacts = Readonly<Record<string, string | number>>;
+export type SpanAttributes = Readonly<Record<string, string | number>>;
 
 /** Measures how long operations take. Without telemetry, it is undefined and costs nothing. */
 export interface Tracer {
   /** Starts a span as a child of the current request's span. */
-  begin(name: SpanName, facts: SpanFacts): Span;
+  begin(name: SpanName, facts: SpanAttributes): Span;
 }
 
 /** An operation that is being measured. */
 export interface Span {
-  end(facts: SpanFacts, failed?: boolean): void;
+  end(facts: SpanAttributes, failed?: boolean): void;
 }
 
 /** A metric that the node can export. */
@@ -137,7 +137,7 @@ export interface DiskFile {
   /** Makes everything durable that was written before the call (fdatasync). */
   sync(): Promise<void>;
   /**
-   * The same, but blocks the event loop. Throws a {@linkcode DiskError}. Don't call it during a
+   * Like `sync`, but blocks the event loop. Throws a {@linkcode DiskError}. Don't call it during a
    * {@linkcode DiskFile.sync}.
    */
   syncSync(): void;

@@ -98,7 +98,7 @@ export class SocketConnection implements Connection {
     if (vouchesFor !== undefined) this.vouchesFor = vouchesFor;
     this.#socket = socket;
     socket.setNoDelay(true);
-    socket.on("data", (chunk: Uint8Array) => this.#take(chunk));
+    socket.on("data", (chunk: Uint8Array) => this.#receive(chunk));
     socket.on("end", () => this.#end());
     socket.on("close", () => this.#end());
     socket.on("error", (reason) => {
@@ -147,7 +147,7 @@ export class SocketConnection implements Connection {
     this.#socket.destroy();
   }
 
-  #take(chunk: Uint8Array): void {
+  #receive(chunk: Uint8Array): void {
     this.#chunks.push(chunk);
     this.#waitingBytes += chunk.length;
     if (this.#waitingBytes > WAITING_BYTES_MAX) this.#socket.pause();

@@ -8,7 +8,7 @@
 
 import process from "node:process";
 import type { Observable } from "@opentelemetry/api";
-import type { MetricInstrument, MetricRow, Span, SpanFacts, SpanName, Tracer } from "./mod.ts";
+import type { MetricInstrument, MetricRow, Span, SpanAttributes, SpanName, Tracer } from "./mod.ts";
 
 /** Name of the instrumentation scope. */
 const SCOPE = "ursula";
@@ -24,10 +24,10 @@ export async function openTracer(version: string): Promise<Tracer | undefined> {
   const { SpanStatusCode, trace } = await import("@opentelemetry/api");
   const tracer = trace.getTracer(SCOPE, version);
   return {
-    begin(name: SpanName, facts: SpanFacts): Span {
+    begin(name: SpanName, facts: SpanAttributes): Span {
       const span = tracer.startSpan(name, { attributes: facts });
       return {
-        end(last: SpanFacts, failed = false): void {
+        end(last: SpanAttributes, failed = false): void {
           span.setAttributes(last);
           if (failed) span.setStatus({ code: SpanStatusCode.ERROR });
           span.end();

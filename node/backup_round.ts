@@ -133,9 +133,9 @@ class Round {
       this.signal.throwIfAborted();
       const backup = `${this.#name}-${failures}`;
       const fields = { backup, last: last?.files[0]?.key };
-      const answer = await this.parts.access.ask(group, "back_up", fields);
+      const result = await this.parts.access.ask(group, "back_up", fields);
       const nowMs = clock.monotonicMs();
-      if ("unavailable" in answer) {
+      if ("unavailable" in result) {
         leaderlessMs ??= nowMs;
         if (nowMs - leaderlessMs > LEADERLESS_MS_MAX) {
           throw new Error(
@@ -144,7 +144,7 @@ class Round {
         }
       } else {
         leaderlessMs = undefined;
-        const { step } = answer;
+        const { step } = result;
         if (step === undefined) throw new Error(`the leader of group ${group} makes no backups`);
         if (step.progress === "failed") {
           if (++failures >= FAILURES_MAX) throw new Error(`group ${group}: ${step.error}`);

@@ -11,7 +11,7 @@ import { makeBackup } from "./backup_round.ts";
 const FORMATION = "f0";
 const GROUPS = 3;
 
-type Answer = { readonly step?: BackupStep } | Unavailable;
+type StepResult = { readonly step?: BackupStep } | Unavailable;
 
 /** Leaders that save a group within 100 ms, unless the test changes their answers. */
 function given() {
@@ -19,10 +19,13 @@ function given() {
   const random = new SimRandom(1);
   const store = new MemoryColdStore();
   const begunMs = new Map<string, number>();
-  const state = { keepsMs: 3_600_000, answer: (_group: number): Answer | undefined => undefined };
-  const save = async (group: number, backup: string): Promise<Answer> => {
+  const state = {
+    keepsMs: 3_600_000,
+    result: (_group: number): StepResult | undefined => undefined,
+  };
+  const save = async (group: number, backup: string): Promise<StepResult> => {
     await pause(clock, 1);
-    const other = state.answer(group);
+    const other = state.result(group);
     if (other !== undefined) return other;
     const name = `${group} ${backup}`;
     const beganMs = begunMs.get(name) ?? clock.monotonicMs();
@@ -56,7 +59,7 @@ function given() {
 }
 
 /** What a leader says if it can't save its group. */
-function failed(error: string): Answer {
+function failed(error: string): StepResult {
   const rest = { atMs: 0, keepsMs: 0, index: 0, streams: 0, files: [] };
   return { step: { progress: "failed", error, ...rest } };
 }
@@ -101,17 +104,17 @@ Deno.test("there is no backup if its objects may be gone before it is complete",
 Deno.test("a group can fail twice, and be without a leader for a minute", async () => {
   const { clock, state, make, ids } = given();
   let failures = 0;
-  state.answer = (group) => group === 1 && ++failures <= 2 ? failed("disk full") : undefined;
+  state.result = (group) => group === 1 && ++failures <= 2 ? failed("disk full") : undefined;
   await make();
-  state.answer = (group) => group === 1 ? failed("disk full") : undefined;
+  state.result = (group) => group === 1 ? failed("disk full") : undefined;
   await assert.rejects(make(), /group 1: disk full/);
   const beganMs = clock.monotonicMs();
-  state.answer = (group) =>
+  state.result = (group) =>
     group === 2 && clock.monotonicMs() - beganMs < 50_000
       ? { unavailable: "no_leader" }
       : undefined;
   await make();
-  state.answer = (group) => group === 2 ? { unavailable: "no_leader" } : undefined;
+  state.result = (group) => group === 2 ? { unavailable: "no_leader" } : undefined;
   await assert.rejects(make(), /group 2 has no leader/);
   assert.equal((await ids()).length, 2);
 });

@@ -21,7 +21,7 @@ import { Operations } from "./operations.ts";
 import { StoredFiles } from "./stored_files.ts";
 
 /** How often a node checks at most whether a backup is due, and whether it has to make it. */
-const LOOK_MS = 5_000;
+const CHECK_MS = 5_000;
 /** Time until the first backup of a new cluster. */
 const FIRST_MS = 60_000;
 /** Longest time for a backup without a common store. */
@@ -29,7 +29,7 @@ const OWN_BACKUP_MS_MAX = 3_600_000;
 
 /** The other users of the store, as far as backups concern them. */
 export interface BackupUsers {
-  look(signal: AbortSignal): Promise<void>;
+  refresh(signal: AbortSignal): Promise<void>;
   readonly older: Life | undefined;
   readonly backupMs: number;
 }
@@ -74,7 +74,7 @@ export class Backups {
   #problems: { made?: string | undefined; pruned?: string | undefined } = {};
   #completed = 0;
   #failed = 0;
-  #toldOfOlder = false;
+  #hasLoggedOlder = false;
 
   constructor(options: BackupsOptions) {
     this.#options = options;
@@ -85,9 +85,9 @@ export class Backups {
     this.#pruner = store &&
       new BackupPruner(store, setup.formation, users?.backupMs ?? OWN_BACKUP_MS_MAX);
     this.#task = new BackgroundTask({
-      step: () => this.#look(),
+      step: () => this.#backUpIfDue(),
       onError: logFailure(options.log, "cannot make backups", "error"),
-      repeat: { clock: options.clock, everyMs: Math.min(LOOK_MS, setup.intervalMs / 4) },
+      repeat: { clock: options.clock, everyMs: Math.min(CHECK_MS, setup.intervalMs / 4) },
     });
     if (store !== undefined && setup.intervalMs > 0) this.#task.start();
   }
@@ -162,8 +162,8 @@ export class Backups {
     const manifest = store && isBackupId(id) ? await this.#read(id) : undefined;
     if (store === undefined || manifest === undefined) return undefined;
     const { signal } = this.#task;
-    return this.#operations.begin(`verify ${id}`, async (tell) => {
-      const onProgress = (done: number, total: number) => tell({ done, total });
+    return this.#operations.begin(`verify ${id}`, async (report) => {
+      const onProgress = (done: number, total: number) => report({ done, total });
       const problems = await verifyBackup(manifest, { store, clock, signal, onProgress });
       if (problems.length > 0 && await this.#read(id) === undefined) {
         throw new Error("the backup was deleted or replaced in the meantime");
@@ -189,7 +189,7 @@ export class Backups {
   }
 
   /** Makes a backup if one is due and this node has to make it. Never throws. */
-  async #look(): Promise<void> {
+  async #backUpIfDue(): Promise<void> {
     const { clock, local, setup: { intervalMs }, log } = this.#options;
     this.#leads = !("unavailable" in await local.ask(0, "time", {}));
     const nowMs = clock.monotonicMs();
@@ -236,20 +236,20 @@ export class Backups {
    */
   async #isFirstUser(): Promise<boolean> {
     const { users, log } = this.#options;
-    await users?.look(this.#task.signal);
+    await users?.refresh(this.#task.signal);
     const older = users?.older;
     if (older === undefined) {
-      this.#toldOfOlder = false;
+      this.#hasLoggedOlder = false;
       return true;
     }
-    if (!this.#toldOfOlder) {
+    if (!this.#hasLoggedOlder) {
       log(
         `a copy of this cluster that began earlier (${older.id}) uses the same cold storage; while it ` +
           "runs, this cluster only makes backups when asked to",
         "warn",
       );
     }
-    this.#toldOfOlder = true;
+    this.#hasLoggedOlder = true;
     return false;
   }
 

@@ -88,8 +88,8 @@ Deno.test("a late first stream is not created once its bucket was deleted", asyn
   access.loses = () => false;
   assert.deepEqual(await clock.until(buckets.delete("demo")), { ok: "deleted" });
   assert.ok(late !== undefined);
-  const answer = await clock.until(shard.submit(groupOf(key, GROUPS), late));
-  assert.deepEqual(answer, { refused: "bucket_not_found" });
+  const result = await clock.until(shard.submit(groupOf(key, GROUPS), late));
+  assert.deepEqual(result, { refused: "bucket_not_found" });
   const refused = await clock.until(streams.create(createOf(key), "refuse"));
   assert.deepEqual(refused, { refused: "bucket_not_found" });
 });

@@ -1,4 +1,4 @@
-import type { Answer, Unavailable } from "../group/mod.ts";
+import type { CommandResult, Unavailable } from "../group/mod.ts";
 import type { Clock } from "../io/mod.ts";
 import type { GroupAccess } from "../shard/mod.ts";
 import { groupOf } from "../shard/mod.ts";
@@ -10,7 +10,7 @@ import {
   sliceOf,
 } from "../stream/mod.ts";
 import { allGroups, isUnavailable } from "./cluster.ts";
-import { retryWhile, submitUntilKnown, tellGroups } from "./retry.ts";
+import { retryWhile, submitToGroups, submitUntilKnown } from "./retry.ts";
 import { SubscriptionChanges } from "./subscriptions/changes.ts";
 import { removeLeftovers, removeLeftoversOf, unlinkBucket } from "./subscriptions/leftovers.ts";
 
@@ -20,10 +20,10 @@ type BucketOutcome = Extract<Outcome, { ok: "bucket" }>;
 const KNOWN_MAX = 10_000;
 
 /** The result of creating or deleting a bucket. */
-export type BucketAnswer =
+export type BucketResult =
   | { readonly ok: "created" | "existed" | "deleted" | "retained" }
   | { readonly refused: "bucket_not_found" | "bucket_not_empty" }
-  | Exclude<Answer, { ok: unknown }>;
+  | Exclude<CommandResult, { ok: unknown }>;
 
 /** What to do if the bucket of a new stream doesn't exist. */
 export type MissingBucket = "refuse" | "make";
@@ -55,28 +55,28 @@ export class Buckets {
   }
 
   /** Creates a bucket. Once this resolves, streams can be created in it. */
-  async create(bucket: string): Promise<BucketAnswer> {
-    const answer = await this.#intend({ bucket, action: "create" });
-    if (!isBucket(answer)) return answer as BucketAnswer;
-    if (answer.existed) return { ok: "existed" };
+  async create(bucket: string): Promise<BucketResult> {
+    const result = await this.#intend({ bucket, action: "create" });
+    if (!isBucket(result)) return result as BucketResult;
+    if (result.existed) return { ok: "existed" };
     // Before command version 6, all groups have to know it.
-    return answer.phase === "open"
+    return result.phase === "open"
       ? { ok: "created" }
-      : await this.finish(bucket, "create", answer.version);
+      : await this.finish(bucket, "create", result.version);
   }
 
   /** Deletes an empty bucket. */
-  async delete(bucket: string): Promise<BucketAnswer> {
+  async delete(bucket: string): Promise<BucketResult> {
     const intent = await this.#intend({ bucket, action: "delete" });
-    if (!isBucket(intent)) return intent as BucketAnswer;
+    if (!isBucket(intent)) return intent as BucketResult;
     if (!intent.existed) return { refused: "bucket_not_found" };
     return await this.finish(bucket, "delete", intent.version);
   }
 
   /** Sets the limits of all streams in a bucket that have none of their own, or removes them. */
-  async retain(bucket: string, retention: Retention | undefined): Promise<BucketAnswer> {
+  async retain(bucket: string, retention: Retention | undefined): Promise<BucketResult> {
     const intent = await this.#intend({ bucket, action: "retain", retention });
-    if (!isBucket(intent)) return intent as BucketAnswer;
+    if (!isBucket(intent)) return intent as BucketResult;
     return await this.finish(bucket, "retain", intent.version);
   }
 
@@ -106,7 +106,7 @@ export class Buckets {
     bucket: string,
     group: number,
     missing: MissingBucket,
-  ): Promise<{ readonly version: number } | Exclude<Answer, { ok: unknown }>> {
+  ): Promise<{ readonly version: number } | Exclude<CommandResult, { ok: unknown }>> {
     if (missing === "refuse") {
       const found = await this.#access.ask(this.#home(bucket), "bucket", { bucket });
       if (isUnavailable(found)) return found;
@@ -114,39 +114,39 @@ export class Buckets {
       if (found.view?.groups === undefined) return { refused: "bucket_not_found" };
     }
     const action = missing === "make" ? "create" : "join";
-    const answer = await this.#intend({ bucket, action, group });
-    if (!isBucket(answer)) return answer as Exclude<Answer, { ok: unknown }>;
-    const { version, phase, existed, isFolded = false, retention } = answer;
+    const result = await this.#intend({ bucket, action, group });
+    if (!isBucket(result)) return result as Exclude<CommandResult, { ok: unknown }>;
+    const { version, phase, existed, isFolded = false, retention } = result;
     if (!existed && phase === "closed") {
       const made = await this.finish(bucket, "create", version);
       if ("unavailable" in made) return made;
     }
     if (retention !== undefined) {
       const command = { type: "set_bucket", bucket, phase: "open", version, retention } as const;
-      const told = await this.#submit(group, command);
-      if (isUnavailable(told)) return told;
+      const submitted = await this.#submit(group, command);
+      if (isUnavailable(submitted)) return submitted;
     }
-    const failure = isFolded ? await this.#tellFold(bucket, group) : undefined;
+    const failure = isFolded ? await this.#sendFold(bucket, group) : undefined;
     return failure ?? { version };
   }
 
   /** Opens a bucket in a group that can have streams of it, and sends its fold. */
   async open(bucket: string, group: number, version: number): Promise<Unavailable | undefined> {
     const command = { type: "set_bucket", bucket, phase: "open", version } as const;
-    const answer = await this.#submit(group, command);
-    return isUnavailable(answer) ? answer : await this.#tellFold(bucket, group);
+    const result = await this.#submit(group, command);
+    return isUnavailable(result) ? result : await this.#sendFold(bucket, group);
   }
 
   /** Sends the fold of a bucket to a group. From command version 6 on, it can come before the bucket. */
-  async #tellFold(bucket: string, group: number): Promise<Unavailable | undefined> {
+  async #sendFold(bucket: string, group: number): Promise<Unavailable | undefined> {
     const question = { bucket, whole: true };
     const found = await this.#access.ask(this.#home(bucket), "bucket_fold", question);
     if (isUnavailable(found)) return found;
     const { settings, version = 0, module } = found;
     const body = module && { data: sliceOf(module) };
     const command = { type: "fold_bucket", bucket, version, settings, body } as const;
-    const answer = version === 0 ? undefined : await this.#submit(group, command);
-    return isUnavailable(answer) ? answer : undefined;
+    const result = version === 0 ? undefined : await this.#submit(group, command);
+    return isUnavailable(result) ? result : undefined;
   }
 
   /**
@@ -157,7 +157,7 @@ export class Buckets {
     bucket: string,
     action: "create" | "delete" | "end" | "retain",
     version: number,
-  ): Promise<BucketAnswer> {
+  ): Promise<BucketResult> {
     if (action === "end") return await this.#end(bucket, version);
     if (action === "delete") return await this.#close(bucket, version);
     if (action === "retain") return await this.#open(bucket, version, { ok: "retained" });
@@ -172,10 +172,10 @@ export class Buckets {
   }
 
   /** Opens the bucket in its groups. If the last step fails, the sweep repeats it. */
-  async #open(bucket: string, version: number, answer: BucketAnswer): Promise<BucketAnswer> {
+  async #open(bucket: string, version: number, result: BucketResult): Promise<BucketResult> {
     if (await this.#setEverywhere(bucket, "open", version) === undefined) return UNKNOWN;
     await this.#settle(bucket, "open", version);
-    return answer;
+    return result;
   }
 
   /**
@@ -183,7 +183,7 @@ export class Buckets {
    * nodes that count at different times may get different numbers; the home group uses the first
    * result.
    */
-  async #close(bucket: string, version: number): Promise<BucketAnswer> {
+  async #close(bucket: string, version: number): Promise<BucketResult> {
     const groups = await this.#setEverywhere(bucket, "closed", version);
     if (groups === undefined) return UNKNOWN;
     const empty = groups.every((group) => group.streams === 0);
@@ -205,23 +205,23 @@ export class Buckets {
   }
 
   /** Deletes the subscriptions of a bucket without streams, and then the bucket. */
-  async #end(bucket: string, version: number): Promise<BucketAnswer> {
+  async #end(bucket: string, version: number): Promise<BucketResult> {
     const isOver = await retryWhile(this.#clock, async () => {
       const found = await this.#access.ask(this.#home(bucket), "bucket_subscriptions", { bucket });
       if (isUnavailable(found)) return false;
       // Other subscriptions belong to the next bucket with this name.
       if (found.view?.intent?.version !== version) return true;
       await Promise.all(found.subscriptions.map(async ({ id, version, revision, links }) => {
-        const answer = await this.#subscriptions.change(
+        const result = await this.#subscriptions.change(
           links.length === 0
             ? { type: "unsubscribe", id }
             : { type: "relink", id, links: links.map((key) => ({ key, linked: false })) },
           version,
         );
-        const isGone = "refused" in answer && answer.refused === "subscription_not_found";
+        const isGone = "refused" in result && result.refused === "subscription_not_found";
         // The home group of the bucket may not know this yet.
-        const unwatch = { type: "unwatch", id, revision: revision + 1 } as const;
-        if (isGone) await this.#submit(this.#home(bucket), unwatch);
+        const close = { type: "close_cursors", id, revision: revision + 1 } as const;
+        if (isGone) await this.#submit(this.#home(bucket), close);
       }));
       const settled = await this.#settle(bucket, "closed", version);
       return isBucket(settled) && !settled.isEnding;
@@ -232,15 +232,15 @@ export class Buckets {
   /** Waits while another request's intent is unfinished. */
   #intend(
     intent: Omit<Extract<Command, { type: "intend_bucket" }>, "type">,
-  ): Promise<Answer> {
+  ): Promise<CommandResult> {
     return retryWhile(
       this.#clock,
       () => this.#access.submit(this.#home(intent.bucket), { type: "intend_bucket", ...intent }),
-      (answer) => "refused" in answer && answer.refused === "bucket_busy",
+      (result) => "refused" in result && result.refused === "bucket_busy",
     );
   }
 
-  /** Returns the answers of the bucket's groups, or undefined if one of them doesn't answer. */
+  /** Returns the results of the bucket's groups, or undefined if one of them doesn't answer. */
   async #setEverywhere(
     bucket: string,
     phase: "open" | "closed",
@@ -251,15 +251,15 @@ export class Buckets {
     const { groups, retention } = found;
     const command = { type: "set_bucket", bucket, phase, version, retention } as const;
     const commands = groups.map((group) => [group, command] as const);
-    const answers = await tellGroups(this.#access, this.#clock, commands);
-    return Array.isArray(answers) && answers.every(isBucket) ? answers : undefined;
+    const results = await submitToGroups(this.#access, this.#clock, commands);
+    return Array.isArray(results) && results.every(isBucket) ? results : undefined;
   }
 
-  #settle(bucket: string, phase: "open" | "closed", version: number): Promise<Answer> {
+  #settle(bucket: string, phase: "open" | "closed", version: number): Promise<CommandResult> {
     return this.#submit(this.#home(bucket), { type: "settle_bucket", bucket, phase, version });
   }
 
-  #submit(group: number, command: Command): Promise<Answer> {
+  #submit(group: number, command: Command): Promise<CommandResult> {
     return submitUntilKnown(this.#access, this.#clock, group, command);
   }
 
@@ -293,8 +293,8 @@ export async function findBucket(
   return { isOpen: phase === "open", groups: [home, ...others], retention };
 }
 
-const UNKNOWN: BucketAnswer = { unavailable: "outcome_unknown" };
+const UNKNOWN: BucketResult = { unavailable: "outcome_unknown" };
 
-function isBucket(answer: Answer): answer is BucketOutcome {
-  return "ok" in answer && answer.ok === "bucket";
+function isBucket(result: CommandResult): result is BucketOutcome {
+  return "ok" in result && result.ok === "bucket";
 }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { groupOf } from "../shard/mod.ts";
 import { appendOf, createOf } from "../tests/given/commands.ts";
-import { answerTo, LossyAccess } from "../tests/given/access.ts";
+import { askNow, LossyAccess } from "../tests/given/access.ts";
 import { followOlderRules, givenShard, keyIn } from "../tests/given/shard.ts";
 import { type Command, COMMAND_VERSION } from "../stream/mod.ts";
 import { Buckets } from "./buckets.ts";
@@ -20,11 +20,10 @@ async function givenRules(version: number) {
   const buckets = new Buckets(access, clock);
   const streams = new Streams(access, clock, buckets, new Forks(access, clock));
   const ids = [0, 1, 2];
-  const phaseIn = (group: number) =>
-    answerTo(shard, group, "bucket", { bucket: "demo" }).view?.phase;
+  const phaseIn = (group: number) => askNow(shard, group, "bucket", { bucket: "demo" }).view?.phase;
   /** Groups that don't know the bucket ask its home. */
   const phases = () => ids.map((group) => phaseIn(group) ?? phaseIn(HOME));
-  const intents = () => ids.flatMap((group) => answerTo(shard, group, "errands", {}).intents);
+  const intents = () => ids.flatMap((group) => askNow(shard, group, "errands", {}).intents);
   /** Finishes everything like the sweep. */
   const finish = async () => {
     for (const { bucket, intent } of intents()) {
@@ -91,14 +90,14 @@ test("delete() says when there is no bucket, and a bucket can be made anew", asy
 
 test("requests for the same bucket at the same time wait for each other", async (given) => {
   const { clock, buckets, phases, intents } = await given();
-  const answers = await clock.until(Promise.all([
+  const results = await clock.until(Promise.all([
     buckets.create("demo"),
     buckets.create("demo"),
     buckets.delete("demo"),
     buckets.create("demo"),
   ]));
-  for (const answer of answers) {
-    assert.ok("ok" in answer || ("refused" in answer && answer.refused === "bucket_not_found"));
+  for (const result of results) {
+    assert.ok("ok" in result || ("refused" in result && result.refused === "bucket_not_found"));
   }
   assert.deepEqual(intents(), []);
   const there = phases();
@@ -236,9 +235,9 @@ test("finish() answers for an intent that somebody else finished meanwhile", asy
     clock.until(buckets.finish("demo", action, version));
   const versionOf = async (action: "create" | "delete") => {
     const command: Command = { type: "intend_bucket", bucket: "demo", action };
-    const answer = await clock.until(shard.submit(HOME, command));
-    assert.ok("ok" in answer && answer.ok === "bucket");
-    return answer.version;
+    const result = await clock.until(shard.submit(HOME, command));
+    assert.ok("ok" in result && result.ok === "bucket");
+    return result.version;
   };
   const first = await versionOf("create");
   assert.deepEqual(await finish("create", first), { ok: "created" });

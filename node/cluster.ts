@@ -1,14 +1,13 @@
 import type {
-  Answer,
-  Eventually,
-  ReadAnswer,
+  CommandResult,
+  MaybePromise,
   ReadRequest,
+  ReadResult,
   Unavailable,
   Watcher,
 } from "../group/mod.ts";
 import { pause } from "../io/mod.ts";
 import {
-  type AnswerTo,
   type FieldsOf,
   type GroupAccess,
   NO_NODE,
@@ -17,9 +16,10 @@ import {
   type QuestionName,
   questionOf,
   redirectNode,
+  type ResultOf,
 } from "../shard/mod.ts";
 import type { Command, StreamFacts, StreamKey } from "../stream/mod.ts";
-import { decodeQuestion, decodeSubmit, encodeAnswer } from "../shard/call_codec.ts";
+import { decodeQuestion, decodeSubmit, encodeResult } from "../shard/call_codec.ts";
 import { encodeValue } from "../shard/sent_values.ts";
 import { Forwarder, type ForwarderOptions, REDIRECTS_MAX } from "./forwarder.ts";
 import { LargeBodies, type LargeBodiesOptions } from "./large_bodies.ts";
@@ -61,17 +61,17 @@ export class Cluster implements GroupAccess {
     });
   }
 
-  propose(group: number, command: Command, done: (answer: Answer) => void): void {
+  propose(group: number, command: Command, done: (result: CommandResult) => void): void {
     // Each append takes a tenth less time than through the parts for other nodes.
     if (this.#options.peers.isAlone) return this.local.propose(group, command, done);
     this.#bodies.propose(group, command, done);
   }
 
-  submit(group: number, command: Command): Promise<Answer> {
+  submit(group: number, command: Command): Promise<CommandResult> {
     return new Promise((resolve) => this.propose(group, command, resolve));
   }
 
-  read(group: number, request: ReadRequest): Eventually<ReadAnswer> {
+  read(group: number, request: ReadRequest): MaybePromise<ReadResult> {
     return this.#askReplica(() => this.local.read(group, request));
   }
 
@@ -79,7 +79,7 @@ export class Cluster implements GroupAccess {
     group: number,
     question: Q,
     fields: FieldsOf<Q>,
-  ): Eventually<AnswerTo<Q> | Unavailable> {
+  ): MaybePromise<ResultOf<Q> | Unavailable> {
     if (this.#options.peers.isAlone) return this.local.ask(group, question, fields);
     const row = questionOf(question);
     if (row?.sent === undefined || row.by !== undefined) {
@@ -88,9 +88,9 @@ export class Cluster implements GroupAccess {
     const { clock, replicas } = this.#options;
     const node = replicas.leaderNode(group, clock.monotonicMs());
     if (node !== NO_NODE) return this.#askLeader(group, question, fields, node);
-    const answer = this.local.ask(group, question, fields);
-    if (!(answer instanceof Promise) && !isLeaderless(answer)) return answer;
-    return this.#askLeader(group, question, fields, answer);
+    const result = this.local.ask(group, question, fields);
+    if (!(result instanceof Promise) && !isLeaderless(result)) return result;
+    return this.#askLeader(group, question, fields, result);
   }
 
   watch(
@@ -99,7 +99,7 @@ export class Cluster implements GroupAccess {
     incarnation: string,
     watcher: Watcher,
     touch?: boolean,
-  ): Eventually<StreamFacts | undefined> {
+  ): MaybePromise<StreamFacts | undefined> {
     return this.local.watch(group, key, incarnation, watcher, touch);
   }
 
@@ -112,17 +112,17 @@ export class Cluster implements GroupAccess {
   }
 
   /**
-   * Answers a SUBMIT or SURVEY call of another node from this node's replicas. Never forwards it:
-   * the caller retries, and the answer can name the leader.
+   * Handles a SUBMIT or QUESTION call of another node from this node's replicas. Never forwards it:
+   * the caller retries, and the result can name the leader.
    *
    * @param respond must use the bytes before it returns
    */
-  answerCall(kind: number, bytes: Uint8Array, respond: (bytes: Uint8Array) => void): void {
+  handleCall(kind: number, bytes: Uint8Array, respond: (bytes: Uint8Array) => void): void {
     try {
       if (kind === PEER_KINDS.SUBMIT) {
         const { group, command } = decodeSubmit(bytes, this.groupCount);
         const { local, admission } = this.#options;
-        const done = (answer: Answer) => respond(encodeAnswer(answer));
+        const done = (result: CommandResult) => respond(encodeResult(result));
         if (admission === undefined) local.propose(group, command, done);
         else proposeAdmitted(local, admission, group, command, done);
       } else {
@@ -130,13 +130,13 @@ export class Cluster implements GroupAccess {
         const refuse = () => respond(encodeValue(NOT_LEADER));
         if (questionOf(question)?.by === "replica") {
           Promise.resolve(this.local.ask(group, "here", { question, fields })).then(
-            (answer) => answer instanceof Uint8Array ? respond(answer) : refuse(),
+            (result) => result instanceof Uint8Array ? respond(result) : refuse(),
             refuse,
           );
           return;
         }
         Promise.resolve(this.local.ask(group, question, fields)).then(
-          (answer) => respond(encodeValue(answer)),
+          (result) => respond(encodeValue(result)),
           refuse,
         );
       }
@@ -145,7 +145,7 @@ export class Cluster implements GroupAccess {
         `cannot answer a request of another node: ${(reason as Error).message}`,
         "warn",
       );
-      respond(encodeAnswer(NOT_LEADER));
+      respond(encodeResult(NOT_LEADER));
     }
   }
 
@@ -156,26 +156,26 @@ export class Cluster implements GroupAccess {
   }
 
   /** Asks this node's replica until it can answer or the request times out. */
-  #askReplica<T>(ask: () => Eventually<T | Unavailable>): Eventually<T | Unavailable> {
-    const answer = ask();
-    if (!(answer instanceof Promise) && !isLeaderless(answer)) return answer;
+  #askReplica<T>(ask: () => MaybePromise<T | Unavailable>): MaybePromise<T | Unavailable> {
+    const result = ask();
+    if (!(result instanceof Promise) && !isLeaderless(result)) return result;
     const deadlineMs = this.#options.clock.monotonicMs() + RETRY_TIMEOUT_MS;
-    if (!(answer instanceof Promise)) return this.#retryReplica(ask, deadlineMs);
-    return answer.then((value) =>
+    if (!(result instanceof Promise)) return this.#retryReplica(ask, deadlineMs);
+    return result.then((value) =>
       isLeaderless(value) ? this.#retryReplica(ask, deadlineMs) : value
     );
   }
 
   async #retryReplica<T>(
-    ask: () => Eventually<T | Unavailable>,
+    ask: () => MaybePromise<T | Unavailable>,
     deadlineMs: number,
   ): Promise<T | Unavailable> {
     const { clock } = this.#options;
     let delayMs = RETRY_PAUSE_MS;
     while (!this.#closed && clock.monotonicMs() < deadlineMs) {
       await pause(clock, delayMs);
-      const answer = await withDeadline(clock, deadlineMs, ask());
-      if (answer !== undefined && !isLeaderless(answer)) return answer;
+      const result = await withDeadline(clock, deadlineMs, ask());
+      if (result !== undefined && !isLeaderless(result)) return result;
       delayMs = Math.min(READ_RETRY_MS_MAX, delayMs + RETRY_PAUSE_MS);
     }
     return NO_LEADER;
@@ -184,32 +184,32 @@ export class Cluster implements GroupAccess {
   /**
    * Asks the presumed leader until one answers.
    *
-   * @param start the node to ask first, or the answer of this node's replica
+   * @param start the node to ask first, or the result of this node's replica
    */
   async #askLeader<Q extends QuestionName>(
     group: number,
     question: Q,
     fields: FieldsOf<Q>,
-    start: number | Eventually<AnswerTo<Q> | Unavailable>,
-  ): Promise<AnswerTo<Q> | Unavailable> {
+    start: number | MaybePromise<ResultOf<Q> | Unavailable>,
+  ): Promise<ResultOf<Q> | Unavailable> {
     const { clock, nodeId } = this.#options;
     const deadlineMs = clock.monotonicMs() + RETRY_TIMEOUT_MS;
     const there = (node: number) => this.#askNode(node, group, question, fields, deadlineMs);
     let redirects = 0;
-    let answer = typeof start === "number" ? await there(start) : await start;
-    while (isLeaderless(answer) && !this.#closed && clock.monotonicMs() < deadlineMs) {
-      const node = redirectNode(answer.leader);
+    let result = typeof start === "number" ? await there(start) : await start;
+    while (isLeaderless(result) && !this.#closed && clock.monotonicMs() < deadlineMs) {
+      const node = redirectNode(result.leader);
       if (node !== NO_NODE && node !== nodeId && redirects < REDIRECTS_MAX) {
         redirects++;
-        answer = await there(node);
+        result = await there(node);
       } else {
         redirects = 0;
         await pause(clock, RETRY_PAUSE_MS);
         const here = this.local.ask(group, question, fields);
-        answer = await withDeadline(clock, deadlineMs, here) ?? NO_LEADER;
+        result = await withDeadline(clock, deadlineMs, here) ?? NO_LEADER;
       }
     }
-    return isLeaderless(answer) ? NO_LEADER : answer;
+    return isLeaderless(result) ? NO_LEADER : result;
   }
 
   async #askNode<Q extends QuestionName>(
@@ -218,26 +218,26 @@ export class Cluster implements GroupAccess {
     question: Q,
     fields: FieldsOf<Q>,
     deadlineMs: number,
-  ): Promise<AnswerTo<Q> | Unavailable> {
+  ): Promise<ResultOf<Q> | Unavailable> {
     const { clock, replicas } = this.#options;
     const asked = replicas.ask(node, group, question, fields);
     // A question changes nothing, so it doesn't matter whether it arrived.
-    const answer = await withDeadline(clock, deadlineMs, asked) ?? NOT_LEADER;
-    const isStopping = isUnavailable(answer) && answer.unavailable === "stopping";
-    if (isStopping || isLeaderless(answer)) replicas.forgetLeader(group, node);
+    const result = await withDeadline(clock, deadlineMs, asked) ?? NOT_LEADER;
+    const isStopping = isUnavailable(result) && result.unavailable === "stopping";
+    if (isStopping || isLeaderless(result)) replicas.forgetLeader(group, node);
     else replicas.heardLeader(group, node, clock.monotonicMs());
-    return isStopping ? NOT_LEADER : answer;
+    return isStopping ? NOT_LEADER : result;
   }
 }
 
-/** Whether the answer is {@linkcode Unavailable}. */
-export function isUnavailable(answer: unknown): answer is Unavailable {
-  return typeof answer === "object" && answer !== null && "unavailable" in answer;
+/** Whether the result is {@linkcode Unavailable}. */
+export function isUnavailable(result: unknown): result is Unavailable {
+  return typeof result === "object" && result !== null && "unavailable" in result;
 }
 
-function isLeaderless(answer: unknown): answer is Unavailable {
-  return isUnavailable(answer) &&
-    (answer.unavailable === "not_leader" || answer.unavailable === "no_leader");
+function isLeaderless(result: unknown): result is Unavailable {
+  return isUnavailable(result) &&
+    (result.unavailable === "not_leader" || result.unavailable === "no_leader");
 }
 
 /** The ids of all groups. */
@@ -245,18 +245,18 @@ export function allGroups({ groupCount }: Pick<GroupAccess, "groupCount">): numb
   return Array.from({ length: groupCount }, (_, group) => group);
 }
 
-/** Asks all groups. Returns their answers in order, unless one of them has none. */
+/** Asks all groups. Returns their results in order, unless one of them has none. */
 export async function askAll<Q extends QuestionName>(
   access: Pick<GroupAccess, "groupCount" | "ask">,
   question: Q,
   fields: FieldsOf<Q>,
-): Promise<AnswerTo<Q>[] | Unavailable> {
+): Promise<ResultOf<Q>[] | Unavailable> {
   const groups = allGroups(access);
-  const answers = await Promise.all(groups.map((group) => access.ask(group, question, fields)));
-  const found: AnswerTo<Q>[] = [];
-  for (const answer of answers) {
-    if (isUnavailable(answer)) return answer;
-    found.push(answer);
+  const results = await Promise.all(groups.map((group) => access.ask(group, question, fields)));
+  const found: ResultOf<Q>[] = [];
+  for (const result of results) {
+    if (isUnavailable(result)) return result;
+    found.push(result);
   }
   return found;
 }

@@ -1,15 +1,15 @@
 import type { Clock, LogLine, Network, NetworkAddress, Random } from "../io/mod.ts";
 import { GUEST, isOtherVersion, type PeerInfo, type PeerMessage, PeerPlane } from "../peer/mod.ts";
-import { encodeAnswer } from "../shard/call_codec.ts";
-import { type ClusterSetup, PEER_KINDS, UNORDERED_KINDS, versionOf } from "../shard/mod.ts";
+import { encodeResult } from "../shard/call_codec.ts";
+import { type ClusterSetup, commandVersionOf, PEER_KINDS, UNORDERED_KINDS } from "../shard/mod.ts";
 import { memberOf, nodeOf } from "../storage/member.ts";
 import { COMMAND_VERSION, COMMAND_VERSION_FIRST } from "../stream/mod.ts";
 import { coldStoreOf, type NodeColdConfig } from "./cold.ts";
 import { type ClusterConfig, type Config, type HostPort, isAlone } from "./config/mod.ts";
 import { encodeReport, Formation } from "./formation.ts";
-import type { Company } from "./presence.ts";
+import type { ConnectedNodes } from "./presence.ts";
 import { rememberNodes } from "./placement/known_nodes.ts";
-import { Runs } from "./runs.ts";
+import { ProcessRuns } from "./runs.ts";
 import type { Io } from "./runtime.ts";
 import { newId, type Store } from "./store.ts";
 
@@ -39,7 +39,7 @@ export interface ClusterMemberOptions {
  */
 export class ClusterMember {
   readonly connections: PeerConnections;
-  readonly runs: Runs;
+  readonly runs: ProcessRuns;
   readonly #options: ClusterMemberOptions;
   readonly #formation: Formation;
   readonly #processId: string;
@@ -57,14 +57,14 @@ export class ClusterMember {
       io,
       log,
       {
-        [PEER_KINDS.FORMATION]: (from, bytes) => this.#formation.answer(from, bytes),
+        [PEER_KINDS.FORMATION]: (from, bytes) => this.#formation.handleCall(from, bytes),
         [PEER_KINDS.RUNS]: (from, bytes) =>
-          Promise.resolve(this.runs.answer(memberOf(from), bytes)),
+          Promise.resolve(this.runs.handleCall(memberOf(from), bytes)),
       },
       (node) => void this.runs.met(node),
     );
     const { plane } = this.connections;
-    this.runs = new Runs({
+    this.runs = new ProcessRuns({
       store,
       plane,
       process: this.#processId,
@@ -142,7 +142,7 @@ export class ClusterMember {
     }
   }
 
-  /** See {@linkcode Runs.isOldCopy}. Closes the connections if this is one. */
+  /** See {@linkcode ProcessRuns.isOldCopy}. Closes the connections if this is one. */
   async isOldCopy(): Promise<boolean> {
     const isOld = await this.runs.isOldCopy();
     if (isOld) await this.close();
@@ -169,7 +169,7 @@ export class ClusterMember {
   }
 
   /** The connected nodes. */
-  get company(): Company {
+  get company(): ConnectedNodes {
     const { plane } = this.connections;
     const connected = plane.nodes.filter((node) => plane.peer(node) !== undefined);
     const { nodeId } = this.#options.store;
@@ -183,7 +183,7 @@ export class ClusterMember {
   #versionOf(member: string): number {
     return member === this.#options.store.member
       ? this.setup.self.commandVersions.max
-      : versionOf(this.connections.plane, nodeOf(member));
+      : commandVersionOf(this.connections.plane, nodeOf(member));
   }
 
   /** Closes all connections and stops waiting for the cluster to form. */
@@ -206,18 +206,18 @@ async function requireFree(network: Network, address: NetworkAddress): Promise<v
 /** Receives the messages and calls of other nodes. */
 export interface PeerReceiver {
   /** Receives a message. @throws Error if it is malformed, which closes the connection */
-  take(message: PeerMessage): void;
+  handleMessage(message: PeerMessage): void;
   /** Receives a call. Calls `respond` once. */
-  answer(call: PeerMessage, respond: (bytes: Uint8Array) => void): void;
+  handleCall(call: PeerMessage, respond: (bytes: Uint8Array) => void): void;
 }
 
-/** Answers calls about the node as a whole, by their kinds. */
-export type NodeAnswers = Readonly<
+/** Handles calls about the node as a whole, by their kinds. */
+export type NodeCallHandlers = Readonly<
   Record<number, ((from: PeerInfo, bytes: Uint8Array) => Promise<Uint8Array>) | undefined>
 >;
 
 const NOTHING = new Uint8Array(0);
-const NOT_LEADER = encodeAnswer({ unavailable: "not_leader" });
+const NOT_LEADER = encodeResult({ unavailable: "not_leader" });
 
 /**
  * The connections of one thread to the other nodes. They open before its shard does, because the
@@ -227,7 +227,7 @@ const NOT_LEADER = encodeAnswer({ unavailable: "not_leader" });
 export class PeerConnections {
   readonly plane: PeerPlane;
   readonly #setup: ClusterSetup;
-  readonly #answers: NodeAnswers;
+  readonly #nodeHandlers: NodeCallHandlers;
   readonly #log: LogLine;
   #receiver: PeerReceiver | undefined;
 
@@ -235,11 +235,11 @@ export class PeerConnections {
     setup: ClusterSetup,
     io: { readonly network: Network; readonly clock: Clock; readonly random: Random },
     log: LogLine,
-    answers: NodeAnswers,
+    nodeHandlers: NodeCallHandlers,
     onPeer?: (nodeId: number) => void,
   ) {
     this.#setup = setup;
-    this.#answers = answers;
+    this.#nodeHandlers = nodeHandlers;
     this.#log = log;
     this.plane = new PeerPlane({
       self: setup.self,
@@ -250,9 +250,9 @@ export class PeerConnections {
       processId: setup.processId,
       log,
       onMessage: (message) => {
-        if (this.plane.knows(message.from.nodeId)) this.#receiver?.take(message);
+        if (this.plane.knows(message.from.nodeId)) this.#receiver?.handleMessage(message);
       },
-      onCall: (call, respond) => this.#answer(call, respond),
+      onCall: (call, respond) => this.#handleCall(call, respond),
       onPeer,
       unordered: UNORDERED_KINDS,
     });
@@ -274,22 +274,22 @@ export class PeerConnections {
     return this.plane.close();
   }
 
-  #answer(call: PeerMessage, respond: (bytes: Uint8Array) => void): void {
+  #handleCall(call: PeerMessage, respond: (bytes: Uint8Array) => void): void {
     const { from, kind, bytes } = call;
-    const ofNode = this.#answers[kind];
+    const nodeHandler = this.#nodeHandlers[kind];
     const isAllowed = this.plane.knows(from.nodeId) ||
       kind === (from.nodeId === GUEST ? PEER_KINDS.JOIN : PEER_KINDS.RUNS);
     if (!isAllowed) {
       respond(NOTHING);
-    } else if (ofNode !== undefined) {
-      ofNode(from, bytes).then(respond, (reason) => {
+    } else if (nodeHandler !== undefined) {
+      nodeHandler(from, bytes).then(respond, (reason) => {
         this.#log(`cannot answer a request of node ${from.nodeId}: ${reason}`, "warn");
         respond(NOTHING);
       });
     } else if (this.#receiver !== undefined) {
-      this.#receiver.answer(call, respond);
+      this.#receiver.handleCall(call, respond);
     } else {
-      const isForGroup = kind === PEER_KINDS.SUBMIT || kind === PEER_KINDS.SURVEY;
+      const isForGroup = kind === PEER_KINDS.SUBMIT || kind === PEER_KINDS.QUESTION;
       respond(isForGroup ? NOT_LEADER : NOTHING);
     }
   }

@@ -1,23 +1,23 @@
 import assert from "node:assert/strict";
-import type { Answer } from "../group/mod.ts";
+import type { CommandResult } from "../group/mod.ts";
 import { PEER_KINDS } from "../shard/mod.ts";
 import { type GivenCluster, givenCluster } from "../tests/given/cluster.ts";
 import { appendOf } from "../tests/given/commands.ts";
 import { joined } from "../tests/given/bytes.ts";
-import { decodeAnswer, encodeSubmit } from "../shard/call_codec.ts";
+import { decodeResult, encodeSubmit } from "../shard/call_codec.ts";
 import { RETRY_TIMEOUT_MS } from "./retry.ts";
 
 const READ = { key: "demo/a", from: "now", maxBytes: 0, touch: false } as const;
 
 /** Proposes to group 0 through a node. The answer is added to the array. */
-function propose(given: GivenCluster, node: number, id = "a"): Answer[] {
-  const answers: Answer[] = [];
+function propose(given: GivenCluster, node: number, id = "a"): CommandResult[] {
+  const results: CommandResult[] = [];
   const command = appendOf(`demo/${id}`, "x");
-  given.node(node).cluster.propose(0, command, (answer) => answers.push(answer));
-  return answers;
+  given.node(node).cluster.propose(0, command, (result) => results.push(result));
+  return results;
 }
 
-function said([answer, ...more]: Answer[]): string {
+function said([answer, ...more]: CommandResult[]): string {
   assert.deepEqual(more, [], "answered more than once");
   if (answer === undefined) return "nothing";
   if ("ok" in answer) return answer.ok;
@@ -34,10 +34,10 @@ Deno.test("propose() asks this node's replica where it leads, and nobody else", 
 Deno.test("propose() goes to the node that leads, and knows it the next time", async () => {
   const given = givenCluster();
   given.elect(2);
-  const answers = propose(given, 1);
+  const results = propose(given, 1);
   await given.clock.run(10);
-  assert.equal(said(answers), "appended");
-  assert.ok("ok" in (answers[0] ?? {}) && JSON.stringify(answers[0]).includes('"tail":1'));
+  assert.equal(said(results), "appended");
+  assert.ok("ok" in (results[0] ?? {}) && JSON.stringify(results[0]).includes('"tail":1'));
   const { asked } = given.node(1).groups;
   const more = [propose(given, 1, "b"), propose(given, 1, "c")];
   await given.clock.run(10);
@@ -69,14 +69,14 @@ Deno.test("propose() follows two hints, then waits for the next look", async () 
   const given = givenCluster();
   given.elect(2);
   given.node(2).groups.beliefs.fill(3);
-  const answers = propose(given, 1);
+  const results = propose(given, 1);
   await given.clock.run(9);
   assert.deepEqual(given.calls, ["1 2", "1 3"]);
   await given.clock.run(4);
   assert.deepEqual(given.calls.length, 2, "a pause");
   given.elect(3);
   await given.clock.run(20);
-  assert.equal(said(answers), "appended");
+  assert.equal(said(results), "appended");
   assert.equal(given.log.length, 1);
 });
 
@@ -84,12 +84,12 @@ Deno.test("a command that surely was not sent is sent again", async () => {
   const given = givenCluster();
   given.elect(2);
   given.fates.set(2, "not_sent");
-  const answers = propose(given, 1);
+  const results = propose(given, 1);
   await given.clock.run(100);
-  assert.equal(said(answers), "nothing");
+  assert.equal(said(results), "nothing");
   given.fates.clear();
   await given.clock.run(20);
-  assert.equal(said(answers), "appended");
+  assert.equal(said(results), "appended");
   assert.deepEqual(given.log, ["2 demo/a"]);
 });
 
@@ -98,11 +98,11 @@ for (const fate of ["lost", "answer_lost"] as const) {
     const given = givenCluster();
     given.elect(2);
     given.fates.set(2, fate);
-    const answers = propose(given, 1);
+    const results = propose(given, 1);
     await given.clock.run(10);
     given.fates.clear();
     await given.clock.run(10_000);
-    assert.equal(said(answers), "outcome_unknown");
+    assert.equal(said(results), "outcome_unknown");
     assert.deepEqual([given.calls.length, given.log.length], [1, fate === "lost" ? 0 : 1]);
   });
 }
@@ -111,11 +111,11 @@ Deno.test("a command of which nothing is heard is given up when patience is over
   const given = givenCluster();
   given.elect(2);
   given.fates.set(2, "silent");
-  const answers = propose(given, 1);
+  const results = propose(given, 1);
   await given.clock.run(RETRY_TIMEOUT_MS - 1);
-  assert.equal(said(answers), "nothing");
+  assert.equal(said(results), "nothing");
   await given.clock.run(200);
-  assert.equal(said(answers), "outcome_unknown");
+  assert.equal(said(results), "outcome_unknown");
   assert.equal(await given.clock.step(), false, "no timer is left");
 });
 
@@ -152,12 +152,12 @@ Deno.test("a leader that stops proves that nothing entered its log; one at a bou
   const given = givenCluster();
   given.elect(2);
   given.node(2).groups.failure = { unavailable: "stopping" };
-  const answers = propose(given, 1);
+  const results = propose(given, 1);
   await given.clock.run(50);
-  assert.equal(said(answers), "nothing");
+  assert.equal(said(results), "nothing");
   given.elect(3);
   await given.clock.run(30);
-  assert.equal(said(answers), "appended");
+  assert.equal(said(results), "appended");
   given.node(3).groups.failure = { unavailable: "overloaded" };
   const more = propose(given, 1);
   await given.clock.run(30);
@@ -172,9 +172,9 @@ Deno.test("an answer that is none leaves the outcome unknown, and a line", async
   const given = givenCluster();
   given.elect(2);
   given.forged = new Uint8Array([1, 2, 3]);
-  const answers = propose(given, 1);
+  const results = propose(given, 1);
   await given.clock.run(30);
-  assert.equal(said(answers), "outcome_unknown");
+  assert.equal(said(results), "outcome_unknown");
   assert.match(given.lines.join(), /response of node 2: malformed answer$/);
 });
 
@@ -230,19 +230,19 @@ Deno.test("read() asks this node's replica until somebody leads", async () => {
   assert.deepEqual(given.calls, [], "reads are never forwarded");
 });
 
-Deno.test("answerCall() sends nothing on, and says who leads", () => {
+Deno.test("handleCall() sends nothing on, and says who leads", () => {
   const given = givenCluster();
   given.elect(3);
-  const answers: Answer[] = [];
+  const results: CommandResult[] = [];
   const bytes = joined(encodeSubmit(0, appendOf("demo/a", "x")));
-  const respond = (answer: Uint8Array) => void answers.push(decodeAnswer(answer));
+  const respond = (result: Uint8Array) => void results.push(decodeResult(result));
   const { cluster } = given.node(2);
-  cluster.answerCall(PEER_KINDS.SUBMIT, bytes, respond);
-  assert.deepEqual(answers, [{ unavailable: "not_leader", leader: "3.store" }]);
+  cluster.handleCall(PEER_KINDS.SUBMIT, bytes, respond);
+  assert.deepEqual(results, [{ unavailable: "not_leader", leader: "3.store" }]);
   assert.deepEqual(given.calls, []);
-  cluster.answerCall(PEER_KINDS.SUBMIT, bytes.subarray(0, 9), respond);
-  cluster.answerCall(PEER_KINDS.SURVEY, bytes, respond);
-  assert.deepEqual(answers.slice(1), Array(2).fill({ unavailable: "not_leader" }));
+  cluster.handleCall(PEER_KINDS.SUBMIT, bytes.subarray(0, 9), respond);
+  cluster.handleCall(PEER_KINDS.QUESTION, bytes, respond);
+  assert.deepEqual(results.slice(1), Array(2).fill({ unavailable: "not_leader" }));
   assert.equal(given.lines.length, 2);
 });
 
@@ -252,8 +252,8 @@ Deno.test("close() ends all waiting", async () => {
   const waiting = propose(given, 1);
   given.node(1).groups.beliefs[1] = 2;
   given.fates.set(2, "silent");
-  const underWay: Answer[] = [];
-  cluster.propose(1, appendOf("demo/b", "x"), (answer) => underWay.push(answer));
+  const underWay: CommandResult[] = [];
+  cluster.propose(1, appendOf("demo/b", "x"), (result) => underWay.push(result));
   const reading = Promise.resolve(cluster.read(0, READ));
   const surveying = Promise.resolve(cluster.ask(0, "time", {}));
   await given.clock.run(30);

@@ -61,7 +61,7 @@ export interface NodeColdIo {
 }
 
 /** How long a starting node waits for a store that doesn't respond. */
-const ANSWER_MS_MAX = 5_000;
+const RESPONSE_MS_MAX = 5_000;
 /**
  * How long a starting node repeats a failed request, so that a store that is busy for a moment
  * causes no warning.
@@ -227,7 +227,7 @@ export async function prepareCold(
     const cold = await openColdStore({ ...backend, repeatMsMax: REPEAT_MS_MAX }, io);
     try {
       const prefix = formationPrefix(store.record?.id ?? store.storeId);
-      await within(cold, io.clock, ANSWER_MS_MAX, async (signal) => {
+      await within(cold, io.clock, RESPONSE_MS_MAX, async (signal) => {
         for await (const _key of cold.list(prefix, signal)) break;
       });
     } catch (reason) {

@@ -1,4 +1,10 @@
-import type { Answer, Eventually, ReadAnswer, ReadRequest, Unavailable } from "../group/mod.ts";
+import type {
+  CommandResult,
+  MaybePromise,
+  ReadRequest,
+  ReadResult,
+  Unavailable,
+} from "../group/mod.ts";
 import type { Clock } from "../io/mod.ts";
 import { retryWhile, submitUntilKnown } from "./retry.ts";
 import { SubscriptionChanges } from "./subscriptions/changes.ts";
@@ -20,11 +26,11 @@ import type {
 const RESERVATION_MS = 10_000;
 
 const NOT_FOUND: { readonly refused: "stream_not_found" } = { refused: "stream_not_found" };
-const RESERVED: Answer = { refused: "path_reserved" };
+const RESERVED: CommandResult = { refused: "path_reserved" };
 
 /** A source that never exists, because its bucket has an empty name. */
 const MISSING_SOURCE: StreamKey = "/";
-const UNKNOWN: Answer = { unavailable: "outcome_unknown" };
+const UNKNOWN: CommandResult = { unavailable: "outcome_unknown" };
 
 /**
  * Forks whose path hashes to another group than their source's.
@@ -37,7 +43,7 @@ const UNKNOWN: Answer = { unavailable: "outcome_unknown" };
  * Linking, unlinking and forgetting are protected by the reservation's token: they can be repeated,
  * by several at once, and can arrive late. Reserving and creating are sent only once. A second copy
  * of a create could bring back a fork that was deleted in the meantime, with no path that leads to
- * it. If a create gets no answer, its outcome is looked up.
+ * it. If a create gets no result, its outcome is looked up.
  */
 export class Forks {
   readonly #access: GroupAccess;
@@ -51,60 +57,63 @@ export class Forks {
   }
 
   /** Creates a fork: PUT with `Stream-Forked-From`. */
-  async create(command: CreateStream): Promise<Answer> {
+  async create(command: CreateStream): Promise<CommandResult> {
     const source = command.fork?.source;
     if (source === undefined) throw new Error("invariant: a fork has a source");
     return await retryWhile(this.#clock, () => this.#attempt(command, source), isReserved);
   }
 
   /** PUT on a path with a link. The fork there decides the result, unless it has ended. */
-  async createAtLink(moved: Moved, command: CreateStream): Promise<Answer> {
+  async createAtLink(moved: Moved, command: CreateStream): Promise<CommandResult> {
     // This creates nothing, so it can be sent again.
-    const answer = await this.#submit(moved.target, {
+    const result = await this.#submit(moved.target, {
       ...command,
       reservation: { home: this.#home(command.key), token: moved.token, deadlineMs: 0 },
     });
-    // The deadline of this reservation is long over, so this answer means that the fork has ended
+    // The deadline of this reservation is long over, so this result means that the fork has ended
     // and only its link is left.
-    if (!("refused" in answer) || answer.refused !== "fork_too_late") return answer;
+    if (!("refused" in result) || result.refused !== "fork_too_late") return result;
     await this.#unlink(command.key, moved.token, moved.target);
     return RESERVED;
   }
 
-  /** Sends a command on if its path has a link. `answer` is what the home group said. */
-  async submit(answer: Answer, command: AppendStream | RetainStream): Promise<Answer> {
-    const moved = await this.#linked(answer, command.key);
+  /** Sends a command on if its path has a link. `result` is what the home group said. */
+  async submit(
+    result: CommandResult,
+    command: AppendStream | RetainStream,
+  ): Promise<CommandResult> {
+    const moved = await this.#linked(result, command.key);
     return isMoved(moved) ? await this.#access.submit(moved.target, command) : moved;
   }
 
   /** Sends a delete on if its path has a link. `met` is what the home group said. */
-  async delete(met: Answer, command: DeleteStream): Promise<Answer> {
+  async delete(met: CommandResult, command: DeleteStream): Promise<CommandResult> {
     const moved = await this.#linked(met, command.key);
     if (!isMoved(moved)) return moved;
     const { target } = moved;
-    const answer = await this.#access.submit(target, command);
-    if (!("ok" in answer) || answer.ok !== "deleted") return answer;
+    const result = await this.#access.submit(target, command);
+    if (!("ok" in result) || result.ok !== "deleted") return result;
     const errands = await this.#access.ask(target, "errands", { onlyUnlinks: true });
     if (!("unavailable" in errands)) await this.removeLinks(target, errands.unlinks);
-    return answer;
+    return result;
   }
 
   /** Sends a read on. `met` is what the home group said. */
-  async read(met: Moved, request: ReadRequest): Promise<Exclude<ReadAnswer, Moved>> {
+  async read(met: Moved, request: ReadRequest): Promise<Exclude<ReadResult, Moved>> {
     const moved = await completeLink(this.#access, this.#clock, request.key, met);
     if ("unavailable" in moved) return moved;
     if (!moved.linked) return NOT_FOUND;
-    const answer = await this.#access.read(moved.target, request);
-    return "ok" in answer ? NOT_FOUND : answer;
+    const result = await this.#access.read(moved.target, request);
+    return "ok" in result ? NOT_FOUND : result;
   }
 
   /** The group that has a stream; undefined if the stream doesn't exist. */
   async findGroup(key: StreamKey): Promise<number | undefined | Unavailable> {
     const home = this.#home(key);
-    const answer = await this.#look(home, key);
-    if ("unavailable" in answer) return answer;
-    if (!("ok" in answer)) return "plan" in answer ? home : undefined;
-    const moved = await completeLink(this.#access, this.#clock, key, answer);
+    const result = await this.#readFacts(home, key);
+    if ("unavailable" in result) return result;
+    if (!("ok" in result)) return "plan" in result ? home : undefined;
+    const moved = await completeLink(this.#access, this.#clock, key, result);
     if ("unavailable" in moved) return moved;
     return moved.linked ? moved.target : undefined;
   }
@@ -148,17 +157,17 @@ export class Forks {
     { key, target, token, deadlineMs }: PathEntry,
     home: number,
   ): Promise<boolean | undefined> {
-    const answer = await this.#access.submit(target, {
+    const result = await this.#access.submit(target, {
       type: "create",
       key,
       closed: false,
       fork: { source: MISSING_SOURCE, subOffset: 0 },
       reservation: { home, token, deadlineMs },
     });
-    if ("ok" in answer) return true;
-    if (!("refused" in answer)) return undefined;
-    if (answer.refused === "stream_exists") return true;
-    return answer.refused === "fork_too_late" ? false : undefined;
+    if ("ok" in result) return true;
+    if (!("refused" in result)) return undefined;
+    if (result.refused === "stream_exists") return true;
+    return result.refused === "fork_too_late" ? false : undefined;
   }
 
   /** Removes the link of a fork that has ended in `target`. */
@@ -167,9 +176,9 @@ export class Forks {
     if ("ok" in cleared) await this.#submit(target, { type: "forget_unlink", key, token });
   }
 
-  async #attempt(command: CreateStream, source: StreamKey): Promise<Answer> {
+  async #attempt(command: CreateStream, source: StreamKey): Promise<CommandResult> {
     const home = this.#home(command.key);
-    const there = await this.#look(home, command.key);
+    const there = await this.#readFacts(home, command.key);
     if ("unavailable" in there) return there;
     if ("ok" in there) {
       const moved = await completeLink(this.#access, this.#clock, command.key, there);
@@ -180,14 +189,14 @@ export class Forks {
     if (typeof found === "object") return found;
     const target = found ?? groupOf(source, this.#access.groupCount);
     if (target !== home && isFree(there)) return await this.#reserve(command, home, target);
-    const answer = await this.#access.submit(home, command);
+    const result = await this.#access.submit(home, command);
     // Another fork has taken the path in the meantime.
-    if (isMoved(answer)) return RESERVED;
+    if (isMoved(result)) return RESERVED;
     // The stream at the path has ended in the meantime, and the source was never in this group.
-    return target !== home && isSourceMissing(answer) ? RESERVED : answer;
+    return target !== home && isSourceMissing(result) ? RESERVED : result;
   }
 
-  async #reserve(command: CreateStream, home: number, target: number): Promise<Answer> {
+  async #reserve(command: CreateStream, home: number, target: number): Promise<CommandResult> {
     const { key } = command;
     const time = await this.#access.ask(target, "time", {});
     if ("unavailable" in time) return time;
@@ -199,7 +208,7 @@ export class Forks {
       // Before command version 6, all groups know what subscriptions name.
       const failure = isNamed === undefined
         ? undefined
-        : await this.#tellNames(key, isNamed ? [home, target] : [target]);
+        : await this.#relinkSubscriptions(key, isNamed ? [home, target] : [target]);
       return failure ?? await this.#createReserved(command, target, { home, token, deadlineMs });
     }
     // No fork is created in either case. If the path was reserved, the reservation expires.
@@ -212,19 +221,22 @@ export class Forks {
    *
    * @param groups some may know of links that are gone
    */
-  async #tellNames(key: StreamKey, groups: readonly number[]): Promise<Unavailable | undefined> {
-    const answers = await Promise.all(
+  async #relinkSubscriptions(
+    key: StreamKey,
+    groups: readonly number[],
+  ): Promise<Unavailable | undefined> {
+    const results = await Promise.all(
       groups.map((group) => this.#access.ask(group, "naming", { key })),
     );
     const ids = new Set<string>();
-    for (const answer of answers) {
-      if ("unavailable" in answer) return answer;
-      answer.ids.forEach((id) => ids.add(id));
+    for (const result of results) {
+      if ("unavailable" in result) return result;
+      result.ids.forEach((id) => ids.add(id));
     }
     for (const id of ids) {
       const links = [{ key, linked: false }];
-      const told = await this.#subscriptions.change({ type: "relink", id, links, again: true });
-      if ("unavailable" in told) return told;
+      const relinked = await this.#subscriptions.change({ type: "relink", id, links, again: true });
+      if ("unavailable" in relinked) return relinked;
     }
     return undefined;
   }
@@ -233,7 +245,7 @@ export class Forks {
     command: CreateStream,
     target: number,
     reservation: Reservation,
-  ): Promise<Answer> {
+  ): Promise<CommandResult> {
     const { key } = command;
     const { home, token } = reservation;
     const created = await this.#create({ ...command, reservation }, target, token);
@@ -246,30 +258,30 @@ export class Forks {
   }
 
   /**
-   * Creates the fork in its source's group. If there is no answer, the token tells whether the fork
+   * Creates the fork in its source's group. If there is no result, the token tells whether the fork
    * exists.
    */
-  async #create(command: CreateStream, target: number, token: number): Promise<Answer> {
+  async #create(command: CreateStream, target: number, token: number): Promise<CommandResult> {
     const created = await this.#access.submit(target, command);
     if (!isUnknown(created)) return created;
     const found = await this.#access.ask(target, "link", { key: command.key });
     if ("unavailable" in found || found.link?.token !== token) return created;
-    const there = await this.#look(target, command.key);
+    const there = await this.#readFacts(target, command.key);
     return "plan" in there ? { ok: "created", facts: there.plan.facts } : created;
   }
 
-  /** The link that a write has to follow, or the answer to the write. */
-  async #linked(answer: Answer, key: StreamKey): Promise<Answer> {
-    return isStreamMissing(answer)
-      ? await findLink(this.#access, this.#clock, key) ?? answer
-      : answer;
+  /** The link that a write has to follow, or the result of the write. */
+  async #linked(result: CommandResult, key: StreamKey): Promise<CommandResult> {
+    return isStreamMissing(result)
+      ? await findLink(this.#access, this.#clock, key) ?? result
+      : result;
   }
 
-  #submit(group: number, command: Command): Promise<Answer> {
+  #submit(group: number, command: Command): Promise<CommandResult> {
     return submitUntilKnown(this.#access, this.#clock, group, command);
   }
 
-  #look(group: number, key: StreamKey): Eventually<ReadAnswer> {
+  #readFacts(group: number, key: StreamKey): MaybePromise<ReadResult> {
     return this.#access.read(group, { key, from: "now", maxBytes: 0, touch: false });
   }
 
@@ -278,41 +290,41 @@ export class Forks {
   }
 }
 
-function isReserved(answer: Answer): boolean {
-  return "refused" in answer && answer.refused === "path_reserved";
+function isReserved(result: CommandResult): boolean {
+  return "refused" in result && result.refused === "path_reserved";
 }
 
-function isUnknown(answer: Answer): boolean {
-  return "unavailable" in answer && answer.unavailable === "outcome_unknown";
+function isUnknown(result: CommandResult): boolean {
+  return "unavailable" in result && result.unavailable === "outcome_unknown";
 }
 
-function isSourceMissing(answer: Answer): boolean {
-  return "refused" in answer && answer.refused === "fork_source_not_found";
+function isSourceMissing(result: CommandResult): boolean {
+  return "refused" in result && result.refused === "fork_source_not_found";
 }
 
-function isFree(answer: ReadAnswer): boolean {
-  return "refused" in answer && answer.refused === "stream_not_found";
+function isFree(result: ReadResult): boolean {
+  return "refused" in result && result.refused === "stream_not_found";
 }
 
-/** The answer of a path's home group if the stream is, or will be, in another group. */
+/** The result of a path's home group if the stream is, or will be, in another group. */
 export type Moved = Extract<Outcome, { ok: "moved" }>;
 
 /** Whether the request has to be sent to another group. */
-export function isMoved(answer: Answer): answer is Moved {
-  return "ok" in answer && answer.ok === "moved";
+export function isMoved(result: CommandResult): result is Moved {
+  return "ok" in result && result.ok === "moved";
 }
 
 /**
  * Whether a write found no stream at its path. There can still be a fork; see {@linkcode findLink}.
  */
-export function isStreamMissing(answer: Answer): boolean {
-  return "refused" in answer && answer.refused === "stream_not_found";
+export function isStreamMissing(result: CommandResult): boolean {
+  return "refused" in result && result.refused === "stream_not_found";
 }
 
 /**
  * Links a fork that exists, if it isn't linked yet. The node that created it may have stopped just
  * before that, and the sweep would only link it seconds later. Without this, the path could look
- * free first, and then have a stream that is older than that answer.
+ * free first, and then have a stream that is older than that result.
  */
 export async function completeLink(
   access: GroupAccess,
@@ -326,8 +338,8 @@ export async function completeLink(
   if ("unavailable" in found) return found;
   if (found.link?.token !== token) return moved;
   const home = groupOf(key, access.groupCount);
-  const answer = await submitUntilKnown(access, clock, home, { type: "link", key, token });
-  return "unavailable" in answer ? answer : { ...moved, linked: true };
+  const result = await submitUntilKnown(access, clock, home, { type: "link", key, token });
+  return "unavailable" in result ? result : { ...moved, linked: true };
 }
 
 /**

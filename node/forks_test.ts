@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { type Answer, joinSlices } from "../group/mod.ts";
-import { answerTo, LossyAccess } from "../tests/given/access.ts";
+import { type CommandResult, joinSlices } from "../group/mod.ts";
+import { askNow, LossyAccess } from "../tests/given/access.ts";
 import { appendOf, createOf, textOf } from "../tests/given/commands.ts";
 import { givenShard, keyIn } from "../tests/given/shard.ts";
 import type { CreateStream } from "../stream/mod.ts";
@@ -30,11 +30,11 @@ async function given() {
   const remove = (key: string) => clock.until(streams.delete({ type: "delete", key }));
   const read = async (key: string) => {
     const request = { key, from: "start", maxBytes: 1_000, touch: false } as const;
-    const answer = await clock.until(Promise.resolve(streams.read(request)));
-    if ("plan" in answer) return textOf(joinSlices(answer.plan.slices));
-    return "refused" in answer ? answer.refused : answer.unavailable;
+    const result = await clock.until(Promise.resolve(streams.read(request)));
+    if ("plan" in result) return textOf(joinSlices(result.plan.slices));
+    return "refused" in result ? result.refused : result.unavailable;
   };
-  const errands = () => [0, 1, 2].map((group) => answerTo(shard, group, "errands", {}));
+  const errands = () => [0, 1, 2].map((group) => askNow(shard, group, "errands", {}));
   /** Finishes everything that the sweep does for forks. */
   const sweep = async () => {
     for (const [group, { reservations, unlinks }] of errands().entries()) {
@@ -50,9 +50,9 @@ async function given() {
   return { clock, shard, access, forks, streams, put, post, remove, read, errands, sweep };
 }
 
-function said(answer: Answer): string {
-  if ("ok" in answer) return answer.ok;
-  return "refused" in answer ? answer.refused : answer.unavailable;
+function said(result: CommandResult): string {
+  if ("ok" in result) return result.ok;
+  return "refused" in result ? result.refused : result.unavailable;
 }
 
 Deno.test("a fork lives with its source, and its own path leads to it", async () => {
@@ -113,8 +113,8 @@ Deno.test("requests for one path at the same time make one fork", async () => {
       createOf(FORK, { fork: { source: SOURCE, subOffset: 0 } }),
       "refuse",
     );
-  const answers = await clock.until(Promise.all([fork(), fork(), fork()]));
-  assert.deepEqual(answers.map(said).sort(), ["created", "existed", "existed"]);
+  const results = await clock.until(Promise.all([fork(), fork(), fork()]));
+  assert.deepEqual(results.map(said).sort(), ["created", "existed", "existed"]);
   assert.equal(await read(FORK), "base.");
   assert.deepEqual(errands().flatMap(({ reservations }) => reservations), []);
 });
@@ -233,7 +233,7 @@ Deno.test("a path reserved for a fork is not found, and takes nothing", async ()
 
 Deno.test("resolve() waits for the time in the log of the fork's own group", async () => {
   const { clock, shard, access, forks } = await given();
-  const { nowMs } = answerTo(shard, 0, "time", {});
+  const { nowMs } = askNow(shard, 0, "time", {});
   const reservation = { key: FORK, target: 0, token: 9, deadlineMs: nowMs, linked: false };
   access.sent.length = 0;
   await clock.until(forks.finishReservation(reservation));

@@ -110,13 +110,13 @@ export class Formation {
   }
 
   /**
-   * Answers a peer's call at any time: before, during and after {@linkcode Formation.form}.
+   * Handles a peer's call at any time: before, during and after {@linkcode Formation.form}.
    *
    * @param from the caller, according to the handshake
    * @returns no bytes if the question is malformed
    * @throws DiskError if an accepted offer can't be stored
    */
-  async answer(
+  async handleCall(
     from: Pick<PeerInfo, "nodeId" | "storeId">,
     bytes: Uint8Array,
   ): Promise<Uint8Array> {
@@ -337,8 +337,8 @@ export class Formation {
   }
 
   async #call(nodeId: number, bytes: Uint8Array): Promise<FormationReport | undefined> {
-    const answer = await this.#options.call(nodeId, this.#options.kind, [bytes]);
-    return answer instanceof Uint8Array ? decodeReport(answer, nodeId) : undefined;
+    const response = await this.#options.call(nodeId, this.#options.kind, [bytes]);
+    return response instanceof Uint8Array ? decodeReport(response, nodeId) : undefined;
   }
 
   #pause(ms: number): Promise<void> {

@@ -133,11 +133,11 @@ class World {
     if (target === undefined || caller === undefined || lost()) return { failed: "not_sent" };
     // The disk of a dead node never answers. The connection breaks instead.
     const broken = this.pause(200).then((): CallFailed => ({ failed: "unanswered" }));
-    const answered = target.formation.answer({ nodeId, storeId }, bytes)
+    const answered = target.formation.handleCall({ nodeId, storeId }, bytes)
       .catch((): CallFailed => ({ failed: "unanswered" }));
-    const answer = await Promise.race([answered, broken]);
+    const response = await Promise.race([answered, broken]);
     await this.pause();
-    return this.node(to).process === target && !lost() ? answer : { failed: "unanswered" };
+    return this.node(to).process === target && !lost() ? response : { failed: "unanswered" };
   }
 
   pause(ms = this.random.next() * 5): Promise<void> {
@@ -426,7 +426,7 @@ Deno.test("form() never makes two clusters that could both decide, whatever dies
   }
 });
 
-Deno.test("answer() takes a formation from who formed it alone, and only while empty", async () => {
+Deno.test("handleCall() takes a formation from who formed it alone, and only while empty", async () => {
   const world = new World();
   const node = world.node(2);
   void node.start();
@@ -435,7 +435,7 @@ Deno.test("answer() takes a formation from who formed it alone, and only while e
   const held = () => store.record?.id;
   const offer = (id: string, members: string[], nodeId = 1, storeId = "a") =>
     world.clock.until(
-      formation.answer({ nodeId, storeId }, encodeQuestion({ formation: { id, members } })),
+      formation.handleCall({ nodeId, storeId }, encodeQuestion({ formation: { id, members } })),
     );
   await offer("f1", ["1.a", "2.other", "3.c"]);
   await offer("f1", ["1.x", store.member, "3.c"]);
@@ -451,18 +451,18 @@ Deno.test("answer() takes a formation from who formed it alone, and only while e
   assert.equal(node.record?.id, "f1", "it was durable before it was confirmed");
 });
 
-Deno.test("answer() does not say that nothing is held while a formation is being written", async () => {
+Deno.test("handleCall() does not say that nothing is held while a formation is being written", async () => {
   const world = new World();
   const node = world.node(2);
   void node.start();
   await world.clock.run(100);
   const { store, formation } = node.process ?? assert.fail();
   const word = { id: "f1", members: ["1.a", store.member] };
-  const offered = formation.answer(
+  const offered = formation.handleCall(
     { nodeId: 1, storeId: "a" },
     encodeQuestion({ formation: word }),
   );
-  const asked = formation.answer(
+  const asked = formation.handleCall(
     { nodeId: 3, storeId: "c" },
     encodeQuestion({ formation: undefined }),
   );
@@ -487,7 +487,7 @@ Deno.test("form() takes no other store's word for a confirmation", async () => {
   assert.deepEqual(record.unconfirmed, [record.members[2]]);
 });
 
-Deno.test("answer() answers nothing to what is no question, and believes none of it", async () => {
+Deno.test("handleCall() answers nothing to what is no question, and believes none of it", async () => {
   const world = new World();
   const node = world.node(2);
   void node.start();
@@ -495,7 +495,7 @@ Deno.test("answer() answers nothing to what is no question, and believes none of
   const { store, formation } = node.process ?? assert.fail();
   const good = encodeQuestion({ formation: { id: "f1", members: ["1.a", store.member] } });
   const ask = async (bytes: Uint8Array) => {
-    const answering = formation.answer({ nodeId: 3, storeId: "c" }, bytes);
+    const answering = formation.handleCall({ nodeId: 3, storeId: "c" }, bytes);
     await world.clock.until(answering);
     assert.equal(store.record, undefined);
     return (await answering).length;
@@ -545,9 +545,9 @@ Deno.test("close() ends a form() that waits, and its answers go on", async () =>
   formation.close();
   await world.clock.run(100);
   assert.match(String(world.node(2).process?.failed), /stopped before its cluster formed/);
-  const answer = formation.answer(
+  const response = formation.handleCall(
     { nodeId: 1, storeId: "a" },
     encodeQuestion({ formation: undefined }),
   );
-  assert.ok((await world.clock.until(answer)).length > 0);
+  assert.ok((await world.clock.until(response)).length > 0);
 });

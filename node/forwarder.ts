@@ -1,6 +1,6 @@
-import type { Answer } from "../group/mod.ts";
+import type { CommandResult } from "../group/mod.ts";
 import type { Clock, LogLine, Span, Timer, Tracer } from "../io/mod.ts";
-import { decodeAnswer, encodeQuestion, encodeSubmit } from "../shard/call_codec.ts";
+import { decodeResult, encodeQuestion, encodeSubmit } from "../shard/call_codec.ts";
 import type { SentBody } from "./large_bodies.ts";
 import { RETRY_PAUSE_MS, RETRY_TIMEOUT_MS } from "./retry.ts";
 import type { CallFailed, CallOptions, PeerInfo } from "../peer/mod.ts";
@@ -55,14 +55,14 @@ export const REDIRECTS_MAX = 2;
 /** How often calls in flight are checked for timeouts. */
 const TIMEOUT_CHECK_MS = 100;
 
-const NO_LEADER: Answer = { unavailable: "no_leader" };
-const UNKNOWN: Answer = { unavailable: "outcome_unknown" };
+const NO_LEADER: CommandResult = { unavailable: "no_leader" };
+const UNKNOWN: CommandResult = { unavailable: "outcome_unknown" };
 
 /** A command on its way to its group's leader. */
 class Submission {
   readonly group: number;
   readonly command: Command;
-  readonly done: (answer: Answer) => void;
+  readonly done: (result: CommandResult) => void;
   readonly deadlineMs: number;
   readonly body?: SentBody;
   /** Redirects since the last retry. */
@@ -76,7 +76,7 @@ class Submission {
   constructor(
     group: number,
     command: Command,
-    done: (answer: Answer) => void,
+    done: (result: CommandResult) => void,
     deadlineMs: number,
     body?: SentBody,
   ) {
@@ -94,10 +94,10 @@ class Submission {
     return { ...this.body, head: encodeHeader(this.command, 0) };
   }
 
-  finish(answer: Answer): void {
+  finish(result: CommandResult): void {
     if (this.over) return;
     this.over = true;
-    this.done(answer);
+    this.done(result);
   }
 }
 
@@ -133,7 +133,7 @@ export class Forwarder {
   propose(
     group: number,
     command: Command,
-    done: (answer: Answer) => void,
+    done: (result: CommandResult) => void,
     body?: SentBody,
   ): void {
     const { clock, local } = this.#options;
@@ -148,12 +148,12 @@ export class Forwarder {
     if (node !== NO_NODE) {
       return this.#send(new Submission(group, command, done, nowMs + RETRY_TIMEOUT_MS), node);
     }
-    local.propose(group, command, (answer) => {
-      if ("unavailable" in answer && isLeaderless(answer.unavailable)) {
+    local.propose(group, command, (result) => {
+      if ("unavailable" in result && isLeaderless(result.unavailable)) {
         const submission = new Submission(group, command, done, nowMs + RETRY_TIMEOUT_MS);
-        this.#redirect(submission, redirectNode(answer.leader));
+        this.#redirect(submission, redirectNode(result.leader));
       } else {
-        done(answer);
+        done(result);
       }
     });
   }
@@ -181,16 +181,16 @@ export class Forwarder {
   #proposeLocally(submission: Submission): void {
     const { local } = this.#options;
     const { group, command } = submission;
-    const answered = (answer: Answer) => {
-      if ("unavailable" in answer && isLeaderless(answer.unavailable)) {
-        this.#redirect(submission, redirectNode(answer.leader));
+    const onResult = (result: CommandResult) => {
+      if ("unavailable" in result && isLeaderless(result.unavailable)) {
+        this.#redirect(submission, redirectNode(result.leader));
       } else {
-        this.#complete(submission, answer);
+        this.#complete(submission, result);
       }
     };
     const early = submission.earlyFor(this.#options.nodeId);
-    if (early === undefined) return local.propose(group, command, answered);
-    Promise.resolve(local.ask(group, "propose_early", early)).then(answered);
+    if (early === undefined) return local.propose(group, command, onResult);
+    Promise.resolve(local.ask(group, "propose_early", early)).then(onResult);
   }
 
   #send(submission: Submission, node: number): void {
@@ -202,7 +202,7 @@ export class Forwarder {
     const early = submission.earlyFor(node);
     const call = early === undefined
       ? peers.call(node, PEER_KINDS.SUBMIT, encodeSubmit(group, command))
-      : peers.call(node, PEER_KINDS.SURVEY, encodeQuestion(group, "propose_early", early));
+      : peers.call(node, PEER_KINDS.QUESTION, encodeQuestion(group, "propose_early", early));
     call.then((reply) => {
       if (span !== undefined) endSpan(span, reply);
       this.#inFlight.remove(slot);
@@ -219,25 +219,25 @@ export class Forwarder {
       else submission.finish(UNKNOWN);
       return;
     }
-    const answer = this.#decode(reply, node);
-    if ("unavailable" in answer) {
-      if (answer.unavailable === "not_leader") {
+    const result = this.#decode(reply, node);
+    if ("unavailable" in result) {
+      if (result.unavailable === "not_leader") {
         this.#replicas.forgetLeader(group, node);
-        return this.#redirect(submission, redirectNode(answer.leader));
+        return this.#redirect(submission, redirectNode(result.leader));
       }
       // The node is giving up its leadership or has lost it. No log has the command.
-      if (answer.unavailable === "stopping" || answer.unavailable === "no_leader") {
+      if (result.unavailable === "stopping" || result.unavailable === "no_leader") {
         this.#replicas.forgetLeader(group, node);
         return this.#wait(submission);
       }
     }
     this.#replicas.heardLeader(group, node, this.#options.clock.monotonicMs());
-    this.#complete(submission, answer);
+    this.#complete(submission, result);
   }
 
-  #decode(reply: Uint8Array, node: number): Answer {
+  #decode(reply: Uint8Array, node: number): CommandResult {
     try {
-      return decodeAnswer(reply);
+      return decodeResult(reply);
     } catch (reason) {
       this.#options.log(
         `cannot read the response of node ${node}: ${(reason as Error).message}`,
@@ -256,8 +256,8 @@ export class Forwarder {
   }
 
   /** The group accepts commands, so those that wait for it can continue. */
-  #complete(submission: Submission, answer: Answer): void {
-    submission.finish(answer);
+  #complete(submission: Submission, result: CommandResult): void {
+    submission.finish(result);
     if (this.#waiting.size === 0) return;
     const others = this.#waiting.get(submission.group);
     if (others === undefined) return;

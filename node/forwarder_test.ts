@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import type { Tracer } from "../io/mod.ts";
 import { appendOf } from "../tests/given/commands.ts";
 import { SimClock } from "../tests/sim/clock.ts";
-import type { Answer } from "../group/mod.ts";
-import { encodeAnswer } from "../shard/call_codec.ts";
+import type { CommandResult } from "../group/mod.ts";
+import { encodeResult } from "../shard/call_codec.ts";
 import { Replicas, type ReplicasOptions } from "../shard/remote/replicas.ts";
 import { Forwarder, type ForwarderOptions } from "./forwarder.ts";
 
@@ -15,13 +15,13 @@ Deno.test("Forwarder traces each call to another node, and what came of it", asy
       return { end: (last, failed) => spans.push(`${JSON.stringify(last)} ${failed ?? false}`) };
     },
   };
-  const overloaded = encodeAnswer({ unavailable: "overloaded" });
+  const overloaded = encodeResult({ unavailable: "overloaded" });
   const replies = [{ failed: "unanswered" as const }, overloaded];
   const options = {
     nodeId: 1,
     local: {
       groupCount: 8,
-      propose: (_: number, __: unknown, done: (answer: Answer) => void) =>
+      propose: (_: number, __: unknown, done: (result: CommandResult) => void) =>
         done({ unavailable: "not_leader", leader: "2.a" }),
     },
     peers: { call: () => Promise.resolve(replies.shift()) },
@@ -32,7 +32,7 @@ Deno.test("Forwarder traces each call to another node, and what came of it", asy
   } as unknown as ForwarderOptions; // the parts that forwarding uses
   const forwarder = new Forwarder(options);
   const submit = () =>
-    new Promise<Answer>((done) => forwarder.propose(5, appendOf("demo/a", "x"), done));
+    new Promise<CommandResult>((done) => forwarder.propose(5, appendOf("demo/a", "x"), done));
   assert.deepEqual(await submit(), { unavailable: "outcome_unknown" });
   assert.deepEqual(await submit(), { unavailable: "overloaded" });
   forwarder.close();

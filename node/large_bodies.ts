@@ -1,14 +1,14 @@
-import type { Answer } from "../group/mod.ts";
+import type { CommandResult } from "../group/mod.ts";
 import type { Clock, Random, Timer } from "../io/mod.ts";
 import { type MemberId, tally } from "../raft/mod.ts";
 import {
+  BODY_ACCEPTED,
   BODY_PROTOCOL,
   bodyMessage,
   type EarlyCommand,
   type GroupAccess,
   noCommandMessage,
   PEER_KINDS,
-  TAKEN,
 } from "../shard/mod.ts";
 import { nodeOf } from "../storage/member.ts";
 import { bodyOf, type Command } from "../stream/mod.ts";
@@ -38,7 +38,7 @@ export interface LargeBodiesOptions {
   readonly forward: (
     group: number,
     command: Command,
-    done: (answer: Answer) => void,
+    done: (result: CommandResult) => void,
     body?: SentBody,
   ) => void;
   /** See `ShardSetup.largeBodyBytes`. */
@@ -65,7 +65,7 @@ export class LargeBodies {
   }
 
   /** See `GroupAccess.propose()`. */
-  propose(group: number, command: Command, done: (answer: Answer) => void): void {
+  propose(group: number, command: Command, done: (result: CommandResult) => void): void {
     const isLarge = this.#isLarge(command);
     if (!isLarge && this.#behind.size === 0) return this.#options.forward(group, command, done);
     const sequence = sequenceOf(command);
@@ -76,10 +76,10 @@ export class LargeBodies {
       this.#options.forward(group, command, done);
     } else {
       if (sequence !== undefined) this.#behind.set(sequence, []);
-      this.#proposeLarge(group, command, (answer) => {
+      this.#proposeLarge(group, command, (result) => {
         const next = this.#behind.get(sequence ?? "") ?? [];
         this.#behind.delete(sequence ?? "");
-        done(answer);
+        done(result);
         for (const propose of next) propose();
       });
     }
@@ -94,7 +94,7 @@ export class LargeBodies {
   async #proposeLarge(
     group: number,
     command: Command,
-    done: (answer: Answer) => void,
+    done: (result: CommandResult) => void,
   ): Promise<void> {
     const { ask, forward } = this.#options;
     if (!this.#isSupported) return forward(group, command, done);
@@ -107,11 +107,11 @@ export class LargeBodies {
       const sent = await this.#send(group, command, voters, leader);
       if (sent === "refused") break;
       if (sent === undefined) continue;
-      return forward(group, command, (answer) => {
-        if ("unavailable" in answer && answer.unavailable !== "outcome_unknown") {
+      return forward(group, command, (result) => {
+        if ("unavailable" in result && result.unavailable !== "outcome_unknown") {
           this.#drop(group, sent.id, sent.heldBy);
         }
-        done(answer);
+        done(result);
       }, sent);
     }
     done({ unavailable: "overloaded" });
@@ -146,11 +146,11 @@ export class LargeBodies {
     const has = new Map<MemberId, boolean>();
     let isRefused = false, isDecided = false;
     for (const member of voters) {
-      this.#sendTo(member, group, message).then((answer) => {
-        const isTaken = answer?.[0] === TAKEN[0];
+      this.#sendTo(member, group, message).then((result) => {
+        const isTaken = result?.[0] === BODY_ACCEPTED[0];
         if (isDecided && isTaken) this.#drop(group, id, [member]);
         has.set(member, isTaken);
-        if (member === leader) isRefused = answer !== undefined && !has.get(member);
+        if (member === leader) isRefused = result !== undefined && !has.get(member);
         if (has.size === voters.length) return resolve();
         const isEnough = has.get(leader) &&
           tally({ voters, outgoing: [], learners: [] }, has) === "won";
@@ -179,10 +179,10 @@ export class LargeBodies {
   ): Promise<Uint8Array | undefined> {
     const { peers, local, nodeId } = this.#options;
     const node = nodeOf(member);
-    const answer = node === nodeId
+    const result = node === nodeId
       ? await local.ask(group, "body", { from: member, bytes: message })
       : await peers.call(node, PEER_KINDS.BODY, [message], { lasts: true });
-    return answer instanceof Uint8Array ? answer : undefined;
+    return result instanceof Uint8Array ? result : undefined;
   }
 }
 

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { Answer } from "../group/mod.ts";
+import type { CommandResult } from "../group/mod.ts";
 import type { CallFailed } from "../peer/mod.ts";
 import { EarlyBodies } from "../shard/early_bodies.ts";
 import { appendOf } from "../tests/given/commands.ts";
@@ -27,7 +27,7 @@ function given(ways: readonly (number | undefined)[], protocol = 6, bytesMax = 1
   const voters = ["1.a", ...ways.map((_, at) => `${at + 2}.a`)];
   const bodies = voters.map(() => new EarlyBodies(clock, bytesMax));
   const forwarded: { key: string; seq: number | undefined; sent: SentBody | undefined }[] = [];
-  const dones: ((answer: Answer) => void)[] = [];
+  const dones: ((result: CommandResult) => void)[] = [];
   let stored: object = {};
   const options = {
     nodeId: 1,
@@ -40,7 +40,7 @@ function given(ways: readonly (number | undefined)[], protocol = 6, bytesMax = 1
         const ms = ways[node - 2];
         await new Promise<void>((resolve) => void clock.setTimer(ms ?? 30_000, resolve));
         assert.ok(bytes);
-        return ms === undefined ? FAILED : bodies[node - 1]?.take("1.a", bytes) ?? FAILED;
+        return ms === undefined ? FAILED : bodies[node - 1]?.receive("1.a", bytes) ?? FAILED;
       },
     },
     local: {
@@ -48,13 +48,13 @@ function given(ways: readonly (number | undefined)[], protocol = 6, bytesMax = 1
         _group: number,
         _question: string,
         { from, bytes }: { from: string; bytes: Uint8Array },
-      ) => bodies[0]?.take(from, bytes),
+      ) => bodies[0]?.receive(from, bytes),
     },
     ask: () => Promise.resolve({ voters, leader: "2.a", ...stored }),
     forward(
       _: number,
       command: Extract<Command, { type: "append" }>,
-      done: (answer: Answer) => void,
+      done: (result: CommandResult) => void,
       sent?: SentBody,
     ) {
       forwarded.push({ key: command.key, seq: command.producer?.seq, sent });
@@ -102,10 +102,10 @@ Deno.test("a large body is sent to a majority first, and the others get as long 
 
 Deno.test("without room on the leader, a large command is refused", async () => {
   const { clock, forwarded, large } = given([1, 1], 6, 100_000);
-  const answers: Answer[] = [];
-  large.propose(7, appendOf("demo/a", LARGE), (answer) => answers.push(answer));
+  const results: CommandResult[] = [];
+  large.propose(7, appendOf("demo/a", LARGE), (result) => results.push(result));
   await clock.run(1_000);
-  assert.deepEqual([answers, forwarded], [[{ unavailable: "overloaded" }], []]);
+  assert.deepEqual([results, forwarded], [[{ unavailable: "overloaded" }], []]);
 });
 
 Deno.test("older nodes get large bodies together with their commands", () => {
@@ -117,11 +117,11 @@ Deno.test("older nodes get large bodies together with their commands", () => {
 Deno.test("a repeated large append gets its answer without its body", async () => {
   const { clock, bodies, forwarded, large, isStored } = given([1, 1]);
   isStored();
-  const answers: Answer[] = [];
+  const results: CommandResult[] = [];
   const producer = { id: "p", epoch: 0, seq: 0 };
-  large.propose(7, appendOf("demo/a", LARGE, { producer }), (answer) => answers.push(answer));
+  large.propose(7, appendOf("demo/a", LARGE, { producer }), (result) => results.push(result));
   await clock.run(100);
-  assert.deepEqual(answers.map((answer) => "ok" in answer && answer.ok), ["repeated"]);
+  assert.deepEqual(results.map((result) => "ok" in result && result.ok), ["repeated"]);
   assert.deepEqual(forwarded, []);
   assert.ok(bodies);
 });

@@ -1,4 +1,4 @@
-import type { Eventually, Unavailable } from "../group/mod.ts";
+import type { MaybePromise, Unavailable } from "../group/mod.ts";
 import type { GroupAccess, ListRange } from "../shard/mod.ts";
 import { compareUtf8, type ListedStream, type Retention } from "../stream/mod.ts";
 import { findBucket } from "./buckets.ts";
@@ -40,14 +40,14 @@ export class Listings {
     const found = await findBucket(this.#access, bucket);
     if (isUnavailable(found)) return found;
     if (!found.isOpen) return undefined;
-    const answers = await Promise.all(
+    const results = await Promise.all(
       found.groups.map((group) => this.#access.ask(group, "bucket", { bucket })),
     );
     let streams = 0, bytes = 0;
-    for (const answer of answers) {
-      if (isUnavailable(answer)) return answer;
-      streams += answer.view?.listed ?? 0;
-      bytes += answer.view?.bytes ?? 0;
+    for (const result of results) {
+      if (isUnavailable(result)) return result;
+      streams += result.view?.listed ?? 0;
+      bytes += result.view?.bytes ?? 0;
     }
     return { bucket, streams, bytes, retention: found.retention };
   }
@@ -86,7 +86,7 @@ export class Listings {
   async #merge<T>(
     groups: readonly number[],
     page: ListRange,
-    ask: (group: number, page: ListRange) => Eventually<readonly T[] | Unavailable>,
+    ask: (group: number, page: ListRange) => MaybePromise<readonly T[] | Unavailable>,
     nameOf: (item: T) => string,
     order: (one: T, other: T) => number = () => 0,
   ): Promise<Listing<T> | Unavailable> {
@@ -97,16 +97,16 @@ export class Listings {
     let pending = groups.map((group) => ({ group, after: page.after }));
     const merged: T[] = [];
     for (;;) {
-      const answers = await Promise.all(
+      const results = await Promise.all(
         pending.map(({ group, after }) => ask(group, { ...page, after, limit })),
       );
       const more: typeof pending = [];
-      for (const [at, answer] of answers.entries()) {
-        if (isUnavailable(answer)) return answer;
-        for (const item of answer) merged.push(item);
-        const last = answer.at(-1);
+      for (const [at, result] of results.entries()) {
+        if (isUnavailable(result)) return result;
+        for (const item of result) merged.push(item);
+        const last = result.at(-1);
         const group = pending[at]?.group;
-        if (last === undefined || group === undefined || answer.length < limit) continue;
+        if (last === undefined || group === undefined || result.length < limit) continue;
         more.push({ group, after: nameOf(last) });
       }
       merged.sort((one, other) => compareUtf8(nameOf(one), nameOf(other)) || order(one, other));

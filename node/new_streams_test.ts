@@ -46,8 +46,8 @@ async function given() {
   };
   const create = async (...keys: string[]) => {
     for (const key of keys) {
-      const answer = await clock.until(access.submit(groupOf(key, GROUPS), createOf(key)));
-      assert.ok("ok" in answer, JSON.stringify(answer));
+      const result = await clock.until(access.submit(groupOf(key, GROUPS), createOf(key)));
+      assert.ok("ok" in result, JSON.stringify(result));
     }
     await clock.run(10);
   };

@@ -136,7 +136,7 @@ export class Node {
       await prepareMove(config, store, parts.io);
       coldLock = await prepareCold(config, store, parts.io, parts.log);
       shared = await SharedStore.open(config, store, parts.io, log);
-      await shared?.claim.look();
+      await shared?.claim.check();
     } catch (reason) {
       await shared?.close();
       await store.undoStart().finally(() => store.release());
@@ -355,7 +355,7 @@ export function doerOf(
     if (task.task === "prepare_removal") await store.becomePartial();
     if (task.task === "note_write") runs.wrote();
     if (task.task === "give_up_data") await runs.giveUpData();
-    if (task.task === "compare_runs") return runs.answer(task.from, task.runs);
+    if (task.task === "compare_runs") return runs.handleCall(task.from, task.runs);
     return new Uint8Array(0);
   };
 }

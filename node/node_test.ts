@@ -45,13 +45,13 @@ Deno.test("a node that can't sync says so once, and gives the directory back", a
   node.abandon();
   assert.deepEqual(await unknown, { unavailable: "outcome_unknown" });
   const next = await start();
-  const answer = await next.shard.streams.read({
+  const result = await next.shard.streams.read({
     key: "demo/a",
     from: "now",
     maxBytes: 0,
     touch: false,
   });
-  assert.ok("plan" in answer && answer.plan.facts.tail >= 4);
+  assert.ok("plan" in result && result.plan.facts.tail >= 4);
   await clock.until(next.stop());
 });
 

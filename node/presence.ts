@@ -28,13 +28,13 @@ const ALONE_MS_MAX = 30_000;
 /** How long the connected nodes wait for the first of them. */
 const FIRST_MS_MAX = 5_000;
 /** How often to look for connections. */
-const CONNECT_LOOK_MS = 100;
+const CONNECT_POLL_MS = 100;
 
 /** Most lives that the data directory records. A node that crashes at every start begins many. */
 const PAST_MAX = 100;
 
 /** The connected nodes of a cluster. */
-export interface Company {
+export interface ConnectedNodes {
   /** Whether this is at least half of the others. */
   readonly isMost: boolean;
   /** Whether this node has the lowest id of all. */
@@ -51,7 +51,7 @@ export interface PresenceOptions {
   /** Ids of the connected processes, which belong to the same cluster. */
   readonly peers: () => readonly string[];
   /** The connections to the other nodes; undefined without any. */
-  readonly company?: (() => Company) | undefined;
+  readonly company?: (() => ConnectedNodes) | undefined;
   /** Stores durably which lives the data has belonged to, the current one last. */
   readonly belongsTo: (lives: readonly string[]) => Promise<void>;
   /** Called after each announcement. */
@@ -151,7 +151,7 @@ export class Presence {
         nowMs - startedMs >= ALONE_MS_MAX;
       if (!mayBegin && peers().length === 0) {
         shown();
-        return CONNECT_LOOK_MS;
+        return CONNECT_POLL_MS;
       }
       unsettled++;
       if (await this.show(signal, mayBegin) && isMost) unsettled = 0;

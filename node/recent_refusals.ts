@@ -4,7 +4,7 @@ import type { RefusedFor, ShardFacts } from "../shard/mod.ts";
 /** How long a refusal counts as recent. */
 const RECENT_MS = 60_000;
 /** How often the counters are compared at least. */
-const LOOK_MS = 15_000;
+const REFRESH_MS = 15_000;
 
 /** Status with the counters of everything that was refused. */
 type Counted = Omit<ShardFacts, "refusedLately">;
@@ -22,14 +22,14 @@ export class RecentRefusals {
     this.#clock = clock;
     this.#facts = facts;
     this.#task = new BackgroundTask({
-      step: () => void this.look(),
+      step: () => void this.refresh(),
       onError: logFailure(log, "cannot count refusals", "error"),
-      repeat: { clock, everyMs: LOOK_MS },
+      repeat: { clock, everyMs: REFRESH_MS },
     }).start();
   }
 
   /** Returns the reasons for refusals of the last minute. */
-  look(facts: Counted = this.#facts()): RefusedFor[] {
+  refresh(facts: Counted = this.#facts()): RefusedFor[] {
     const nowMs = this.#clock.monotonicMs();
     for (const [reason, count] of Object.entries(countsOf(facts)) as [RefusedFor, number][]) {
       if (count > (this.#counts.get(reason) ?? 0)) this.#grewMs.set(reason, nowMs);

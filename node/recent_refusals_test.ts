@@ -7,21 +7,21 @@ Deno.test("RecentRefusals knows for a minute what a counter grew for", async () 
   const clock = new SimClock();
   let facts = shardFacts();
   const refusals = new RecentRefusals(clock, () => facts, (line) => assert.fail(line));
-  assert.deepEqual(refusals.look(), []);
+  assert.deepEqual(refusals.refresh(), []);
   const writes = { now: 0, max: 9, refused: 2 };
   const cold = { ...COLD_FACTS, refusals: 1 };
   facts = shardFacts({ writes });
   await clock.run(1_000);
-  assert.deepEqual(refusals.look(), ["writes_in_flight"]);
+  assert.deepEqual(refusals.refresh(), ["writes_in_flight"]);
   facts = shardFacts({ writes, cold });
   await clock.run(1_000);
-  assert.deepEqual(refusals.look(), ["writes_in_flight", "cold_backlog"]);
+  assert.deepEqual(refusals.refresh(), ["writes_in_flight", "cold_backlog"]);
   await clock.run(59_500);
-  assert.deepEqual(refusals.look(), ["cold_backlog"]);
+  assert.deepEqual(refusals.refresh(), ["cold_backlog"]);
   const groups = [groupFacts({ overloads: 1 }), groupFacts({ id: 1, overloads: 1 })];
   facts = shardFacts({ writes, cold, groups });
   await clock.run(500);
-  assert.deepEqual(refusals.look(), ["proposals_in_flight"]);
+  assert.deepEqual(refusals.refresh(), ["proposals_in_flight"]);
   refusals.stop();
 });
 
@@ -31,8 +31,8 @@ Deno.test("RecentRefusals notices when something was refused, even if nobody ask
   const refusals = new RecentRefusals(clock, () => facts, (line) => assert.fail(line));
   facts = shardFacts({ writes: { now: 0, max: 9, refused: 1 } });
   await clock.run(60_000);
-  assert.deepEqual(refusals.look(), ["writes_in_flight"]);
+  assert.deepEqual(refusals.refresh(), ["writes_in_flight"]);
   await clock.run(16_000);
-  assert.deepEqual(refusals.look(), []);
+  assert.deepEqual(refusals.refresh(), []);
   refusals.stop();
 });

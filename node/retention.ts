@@ -4,7 +4,7 @@ import type { Shard } from "../shard/mod.ts";
 import { type GroupState, neededFrom, type StreamSeek, type TrimStreams } from "../stream/mod.ts";
 
 /** How often to look for streams above their limits. */
-const LOOK_MS = 1_000;
+const CHECK_MS = 1_000;
 
 /** Most streams to cut with one command. */
 const CUTS_MAX = 500;
@@ -28,7 +28,7 @@ export class RetentionDriver {
     this.#task = new BackgroundTask({
       step: () => this.#trimAll(),
       onError: logFailure(log, "cannot delete old messages", "error"),
-      repeat: { clock, everyMs: LOOK_MS },
+      repeat: { clock, everyMs: CHECK_MS },
     }).start();
   }
 
@@ -56,8 +56,8 @@ export class RetentionDriver {
       const cuts = [...due.cuts];
       for (const seek of due.seeks) cuts.push(...await this.#find(group, seek));
       if (cuts.length > 0) {
-        const answer = await this.#shard.submit(group.id, { type: "trim", cuts });
-        if ("unavailable" in answer) return lookAgain(state, cuts);
+        const result = await this.#shard.submit(group.id, { type: "trim", cuts });
+        if ("unavailable" in result) return requeue(state, cuts);
       }
       hasMore = due.hasMore;
       if (hasMore) await pause(this.#clock, 0);
@@ -67,24 +67,24 @@ export class RetentionDriver {
   /** Looks up in an object where to cut a stream. If that fails, it is tried again later. */
   async #find(group: Group, seek: StreamSeek): Promise<TrimStreams["cuts"]> {
     const { key, incarnation, since, last } = seek;
-    const answer = await this.#shard.read(group.id, {
+    const result = await this.#shard.read(group.id, {
       ...{ key, incarnation, since, last },
       from: "now",
       maxBytes: last?.bytesMax ?? 1,
-      measures: true,
+      omitBytes: true,
       touch: false,
     });
     const { streams, folds } = group.state;
     const stream = streams.get(key);
-    if (!("plan" in answer) || stream === undefined) return [];
-    return [{ key, incarnation, to: Math.min(answer.plan.from, neededFrom(folds, stream)) }];
+    if (!("plan" in result) || stream === undefined) return [];
+    return [{ key, incarnation, to: Math.min(result.plan.from, neededFrom(folds, stream)) }];
   }
 }
 
-/** The next look finds these streams, too. */
-function lookAgain({ streams, retention }: GroupState, cuts: TrimStreams["cuts"]): void {
+/** The next check finds these streams, too. */
+function requeue({ streams, retention }: GroupState, cuts: TrimStreams["cuts"]): void {
   for (const { key } of cuts) {
     const stream = streams.get(key);
-    if (stream !== undefined) retention.look(stream, true);
+    if (stream !== undefined) retention.refresh(stream, true);
   }
 }

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { Answer } from "../group/mod.ts";
+import type { CommandResult } from "../group/mod.ts";
 import type { Shard } from "../shard/mod.ts";
 import type { Retention } from "../stream/mod.ts";
 import { appendOf, createOf, openBucketOf } from "../tests/given/commands.ts";
@@ -18,7 +18,7 @@ async function given(retention: Retention) {
     },
     group: (id) => shard.group(id),
     read: (group, request) => shard.read(group, request),
-    submit(group, command): Promise<Answer> {
+    submit(group, command): Promise<CommandResult> {
       if (state.refused === 0) return shard.submit(group, command);
       state.refused--;
       return Promise.resolve({ unavailable: "overloaded" });
@@ -36,8 +36,8 @@ async function given(retention: Retention) {
   /** Where the stream begins now. */
   const earliest = async () => {
     const request = { key: KEY, from: "now", maxBytes: 0, touch: false } as const;
-    const answer = await clock.until(Promise.resolve(shard.read(0, request)));
-    return "plan" in answer ? answer.plan.facts.earliest : assert.fail(JSON.stringify(answer));
+    const result = await clock.until(Promise.resolve(shard.read(0, request)));
+    return "plan" in result ? result.plan.facts.earliest : assert.fail(JSON.stringify(result));
   };
   const driver = new RetentionDriver(access, clock, (line) => assert.fail(line));
   return { clock, shard, submit, state, write, earliest, driver };

@@ -1,4 +1,4 @@
-import type { Answer, Eventually, Unavailable } from "../group/mod.ts";
+import type { CommandResult, MaybePromise, Unavailable } from "../group/mod.ts";
 import { type Clock, pause } from "../io/mod.ts";
 import type { GroupAccess } from "../shard/mod.ts";
 import type { Command } from "../stream/mod.ts";
@@ -15,15 +15,15 @@ export const RETRY_PAUSE_MS = 10;
 export async function retryWhile<T>(
   clock: Clock,
   attempt: () => Promise<T>,
-  shouldRetry: (answer: T) => boolean,
+  shouldRetry: (result: T) => boolean,
 ): Promise<T> {
   const deadline = clock.monotonicMs() + RETRY_TIMEOUT_MS;
-  let answer = await attempt();
-  while (shouldRetry(answer) && clock.monotonicMs() < deadline) {
+  let result = await attempt();
+  while (shouldRetry(result) && clock.monotonicMs() < deadline) {
     await pause(clock, RETRY_PAUSE_MS);
-    answer = await attempt();
+    result = await attempt();
   }
-  return answer;
+  return result;
 }
 
 /**
@@ -35,40 +35,40 @@ export function submitUntilKnown(
   clock: Clock,
   group: number,
   command: Command,
-): Promise<Answer> {
+): Promise<CommandResult> {
   return retryWhile(
     clock,
     () => access.submit(group, command),
-    (answer) => "unavailable" in answer && answer.unavailable === "outcome_unknown",
+    (result) => "unavailable" in result && result.unavailable === "outcome_unknown",
   );
 }
 
 /**
- * {@linkcode submitUntilKnown} for several groups at once. Returns their answers, or why one is missing.
+ * {@linkcode submitUntilKnown} for several groups at once. Returns their results, or why one is missing.
  *
- * @param told groups that have accepted their command before, and don't get it again
+ * @param accepted groups that have accepted their command before, and don't get it again
  */
-export async function tellGroups(
+export async function submitToGroups(
   access: Pick<GroupAccess, "submit">,
   clock: Clock,
   commands: Iterable<readonly [group: number, command: Command]>,
-  told: Set<number> = new Set(),
-): Promise<Answer[] | Unavailable> {
-  const missing = Array.from(commands).filter(([group]) => !told.has(group));
-  const answers = await Promise.all(missing.map(async ([group, command]) => {
-    const answer = await submitUntilKnown(access, clock, group, command);
-    if ("ok" in answer) told.add(group);
-    return answer;
+  accepted: Set<number> = new Set(),
+): Promise<CommandResult[] | Unavailable> {
+  const missing = Array.from(commands).filter(([group]) => !accepted.has(group));
+  const results = await Promise.all(missing.map(async ([group, command]) => {
+    const result = await submitUntilKnown(access, clock, group, command);
+    if ("ok" in result) accepted.add(group);
+    return result;
   }));
-  return answers.find((answer) => "unavailable" in answer) ?? answers;
+  return results.find((result) => "unavailable" in result) ?? results;
 }
 
 /** Resolves like `outcome`, or to undefined at `deadlineMs` of the monotonic clock. */
 export function withDeadline<T>(
   clock: Clock,
   deadlineMs: number,
-  outcome: Eventually<T>,
-): Eventually<T | undefined> {
+  outcome: MaybePromise<T>,
+): MaybePromise<T | undefined> {
   if (!(outcome instanceof Promise)) return outcome;
   return new Promise((resolve, reject) => {
     const timer = clock.setTimer(deadlineMs - clock.monotonicMs(), () => resolve(undefined));

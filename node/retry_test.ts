@@ -5,13 +5,13 @@ import { RETRY_TIMEOUT_MS, retryWhile, withDeadline } from "./retry.ts";
 
 Deno.test("retryWhile() tries again until the answer is another one", async () => {
   const clock = new SimClock();
-  const answers = ["wait", "wait", "done", "never asked for"];
-  const attempt = () => Promise.resolve(answers.shift() ?? "none");
+  const results = ["wait", "wait", "done", "never asked for"];
+  const attempt = () => Promise.resolve(results.shift() ?? "none");
   assert.equal(
-    await clock.until(retryWhile(clock, attempt, (answer) => answer === "wait")),
+    await clock.until(retryWhile(clock, attempt, (result) => result === "wait")),
     "done",
   );
-  assert.equal(answers.length, 1);
+  assert.equal(results.length, 1);
   assert.equal(clock.monotonicMs(), 20);
 });
 
@@ -40,8 +40,8 @@ Deno.test("withDeadline() gives what comes in time, and undefined for what does 
   assert.equal(withDeadline(clock, 0, "at hand"), "at hand");
   const late = pause(clock, 20).then(() => "late");
   const early = pause(clock, 5).then(() => "early");
-  const answers = Promise.all([withDeadline(clock, 10, late), withDeadline(clock, 10, early)]);
-  assert.deepEqual(await clock.until(answers), [undefined, "early"]);
+  const results = Promise.all([withDeadline(clock, 10, late), withDeadline(clock, 10, early)]);
+  assert.deepEqual(await clock.until(results), [undefined, "early"]);
   const failing = Promise.resolve(withDeadline(clock, 100, Promise.reject(new Error("no"))));
   await assert.rejects(clock.until(failing), /^Error: no$/);
 });

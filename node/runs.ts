@@ -2,7 +2,7 @@ import { type Clock, DiskError, pause, type Timer } from "../io/mod.ts";
 import type { PeerAddress, PeerPlane } from "../peer/mod.ts";
 import { PEER_KINDS, RUNS_PROTOCOL } from "../shard/mod.ts";
 import { memberOf, nodeOf, storeOf } from "../storage/member.ts";
-import { isOlder, type Run, withRun } from "../storage/runs.ts";
+import { isOldCopy, type ProcessRun, withRun } from "../storage/runs.ts";
 import type { Store } from "./store.ts";
 
 /** How often a busy node notes that it has written. A copy that is newer than this isn't noticed. */
@@ -10,7 +10,7 @@ const NOTE_MS = 1_000;
 /** How long a starting node waits for connections to a majority, and to the others. */
 const MAJORITY_MS_MAX = 1_000;
 const OTHERS_MS_MAX = 150;
-const LOOK_MS = 20;
+const POLL_MS = 20;
 /** How long others may take a process that has ended for one that still runs. */
 const OTHER_PROCESS_MS = 4_000;
 /** Number of members whose runs a node remembers. */
@@ -24,8 +24,8 @@ interface Verdict {
   readonly usedAt: string | undefined;
 }
 
-/** Options of {@linkcode Runs}. */
-export interface RunsOptions {
+/** Options of {@linkcode ProcessRuns}. */
+export interface ProcessRunsOptions {
   readonly store: Pick<
     Store,
     "member" | "directory" | "hasStarted" | "runs" | "heard" | "keepRuns" | "becomeOldCopy"
@@ -47,10 +47,10 @@ export interface RunsOptions {
  * state. It would lack entries and votes that the node has confirmed. The nodes remember each other's
  * runs for this; see `storage/runs.ts`.
  */
-export class Runs {
-  readonly #options: RunsOptions;
-  #runs: readonly Run[];
-  #heard: Map<string, Run>;
+export class ProcessRuns {
+  readonly #options: ProcessRunsOptions;
+  #runs: readonly ProcessRun[];
+  #heard: Map<string, ProcessRun>;
   /** Runs for {@linkcode NOTE_MS} after each note. */
   #timer: Timer | undefined;
   /** Notes that are due because of writes: one at once, and one for what follows until then. */
@@ -61,7 +61,7 @@ export class Runs {
   #votes = false;
   #isClosed = false;
 
-  constructor(options: RunsOptions) {
+  constructor(options: ProcessRunsOptions) {
     const { store: { runs, heard } } = this.#options = options;
     this.#runs = runs;
     this.#heard = new Map(Object.entries(heard));
@@ -91,7 +91,7 @@ export class Runs {
     const verdicts = new Map<number, Verdict>();
     for (const node of plane.nodes) void this.#inquire(node, verdicts);
     while (!this.#isClosed) {
-      await pause(clock, LOOK_MS);
+      await pause(clock, POLL_MS);
       const passedMs = clock.monotonicMs() - beganMs;
       const all = [...verdicts.values()];
       const usedAt = all.find((verdict) => verdict.usedAt !== undefined)?.usedAt;
@@ -139,13 +139,13 @@ export class Runs {
   }
 
   /** Answers a peer that has sent its runs, and what it knows of this node. */
-  answer(member: string, bytes: Uint8Array): Uint8Array {
+  handleCall(member: string, bytes: Uint8Array): Uint8Array {
     const question = decodeQuestion(bytes);
     const last = question?.runs.at(-1);
     if (question === undefined || last === undefined) return new Uint8Array(0);
     this.#learn(question).catch(this.#options.onFatal);
     const heard = this.#heard.get(member);
-    const isOld = heard !== undefined && isOlder(question.runs, heard);
+    const isOld = heard !== undefined && isOldCopy(question.runs, heard);
     const other = this.#options.plane.processAt(nodeOf(member));
     const isTwice = other !== undefined && other.storeId === storeOf(member) &&
       other.id !== question.process;
@@ -172,7 +172,7 @@ export class Runs {
     const { plane, meet } = this.#options;
     if (!this.#votes || plane.nodes.length > 0 || nodes.length === 0) return;
     await meet(nodes);
-    if (heard !== undefined && isOlder(this.#runs, heard)) await this.giveUpData(heard.wroteMs);
+    if (heard !== undefined && isOldCopy(this.#runs, heard)) await this.giveUpData(heard.wroteMs);
   }
 
   /** Asks a node once it is connected, and again while another process seems to use the data. */
@@ -183,7 +183,7 @@ export class Runs {
       if (this.#votes) return await this.#judge(node, verdict);
       if (verdict !== undefined) verdicts.set(node, verdict);
       if (verdict !== undefined && verdict.usedAt === undefined) return;
-      await pause(clock, LOOK_MS);
+      await pause(clock, POLL_MS);
     }
   }
 
@@ -199,7 +199,7 @@ export class Runs {
     }
   }
 
-  #hear(member: string, run: Run): void {
+  #hear(member: string, run: ProcessRun): void {
     const newest = [...this.#heard].filter(([other]) => other !== member)
       .sort(([, one], [, other]) => other.wroteMs - one.wroteMs).slice(0, HEARD_MAX - 1);
     this.#heard = new Map([[member, run], ...newest]);
@@ -247,9 +247,9 @@ export class Runs {
     const question = encode(
       { process, runs: store.runs, heard, nodes: nodes() } satisfies Question,
     );
-    const answer = await plane.call(node, PEER_KINDS.RUNS, [question]);
-    if (!(answer instanceof Uint8Array)) return undefined;
-    return decode(answer) as Verdict | undefined ?? NOTHING_KNOWN;
+    const response = await plane.call(node, PEER_KINDS.RUNS, [question]);
+    if (!(response instanceof Uint8Array)) return undefined;
+    return decode(response) as Verdict | undefined ?? NOTHING_KNOWN;
   }
 }
 
@@ -265,9 +265,9 @@ function usedTwice(address: string): Error {
 /** What a node asks about its own data. */
 interface Question {
   readonly process: string;
-  readonly runs: readonly Run[];
+  readonly runs: readonly ProcessRun[];
   /** The last run of the other node that this one has heard of. Older releases don't send the rest. */
-  readonly heard?: Run | undefined;
+  readonly heard?: ProcessRun | undefined;
   /** Where the nodes of the cluster are. */
   readonly nodes?: readonly PeerAddress[] | undefined;
 }
@@ -293,7 +293,7 @@ function decodeQuestion(bytes: Uint8Array): Question | undefined {
   return isWhole ? { process, runs, heard, nodes } : undefined;
 }
 
-function isRun(run: Partial<Run> | undefined): boolean {
+function isRun(run: Partial<ProcessRun> | undefined): boolean {
   return typeof run?.id === "string" && Number.isFinite(run.wroteMs);
 }
 

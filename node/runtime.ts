@@ -1,4 +1,4 @@
-import { Folder } from "../folds/mod.ts";
+import { FoldExecutor } from "../folds/mod.ts";
 import type { Clock, Disk, LogLine, Network, Random, Tracer } from "../io/mod.ts";
 import type { Group, Unavailable } from "../group/mod.ts";
 import type { PeerInfo, PeerMessage, PeerReport } from "../peer/mod.ts";
@@ -6,6 +6,7 @@ import { type BusyStreamList, mergeBusy } from "../protocol/mod.ts";
 import type { MemberId } from "../raft/mod.ts";
 import {
   type Admission,
+  connectedMember,
   type FoldedState,
   type FoldQuestion,
   type GroupAccess,
@@ -20,10 +21,9 @@ import {
   type OpenShard,
   openShard,
   OPERATE_PROTOCOL,
-  type OrderAnswer,
+  type OrderResult,
   PEER_KINDS,
   type PlaneFacts,
-  presentMember,
   Replicas,
   type RunningShard,
   ServedWatches,
@@ -71,10 +71,10 @@ export interface Io {
   /** Undefined if the node sends no webhooks. */
   readonly webhooks?: Webhooks | undefined;
   /** Runs folds. The default uses a thread of its own. */
-  readonly folder?: FoldEngine | undefined;
+  readonly foldExecutor?: FoldEngine | undefined;
 }
 
-type FoldEngine = Pick<Folder, "fold" | "check" | "close">;
+type FoldEngine = Pick<FoldExecutor, "fold" | "check" | "close">;
 
 const NO_WEBHOOKS: Webhooks = {
   client: {
@@ -106,7 +106,7 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
   readonly folds: Folds;
   readonly keys: KeyStore;
   readonly webhooks: Webhooks;
-  readonly #folder: FoldEngine;
+  readonly #foldExecutor: FoldEngine;
   readonly #foldDriver: FoldDriver;
   readonly #retention: RetentionDriver;
   readonly #otherLife: OtherLife;
@@ -203,10 +203,17 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
       otherLife: this.#otherLife,
       log: hooks.log,
     });
-    const folder = this.#folder = io.folder ?? new Folder(io);
-    const folds = this.folds = new Folds(access, clock, this.streams, folder);
+    const foldExecutor = this.#foldExecutor = io.foldExecutor ?? new FoldExecutor(io);
+    const folds = this.folds = new Folds(access, clock, this.streams, foldExecutor);
     const { tier } = open;
-    this.#foldDriver = new FoldDriver({ shard, access: local, folder, tier, clock, log });
+    this.#foldDriver = new FoldDriver({
+      shard,
+      access: local,
+      executor: foldExecutor,
+      tier,
+      clock,
+      log,
+    });
     const { buckets, subscriptions } = this;
     this.#sweep = new Sweep({
       access: local,
@@ -253,32 +260,32 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
   }
 
   /** See {@linkcode PeerReceiver}. */
-  take({ from, kind, bytes }: PeerMessage): void {
-    this.#nodeGroups.take(kind, memberOf(from), bytes);
+  handleMessage({ from, kind, bytes }: PeerMessage): void {
+    this.#nodeGroups.receive(kind, memberOf(from), bytes);
   }
 
   /** See {@linkcode PeerReceiver}. */
-  answer({ from, kind, bytes }: PeerMessage, respond: (bytes: Uint8Array) => void): void {
-    if (kind === PEER_KINDS.OPERATE) return void this.#answerOperator(bytes).then(respond);
+  handleCall({ from, kind, bytes }: PeerMessage, respond: (bytes: Uint8Array) => void): void {
+    if (kind === PEER_KINDS.OPERATE) return void this.#handleOperator(bytes).then(respond);
     if (kind === PEER_KINDS.JOIN) return this.#welcome(from, bytes, respond);
     if (kind === PEER_KINDS.WATCH || kind === PEER_KINDS.FOLLOW) {
-      return this.#served.answer(kind, from, bytes, respond);
+      return this.#served.handle(kind, from, bytes, respond);
     }
     if (kind === PEER_KINDS.SIGNALS) {
-      this.signals.takeFromNode(from, bytes);
+      this.signals.receiveFromNode(from, bytes);
       return respond(NOTHING);
     }
-    const answer = this.#nodeGroups.answerPeer(kind, memberOf(from), bytes);
-    if (answer === undefined) return this.#cluster.answerCall(kind, bytes, respond);
-    answer.then(respond, (reason) => {
+    const result = this.#nodeGroups.handleCall(kind, memberOf(from), bytes);
+    if (result === undefined) return this.#cluster.handleCall(kind, bytes, respond);
+    result.then(respond, (reason) => {
       this.#log(`cannot answer a request of node ${from.nodeId}: ${reason}`, "warn");
       respond(NOTHING);
     });
   }
 
   #welcome(from: PeerInfo, bytes: Uint8Array, respond: (bytes: Uint8Array) => void): void {
-    const answer = this.#placement?.answer(from, bytes) ?? Promise.resolve(NOTHING);
-    answer.then(respond, (reason) => {
+    const result = this.#placement?.handleCall(from, bytes) ?? Promise.resolve(NOTHING);
+    result.then(respond, (reason) => {
       this.#log(`cannot answer a node that wants to join: ${reason}`, "warn");
       respond(NOTHING);
     });
@@ -301,21 +308,21 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
 
   /** See {@linkcode RunningShard}. */
   stateOf(group: Group, question: FoldQuestion): Promise<FoldedState | Unavailable> {
-    return this.#foldDriver.answer(group, question);
+    return this.#foldDriver.stateOf(group, question);
   }
 
   /** See {@linkcode RunningShard}. */
   async forNode(task: NodeTask): Promise<Uint8Array> {
     const [first] = this.#mailboxes;
-    const answer = await (first?.ask(0, "for_node", task) ?? this.#forNode?.(task) ?? NOTHING);
-    if (answer instanceof Uint8Array) return answer;
+    const result = await (first?.ask(0, "for_node", task) ?? this.#forNode?.(task) ?? NOTHING);
+    if (result instanceof Uint8Array) return result;
     throw new Error("the node is stopping");
   }
 
   /** Status of this shard and of everything that runs on it. */
   report(): ShardFacts {
     const facts = this.#facts();
-    return { ...facts, refusedLately: this.#refusals.look(facts) };
+    return { ...facts, refusedLately: this.#refusals.refresh(facts) };
   }
 
   #facts(): Omit<ShardFacts, "refusedLately"> {
@@ -382,18 +389,18 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
     const peer = plane.peer(nodeId);
     if (peer === undefined) return "node_unreachable";
     if (peer.protocol < OPERATE_PROTOCOL) return "node_outdated";
-    const answer = await plane.call(nodeId, PEER_KINDS.OPERATE, [request]);
-    if (answer instanceof Uint8Array && answer.length > 0) return answer;
-    return "failed" in answer && answer.failed === "not_sent"
+    const result = await plane.call(nodeId, PEER_KINDS.OPERATE, [request]);
+    if (result instanceof Uint8Array && result.length > 0) return result;
+    return "failed" in result && result.failed === "not_sent"
       ? "node_unreachable"
       : "outcome_unknown";
   }
 
   /** Only the first shard answers operators. */
-  async #answerOperator(request: Uint8Array): Promise<Uint8Array> {
-    const answer = await (this.#mailboxes[0]?.ask(0, "operate", { request }) ??
+  async #handleOperator(request: Uint8Array): Promise<Uint8Array> {
+    const result = await (this.#mailboxes[0]?.ask(0, "operate", { request }) ??
       this.plane?.operate(request));
-    return answer instanceof Uint8Array ? answer : NOTHING;
+    return result instanceof Uint8Array ? result : NOTHING;
   }
 
   /** Status of all shards of this node and their groups, except for those that are stopping. */
@@ -408,8 +415,8 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
   }
 
   /** Whether a member of another node is connected, with the same store. */
-  hears(member: MemberId): boolean {
-    return presentMember(this.#connections.plane, nodeOf(member)) === member;
+  isConnected(member: MemberId): boolean {
+    return connectedMember(this.#connections.plane, nodeOf(member)) === member;
   }
 
   /** Whether the node is being drained. */
@@ -428,7 +435,7 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
   }
 
   /** Sends an operator's order to this node's replica of a group. */
-  async order(group: number, order: GroupOrder): Promise<OrderAnswer | Unavailable> {
+  async order(group: number, order: GroupOrder): Promise<OrderResult | Unavailable> {
     return await this.#nodeGroups.ask(group, "order", order);
   }
 
@@ -489,7 +496,7 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
     this.#driver.stop();
     this.#foldDriver.stop();
     this.#retention.stop();
-    this.#folder.close();
+    this.#foldExecutor.close();
     this.backups?.stop();
     this.#cluster.close();
     this.#nodeGroups.close();

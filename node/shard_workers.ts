@@ -162,13 +162,13 @@ export class ShardWorkers {
     return new Promise((resolve, reject) => {
       const lost = this.#lost.get(worker);
       if (lost !== undefined) return reject(lost);
-      this.#waiting.set(worker, (answer) => {
+      this.#waiting.set(worker, (response) => {
         this.#waiting.delete(worker);
-        if (answer.type === wanted) resolve();
+        if (response.type === wanted) resolve();
         else {
           reject(
             this.#lost.get(worker) ??
-              new Error(`invariant: expected ${wanted}, not ${answer.type}`),
+              new Error(`invariant: expected ${wanted}, not ${response.type}`),
           );
         }
       });

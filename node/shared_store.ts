@@ -15,13 +15,13 @@ import {
 } from "../storage/cold/mod.ts";
 import { coldBackendOf } from "./cold.ts";
 import { type Config, isAlone } from "./config/mod.ts";
-import { type Company, Presence } from "./presence.ts";
+import { type ConnectedNodes, Presence } from "./presence.ts";
 import { Recovery } from "./recovery/recovery.ts";
 import type { Io } from "./runtime.ts";
 import type { Store } from "./store.ts";
 
 /** How long a request to the store can take. */
-const ANSWER_MS_MAX = 5_000;
+const RESPONSE_MS_MAX = 5_000;
 
 /**
  * A node's use of a cold store that all nodes share: whether it is this cluster's, and who else
@@ -78,7 +78,7 @@ export class SharedStore {
   async show(
     { formation, presence }: ColdSetup,
     peers: () => readonly string[],
-    company?: () => Company,
+    company?: () => ConnectedNodes,
   ): Promise<void> {
     if (presence === undefined) return;
     const { process, past, timing } = presence;
@@ -98,7 +98,7 @@ export class SharedStore {
       timing,
     };
     this.#presence = new Presence(options, past);
-    await this.#presence.start(this.#clock, this.#log, ANSWER_MS_MAX);
+    await this.#presence.start(this.#clock, this.#log, RESPONSE_MS_MAX);
   }
 
   /**
@@ -176,9 +176,9 @@ class StoreClaim {
   readonly #options: StoreClaimOptions;
   readonly #stopping = new AbortController();
   #problem: string | undefined;
-  #toldOf: string | undefined;
+  #lastLogged: string | undefined;
   /** Result of the last search for older data in the store. */
-  #older: { readonly askedMs: number; readonly answer: Promise<string | undefined> } | undefined;
+  #older: { readonly askedMs: number; readonly result: Promise<string | undefined> } | undefined;
 
   constructor(options: StoreClaimOptions) {
     this.#options = options;
@@ -196,7 +196,7 @@ class StoreClaim {
    * @param peers ids of the connected processes
    * @throws Error if the store is not this cluster's
    */
-  async look(peers: readonly string[] = []): Promise<void> {
+  async check(peers: readonly string[] = []): Promise<void> {
     try {
       this.#problem = await this.#within((signal) => this.#claim(peers, signal));
     } catch (reason) {
@@ -212,19 +212,19 @@ class StoreClaim {
   /**
    * Waits until the formation can use the store. If the node has data, the first check was enough.
    *
-   * @throws Error like {@linkcode StoreClaim.look}
+   * @throws Error like {@linkcode StoreClaim.check}
    */
   async settle(peers: () => readonly string[]): Promise<void> {
     const { clock, log, store } = this.#options;
     if (store.hasStarted) return;
     const beganMs = clock.monotonicMs();
     for (;;) {
-      await this.look(peers());
+      await this.check(peers());
       if (this.#problem === undefined) return;
       const isLate = clock.monotonicMs() - beganMs >= LATE_MS;
-      if (isLate && this.#problem !== this.#toldOf) {
+      if (isLate && this.#problem !== this.#lastLogged) {
         log(this.#problem, "warn");
-        this.#toldOf = this.#problem;
+        this.#lastLogged = this.#problem;
       }
       await pause(clock, isLate ? ASK_LATE_MS : ASK_MS, this.#stopping.signal);
       if (this.#stopping.signal.aborted) throw new Error("the node stopped before it could start");
@@ -240,9 +240,9 @@ class StoreClaim {
     if (raftMemory) return Promise.resolve(undefined);
     const nowMs = clock.monotonicMs();
     if (this.#older === undefined || nowMs - this.#older.askedMs >= ASK_LATE_MS) {
-      this.#older = { askedMs: nowMs, answer: this.#olderData() };
+      this.#older = { askedMs: nowMs, result: this.#olderData() };
     }
-    return this.#older.answer;
+    return this.#older.result;
   }
 
   async #olderData(): Promise<string | undefined> {
@@ -372,6 +372,6 @@ class StoreClaim {
 
   #within<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
     const { clock, cold } = this.#options;
-    return within(cold, clock, ANSWER_MS_MAX, work);
+    return within(cold, clock, RESPONSE_MS_MAX, work);
   }
 }

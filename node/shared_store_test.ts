@@ -43,7 +43,7 @@ async function start(server: S3Server, known: Known): Promise<string | undefined
   const shared = await SharedStore.open(config, store, io, () => {});
   assert.ok(shared !== undefined);
   try {
-    await shared.claim.look();
+    await shared.claim.check();
     return shared.claim.problem;
   } finally {
     await shared.close();

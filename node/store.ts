@@ -13,7 +13,7 @@ import {
 } from "../storage/identity.ts";
 import { newFormationId } from "../storage/formation_id.ts";
 import { memberOf, replacementOf } from "../storage/member.ts";
-import type { Run } from "../storage/runs.ts";
+import type { ProcessRun } from "../storage/runs.ts";
 import { COMMAND_VERSION } from "../stream/mod.ts";
 import { ownersOf } from "../shard/mod.ts";
 import { type Config, isAlone } from "./config/mod.ts";
@@ -73,10 +73,10 @@ export interface Store {
    */
   becomePartial(): Promise<void>;
   /** The processes that have used the data, and what was heard of other members' data. */
-  readonly runs: readonly Run[];
-  readonly heard: Readonly<Record<string, Run>>;
+  readonly runs: readonly ProcessRun[];
+  readonly heard: Readonly<Record<string, ProcessRun>>;
   /** Stores both durably. */
-  keepRuns(runs: readonly Run[], heard: Readonly<Record<string, Run>>): Promise<void>;
+  keepRuns(runs: readonly ProcessRun[], heard: Readonly<Record<string, ProcessRun>>): Promise<void>;
   /** Records durably that this is an old copy. The next start sets its data aside. */
   becomeOldCopy(originalWroteMs: number): Promise<void>;
   /** Records that the directory is complete. */
@@ -282,15 +282,18 @@ class OpenStore implements Store {
     return this.#change((identity) => ({ ...identity, isPartial: true }));
   }
 
-  get runs(): readonly Run[] {
+  get runs(): readonly ProcessRun[] {
     return this.#identity.runs ?? [];
   }
 
-  get heard(): Readonly<Record<string, Run>> {
+  get heard(): Readonly<Record<string, ProcessRun>> {
     return this.#identity.heard ?? {};
   }
 
-  keepRuns(runs: readonly Run[], heard: Readonly<Record<string, Run>>): Promise<void> {
+  keepRuns(
+    runs: readonly ProcessRun[],
+    heard: Readonly<Record<string, ProcessRun>>,
+  ): Promise<void> {
     return this.#change((identity) => ({ ...identity, runs, heard }));
   }
 

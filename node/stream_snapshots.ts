@@ -1,4 +1,4 @@
-import type { Answer, Eventually, ReadAnswer, Unavailable } from "../group/mod.ts";
+import type { CommandResult, MaybePromise, ReadResult, Unavailable } from "../group/mod.ts";
 import type { Clock } from "../io/mod.ts";
 import {
   type ColdTier,
@@ -49,7 +49,7 @@ export interface FoundSnapshot {
   readonly group: number;
 }
 
-type Refused = { readonly refused: Refusal; readonly facts?: StreamFacts };
+type SnapshotRefusal = { readonly refused: Refusal; readonly facts?: StreamFacts };
 
 /** Publishes and finds StreamSnapshots. */
 export class StreamSnapshots {
@@ -69,20 +69,20 @@ export class StreamSnapshots {
     key: StreamKey,
     incarnation: string | undefined,
     touch: boolean,
-  ): Promise<FoundSnapshot | Refused | Unavailable> {
+  ): Promise<FoundSnapshot | SnapshotRefusal | Unavailable> {
     const request = { key, from: "now", maxBytes: 0, incarnation, touch } as const;
     let group = groupOf(key, this.#access.groupCount);
-    let answer: ReadAnswer = await this.#access.read(group, request);
-    if ("ok" in answer) {
-      const moved = await completeLink(this.#access, this.#clock, key, answer);
+    let result: ReadResult = await this.#access.read(group, request);
+    if ("ok" in result) {
+      const moved = await completeLink(this.#access, this.#clock, key, result);
       if ("unavailable" in moved) return moved;
       if (!moved.linked) return NOT_FOUND;
       group = moved.target;
-      answer = await this.#access.read(group, request);
-      if ("ok" in answer) return NOT_FOUND;
+      result = await this.#access.read(group, request);
+      if ("ok" in result) return NOT_FOUND;
     }
-    if (!("plan" in answer)) return answer;
-    const { facts, snapshot } = answer.plan;
+    if (!("plan" in result)) return result;
+    const { facts, snapshot } = result.plan;
     return { facts, snapshot, group };
   }
 
@@ -98,10 +98,10 @@ export class StreamSnapshots {
   }
 
   /** PUT of a snapshot. */
-  async publish(publication: Publication): Promise<Exclude<Answer, Moved>> {
+  async publish(publication: Publication): Promise<Exclude<CommandResult, Moved>> {
     // Check it before anything is replicated. The log checks it again.
-    const { group, answer } = await this.#rehearse(publication);
-    if (!isCondemned(answer)) return answer;
+    const { group, result } = await this.#rehearse(publication);
+    if (!isCondemned(result)) return result;
     try {
       const made = await createObject(
         { tier: this.#tier, clock: this.#clock },
@@ -121,24 +121,24 @@ export class StreamSnapshots {
   }
 
   /**
-   * Submits the command without an object. The answer is `condemned` if everything else is right.
+   * Submits the command without an object. The result is `condemned` if everything else is right.
    */
   async #rehearse(
     publication: Publication,
-  ): Promise<{ readonly group: number; readonly answer: Exclude<Answer, Moved> }> {
+  ): Promise<{ readonly group: number; readonly result: Exclude<CommandResult, Moved> }> {
     const command = publishOf(publication, NO_OBJECT);
     let group = groupOf(publication.key, this.#access.groupCount);
-    let answer = await submitUntilKnown(this.#access, this.#clock, group, command);
-    if (isStreamMissing(answer)) {
-      answer = await findLink(this.#access, this.#clock, publication.key) ?? answer;
+    let result = await submitUntilKnown(this.#access, this.#clock, group, command);
+    if (isStreamMissing(result)) {
+      result = await findLink(this.#access, this.#clock, publication.key) ?? result;
     }
-    if (isMoved(answer)) {
-      group = answer.target;
-      answer = await submitUntilKnown(this.#access, this.#clock, group, command);
+    if (isMoved(result)) {
+      group = result.target;
+      result = await submitUntilKnown(this.#access, this.#clock, group, command);
     }
-    if (isMoved(answer)) return { group, answer: NOT_FOUND };
+    if (isMoved(result)) return { group, result: NOT_FOUND };
     // This can't have had an effect, so its outcome is not unknown.
-    return { group, answer: isUnavailable(answer, "outcome_unknown") ? NO_LEADER : answer };
+    return { group, result: isUnavailable(result, "outcome_unknown") ? NO_LEADER : result };
   }
 }
 
@@ -158,19 +158,19 @@ export class SnapshotGroup implements ObjectGroup {
     this.clock = clock;
   }
 
-  name(): Eventually<NewObjectName | Unavailable> {
+  name(): MaybePromise<NewObjectName | Unavailable> {
     return this.access.ask(this.id, "object", {});
   }
 
   /** Repeats a command if its outcome is unknown. A piece also waits until there is room. */
-  submit(command: Command): Promise<Answer> {
+  submit(command: Command): Promise<CommandResult> {
     const isPiece = command.type === "stage";
     return retryWhile(
       this.clock,
       () => this.access.submit(this.id, command),
-      (answer) =>
-        isUnavailable(answer, "outcome_unknown") ||
-        (isPiece && isUnavailable(answer, "overloaded")),
+      (result) =>
+        isUnavailable(result, "outcome_unknown") ||
+        (isPiece && isUnavailable(result, "overloaded")),
     );
   }
 }
@@ -180,10 +180,10 @@ function publishOf(publication: Publication, object: ObjectName): PublishSnapsho
   return { type: "publish", key, incarnation, offset, contentType, object, digest };
 }
 
-function isCondemned(answer: Answer): boolean {
-  return "ok" in answer && answer.ok === "condemned";
+function isCondemned(result: CommandResult): boolean {
+  return "ok" in result && result.ok === "condemned";
 }
 
-function isUnavailable(answer: Answer, reason: Unavailable["unavailable"]): boolean {
-  return "unavailable" in answer && answer.unavailable === reason;
+function isUnavailable(result: CommandResult, reason: Unavailable["unavailable"]): boolean {
+  return "unavailable" in result && result.unavailable === reason;
 }

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { Answer, Group } from "../group/mod.ts";
+import type { CommandResult, Group } from "../group/mod.ts";
 import type { Command } from "../stream/mod.ts";
 import { FETCH_BYTES_MAX, STAGED_BYTES_MAX } from "../shard/mod.ts";
 import { accessTo, LossyAccess } from "../tests/given/access.ts";
@@ -51,8 +51,8 @@ async function given() {
   return { access, begin, bytes, clock, group, publish, read, submit };
 }
 
-function assertPublished(answer: Answer): void {
-  assert.ok("ok" in answer && answer.ok === "published", JSON.stringify(answer));
+function assertPublished(result: CommandResult): void {
+  assert.ok("ok" in result && result.ok === "published", JSON.stringify(result));
 }
 
 const EMPTY = { pieces: [], length: 0, digest: "of nothing" };
@@ -184,9 +184,9 @@ Deno.test("publish() is sent again when nobody knows what became of it", async (
   const { access, publish, read, bytes } = await given();
   let publishes = 0;
   access.forgets = (_, { type }) => type === "publish" && publishes++ === 1;
-  const answer = await publish();
-  assertPublished(answer);
-  assert.equal((answer as { repeated: boolean }).repeated, true);
+  const result = await publish();
+  assertPublished(result);
+  assert.equal((result as { repeated: boolean }).repeated, true);
   assert.deepEqual(await read(), bytes);
 });
 
@@ -222,8 +222,8 @@ Deno.test("publish() leaves nothing in memory where it gave up", async () => {
       void submit({ type: "publish", key: KEY, offset, contentType, object, digest: "d" });
       return false;
     };
-    const answer = await publish({ offset: own });
-    const what = "refused" in answer ? answer.refused : "repeated" in answer && "repeated";
+    const result = await publish({ offset: own });
+    const what = "refused" in result ? result.refused : "repeated" in result && "repeated";
     assert.equal(what, outcome);
     await clock.run(1);
     assert.equal(cold.pinnedBytes, 0, outcome);

@@ -1,24 +1,24 @@
 import type {
-  Answer,
-  BootstrapAnswer,
   BootstrapBroken,
   BootstrapRequest,
+  BootstrapResult,
   BootstrapStart,
   BootstrapStretch,
+  CommandResult,
   PublishedSnapshot,
-  ReadAnswer,
   ReadRequest,
+  ReadResult,
   Unavailable,
 } from "../group/mod.ts";
 import type { Clock } from "../io/mod.ts";
 import { bucketOf } from "../protocol/mod.ts";
 import {
   BusyStreams,
-  type Eventually,
   type Feed,
   Feeds,
   type GroupAccess,
   groupOf,
+  type MaybePromise,
 } from "../shard/mod.ts";
 import type {
   AppendStream,
@@ -70,23 +70,23 @@ export class Streams {
   }
 
   /** PUT (protocol §5.1). */
-  async create(command: CreateStream, missingBucket: MissingBucket): Promise<Answer> {
+  async create(command: CreateStream, missingBucket: MissingBucket): Promise<CommandResult> {
     const found = await retryWhile(this.#clock, async () => {
       const isKnown = command.fork !== undefined ||
         await this.#buckets.isKnown(bucketOf(command.key), this.homeOf(command.key));
-      const answer = isKnown ? await this.#create(command) : BUCKET_MISSING;
-      return isBucketMissing(answer) ? await this.#createFirst(command, missingBucket) : answer;
+      const result = isKnown ? await this.#create(command) : BUCKET_MISSING;
+      return isBucketMissing(result) ? await this.#createFirst(command, missingBucket) : result;
     }, isBucketBusy);
     // Somebody is deleting the bucket, or others keep doing so. This says nothing about the stream.
     return isBucketBusy(found) ? NO_LEADER : found;
   }
 
-  #create(command: CreateStream): Promise<Answer> {
+  #create(command: CreateStream): Promise<CommandResult> {
     return command.fork === undefined ? this.#createPlain(command) : this.#forks.create(command);
   }
 
   /** Creates a stream in a group that may not know its bucket yet. */
-  async #createFirst(command: CreateStream, missingBucket: MissingBucket): Promise<Answer> {
+  async #createFirst(command: CreateStream, missingBucket: MissingBucket): Promise<CommandResult> {
     const bucket = bucketOf(command.key), home = this.homeOf(command.key);
     // A fork is in the group of its source.
     const source = command.fork?.source ?? command.key;
@@ -97,8 +97,8 @@ export class Streams {
     const admitted = await this.#buckets.admit(bucket, group, missingBucket);
     if (!("version" in admitted)) return inTime(admitted);
     const admission = { group, bucketVersion: admitted.version };
-    const answer = await this.#create({ ...command, admission });
-    if (!isBucketMissing(answer)) return answer;
+    const result = await this.#create({ ...command, admission });
+    if (!isBucketMissing(result)) return result;
     // Before command version 6, groups only learn of buckets in this way, also that of a fork's path.
     for (const one of new Set([group, home])) {
       const admitted = await this.#buckets.admit(bucket, one, missingBucket);
@@ -111,35 +111,35 @@ export class Streams {
   }
 
   /** POST (protocol §5.2). */
-  append(command: AppendStream): Promise<Answer> {
+  append(command: AppendStream): Promise<CommandResult> {
     if (this.busy.isCounting) {
       const { start = 0, end = 0 } = command.body?.data ?? {};
       this.busy.add(command.key, end - start);
     }
     return new Promise((resolve) => {
-      this.#access.propose(this.homeOf(command.key), command, (answer) => {
-        resolve(isElsewhere(answer) ? this.#forks.submit(answer, command) : answer);
+      this.#access.propose(this.homeOf(command.key), command, (result) => {
+        resolve(isElsewhere(result) ? this.#forks.submit(result, command) : result);
       });
     });
   }
 
   /** Changes the limits of a stream. */
-  async retain(command: RetainStream): Promise<Answer> {
-    const answer = await this.#access.submit(this.homeOf(command.key), command);
-    return isElsewhere(answer) ? await this.#forks.submit(answer, command) : answer;
+  async retain(command: RetainStream): Promise<CommandResult> {
+    const result = await this.#access.submit(this.homeOf(command.key), command);
+    return isElsewhere(result) ? await this.#forks.submit(result, command) : result;
   }
 
   /** DELETE (protocol §5.4). */
-  async delete(command: DeleteStream): Promise<Answer> {
-    const answer = await this.#access.submit(this.homeOf(command.key), command);
-    return isElsewhere(answer) ? await this.#forks.delete(answer, command) : answer;
+  async delete(command: DeleteStream): Promise<CommandResult> {
+    const result = await this.#access.submit(this.homeOf(command.key), command);
+    return isElsewhere(result) ? await this.#forks.delete(result, command) : result;
   }
 
   /** GET and HEAD. */
-  read(request: ReadRequest): Eventually<Exclude<ReadAnswer, Moved>> {
-    const answer = this.#access.read(this.homeOf(request.key), request);
-    if (answer instanceof Promise) return answer.then((value) => this.#followRead(value, request));
-    return this.#followRead(answer, request);
+  read(request: ReadRequest): MaybePromise<Exclude<ReadResult, Moved>> {
+    const result = this.#access.read(this.homeOf(request.key), request);
+    if (result instanceof Promise) return result.then((value) => this.#followRead(value, request));
+    return this.#followRead(result, request);
   }
 
   /** Begins a bootstrap. The caller must end it. */
@@ -151,7 +151,7 @@ export class Streams {
    * The feed of a stream for a live read; undefined if the incarnation has ended, or nobody could
    * tell in time. Its readers extend the stream's TTL, unless `touch` is false.
    */
-  watch(key: StreamKey, incarnation: string, touch = true): Eventually<Feed | undefined> {
+  watch(key: StreamKey, incarnation: string, touch = true): MaybePromise<Feed | undefined> {
     const feed = this.#feeds.open(this.homeOf(key), key, incarnation, touch);
     return feed instanceof Promise || feed === undefined
       ? this.#watch(key, incarnation, touch, feed)
@@ -162,7 +162,7 @@ export class Streams {
     key: StreamKey,
     incarnation: string,
     touch: boolean,
-    first: Eventually<Feed | undefined>,
+    first: MaybePromise<Feed | undefined>,
   ): Promise<Feed | undefined> {
     const home = this.homeOf(key);
     let opening = first;
@@ -189,54 +189,54 @@ export class Streams {
       : undefined;
   }
 
-  async #createPlain(command: CreateStream): Promise<Answer> {
+  async #createPlain(command: CreateStream): Promise<CommandResult> {
     return await retryWhile(this.#clock, async () => {
-      const answer = await this.#access.submit(this.homeOf(command.key), command);
-      if (isMoved(answer)) return await this.#forks.createAtLink(answer, command);
-      if (isReserved(answer)) await this.#forks.linkIfCreated(command.key);
-      return answer;
+      const result = await this.#access.submit(this.homeOf(command.key), command);
+      if (isMoved(result)) return await this.#forks.createAtLink(result, command);
+      if (isReserved(result)) await this.#forks.linkIfCreated(command.key);
+      return result;
     }, isReserved);
   }
 
   #followRead(
-    answer: ReadAnswer,
+    result: ReadResult,
     request: ReadRequest,
-  ): Eventually<Exclude<ReadAnswer, Moved>> {
-    if (!("ok" in answer)) return answer;
-    return this.#forks.read(answer, request);
+  ): MaybePromise<Exclude<ReadResult, Moved>> {
+    if (!("ok" in result)) return result;
+    return this.#forks.read(result, request);
   }
 }
 
-const NO_LEADER: Answer = { unavailable: "no_leader" };
-const BUCKET_MISSING: Answer = { refused: "bucket_not_found" };
-const BUCKET_BUSY: Answer = { refused: "bucket_busy" };
+const NO_LEADER: CommandResult = { unavailable: "no_leader" };
+const BUCKET_MISSING: CommandResult = { refused: "bucket_not_found" };
+const BUCKET_BUSY: CommandResult = { refused: "bucket_busy" };
 
 /** Whether the stream is, or could be, in another group than its path's. */
-function isElsewhere(answer: Answer): boolean {
-  if ("ok" in answer) return answer.ok === "moved";
-  return "refused" in answer && answer.refused === "stream_not_found";
+function isElsewhere(result: CommandResult): boolean {
+  if ("ok" in result) return result.ok === "moved";
+  return "refused" in result && result.refused === "stream_not_found";
 }
 
-function isReserved(answer: Answer): boolean {
-  return "refused" in answer && answer.refused === "path_reserved";
+function isReserved(result: CommandResult): boolean {
+  return "refused" in result && result.refused === "path_reserved";
 }
 
 /** The stream doesn't exist, whatever happened to its bucket. */
-function inTime(answer: Answer): Answer {
-  return "unavailable" in answer && answer.unavailable === "outcome_unknown" ? NO_LEADER : answer;
+function inTime(result: CommandResult): CommandResult {
+  return "unavailable" in result && result.unavailable === "outcome_unknown" ? NO_LEADER : result;
 }
 
-function isBucketBusy(answer: Answer): boolean {
-  return "refused" in answer && answer.refused === "bucket_busy";
+function isBucketBusy(result: CommandResult): boolean {
+  return "refused" in result && result.refused === "bucket_busy";
 }
 
-function isBucketMissing(answer: Answer): boolean {
-  return "refused" in answer && answer.refused === "bucket_not_found";
+function isBucketMissing(result: CommandResult): boolean {
+  return "refused" in result && result.refused === "bucket_not_found";
 }
 
 /** The reason why a bootstrap can't begin. */
 export type BootstrapRefusal = Exclude<
-  BootstrapAnswer,
+  BootstrapResult,
   { bootstrap: unknown } | Moved
 >;
 
@@ -283,7 +283,7 @@ export class Bootstrap {
   }
 
   /** The next messages. Wait for them before you call this again. */
-  next(): Eventually<BootstrapStretch | BootstrapBroken | Unavailable> {
+  next(): MaybePromise<BootstrapStretch | BootstrapBroken | Unavailable> {
     return this.#ask("next_stretch");
   }
 

@@ -10,12 +10,12 @@ import { Streams } from "./streams.ts";
 /** Groups of which one answers watches with these values. Every read has the same answer. */
 function given(watches: readonly (StreamFacts | undefined)[], read: unknown) {
   const asked: string[] = [];
-  const answers = [...watches];
+  const results = [...watches];
   const access = {
     groupCount: 1,
     watch() {
       asked.push("watch");
-      return answers.shift();
+      return results.shift();
     },
     read() {
       asked.push("read");

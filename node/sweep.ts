@@ -21,7 +21,7 @@ export interface SweepOptions {
   readonly buckets: Pick<Buckets, "finish" | "removeLeftovers">;
   readonly folds: Pick<Folds, "finish">;
   readonly forks: Pick<Forks, "finishReservation" | "removeLinks">;
-  readonly subscriptions: Pick<SubscriptionChanges, "spread">;
+  readonly subscriptions: Pick<SubscriptionChanges, "propagate">;
   /** This node's replicas of the groups to sweep. */
   readonly groups: readonly SweptGroup[];
 }
@@ -109,10 +109,10 @@ export class Sweep {
       changes.set(`fold of ${change.bucket} ${change.version}`, finish);
     }
     for (const subscription of subscriptions.all()) {
-      const { id, revision, isSpread, isDeleted } = subscription;
-      if (isSpread) continue;
+      const { id, revision, isSettled, isDeleted } = subscription;
+      if (isSettled) continue;
       const view = viewOf(subscription);
-      changes.set(`${id} ${revision}`, () => options.subscriptions.spread(view, isDeleted));
+      changes.set(`${id} ${revision}`, () => options.subscriptions.propagate(view, isDeleted));
     }
     return changes;
   }

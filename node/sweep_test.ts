@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { answerTo, LossyAccess } from "../tests/given/access.ts";
+import { askNow, LossyAccess } from "../tests/given/access.ts";
 import { createOf } from "../tests/given/commands.ts";
 import { followOlderRules, givenShard, keyIn } from "../tests/given/shard.ts";
 import { Buckets } from "./buckets.ts";
@@ -39,10 +39,10 @@ async function given() {
   };
   const left = () =>
     [0, 1].map((group) => {
-      const { intents, reservations, unlinks } = answerTo(shard, group, "errands", {});
+      const { intents, reservations, unlinks } = askNow(shard, group, "errands", {});
       const { state } = shard.group(group);
-      const unspread = [...state.subscriptions.all()].filter(({ isSpread }) => !isSpread);
-      return intents.length + reservations.length + unlinks.length + unspread.length +
+      const unsettled = [...state.subscriptions.all()].filter(({ isSettled }) => !isSettled);
+      return intents.length + reservations.length + unlinks.length + unsettled.length +
         state.folds.unsettled().length;
     });
   const fork = () =>
@@ -93,7 +93,7 @@ Deno.test("the sweep tells groups of folds and subscriptions if a crash has kept
     await losing("settle_fold", () => {
       return folds.changeBucket("demo", change === subscription ? fold : undefined);
     });
-    await losing("spread", () => subscriptions.change(change));
+    await losing("settle_subscription", () => subscriptions.change(change));
     assert.deepEqual(left().reduce((sum, count) => sum + count), 2);
     await clock.run(2_500);
     assert.deepEqual(left(), [0, 0]);

@@ -1,6 +1,6 @@
 import type { Unavailable } from "../group/mod.ts";
 import type { UpgradeFinished } from "../protocol/mod.ts";
-import type { AnswerTo, GroupAccess } from "../shard/mod.ts";
+import type { GroupAccess, ResultOf } from "../shard/mod.ts";
 import { nodeOf } from "../storage/member.ts";
 import { COMMAND_VERSION } from "../stream/mod.ts";
 import { allGroups, isUnavailable } from "./cluster.ts";
@@ -19,7 +19,7 @@ export interface UpgradeRefused {
   readonly message: string;
 }
 
-type VersionUse = AnswerTo<"command_version">;
+type VersionUse = ResultOf<"command_version">;
 
 /**
  * Makes all groups use the newest formats of this release. Releases that don't know them can't read
@@ -44,14 +44,14 @@ async function askAll(
   begins: boolean,
 ): Promise<VersionUse[] | UpgradeRefused | Unavailable> {
   const groups = allGroups(node.access);
-  const answers = await Promise.all(groups.map((group) => ask(node.access, group, begins)));
-  const uses = answers.filter((answer): answer is VersionUse => !isUnavailable(answer));
+  const results = await Promise.all(groups.map((group) => ask(node.access, group, begins)));
+  const uses = results.filter((result): result is VersionUse => !isUnavailable(result));
   const outdated = new Set(uses.flatMap(({ outdated }) => outdated.map(nodeOf)));
-  const failure = answers.find(isUnavailable);
+  const failure = results.find(isUnavailable);
   if (failure?.unavailable === "no_leader") {
     // Leaders of earlier releases don't know the question.
     for (const { id, leader } of await node.groups()) {
-      if (leader !== undefined && isUnavailable(answers[id])) outdated.add(nodeOf(leader));
+      if (leader !== undefined && isUnavailable(results[id])) outdated.add(nodeOf(leader));
     }
   }
   if (outdated.size > 0) return refusal([...outdated].sort((one, other) => one - other));
@@ -64,9 +64,9 @@ async function ask(
   begins: boolean,
 ): Promise<VersionUse | Unavailable> {
   const fields = { version: COMMAND_VERSION, begins };
-  const answer = await access.ask(group, "command_version", fields);
-  const isUnknown = isUnavailable(answer) && answer.unavailable === "outcome_unknown";
-  return isUnknown ? await access.ask(group, "command_version", fields) : answer;
+  const result = await access.ask(group, "command_version", fields);
+  const isUnknown = isUnavailable(result) && result.unavailable === "outcome_unknown";
+  return isUnknown ? await access.ask(group, "command_version", fields) : result;
 }
 
 function refusal(nodes: readonly number[]): UpgradeRefused {

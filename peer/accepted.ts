@@ -2,7 +2,7 @@ import { type Connection, NetworkError } from "../io/mod.ts";
 import { ACCEPTED_MAX, CALLS_PENDING_MAX, HANDSHAKE_MS_MAX, HANDSHAKES_MAX } from "./bounds.ts";
 import { CHECK_IDS, GUEST, Refusal } from "./compatibility.ts";
 import type { PlaneContext } from "./context.ts";
-import { ANSWER, CALL, MESSAGE, ProtocolViolation } from "./frames.ts";
+import { CALL, MESSAGE, ProtocolViolation, REPLY } from "./frames.ts";
 import { accept, type Hello } from "./handshake.ts";
 import { Session, type SessionOwner } from "./session.ts";
 import type { PeerInfo, PeerSelf } from "./types.ts";
@@ -170,7 +170,7 @@ class AcceptedConnection implements SessionOwner {
     this.session = new Session(connection, context, self, hello, this);
   }
 
-  take(type: number, kind: number, call: number, bytes: Uint8Array): void {
+  receive(type: number, kind: number, call: number, bytes: Uint8Array): void {
     const message = { from: this.session.info, kind, bytes };
     if (type === MESSAGE) return this.#context.onMessage(message);
     if (type !== CALL) {
@@ -179,23 +179,23 @@ class AcceptedConnection implements SessionOwner {
     if (++this.#callsServed > CALLS_SERVED_MAX) {
       throw new ProtocolViolation("sent too many requests at once");
     }
-    let isAnswered = false;
-    this.#context.onCall(message, (answer) => {
-      if (isAnswered) return;
-      isAnswered = true;
+    let hasReplied = false;
+    this.#context.onCall(message, (reply) => {
+      if (hasReplied) return;
+      hasReplied = true;
       this.#callsServed--;
-      this.#answer(kind, call, answer);
+      this.#reply(kind, call, reply);
     });
   }
 
   formationChanged(): void {}
 
-  #answer(kind: number, call: number, answer: Uint8Array): void {
+  #reply(kind: number, call: number, reply: Uint8Array): void {
     const { session } = this;
     if (session.isOver) return;
     const flow = this.#context.flowOf(kind);
-    // The answer was dropped. End the session, so that the caller doesn't wait for it.
-    if (session.outgoing.queue("bulk", ANSWER, 0, call, [answer], flow) === undefined) {
+    // The reply was dropped. End the session, so that the caller doesn't wait for it.
+    if (session.outgoing.queue("bulk", REPLY, 0, call, [reply], flow) === undefined) {
       session.end(new Error("it does not read the responses to its requests"));
     }
   }

@@ -6,12 +6,12 @@ import type { Connection, Network } from "../io/mod.ts";
 import { SimNetwork } from "../tests/sim/network.ts";
 import { HANDSHAKE_MS_MAX, HELLO_BYTES_MAX } from "./bounds.ts";
 import {
-  ANSWER,
   BEGINS,
   CALL,
   FORMED,
   MESSAGE,
   PING,
+  REPLY,
   writeFrameHeader,
   writeU32,
 } from "./frames.ts";
@@ -40,7 +40,7 @@ const hello = fc.record({
 const verdict = fc.uint8Array({ minLength: 32, maxLength: 32 })
   .map((proof) => Uint8Array.of(0, ...proof));
 const frame = fc.record({
-  type: fc.constantFrom(PING, FORMED, MESSAGE, CALL, ANSWER, MESSAGE | BEGINS, CALL | BEGINS, 99),
+  type: fc.constantFrom(PING, FORMED, MESSAGE, CALL, REPLY, MESSAGE | BEGINS, CALL | BEGINS, 99),
   kind: fc.nat(8),
   payload: fc.uint8Array({ maxLength: 64 }),
   announced: fc.option(fc.constantFrom(0, 1, 256 << 10, 52 << 20, 0xffff_ffff)),

@@ -45,7 +45,7 @@ export const WINDOW_DELAY_MS_MAX = 25;
 
 /** Maximum number of unanswered calls on a connection. More calls are not sent. */
 export const CALLS_PENDING_MAX = 65_536;
-/** Maximum time for an answer. */
+/** Maximum time for a reply. */
 export const CALL_MS_MAX = 30_000;
 
 /**

@@ -21,7 +21,7 @@ export interface PlaneContext {
   readonly problems: Problems;
   readonly onMessage: PeerPlaneOptions["onMessage"];
   readonly onCall: PeerPlaneOptions["onCall"];
-  /** The `flow` of calls of a kind, and of their answers. */
+  /** The `flow` of calls of a kind, and of their replies. */
   readonly flowOf: (kind: PeerKind) => number | undefined;
   /** Ids of the nodes to which this one is connected. */
   readonly reached: () => number[];
@@ -56,7 +56,7 @@ export class Problems {
   readonly #log: LogLine;
   readonly #nowMs: () => number;
   /** By node and kind: when it began, when it was last reported, and whether it was logged. */
-  readonly #told = new Map<
+  readonly #reported = new Map<
     string,
     Map<string, { sinceMs: number; atMs: number; isLogged: boolean }>
   >();
@@ -83,8 +83,8 @@ export class Problems {
   about(who: string, kind: string, line: string, problem: string = line): void {
     const nowMs = this.#nowMs();
     this.#last.set(who, { kind, problem, atMs: nowMs });
-    let kinds = this.#told.get(who);
-    if (kinds === undefined) this.#told.set(who, kinds = new Map());
+    let kinds = this.#reported.get(who);
+    if (kinds === undefined) this.#reported.set(who, kinds = new Map());
     let told = kinds.get(kind);
     if (told === undefined) {
       kinds.set(kind, told = { sinceMs: nowMs, atMs: nowMs, isLogged: false });
@@ -99,7 +99,7 @@ export class Problems {
 
   /** `who` has no problem any more. */
   settle(who: string): void {
-    this.#told.delete(who);
+    this.#reported.delete(who);
     this.#last.delete(who);
   }
 }

@@ -24,12 +24,12 @@ export const PING = 1;
 export const FORMED = 2;
 /** `call` is the number of bytes that the sender has read on this connection, modulo 2^32. */
 export const READ = 3;
-/** A message without an answer. Only the end that has connected sends these. */
+/** A message without a reply. Only the end that has connected sends these. */
 export const MESSAGE = 4;
 /** A call with the number `call`. Only the end that has connected sends these. */
 export const CALL = 5;
-/** The answer to a call with the same number, from the end that has accepted the connection. */
-export const ANSWER = 6;
+/** The reply to a call with the same number, from the end that has accepted the connection. */
+export const REPLY = 6;
 /** Next part of a split message. */
 export const CONTINUED = 7;
 /** Added to MESSAGE, CALL or ANSWER for the first part of a split message. */
@@ -87,7 +87,7 @@ const SHARED_BYTES = 64 << 10;
 const SHORT_BYTES_MAX = SHARED_BYTES / 4;
 
 /** Handles a complete message. `bytes` never change, and may share memory with other messages. */
-export type TakeFrame = (type: number, kind: number, call: number, bytes: Uint8Array) => void;
+export type FrameHandler = (type: number, kind: number, call: number, bytes: Uint8Array) => void;
 
 /** A split message that isn't complete yet. */
 interface LongMessage {
@@ -100,7 +100,7 @@ interface LongMessage {
 /** Reads frames from a connection, and joins them to messages. */
 export class FrameReader {
   readonly #connection: Connection;
-  readonly #take: TakeFrame;
+  readonly #onFrame: FrameHandler;
   readonly #onBytes: (count: number) => void;
   readonly #buffer = new Uint8Array(BUFFER_BYTES);
   /** Memory for the next short messages, from `#sharedAt` on. */
@@ -112,9 +112,9 @@ export class FrameReader {
   #closed = false;
 
   /** @param onBytes called with the number of received bytes */
-  constructor(connection: Connection, take: TakeFrame, onBytes: (count: number) => void) {
+  constructor(connection: Connection, onFrame: FrameHandler, onBytes: (count: number) => void) {
     this.#connection = connection;
-    this.#take = take;
+    this.#onFrame = onFrame;
     this.#onBytes = onBytes;
   }
 
@@ -163,7 +163,7 @@ export class FrameReader {
       const call = readU32(buffer, at + 6);
       if (type === CONTINUED) this.#goOn(kind, call, payload, next);
       else if (type >= BEGINS) this.#begin(type - BEGINS, kind, call, payload, next);
-      else this.#take(type, kind, call, this.#copy(payload, next));
+      else this.#onFrame(type, kind, call, this.#copy(payload, next));
       at = next;
     }
     return at;
@@ -204,7 +204,7 @@ export class FrameReader {
     if (long.length < long.bytes.length) return;
     this.#long.delete(name);
     this.#longBytes -= long.length;
-    this.#take(long.type, kind, call, long.bytes);
+    this.#onFrame(long.type, kind, call, long.bytes);
   }
 }
 

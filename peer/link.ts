@@ -8,7 +8,7 @@ import {
 } from "./bounds.ts";
 import { ANY_NODE, CHECK_IDS, Refusal } from "./compatibility.ts";
 import type { PlaneContext } from "./context.ts";
-import { ANSWER, CALL, MESSAGE, ProtocolViolation } from "./frames.ts";
+import { CALL, MESSAGE, ProtocolViolation, REPLY } from "./frames.ts";
 import { dial, type Hello } from "./handshake.ts";
 import type { Handed } from "./long_message.ts";
 import { Session, type SessionOwner } from "./session.ts";
@@ -101,7 +101,7 @@ export class Link implements SessionOwner {
     return outgoing?.queue(lane, MESSAGE, kind, 0, parts, flow) !== undefined;
   }
 
-  /** Sends a call. Resolves with its answer. */
+  /** Sends a call. Resolves with its reply. */
   call(
     kind: PeerKind,
     parts: readonly Uint8Array[],
@@ -117,7 +117,7 @@ export class Link implements SessionOwner {
 
   /** Call this every `TICK_MS`. */
   tick(): void {
-    // The time for an answer doesn't include the time on a slow connection.
+    // The time for a reply doesn't include the time on a slow connection.
     for (const call of this.#session?.unfinished() ?? []) this.#calls.touch(call);
     this.#calls.expire();
     this.#session?.tick();
@@ -132,11 +132,11 @@ export class Link implements SessionOwner {
     this.#session?.end(new Error("this node closed it"));
   }
 
-  take(type: number, _kind: number, call: number, bytes: Uint8Array): void {
-    if (type !== ANSWER) {
+  receive(type: number, _kind: number, call: number, bytes: Uint8Array): void {
+    if (type !== REPLY) {
       throw new ProtocolViolation("sent a message type that only the connecting side may send");
     }
-    this.#calls.answer(call, bytes);
+    this.#calls.resolve(call, bytes);
   }
 
   formationChanged(): void {
@@ -246,13 +246,13 @@ function messageOf(reason: unknown): string {
 /** The peer has received no part of the call. */
 export const NOT_SENT: CallFailed = { failed: "not_sent" };
 /** It is unknown whether the peer has handled the call. */
-export const UNANSWERED: CallFailed = { failed: "unanswered" };
+export const NO_REPLY: CallFailed = { failed: "unanswered" };
 
 interface PendingCall {
-  readonly resolve: (answer: Uint8Array | CallFailed) => void;
+  readonly resolve: (reply: Uint8Array | CallFailed) => void;
   /** How much of the call the peer may have received. */
   readonly handed: Handed;
-  /** Since when it waits for an answer. */
+  /** Since when it waits for a reply. */
   sinceMs: number;
 }
 
@@ -260,10 +260,10 @@ interface PendingCall {
  * Answered calls at the start of the window are removed if there are more than this, and if they
  * are more than half of the window.
  */
-const ANSWERED_MAX = 256;
+const RESOLVED_MAX = 256;
 
 /**
- * Calls on a connection that have no answer yet.
+ * Calls on a connection that have no reply yet.
  *
  * Keeps them in an array, beginning with the oldest one. In a `Map` with thousands of short-lived
  * entries, V8 would leave old tables behind that keep calls in memory until a full garbage
@@ -293,14 +293,14 @@ export class Calls {
     });
   }
 
-  /** Notes that a part of the answer has arrived. */
+  /** Notes that a part of the reply has arrived. */
   touch(call: number): void {
     const pending = this.#window[this.#head + ((call - this.#first) >>> 0)];
     if (pending !== undefined) pending.sinceMs = this.#clock.monotonicMs();
   }
 
-  /** Handles an answer. Ignores it if the call has timed out. */
-  answer(call: number, bytes: Uint8Array): void {
+  /** Handles a reply. Ignores it if the call has timed out. */
+  resolve(call: number, bytes: Uint8Array): void {
     const at = this.#head + ((call - this.#first) >>> 0);
     const pending = this.#window[at];
     if (pending === undefined) return;
@@ -324,17 +324,17 @@ export class Calls {
       late.push(pending);
     }
     if (late.length > 0) this.#advance();
-    for (const { resolve } of late) resolve(UNANSWERED);
+    for (const { resolve } of late) resolve(NO_REPLY);
   }
 
   /** The connection is lost. */
   fail(): void {
     const pending = this.#window.filter((call) => call !== undefined);
     this.#window.length = this.#head = this.#size = 0;
-    for (const { resolve, handed } of pending) resolve(handed.any ? UNANSWERED : NOT_SENT);
+    for (const { resolve, handed } of pending) resolve(handed.any ? NO_REPLY : NOT_SENT);
   }
 
-  /** Moves on to the oldest call without an answer. */
+  /** Moves on to the oldest call without a reply. */
   #advance(): void {
     const window = this.#window;
     const before = this.#head;
@@ -342,7 +342,7 @@ export class Calls {
     this.#first = (this.#first + this.#head - before) >>> 0;
     if (this.#head === window.length) {
       window.length = this.#head = 0;
-    } else if (this.#head > ANSWERED_MAX && this.#head * 2 > window.length) {
+    } else if (this.#head > RESOLVED_MAX && this.#head * 2 > window.length) {
       window.splice(0, this.#head);
       this.#head = 0;
     }

@@ -179,14 +179,14 @@ Deno.test("messages keep their order and are never duplicated on an unreliable n
     const [one, two] = await planes.pair({ secret: "secret" });
     Object.assign(planes.network.faults, { connect: 0.3, break: 0.01, stall: 0.05 });
     let sent = 0;
-    const answers: Promise<unknown>[] = [];
+    const replies: Promise<unknown>[] = [];
     for (let turn = 0; turn < 200; turn++) {
       for (let count = 0; count < 3; count++) {
         const size = planes.random.chance(0.05) ? 400_000 : planes.random.below(500);
         const [number, filler] = [bytesOf(`${sent}`.padStart(8)), new Uint8Array(size)];
         if (one.plane.send(2, "bulk", 1, [number, filler.fill(sent)])) sent++;
       }
-      if (turn % 10 === 0) answers.push(one.plane.call(2, turn & 255, [bytesOf(`${turn}`)]));
+      if (turn % 10 === 0) replies.push(one.plane.call(2, turn & 255, [bytesOf(`${turn}`)]));
       if (turn % 50 === 25) planes.network.cut(1, 2, { oneWay: planes.random.chance(0.5) });
       if (turn % 50 === 40) planes.network.heal();
       await planes.run(planes.random.below(60));
@@ -202,7 +202,7 @@ Deno.test("messages keep their order and are never duplicated on an unreliable n
       assert.ok(two.messages[at]?.bytes.subarray(8).every((byte) => byte === (number & 255)));
     }
     arrived += numbers.length;
-    for (const [at, answer] of (await planes.clock.until(Promise.all(answers))).entries()) {
+    for (const [at, answer] of (await planes.clock.until(Promise.all(replies))).entries()) {
       if (answer instanceof Uint8Array) assert.equal(textOf(answer), `${10 * at}`);
     }
     await planes.clock.until(Promise.all([one.plane.close(), two.plane.close()]));
@@ -223,15 +223,15 @@ function given() {
       number = call;
       return handed;
     });
-    outcome.then((answer) => {
-      outcomes.set(number, "failed" in answer ? answer.failed : String(answer[0]));
+    outcome.then((reply) => {
+      outcomes.set(number, "failed" in reply ? reply.failed : String(reply[0]));
     });
     return number;
   };
   return { clock, calls, outcomes, begin };
 }
 
-Deno.test("answer() resolves many calls, in any order", async () => {
+Deno.test("resolve() resolves many calls, in any order", async () => {
   const { calls, outcomes, begin } = given();
   const expected = new Map<number, string>();
   const open: number[] = [];
@@ -240,10 +240,10 @@ Deno.test("answer() resolves many calls, in any order", async () => {
   for (let round = 0; round < 5_000; round++) {
     open.push(begin(), begin());
     const [call = -1] = open.splice((round * 7) % open.length, 1);
-    calls.answer(call, Uint8Array.of(call % 251));
+    calls.resolve(call, Uint8Array.of(call % 251));
     expected.set(call, String(call % 251));
     if (round === 4_000) {
-      calls.answer(oldest, Uint8Array.of(0));
+      calls.resolve(oldest, Uint8Array.of(0));
       expected.set(oldest, "0");
     }
   }
@@ -254,17 +254,17 @@ Deno.test("answer() resolves many calls, in any order", async () => {
   for (const call of open) assert.equal(outcomes.get(call), "unanswered");
 });
 
-Deno.test("answer() ignores calls that are over or unknown", async () => {
+Deno.test("resolve() ignores calls that are over or unknown", async () => {
   const { clock, calls, outcomes, begin } = given();
   const [first, second] = [begin(), begin()];
-  calls.answer(second, Uint8Array.of(1));
-  calls.answer(second, Uint8Array.of(2));
-  calls.answer(second + 1, Uint8Array.of(3));
+  calls.resolve(second, Uint8Array.of(1));
+  calls.resolve(second, Uint8Array.of(2));
+  calls.resolve(second + 1, Uint8Array.of(3));
   clock.nowMs = CALL_MS_MAX + 1;
   const third = begin();
   calls.expire();
-  calls.answer(first, Uint8Array.of(4));
-  calls.answer(third, Uint8Array.of(5));
+  calls.resolve(first, Uint8Array.of(4));
+  calls.resolve(third, Uint8Array.of(5));
   await Promise.resolve();
   assert.deepEqual([first, second, third].map((call) => outcomes.get(call)), [
     "unanswered",
@@ -289,7 +289,7 @@ Deno.test("fail() distinguishes calls that the peer may have received", async ()
   ]);
 });
 
-Deno.test("expire() begins to count once a call is sent, and again with each part of its answer", async () => {
+Deno.test("expire() begins to count once a call is sent, and again with each part of its reply", async () => {
   const { clock, calls, outcomes, begin } = given();
   const handed = { any: true, all: false };
   const [slow, usual] = [begin(handed), begin()];

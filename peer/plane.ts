@@ -150,7 +150,7 @@ export class PeerPlane {
     return this.#links.get(nodeId)?.session?.outgoing.isBusy(flow) ?? false;
   }
 
-  /** Sends a call in the bulk lane. Resolves with the answer or a failure. */
+  /** Sends a call in the bulk lane. Resolves with the reply or a failure. */
   call(
     nodeId: number,
     kind: PeerKind,
@@ -282,7 +282,7 @@ export class PeerPlane {
   }
 
   /** Logs peers whose data is used by two processes. */
-  #lookForCopies(): void {
+  #warnOfCopies(): void {
     const { problems } = this.#context;
     for (const nodeId of this.#links.keys()) {
       const copyAt = this.#copyOf(nodeId);
@@ -315,7 +315,7 @@ export class PeerPlane {
       this.#setTimer();
       for (const link of this.#links.values()) link.tick();
       this.#accepted.tick();
-      this.#lookForCopies();
+      this.#warnOfCopies();
     });
   }
 

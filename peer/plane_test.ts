@@ -167,15 +167,15 @@ Deno.test("a node without an id can call any node that has the same secret", asy
   const address = { nodeId: ANY_NODE, hostname: SimNetwork.hostname(1), port: PORT };
   for (const { plane } of [three, four, stranger]) plane.setPeers([address]);
   await planes.run(2_000);
-  const answers = [three, four, stranger].map(({ plane }) =>
+  const replies = [three, four, stranger].map(({ plane }) =>
     plane.call(ANY_NODE, 8, [bytesOf("join")])
   );
   await planes.run(100);
   assert.deepEqual(one.calls.map(({ message }) => message.from.nodeId), [GUEST, GUEST]);
   for (const { respond } of one.calls) respond(bytesOf("welcome"));
   await planes.run(100);
-  const [first, second, refused] = await Promise.all(answers);
-  for (const answer of [first, second]) assert.equal(textOf(answer as Uint8Array), "welcome");
+  const [first, second, refused] = await Promise.all(replies);
+  for (const reply of [first, second]) assert.equal(textOf(reply as Uint8Array), "welcome");
   assert.deepEqual(refused, { failed: "not_sent" });
 });
 
@@ -290,7 +290,7 @@ Deno.test("PeerPlane.send() returns false while too much waits", async () => {
 Deno.test("PeerPlane.call() resolves with the right answer, in any order", async () => {
   const planes = new TestPlanes();
   const [one, two] = await planes.pair();
-  const answers = Promise.all([1, 2, 3].map((kind) => one.plane.call(2, kind, [bytesOf("ask")])));
+  const replies = Promise.all([1, 2, 3].map((kind) => one.plane.call(2, kind, [bytesOf("ask")])));
   await planes.run(10);
   assert.deepEqual(two.calls.map(({ message }) => textOf(message.bytes)), ["ask", "ask", "ask"]);
   two.calls[2]?.respond(patterned(2 * MIB));
@@ -298,7 +298,7 @@ Deno.test("PeerPlane.call() resolves with the right answer, in any order", async
   await planes.run(10);
   two.calls[1]?.respond(bytesOf("second"));
   two.calls[1]?.respond(bytesOf("again"));
-  const [first, second, third] = await planes.clock.until(answers);
+  const [first, second, third] = await planes.clock.until(replies);
   assert.deepEqual(first, new Uint8Array());
   assert.deepEqual(second, bytesOf("second"));
   assert.deepEqual(third, patterned(2 * MIB));
@@ -312,7 +312,7 @@ Deno.test("PeerPlane.call() is unanswered if the connection breaks afterwards", 
   assert.equal(two.calls.length, 1);
   planes.network.break(1, 2);
   assert.deepEqual(await planes.clock.until(called), { failed: "unanswered" });
-  // The answer is too late and has no effect.
+  // The reply is too late and has no effect.
   two.calls[0]?.respond(bytesOf("answer"));
   await planes.run(1_000);
   assert.equal(one.plane.peer(2)?.nodeId, 2);

@@ -54,7 +54,7 @@ class KnownPeer implements PeerInfo {
 /** The object that uses a session. */
 export interface SessionOwner {
   /** Handles a message. Throws {@linkcode ProtocolViolation} if this side must not get its type. */
-  take(type: number, kind: number, call: number, bytes: Uint8Array): void;
+  receive(type: number, kind: number, call: number, bytes: Uint8Array): void;
   /** The peer has another formation id. */
   formationChanged(): void;
   /** The session has ended. Called once. */
@@ -115,7 +115,7 @@ export class Session {
     this.#info = new KnownPeer(hello, protocol, connection.remote, clock);
     const interleaves = protocol >= INTERLEAVED_PROTOCOL;
     this.outgoing = new FrameSender(connection, clock, interleaves, (reason) => this.end(reason));
-    this.#incoming = new FrameReader(connection, this.#take, (count) => this.#hear(count));
+    this.#incoming = new FrameReader(connection, this.#onFrame, (count) => this.#hear(count));
   }
 
   get info(): PeerInfo {
@@ -199,8 +199,8 @@ export class Session {
     if (queued !== undefined) this.#reportedBytes = this.#readBytes;
   }
 
-  readonly #take = (type: number, kind: number, call: number, bytes: Uint8Array): void => {
-    if (type > READ) return this.#owner.take(type, kind, call, bytes);
+  readonly #onFrame = (type: number, kind: number, call: number, bytes: Uint8Array): void => {
+    if (type > READ) return this.#owner.receive(type, kind, call, bytes);
     if (type === PING) {
       const ping = decodePing(bytes);
       if (ping === undefined) throw new ProtocolViolation("sent a malformed ping");

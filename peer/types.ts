@@ -78,7 +78,7 @@ export interface CallOptions {
   readonly lasts?: boolean;
 }
 
-/** Why a call has no answer. */
+/** Why a call has no reply. */
 export interface CallFailed {
   /** `not_sent`: the peer has received no part of the call. `unanswered`: this is unknown. */
   readonly failed: "not_sent" | "unanswered";
@@ -120,7 +120,7 @@ export interface PeerPlaneOptions {
   /** Handles a call. Call `respond` once, now or later. Further calls have no effect. */
   readonly onCall: (message: PeerMessage, respond: (bytes: Uint8Array) => void) => void;
   /**
-   * Kinds of calls that can overtake long ones of the same kind, like their answers.
+   * Kinds of calls that can overtake long ones of the same kind, like their replies.
    * @default none
    */
   readonly unordered?: readonly PeerKind[];

@@ -1,6 +1,6 @@
 import type { Core } from "./core.ts";
 import { isJoint, isVoter, leaveJoint } from "./membership.ts";
-import { answerAskedFreely } from "./read_index.ts";
+import { resolveWithoutRound } from "./read_index.ts";
 import { flushAppends, voidLease } from "./replication.ts";
 import { mostCaughtUpVoter } from "./transfer.ts";
 import type { Entry, Membership, Payload } from "./types.ts";
@@ -44,7 +44,7 @@ export function advanceCommit<P extends Payload>(core: Core<P>): void {
   core.replicationWanted = tracker.others.length > 0;
   if (!core.committedInTerm) {
     core.committedInTerm = true;
-    answerAskedFreely(core);
+    resolveWithoutRound(core);
   }
   const { index, value } = log.memberships.latest;
   if (index <= log.committed && index !== core.settledMembershipIndex) {

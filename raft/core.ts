@@ -118,7 +118,7 @@ export class Core<P extends Payload> {
   /** A newer membership than the log's, without this member. Other members have sent it. */
   newer: SnapshotMark | undefined = undefined;
   /** Current members according to the caller. Those in this member's log may all be removed. */
-  told: readonly MemberId[] = [];
+  knownMembers: readonly MemberId[] = [];
   /** When this member last asked whether it was removed. */
   askedMs = -Infinity;
 

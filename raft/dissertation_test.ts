@@ -15,12 +15,12 @@ Deno.test("§3.10: a transfer brings the target up to date, then asks it to camp
 
 Deno.test("§3.10: a transfer waits until the whole log was sent to the target", () => {
   const a = new Member().leadCommitted();
-  const answer = { type: "heartbeat_response", from: "b", to: "a", term: 1 } as const;
-  a.hear({ ...answer, round: 0, sentMs: 0, full: true });
+  const result = { type: "heartbeat_response", from: "b", to: "a", term: 1 } as const;
+  a.hear({ ...result, round: 0, sentMs: 0, full: true });
   a.raft.propose(new Text("x"));
   a.raft.transferLeadership("b");
   assert.deepEqual(only(a.flush(), "timeout_now"), []);
-  a.hear({ ...answer, round: 0, sentMs: 0, full: false });
+  a.hear({ ...result, round: 0, sentMs: 0, full: false });
   a.flush();
   a.ack("b", 2);
   assert.deepEqual(only(a.flush(), "timeout_now").map(({ to }) => to), ["b"]);
@@ -208,10 +208,10 @@ Deno.test("§6.4: a follower asks its leader until it gets an answer to its own 
   assert.ok(question !== undefined);
   const [again] = only(a.pass(20).flush(), "read_index");
   assert.equal(again?.id, question.id);
-  const answer = { type: "read_index_response", from: "b", to: "a", term: 1, index: 7 } as const;
-  a.hear({ ...answer, id: question.id + 1 });
+  const result = { type: "read_index_response", from: "b", to: "a", term: 1, index: 7 } as const;
+  a.hear({ ...result, id: question.id + 1 });
   assert.deepEqual(a.raft.takeReads(), []);
-  a.hear({ ...answer, id: question.id });
+  a.hear({ ...result, id: question.id });
   assert.deepEqual(a.raft.takeReads(), [{ context: 1, index: 7 }, { context: 2, index: 7 }]);
 });
 

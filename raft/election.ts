@@ -125,7 +125,7 @@ export function onPreVote<P extends Payload>(core: Core<P>, message: PreVote): v
   });
 }
 
-/** Handles an answer to {@linkcode preCampaign}. */
+/** Handles a reply to {@linkcode preCampaign}. */
 export function onPreVoteResponse<P extends Payload>(
   core: Core<P>,
   message: PreVoteResponse,
@@ -182,7 +182,7 @@ export function onVote<P extends Payload>(core: Core<P>, message: Vote): void {
   });
 }
 
-/** Handles an answer to {@linkcode campaign}, including this member's own vote. */
+/** Handles a reply to {@linkcode campaign}, including this member's own vote. */
 export function onVoteResponse<P extends Payload>(core: Core<P>, message: VoteResponse): void {
   if (core.role !== "candidate" || message.term !== core.term) return;
   core.votes.set(message.from, message.granted);

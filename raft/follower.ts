@@ -35,15 +35,15 @@ export function onAppend<P extends Payload>(core: Core<P>, message: Append<P>): 
     return;
   }
   if (!core.accepting && lastNew > log.last) {
-    answerHeartbeat(core, message.from, 0, 0);
+    replyToHeartbeat(core, message.from, 0, 0);
     return;
   }
-  takeEntries(core, message, known - message.prevIndex);
+  acceptEntries(core, message, known - message.prevIndex);
   log.commit(Math.min(message.commit, lastNew));
   acknowledge(core, message.from, lastNew);
 }
 
-function takeEntries<P extends Payload>(core: Core<P>, message: Append<P>, skip: number): void {
+function acceptEntries<P extends Payload>(core: Core<P>, message: Append<P>, skip: number): void {
   const { log } = core;
   for (let i = skip; i < message.entries.length; i++) {
     const entry = message.entries[i];
@@ -86,11 +86,13 @@ export function onCommit<P extends Payload>(core: Core<P>, message: Commit | Hea
 /** Answers a heartbeat of the leader. */
 export function onHeartbeat<P extends Payload>(core: Core<P>, message: Heartbeat): void {
   onCommit(core, message);
-  if (core.halted === undefined) answerHeartbeat(core, message.from, message.round, message.sentMs);
+  if (core.halted === undefined) {
+    replyToHeartbeat(core, message.from, message.round, message.sentMs);
+  }
 }
 
 /** Answers a heartbeat. With round 0, it only reports the state of this member. */
-export function answerHeartbeat<P extends Payload>(
+export function replyToHeartbeat<P extends Payload>(
   core: Core<P>,
   to: MemberId,
   round: number,

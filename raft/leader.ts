@@ -32,7 +32,7 @@ export function onAppendReject<P extends Payload>(core: Core<P>, message: Append
   if (progress.refused(message.rejected, hint)) core.replicationWanted = true;
 }
 
-/** Handles the answer to a heartbeat. */
+/** Handles the reply to a heartbeat. */
 export function onHeartbeatResponse<P extends Payload>(
   core: Core<P>,
   message: HeartbeatResponse,

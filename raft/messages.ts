@@ -22,7 +22,7 @@ export interface PreVote extends Envelope {
   readonly lastTerm: number;
 }
 
-/** Answer to {@linkcode PreVote}. */
+/** Reply to {@linkcode PreVote}. */
 export interface PreVoteResponse extends Envelope {
   readonly type: "pre_vote_response";
   readonly granted: boolean;
@@ -37,7 +37,7 @@ export interface Vote extends Envelope {
   readonly transfer: boolean;
 }
 
-/** Answer to {@linkcode Vote}. */
+/** Reply to {@linkcode Vote}. */
 export interface VoteResponse extends Envelope {
   readonly type: "vote_response";
   readonly granted: boolean;
@@ -77,13 +77,13 @@ export interface Heartbeat extends Envelope {
   readonly commit: number;
 }
 
-/** The leader has committed everything up to here, and the receiver has it. Needs no answer. */
+/** The leader has committed everything up to here, and the receiver has it. Needs no reply. */
 export interface Commit extends Envelope {
   readonly type: "commit";
   readonly commit: number;
 }
 
-/** Answer to {@linkcode Heartbeat}. */
+/** Reply to {@linkcode Heartbeat}. */
 export interface HeartbeatResponse extends Envelope {
   readonly type: "heartbeat_response";
   readonly round: number;
@@ -112,7 +112,7 @@ export interface ReadIndex extends Envelope {
   readonly id: number;
 }
 
-/** Answer to {@linkcode ReadIndex}. Also answers all lower ids of the same sender. */
+/** Reply to {@linkcode ReadIndex}. Also answers all lower ids of the same sender. */
 export interface ReadIndexResponse extends Envelope {
   readonly type: "read_index_response";
   readonly id: number;
@@ -124,7 +124,7 @@ export interface MembershipRequest extends Envelope {
   readonly type: "membership_request";
 }
 
-/** Answer to {@linkcode MembershipRequest} if the receiver was removed. */
+/** Reply to {@linkcode MembershipRequest} if the receiver was removed. */
 export interface MembershipResponse extends Envelope {
   readonly type: "membership_response";
   /** A committed position, and the membership there, without the receiver. */

@@ -108,7 +108,7 @@ export type * from "./messages.ts";
 export type { Ready } from "./outbox.ts";
 export { tally } from "./quorum.ts";
 export { type Proposed, Raft, type RefusalReason, type Refused } from "./raft.ts";
-export type { ReadAnswer } from "./read_queue.ts";
+export type { ReadIndexResult } from "./read_queue.ts";
 export type { MemberStatus, RaftStatus } from "./status.ts";
 export type { ProgressState } from "./tracker/progress.ts";
 export type * from "./types.ts";

@@ -10,7 +10,7 @@ import type { Message } from "./messages.ts";
 import type { Ready } from "./outbox.ts";
 import { drop, needsSnapshot } from "./removal.ts";
 import { askLeader, flushForwardedReads, leaseHolds, needsRound } from "./read_index.ts";
-import type { ReadAnswer } from "./read_queue.ts";
+import type { ReadIndexResult } from "./read_queue.ts";
 import { flushAppends, flushHeartbeats, provideEntries } from "./replication.ts";
 import { dropReleased } from "./retention.ts";
 import { type MemberStatus, memberStatusOf, type RaftStatus, statusOf } from "./status.ts";
@@ -136,8 +136,8 @@ export class Raft<P extends Payload> {
     return undefined;
   }
 
-  /** Takes the answers to {@linkcode readIndex}. */
-  takeReads(): readonly ReadAnswer[] {
+  /** Takes the results of {@linkcode readIndex}. */
+  takeReads(): readonly ReadIndexResult[] {
     return this.#core.reads.take();
   }
 
@@ -333,7 +333,7 @@ export class Raft<P extends Payload> {
    * whether it was removed, in addition to the members in its log.
    */
   tellMembers(members: readonly MemberId[]): void {
-    this.#core.told = members;
+    this.#core.knownMembers = members;
   }
 
   /** Whether this member would install a RaftSnapshot. */
@@ -441,7 +441,7 @@ export class Raft<P extends Payload> {
 
   /** Whether there are answers for {@linkcode takeReads}. */
   get hasReads(): boolean {
-    return this.#core.reads.answers.length > 0;
+    return this.#core.reads.results.length > 0;
   }
 
   /** What a leader knows about another member; undefined if this member doesn't lead. */

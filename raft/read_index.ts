@@ -20,7 +20,7 @@ function leadsForSure<P extends Payload>(core: Core<P>): boolean {
   return isSoleVoter(core.membership, core.id) || leaseHolds(core);
 }
 
-function answerRemote<P extends Payload>(
+function replyToFollower<P extends Payload>(
   core: Core<P>,
   to: MemberId,
   id: number,
@@ -37,19 +37,19 @@ export function askLeader<P extends Payload>(
 ): void {
   // Before the first commit in its term, a leader doesn't know what was committed before it (§6.4).
   if (core.committedInTerm && leadsForSure(core)) {
-    if (from === undefined) core.reads.answer(context, core.log.committed);
-    else answerRemote(core, from, context, core.log.committed);
+    if (from === undefined) core.reads.resolve(context, core.log.committed);
+    else replyToFollower(core, from, context, core.log.committed);
     return;
   }
   core.reads.ask(from, context);
 }
 
 /** Answers reads that need no round, once the first entry of the term is committed. */
-export function answerAskedFreely<P extends Payload>(core: Core<P>): void {
+export function resolveWithoutRound<P extends Payload>(core: Core<P>): void {
   if (core.reads.asked.length === 0 || !leadsForSure(core)) return;
-  core.reads.answerAsked(
+  core.reads.resolveAsked(
     core.log.committed,
-    (to, id, index) => answerRemote(core, to, id, index),
+    (to, id, index) => replyToFollower(core, to, id, index),
   );
 }
 
@@ -62,7 +62,7 @@ export function needsRound<P extends Payload>(core: Core<P>): boolean {
 export function heartbeatsConfirmed<P extends Payload>(core: Core<P>): void {
   core.reads.confirm(
     core.tracker.ackedRound,
-    (to, id, index) => answerRemote(core, to, id, index),
+    (to, id, index) => replyToFollower(core, to, id, index),
   );
 }
 
@@ -73,7 +73,7 @@ export function flushForwardedReads<P extends Payload>(core: Core<P>): void {
   sendReadIndex(core, core.leader, id);
 }
 
-/** Sends a follower's questions again if they have no answer. */
+/** Sends a follower's questions again if they have no reply. */
 export function resendForwardedReads<P extends Payload>(core: Core<P>): void {
   const id = core.reads.resend(core.nowMs + core.config.heartbeatIntervalMs);
   if (id !== undefined && core.leader !== undefined) sendReadIndex(core, core.leader, id);

@@ -1,7 +1,7 @@
 import type { MemberId } from "./types.ts";
 
-/** Answer to {@linkcode Raft.readIndex}. */
-export interface ReadAnswer {
+/** The result of {@linkcode Raft.readIndex}. */
+export interface ReadIndexResult {
   /** As passed to `readIndex`. */
   readonly context: number;
   /**
@@ -24,35 +24,35 @@ interface Round {
   readonly questions: readonly Question[];
 }
 
-/** Sends an answer to the follower that asked. */
-export type AnswerRemote = (to: MemberId, id: number, index: number) => void;
+/** Sends a result to the follower that asked. */
+export type ReplyToFollower = (to: MemberId, id: number, index: number) => void;
 
 /** Questions for a read index (dissertation §6.4), of leaders and followers. */
 export class ReadQueue {
   /** Leader: questions that need a round, and are not in one yet. */
   asked: Question[] = [];
-  /** Leader: rounds without an answer, ascending. */
+  /** Leader: rounds without a result, ascending. */
   #rounds: Round[] = [];
-  /** Answers to take. */
-  answers: ReadAnswer[] = [];
+  /** Results to take. */
+  results: ReadIndexResult[] = [];
 
   /** The last round that was sent, in any term. */
   round = 0;
 
   /** Follower: questions of its own caller that the leader doesn't have yet. */
   #unsent: number[] = [];
-  /** Follower: questions to the leader without an answer, with ascending ids. */
+  /** Follower: questions to the leader without a result, with ascending ids. */
   #sent: { readonly id: number; readonly contexts: readonly number[] }[] = [];
   #nextId: number;
   /** Follower: when to ask again, because question or answer may be lost. */
   resendDueMs = Infinity;
 
-  /** @param firstId must differ after each start, so that no answer to an earlier question fits */
+  /** @param firstId must differ after each start, so that no reply to an earlier question fits */
   constructor(firstId: number) {
     this.#nextId = firstId;
   }
 
-  /** Whether a leader has sent questions that have no answer. */
+  /** Whether a leader has sent questions that have no result. */
   get asking(): boolean {
     return this.#rounds.length > 0;
   }
@@ -62,16 +62,16 @@ export class ReadQueue {
     return this.#unsent.length > 0;
   }
 
-  take(): ReadAnswer[] {
-    if (this.answers.length === 0) return this.answers;
-    const answers = this.answers;
-    this.answers = [];
-    return answers;
+  take(): ReadIndexResult[] {
+    if (this.results.length === 0) return this.results;
+    const results = this.results;
+    this.results = [];
+    return results;
   }
 
   /** Answers this member's own caller. */
-  answer(context: number, index: number | undefined): void {
-    this.answers.push({ context, index });
+  resolve(context: number, index: number | undefined): void {
+    this.results.push({ context, index });
   }
 
   /** Leader: adds a question to the next round. */
@@ -94,27 +94,31 @@ export class ReadQueue {
   }
 
   /** Leader: a majority has answered `round`. */
-  confirm(round: number, answerRemote: AnswerRemote): void {
+  confirm(round: number, replyToFollower: ReplyToFollower): void {
     let done = 0;
     for (const { round: asked, index, questions } of this.#rounds) {
       if (asked > round) break;
-      this.#answerAll(questions, index, answerRemote);
+      this.#resolveAll(questions, index, replyToFollower);
       done++;
     }
     if (done > 0) this.#rounds.splice(0, done);
   }
 
   /** Leader: answers all questions that are not in a round yet. */
-  answerAsked(index: number, answerRemote: AnswerRemote): void {
+  resolveAsked(index: number, replyToFollower: ReplyToFollower): void {
     const questions = this.asked;
     this.asked = [];
-    this.#answerAll(questions, index, answerRemote);
+    this.#resolveAll(questions, index, replyToFollower);
   }
 
-  #answerAll(questions: readonly Question[], index: number, answerRemote: AnswerRemote): void {
+  #resolveAll(
+    questions: readonly Question[],
+    index: number,
+    replyToFollower: ReplyToFollower,
+  ): void {
     for (const { from, context } of questions) {
-      if (from === undefined) this.answer(context, index);
-      else answerRemote(from, context, index);
+      if (from === undefined) this.resolve(context, index);
+      else replyToFollower(from, context, index);
     }
   }
 
@@ -128,7 +132,7 @@ export class ReadQueue {
 
   #refuse(questions: readonly Question[]): void {
     for (const { from, context } of questions) {
-      if (from === undefined) this.answer(context, undefined);
+      if (from === undefined) this.resolve(context, undefined);
     }
   }
 
@@ -146,7 +150,7 @@ export class ReadQueue {
     return id;
   }
 
-  /** Follower: asks again with the newest id. Its answer is good for older ones, too. */
+  /** Follower: asks again with the newest id. Its result is good for older ones, too. */
   resend(resendDueMs: number): number | undefined {
     const newest = this.#sent[this.#sent.length - 1];
     this.resendDueMs = newest === undefined ? Infinity : resendDueMs;
@@ -154,13 +158,13 @@ export class ReadQueue {
   }
 
   /** Follower: the leader has answered `id`. */
-  forwardedAnswer(id: number, index: number): void {
+  resolveForwarded(id: number, index: number): void {
     const newest = this.#sent[this.#sent.length - 1];
     if (newest === undefined || id > newest.id) return;
     let done = 0;
     for (const sent of this.#sent) {
       if (sent.id > id) break;
-      for (const context of sent.contexts) this.answer(context, index);
+      for (const context of sent.contexts) this.resolve(context, index);
       done++;
     }
     if (done > 0) this.#sent.splice(0, done);
@@ -170,9 +174,9 @@ export class ReadQueue {
   /** Follower: the leader has changed. */
   refuseForwarded(): void {
     for (const { contexts } of this.#sent) {
-      for (const context of contexts) this.answer(context, undefined);
+      for (const context of contexts) this.resolve(context, undefined);
     }
-    for (const context of this.#unsent) this.answer(context, undefined);
+    for (const context of this.#unsent) this.resolve(context, undefined);
     this.#sent = [];
     this.#unsent = [];
     this.resendDueMs = Infinity;

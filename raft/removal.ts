@@ -19,7 +19,7 @@ export function membershipAskDueMs<P extends Payload>(core: Core<P>): number {
 /** Asks every member that this one knows of. */
 export function askForMembership<P extends Payload>(core: Core<P>): void {
   core.askedMs = core.nowMs;
-  const members = new Set([...everyMember(core.membership), ...core.told]);
+  const members = new Set([...everyMember(core.membership), ...core.knownMembers]);
   if (core.newer !== undefined) everyMember(core.newer.membership).forEach((id) => members.add(id));
   ask(core, members);
 }

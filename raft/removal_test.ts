@@ -48,13 +48,13 @@ Deno.test("a leader lets a removed member go once all voters have its removal", 
   const index = a.raft.lastIndex;
   a.ack("b", index).flush();
   a.machine.apply();
-  const answer = () => {
+  const result = () => {
     a.hear({ type: "membership_request", from: "d", to: "a", term: 1 });
     return only(a.flush(), "membership_response").map(({ complete }) => complete);
   };
-  assert.deepEqual(answer(), [false]);
+  assert.deepEqual(result(), [false]);
   a.ack("c", index);
-  assert.deepEqual(answer(), [true]);
+  assert.deepEqual(result(), [true]);
   a.hear({ type: "membership_request", from: "c", to: "a", term: 1 });
   assert.deepEqual(only(a.flush(), "membership_response"), [], "c is a member");
 });

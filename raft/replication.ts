@@ -73,8 +73,8 @@ function probeEntries<P extends Payload>({ log, config }: Core<P>, progress: Pro
 function tellCommit<P extends Payload>(core: Core<P>, progress: Progress): void {
   if (progress.state !== "replicate" || progress.inflights.entries > 0) return;
   const commit = Math.min(core.log.committed, progress.match);
-  if (progress.toldCommit >= commit) return;
-  progress.toldCommit = commit;
+  if (progress.sentCommit >= commit) return;
+  progress.sentCommit = commit;
   core.send({ type: "commit", from: core.id, to: progress.id, term: core.term, commit });
 }
 
@@ -99,7 +99,7 @@ function sendEntries<P extends Payload>(
     commit,
   });
   progress.sent(prevIndex + entries.length, entries.length, bytes);
-  progress.toldCommit = Math.min(commit, prevIndex + entries.length);
+  progress.sentCommit = Math.min(commit, prevIndex + entries.length);
 }
 
 /** Gets entries from the journal. */

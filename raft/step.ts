@@ -1,7 +1,7 @@
 import type { Core } from "./core.ts";
 import { onPreVote, onPreVoteResponse, onTimeoutNow, onVote, onVoteResponse } from "./election.ts";
 import { onMembershipRequest, onMembershipResponse, onSnapshotRequest } from "./removal.ts";
-import { answerHeartbeat, onAppend, onCommit, onHeartbeat, onSnapshot } from "./follower.ts";
+import { onAppend, onCommit, onHeartbeat, onSnapshot, replyToHeartbeat } from "./follower.ts";
 import { onAppendAck, onAppendReject, onHeartbeatResponse } from "./leader.ts";
 import type { Message } from "./messages.ts";
 import { askLeader } from "./read_index.ts";
@@ -52,7 +52,7 @@ function settleTerm<P extends Payload>(core: Core<P>, message: Message<P>): bool
   if (message.term === core.term) return true;
   // Answer a leader of an older term, so that it learns of the new one. This member can't go back
   // to the old term, so it would have no leader otherwise.
-  if (isLeaders(message)) answerHeartbeat(core, message.from, 0, 0);
+  if (isLeaders(message)) replyToHeartbeat(core, message.from, 0, 0);
   return false;
 }
 
@@ -85,7 +85,7 @@ export function step<P extends Payload>(core: Core<P>, message: Message<P>): voi
       if (core.role === "leader") askLeader(core, message.from, message.id);
       return;
     case "read_index_response":
-      core.reads.forwardedAnswer(message.id, message.index);
+      core.reads.resolveForwarded(message.id, message.index);
       return;
   }
 }

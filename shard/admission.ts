@@ -1,4 +1,4 @@
-import type { Answer } from "../group/mod.ts";
+import type { CommandResult } from "../group/mod.ts";
 import type { Clock, LogLine } from "../io/mod.ts";
 import type { BoundFacts } from "./facts.ts";
 import type { Command } from "../stream/mod.ts";
@@ -66,7 +66,7 @@ export class Admission {
   /** Set by each tick: the next write is timed. */
   #wantsTime = true;
   #leastMs = Infinity;
-  #answered = 0;
+  #completed = 0;
   #perMs = 0;
   #ticks = 0;
   #lateMs = 0;
@@ -128,7 +128,7 @@ export class Admission {
     this.#inFlight--;
     this.#room++;
     if (!decided) return;
-    this.#answered++;
+    this.#completed++;
     if (enteredMs === UNTIMED) return;
     const waitedMs = this.#clock.monotonicMs() - enteredMs;
     if (waitedMs < this.#leastMs) this.#leastMs = waitedMs;
@@ -152,8 +152,8 @@ export class Admission {
   #check(nowMs: number): void {
     const elapsedMs = nowMs - this.#checkedMs;
     const meanLateMs = this.#lateMs / this.#ticks;
-    this.#perMs += RATE_SHARE * (this.#answered / elapsedMs - this.#perMs);
-    const inTime = this.#answeredInTime(meanLateMs);
+    this.#perMs += RATE_SHARE * (this.#completed / elapsedMs - this.#perMs);
+    const inTime = this.#completedInTime(meanLateMs);
     if (this.#hasStandingQueue(meanLateMs) && !this.#isLimiting) {
       const standing = nowMs - this.#standingSinceMs >= STANDING_MS;
       // After a single interruption, all writes that waited for it have been answered by now.
@@ -164,7 +164,7 @@ export class Admission {
     this.#refusedAtCheck = this.refused;
     this.#checkedMs = nowMs;
     this.#leastMs = Infinity;
-    this.#answered = this.#ticks = this.#lateMs = 0;
+    this.#completed = this.#ticks = this.#lateMs = 0;
   }
 
   /** Whether all writes have waited too long. */
@@ -195,7 +195,7 @@ export class Admission {
   }
 
   /** How many writes are answered within the allowed time. This many are always accepted. */
-  #answeredInTime(lateMs: number): number {
+  #completedInTime(lateMs: number): number {
     const answered = this.#perMs * (this.#waitMsMax - lateMs);
     const least = IN_FLIGHT_MIN * Math.min(1, this.#waitMsMax / lateMs);
     return Math.floor(Math.min(IN_FLIGHT_MAX, Math.max(least, answered)));
@@ -218,7 +218,7 @@ export class Admission {
 
 /** Something that proposes commands to groups, such as a `GroupAccess`. */
 export interface Proposer {
-  propose(group: number, command: Command, done: (answer: Answer) => void): void;
+  propose(group: number, command: Command, done: (result: CommandResult) => void): void;
 }
 
 /**
@@ -230,13 +230,13 @@ export function proposeAdmitted(
   admission: Admission,
   group: number,
   command: Command,
-  done: (answer: Answer) => void,
+  done: (result: CommandResult) => void,
 ): void {
   if (!addsBytes(command)) return groups.propose(group, command, done);
   if (!admission.admitsForwarded()) return done({ unavailable: "overloaded" });
   const entered = admission.enter();
-  groups.propose(group, command, (answer) => {
-    admission.leave(entered, !("unavailable" in answer));
-    done(answer);
+  groups.propose(group, command, (result) => {
+    admission.leave(entered, !("unavailable" in result));
+    done(result);
   });
 }

@@ -196,8 +196,8 @@ Deno.test("proposeAdmitted() refuses what adds bytes when there is no room, and 
   const done: string[] = [];
   const propose = (_: number, { type }: { type: string }) => done.push(type);
   const offer = (command: Parameters<typeof proposeAdmitted>[3]) =>
-    proposeAdmitted({ propose } as never, admission, 0, command, (answer) => {
-      done.push("unavailable" in answer ? answer.unavailable : "answered");
+    proposeAdmitted({ propose } as never, admission, 0, command, (result) => {
+      done.push("unavailable" in result ? result.unavailable : "answered");
     });
   offer(appendOf("demo/a", "x"));
   offer({ type: "delete", key: "demo/a", incarnation: undefined });

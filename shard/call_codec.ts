@@ -1,20 +1,20 @@
 /**
- * Commands, questions and their answers as nodes send them to each other. Everything that is
+ * Commands, questions and their results as nodes send them to each other. Everything that is
  * decoded comes from the network and is checked.
  *
  * A SUBMIT call consists of the group's number in 4 bytes, big-endian, and the command as it is in
- * the log. The answer to an append has its own format: a byte, flags and CBOR items in a fixed
- * order. All other answers are CBOR maps, which begin with a different byte.
+ * the log. The result of an append has its own format: a byte, flags and CBOR items in a fixed
+ * order. All other results are CBOR maps, which begin with a different byte.
  *
  * @module
  */
 
-import type { Answer, Unavailable } from "../group/mod.ts";
-import { type AnswerTo, type FieldsOf, type QuestionName, questionOf } from "./questions.ts";
+import type { CommandResult, Unavailable } from "../group/mod.ts";
+import { type FieldsOf, type QuestionName, questionOf, type ResultOf } from "./questions.ts";
 import { streamFacts } from "./stream_facts.ts";
 import { offeredStream, subscription } from "./subscriptions.ts";
 import { CborReader, CborWriter } from "../stream/cbor.ts";
-import { among, type Field, flag, list, optional, record, text, whole } from "../stream/fields.ts";
+import { type Field, flag, list, oneOf, optional, record, text, uint } from "../stream/fields.ts";
 import {
   bodyOf,
   type Command,
@@ -46,11 +46,11 @@ const APPENDED = 1, REPEATED = 2;
 const JSON_STREAM = 1, CLOSED = 2, TTL = 4, EXPIRES = 8, PRODUCER = 16, GAPS = 32;
 const FLAGS_MAX = 63;
 /**
- * The answer fits into the buffer if both of its texts have fewer characters than this in total.
+ * The result fits into the buffer if both of its texts have fewer characters than this in total.
  */
 const SHORT_TEXTS = 1_024;
 
-const producer = optional(record({ epoch: whole, seq: whole }));
+const producer = optional(record({ epoch: uint, seq: uint }));
 const appended = record({ facts: streamFacts, producer });
 
 /** The fields of each outcome of a command, by `ok`. */
@@ -62,18 +62,18 @@ const OUTCOMES: ReadonlyMap<unknown, Field<unknown>> = new Map(Object.entries({
   deleted: record({ incarnation: text }),
   done: record({}),
   bucket: record({
-    phase: among("open", "closed"),
-    version: whole,
+    phase: oneOf("open", "closed"),
+    version: uint,
     existed: flag,
-    streams: whole,
+    streams: uint,
     isFolded: optional(flag),
     retention: optional(retention),
     isEnding: optional(flag),
   }),
-  reserved: record({ token: whole, isNamed: optional(flag) }),
-  watched: record({ moved: list(record({ key: text, group: whole })) }),
-  moved: record({ target: whole, token: whole, linked: flag }),
-  stored: record({ applied: list(whole), bytes: whole }),
+  reserved: record({ token: uint, isNamed: optional(flag) }),
+  watched: record({ moved: list(record({ key: text, group: uint })) }),
+  moved: record({ target: uint, token: uint, linked: flag }),
+  stored: record({ applied: list(uint), bytes: uint }),
   published: record({ facts: streamFacts, repeated: flag }),
   condemned: record({}),
   unproven: record({}),
@@ -81,33 +81,33 @@ const OUTCOMES: ReadonlyMap<unknown, Field<unknown>> = new Map(Object.entries({
   offered: record({
     streams: list(offeredStream),
     more: flag,
-    over: whole,
-    turn: optional(whole),
+    over: uint,
+    turn: optional(uint),
   }),
   acked: record({
     missing: list(text),
-    run: optional(whole),
+    run: optional(uint),
     isLost: optional(flag),
     next: optional(offeredStream),
-    over: optional(whole),
+    over: optional(uint),
     isLate: optional(flag),
   }),
   retained: record({ facts: streamFacts }),
-  folding: record({ created: flag, version: whole, settled: flag }),
+  folding: record({ created: flag, version: uint, settled: flag }),
 }));
 
 const refusal = record({
   refused: text,
   facts: optional(streamFacts),
-  producerEpoch: optional(whole),
-  expectedSeq: optional(whole),
+  producerEpoch: optional(uint),
+  expectedSeq: optional(uint),
   recovered: optional(flag),
   lastStreamSeq: optional(text),
   subscription: optional(subscription),
 });
 
 const unavailable: Field<Unavailable> = record({
-  unavailable: among(
+  unavailable: oneOf(
     "not_leader",
     "no_leader",
     "overloaded",
@@ -145,62 +145,72 @@ export function decodeSubmit(bytes: Uint8Array, groupCount: number): Submit {
   return { group, command };
 }
 
-/** Encodes the answer to a SUBMIT call. Valid until the next call of this function. */
-export function encodeAnswer(answer: Answer): Uint8Array {
-  if ("ok" in answer && (answer.ok === "appended" || answer.ok === "repeated")) {
-    const { facts, producer } = answer;
-    const form = answer.ok === "appended" ? APPENDED : REPEATED;
+/** Encodes the result of a SUBMIT call. Valid until the next call of this function. */
+export function encodeResult(result: CommandResult): Uint8Array {
+  if ("ok" in result && (result.ok === "appended" || result.ok === "repeated")) {
+    const { facts, producer } = result;
+    const form = result.ok === "appended" ? APPENDED : REPEATED;
     if (isShort(facts)) return writeAppended(form, facts, producer);
   }
-  return encodeValue(answer);
+  return encodeValue(result);
 }
 
-/** Decodes the answer to a SUBMIT call. @throws MalformedCall */
-export function decodeAnswer(bytes: Uint8Array): Answer {
+/** Decodes the result of a SUBMIT call. @throws MalformedCall */
+export function decodeResult(bytes: Uint8Array): CommandResult {
   const form = bytes[0];
   if (form === APPENDED || form === REPEATED) return readAppended(form, bytes);
   const value = readValue(bytes, 0, "answer");
-  if (!isAnswer(value)) throw new MalformedCall("answer");
+  if (!isCommandResult(value)) throw new MalformedCall("answer");
   return value;
 }
 
-/** Encodes a SURVEY call. The parts are valid until the next call of a function in this file. */
+/** Encodes a QUESTION call. The parts are valid until the next call of a function in this file. */
 export function encodeQuestion<Q extends QuestionName>(
   group: number,
   question: Q,
   fields: FieldsOf<Q>,
 ): Uint8Array[] {
   putGroup(group);
-  return [groupBytes, encodeValue({ about: question, ...fields as object })];
+  const wireNames = questionOf(question)?.sent?.wireNames;
+  const sent = wireNames ? renamed(fields as object, wireNames) : fields as object;
+  return [groupBytes, encodeValue({ about: question, ...sent })];
 }
 
-/** Decodes a SURVEY call. @throws MalformedCall */
+/** Decodes a QUESTION call. @throws MalformedCall */
 export function decodeQuestion(bytes: Uint8Array, groupCount: number): AskedQuestion {
   const group = readGroup(bytes, groupCount);
-  const fields = readValue(bytes, GROUP_BYTES, "question");
-  const question = (fields as { about?: unknown } | null | undefined)?.about as QuestionName;
+  const value = readValue(bytes, GROUP_BYTES, "question");
+  const question = (value as { about?: unknown } | null | undefined)?.about as QuestionName;
+  const sent = questionOf(question)?.sent;
   // The other questions are only asked within a node.
-  if (questionOf(question)?.sent?.fields.accepts(fields) !== true) {
-    throw new MalformedCall("question");
-  }
+  if (sent === undefined) throw new MalformedCall("question");
+  const names = sent.wireNames?.map(([name, wireName]) => [wireName, name] as const);
+  const fields = names ? renamed(value as object, names) : value;
+  if (!sent.fields.accepts(fields)) throw new MalformedCall("question");
   return { group, question, fields: fields as FieldsOf<QuestionName> };
 }
 
-/** Decodes the answer to a SURVEY call. @throws MalformedCall */
-export function decodeQuestionAnswer<Q extends QuestionName>(
+/** Decodes the result of a QUESTION call. @throws MalformedCall */
+export function decodeQuestionResult<Q extends QuestionName>(
   question: Q,
   bytes: Uint8Array,
-): AnswerTo<Q> | Unavailable {
+): ResultOf<Q> | Unavailable {
   const value = readValue(bytes, 0, "answer");
   if (unavailable.accepts(value)) return value as Unavailable;
-  const { answer, unpack } = questionOf(question)?.sent ?? {};
-  if (answer?.accepts(value) !== true) throw new MalformedCall("answer");
-  return (unpack === undefined ? value : unpack(value)) as AnswerTo<Q>;
+  const { result, unpack } = questionOf(question)?.sent ?? {};
+  if (result?.accepts(value) !== true) throw new MalformedCall("answer");
+  return (unpack === undefined ? value : unpack(value)) as ResultOf<Q>;
 }
 
-function isAnswer(value: unknown): value is Answer {
+function isCommandResult(value: unknown): value is CommandResult {
   const ok = (value as { ok?: unknown } | null | undefined)?.ok;
   return OUTCOMES.get(ok)?.accepts(value) ?? (refusal.accepts(value) || unavailable.accepts(value));
+}
+
+/** Returns a copy of an object in which some fields have other names. Keeps their order. */
+function renamed(fields: object, names: readonly (readonly [from: string, to: string])[]): object {
+  const rename = (name: string) => names.find(([from]) => from === name)?.[1] ?? name;
+  return Object.fromEntries(Object.entries(fields).map(([name, value]) => [rename(name), value]));
 }
 
 function putGroup(group: number): void {
@@ -222,7 +232,7 @@ function readCommand(bytes: Uint8Array): Command {
   }
 }
 
-/** Whether the answer fits the format for appends, which has no negative numbers. */
+/** Whether the result fits the format for appends, which has no negative numbers. */
 function isShort(facts: StreamFacts): boolean {
   return facts.incarnation.length + facts.contentType.length < SHORT_TEXTS &&
     (facts.expiresAtMs === undefined || facts.expiresAtMs >= 0);
@@ -259,7 +269,7 @@ function writeAppended(
   return writer.bytes.subarray(0, writer.at);
 }
 
-function readAppended(form: number, bytes: Uint8Array): Answer {
+function readAppended(form: number, bytes: Uint8Array): CommandResult {
   const flags = bytes[1] ?? 0xff;
   reader.seek(bytes, 2);
   const incarnation = reader.text();

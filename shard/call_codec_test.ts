@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import type { Answer } from "../group/mod.ts";
-import type { AnswerTo, FieldsOf, QuestionName } from "./questions.ts";
+import type { CommandResult } from "../group/mod.ts";
+import type { FieldsOf, QuestionName, ResultOf } from "./questions.ts";
 import { type Command, copySlices, sliceOf, type StreamFacts } from "../stream/mod.ts";
 import { factsOf } from "../tests/given/cluster.ts";
 import { appendOf, bodyOf, createOf } from "../tests/given/commands.ts";
 import { joined } from "../tests/given/bytes.ts";
 import {
-  decodeAnswer,
   decodeQuestion,
-  decodeQuestionAnswer,
+  decodeQuestionResult,
+  decodeResult,
   decodeSubmit,
-  encodeAnswer,
   encodeQuestion,
+  encodeResult,
   encodeSubmit,
 } from "./call_codec.ts";
 import { encodeValue, MalformedCall } from "./sent_values.ts";
@@ -87,8 +87,8 @@ const FACTS: StreamFacts[] = [
   { ...factsOf(9), gaps: [0, 1, 4.5, 2, 2 ** 41, 300], ttlSeconds: 5 },
 ];
 
-const ANSWERS: Answer[] = [
-  ...FACTS.flatMap((facts): Answer[] => [
+const ANSWERS: CommandResult[] = [
+  ...FACTS.flatMap((facts): CommandResult[] => [
     { ok: "appended", facts },
     { ok: "repeated", facts, producer: { epoch: 0, seq: NUMBER_MAX } },
     { ok: "created", facts },
@@ -145,7 +145,7 @@ const FOLD = {
   trims: true,
 } as const;
 
-const QUESTIONS: { readonly [Q in LeaderQuestion]: readonly [FieldsOf<Q>, AnswerTo<Q>] } = {
+const QUESTIONS: { readonly [Q in LeaderQuestion]: readonly [FieldsOf<Q>, ResultOf<Q>] } = {
   streams: [
     { bucket: "demo", page: { prefix: "", after: LONG, limit: 1_001 } },
     FACTS.map((facts, at) => ({ streamId: `${at}`, facts })),
@@ -186,7 +186,7 @@ const QUESTIONS: { readonly [Q in LeaderQuestion]: readonly [FieldsOf<Q>, Answer
   }],
 };
 
-/** Each question to group 5 and its answer, as in released versions. */
+/** Each question to group 5 and its result, as in released versions. */
 const GOLDEN: Readonly<
   Record<Exclude<LeaderQuestion, "streams" | "state" | "folds">, readonly [string, string]>
 > = {
@@ -224,26 +224,26 @@ Deno.test("decodeSubmit() reads what encodeSubmit() wrote, bodies as views", () 
   }
 });
 
-Deno.test("decodeAnswer() reads what encodeAnswer() wrote", () => {
-  for (const answer of ANSWERS) assert.deepEqual(decodeAnswer(encodeAnswer(answer)), answer);
+Deno.test("decodeResult() reads what encodeResult() wrote", () => {
+  for (const result of ANSWERS) assert.deepEqual(decodeResult(encodeResult(result)), result);
 });
 
-Deno.test("decodeAnswer() throws when gaps of a stream are missing or no numbers", () => {
+Deno.test("decodeResult() throws when gaps of a stream are missing or no numbers", () => {
   const facts = { ...factsOf(9), gaps: [4, 1] };
-  const bytes = encodeAnswer({ ok: "appended", facts }).slice();
+  const bytes = encodeResult({ ok: "appended", facts }).slice();
   assert.deepEqual([...bytes.subarray(-3)], [0x82, 4, 1]);
   for (const end of [[], [0x80], [0x82], [0x82, 4], [0x82, 4, 0xf6], [0x82, 4, 0x20], [4, 1]]) {
     const damaged = new Uint8Array([...bytes.subarray(0, -3), ...end]);
-    assert.throws(() => decodeAnswer(damaged), MalformedCall, `${end}`);
+    assert.throws(() => decodeResult(damaged), MalformedCall, `${end}`);
   }
 });
 
-Deno.test("encodeAnswer() takes few bytes for an append", () => {
-  const length = encodeAnswer({ ok: "appended", facts: FACTS[0] as StreamFacts }).length;
+Deno.test("encodeResult() takes few bytes for an append", () => {
+  const length = encodeResult({ ok: "appended", facts: FACTS[0] as StreamFacts }).length;
   assert.ok(length < 50, `${length}`);
 });
 
-Deno.test("decodeQuestion() and decodeQuestionAnswer() read what was written", () => {
+Deno.test("decodeQuestion() and decodeQuestionResult() read what was written", () => {
   for (const [question, [fields, answer]] of asked) {
     const decoded = decodeQuestion(joined(encodeQuestion(0, question, fields)), GROUPS);
     assert.deepEqual(decoded, {
@@ -252,21 +252,41 @@ Deno.test("decodeQuestion() and decodeQuestionAnswer() read what was written", (
       fields: { about: question, ...fields as object },
     });
     const bytes = new Uint8Array(encodeValue(answer));
-    assert.deepEqual(decodeQuestionAnswer(question, bytes), answer);
+    assert.deepEqual(decodeQuestionResult(question, bytes), answer);
     const refusal = { unavailable: "not_leader", leader: "2.x" } as const;
-    assert.deepEqual(decodeQuestionAnswer(question, encodeValue(refusal)), refusal);
+    assert.deepEqual(decodeQuestionResult(question, encodeValue(refusal)), refusal);
   }
   assert.deepEqual(
-    decodeQuestionAnswer("bucket", encodeValue({ view: undefined })),
+    decodeQuestionResult("bucket", encodeValue({ view: undefined })),
     { view: undefined },
   );
 });
 
-Deno.test("questions and their answers have the same bytes as in earlier releases", () => {
+Deno.test("questions and their results have the same bytes as in earlier releases", () => {
   for (const [question, [request, response]] of Object.entries(GOLDEN)) {
     const [fields, answer] = QUESTIONS[question as keyof typeof GOLDEN];
     const bytes = joined(encodeQuestion(5, question as QuestionName, fields as never));
     assert.deepEqual([bytes.toHex(), encodeValue(answer).toHex()], [request, response]);
+  }
+});
+
+Deno.test("the flags of a read have the names of earlier releases between nodes", () => {
+  const read = { key: "demo/a", from: 0, maxBytes: 9, touch: false };
+  const sent = (fields: object) =>
+    joined([new Uint8Array(4), encodeValue({ about: "read", ...read, ...fields })]);
+  const wireNames = {
+    midMessage: "within",
+    omitBytes: "measures",
+    allowPartial: "beginning",
+    refuseIfCompacted: "compacts",
+    skipColdFetch: "refers",
+  };
+  for (const [name, wireName] of Object.entries(wireNames)) {
+    const request = { ...read, [name]: true };
+    const bytes = sent({ [wireName]: true });
+    assert.deepEqual(joined(encodeQuestion(0, "read", request)), bytes, name);
+    assert.deepEqual(decodeQuestion(bytes, GROUPS).fields, { about: "read", ...request });
+    assert.throws(() => decodeQuestion(sent({ [wireName]: "yes" }), GROUPS), MalformedCall);
   }
 });
 
@@ -302,10 +322,10 @@ Deno.test("decoding throws when a field is of another kind than it must be", () 
   assert.equal(bytes.at(-1), 5);
   bytes[bytes.length - 1] = 0x60; // an empty text
   assert.throws(() => decodeSubmit(bytes, GROUPS), MalformedCall);
-  const answers = [{}, { ok: "fine" }, { ok: "appended" }, { refused: 1 }, { unavailable: "x" }];
-  for (const answer of answers) {
-    const bytes = encodeValue(answer);
-    assert.throws(() => decodeAnswer(bytes), MalformedCall, JSON.stringify(answer));
+  const results = [{}, { ok: "fine" }, { ok: "appended" }, { refused: 1 }, { unavailable: "x" }];
+  for (const result of results) {
+    const bytes = encodeValue(result);
+    assert.throws(() => decodeResult(bytes), MalformedCall, JSON.stringify(result));
   }
 });
 
@@ -323,8 +343,8 @@ Deno.test("decoding allocates nothing for what is announced and does not come", 
   ];
   for (const tail of hostile) {
     const bytes = new Uint8Array(tail);
-    assert.throws(() => decodeAnswer(bytes), MalformedCall);
-    assert.throws(() => decodeQuestionAnswer("streams", bytes), MalformedCall);
+    assert.throws(() => decodeResult(bytes), MalformedCall);
+    assert.throws(() => decodeQuestionResult("streams", bytes), MalformedCall);
     assert.throws(
       () => decodeQuestion(new Uint8Array([0, 0, 0, 0, ...tail]), GROUPS),
       MalformedCall,
@@ -340,13 +360,13 @@ const DECODERS: [Decoder, Uint8Array[]][] = [
     (bytes) => decodeSubmit(bytes, GROUPS),
     COMMANDS.map((command) => joined(encodeSubmit(5, command))),
   ],
-  [decodeAnswer, ANSWERS.map((answer) => encodeAnswer(answer).slice())],
+  [decodeResult, ANSWERS.map((result) => encodeResult(result).slice())],
   [
     (bytes) => decodeQuestion(bytes, GROUPS),
     asked.map(([question, [fields]]) => joined(encodeQuestion(5, question, fields))),
   ],
   ...asked.map(([question, [, answer]]): [Decoder, Uint8Array[]] => [
-    (bytes) => decodeQuestionAnswer(question, bytes),
+    (bytes) => decodeQuestionResult(question, bytes),
     [encodeValue(answer).slice()],
   ]),
 ];
@@ -364,10 +384,10 @@ function survives(decode: Decoder, bytes: Uint8Array): void {
     const { group, command } = value as { group: number; command: Command };
     const again = decodeSubmit(joined(encodeSubmit(group, command)), GROUPS);
     assert.deepEqual(plain(again.command), plain(command));
-  } else if (decode === decodeAnswer) {
-    // Unknown fields are allowed, and can be lost when the answer is forwarded.
-    const again = decodeAnswer(encodeAnswer(value as Answer));
-    assert.deepEqual(decodeAnswer(encodeAnswer(again)), again);
+  } else if (decode === decodeResult) {
+    // Unknown fields are allowed, and can be lost when the result is forwarded.
+    const again = decodeResult(encodeResult(value as CommandResult));
+    assert.deepEqual(decodeResult(encodeResult(again)), again);
   }
 }
 

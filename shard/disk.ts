@@ -21,7 +21,7 @@ export interface Writing {
 }
 
 /** The writes of one journal. */
-interface Watched {
+interface LaneWrites {
   readonly lane: Writing;
   /** The oldest write in progress. */
   write: number;
@@ -51,7 +51,7 @@ export class DiskPace {
    * on this node.
    */
   hangs = false;
-  readonly #watched: Watched[];
+  readonly #writes: LaneWrites[];
   readonly #log: LogLine;
   #tickedMs = Infinity;
   /** When the last slow write was seen, and when `slow` last changed. */
@@ -59,7 +59,7 @@ export class DiskPace {
   #sinceMs = -Infinity;
 
   constructor(lanes: readonly Writing[], log: LogLine) {
-    this.#watched = lanes.map((lane) => ({ lane, write: 0, ageMs: 0 }));
+    this.#writes = lanes.map((lane) => ({ lane, write: 0, ageMs: 0 }));
     this.#log = log;
   }
 
@@ -67,8 +67,8 @@ export class DiskPace {
   tick(nowMs: number): void {
     const passedMs = Math.min(Math.max(0, nowMs - this.#tickedMs), TICK_MS_MAX);
     this.#tickedMs = nowMs;
-    for (const watched of this.#watched) watch(watched, passedMs);
-    const ageMs = Math.max(...this.#watched.map((watched) => watched.ageMs));
+    for (const writes of this.#writes) updateAge(writes, passedMs);
+    const ageMs = Math.max(...this.#writes.map((writes) => writes.ageMs));
     if (ageMs >= SLOW_MS) this.#slowMs = nowMs;
     this.hangs = ageMs >= HANG_MS;
     this.#judge(nowMs - this.#slowMs < NORMAL_MS, nowMs);
@@ -88,17 +88,17 @@ export class DiskPace {
   }
 }
 
-function watch(watched: Watched, passedMs: number): void {
-  const write = watched.lane.oldestWrite;
-  watched.ageMs = write === watched.write && write > 0 ? watched.ageMs + passedMs : 0;
-  watched.write = write;
+function updateAge(writes: LaneWrites, passedMs: number): void {
+  const write = writes.lane.oldestWrite;
+  writes.ageMs = write === writes.write && write > 0 ? writes.ageMs + passedMs : 0;
+  writes.write = write;
 }
 
 /** With less free space, writes are refused until there is twice as much. */
 const FREE_BYTES_MIN = 512 * 1024 * 1024;
 /** On a small volume, this part of it is enough. */
 const FREE_PART_MIN = 1 / 8;
-const LOOK_MS = 1_000;
+const REFRESH_MS = 1_000;
 /** It is checked earlier once the journals have written this part of what may still be used. */
 const WRITTEN_PART_MAX = 1 / 8;
 
@@ -148,7 +148,7 @@ export class DiskSpace implements DiskRoom {
       step: () => this.#measure(),
       // Some file systems don't tell their free space. Writes show when they are full.
       onError: () => {},
-      repeat: { clock: io.clock, everyMs: LOOK_MS },
+      repeat: { clock: io.clock, everyMs: REFRESH_MS },
     });
     this.#task.hurry();
   }

@@ -188,8 +188,8 @@ Deno.test("a shard on a full disk refuses what adds bytes, and takes the rest", 
   assert.deepEqual(await clock.until(shard.submit(0, createOf("demo/b"))), overloaded);
   const closing = appendOf("demo/a", "", { body: undefined, closed: true });
   assert.ok("ok" in await clock.until(shard.submit(0, closing)));
-  const answer = shard.read(0, { key: "demo/a", from: "start", maxBytes: 9, touch: false });
-  assert.ok("plan" in answer);
+  const result = shard.read(0, { key: "demo/a", from: "start", maxBytes: 9, touch: false });
+  assert.ok("plan" in result);
   assert.ok("ok" in await clock.until(shard.submit(0, { type: "delete", key: "demo/a" })));
   const { low, refused, freeBytes } = shard.report().disk;
   assert.deepEqual([low, refused, freeBytes !== undefined && freeBytes <= 100 * MIB], [
@@ -217,8 +217,8 @@ Deno.test("two full disks of three refuse what adds bytes; reads and deletes go 
   assert.deepEqual(await shards.submit(appendOf("demo/a", "x")), refusal);
   const request = { key: "demo/a", from: "start", maxBytes: 9, touch: false } as const;
   for (const { open } of others) {
-    const answer = await shards.clock.until(Promise.resolve(open.shard.read(0, request)));
-    assert.ok("plan" in answer);
+    const result = await shards.clock.until(Promise.resolve(open.shard.read(0, request)));
+    assert.ok("plan" in result);
   }
   assert.ok("ok" in await shards.submit({ type: "delete", key: "demo/a" }));
   for (const { disk } of others) disk.setCapacity(Infinity);

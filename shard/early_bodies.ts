@@ -10,8 +10,8 @@ export const WAITING_BYTES_MAX: number = 128 << 20;
 /** A body whose command hasn't followed for so long is dropped. */
 const WAITING_MS_MAX = 120_000;
 
-/** The answers to a body. */
-export const TAKEN: Uint8Array = Uint8Array.of(1);
+/** The replies to a body. */
+export const BODY_ACCEPTED: Uint8Array = Uint8Array.of(1);
 const REFUSED = Uint8Array.of(0);
 
 /**
@@ -90,13 +90,13 @@ export class EarlyBodies {
     this.#bytesMax = bytesMax;
   }
 
-  /** Keeps a body until its command follows, or drops it. Returns the answer for the sender. */
-  take(from: MemberId, bytes: Uint8Array): Uint8Array {
+  /** Keeps a body until its command follows, or drops it. Returns the reply for the sender. */
+  receive(from: MemberId, bytes: Uint8Array): Uint8Array {
     const id = new DataView(bytes.buffer, bytes.byteOffset).getFloat64(4);
     const name = `${nodeOf(from)} ${id}`;
     if (bytes.length === NAME_BYTES) {
       this.#remove(name);
-      return TAKEN;
+      return BODY_ACCEPTED;
     }
     const nowMs = this.#clock.monotonicMs();
     for (const [old, { sinceMs }] of this.#waiting) {
@@ -106,7 +106,7 @@ export class EarlyBodies {
     if (this.#bytes + bytes.length > this.#bytesMax) return REFUSED;
     this.#waiting.set(name, { bytes, sinceMs: nowMs });
     this.#bytes += bytes.length;
-    return TAKEN;
+    return BODY_ACCEPTED;
   }
 
   /** Returns the body of a command that has followed, and forgets it. */

@@ -29,9 +29,9 @@ class Owner {
   watch(_group: number, _key: string, _incarnation: string, watcher: Watcher) {
     this.watchers.push(watcher);
     if (this.near) return FACTS;
-    const answer = Promise.withResolvers<StreamFacts | undefined>();
-    this.answers.push(answer);
-    return answer.promise;
+    const result = Promise.withResolvers<StreamFacts | undefined>();
+    this.answers.push(result);
+    return result.promise;
   }
 
   unwatch(_group: number, _key: string, watcher: Watcher): void {
@@ -235,12 +235,12 @@ async function resumed() {
   const at = FACTS.tail + 3;
   owner.tell(at, "", { ended: true, lost: true });
   assert.equal(owner.watchers.length, 2);
-  const answer = async (facts: StreamFacts | undefined) => {
+  const result = async (facts: StreamFacts | undefined) => {
     owner.answers[1]?.resolve(facts);
     await owner.answers[1]?.promise;
     await Promise.resolve();
   };
-  return { owner, feed, reader, slot, at, answer };
+  return { owner, feed, reader, slot, at, answer: result };
 }
 
 Deno.test("Feeds continues on another node if this one can no longer tell", async () => {

@@ -4,15 +4,7 @@
  * @module
  */
 
-import {
-  byteString,
-  flag,
-  type ObjectOf,
-  optional,
-  record,
-  text,
-  whole,
-} from "../stream/fields.ts";
+import { byteString, flag, type ObjectOf, optional, record, text, uint } from "../stream/fields.ts";
 import { foldedTo, foldSettings, type FoldTable, offsetAt } from "../stream/mod.ts";
 import { streamFacts } from "./stream_facts.ts";
 
@@ -29,7 +21,7 @@ export const foldQuestion = {
   wantsChanges: optional(flag),
 };
 
-const failure = record({ position: whole, reason: text, detail: text });
+const failure = record({ position: uint, reason: text, detail: text });
 
 /** The state of a stream, or why there is none. */
 export type FoldedState = ObjectOf<typeof foldedState>;
@@ -40,13 +32,13 @@ export const foldedState = {
   folded: optional(record({
     settings: record(foldSettings),
     /** Another fold of the same stream has another version. */
-    version: whole,
+    version: uint,
     /** Differs if the fold began with another StreamSnapshot. */
-    origin: whole,
+    origin: uint,
     /** Whether it is the fold of the bucket. */
     isBucket: flag,
     /** The state contains all messages before this position. */
-    position: whole,
+    position: uint,
     /** False if there are later messages, and the question should be repeated. */
     isWhole: flag,
     failure: optional(failure),
@@ -64,11 +56,11 @@ export const foldedStream = record({
   /** Whether it is the fold of the bucket. */
   isBucket: flag,
   /** Bytes of messages that the stored state doesn't contain. */
-  lag: whole,
+  lag: uint,
   /** Whether there are so many that a new state should be stored. */
   isDue: flag,
   /** Where and why the fold can't go on. */
-  failure: optional(record({ offset: whole, reason: text, detail: text })),
+  failure: optional(record({ offset: uint, reason: text, detail: text })),
 });
 
 /** Folds of buckets. */

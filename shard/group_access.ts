@@ -1,29 +1,29 @@
 import type {
-  Answer,
-  Eventually,
-  ReadAnswer,
+  CommandResult,
+  MaybePromise,
   ReadRequest,
+  ReadResult,
   Unavailable,
   Watcher,
 } from "../group/mod.ts";
 import type { Command, StreamFacts, StreamKey } from "../stream/mod.ts";
-import type { AnswerTo, FieldsOf, QuestionName } from "./questions.ts";
+import type { FieldsOf, QuestionName, ResultOf } from "./questions.ts";
 
 /** Access to groups: those of a shard, a node or the whole cluster. */
 export interface GroupAccess {
   readonly groupCount: number;
   /** Proposes a command to a group. `done` is called once, when it was applied or refused. */
-  propose(group: number, command: Command, done: (answer: Answer) => void): void;
+  propose(group: number, command: Command, done: (result: CommandResult) => void): void;
   /** {@linkcode GroupAccess.propose} as a promise. */
-  submit(group: number, command: Command): Promise<Answer>;
+  submit(group: number, command: Command): Promise<CommandResult>;
   /** Reads one stream. */
-  read(group: number, request: ReadRequest): Eventually<ReadAnswer>;
+  read(group: number, request: ReadRequest): MaybePromise<ReadResult>;
   /** Asks a question, see `questions.ts`. */
   ask<Q extends QuestionName>(
     group: number,
     question: Q,
     fields: FieldsOf<Q>,
-  ): Eventually<AnswerTo<Q> | Unavailable>;
+  ): MaybePromise<ResultOf<Q> | Unavailable>;
   /**
    * Starts to watch a stream; undefined if that incarnation doesn't exist. Extends its TTL until the
    * watch ends, unless `touch` is false.
@@ -34,7 +34,7 @@ export interface GroupAccess {
     incarnation: string,
     watcher: Watcher,
     touch?: boolean,
-  ): Eventually<StreamFacts | undefined>;
+  ): MaybePromise<StreamFacts | undefined>;
   /** Whether a watch that was lost may continue on another node. */
   readonly continues?: boolean;
   /** Stops watching. */

@@ -4,7 +4,7 @@ import type { Lane } from "./lane.ts";
 import type { Wall } from "./wall_clock.ts";
 
 /** How often all groups are checked, also those in which nothing happens. */
-const LOOK_MS = 100;
+const CHECK_MS = 100;
 
 /** Calls the ticks of a shard's groups when they are due, and adds up the bytes of their streams. */
 export class GroupTicks {
@@ -16,7 +16,7 @@ export class GroupTicks {
   readonly #wall: Wall;
   readonly #isSingle: () => boolean;
   readonly #submitTouch: (group: number, command: Command) => void;
-  #lookedMs = -Infinity;
+  #checkedMs = -Infinity;
   #hasRoom = true;
 
   /** @param isSingle returns whether there are no other nodes whose clocks agree */
@@ -35,15 +35,15 @@ export class GroupTicks {
   /** Call this every 20 ms. Returns whether it has checked all groups. */
   tick(nowMs: number): boolean {
     const wallMs = this.#wall.nowMs();
-    const all = nowMs - this.#lookedMs >= LOOK_MS;
-    if (all) this.#lookedMs = nowMs;
+    const all = nowMs - this.#checkedMs >= CHECK_MS;
+    if (all) this.#checkedMs = nowMs;
     for (const { groups, active } of this.#lanes) {
       for (const group of all ? groups : active) {
         const { hotFootprint } = group.state;
         this.hotBytes += hotFootprint - (this.#hotBytes.get(group) ?? 0);
         this.#hotBytes.set(group, hotFootprint);
         if (group.tickDueMs <= nowMs) this.#tickGroup(group, nowMs, wallMs);
-        if (group.tickDueMs < nowMs + LOOK_MS) active.add(group);
+        if (group.tickDueMs < nowMs + CHECK_MS) active.add(group);
         else active.delete(group);
       }
     }

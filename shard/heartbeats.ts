@@ -2,9 +2,9 @@ import { decode, encode } from "cbor-x";
 import { type Group, RAFT_TIMING } from "../group/mod.ts";
 import type { MemberId } from "../raft/mod.ts";
 import { nodeOf } from "../storage/member.ts";
-import { PEER_KINDS, type Peers, presentMember, REPLICA_PROTOCOL } from "./peers.ts";
+import { connectedMember, PEER_KINDS, type Peers, REPLICA_PROTOCOL } from "./peers.ts";
 
-/** Numbers for each group in {@linkcode PEER_KINDS.HEARTBEATS}, and in the answer. */
+/** Numbers for each group in {@linkcode PEER_KINDS.HEARTBEATS}, and in the reply. */
 const HEARTBEAT_NUMBERS = 3, CONFIRMED_NUMBERS = 2;
 
 /**
@@ -12,7 +12,7 @@ const HEARTBEAT_NUMBERS = 3, CONFIRMED_NUMBERS = 2;
  * {@linkcode CoalescedHeartbeats}.
  *
  * A message is a list of numbers: the leader's clock when it was sent, and for each group in ascending
- * order its distance from the one before, its term, and the commit index. The answer has the groups
+ * order its distance from the one before, its term, and the commit index. The reply has the groups
  * that the follower confirms, without a commit index.
  */
 export class Heartbeats {
@@ -55,7 +55,7 @@ export class Heartbeats {
   }
 
   /** Handles a message that arrived before `nowMs`. @throws Error if it is malformed */
-  take(kind: number, from: MemberId, bytes: Uint8Array, nowMs: number): void {
+  receive(kind: number, from: MemberId, bytes: Uint8Array, nowMs: number): void {
     if (kind === PEER_KINDS.HEARTBEATS) this.#hear(from, bytes, nowMs);
     else if (kind === PEER_KINDS.HEARTBEATS_CONFIRMED) this.#confirmed(from, bytes, nowMs);
     else throw new Error(`invariant: unexpected message of kind ${kind}`);
@@ -96,7 +96,7 @@ export class Heartbeats {
 
   #send(member: MemberId, kind: number, { numbers, isEmpty }: GroupList): void {
     const nodeId = nodeOf(member);
-    if (isEmpty || presentMember(this.#peers, nodeId) !== member) return;
+    if (isEmpty || connectedMember(this.#peers, nodeId) !== member) return;
     this.#peers.send(nodeId, "control", kind, [encode(numbers)]);
   }
 }

@@ -221,7 +221,7 @@ export class Lane {
 }
 
 /** How often the thread's CPU time is checked. */
-const LOOK_MS = 100;
+const CHECK_MS = 100;
 /**
  * If a thread runs or waits for its core for more than this part of the time, it has no idle time
  * ...
@@ -253,21 +253,21 @@ export class CoreContention {
   gapMs = 0;
   readonly #clock: Clock;
   #before: CoreTime | undefined;
-  #lookedMs: number;
+  #checkedMs: number;
 
   constructor(clock: Clock) {
     this.#clock = clock;
-    this.#lookedMs = clock.monotonicMs();
+    this.#checkedMs = clock.monotonicMs();
     this.#before = clock.coreTime?.();
   }
 
   /** Checks the CPU time if it is time to. */
   tick(nowMs: number): void {
-    const tookMs = nowMs - this.#lookedMs;
-    if (tookMs < LOOK_MS) return;
+    const tookMs = nowMs - this.#checkedMs;
+    if (tookMs < CHECK_MS) return;
     const before = this.#before;
     const now = this.#clock.coreTime?.();
-    this.#lookedMs = nowMs;
+    this.#checkedMs = nowMs;
     this.#before = now;
     if (before === undefined || now === undefined) return;
     const ranMs = now.ranMs - before.ranMs;

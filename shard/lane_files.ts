@@ -88,7 +88,7 @@ async function replay(
     log: hooks.log,
     onFatal: hooks.onFatal,
     onSync: hooks.onSync,
-    takerOf: (group) => replays.get(group),
+    sinkOf: (group) => replays.get(group),
   });
   try {
     for (const { id, mark } of replicas) checkSnapshot(id, snapshots, mark.index, stored.get(id));

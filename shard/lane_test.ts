@@ -263,15 +263,15 @@ Deno.test("nobody is told that a write is done when its sync failed", async () =
   await clock.until(shard.submit(0, openBucketOf("demo")));
   await clock.until(shard.submit(0, createOf("demo/a")));
   disk.failAt("sync", 1);
-  const answers: unknown[] = [];
-  for (let i = 0; i < 3; i++) shard.propose(0, appendOf("demo/a", "x"), (a) => answers.push(a));
+  const results: unknown[] = [];
+  for (let i = 0; i < 3; i++) shard.propose(0, appendOf("demo/a", "x"), (a) => results.push(a));
   await clock.run(1_000);
-  shard.propose(0, appendOf("demo/a", "x"), (answer) => answers.push(answer));
+  shard.propose(0, appendOf("demo/a", "x"), (result) => results.push(result));
   await clock.run(1_000);
-  assert.deepEqual(answers, []);
+  assert.deepEqual(results, []);
   assert.equal(fatal.length, 1);
   open.abandon();
-  assert.deepEqual(answers, new Array(4).fill({ unavailable: "outcome_unknown" }));
+  assert.deepEqual(results, new Array(4).fill({ unavailable: "outcome_unknown" }));
 });
 
 /** A thread whose CPU time the test sets. */

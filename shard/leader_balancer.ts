@@ -4,7 +4,7 @@ import type { MemberId, RaftStatus } from "../raft/mod.ts";
 import type { DiskPace } from "./disk.ts";
 import { canLead, LEARNER_LAG_ENTRIES_MAX, type LearnersSource, SILENT_MS_MAX } from "./members.ts";
 import { type MoveProgress, Moves, type Obstacle, type Place } from "./moves.ts";
-import { type Peers, presentMember } from "./peers.ts";
+import { connectedMember, type Peers } from "./peers.ts";
 import { hasReplaced, nodeOf, replaces } from "../storage/member.ts";
 
 /**
@@ -48,7 +48,7 @@ export class LeaderBalancer {
   readonly #moves: Moves;
   /** Groups given back in the current check. */
   #givenBack = 0;
-  #lookedMs = -Infinity;
+  #checkedMs = -Infinity;
   #stopped = false;
   #draining = false;
   #diskSlow = false;
@@ -144,7 +144,7 @@ export class LeaderBalancer {
    *
    * @param isDiskLow whether this node refuses writes that another node might accept
    */
-  look(group: Group, nowMs: number, isDiskLow: boolean): void {
+  check(group: Group, nowMs: number, isDiskLow: boolean): void {
     this.#peers.versionUsed = group.state.commandVersion;
     if (!group.leads) {
       this.#led.delete(group.id);
@@ -197,7 +197,7 @@ export class LeaderBalancer {
     const { voters, learners } = membership;
     for (const member of [...voters, ...learners]) {
       if (member === self) continue;
-      const present = presentMember(this.#peers, nodeOf(member));
+      const present = connectedMember(this.#peers, nodeOf(member));
       if (present === undefined || present === member) continue;
       if (!this.#replaces && !replaces(present, member)) continue;
       const stay = (id: MemberId) => nodeOf(id) !== nodeOf(member);
@@ -255,7 +255,7 @@ export class LeaderBalancer {
    * Whether the member's node came back with another store, so that the member no longer exists.
    */
   #isReplaced(member: MemberId): boolean {
-    const present = presentMember(this.#peers, nodeOf(member));
+    const present = connectedMember(this.#peers, nodeOf(member));
     return present !== undefined && present !== member;
   }
 
@@ -301,8 +301,8 @@ export class LeaderBalancer {
     }
     led.readySinceMs ??= nowMs;
     if (nowMs - Math.max(led.sinceMs, led.readySinceMs) < SETTLED_MS) return;
-    if (this.#lookedMs !== nowMs) this.#givenBack = 0;
-    this.#lookedMs = nowMs;
+    if (this.#checkedMs !== nowMs) this.#givenBack = 0;
+    this.#checkedMs = nowMs;
     if (this.#givenBack >= Math.max(GIVEN_BACK_MIN, this.#led.size * GIVEN_BACK_PART)) return;
     this.#givenBack++;
     group.transfer(preferred);
@@ -354,7 +354,7 @@ export class LeaderChanges {
   }
 
   /** Checks the groups. Call this about every second. */
-  look(groups: Iterable<Group>): void {
+  check(groups: Iterable<Group>): void {
     let changed = 0;
     const led = new Map<number, number>();
     let leaderless = 0;

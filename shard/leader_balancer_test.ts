@@ -85,43 +85,43 @@ function peersWith(
 const ALL = { 2: "a", 3: "a" };
 
 /** Checks the group after this node has led it for a while. */
-function looked(balancer: LeaderBalancer, group: Group): void {
-  for (const nowMs of [0, 1_000]) balancer.look(group, nowMs, false);
+function checked(balancer: LeaderBalancer, group: Group): void {
+  for (const nowMs of [0, 1_000]) balancer.check(group, nowMs, false);
 }
 
 /** Checks the group until the current leader and the preferred one have been ready long enough. */
 function settled(balancer: LeaderBalancer, group: Group): void {
-  looked(balancer, group);
-  balancer.look(group, 6_000, false);
+  checked(balancer, group);
+  balancer.check(group, 6_000, false);
 }
 
-Deno.test("look() gives a group to the voter whose turn it is, once it has settled", () => {
+Deno.test("check() gives a group to the voter whose turn it is, once it has settled", () => {
   for (
     const [id, to] of [[0, []], [1, ["transfer 2.a"]], [2, ["transfer 3.a"]], [3, []]] as const
   ) {
     const { group, done } = given({ id });
     const balancer = new LeaderBalancer(peersWith(ALL), false);
-    balancer.look(group, 0, false);
-    balancer.look(group, 1_000, false);
+    balancer.check(group, 0, false);
+    balancer.check(group, 1_000, false);
     assert.deepEqual(done, [], "not before");
-    balancer.look(group, 6_000, false);
+    balancer.check(group, 6_000, false);
     assert.deepEqual(done, to);
   }
 });
 
-Deno.test("look() keeps a group that left and returned between two looks", () => {
+Deno.test("check() keeps a group that left and returned between two checks", () => {
   const { group, done } = given({ id: 1 });
   const status = group.status();
   const balancer = new LeaderBalancer(peersWith(ALL), false);
-  looked(balancer, group);
+  checked(balancer, group);
   Object.assign(group, { status: () => ({ ...status, term: 3 }) });
-  for (const nowMs of [6_000, 7_000]) balancer.look(group, nowMs, false);
+  for (const nowMs of [6_000, 7_000]) balancer.check(group, nowMs, false);
   assert.deepEqual(done, []);
-  balancer.look(group, 12_000, false);
+  balancer.check(group, 12_000, false);
   assert.deepEqual(done, ["transfer 2.a"]);
 });
 
-Deno.test("look() gives nothing to who lags, is silent, or is out of room", () => {
+Deno.test("check() gives nothing to who lags, is silent, or is out of room", () => {
   const unfit: Partial<Member>[] = [
     { state: "probe" },
     { match: -1_000 },
@@ -135,32 +135,32 @@ Deno.test("look() gives nothing to who lags, is silent, or is out of room", () =
   }
 });
 
-Deno.test("look() gives nothing to a voter that is not back for long", () => {
+Deno.test("check() gives nothing to a voter that is not back for long", () => {
   let second = member("2.a");
   const { group, done } = given({ id: 1 });
   const status = group.status();
   const others = () => [second, member("3.a")];
   Object.assign(group, { status: () => ({ ...status, others: others() }) });
   const balancer = new LeaderBalancer(peersWith(ALL), false);
-  const look = (nowMs: number) => balancer.look(group, nowMs, false);
-  [0, 1_000, 2_000].forEach(look);
+  const check = (nowMs: number) => balancer.check(group, nowMs, false);
+  [0, 1_000, 2_000].forEach(check);
   second = member("2.a", { silentMs: 900 });
-  look(3_000);
+  check(3_000);
   second = member("2.a");
-  [4_000, 5_000, 6_000, 7_000, 8_000].forEach(look);
+  [4_000, 5_000, 6_000, 7_000, 8_000].forEach(check);
   assert.deepEqual(done, []);
-  look(9_000);
+  check(9_000);
   assert.deepEqual(done, ["transfer 2.a"]);
 });
 
-Deno.test("look() leaves a group to a voter that reaches one which this node does not hear", () => {
+Deno.test("check() leaves a group to a voter that reaches one which this node does not hear", () => {
   const others = [member("2.a", { silentMs: 5_001 }), member("3.a")];
   const { group, done } = given({ others });
-  looked(new LeaderBalancer(peersWith(ALL), false), group);
+  checked(new LeaderBalancer(peersWith(ALL), false), group);
   assert.deepEqual(done, ["transfer 3.a"]);
 });
 
-Deno.test("look() keeps a group that nobody else would serve better", () => {
+Deno.test("check() keeps a group that nobody else would serve better", () => {
   const unreachable = { silentMs: 5_001 };
   const rows: [others: Member[], cut: Record<number, number[]>][] = [
     // It is down: no other node hears it either.
@@ -173,29 +173,29 @@ Deno.test("look() keeps a group that nobody else would serve better", () => {
   ];
   for (const [others, cut] of rows) {
     const { group, done } = given({ voters: ["1.a", ...others.map(({ id }) => id)], others });
-    looked(new LeaderBalancer(peersWith({ ...ALL, 4: "a" }, cut), false), group);
+    checked(new LeaderBalancer(peersWith({ ...ALL, 4: "a" }, cut), false), group);
     assert.deepEqual(done, []);
   }
 });
 
-Deno.test("look() gives nothing to a voter that does not reach all that this node hears", () => {
+Deno.test("check() gives nothing to a voter that does not reach all that this node hears", () => {
   const { group, done } = given({ id: 1 });
   settled(new LeaderBalancer(peersWith(ALL, { 2: [3] }), false), group);
   assert.deepEqual(done, []);
 });
 
-Deno.test("look() gives back a few groups at a time", () => {
+Deno.test("check() gives back a few groups at a time", () => {
   const ids = Array.from({ length: 9 }, (_, at) => 1 + 3 * at);
   const groups = ids.map((id) => given({ id }));
   const balancer = new LeaderBalancer(peersWith(ALL), false);
   const back = () => groups.filter(({ done }) => done.length > 0).length;
   for (const [nowMs, count] of [[0, 0], [1_000, 0], [6_000, 4]] as const) {
-    for (const { group } of groups) balancer.look(group, nowMs, false);
+    for (const { group } of groups) balancer.check(group, nowMs, false);
     assert.equal(back(), count);
   }
 });
 
-Deno.test("look() leaves a group alone that changes already, or that others lead", () => {
+Deno.test("check() leaves a group alone that changes already, or that others lead", () => {
   for (const options of [{ outgoing: VOTERS }, { transferringTo: "3.a" }, { leads: false }]) {
     const { group, done } = given({ id: 1, ...options });
     settled(new LeaderBalancer(peersWith({ 2: "b", 3: "a" }), true), group);
@@ -217,20 +217,20 @@ Deno.test("stop() ends transfers, also those of other nodes to this one", () => 
 Deno.test("in memory mode a member whose node came back with nothing is replaced, step by step", () => {
   const balancer = () => new LeaderBalancer(peersWith({ 2: "b", 3: "a" }), true);
   const lost = given();
-  looked(balancer(), lost.group);
+  checked(balancer(), lost.group);
   assert.deepEqual(lost.done, ["voters 1.a,3.a learners 2.b"]);
   const others = [member("3.a"), member("2.b", { state: "snapshot", match: 0 })];
   const behind = given({ voters: ["1.a", "3.a"], learners: ["2.b"], others });
-  looked(balancer(), behind.group);
+  checked(balancer(), behind.group);
   assert.deepEqual(behind.done, []);
   const ready = given({ voters: ["1.a", "3.a"], learners: ["2.b"] });
-  looked(balancer(), ready.group);
+  checked(balancer(), ready.group);
   assert.deepEqual(ready.done, ["voters 1.a,3.a,2.b learners "]);
 });
 
 Deno.test("a learner that lost its store, too, is replaced by the next one", () => {
   const { group, done } = given({ voters: ["1.a", "3.a"], learners: ["2.b"] });
-  looked(new LeaderBalancer(peersWith({ 2: "c", 3: "a" }), true), group);
+  checked(new LeaderBalancer(peersWith({ 2: "c", 3: "a" }), true), group);
   assert.deepEqual(done, ["voters 1.a,3.a learners 2.c"]);
 });
 
@@ -239,8 +239,8 @@ Deno.test("a node whose program is too old is not taken in, and the log names it
   const lines: string[] = [];
   const log = (line: string) => void lines.push(line);
   const balancer = new LeaderBalancer(peersWith({ 2: "b", 3: "a" }), true, undefined, log);
-  looked(balancer, group);
-  balancer.look(group, 2_000, false);
+  checked(balancer, group);
+  balancer.check(group, 2_000, false);
   assert.deepEqual(done, []);
   assert.equal(lines.length, 1);
   assert.match(lines[0] ?? "", /^node 2 cannot join: it runs an older release/);
@@ -272,7 +272,7 @@ Deno.test("transferTargetOf() names the voter with most of the log that was hear
   assert.equal(transferTargetOf(status([])), undefined);
 });
 
-Deno.test("look() lets no learner vote that lacks objects", () => {
+Deno.test("check() lets no learner vote that lacks objects", () => {
   const { group, done } = given({ voters: ["1.a", "3.a"], learners: ["2.b"] });
   const asked: string[] = [];
   let hasAllObjects = false;
@@ -283,27 +283,27 @@ Deno.test("look() lets no learner vote that lacks objects", () => {
     },
   };
   const balancer = new LeaderBalancer(peersWith({ 2: "b", 3: "a" }), true, learners);
-  looked(balancer, group);
-  balancer.look(group, 2_000, false);
+  checked(balancer, group);
+  balancer.check(group, 2_000, false);
   assert.deepEqual(done, []);
-  assert.deepEqual(asked, ["2.b 1000", "2.b 2000"], "asked at every look");
+  assert.deepEqual(asked, ["2.b 1000", "2.b 2000"], "asked at every check");
   hasAllObjects = true;
-  balancer.look(group, 3_000, false);
+  balancer.check(group, 3_000, false);
   assert.deepEqual(done, ["voters 1.a,3.a,2.b learners "]);
 });
 
-Deno.test("look() gives nothing to a node that is being drained, whatever the reason", () => {
+Deno.test("check() gives nothing to a node that is being drained, whatever the reason", () => {
   const drained = (...nodes: number[]) => new LeaderBalancer(peersWith(ALL, {}, nodes), false);
   const turn = given({ id: 1 });
   settled(drained(2), turn.group);
   assert.deepEqual(turn.done, []);
   const others = [member("2.a", { silentMs: 5_001 }), member("3.a")];
   const yielded = given({ others });
-  looked(drained(3), yielded.group);
+  checked(drained(3), yielded.group);
   assert.deepEqual(yielded.done, []);
   const full = given();
   const balancer = drained(2);
-  for (const nowMs of [0, 1_000]) balancer.look(full.group, nowMs, true);
+  for (const nowMs of [0, 1_000]) balancer.check(full.group, nowMs, true);
   assert.deepEqual(full.done, ["transfer 3.a"]);
 });
 
@@ -320,7 +320,7 @@ Deno.test("a node that is being drained gives away what it leads at once, to who
     const balancer = new LeaderBalancer(peers, false);
     balancer.draining = true;
     assert.equal(peers.draining, true, "others are told");
-    balancer.look(group, 0, false);
+    balancer.check(group, 0, false);
     assert.deepEqual(done, expected);
   }
 });
@@ -331,10 +331,10 @@ Deno.test("a node whose disk is slow says so, and gives its groups away while it
   const balancer = new LeaderBalancer(peers, false);
   balancer.setDiskState({ slow: true, tooSlowToLead: false });
   assert.equal(peers.draining, true);
-  balancer.look(group, 0, false);
+  balancer.check(group, 0, false);
   assert.deepEqual(done, []);
   balancer.setDiskState({ slow: true, tooSlowToLead: true });
-  balancer.look(group, 1_000, false);
+  balancer.check(group, 1_000, false);
   assert.deepEqual(done, ["transfer 2.a"]);
   balancer.draining = true;
   balancer.setDiskState({ slow: false, tooSlowToLead: false });
@@ -350,26 +350,26 @@ Deno.test("transferTargetOf() of a node that ends is one that is being drained w
   assert.deepEqual([heirBeside(), heirBeside(2), heirBeside(2, 3)], ["2.a", "3.a", "2.a"]);
 });
 
-Deno.test("look() keeps a group though a voter is silent whose node came back as another", () => {
+Deno.test("check() keeps a group though a voter is silent whose node came back as another", () => {
   const others = [member("2.a", { silentMs: 5_001 }), member("3.a")];
   const { group, done } = given({ others });
-  looked(new LeaderBalancer(peersWith({ 2: "b", 3: "a" }), false), group);
+  checked(new LeaderBalancer(peersWith({ 2: "b", 3: "a" }), false), group);
   assert.deepEqual(done, []);
 });
 
-Deno.test("LeaderChanges tells in one line what changed since the last look", () => {
+Deno.test("LeaderChanges tells in one line what changed since the last check", () => {
   const lines: string[] = [];
   const changes = new LeaderChanges((line, level = "info") => lines.push(`${level} ${line}`));
-  const look = (...leaders: (string | undefined)[]) =>
-    changes.look(leaders.map((leader, id) => {
+  const check = (...leaders: (string | undefined)[]) =>
+    changes.check(leaders.map((leader, id) => {
       // The last group is on other nodes.
       const membership = { voters: [id === leaders.length - 1 ? "5.e" : "1.a"], learners: [] };
       return { id, member: "1.a", status: () => ({ leader, membership }) } as unknown as Group; // all it uses
     }));
-  look("1.a", undefined, "3.c", undefined, undefined);
-  look("1.a", undefined, "3.c", undefined, undefined);
-  look("1.a", "1.a", "3.c", "2.b", undefined);
-  look("1.a", "1.a", "3.d", "2.b", undefined);
+  check("1.a", undefined, "3.c", undefined, undefined);
+  check("1.a", undefined, "3.c", undefined, undefined);
+  check("1.a", "1.a", "3.c", "2.b", undefined);
+  check("1.a", "1.a", "3.d", "2.b", undefined);
   assert.deepEqual(lines, [
     "warn leaders changed in 4 of 4 groups: node 1 leads 1, node 3 leads 1, 2 have no leader",
     "info leaders changed in 2 of 4 groups: node 1 leads 2, node 2 leads 1, node 3 leads 1",
@@ -382,8 +382,8 @@ Deno.test("moveTowards() names the leader, and alone changes the members from th
   const balancer = new LeaderBalancer(peersWith({ 2: "b", 3: "a" }), true);
   const place = { voters: VOTERS, leader: "3.a" };
   assert.equal(balancer.moveTowards(group, place, 0), "waiting", "it has not seen the group yet");
-  balancer.look(group, 0, false);
+  balancer.check(group, 0, false);
   assert.equal(balancer.moveTowards(group, place, 0), "arrived");
-  for (const nowMs of [1_000, 6_000]) balancer.look(group, nowMs, false);
+  for (const nowMs of [1_000, 6_000]) balancer.check(group, nowMs, false);
   assert.deepEqual(done, ["transfer 3.a"]);
 });

@@ -1,10 +1,10 @@
 import { Encoder } from "cbor-x";
 import {
-  type Answer,
+  type CommandResult,
   cutSlices,
   type LiveEvent,
-  type ReadAnswer,
   type ReadRequest,
+  type ReadResult,
   type Unavailable,
   type Watcher,
   wholeItem,
@@ -22,10 +22,10 @@ import {
   type StreamKey,
 } from "../stream/mod.ts";
 import { proposeAdmitted } from "./admission.ts";
-import { decodeAnswer, encodeAnswer } from "./call_codec.ts";
+import { decodeResult, encodeResult } from "./call_codec.ts";
 import type { GroupAccess } from "./group_access.ts";
 import type { Line } from "./line.ts";
-import { type AnswerTo, type FieldsOf, type QuestionName, questionOf } from "./questions.ts";
+import { type FieldsOf, type QuestionName, questionOf, type ResultOf } from "./questions.ts";
 import type { OwnReplicas } from "./remote/watches.ts";
 import type { Shard } from "./shard.ts";
 
@@ -45,16 +45,16 @@ const SUBMITTED = 7, DONE = 8, FAILED = 9, EVENT = 10, HEARTBEATS = 11;
 
 /** Values that only the shards of a node send each other, such as errors and histograms. */
 const values = new Encoder({ structuredClone: true, useRecords: false });
-/** The answer to a call that was never sent, or that changes nothing. */
+/** The reply to a call that was never sent, or that changes nothing. */
 const STOPPING: Unavailable = { unavailable: "stopping" };
-/** The answer to a call that was sent, and may have changed something. */
+/** The reply to a call that was sent, and may have changed something. */
 const UNKNOWN: Unavailable = { unavailable: "outcome_unknown" };
 
-/** A call without an answer. */
+/** A call without a reply. */
 interface Pending {
   readonly resolve: (value: unknown) => void;
   readonly reject?: (reason: unknown) => void;
-  /** The answer if the connection closes before there is one. */
+  /** The reply if the connection closes before there is one. */
   readonly atClose: Unavailable;
 }
 
@@ -70,7 +70,7 @@ interface WatchedStream {
 /** The groups of a shard, as the other shards ask for them. */
 export interface ServedGroups extends GroupAccess, OwnReplicas {
   /** Like `ask`, but never passes the question on to another shard, whatever the group. */
-  readonly answer: GroupAccess["ask"];
+  readonly handle: GroupAccess["ask"];
 }
 
 /** One end of the connection between two shards of a node. */
@@ -87,7 +87,7 @@ export class Mailbox {
   readonly #held = new Map<number, Watcher>();
   /** Content of the next parcel. Calls are separate, because they are not sent when this closes. */
   readonly #calls = new Parcel();
-  readonly #answers = new Parcel();
+  readonly #replies = new Parcel();
   /** Bytes of reads in the next parcel. */
   #readBytes = 0;
   #scheduled = false;
@@ -115,7 +115,7 @@ export class Mailbox {
   }
 
   /** See {@linkcode GroupAccess.propose}. */
-  propose(group: number, command: Command, done: (answer: Answer) => void): void {
+  propose(group: number, command: Command, done: (result: CommandResult) => void): void {
     if (this.#closed) return done(STOPPING);
     const data = bodyOf(command)?.data;
     const id = this.#send(SUBMIT, group, encodeHeader(command, 0), data && [data]);
@@ -123,8 +123,8 @@ export class Mailbox {
   }
 
   /** See {@linkcode GroupAccess.read}. */
-  read(group: number, request: ReadRequest): Promise<ReadAnswer> {
-    return this.#call(READ, group, request) as Promise<ReadAnswer>;
+  read(group: number, request: ReadRequest): Promise<ReadResult> {
+    return this.#call(READ, group, request) as Promise<ReadResult>;
   }
 
   /** See {@linkcode GroupAccess.ask}. */
@@ -132,10 +132,10 @@ export class Mailbox {
     group: number,
     question: Q,
     fields: FieldsOf<Q>,
-  ): Promise<AnswerTo<Q> | Unavailable> {
+  ): Promise<ResultOf<Q> | Unavailable> {
     const atClose = questionOf(question)?.changes ? UNKNOWN : STOPPING;
-    const answer = this.#call(ASK, group, { question, fields }, atClose);
-    return answer as Promise<AnswerTo<Q> | Unavailable>;
+    const result = this.#call(ASK, group, { question, fields }, atClose);
+    return result as Promise<ResultOf<Q> | Unavailable>;
   }
 
   /** See {@linkcode GroupAccess.watch}. */
@@ -190,16 +190,16 @@ export class Mailbox {
     if (!this.#closed) this.#send(RAFT, item.group, values.encode(from), [item]);
   }
 
-  /** Forwards heartbeats of many groups, or the answer to them, from another node. */
+  /** Forwards heartbeats of many groups, or the reply to them, from another node. */
   passHeartbeats(kind: number, from: MemberId, bytes: Uint8Array): void {
     if (!this.#closed) this.#send(HEARTBEATS, kind, values.encode(from), [sliceOf(bytes)]);
   }
 
-  /** Closes the connection. Answers that are ready are still sent, calls are not. */
+  /** Closes the connection. Replies that are ready are still sent, calls are not. */
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
-    if (this.#answers.length > 0) this.#line.send([this.#answers.take()]);
+    if (this.#replies.length > 0) this.#line.send([this.#replies.take()]);
     this.#line.close();
     const pending = [...this.#pending];
     this.#pending.clear();
@@ -230,8 +230,8 @@ export class Mailbox {
   readonly #flush = (): void => {
     this.#scheduled = false;
     if (this.#closed) return;
-    if (this.#answers.length + this.#calls.length > 0) {
-      this.#line.send([this.#answers.take(), this.#calls.take()]);
+    if (this.#replies.length + this.#calls.length > 0) {
+      this.#line.send([this.#replies.take(), this.#calls.take()]);
     }
     this.#readBytes = 0;
     this.#unsentId = this.#nextId;
@@ -244,7 +244,7 @@ export class Mailbox {
       const bodyAt = headAt + view.getUint32(at + 12, true);
       const bodyBytes = view.getUint32(at + 16, true);
       const end = bodyAt + (bodyBytes === NO_BODY ? 0 : bodyBytes);
-      this.#take({
+      this.#receive({
         kind: view.getUint32(at, true),
         id: view.getUint32(at + 4, true),
         group: view.getUint32(at + 8, true),
@@ -258,31 +258,31 @@ export class Mailbox {
     }
   }
 
-  #take(item: Item): void {
+  #receive(item: Item): void {
     const { kind, id, group, parcel, headAt, bodyAt, end } = item;
     const shard = this.#shard;
     const groups = this.#groups;
     switch (kind) {
       case SUBMIT: {
         const { command } = decode({ bytes: parcel }, headAt, end);
-        const done = (answer: Answer) => this.#answer(SUBMITTED, id, encodeAnswer(answer));
+        const done = (result: CommandResult) => this.#reply(SUBMITTED, id, encodeResult(result));
         return proposeAdmitted(groups, shard.admission, group, command, done);
       }
       case SUBMITTED:
-        return this.#settle(id)?.resolve(decodeAnswer(parcel.subarray(headAt, bodyAt)));
+        return this.#settle(id)?.resolve(decodeResult(parcel.subarray(headAt, bodyAt)));
       case READ: {
         const request = valueOf(item) as ReadRequest;
-        const answer = groups.read(group, request);
-        if (!(answer instanceof Promise)) return this.#answerRead(id, answer, request);
-        return this.#catch(id, answer.then((value) => this.#answerRead(id, value, request)));
+        const result = groups.read(group, request);
+        if (!(result instanceof Promise)) return this.#replyToRead(id, result, request);
+        return this.#catch(id, result.then((value) => this.#replyToRead(id, value, request)));
       }
       case ASK: {
         const { question, fields } = valueOf(item) as { question: QuestionName; fields: unknown };
-        const answer = groups.answer(group, question, fields as FieldsOf<QuestionName>);
-        if (!(answer instanceof Promise)) return this.#answer(DONE, id, values.encode(answer));
+        const result = groups.handle(group, question, fields as FieldsOf<QuestionName>);
+        if (!(result instanceof Promise)) return this.#reply(DONE, id, values.encode(result));
         return this.#catch(
           id,
-          answer.then((value) => this.#answer(DONE, id, values.encode(value))),
+          result.then((value) => this.#reply(DONE, id, values.encode(value))),
         );
       }
       case DONE: {
@@ -314,7 +314,11 @@ export class Mailbox {
       case RAFT:
         return shard.step(wholeItem(group, parcel.slice(bodyAt, end)), valueOf(item) as MemberId);
       case HEARTBEATS:
-        return shard.takeHeartbeats(group, valueOf(item) as MemberId, parcel.subarray(bodyAt, end));
+        return shard.receiveHeartbeats(
+          group,
+          valueOf(item) as MemberId,
+          parcel.subarray(bodyAt, end),
+        );
     }
   }
 
@@ -324,16 +328,16 @@ export class Mailbox {
     return pending;
   }
 
-  #answerRead(id: number, answer: ReadAnswer, { beginning }: ReadRequest): void {
-    if (!("plan" in answer)) return this.#answer(DONE, id, values.encode(answer));
+  #replyToRead(id: number, result: ReadResult, { allowPartial }: ReadRequest): void {
+    if (!("plan" in result)) return this.#reply(DONE, id, values.encode(result));
     // Some plans inherit these fields, and inherited fields are not sent.
-    const { slices, facts, from, next, messageEnd, upToDate, snapshot } = answer.plan;
-    const isCut = beginning === true && this.#readBytes >= READ_BYTES_MAX;
+    const { slices, facts, from, next, messageEnd, upToDate, snapshot } = result.plan;
+    const isCut = allowPartial === true && this.#readBytes >= READ_BYTES_MAX;
     const body = isCut ? cutSlices(slices, BEGINNING_BYTES) : slices;
     const bodyBytes = bytesOf(body);
     this.#readBytes += bodyBytes;
     const plan = values.encode({ facts, from, next, messageEnd, upToDate, snapshot });
-    if (bodyBytes < LARGE_READ_BYTES || this.#closed) return this.#answer(DONE, id, plan, body);
+    if (bodyBytes < LARGE_READ_BYTES || this.#closed) return this.#reply(DONE, id, plan, body);
     const header = new Uint8Array(ITEM_BYTES);
     writeHeader(new DataView(header.buffer), 0, DONE, id, 0, plan.length, bodyBytes);
     const parts = body.map(({ slab, start, end }) => slab.bytes.subarray(start, end));
@@ -344,7 +348,7 @@ export class Mailbox {
   #hold(id: number, group: number, { key, incarnation, here, touch }: WatchedStream): void {
     const watcher: Watcher = ({ slices, ...event }) => {
       if (event.ended) this.#held.delete(id);
-      this.#answer(EVENT, id, values.encode(event), slices);
+      this.#reply(EVENT, id, values.encode(event), slices);
     };
     this.#held.set(id, watcher);
     const groups = this.#groups;
@@ -355,19 +359,19 @@ export class Mailbox {
       id,
       Promise.resolve(watched).then((facts) => {
         if (facts === undefined) this.#held.delete(id);
-        this.#answer(DONE, id, values.encode(facts));
+        this.#reply(DONE, id, values.encode(facts));
       }),
     );
   }
 
   /** Sends an error to the caller. */
-  #catch(id: number, answer: Promise<void>): void {
-    answer.catch((reason) => this.#answer(FAILED, id, values.encode(reason)));
+  #catch(id: number, result: Promise<void>): void {
+    result.catch((reason) => this.#reply(FAILED, id, values.encode(reason)));
   }
 
-  #answer(kind: number, id: number, head: Uint8Array, body?: readonly Slice[]): void {
+  #reply(kind: number, id: number, head: Uint8Array, body?: readonly Slice[]): void {
     if (this.#closed) return;
-    this.#answers.add(kind, id, 0, head, body);
+    this.#replies.add(kind, id, 0, head, body);
     this.#schedule();
   }
 }

@@ -85,9 +85,9 @@ Deno.test("NodeGroups serves its own group at once, and another shard's over the
     assert.equal(appended.facts.tail, 100_000);
     const pending = access.read(group, read(key));
     assert.equal(pending instanceof Promise, group === 1);
-    const answer = await until(pending);
-    assert.ok("plan" in answer);
-    assert.equal(textOf(joinSlices(answer.plan.slices)), body);
+    const result = await until(pending);
+    assert.ok("plan" in result);
+    assert.equal(textOf(joinSlices(result.plan.slices)), body);
     const listed = await until(access.ask(group, "streams", { bucket: "demo", page: PAGE }));
     assert.ok(Array.isArray(listed) && listed.length === 1);
   }
@@ -100,8 +100,8 @@ Deno.test("calls of one turn leave in one parcel, and each gets its own answer",
   const { access, until, sent, close } = await line();
   sent.length = 0;
   const tails = [..."abcdefgh"].map(async (letter) => {
-    const answer = await access.submit(1, appendOf(REMOTE, letter));
-    return "facts" in answer ? answer.facts?.tail : undefined;
+    const result = await access.submit(1, appendOf(REMOTE, letter));
+    return "facts" in result ? result.facts?.tail : undefined;
   });
   const list = access.ask(1, "streams", { bucket: "demo", page: PAGE });
   assert.deepEqual(await until(Promise.all(tails)), [1, 2, 3, 4, 5, 6, 7, 8]);
@@ -117,16 +117,16 @@ Deno.test("a parcel has but the beginnings of long reads where these are enough"
   const body = "x".repeat(3 << 20);
   await until(access.submit(1, appendOf(REMOTE, body)));
   const request = { key: REMOTE, from: 0, touch: false, maxBytes: 4 << 20 } as const;
-  const answers = await until(Promise.all([
-    access.read(1, { ...request, beginning: true }),
-    access.read(1, { ...request, beginning: true, maxBytes: 5 << 20 }),
-    access.read(1, { ...request, beginning: true, maxBytes: 6 << 20 }),
+  const results = await until(Promise.all([
+    access.read(1, { ...request, allowPartial: true }),
+    access.read(1, { ...request, allowPartial: true, maxBytes: 5 << 20 }),
+    access.read(1, { ...request, allowPartial: true, maxBytes: 6 << 20 }),
     access.read(1, request),
   ]));
-  const lengths = answers.map((answer) => {
-    assert.ok("plan" in answer);
-    assert.equal(answer.plan.next, body.length, "where the answer ends is the same");
-    return joinSlices(answer.plan.slices).length;
+  const lengths = results.map((result) => {
+    assert.ok("plan" in result);
+    assert.equal(result.plan.next, body.length, "where the answer ends is the same");
+    return joinSlices(result.plan.slices).length;
   });
   assert.deepEqual(lengths, [body.length, body.length, 64 << 10, body.length]);
   close();
@@ -144,9 +144,9 @@ Deno.test("of a slab only the bytes of a body, a read and an event are sent", as
   const body = { data: { slab, start: 2, end: 8 }, lengths: undefined };
   await until(access.submit(1, appendOf(REMOTE, "", { body })));
   await told(events, 1);
-  const answer = await until(access.read(1, read(REMOTE)));
-  assert.ok("plan" in answer);
-  assert.equal(textOf(joinSlices(answer.plan.slices)), "234567");
+  const result = await until(access.read(1, read(REMOTE)));
+  assert.ok("plan" in result);
+  assert.equal(textOf(joinSlices(result.plan.slices)), "234567");
   const slabBytes = slab.bytes.length;
   for (const length of [...sent, ...answered]) assert.ok(length < slabBytes, `${length}`);
   close();
@@ -202,7 +202,7 @@ Deno.test("a watch ends once when its stream does, and unwatch() is harmless the
 Deno.test("what another node asks about objects goes to the group's shard", async () => {
   const { access, until, sent, close } = await line();
   const request = async (bytes: Uint8Array) =>
-    await access.answerPeer(PEER_KINDS.COLD, "2.a", bytes);
+    await access.handleCall(PEER_KINDS.COLD, "2.a", bytes);
   const ask = (group: number) => request(encodeRequest({ ask: "whole", group, index: 0 }));
   sent.length = 0;
   assert.deepEqual(await until(ask(0)), new Uint8Array(0), "a single node answers nobody");
@@ -219,10 +219,10 @@ Deno.test("a fork's read says over the line, too, that it reaches the tail", asy
   await until(access.submit(1, appendOf(REMOTE, "inherited")));
   const key = keyIn(1, 2, "demo/f");
   await until(access.submit(1, createOf(key, { fork: { source: REMOTE, subOffset: 0 } })));
-  const answer = await until(access.read(1, read(key)));
-  assert.ok("plan" in answer);
-  assert.equal(textOf(joinSlices(answer.plan.slices)), "inherited");
-  assert.equal(answer.plan.upToDate, true);
+  const result = await until(access.read(1, read(key)));
+  assert.ok("plan" in result);
+  assert.equal(textOf(joinSlices(result.plan.slices)), "inherited");
+  assert.equal(result.plan.upToDate, true);
   close();
 });
 
@@ -253,9 +253,9 @@ Deno.test("cold bytes come over the line, and so do objects and failures", async
   const name = { formation, group: 1, ...object, bytes: length };
   await putObject(store, name, [new TextEncoder().encode("cold")]);
   group.state.cold.unpin(1);
-  const answer = await until(access.read(1, read(REMOTE)));
-  assert.ok("plan" in answer && answer.plan.upToDate && answer.plan.cold === undefined);
-  assert.equal(textOf(joinSlices(answer.plan.slices)), "cold");
+  const result = await until(access.read(1, read(REMOTE)));
+  assert.ok("plan" in result && result.plan.upToDate && result.plan.cold === undefined);
+  assert.equal(textOf(joinSlices(result.plan.slices)), "cold");
   await store.delete(objectKey(name));
   const lost = { number: 2, term: 1, length: 3 };
   const refused = {
@@ -277,9 +277,9 @@ Deno.test("a read says over the line, too, with which snapshot its stream begins
   await until(access.submit(1, { type: "stage", object, at: 0, body }));
   const what = { offset: 6, contentType: "text/plain", digest: "d" };
   await until(access.submit(1, { type: "publish", key: REMOTE, object, ...what }));
-  const answer = await until(access.read(1, { ...read(REMOTE), from: "now" }));
-  assert.ok("plan" in answer);
-  assert.deepEqual(answer.plan.snapshot, { ...what, ...object });
+  const result = await until(access.read(1, { ...read(REMOTE), from: "now" }));
+  assert.ok("plan" in result);
+  assert.deepEqual(result.plan.snapshot, { ...what, ...object });
   close();
 });
 
@@ -294,6 +294,6 @@ Deno.test("close() tells a command that left from one that did not", async () =>
   const late = access.submit(1, appendOf(REMOTE, "late"));
   const unknown = { unavailable: "outcome_unknown" };
   const stopping = { unavailable: "stopping" };
-  const answers = await Promise.all([sent, ordered, asked, unsent, late]);
-  assert.deepEqual(answers, [unknown, unknown, stopping, stopping, stopping]);
+  const results = await Promise.all([sent, ordered, asked, unsent, late]);
+  assert.deepEqual(results, [unknown, unknown, stopping, stopping, stopping]);
 });

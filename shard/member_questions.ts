@@ -1,6 +1,6 @@
 import type { Group } from "../group/mod.ts";
 import { nodeOf } from "../storage/member.ts";
-import { list, optional, record, text, whole } from "../stream/fields.ts";
+import { list, optional, record, text, uint } from "../stream/fields.ts";
 import { toLeader } from "./question.ts";
 import type { Shard } from "./shard.ts";
 
@@ -13,7 +13,7 @@ export const MEMBER_QUESTIONS = {
       voters: list(text),
       learners: list(text),
       leader: text,
-      obstacle: optional(record({ ms: whole, reason: text })),
+      obstacle: optional(record({ ms: uint, reason: text })),
     }),
     (group, _, shard) => {
       const { voters, learners } = group.status().membership;
@@ -23,8 +23,8 @@ export const MEMBER_QUESTIONS = {
   ),
   /** The table of nodes and groups, in group 0; without its text if `known` is the present version. */
   placement: toLeader(
-    { known: whole },
-    record({ version: whole, table: optional(text) }),
+    { known: uint },
+    record({ version: uint, table: optional(text) }),
     ({ state: { placement: { version, table } } }, { known }) =>
       version === known ? { version } : { version, table },
   ),

@@ -59,26 +59,26 @@ export { groupOf, journalOf, ownersOf, shardOf } from "./assignment.ts";
 export type { LeaderBalancer } from "./leader_balancer.ts";
 export type { MoveProgress, Place } from "./moves.ts";
 export { type OpenShard, openShard } from "./open.ts";
-export type { GroupOrder, OrderAnswer, OrderRefused, OrderResults } from "./orders.ts";
-export { bodyMessage, type EarlyCommand, noCommandMessage, TAKEN } from "./early_bodies.ts";
+export type { GroupOrder, OrderRefused, OrderResult, OrderResults } from "./orders.ts";
+export { BODY_ACCEPTED, bodyMessage, type EarlyCommand, noCommandMessage } from "./early_bodies.ts";
 export {
   BODY_PROTOCOL,
+  commandVersionOf,
+  connectedMember,
   OPERATE_PROTOCOL,
   PEER_KINDS,
   type Peers,
-  presentMember,
   RUNS_PROTOCOL,
   SIGNALS_PROTOCOL,
   UNORDERED_KINDS,
-  versionOf,
 } from "./peers.ts";
 export {
-  type AnswerTo,
   type Errands,
   type FieldsOf,
   type ListRange,
   type QuestionName,
   questionOf,
+  type ResultOf,
 } from "./questions.ts";
 export { FETCH_BYTES_MAX } from "./cold/object_bytes.ts";
 export { NO_NODE, redirectNode, Replicas } from "./remote/replicas.ts";
@@ -99,7 +99,7 @@ export type {
 } from "./setup.ts";
 export { Shard, type ShardBounds } from "./shard.ts";
 export { streamFacts } from "./stream_facts.ts";
-export type { Eventually } from "../group/mod.ts";
+export type { MaybePromise } from "../group/mod.ts";
 export type { LineLevel, LogLine } from "../io/mod.ts";
 export { mostOf, Rates } from "./rates.ts";
 export { type Total, UsageLedger, type Use } from "./usage.ts";

@@ -2,7 +2,7 @@ import { DROP_VERSION, type Group } from "../group/mod.ts";
 import type { MemberId, RaftStatus } from "../raft/mod.ts";
 import { nodeOf } from "../storage/member.ts";
 import { areSame, canLead, isSettled, type LearnersSource, mayVote } from "./members.ts";
-import { type Peers, presentMember } from "./peers.ts";
+import { connectedMember, type Peers } from "./peers.ts";
 
 /** Groups of a shard that get new replicas at the same time. Others wait. */
 const COPYING_MAX = 4;
@@ -102,7 +102,7 @@ export class Moves {
       if (member === group.member) continue;
       const node = nodeOf(member);
       const { silentMs = 0 } = others.find(({ id }) => id === member) ?? {};
-      const present = presentMember(this.#peers, node);
+      const present = connectedMember(this.#peers, node);
       if (present !== undefined && present !== member) return `node ${node} has lost its data`;
       if (present === undefined || silentMs > SILENT_MS) {
         return `node ${nodeOf(group.member)} doesn't reach node ${node}`;
@@ -183,7 +183,7 @@ export class Moves {
     const { hotBytes, cold } = group.state;
     const isSmall = hotBytes + cold.objects.liveBytes < SMALL_BYTES;
     if (this.#copying.size >= (isSmall ? COPYING_SMALL_MAX : COPYING_MAX)) return "waiting";
-    const isPresent = (member: MemberId) => presentMember(this.#peers, nodeOf(member)) === member;
+    const isPresent = (member: MemberId) => connectedMember(this.#peers, nodeOf(member)) === member;
     if (!coming.every(isPresent)) return "waiting";
     const added = coming.filter((member) => !learners.includes(member));
     const progress = change(group, voters, [...learners, ...added]);

@@ -87,8 +87,8 @@ class MovingGroup {
       for (const id of this.nodes) {
         const node = this.#running(id);
         if (node === undefined || !node.group.leads) continue;
-        node.open.shard.propose(0, appendOf(KEY, "x"), (answer) => {
-          if (!("ok" in answer)) return;
+        node.open.shard.propose(0, appendOf(KEY, "x"), (result) => {
+          if (!("ok" in result)) return;
           this.pauseMs = Math.max(this.pauseMs, clock.monotonicMs() - answeredMs);
           answeredMs = clock.monotonicMs();
         });

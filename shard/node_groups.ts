@@ -1,8 +1,8 @@
 import {
-  type Answer,
-  type Eventually,
-  type ReadAnswer,
+  type CommandResult,
+  type MaybePromise,
   type ReadRequest,
+  type ReadResult,
   splitBatch,
   type Unavailable,
   type Watcher,
@@ -13,7 +13,7 @@ import { groupOfRequest } from "./cold/requests.ts";
 import { groupOfBody } from "./early_bodies.ts";
 import type { Mailbox, ServedGroups } from "./mailbox.ts";
 import { PEER_KINDS } from "./peers.ts";
-import { type AnswerTo, type FieldsOf, type QuestionName, questionOf } from "./questions.ts";
+import { type FieldsOf, type QuestionName, questionOf, type ResultOf } from "./questions.ts";
 import type { RunningShard } from "./running_shard.ts";
 import type { Shard } from "./shard.ts";
 import { nameOf, SharedReads } from "./shared_reads.ts";
@@ -69,7 +69,7 @@ export class NodeGroups implements ServedGroups {
     this.#remote = others && new RemoteGroups({ ...others, own: this, objects });
   }
 
-  propose(group: number, command: Command, done: (answer: Answer) => void): void {
+  propose(group: number, command: Command, done: (result: CommandResult) => void): void {
     const owner = this.#otherOwner(group);
     if (owner !== undefined) return owner.propose(group, command, done);
     const remote = this.#remote;
@@ -79,11 +79,11 @@ export class NodeGroups implements ServedGroups {
     remote.replicas.findLeader(group).then((leader) => done({ unavailable: "not_leader", leader }));
   }
 
-  submit(group: number, command: Command): Promise<Answer> {
+  submit(group: number, command: Command): Promise<CommandResult> {
     return new Promise((resolve) => this.propose(group, command, resolve));
   }
 
-  read(group: number, request: ReadRequest): Eventually<ReadAnswer> {
+  read(group: number, request: ReadRequest): MaybePromise<ReadResult> {
     const owner = this.#otherOwner(group);
     if (owner !== undefined) {
       return this.#reads.read(nameOf(group, request), () => owner.read(group, request));
@@ -98,16 +98,16 @@ export class NodeGroups implements ServedGroups {
     group: number,
     question: Q,
     fields: FieldsOf<Q>,
-  ): Eventually<AnswerTo<Q> | Unavailable> {
+  ): MaybePromise<ResultOf<Q> | Unavailable> {
     return this.#otherOwner(group)?.ask(group, question, fields) ??
-      this.answer(group, question, fields);
+      this.handle(group, question, fields);
   }
 
-  answer<Q extends QuestionName>(
+  handle<Q extends QuestionName>(
     group: number,
     question: Q,
     fields: FieldsOf<Q>,
-  ): Eventually<AnswerTo<Q> | Unavailable> {
+  ): MaybePromise<ResultOf<Q> | Unavailable> {
     const row = questionOf(question);
     const remote = this.#remote;
     if (remote !== undefined && row?.sent !== undefined && row.by !== "node") {
@@ -121,7 +121,7 @@ export class NodeGroups implements ServedGroups {
         }));
       }
     }
-    return row?.answer(this.#running, group, fields) as Eventually<AnswerTo<Q> | Unavailable>;
+    return row?.handle(this.#running, group, fields) as MaybePromise<ResultOf<Q> | Unavailable>;
   }
 
   watch(
@@ -130,7 +130,7 @@ export class NodeGroups implements ServedGroups {
     incarnation: string,
     watcher: Watcher,
     touch?: boolean,
-  ): Eventually<StreamFacts | undefined> {
+  ): MaybePromise<StreamFacts | undefined> {
     const owner = this.#otherOwner(group);
     if (owner !== undefined) return owner.watch(group, key, incarnation, watcher, touch);
     const remote = this.#remote;
@@ -145,7 +145,7 @@ export class NodeGroups implements ServedGroups {
     incarnation: string,
     watcher: Watcher,
     touch?: boolean,
-  ): Eventually<StreamFacts | undefined> {
+  ): MaybePromise<StreamFacts | undefined> {
     const owner = this.#otherOwner(group);
     if (owner !== undefined) return owner.watchHere(group, key, incarnation, watcher, touch);
     if (!this.#follows(group)) return undefined;
@@ -165,8 +165,8 @@ export class NodeGroups implements ServedGroups {
   }
 
   /** Forwards a message from another node: Raft messages, or heartbeats of many groups. */
-  take(kind: number, from: MemberId, bytes: Uint8Array): void {
-    if (kind !== PEER_KINDS.RAFT) return this.#takeHeartbeats(kind, from, bytes);
+  receive(kind: number, from: MemberId, bytes: Uint8Array): void {
+    if (kind !== PEER_KINDS.RAFT) return this.#receiveHeartbeats(kind, from, bytes);
     const { nowMs } = this.#shard;
     for (const item of splitBatch(bytes)) {
       const { group } = item;
@@ -177,30 +177,30 @@ export class NodeGroups implements ServedGroups {
   }
 
   /** All shards with groups get them. */
-  #takeHeartbeats(kind: number, from: MemberId, bytes: Uint8Array): void {
-    this.#shard.takeHeartbeats(kind, from, bytes);
+  #receiveHeartbeats(kind: number, from: MemberId, bytes: Uint8Array): void {
+    this.#shard.receiveHeartbeats(kind, from, bytes);
     this.#owners ??= new Set(Array.from({ length: this.groupCount }, (_, id) => this.#ownerOf(id)));
     for (const owner of this.#owners) owner?.passHeartbeats(kind, from, bytes);
   }
 
   /**
-   * Answers a call of another node that only its group can decode; undefined if it is none.
+   * Handles a call of another node that only its group can decode; undefined if it is none.
    *
    * @throws Error if it is malformed
    */
-  answerPeer(kind: number, from: MemberId, bytes: Uint8Array): Promise<Uint8Array> | undefined {
+  handleCall(kind: number, from: MemberId, bytes: Uint8Array): Promise<Uint8Array> | undefined {
     const call = FROM_PEERS.get(kind as typeof PEER_KINDS.BODY);
-    return call && this.#answerPeer(call, { from, bytes });
+    return call && this.#handleCall(call, { from, bytes });
   }
 
-  async #answerPeer(
+  async #handleCall(
     { question, groupIn, what }: CallForGroup,
     fields: { readonly from: MemberId; readonly bytes: Uint8Array },
   ): Promise<Uint8Array> {
     const group = groupIn(fields.bytes);
     this.#requireGroup(group, what);
-    const answer = await this.ask(group, question, fields);
-    return answer instanceof Uint8Array ? answer : NOTHING;
+    const result = await this.ask(group, question, fields);
+    return result instanceof Uint8Array ? result : NOTHING;
   }
 
   /** Whether this shard has a replica that hears of new messages. */

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import {
   joinSlices,
   type LiveEvent,
-  type ReadAnswer,
   type ReadRequest,
+  type ReadResult,
   type Watcher,
 } from "../group/mod.ts";
 import { pause } from "../io/mod.ts";
@@ -12,7 +12,7 @@ import { runningOf } from "../tests/given/access.ts";
 import { joined } from "../tests/given/bytes.ts";
 import { appendOf, createOf, openBucketOf, textOf } from "../tests/given/commands.ts";
 import { GivenShards } from "../tests/given/shards.ts";
-import { decodeQuestion, decodeQuestionAnswer } from "./call_codec.ts";
+import { decodeQuestion, decodeQuestionResult } from "./call_codec.ts";
 import type { Mailbox } from "./mailbox.ts";
 import { NodeGroups } from "./node_groups.ts";
 import { placeOf, serves } from "./own_replicas.ts";
@@ -32,13 +32,13 @@ async function given() {
   const at = (id: number) => own.get(id) ?? assert.fail(`no node ${id}`);
   const served = new Map<number, ServedWatches>();
   const answerCall = async (from: number, node: number, kind: number, bytes: Uint8Array) => {
-    if (kind === PEER_KINDS.SURVEY) {
+    if (kind === PEER_KINDS.QUESTION) {
       const { group, question, fields } = decodeQuestion(bytes, 1);
       return await at(node).ask(group, "here", { question, fields }) as Uint8Array;
     }
     return await new Promise<Uint8Array>((resolve) => {
       const info = { nodeId: from } as PeerInfo; // the only part that is used
-      served.get(node)?.answer(kind, info, bytes, (answer) => resolve(answer.slice()));
+      served.get(node)?.handle(kind, info, bytes, (result) => resolve(result.slice()));
     });
   };
   for (const id of NODES) {
@@ -52,9 +52,9 @@ async function given() {
       async call(node: number, kind: number, parts: readonly Uint8Array[]) {
         const bytes = joined(parts);
         await pause(clock, 1);
-        const answer = await answerCall(id, node, kind, bytes);
+        const result = await answerCall(id, node, kind, bytes);
         await pause(clock, 1);
-        return hears(node) ? answer : { failed: "unanswered" } as const;
+        return hears(node) ? result : { failed: "unanswered" } as const;
       },
     };
     const log = () => {};
@@ -73,8 +73,8 @@ async function given() {
   /** Reads the stream through a node, which has to answer soon. */
   const read = async (id: number) => {
     const request = { key: KEY, from: "start", maxBytes: 1_000, touch: false } as const;
-    const answer = await clock.until(Promise.resolve(at(id).read(0, request)), 2_000);
-    return "plan" in answer ? textOf(joinSlices(answer.plan.slices)) : answer;
+    const result = await clock.until(Promise.resolve(at(id).read(0, request)), 2_000);
+    return "plan" in result ? textOf(joinSlices(result.plan.slices)) : result;
   };
   const followers = () => NODES.filter((id) => id !== shards.leader.id);
   const stop = async () => {
@@ -136,8 +136,8 @@ Deno.test("a node that doesn't reach the leader reads from another one, and name
   assert.equal(shards.leader, leader, "the others still hear it");
   assert.ok("ok" in await shards.submit(appendOf(KEY, "new")));
   assert.equal(await read(lone), "new");
-  const answer = await clock.until(at(lone).submit(0, appendOf(KEY, "more")));
-  assert.deepEqual(answer, { unavailable: "not_leader", leader: leader.member });
+  const result = await clock.until(at(lone).submit(0, appendOf(KEY, "more")));
+  assert.deepEqual(result, { unavailable: "not_leader", leader: leader.member });
   await stop();
 });
 
@@ -150,7 +150,7 @@ Deno.test("a node that reaches no other says so, instead of old data", async () 
   assert.deepEqual(await read(lone), { unavailable: "no_leader" });
   assert.deepEqual(placeOf(shards.at(lone).open.shard, 0, ""), { serves: false, leads: false });
   const asked = { question: "plan_stretch", fields: { session: 1 } };
-  const refused = decodeQuestionAnswer(
+  const refused = decodeQuestionResult(
     "plan_stretch",
     await at(lone).ask(0, "here", asked) as Uint8Array,
   );
@@ -160,12 +160,12 @@ Deno.test("a node that reaches no other says so, instead of old data", async () 
 
 Deno.test("NodeGroups doesn't mix up equal reads of two groups, such as a fork's", async () => {
   const running = { shard: { groupCount: 4, owns: () => false } } as unknown as RunningShard;
-  const read = (group: number, _request: ReadRequest): Promise<ReadAnswer> =>
-    Promise.resolve({ refused: `group ${group}` } as unknown as ReadAnswer);
+  const read = (group: number, _request: ReadRequest): Promise<ReadResult> =>
+    Promise.resolve({ refused: `group ${group}` } as unknown as ReadResult);
   const groups = new NodeGroups(running, () => ({ read }) as unknown as Mailbox);
   const request = { key: "demo/a", from: "now", maxBytes: 0, touch: false } as const;
-  const answers = await Promise.all([1, 1, 2, 3].map((group) => groups.read(group, request)));
-  assert.deepEqual(answers.map((answer) => "refused" in answer && answer.refused), [
+  const results = await Promise.all([1, 1, 2, 3].map((group) => groups.read(group, request)));
+  assert.deepEqual(results.map((result) => "refused" in result && result.refused), [
     "group 1",
     "group 1",
     "group 2",
@@ -175,14 +175,14 @@ Deno.test("NodeGroups doesn't mix up equal reads of two groups, such as a fork's
 
 Deno.test("NodeGroups passes heartbeats to each shard with groups once", () => {
   const taken: string[] = [];
-  const shard = { groupCount: 8, takeHeartbeats: () => taken.push("own") };
+  const shard = { groupCount: 8, receiveHeartbeats: () => taken.push("own") };
   const mailboxes = ["first", "second"].map((name) => {
     return { passHeartbeats: () => taken.push(name) } as unknown as Mailbox;
   });
   const running = { shard } as unknown as RunningShard;
   const groups = new NodeGroups(running, (group) => mailboxes[group % 4]);
   for (let round = 0; round < 2; round++) {
-    groups.take(PEER_KINDS.HEARTBEATS, "1.a", new Uint8Array(0));
+    groups.receive(PEER_KINDS.HEARTBEATS, "1.a", new Uint8Array(0));
   }
   assert.deepEqual(taken, ["own", "first", "second", "own", "first", "second"]);
 });

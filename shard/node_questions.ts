@@ -1,7 +1,7 @@
 import type { MemberId } from "../raft/mod.ts";
-import { NO } from "./cold/requests.ts";
+import { REPLY_NO } from "./cold/requests.ts";
 import type { PlaneFacts, ShardFacts } from "./facts.ts";
-import type { GroupOrder, OrderAnswer } from "./orders.ts";
+import type { GroupOrder, OrderResult } from "./orders.ts";
 import { toReplica } from "./question.ts";
 import type { RunningShard } from "./running_shard.ts";
 import type { NodeTask } from "./setup.ts";
@@ -28,7 +28,7 @@ export const NODE_QUESTIONS = {
   ),
   /** An operator's order for this node's replica. */
   order: {
-    ...toReplica((group, order: GroupOrder, { orders }): Promise<OrderAnswer> =>
+    ...toReplica((group, order: GroupOrder, { orders }): Promise<OrderResult> =>
       orders.run(group, order)
     ),
     changes: true,
@@ -38,44 +38,46 @@ export const NODE_QUESTIONS = {
     shard.install(group, from, bytes)
   ),
   /** The body of a command that another node is about to send. The answer is sent back. */
-  body: toReplica((_, { from, bytes }: FromPeer, shard) => shard.bodies?.take(from, bytes) ?? NO),
+  body: toReplica((_, { from, bytes }: FromPeer, shard) =>
+    shard.bodies?.receive(from, bytes) ?? REPLY_NO
+  ),
   /** Another node's request about objects. The answer is sent back. */
   cold: toReplica(async (group, { from, bytes }: FromPeer, { cold }) =>
-    await cold?.answer(group, from, bytes) ?? NO
+    await cold?.handle(group, from, bytes) ?? REPLY_NO
   ),
 
   /** Status of the whole shard that has the group. */
   report: {
-    answer: (running: RunningShard, _: number, _fields: unknown): ShardFacts => running.report(),
+    handle: (running: RunningShard, _: number, _fields: unknown): ShardFacts => running.report(),
   },
   /** Status of the shard's server for clients. `report` has it, too, but takes longer. */
   plane: {
-    answer: ({ plane }: RunningShard, _: number, _fields: unknown): PlaneFacts | undefined =>
+    handle: ({ plane }: RunningShard, _: number, _fields: unknown): PlaneFacts | undefined =>
       plane?.facts(),
   },
   /** See {@linkcode ShardPlane.busy}. */
   busy: {
-    answer: ({ plane }: RunningShard, _: number, _fields: unknown): BusyStreamList | undefined =>
+    handle: ({ plane }: RunningShard, _: number, _fields: unknown): BusyStreamList | undefined =>
       plane?.busy(),
   },
   /** A request of an operator, who asked another node. */
   operate: {
-    answer: ({ plane }: RunningShard, _: number, { request }: { request: Uint8Array }) =>
+    handle: ({ plane }: RunningShard, _: number, { request }: { request: Uint8Array }) =>
       plane?.operate(request),
   },
   /** See {@linkcode RunningShard.forNode}. */
   for_node: {
-    answer: (running: RunningShard, _: number, task: NodeTask): Promise<Uint8Array> =>
+    handle: (running: RunningShard, _: number, task: NodeTask): Promise<Uint8Array> =>
       running.forNode(task),
   },
   /** Signals for the shard's clients. */
   signals: {
-    answer: ({ signals }: RunningShard, _: number, { batch }: { batch: Uint8Array }): void =>
-      signals?.takeFromShard(batch),
+    handle: ({ signals }: RunningShard, _: number, { batch }: { batch: Uint8Array }): void =>
+      signals?.receiveFromShard(batch),
   },
   /** Whether another shard has listeners of a stream, so that it needs its signals. */
   listeners: {
-    answer: (
+    handle: (
       { signals }: RunningShard,
       _: number,
       { shard, key, listens }: { shard: number; key: StreamKey; listens: boolean },
@@ -83,7 +85,7 @@ export const NODE_QUESTIONS = {
   },
   /** Makes the whole shard lead as few groups as possible, or ends that; see `Shard.drain()`. */
   drain: {
-    answer: (
+    handle: (
       { shard }: RunningShard,
       _: number,
       { draining }: { draining: boolean },

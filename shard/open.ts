@@ -36,7 +36,7 @@ import { journalFactsOf } from "./facts.ts";
 import { shardOf } from "./assignment.ts";
 import { Orders } from "./orders.ts";
 import { Removals } from "./removals.ts";
-import { type Peers, presentMember, versionOf } from "./peers.ts";
+import { commandVersionOf, connectedMember, type Peers } from "./peers.ts";
 import type { ClusterParts } from "./cluster_parts.ts";
 import { EarlyBodies, WAITING_BYTES_MAX } from "./early_bodies.ts";
 import { RaftOutbox } from "./raft_outbox.ts";
@@ -92,7 +92,8 @@ class RaftSender {
 
   constructor(peers: Peers, setup: ShardSetup, log: LogLine) {
     const own = setup.cluster.self.commandVersions.max;
-    this.versionOf = (member) => member === setup.member ? own : versionOf(peers, nodeOf(member));
+    this.versionOf = (member) =>
+      member === setup.member ? own : commandVersionOf(peers, nodeOf(member));
     this.outbox = new RaftOutbox(peers);
     this.sender = new RaftSnapshotSender(peers, log);
   }
@@ -311,7 +312,7 @@ function ordersOf(
   return new Orders({
     clock,
     nodes: () => [self, ...otherNodes(setup, peers)],
-    present: (node) => node === self ? setup.member : presentMember(peers, node),
+    present: (node) => node === self ? setup.member : connectedMember(peers, node),
     learners: cold?.own?.learners,
     schedulerOf: (group) =>
       lanes.find(({ lane }) => lane.groups.some(({ id }) => id === group))?.scheduler,

@@ -17,21 +17,21 @@ async function fill({ clock, shard, setup }: GivenShard, text: string): Promise<
   for (let group = 0; group < setup.groupCount; group++) {
     const key = `demo/${group}`;
     for (const command of [openBucketOf("demo"), createOf(key), appendOf(key, text)]) {
-      const answer = await clock.until(shard.submit(group, command));
-      assert.ok("ok" in answer, JSON.stringify(answer));
+      const result = await clock.until(shard.submit(group, command));
+      assert.ok("ok" in result, JSON.stringify(result));
     }
   }
 }
 
 function texts({ shard, setup }: GivenShard): string[] {
   return Array.from({ length: setup.groupCount }, (_, group) => {
-    const answer = shard.read(group, {
+    const result = shard.read(group, {
       key: `demo/${group}`,
       from: "start",
       maxBytes: 1e6,
       touch: false,
     });
-    return "plan" in answer ? textOf(joinSlices(answer.plan.slices)) : JSON.stringify(answer);
+    return "plan" in result ? textOf(joinSlices(result.plan.slices)) : JSON.stringify(result);
   });
 }
 
@@ -73,8 +73,8 @@ Deno.test("openShard() brings the same to other shards when their number changes
     assert.deepEqual(groups, [[0, 2], [1, 3], []][index]);
     for (const group of groups) {
       const key = `demo/${group}`;
-      const answer = part.shard.read(group, { key, from: "now", maxBytes: 0, touch: false });
-      assert.ok("plan" in answer && answer.plan.facts.tail === 4);
+      const result = part.shard.read(group, { key, from: "now", maxBytes: 0, touch: false });
+      assert.ok("plan" in result && result.plan.facts.tail === 4);
     }
     await first.clock.until(part.open.stop());
   }

@@ -60,8 +60,8 @@ export interface OrderRefused {
   readonly nodes?: readonly number[];
 }
 
-/** The answer to a {@linkcode GroupOrder}. */
-export type OrderAnswer<O extends GroupOrder["order"] = GroupOrder["order"]> =
+/** The result of a {@linkcode GroupOrder}. */
+export type OrderResult<O extends GroupOrder["order"] = GroupOrder["order"]> =
   | OrderResults[O]
   | OrderRefused;
 
@@ -94,7 +94,7 @@ export class Orders {
   }
 
   /** Carries out an order. Returns its result, or why it failed. */
-  async run(group: Group, order: GroupOrder): Promise<OrderAnswer> {
+  async run(group: Group, order: GroupOrder): Promise<OrderResult> {
     if (this.#stopped) return { refused: "shutting_down" };
     switch (order.order) {
       case "snapshot":
@@ -124,7 +124,7 @@ export class Orders {
     this.#stopped = true;
   }
 
-  async #flush(group: Group, key: StreamKey): Promise<OrderAnswer<"flush">> {
+  async #flush(group: Group, key: StreamKey): Promise<OrderResult<"flush">> {
     const { cold } = this.#options;
     if (cold === undefined) return { refused: "no_cold_store" };
     if (!group.leads) return notLeader(group.status());
@@ -134,7 +134,7 @@ export class Orders {
     return ended === "late" ? { refused: "cold_unavailable" } : notLeader(group.status());
   }
 
-  async #snapshot(group: Group): Promise<OrderAnswer<"snapshot">> {
+  async #snapshot(group: Group): Promise<OrderResult<"snapshot">> {
     const scheduler = this.#options.schedulerOf(group.id);
     if (scheduler !== undefined) {
       const index = await scheduler.takeNow(group);
@@ -148,7 +148,7 @@ export class Orders {
     return { index: Math.max(appliedIndex, snapshotIndex) };
   }
 
-  #purge(group: Group): OrderAnswer<"purge"> {
+  #purge(group: Group): OrderResult<"purge"> {
     group.core.purge();
     const { firstIndex, snapshotIndex } = group.status();
     // On disk, the journal has all entries that the RaftSnapshot doesn't cover, even if memory
@@ -187,7 +187,7 @@ export function pollingOf(clock: Clock, isOver: () => boolean): Polling {
 
 /** Raft gives up a transfer after an election timeout. By this time, this node knows who leads. */
 const TRANSFER_MS_MAX = 2_000;
-const LOOK_MS = 2;
+const POLL_MS = 2;
 
 /**
  * Transfers a group to the voter on a node, and waits until it leads. Only tries once, and only if
@@ -197,7 +197,7 @@ export async function transfer(
   group: Group,
   node: number,
   polling: Polling,
-): Promise<OrderAnswer<"transfer">> {
+): Promise<OrderResult<"transfer">> {
   const untilMs = polling.nowMs() + TRANSFER_MS_MAX;
   let isAsked = false;
   while (!polling.isOver()) {
@@ -214,20 +214,20 @@ export async function transfer(
       isAsked = group.transfer(target) === undefined;
     }
     if (polling.nowMs() >= untilMs) return { refused: "transfer_failed" };
-    await polling.pause(LOOK_MS);
+    await polling.pause(POLL_MS);
   }
   return { refused: "shutting_down" };
 }
 
 /** How long a change can take to be committed. After that, its outcome is unknown. */
 const SETTLE_MS_MAX = 5_000;
-const SETTLE_LOOK_MS = 5;
+const SETTLE_POLL_MS = 5;
 /**
  * How long new nodes can take to catch up. After that, they stay learners, and the order can be
  * repeated.
  */
 export const CATCH_UP_MS_MAX = 30_000;
-const CATCH_UP_LOOK_MS = 100;
+const CATCH_UP_POLL_MS = 100;
 /**
  * How long a group stays as an order has left it. In this time, the new voters are written to the
  * table of nodes and groups, or the operator repeats an order that isn't complete.
@@ -266,7 +266,7 @@ export class Memberships {
   }
 
   /** Adds a node as a learner. A node that is already a member doesn't change. */
-  addLearner(group: Group, node: number): Promise<OrderAnswer<"learner">> {
+  addLearner(group: Group, node: number): Promise<OrderResult<"learner">> {
     return this.#exclusively(
       group,
       [node],
@@ -275,7 +275,7 @@ export class Memberships {
   }
 
   /** Makes these nodes the only voters. New ones have to catch up as learners first. */
-  setVoters(group: Group, nodes: readonly number[]): Promise<OrderAnswer<"membership">> {
+  setVoters(group: Group, nodes: readonly number[]): Promise<OrderResult<"membership">> {
     return this.#exclusively(group, nodes, async (voters) => {
       const known = await this.#settle(group, (now) => joined(now, voters));
       if ("refused" in known) return known;
@@ -340,7 +340,7 @@ export class Memberships {
       if (polling.nowMs() >= untilMs) {
         return { refused: isProposed ? "outcome_unknown" : "membership_busy" };
       }
-      await polling.pause(SETTLE_LOOK_MS);
+      await polling.pause(SETTLE_POLL_MS);
     }
     return { refused: "shutting_down" };
   }
@@ -359,7 +359,7 @@ export class Memberships {
       );
       if (late.length === 0) return undefined;
       if (nowMs >= untilMs) return { refused: "not_caught_up", nodes: late.map(nodeOf) };
-      await polling.pause(CATCH_UP_LOOK_MS);
+      await polling.pause(CATCH_UP_POLL_MS);
     }
     return { refused: "shutting_down" };
   }

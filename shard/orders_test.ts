@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import type { Answer } from "../group/mod.ts";
-import { CATCH_UP_MS_MAX, type GroupOrder, type OrderAnswer } from "./orders.ts";
+import type { CommandResult } from "../group/mod.ts";
+import { CATCH_UP_MS_MAX, type GroupOrder, type OrderResult } from "./orders.ts";
 import { appendOf, createOf, openBucketOf } from "../tests/given/commands.ts";
 import { type GivenNode, GivenShards } from "../tests/given/shards.ts";
 
@@ -23,17 +23,17 @@ async function given(): Promise<GivenShards> {
 
 async function submit(shards: GivenShards, ...commands: Parameters<GivenShards["submit"]>[0][]) {
   for (const command of commands) {
-    const answer: Answer = await shards.submit(command);
-    assert.ok("ok" in answer, JSON.stringify(answer));
+    const result: CommandResult = await shards.submit(command);
+    assert.ok("ok" in result, JSON.stringify(result));
   }
 }
 
-function obey(shards: GivenShards, id: number, order: GroupOrder): Promise<OrderAnswer> {
+function obey(shards: GivenShards, id: number, order: GroupOrder): Promise<OrderResult> {
   const { shard } = shards.at(id).open;
   return shard.orders.run(shard.group(0), order);
 }
 
-function obeyed(shards: GivenShards, id: number, order: GroupOrder): Promise<OrderAnswer> {
+function obeyed(shards: GivenShards, id: number, order: GroupOrder): Promise<OrderResult> {
   return shards.clock.until(obey(shards, id, order));
 }
 
@@ -84,10 +84,10 @@ Deno.test("a node that lacks objects is not let in, and stays a learner", async 
   shards.kill(3);
   await shards.startOnDisk(3, "b");
   // It never says whether it has all objects.
-  shards.bend = () => new Promise(() => {});
+  shards.intercept = () => new Promise(() => {});
   const beforeMs = shards.clock.monotonicMs();
-  const answer = await obeyed(shards, 1, { order: "membership", voters: [1, 2, 3] });
-  assert.deepEqual(answer, { refused: "not_caught_up", nodes: [3] });
+  const result = await obeyed(shards, 1, { order: "membership", voters: [1, 2, 3] });
+  assert.deepEqual(result, { refused: "not_caught_up", nodes: [3] });
   assert.ok(shards.clock.monotonicMs() - beforeMs >= CATCH_UP_MS_MAX);
   const { voters, learners } = shards.at(1).group.status().membership;
   assert.deepEqual([voters, learners], [["1.a", "2.a"], ["3.b"]]);
@@ -204,7 +204,7 @@ Deno.test("whoever waits for an order when the node stops is told so", async () 
   const shards = await given();
   shards.kill(3);
   await shards.startOnDisk(3, "b");
-  shards.bend = () => new Promise(() => {});
+  shards.intercept = () => new Promise(() => {});
   const waiting = obey(shards, 1, { order: "membership", voters: [1, 2, 3] });
   await shards.clock.run(1_000);
   const first = shards.at(1);

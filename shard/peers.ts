@@ -14,13 +14,13 @@ export type Peers =
   >;
 
 /** The newest command version that a node is known to support; the first one if it never said. */
-export function versionOf(peers: Peers, nodeId: number): number {
+export function commandVersionOf(peers: Peers, nodeId: number): number {
   const versions = peers.commandVersions?.(nodeId) ?? peers.peer(nodeId)?.commandVersions;
   return versions?.max ?? COMMAND_VERSION_FIRST;
 }
 
 /** The member that a node is now; undefined while it isn't connected. */
-export function presentMember(peers: Peers, nodeId: number): MemberId | undefined {
+export function connectedMember(peers: Peers, nodeId: number): MemberId | undefined {
   const peer = peers.peer(nodeId);
   return peer === undefined ? undefined : memberOf(peer);
 }
@@ -58,7 +58,7 @@ export const PEER_KINDS = {
    * Call: a question for a group that the receiver leads. Since {@linkcode REPLICA_PROTOCOL}, also one
    * that any replica can answer.
    */
-  SURVEY: 4,
+  QUESTION: 4,
   /** Call: how the cluster forms. */
   FORMATION: 5,
   /** Call: a part of an object, or a question about objects. */
@@ -86,7 +86,7 @@ export const PEER_KINDS = {
 /** Kinds of calls that can be answered in any order. */
 export const UNORDERED_KINDS = [
   PEER_KINDS.SUBMIT,
-  PEER_KINDS.SURVEY,
+  PEER_KINDS.QUESTION,
   PEER_KINDS.COLD,
   PEER_KINDS.OPERATE,
   PEER_KINDS.BODY,

@@ -6,10 +6,10 @@
  */
 
 import {
-  type Answer,
-  type Eventually,
+  type CommandResult,
   type Group,
   joinBody,
+  type MaybePromise,
   type Unavailable,
   type VersionUse,
 } from "../group/mod.ts";
@@ -29,7 +29,6 @@ import {
   viewOf,
 } from "../stream/mod.ts";
 import {
-  among,
   bucket,
   byteString,
   type Field,
@@ -37,10 +36,11 @@ import {
   integer,
   key,
   list,
+  oneOf,
   optional,
   record,
   text,
-  whole,
+  uint,
 } from "../stream/fields.ts";
 import { proposeAdmitted, type Proposer } from "./admission.ts";
 import { groupOf } from "./assignment.ts";
@@ -89,36 +89,36 @@ export interface Errands {
   readonly leftovers?: readonly Leftover[] | undefined;
 }
 
-/** Most errands of each kind in an answer. The rest follows next time. */
+/** Most errands of each kind in a result. The rest follows next time. */
 const ERRANDS_MAX = 1_000;
 
 const NOT_HERE: Unavailable = { unavailable: "not_leader" };
 
-const page: Field<ListRange> = record({ prefix: text, after: text, limit: whole });
+const page: Field<ListRange> = record({ prefix: text, after: text, limit: uint });
 
 const view: Field<BucketView> = record({
   bucket,
-  phase: among("open", "closed"),
-  version: whole,
-  streams: whole,
-  listed: whole,
-  bytes: optional(whole),
-  intent: optional(record({ action: among("create", "delete", "end", "retain"), version: whole })),
-  groups: optional(list(whole)),
+  phase: oneOf("open", "closed"),
+  version: uint,
+  streams: uint,
+  listed: uint,
+  bytes: optional(uint),
+  intent: optional(record({ action: oneOf("create", "delete", "end", "retain"), version: uint })),
+  groups: optional(list(uint)),
   retention: optional(retention),
 });
 
 const reservation: Field<PathEntry> = record({
   key,
-  target: whole,
-  token: whole,
+  target: uint,
+  token: uint,
   deadlineMs: integer,
   linked: flag,
 });
 
-const unlink: Field<UnlinkErrand> = record({ key, home: whole, token: whole });
+const unlink: Field<UnlinkErrand> = record({ key, home: uint, token: uint });
 
-const leftover: Field<Leftover> = record({ bucket, id: key, revision: whole });
+const leftover: Field<Leftover> = record({ bucket, id: key, revision: uint });
 
 /** All questions, by name. The names are part of the protocol between nodes. */
 export const QUESTIONS = {
@@ -155,12 +155,12 @@ export const QUESTIONS = {
     { bucket },
     record({
       view: optional(view),
-      subscriptions: list(record({ id: key, version: whole, revision: whole, links: list(key) })),
+      subscriptions: list(record({ id: key, version: uint, revision: uint, links: list(key) })),
     }),
     ({ state }, { bucket }) => ({
       view: state.bucket(bucket),
       subscriptions: Array.from(
-        state.watches.ofBucket(bucket),
+        state.cursorSets.ofBucket(bucket),
         ([{ id, version, revision }, links]) => ({ id, version, revision, links }),
       ),
     }),
@@ -188,7 +188,7 @@ export const QUESTIONS = {
   /** The link to the fork at a path whose home is another group. */
   link: toLeader(
     { key },
-    record({ link: optional(record({ home: whole, token: whole })) }),
+    record({ link: optional(record({ home: uint, token: uint })) }),
     ({ state }, { key }) => ({ link: state.linkOf(key) }),
   ),
   /**
@@ -200,18 +200,19 @@ export const QUESTIONS = {
     record({
       subscription: optional(subscription),
       links: list(key),
+      /** `Subscription.isSettled`, under the name that nodes of all releases know. */
       isSpread: optional(flag),
-      change: optional(record({ since: whole, links: list(record(linkChange)) })),
+      change: optional(record({ since: uint, links: list(record(linkChange)) })),
       /** Whether groups only have to know what concerns them, as from command version 6 on. */
       isLocal: optional(flag),
     }),
     ({ state: { subscriptions, commandVersion }, time }, { id, brief = false }) => {
       const found = subscriptions.get(id);
       const links = brief ? [] : [...found?.links ?? []];
-      const { isSpread, change } = found ?? {};
+      const { isSettled, change } = found ?? {};
       const isLocal = commandVersion >= 6;
       const subscription = found && failingSince(time, viewOf(found));
-      return { subscription, links, isSpread, change, isLocal };
+      return { subscription, links, isSpread: isSettled, change, isLocal };
     },
   ),
   /**
@@ -245,11 +246,11 @@ export const QUESTIONS = {
   ),
   /** What a group knows of the streams of a subscription. */
   linked: toLeader(
-    { id: key, limit: whole, prefix: optional(text) },
+    { id: key, limit: uint, prefix: optional(text) },
     record({
-      open: whole,
+      open: uint,
       streams: list(offeredStream),
-      run: optional(whole),
+      run: optional(uint),
       ...progress,
     }),
     ({ state, time }, { id, limit, prefix }) =>
@@ -259,12 +260,12 @@ export const QUESTIONS = {
   naming: toLeader(
     { key },
     record({ ids: list(key) }),
-    ({ state: { watches } }, { key }) => ({ ids: watches.naming(key).map(({ id }) => id) }),
+    ({ state: { cursorSets } }, { key }) => ({ ids: cursorSets.naming(key).map(({ id }) => id) }),
   ),
   /** The cluster's signing keys, in group 0. */
   keys: toLeader(
     {},
-    record({ version: whole, keys: text }),
+    record({ version: uint, keys: text }),
     ({ state: { subscriptions } }) => ({
       version: subscriptions.keysVersion,
       keys: subscriptions.keys,
@@ -272,7 +273,7 @@ export const QUESTIONS = {
   ),
   ...MEMBER_QUESTIONS,
   /**
-   * Who needs a large body before its command, or the answer to an append that the stream has
+   * Who needs a large body before its command, or the result of an append that the stream has
    * already. Refuses an append if there is no room for it.
    */
   large_body: toLeader(
@@ -281,7 +282,7 @@ export const QUESTIONS = {
       voters: list(text),
       leader: text,
       facts: optional(streamFacts),
-      producer: optional(record({ epoch: whole, seq: whole })),
+      producer: optional(record({ epoch: uint, seq: uint })),
     }),
     (group, { append }, shard) => {
       const { state, member, core: { membership } } = group;
@@ -298,34 +299,34 @@ export const QUESTIONS = {
   /** Proposes a command whose body has arrived before it. */
   propose_early: {
     sent: {
-      fields: record({ head: byteString, node: whole, id: whole, heldBy: list(text) }),
-      answer: { accepts: () => true },
+      fields: record({ head: byteString, node: uint, id: uint, heldBy: list(text) }),
+      result: { accepts: () => true },
     },
     changes: true,
-    answer: ({ shard }: RunningShard, group: number, early: EarlyCommand): Promise<Answer> =>
+    handle: ({ shard }: RunningShard, group: number, early: EarlyCommand): Promise<CommandResult> =>
       new Promise((resolve) => proposeEarly(shard, group, early, resolve)),
   },
   /** Reports to group 0 what senders have used on a shard. */
   usage: {
-    sent: { fields: record({ from: text, uses: list(use) }), answer: totals },
+    sent: { fields: record({ from: text, uses: list(use) }), result: totals },
     since: USAGE_PROTOCOL,
-    async answer({ shard, usage }: RunningShard, id: number, report: Report) {
+    async handle({ shard, usage }: RunningShard, id: number, report: Report) {
       const group = shard.group(id);
       return await group.lead() ?? usage.add(report, group.core.term);
     },
   },
   /** The leader's group time. */
-  time: toLeader({}, record({ nowMs: whole }), ({ nowMs }) => ({ nowMs })),
+  time: toLeader({}, record({ nowMs: uint }), ({ nowMs }) => ({ nowMs })),
   /**
    * The command version that the group uses, and members that don't support `version`. If `begins` is
    * set and all support it, the group uses it from now on.
    */
   command_version: {
     sent: {
-      fields: record({ version: whole, begins: flag }),
-      answer: record({ used: whole, outdated: list(text) }),
+      fields: record({ version: uint, begins: flag }),
+      result: record({ used: uint, outdated: list(text) }),
     },
-    async answer(
+    async handle(
       { shard }: RunningShard,
       id: number,
       { version, begins }: { version: number; begins: boolean },
@@ -336,8 +337,8 @@ export const QUESTIONS = {
   },
   /** How far the fold of a stream is, and its state. */
   state: {
-    sent: { fields: record(foldQuestion), answer: record(foldedState) },
-    async answer(
+    sent: { fields: record(foldQuestion), result: record(foldedState) },
+    async handle(
       running: RunningShard,
       id: number,
       question: FoldQuestion,
@@ -351,7 +352,7 @@ export const QUESTIONS = {
     { bucket, whole: optional(flag) },
     record({
       settings: optional(record(foldSettings)),
-      version: optional(whole),
+      version: optional(uint),
       module: optional(byteString),
     }),
     ({ state: { folds } }, { bucket, whole = false }) => {
@@ -362,7 +363,7 @@ export const QUESTIONS = {
   ),
   /** Folds of buckets whose home is this group, of streams, and those that failed. */
   folds: toLeader(
-    { limit: whole },
+    { limit: uint },
     record({ buckets: list(foldedBucket), streams: list(foldedStream) }),
     ({ id, state: { folds } }, { limit }, { groupCount }) => ({
       buckets: foldedBuckets(folds, (bucket) => groupOf(bucket, groupCount) === id),
@@ -372,8 +373,8 @@ export const QUESTIONS = {
   /** A name for a new object. */
   object: toLeader(
     {},
-    record({ number: whole, term: whole }),
-    (group, _, { numbers }) => numbers.take(group),
+    record({ number: uint, term: uint }),
+    (group, _, { numbers }) => numbers.allocate(group),
   ),
 
   /** Saves the group's state for a backup. Ask again until it is done. */
@@ -389,29 +390,29 @@ export const QUESTIONS = {
     by: "node",
     sent: {
       fields: record({}),
-      answer: record({
+      result: record({
         serves: flag,
         leads: flag,
         leader: optional(text),
         zone: optional(text),
       }),
     },
-    answer: ({ shard, zone }: RunningShard, group: number, _fields: object) =>
+    handle: ({ shard, zone }: RunningShard, group: number, _fields: object) =>
       placeOf(shard, group, zone),
   },
-  /** Another node's question to any replica. The answer is sent back. */
+  /** Another node's question to any replica. The result is sent back. */
   here: {
-    answer(
+    handle(
       running: RunningShard,
       group: number,
       { question, fields }: { question: string; fields: unknown },
-    ): Eventually<Uint8Array> {
+    ): MaybePromise<Uint8Array> {
       const row = questionOf(question);
       if (row === undefined || !serves(running.shard, group)) return encodeValue(NOT_HERE);
-      const pack = row.sent?.pack ?? ((answer: unknown) => answer);
-      const answer = row.answer(running, group, fields);
-      if (!(answer instanceof Promise)) return encodeValue(pack(answer));
-      return answer.then((answer) => encodeValue(pack(answer)));
+      const pack = row.sent?.pack ?? ((result: unknown) => result);
+      const result = row.handle(running, group, fields);
+      if (!(result instanceof Promise)) return encodeValue(pack(result));
+      return result.then((result) => encodeValue(pack(result)));
     },
   },
   ...NODE_QUESTIONS,
@@ -423,11 +424,11 @@ type Questions = typeof QUESTIONS;
 export type QuestionName = keyof Questions;
 
 /** The fields of a question. */
-export type FieldsOf<Q extends QuestionName> = Parameters<Questions[Q]["answer"]>[2];
+export type FieldsOf<Q extends QuestionName> = Parameters<Questions[Q]["handle"]>[2];
 
-/** The answer to a question, unless nobody can answer it. */
-export type AnswerTo<Q extends QuestionName> = Exclude<
-  Awaited<ReturnType<Questions[Q]["answer"]>>,
+/** The result of a question, unless nobody can answer it. */
+export type ResultOf<Q extends QuestionName> = Exclude<
+  Awaited<ReturnType<Questions[Q]["handle"]>>,
   Unavailable
 >;
 
@@ -459,7 +460,7 @@ function proposeEarly(
   shard: Shard,
   group: number,
   { head, node, id, heldBy }: EarlyCommand,
-  done: (answer: Answer) => void,
+  done: (result: CommandResult) => void,
 ): void {
   const body = shard.owns(group) ? shard.bodies?.use(node, id) : undefined;
   // The sender still has everything, and can send it again.

@@ -1,7 +1,7 @@
 import { DROP_VERSION, type RaftMessage, WireWriter } from "../group/mod.ts";
 import type { MemberId } from "../raft/mod.ts";
 import { nodeOf } from "../storage/member.ts";
-import { PEER_KINDS, type Peers, presentMember, versionOf } from "./peers.ts";
+import { commandVersionOf, connectedMember, PEER_KINDS, type Peers } from "./peers.ts";
 
 /** A bulk message is sent immediately when it reaches this size, in bytes. */
 const BATCH_BYTES_MAX = 128 * 1024;
@@ -35,7 +35,7 @@ export class RaftOutbox {
 
   /** Adds a message of a group. */
   add(group: number, message: RaftMessage): void {
-    if (message.type === "membership_request" && !this.#canAnswer(message.to)) return;
+    if (message.type === "membership_request" && !this.#canReply(message.to)) return;
     const batches = this.#batches.get(message.to) ?? this.#newBatches(message.to);
     this.#waiting = true;
     if (message.type !== "append" && message.type !== "timeout_now") {
@@ -73,8 +73,8 @@ export class RaftOutbox {
   }
 
   /** Older releases don't know the message, and keep the state of removed replicas. */
-  #canAnswer(member: MemberId): boolean {
-    return versionOf(this.#peers, nodeOf(member)) >= DROP_VERSION;
+  #canReply(member: MemberId): boolean {
+    return commandVersionOf(this.#peers, nodeOf(member)) >= DROP_VERSION;
   }
 
   #send(member: MemberId, batches: Batches, lane: "control" | "bulk", flow?: number): void {
@@ -82,7 +82,7 @@ export class RaftOutbox {
     const parts = batches[lane].take();
     // If the node has another store now, it must not get messages for the old one. Raft tolerates
     // the loss.
-    if (presentMember(this.#peers, batches.nodeId) !== member) return;
+    if (connectedMember(this.#peers, batches.nodeId) !== member) return;
     this.#peers.send(batches.nodeId, lane, PEER_KINDS.RAFT, parts, flow);
   }
 

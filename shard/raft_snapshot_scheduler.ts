@@ -87,7 +87,7 @@ export class RaftSnapshotScheduler {
     const done = await this.#beginWhenFree(group, async () => {
       const { appliedIndex, snapshotIndex } = group.status();
       const { installing, halted } = group.core;
-      if (appliedIndex > snapshotIndex && !installing && !halted) await this.#take(group);
+      if (appliedIndex > snapshotIndex && !installing && !halted) await this.#takeSnapshot(group);
     });
     return done ? group.status().snapshotIndex : undefined;
   }
@@ -131,7 +131,7 @@ export class RaftSnapshotScheduler {
       this.#unerased.delete(group);
       const { appliedIndex, snapshotIndex } = group.status();
       if (appliedIndex <= snapshotIndex) continue;
-      this.#begin(() => this.#take(group));
+      this.#begin(() => this.#takeSnapshot(group));
       return true;
     }
     return false;
@@ -154,7 +154,7 @@ export class RaftSnapshotScheduler {
   }
 
   #start(group: Group | undefined): void {
-    if (group !== undefined && group.logBytes > 0) this.#begin(() => this.#take(group));
+    if (group !== undefined && group.logBytes > 0) this.#begin(() => this.#takeSnapshot(group));
   }
 
   /** Waits until no RaftSnapshot is in progress. Returns false if the node is about to stop. */
@@ -187,7 +187,7 @@ export class RaftSnapshotScheduler {
       });
   }
 
-  async #take(group: Group): Promise<void> {
+  async #takeSnapshot(group: Group): Promise<void> {
     const covered = group.logBytes;
     const { mark, chunks } = group.snapshot();
     await this.#store.write(group.id, storedMark(mark), chunks);

@@ -203,8 +203,8 @@ Deno.test("a crash between a RaftSnapshot and its mark leaves the mark to be put
   // Without the mark, the next start would need a journal from the first entry on.
   for (let life = 0; life < 2; life++) {
     const again = await givenShard({ ...setup, hasStarted: true, disk, clock });
-    const answer = again.shard.read(0, { key: "demo/a", from: "now", maxBytes: 0, touch: false });
-    assert.ok("plan" in answer && answer.plan.facts.tail === 6_000);
+    const result = again.shard.read(0, { key: "demo/a", from: "now", maxBytes: 0, touch: false });
+    assert.ok("plan" in result && result.plan.facts.tail === 6_000);
     await clock.until(again.open.stop());
   }
   const [snapshot = ""] = disk.paths().filter((path) => path.endsWith(".snapshot"));

@@ -15,7 +15,7 @@ import {
 } from "../group/mod.ts";
 import { type Clock, DiskError, type LogLine } from "../io/mod.ts";
 import type { MemberId } from "../raft/mod.ts";
-import { PEER_KINDS, type Peers, presentMember } from "./peers.ts";
+import { connectedMember, PEER_KINDS, type Peers } from "./peers.ts";
 import { importState, storedMark } from "./replica.ts";
 import type { ShardSetup } from "./setup.ts";
 import { nodeOf } from "../storage/member.ts";
@@ -28,7 +28,7 @@ export type SnapshotMessage = Extract<RaftMessage, { type: "snapshot" }>;
 export const TRANSFER = { BEGIN: 1, CHUNK: 2, END: 3 } as const;
 /** Length of a step's header: step, transfer (4 bytes), group (4 bytes). */
 export const TRANSFER_HEAD_BYTES = 9;
-/** The answer to a successful step. */
+/** The reply to a successful step. */
 export const TRANSFER_OK = 1;
 
 /** Transfers of a shard at the same time. Others wait. */
@@ -157,9 +157,9 @@ export class RaftSnapshotSender {
 
   async #step(message: SnapshotMessage, parts: readonly Uint8Array[]): Promise<boolean> {
     const nodeId = nodeOf(message.to);
-    if (this.#stopped || presentMember(this.#peers, nodeId) !== message.to) return false;
-    const answer = await this.#peers.call(nodeId, PEER_KINDS.SNAPSHOT, parts);
-    const isTaken = answer instanceof Uint8Array && answer[0] === TRANSFER_OK;
+    if (this.#stopped || connectedMember(this.#peers, nodeId) !== message.to) return false;
+    const result = await this.#peers.call(nodeId, PEER_KINDS.SNAPSHOT, parts);
+    const isTaken = result instanceof Uint8Array && result[0] === TRANSFER_OK;
     if (isTaken) this.steps++;
     return isTaken;
   }
@@ -221,8 +221,8 @@ export class RaftSnapshotReceiver {
     this.#onFatal = options.onFatal;
   }
 
-  /** Processes one step of a transfer for a group of this shard. Returns the answer. */
-  async take(group: Group, from: MemberId, bytes: Uint8Array): Promise<Uint8Array> {
+  /** Processes one step of a transfer for a group of this shard. Returns the reply. */
+  async receive(group: Group, from: MemberId, bytes: Uint8Array): Promise<Uint8Array> {
     if (this.#stopped || bytes.length < TRANSFER_HEAD_BYTES) return REFUSED;
     const id = idOf(bytes);
     if (bytes[0] === TRANSFER.BEGIN) return await this.#begin(group, from, id);

@@ -75,8 +75,8 @@ class Stage {
     await replicas.submit(leader, createOf(KEY));
     replicas.cut = (from, to) => from === "3.a" || to === "3.a";
     for (let n = 0; n < MESSAGES; n++) {
-      const answer = await replicas.submit(leader, appendOf(KEY, `${n}`.padEnd(MESSAGE_BYTES)));
-      assert.ok("ok" in answer);
+      const result = await replicas.submit(leader, appendOf(KEY, `${n}`.padEnd(MESSAGE_BYTES)));
+      assert.ok("ok" in result);
     }
     replicas.cut = () => false;
     return leader;
@@ -94,14 +94,14 @@ class Stage {
     if (!this.passes(bytes[0] ?? 0)) return { failed: "unanswered" };
     this.unansweredMost = Math.max(this.unansweredMost, ++this.unanswered);
     await Promise.resolve();
-    const answer = await this.receiver.take(
+    const result = await this.receiver.receive(
       this.replicas.at(3),
       this.replicas.leader.member,
       bytes,
     );
     await this.taken(bytes[0] ?? 0);
     this.unanswered--;
-    return answer;
+    return result;
   }
 }
 
@@ -237,9 +237,9 @@ Deno.test("a step of another transfer, or after the end, is refused", async () =
   await stage.fallBehind();
   await stage.replicas.run(2_000);
   const late = Uint8Array.of(TRANSFER.CHUNK, 0, 0, 0, 1, 0, 0, 0, 0, 1, 2, 3);
-  const answer = await stage.receiver.take(stage.replicas.at(3), "1.a", late);
-  assert.deepEqual([...answer], [0]);
-  const short = await stage.receiver.take(stage.replicas.at(3), "1.a", late.subarray(0, 5));
+  const result = await stage.receiver.receive(stage.replicas.at(3), "1.a", late);
+  assert.deepEqual([...result], [0]);
+  const short = await stage.receiver.receive(stage.replicas.at(3), "1.a", late.subarray(0, 5));
   assert.deepEqual([...short], [0]);
 });
 
@@ -248,10 +248,10 @@ Deno.test("what is no end of a RaftSnapshot is refused, said, and forgotten", as
   await stage.replicas.elect();
   const follower = stage.replicas.at(3);
   const head = (step: number) => Uint8Array.of(step, 0, 0, 0, 9, 0, 0, 0, 0);
-  assert.deepEqual([...await stage.receiver.take(follower, "1.a", head(TRANSFER.BEGIN))], [1]);
-  assert.deepEqual([...await stage.receiver.take(follower, "1.a", head(TRANSFER.END))], [0]);
+  assert.deepEqual([...await stage.receiver.receive(follower, "1.a", head(TRANSFER.BEGIN))], [1]);
+  assert.deepEqual([...await stage.receiver.receive(follower, "1.a", head(TRANSFER.END))], [0]);
   assert.equal(stage.lines.length, 1);
-  assert.deepEqual([...await stage.receiver.take(follower, "1.a", head(TRANSFER.CHUNK))], [0]);
+  assert.deepEqual([...await stage.receiver.receive(follower, "1.a", head(TRANSFER.CHUNK))], [0]);
 });
 
 Deno.test("a transfer to a store that is not there any more ends at once", async () => {
@@ -269,10 +269,10 @@ Deno.test("an arrival that goes silent is given up", async () => {
   const begin = Uint8Array.of(TRANSFER.BEGIN, 0, 0, 0, 9, 0, 0, 0, 0);
   const chunk = Uint8Array.of(TRANSFER.CHUNK, 0, 0, 0, 9, 0, 0, 0, 0, 1);
   const follower = stage.replicas.at(3);
-  await stage.receiver.take(follower, "1.a", begin);
-  assert.deepEqual([...await stage.receiver.take(follower, "1.a", chunk)], [1]);
+  await stage.receiver.receive(follower, "1.a", begin);
+  assert.deepEqual([...await stage.receiver.receive(follower, "1.a", chunk)], [1]);
   stage.receiver.tick(stage.replicas.clock.monotonicMs() + 31_000);
-  assert.deepEqual([...await stage.receiver.take(follower, "1.a", chunk)], [0]);
+  assert.deepEqual([...await stage.receiver.receive(follower, "1.a", chunk)], [0]);
 });
 
 Deno.test("stop() breaks sender off, and begins none", async () => {

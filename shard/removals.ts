@@ -42,7 +42,7 @@ export class Removals {
   }
 
   /** Starts to drop what can go. Call this about every second. */
-  look(groups: readonly Group[]): void {
+  poll(groups: readonly Group[]): void {
     const nowMs = this.#options.clock.monotonicMs();
     if (!this.#isAsking && nowMs - this.#askedMs >= SILENT_MS) {
       this.#askedMs = nowMs;

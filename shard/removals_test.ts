@@ -84,16 +84,16 @@ Deno.test("a removed replica keeps its objects until all voters have theirs, als
   const { store } = shards.at(1);
   const objects = () => shards.clock.until(Array.fromAsync(store.list("")));
   while ((await objects()).length === 0) await shards.clock.run(100);
-  shards.bend = ({ to, request }, answer) =>
+  shards.intercept = ({ to, request }, result) =>
     to === 4 && decodeRequest(request).ask === "whole"
       ? Promise.resolve({ failed: "unanswered" })
-      : answer();
+      : result();
   await setVoters(shards, [2, 3, 4]);
   await shards.clock.run(30_000);
   const removed = shards.at(1).group.core;
   assert.equal(removed.leaving, undefined);
   assert.equal((await objects()).length, 1);
-  shards.bend = (_call, answer) => answer();
+  shards.intercept = (_call, result) => result();
   await shards.until(() => removed.dropped);
   while ((await objects()).length > 0) await shards.clock.run(100);
   await shards.stop();

@@ -1,13 +1,13 @@
 import {
-  type BootstrapAnswer,
   type BootstrapBroken,
   type BootstrapRequest,
+  type BootstrapResult,
   type BootstrapStretch,
-  type Eventually,
   type Group,
   joinSlices,
-  type ReadAnswer,
+  type MaybePromise,
   type ReadRequest,
+  type ReadResult,
   type Unavailable,
 } from "../group/mod.ts";
 import {
@@ -20,7 +20,7 @@ import {
   optional,
   record,
   text,
-  whole,
+  uint,
 } from "../stream/fields.ts";
 import { type ReadFrom, type ReadPlan, sliceOf } from "../stream/mod.ts";
 import type { PlannedStretch } from "./cold/bootstrap_reads.ts";
@@ -40,7 +40,7 @@ import {
   unpackStretch,
   unpackTimes,
 } from "./cold/plan_codec.ts";
-import type { Check, Question } from "./question.ts";
+import type { Question, Validator } from "./question.ts";
 import type { Shard } from "./shard.ts";
 import { streamFacts } from "./stream_facts.ts";
 
@@ -49,29 +49,29 @@ export const SENT_BYTES_MAX = 8 << 20;
 
 function toAnyReplica<F extends Fields, A>(
   fields: F,
-  answer: Check,
-  reply: (group: Group, fields: ObjectOf<F>, shard: Shard) => Eventually<A | Unavailable>,
+  result: Validator,
+  reply: (group: Group, fields: ObjectOf<F>, shard: Shard) => MaybePromise<A | Unavailable>,
 ): Question<ObjectOf<F>, A> {
   return {
     by: "replica",
-    sent: { fields: record(fields), answer },
-    answer: ({ shard }, group, fields) => reply(shard.group(group), fields, shard),
+    sent: { fields: record(fields), result },
+    handle: ({ shard }, group, fields) => reply(shard.group(group), fields, shard),
   };
 }
 
-function either(...checks: readonly Check[]): Check {
+function either(...checks: readonly Validator[]): Validator {
   return { accepts: (value) => checks.some((check) => check.accepts(value)) };
 }
 
-const nothing: Check = { accepts: (value) => value === undefined };
+const nothing: Validator = { accepts: (value) => value === undefined };
 const refused = record({ refused: text, facts: optional(streamFacts) });
-const moved = record({ ok: text, target: whole, token: whole, linked: flag });
-const object = record({ number: whole, term: whole, length: whole });
-const snapshot = { offset: whole, contentType: text };
+const moved = record({ ok: text, target: uint, token: uint, linked: flag });
+const object = record({ number: uint, term: uint, length: uint });
+const snapshot = { offset: uint, contentType: text };
 
 const from: Field<ReadFrom> = {
-  ...whole as Field<never>,
-  accepts: (value) => value === "start" || value === "now" || whole.accepts(value),
+  ...uint as Field<never>,
+  accepts: (value) => value === "start" || value === "now" || uint.accepts(value),
 };
 
 const readRequest = {
@@ -79,31 +79,31 @@ const readRequest = {
   from,
   isOffset: optional(flag),
   last: optional(record({
-    messages: whole,
-    bytesMax: optional(whole),
+    messages: uint,
+    bytesMax: optional(uint),
     goesOn: optional(flag),
     counted: optional(countField),
   })),
-  since: optional(record({ ms: whole, isAgo: optional(flag), sought: optional(soughtField) })),
-  maxBytes: whole,
+  since: optional(record({ ms: uint, isAgo: optional(flag), sought: optional(soughtField) })),
+  maxBytes: uint,
   incarnation: optional(text),
   input: optional(key),
-  within: optional(flag),
-  measures: optional(flag),
-  beginning: optional(flag),
-  compacts: optional(flag),
+  midMessage: optional(flag),
+  omitBytes: optional(flag),
+  allowPartial: optional(flag),
+  refuseIfCompacted: optional(flag),
   touch: flag,
-  refers: optional(flag),
+  skipColdFetch: optional(flag),
 };
 
 const plan = record({
   facts: streamFacts,
-  from: whole,
-  next: whole,
-  messageEnd: optional(whole),
+  from: uint,
+  next: uint,
+  messageEnd: optional(uint),
   upToDate: flag,
   snapshot: optional(
-    record({ ...snapshot, number: whole, term: whole, length: whole, digest: text }),
+    record({ ...snapshot, number: uint, term: uint, length: uint, digest: text }),
   ),
   bytes: byteString,
   cold: optional(coldReadField),
@@ -122,30 +122,37 @@ export const REPLICA_QUESTIONS = {
     by: "replica",
     sent: {
       fields: record(readRequest),
-      answer: either(record({ plan }), refused, moved),
-      pack(answer: ReadAnswer): unknown {
-        if (!("plan" in answer)) return answer;
+      wireNames: [
+        ["midMessage", "within"],
+        ["omitBytes", "measures"],
+        ["allowPartial", "beginning"],
+        ["refuseIfCompacted", "compacts"],
+        ["skipColdFetch", "refers"],
+      ],
+      result: either(record({ plan }), refused, moved),
+      pack(result: ReadResult): unknown {
+        if (!("plan" in result)) return result;
         // Some plans inherit these fields, and inherited fields are not sent.
-        const { slices, facts, from, next, messageEnd, upToDate, snapshot, cold } = answer.plan;
+        const { slices, facts, from, next, messageEnd, upToDate, snapshot, cold } = result.plan;
         const bytes = joinSlices(slices);
         const same = { facts, from, next, messageEnd, upToDate, snapshot };
         return { plan: { ...same, bytes, cold: cold && packColdRead(cold) } };
       },
-      unpack(sent: unknown): ReadAnswer {
-        if (!("plan" in (sent as object))) return sent as ReadAnswer;
+      unpack(sent: unknown): ReadResult {
+        if (!("plan" in (sent as object))) return sent as ReadResult;
         const { bytes, cold, ...plan } = (sent as { plan: SentPlan }).plan;
         const slices = bytes.length === 0 ? [] : [sliceOf(bytes)];
         return { plan: { ...plan, slices, ...cold && { cold: unpackColdRead(cold) } } };
       },
     },
-    answer: ({ shard }, group, request) => {
+    handle: ({ shard }, group, request) => {
       const maxBytes = Math.min(request.maxBytes, SENT_BYTES_MAX);
       return shard.read(group, { ...request, maxBytes });
     },
-  } satisfies Question<ReadRequest, ReadAnswer>,
+  } satisfies Question<ReadRequest, ReadResult>,
   /** Bytes of an object, at most `FETCH_BYTES_MAX`, from memory or the store. */
   fetch: toAnyReplica(
-    { object, offset: whole, length: whole },
+    { object, offset: uint, length: uint },
     byteString,
     (group, { object, offset, length }, shard): Promise<Uint8Array | Unavailable> =>
       shard.fetch(group, object, offset, length),
@@ -155,13 +162,13 @@ export const REPLICA_QUESTIONS = {
     {
       key,
       incarnation: optional(text),
-      part: optional(record({ from: whole, to: whole })),
+      part: optional(record({ from: uint, to: uint })),
       touch: flag,
     },
     either(
       record({
         bootstrap: record({
-          session: whole,
+          session: uint,
           facts: streamFacts,
           snapshot: optional(record({ ...snapshot, object })),
         }),
@@ -169,57 +176,57 @@ export const REPLICA_QUESTIONS = {
       refused,
       moved,
     ),
-    (group, request: BootstrapRequest): Eventually<BootstrapAnswer> => group.bootstrap(request),
+    (group, request: BootstrapRequest): MaybePromise<BootstrapResult> => group.bootstrap(request),
   ),
   /** The next part of a bootstrap. Wait for it before you ask again. */
   next_stretch: {
     by: "replica",
     sent: {
-      fields: record({ session: whole }),
-      answer: either(
+      fields: record({ session: uint }),
+      result: either(
         record({ bytes: byteString, ends: byteString, times: byteString, isLast: flag }),
         record({ broken: text }),
       ),
-      pack(answer: BootstrapStretch | BootstrapBroken): unknown {
-        if (!("ends" in answer)) return answer;
-        const { ends, times } = answer;
-        return { ...answer, ends: bytesOfNumbers(ends), times: packTimes(times) };
+      pack(result: BootstrapStretch | BootstrapBroken): unknown {
+        if (!("ends" in result)) return result;
+        const { ends, times } = result;
+        return { ...result, ends: bytesOfNumbers(ends), times: packTimes(times) };
       },
       unpack(sent: unknown): BootstrapStretch | BootstrapBroken {
-        const answer = sent as BootstrapBroken | {
+        const result = sent as BootstrapBroken | {
           ends: Uint8Array;
           times: Uint8Array;
           bytes: Uint8Array;
           isLast: boolean;
         };
-        if (!("ends" in answer)) return answer;
-        const { ends, times } = answer;
-        return { ...answer, ends: numbersIn(ends), times: unpackTimes(times) };
+        if (!("ends" in result)) return result;
+        const { ends, times } = result;
+        return { ...result, ends: numbersIn(ends), times: unpackTimes(times) };
       },
     },
-    answer: ({ shard }, group, { session }) => shard.bootstraps.next(shard.group(group), session),
+    handle: ({ shard }, group, { session }) => shard.bootstraps.next(shard.group(group), session),
   } satisfies Question<{ session: number }, BootstrapStretch | BootstrapBroken>,
-  /** The same for a node that reads the objects itself. */
+  /** Like `next_stretch`, for a node that reads the objects itself. */
   plan_stretch: {
     by: "replica",
     sent: {
-      fields: record({ session: whole }),
-      answer: either(stretchField, record({ broken: text })),
-      pack: (answer: PlannedStretch | BootstrapBroken): unknown =>
-        "broken" in answer ? answer : packStretch(answer),
+      fields: record({ session: uint }),
+      result: either(stretchField, record({ broken: text })),
+      pack: (result: PlannedStretch | BootstrapBroken): unknown =>
+        "broken" in result ? result : packStretch(result),
       unpack: (sent: unknown): PlannedStretch | BootstrapBroken =>
         "broken" in (sent as object) ? sent as BootstrapBroken : unpackStretch(sent as SentStretch),
     },
-    answer: ({ shard }, group, { session }) => shard.bootstraps.plan(shard.group(group), session),
+    handle: ({ shard }, group, { session }) => shard.bootstraps.plan(shard.group(group), session),
   } satisfies Question<{ session: number }, PlannedStretch | BootstrapBroken>,
   /** Says that the client is still reading its bootstrap. */
   renew_bootstrap: toAnyReplica(
-    { session: whole },
+    { session: uint },
     nothing,
     ({ bootstraps }, { session }, shard) => bootstraps.renew(session, shard.nowMs),
   ),
   end_bootstrap: toAnyReplica(
-    { session: whole },
+    { session: uint },
     nothing,
     ({ bootstraps }, { session }) => bootstraps.end(session),
   ),

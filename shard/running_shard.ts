@@ -28,7 +28,7 @@ export interface RunningShard {
 /** The signals of a shard, as the other shards of its node know them. */
 export interface ShardSignals {
   /** Takes signals for this shard's clients. */
-  takeFromShard(batch: Uint8Array): void;
+  receiveFromShard(batch: Uint8Array): void;
   /** Remembers whether another shard has listeners of a stream. */
   noteListeners(shard: number, key: StreamKey, listens: boolean): void;
 }

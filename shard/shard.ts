@@ -1,11 +1,11 @@
 import {
-  type Answer,
-  type Eventually,
+  type CommandResult,
   type Group,
   type KeptBytes,
-  type ReadAnswer,
+  type MaybePromise,
   readMessage,
   type ReadRequest,
+  type ReadResult,
   type SharedBody,
   type Unavailable,
   type Watcher,
@@ -25,7 +25,7 @@ import type { RaftSnapshotScheduler } from "./raft_snapshot_scheduler.ts";
 import type { ClusterParts } from "./cluster_parts.ts";
 import { LeaderChanges } from "./leader_balancer.ts";
 import type { BootstrapReads } from "./cold/bootstrap_reads.ts";
-import { ownAnswer } from "./cold/ranges.ts";
+import { ownResult } from "./cold/ranges.ts";
 import type { GroupBackups } from "./cold/group_backups.ts";
 import { ObjectNumbers } from "./cold/object_numbers.ts";
 import { checkRange, pinnedRange } from "./cold/object_bytes.ts";
@@ -43,10 +43,10 @@ const TICK_MS = 20;
 const LATE_MS = 100;
 const HEAR_MS = 1;
 /** How often the groups' members are checked. */
-const LOOK_MS = 1_000;
+const CHECK_MS = 1_000;
 /** Longest time for handing over leaderships, and how often this is checked. */
 const HAND_OVER_MS = 2_000;
-const HAND_OVER_LOOK_MS = 2;
+const HAND_OVER_POLL_MS = 2;
 
 const NOTHING = new Uint8Array(0);
 const NO_TROUBLE: ColdTrouble = { uploads: undefined, reads: undefined };
@@ -100,7 +100,7 @@ export class Shard {
   /** Saves groups for backups; undefined if this is not possible. */
   readonly backups: GroupBackups | undefined;
   readonly numbers: ObjectNumbers;
-  #lookedMs: number;
+  #checkedMs: number;
   #tickedMs: number;
   /** When the next tick is due. */
   #dueMs: number;
@@ -164,7 +164,7 @@ export class Shard {
         void (options.submitTouch?.(group, command) || this.propose(group, command, () => {})),
     );
     this.numbers = options.cold?.numbers ?? new ObjectNumbers(options.random);
-    this.#lookedMs = this.#tickedMs = this.#dueMs = options.clock.monotonicMs();
+    this.#checkedMs = this.#tickedMs = this.#dueMs = options.clock.monotonicMs();
     for (const lane of options.lanes) {
       for (const group of lane.groups) this.#groups.set(group.id, group);
     }
@@ -199,7 +199,7 @@ export class Shard {
   propose(
     group: number,
     command: Command,
-    done: (answer: Answer) => void,
+    done: (result: CommandResult) => void,
     sharedBody?: SharedBody,
   ): void {
     if (this.#stopping) return done({ unavailable: "stopping" });
@@ -225,13 +225,13 @@ export class Shard {
     else cold.propose(replica, command, done, sharedBody);
   }
 
-  submit(group: number, command: Command): Promise<Answer> {
+  submit(group: number, command: Command): Promise<CommandResult> {
     return new Promise((resolve) => this.propose(group, command, resolve));
   }
 
-  read(group: number, request: ReadRequest): Eventually<ReadAnswer> {
+  read(group: number, request: ReadRequest): MaybePromise<ReadResult> {
     this.#reads++;
-    const complete = request.refers ? ownAnswer : this.cold?.reads.complete;
+    const complete = request.skipColdFetch ? ownResult : this.cold?.reads.complete;
     return this.group(group).read(request, complete);
   }
 
@@ -293,14 +293,14 @@ export class Shard {
     replica.step(readMessage(item, from, replica.member, this.bodies), nowMs);
   }
 
-  /** Processes heartbeats, or the answer to them, from another node. @throws Error if malformed */
-  takeHeartbeats(kind: number, from: MemberId, bytes: Uint8Array): void {
-    this.#cluster.heartbeats.take(kind, from, bytes, this.#clock.monotonicMs());
+  /** Processes heartbeats, or the reply to them, from another node. @throws Error if malformed */
+  receiveHeartbeats(kind: number, from: MemberId, bytes: Uint8Array): void {
+    this.#cluster.heartbeats.receive(kind, from, bytes, this.#clock.monotonicMs());
   }
 
-  /** Processes a step of a RaftSnapshot's transfer. Returns the answer for the sender. */
+  /** Processes a step of a RaftSnapshot's transfer. Returns the reply for the sender. */
   install(group: Group, from: MemberId, bytes: Uint8Array): Promise<Uint8Array> {
-    return this.#cluster.receiver.take(group, from, bytes);
+    return this.#cluster.receiver.receive(group, from, bytes);
   }
 
   watch(
@@ -309,7 +309,7 @@ export class Shard {
     incarnation: string,
     watcher: Watcher,
     touch?: boolean,
-  ): Eventually<StreamFacts | undefined> {
+  ): MaybePromise<StreamFacts | undefined> {
     return this.group(group).watch(key, incarnation, watcher, touch);
   }
 
@@ -438,7 +438,7 @@ export class Shard {
     this.#mayLackRoom = this.#hot.overloaded || this.#diskLow || this.#groupsOutOfDisk.size > 0;
     this.cold?.tick(nowMs, this.#hot);
     this.#pace?.tick(nowMs);
-    this.#sweeper?.look(nowMs);
+    this.#sweeper?.poll(nowMs);
     this.#tickCluster(this.#cluster, nowMs);
   }
 
@@ -447,16 +447,16 @@ export class Shard {
     const hasRoom = !this.#hot.full && this.#disk?.full !== true;
     // Without a majority that has disk space, leaders only send entries such as deletes.
     this.#ticks.setRoom(hasRoom, this.#hot.full ? new Set() : this.#groupsOutOfDisk);
-    if (nowMs - this.#lookedMs < LOOK_MS) return;
-    this.#lookedMs = nowMs;
+    if (nowMs - this.#checkedMs < CHECK_MS) return;
+    this.#checkedMs = nowMs;
     receiver.tick(nowMs);
     // If the disk hangs, any write can block the event loop.
     if (!this.#pace?.hangs) this.#lanes.forEach((lane) => lane.storeCommitIndexes());
-    removals.look([...this.#groups.values()]);
+    removals.poll([...this.#groups.values()]);
     if (this.#groups.values().some(({ core }) => core.halted === "lost_here")) {
       cluster.forNode?.({ task: "give_up_data" }).catch(() => {});
     }
-    if (!this.#isAlone()) this.#leaders.look(this.#groups.values().filter(isHere));
+    if (!this.#isAlone()) this.#leaders.check(this.#groups.values().filter(isHere));
     if (this.#pace !== undefined) balancer.setDiskState(this.#pace, this.#diskLow);
     this.#groupsOutOfDisk = new Set(
       [...this.#groups.values()].filter((group) => balancer.lacksDisk(group)).map(({ id }) => id),
@@ -464,15 +464,15 @@ export class Shard {
     for (const group of this.#groups.values()) {
       // Readers see new data on other nodes.
       if (this.#pace?.hangs) group.endWatches();
-      stalled.look(group);
-      balancer.look(group, nowMs, this.#diskLow);
+      stalled.check(group);
+      balancer.check(group, nowMs, this.#diskLow);
     }
   }
 
   async #handOverUntil(isOver: () => boolean): Promise<void> {
     const untilMs = this.#clock.monotonicMs() + HAND_OVER_MS;
     while (!isOver() && this.#clock.monotonicMs() < untilMs) {
-      await pause(this.#clock, HAND_OVER_LOOK_MS);
+      await pause(this.#clock, HAND_OVER_POLL_MS);
     }
   }
 

@@ -1,18 +1,18 @@
-import type { ReadAnswer, ReadRequest } from "../group/mod.ts";
+import type { ReadRequest, ReadResult } from "../group/mod.ts";
 
 /** Reads with the same name that arrived while another one was in progress. */
 interface UnderWay {
-  readonly answer: Promise<ReadAnswer>;
+  readonly result: Promise<ReadResult>;
   /** Starts after that one, for all reads that arrived in the meantime. */
-  next: Promise<ReadAnswer> | undefined;
+  next: Promise<ReadResult> | undefined;
 }
 
 /**
- * Combines equal reads that go to another shard at the same time, because each answer has a copy of
+ * Combines equal reads that go to another shard at the same time, because each result has a copy of
  * its bytes. Without this, 300 clients that open a long document at the same time would copy it 300
  * times.
  *
- * A read that arrives while another one is in progress doesn't get its answer. That answer may be
+ * A read that arrives while another one is in progress doesn't get its result. That result may be
  * older than a write that the client knows to be acknowledged. Instead, all reads that arrive in
  * the meantime share the next one.
  */
@@ -20,19 +20,19 @@ export class SharedReads {
   readonly #underWay = new Map<string, UnderWay>();
 
   /** @param ask sends the read; reads with the same name must be equal */
-  read(name: string, ask: () => Promise<ReadAnswer>): Promise<ReadAnswer> {
+  read(name: string, ask: () => Promise<ReadResult>): Promise<ReadResult> {
     const current = this.#underWay.get(name);
     if (current === undefined) return this.#ask(name, ask);
-    return current.next ??= current.answer.then((answer) =>
+    return current.next ??= current.result.then((result) =>
       // This read has already waited as long as the other one.
-      "unavailable" in answer ? answer : this.#ask(name, ask)
+      "unavailable" in result ? result : this.#ask(name, ask)
     );
   }
 
-  #ask(name: string, ask: () => Promise<ReadAnswer>): Promise<ReadAnswer> {
-    const answer = ask().finally(() => this.#underWay.delete(name));
-    this.#underWay.set(name, { answer, next: undefined });
-    return answer;
+  #ask(name: string, ask: () => Promise<ReadResult>): Promise<ReadResult> {
+    const result = ask().finally(() => this.#underWay.delete(name));
+    this.#underWay.set(name, { result, next: undefined });
+    return result;
   }
 }
 

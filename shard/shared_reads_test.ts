@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
-import type { ReadAnswer } from "../group/mod.ts";
+import type { ReadResult } from "../group/mod.ts";
 import { SharedReads } from "./shared_reads.ts";
 
-const NOT_FOUND: ReadAnswer = { refused: "stream_not_found" };
-const NO_LEADER: ReadAnswer = { unavailable: "no_leader" };
+const NOT_FOUND: ReadResult = { refused: "stream_not_found" };
+const NO_LEADER: ReadResult = { unavailable: "no_leader" };
 
 function given() {
   const reads = new SharedReads();
-  const asked: PromiseWithResolvers<ReadAnswer>[] = [];
+  const asked: PromiseWithResolvers<ReadResult>[] = [];
   const read = (name = "a") =>
     reads.read(name, () => {
-      const one = Promise.withResolvers<ReadAnswer>();
+      const one = Promise.withResolvers<ReadResult>();
       asked.push(one);
       return one.promise;
     });

@@ -49,7 +49,7 @@ export class StalledFollowers {
   }
 
   /** Checks a group, if this node leads it. Call this about every second. */
-  look(group: Group): void {
+  check(group: Group): void {
     const before = this.#progress.get(group.id);
     this.#progress.delete(group.id);
     this.#stalled.delete(group.id);

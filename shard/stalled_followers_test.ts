@@ -26,7 +26,7 @@ function given() {
   const pass = async (seconds: number, change: (second: number) => void = () => {}) => {
     for (let second = 0; second < seconds; second++) {
       change(second);
-      stalled.look(group);
+      stalled.check(group);
       await clock.run(1_000);
     }
     return stalled.get(7, "2.b");

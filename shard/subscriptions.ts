@@ -5,55 +5,55 @@
  */
 
 import {
-  among,
   type Field,
   flag,
   integer,
   key,
   list,
+  oneOf,
   optional,
   record,
   text,
-  whole,
+  uint,
 } from "../stream/fields.ts";
 import type { OfferedStream, PendingEvents, SubscriptionView } from "../stream/mod.ts";
 
 const settings: Field<SubscriptionView["settings"]> = record({
   digest: text,
-  delivery: among("webhook", "pull-wake"),
+  delivery: oneOf("webhook", "pull-wake"),
   pattern: optional(text),
   url: optional(text),
   wakeStream: optional(key),
-  leaseMs: whole,
+  leaseMs: uint,
   description: optional(text),
   origin: text,
   parallel: optional(record({
-    concurrency: whole,
-    maxAttempts: optional(whole),
+    concurrency: uint,
+    maxAttempts: optional(uint),
     deadLetters: optional(key),
   })),
-  past: optional(whole),
+  past: optional(uint),
 });
 
 /** A subscription, as others learn of it. */
 export const subscription: Field<SubscriptionView> = record({
   id: key,
-  version: whole,
-  revision: whole,
+  version: uint,
+  revision: uint,
   settings,
-  createdAtMs: whole,
-  generation: whole,
+  createdAtMs: uint,
+  generation: uint,
   wakeId: text,
-  phase: among("idle", "waking", "held"),
+  phase: oneOf("idle", "waking", "held"),
   worker: text,
-  untilMs: whole,
-  failures: whole,
-  retryMs: whole,
+  untilMs: uint,
+  failures: uint,
+  retryMs: uint,
   problem: text,
-  work: list(whole),
-  groups: optional(list(whole)),
-  workers: optional(whole),
-  group: optional(whole),
+  work: list(uint),
+  groups: optional(list(uint)),
+  workers: optional(uint),
+  group: optional(uint),
   failingMs: optional(integer),
 });
 
@@ -61,29 +61,29 @@ export const subscription: Field<SubscriptionView> = record({
 export const offeredStream: Field<OfferedStream> = record({
   key,
   explicit: flag,
-  acked: whole,
-  tail: whole,
+  acked: uint,
+  tail: uint,
   incarnation: optional(text),
-  attempt: optional(whole),
-  lost: optional(whole),
+  attempt: optional(uint),
+  lost: optional(uint),
   retry: optional(flag),
   error: optional(text),
 });
 
 /** How the events of a subscription in a group are. Older releases leave out the last three. */
 export const progress = {
-  failing: optional(whole),
-  givenUp: optional(whole),
+  failing: optional(uint),
+  givenUp: optional(uint),
   error: optional(text),
-  messages: optional(whole),
-  claimed: optional(whole),
+  messages: optional(uint),
+  claimed: optional(uint),
   failingMs: optional(integer),
 };
 
 /** What a group knows of the new events of a subscription, and of those that were given up. */
 export const pendingEvents: Field<PendingEvents> = record({
   id: key,
-  streams: whole,
-  waitedMs: whole,
+  streams: uint,
+  waitedMs: uint,
   ...progress,
 });

@@ -10,7 +10,7 @@
  */
 
 import type { Clock } from "../io/mod.ts";
-import { type Field, flag, list, record, text, whole } from "../stream/fields.ts";
+import { type Field, flag, list, record, text, uint } from "../stream/fields.ts";
 
 /** What a sender has used on one shard. */
 export interface Use {
@@ -45,7 +45,7 @@ export interface Total {
   readonly granted: number;
 }
 
-/** The answer to a report. */
+/** The result of a report. */
 export interface Totals {
   /** Whether the leader hasn't heard from this shard before, so that it lacks its connections. */
   readonly isFirst: boolean;
@@ -56,18 +56,18 @@ export interface Totals {
 /** Checks {@linkcode Use}. */
 export const use: Field<Use> = record({
   id: text,
-  requestsUs: whole,
-  bytesUs: whole,
-  ageMs: whole,
-  connections: whole,
-  wanted: whole,
-  most: whole,
+  requestsUs: uint,
+  bytesUs: uint,
+  ageMs: uint,
+  connections: uint,
+  wanted: uint,
+  most: uint,
 });
 
 /** Checks {@linkcode Totals}. */
 export const totals: Field<Totals> = record({
   isFirst: flag,
-  totals: list(record({ requestsUs: whole, bytesUs: whole, elsewhere: whole, granted: whole })),
+  totals: list(record({ requestsUs: uint, bytesUs: uint, elsewhere: uint, granted: uint })),
 });
 
 /** The connections of a shard no longer count if it hasn't reported for this long. */
@@ -75,8 +75,8 @@ const SILENT_MS_MAX = 3_000;
 /** Most senders. Further ones are only limited by each shard for itself. */
 const SENDERS_MAX = 500_000;
 /** Senders to check for each report, and for each sender in it, whether they can be forgotten. */
-const LOOKS_PER_REPORT = 256;
-const LOOKS_PER_USE = 2;
+const SCANNED_PER_REPORT = 256;
+const SCANNED_PER_USE = 2;
 
 interface Account {
   /** When the debts are paid off. */
@@ -94,7 +94,7 @@ interface Reporter {
 export class UsageLedger {
   readonly #accounts = new Map<string, Account>();
   readonly #reporters = new Map<string, Reporter>();
-  #looked = this.#accounts.entries();
+  #scan = this.#accounts.entries();
   #term = 0;
   readonly #clock: Pick<Clock, "monotonicMs">;
 
@@ -111,7 +111,7 @@ export class UsageLedger {
       this.#reporters.delete(name);
     }
     this.#term = term;
-    this.#forget(LOOKS_PER_REPORT + LOOKS_PER_USE * uses.length, nowMs);
+    this.#forget(SCANNED_PER_REPORT + SCANNED_PER_USE * uses.length, nowMs);
     const known = this.#reporters.get(from);
     const reporter = known ?? { heardMs: nowMs, connections: new Map() };
     reporter.heardMs = nowMs;
@@ -146,10 +146,10 @@ export class UsageLedger {
   }
 
   /** Checks the next few senders, and forgets those without debts and connections. */
-  #forget(looks: number, nowMs: number): void {
-    for (; looks > 0; looks--) {
-      const { done, value } = this.#looked.next();
-      if (done) return void (this.#looked = this.#accounts.entries());
+  #forget(count: number, nowMs: number): void {
+    for (; count > 0; count--) {
+      const { done, value } = this.#scan.next();
+      if (done) return void (this.#scan = this.#accounts.entries());
       const [id, { connections, requestsUntilMs, bytesUntilMs }] = value;
       const isPaid = Math.max(requestsUntilMs, bytesUntilMs) <= nowMs;
       if (isPaid && connections === 0) this.#accounts.delete(id);

@@ -6,7 +6,7 @@
 
 import { crc32 } from "node:zlib";
 import { type Disk, DiskError, type DiskLock } from "../io/mod.ts";
-import type { Run } from "./runs.ts";
+import type { ProcessRun } from "./runs.ts";
 
 /** Version of the data directory. Other versions can't be used. */
 export const DATA_FORMAT_VERSION = 2;
@@ -88,9 +88,9 @@ export interface Identity {
    */
   readonly isPartial?: true;
   /** The processes that have used this data, the latest one last. Missing on a single node. */
-  readonly runs?: readonly Run[];
+  readonly runs?: readonly ProcessRun[];
   /** What this node has heard last of the data of other members. */
-  readonly heard?: Readonly<Record<string, Run>>;
+  readonly heard?: Readonly<Record<string, ProcessRun>>;
   /** Set if another node has proved that this is an old copy: when the original wrote last. */
   readonly originalWroteMs?: number;
   /** The last value of `--restored`, so that it counts only once. */
@@ -319,7 +319,7 @@ function identityFrom(path: string, text: string): Identity {
     ...(lives !== undefined && { lives }),
     ...(isMarked === true && { isMarked }),
     ...(runs !== undefined && { runs }),
-    ...(heard !== undefined && { heard: heard as Record<string, Run> }),
+    ...(heard !== undefined && { heard: heard as Record<string, ProcessRun> }),
     ...(originalWroteMs !== undefined && { originalWroteMs }),
     ...(restored !== undefined && { restored }),
     ...(format === DATA_FORMAT_VERSION && { isPartial: true }),
@@ -355,7 +355,7 @@ function isObject(value: unknown): value is Record<string, unknown> {
   return typeof value === "object" && value !== null;
 }
 
-function isRun(value: unknown): value is Run {
+function isRun(value: unknown): value is ProcessRun {
   return isObject(value) && typeof value.id === "string" && typeof value.wroteMs === "number";
 }
 

@@ -10,7 +10,7 @@
  */
 
 /** A process that has used a data directory. */
-export interface Run {
+export interface ProcessRun {
   /** A random id. */
   readonly id: string;
   /**
@@ -24,7 +24,11 @@ export interface Run {
 const RUNS_MAX = 16;
 
 /** Adds a run, or notes another write of the last one. */
-export function withRun(runs: readonly Run[], id: string, wallMs: number): readonly Run[] {
+export function withRun(
+  runs: readonly ProcessRun[],
+  id: string,
+  wallMs: number,
+): readonly ProcessRun[] {
   const last = runs.at(-1);
   const wroteMs = Math.max(wallMs, (last?.wroteMs ?? 0) + 1);
   const others = last?.id === id ? runs.slice(0, -1) : runs.slice(1 - RUNS_MAX);
@@ -32,7 +36,7 @@ export function withRun(runs: readonly Run[], id: string, wallMs: number): reado
 }
 
 /** Whether data with these runs lacks something that it had when `heard` was its last one. */
-export function isOlder(runs: readonly Run[], heard: Run): boolean {
+export function isOldCopy(runs: readonly ProcessRun[], heard: ProcessRun): boolean {
   const same = runs.find(({ id }) => id === heard.id);
   if (same !== undefined) return same.wroteMs < heard.wroteMs;
   // A full list has forgotten the runs before its first one.

@@ -17,14 +17,14 @@ export interface StoredEntry {
 }
 
 /** Takes the entries of a group, in order, while the journal is read. They then need no memory. */
-export interface EntryTaker {
+export interface EntrySink {
   /**
    * Whether the entry can't be replaced any more. There are `entries` more after it, whose commands
    * have `bytes`.
    */
   isFinal(entry: StoredEntry, entries: number, bytes: number): boolean;
   /** Takes an entry that is final. */
-  take(entry: StoredEntry): void;
+  accept(entry: StoredEntry): void;
 }
 
 /** The state of a group in the journal. */
@@ -40,7 +40,7 @@ export interface StoredGroup {
   /** Index and term of the group's newest RaftSnapshot, or 0 without one. */
   snapshotIndex: number;
   snapshotTerm: number;
-  /** Index of the last entry that an {@linkcode EntryTaker} took, or 0. */
+  /** Index of the last entry that an {@linkcode EntrySink} took, or 0. */
   taken: number;
   /** The other entries, in order, without gaps. The first one is at `snapshotIndex + 1` or earlier. */
   entries: StoredEntry[];

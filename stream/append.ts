@@ -14,13 +14,13 @@ import { messageEnds } from "./message_ends.ts";
 import type { Outcome } from "./outcomes.ts";
 import { Producers } from "./producers.ts";
 import { factsOf, rareOf, refuse, sameMediaType, type Stream } from "./stream.ts";
-import { compareUtf8, ownText } from "./text.ts";
+import { compareUtf8, copyText } from "./text.ts";
 import type { Body } from "./types.ts";
 
 /** Checks an append, and changes the stream only if there is no error. */
 export function applyAppend(state: GroupData, command: AppendStream): Outcome {
   const stream = state.streams.get(command.key);
-  if (stream === undefined) return state.absent(command.key);
+  if (stream === undefined) return state.absentOutcome(command.key);
   if (stream.softDeleted) return { refused: "stream_gone" };
   if (command.incarnation !== undefined && command.incarnation !== stream.incarnation) {
     return refuse("incarnation_mismatch", stream);
@@ -30,8 +30,8 @@ export function applyAppend(state: GroupData, command: AppendStream): Outcome {
   if (isAnswered(stream, input)) return { ok: "repeated", facts: factsOf(stream) };
   if (stream.closed) return onClosed(stream, command, body);
   if (producer !== undefined) {
-    const answer = producerAnswer(stream, producer, state.stampMs, state.commandVersion);
-    if (answer !== undefined) return answer;
+    const outcome = producerOutcome(stream, producer, state.stampMs, state.commandVersion);
+    if (outcome !== undefined) return outcome;
   }
   if (body !== undefined && !sameMediaType(stream.type, command.contentType ?? "")) {
     return refuse("content_type_mismatch", stream);
@@ -49,19 +49,21 @@ export function applyAppend(state: GroupData, command: AppendStream): Outcome {
   const refusal = input && refuseInput(stream, input);
   if (refusal !== undefined) return refusal;
 
-  state.watch?.preserve(stream);
+  state.exportHook?.preserve(stream);
   if (input !== undefined) {
-    state.countProducerBytes(setPosition(stream, ownText(input.input), ownText(input.to)));
+    state.countProducerBytes(setPosition(stream, copyText(input.input), copyText(input.to)));
   }
   if (producer !== undefined) {
     state.acceptProducer(stream, producer);
     if (command.closed) rareOf(stream).closedBy = { ...producer };
   }
-  if (command.streamSeq !== undefined) rareOf(stream).lastStreamSeq = ownText(command.streamSeq);
+  if (command.streamSeq !== undefined) rareOf(stream).lastStreamSeq = copyText(command.streamSeq);
   if (body !== undefined) {
     const { tail } = stream;
     state.addBytes(stream, body.data, body.lengths && messageEnds(body.lengths));
-    if (state.watches.size > 0) state.watches.appended(stream, tail, state.index, state.stampMs);
+    if (state.cursorSets.size > 0) {
+      state.cursorSets.appended(stream, tail, state.index, state.stampMs);
+    }
   }
   if (command.closed) stream.closed = true;
   if (body !== undefined || command.closed) state.changed.add(stream.key);
@@ -72,8 +74,8 @@ export function applyAppend(state: GroupData, command: AppendStream): Outcome {
   return { ok: "appended", facts, producer: { epoch: producer.epoch, seq: producer.seq } };
 }
 
-/** The answer to an append that the stream has already; undefined if it doesn't have it. */
-export function storedAppend(state: GroupData, command: AppendId): AppendAnswer | undefined {
+/** The outcome of an append that the stream has already; undefined if it doesn't have it. */
+export function storedAppend(state: GroupData, command: AppendId): AppendOutcome | undefined {
   const stream = state.streams.get(command.key);
   const { producer, incarnation = stream?.incarnation } = command;
   if (stream === undefined || stream.softDeleted || incarnation !== stream.incarnation) {
@@ -81,10 +83,10 @@ export function storedAppend(state: GroupData, command: AppendId): AppendAnswer 
   }
   if (isAnswered(stream, command.input)) return { ok: "repeated", facts: factsOf(stream) };
   if (producer === undefined) return undefined;
-  const answer = stream.closed
+  const outcome = stream.closed
     ? onClosed(stream, command, undefined)
-    : producerAnswer(stream, producer, 0, state.commandVersion);
-  return answer !== undefined && "ok" in answer ? answer : undefined;
+    : producerOutcome(stream, producer, 0, state.commandVersion);
+  return outcome !== undefined && "ok" in outcome ? outcome : undefined;
 }
 
 const NO_PRODUCERS = new Producers(true);
@@ -93,7 +95,7 @@ const NO_PRODUCERS = new Producers(true);
  * An append to a closed stream fails. But the request that has closed it can be repeated, and so
  * can a request that only closes the stream (protocol §5.2.1, §5.3).
  */
-function onClosed(stream: Stream, command: AppendId, body: Body | undefined): ProducerAnswer {
+function onClosed(stream: Stream, command: AppendId, body: Body | undefined): ProducerOutcome {
   const { producer } = command;
   if (producer === undefined) {
     const closeOnly = command.closed && body === undefined;
@@ -111,16 +113,16 @@ function onClosed(stream: Stream, command: AppendId, body: Body | undefined): Pr
   };
 }
 
-type AppendAnswer = Extract<Outcome, { ok: "appended" | "repeated" }>;
-type ProducerAnswer = AppendAnswer | Extract<Outcome, { refused: unknown }>;
+type AppendOutcome = Extract<Outcome, { ok: "appended" | "repeated" }>;
+type ProducerOutcome = AppendOutcome | Extract<Outcome, { refused: unknown }>;
 
 /** Returns the outcome of a duplicate or invalid producer header, otherwise undefined. */
-export function producerAnswer(
+export function producerOutcome(
   stream: Stream,
   producer: ProducerStamp,
   stampMs: number,
   version: number,
-): ProducerAnswer | undefined {
+): ProducerOutcome | undefined {
   const producers = stream.rare?.producers;
   const verdict = (producers ?? NO_PRODUCERS).judge(producer, stampMs, version);
   if (verdict === "accept") return undefined;

@@ -24,30 +24,30 @@ import { applyPlace } from "./placement.ts";
 import { applyRetain, applyTrim } from "./retention.ts";
 import { applyPublish, applyStage } from "./snapshot_commands.ts";
 import { factsOf } from "./stream.ts";
-import { applyLookBack } from "./subscriptions/past.ts";
-import { applyGiveUp, applyRouse } from "./subscriptions/queue_commands.ts";
+import { applyBackfill } from "./subscriptions/past.ts";
+import { applyEndPauses, applyGiveUp } from "./subscriptions/queue_commands.ts";
 import { applyRetry } from "./subscriptions/retries.ts";
 import {
   applyConfigure,
-  applyKeys,
   applyLease,
-  applyNote,
-  applyQuiet,
   applyRelink,
+  applyReportDrained,
+  applyReportPending,
   applyResume,
-  applySpread,
+  applySetSigningKeys,
+  applySettleSubscription,
   applySubscribe,
   applyUnsubscribe,
 } from "./subscriptions/subscription_commands.ts";
 import {
   applyAck,
-  applyOffer,
-  applyRewatch,
-  applyTold,
-  applyUnwatch,
-  applyWatch,
+  applyCloseCursors,
+  applyMarkReported,
+  applyOfferStreams,
+  applyOpenCursors,
+  applyRelinkCursors,
 } from "./subscriptions/watch_commands.ts";
-import { ownText } from "./text.ts";
+import { copyText } from "./text.ts";
 
 /** Applies a command. The index and the time of the state must already be those of its entry. */
 export function applyCommand(state: GroupData, command: Command): Outcome {
@@ -100,28 +100,28 @@ export function applyCommand(state: GroupData, command: Command): Outcome {
       return applyRelink(state, command);
     case "unsubscribe":
       return applyUnsubscribe(state, command);
-    case "spread":
-      return applySpread(state, command);
-    case "note":
-      return applyNote(state, command);
-    case "quiet":
-      return applyQuiet(state, command);
+    case "settle_subscription":
+      return applySettleSubscription(state, command);
+    case "report_pending":
+      return applyReportPending(state, command);
+    case "report_drained":
+      return applyReportDrained(state, command);
     case "lease":
       return applyLease(state, command);
-    case "watch":
-      return applyWatch(state, command);
-    case "rewatch":
-      return applyRewatch(state, command);
-    case "unwatch":
-      return applyUnwatch(state, command);
-    case "told":
-      return applyTold(state, command);
-    case "offer":
-      return applyOffer(state, command);
+    case "open_cursors":
+      return applyOpenCursors(state, command);
+    case "relink_cursors":
+      return applyRelinkCursors(state, command);
+    case "close_cursors":
+      return applyCloseCursors(state, command);
+    case "mark_reported":
+      return applyMarkReported(state, command);
+    case "offer_streams":
+      return applyOfferStreams(state, command);
     case "ack":
       return applyAck(state, command);
-    case "keys":
-      return applyKeys(state, command);
+    case "set_signing_keys":
+      return applySetSigningKeys(state, command);
     case "resume":
       return applyResume(state, command);
     case "fold":
@@ -138,12 +138,12 @@ export function applyCommand(state: GroupData, command: Command): Outcome {
       return applyPlace(state, command);
     case "configure":
       return applyConfigure(state, command);
-    case "look_back":
-      return applyLookBack(state, command);
+    case "backfill":
+      return applyBackfill(state, command);
     case "retry":
       return applyRetry(state, command);
-    case "rouse":
-      return applyRouse(state, command);
+    case "end_pauses":
+      return applyEndPauses(state, command);
     case "give_up":
       return applyGiveUp(state, command);
     case "retain":
@@ -167,11 +167,13 @@ function applyReserve(state: GroupData, command: CommandOf<"reserve">): Outcome 
       : { refused: "stream_exists", facts: factsOf(stream) };
   }
   const path = state.paths.get(key);
-  if (path !== undefined) return path.linked ? state.absent(key) : { refused: "path_reserved" };
+  if (path !== undefined) {
+    return path.linked ? state.absentOutcome(key) : { refused: "path_reserved" };
+  }
   // From command version 6 on, the group may not know the bucket. That of the source decides.
   const isKnown = state.commandVersion >= 6 || state.buckets.of(key)?.phase === "open";
   if (!isKnown) return { refused: "bucket_not_found" };
-  state.paths.add({ key: ownText(key), target, token: state.index, deadlineMs, linked: false });
+  state.paths.add({ key: copyText(key), target, token: state.index, deadlineMs, linked: false });
   if (state.commandVersion < 6) return { ok: "reserved", token: state.index };
-  return { ok: "reserved", token: state.index, isNamed: state.watches.naming(key).length > 0 };
+  return { ok: "reserved", token: state.index, isNamed: state.cursorSets.naming(key).length > 0 };
 }

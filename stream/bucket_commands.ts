@@ -27,8 +27,8 @@ export function applyIntend(state: GroupData, command: CommandOf<"intend_bucket"
     buckets.intend(known, { action, version: version + 1 });
     return outcomeOf(known, version + 1, open);
   }
-  const isSpread = state.commandVersion < 6;
-  if (action === "delete" || (isSpread && !open)) {
+  const isInAllGroups = state.commandVersion < 6;
+  if (action === "delete" || (isInAllGroups && !open)) {
     const bucket = buckets.obtain(id);
     buckets.intend(bucket, { action: action === "delete" ? action : "create", version });
     return outcomeOf(bucket, version, open);
@@ -84,7 +84,7 @@ export function applySet(state: GroupData, command: CommandOf<"set_bucket">): Ou
  * A bucket only ends with its subscriptions, because somebody else may create the next one.
  */
 export function applySettle(state: GroupData, command: CommandOf<"settle_bucket">): Outcome {
-  const { buckets, watches, commandVersion } = state;
+  const { buckets, cursorSets, commandVersion } = state;
   const { bucket: id, phase, version } = command;
   const bucket = buckets.get(id);
   const existed = bucket?.phase === "open";
@@ -95,8 +95,8 @@ export function applySettle(state: GroupData, command: CommandOf<"settle_bucket"
     } else if (action === "delete" && phase === "open") {
       buckets.intend(bucket, { action: "create", version: version + 1 });
     } else {
-      const isWatched = commandVersion >= 6 && watches.ofBucket(id).size > 0;
-      buckets.intend(bucket, isWatched ? { action: "end", version } : undefined);
+      const hasSubscriptions = commandVersion >= 6 && cursorSets.ofBucket(id).size > 0;
+      buckets.intend(bucket, hasSubscriptions ? { action: "end", version } : undefined);
       bucket.phase = "closed";
       bucket.version = Math.max(bucket.version, version);
     }

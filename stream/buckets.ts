@@ -28,7 +28,7 @@
 
 import type { BucketPhase, Retention } from "./commands.ts";
 import type { Stream } from "./stream.ts";
-import { compareUtf8, ownText } from "./text.ts";
+import { compareUtf8, copyText } from "./text.ts";
 
 /** How long the version of a deleted bucket is kept, in ms of group time. */
 export const TOMBSTONE_MS = 60 * 60 * 1000;
@@ -245,7 +245,7 @@ export class BucketTable {
   obtain(id: string): Bucket {
     const known = this.#buckets.get(id);
     if (known !== undefined) return known;
-    const bucket = new Bucket(ownText(id));
+    const bucket = new Bucket(copyText(id));
     bucket.version = this.#tombstones.get(id)?.version ?? 0;
     this.#tombstones.delete(id);
     this.#buckets.set(bucket.id, bucket);

@@ -47,7 +47,7 @@ export const COMMAND_VERSION_FIRST = 1;
 /** Commands that do something else since command version 6. */
 const CHANGED_IN_6 = new Set<Command["type"]>([
   ...["intend_bucket", "reserve"] as const,
-  ...["subscribe", "relink", "unsubscribe", "watch", "rewatch"] as const,
+  ...["subscribe", "relink", "unsubscribe", "open_cursors", "relink_cursors"] as const,
 ]);
 
 function isNewIn7(command: Command): boolean | undefined {
@@ -66,7 +66,7 @@ function isNewIn9(command: Command): boolean {
 
 /** Commands about streams that workers get, and events that fail. They do something else since then. */
 function changedIn8(command: Command): boolean {
-  return ["offer", "give_up", "retry"].includes(command.type) || isNewIn8(command) ||
+  return ["offer_streams", "give_up", "retry"].includes(command.type) || isNewIn8(command) ||
     (command.type === "lease" && command.action === "fail") ||
     (command.type === "ack" && command.end !== undefined && command.end.as !== "done");
 }

@@ -15,13 +15,13 @@ import type { Stream } from "./stream.ts";
 
 /** Replaces hot data with references to an object. */
 export function applyFlush(state: GroupData, command: CommandOf<"flush">): Outcome {
-  return takeObject(state, command, (range) => flushRange(state, command.object, range));
+  return addObject(state, command, (range) => flushRange(state, command.object, range));
 }
 
 /** Replaces references to objects with references to another one. */
 export function applyRepack(state: GroupData, command: CommandOf<"repack">): Outcome {
   const sources = new Set(command.sources);
-  return takeObject(state, command, (range) => {
+  return addObject(state, command, (range) => {
     return repackRange(state, command.object, sources, range);
   });
 }
@@ -56,17 +56,17 @@ export function applyForget(state: GroupData, command: CommandOf<"forget">): Out
 }
 
 /** Adds a new object, even if no range can use it. It is then deleted like any other object. */
-function takeObject<R extends FlushedRange>(
+function addObject<R extends FlushedRange>(
   state: GroupData,
   { object, ranges }: { readonly object: ObjectName; readonly ranges: readonly R[] },
-  take: (range: R) => boolean,
+  useRange: (range: R) => boolean,
 ): Outcome {
   if (!state.cold.objects.isFree(object.number)) return { ok: "condemned" };
   state.cold.objects.add(object, state.stampMs);
   const applied: number[] = [];
   let bytes = 0;
   for (const [i, range] of ranges.entries()) {
-    if (!take(range)) continue;
+    if (!useRange(range)) continue;
     applied.push(i);
     bytes += range.to - range.from;
   }
@@ -117,7 +117,7 @@ function repackRange(
   const { firstMs } = ranges.range(first), lastMs = ranges.lastMsOf(first + count - 1);
   const cold = { from, to, number: object.number, at, rowBytes, firstMs, lastMs };
   if (!fits(object, cold)) return false;
-  state.watch?.preserve(stream);
+  state.exportHook?.preserve(stream);
   for (let i = first; i < first + count; i++) state.cold.dropRange(ranges.range(i));
   ranges.replace(first, count, cold);
   state.cold.objects.refer(object.number, packedBytes(cold));

@@ -18,7 +18,7 @@ import { packedObject, PackedRanges, type PlacedRange } from "./packed_ranges.ts
 import type { ColdPiece } from "./read_plan.ts";
 import {
   earliestOf,
-  type ExportWatch,
+  type ExportHook,
   factsOf,
   rareOf,
   type SpareState,
@@ -27,7 +27,7 @@ import {
 import type { Slice, StreamKey } from "./types.ts";
 
 /** Number of streams and ranges that {@linkcode ColdState.ranges} checks per step. */
-const RANGE_LOOKS = 1_000;
+const SCANNED_PER_STEP = 1_000;
 
 /** A range of a stream in an object. */
 export interface HeldRange {
@@ -55,7 +55,7 @@ interface Heirs {
 interface HotState {
   readonly streams: ReadonlyMap<StreamKey, Stream>;
   readonly stampMs: number;
-  readonly watch: ExportWatch | undefined;
+  readonly exportHook: ExportHook | undefined;
   hotBytes: number;
   hotFootprint: number;
 }
@@ -138,10 +138,10 @@ export class ColdState {
    */
   *ranges(
     numbers: ReadonlySet<number>,
-    looks: number = RANGE_LOOKS,
+    perStep: number = SCANNED_PER_STEP,
   ): Generator<HeldRange[], void, void> {
     let found: HeldRange[] = [];
-    let left = looks;
+    let left = perStep;
     for (const { key, incarnation, log } of this.state.streams.values()) {
       // There can be a million streams, mostly without cold ranges.
       const cold = log?.cold?.view();
@@ -156,7 +156,7 @@ export class ColdState {
         if (--left > 0) continue;
         yield found;
         found = [];
-        left = looks;
+        left = perStep;
       }
     }
     yield found;
@@ -235,7 +235,7 @@ export class ColdState {
 
   /** Replaces the oldest hot data of a stream, up to the end of `range`, with a reference. */
   flush(stream: Stream, range: ColdRange): void {
-    this.state.watch?.preserve(stream);
+    this.state.exportHook?.preserve(stream);
     const taken = this.#takeHot(stream, range.to);
     this.refer(stream, range);
     if (this.pinsFlushed) this.pin(range.number, range.at, taken);
@@ -267,7 +267,7 @@ export class ColdState {
     const isHot = log.chunks > 0 && log.start < limit;
     const to = isHot ? log.lastBoundary(Math.min(limit, log.end)) : log.start;
     if (below === 0 && to <= log.start) return;
-    this.state.watch?.preserve(stream);
+    this.state.exportHook?.preserve(stream);
     const dropped = cold?.drop(below, (range) => this.#isInherited(log, range.from, range.to)) ??
       [];
     for (const range of dropped) this.dropRange(range);
@@ -336,7 +336,7 @@ export class ColdState {
    */
   forgetFolded(stream: Stream): void {
     if (stream.rare?.folded === undefined) return;
-    this.state.watch?.preserve(stream);
+    this.state.exportHook?.preserve(stream);
     this.dropStored(stream);
     stream.rare.folded = undefined;
   }
@@ -351,7 +351,7 @@ export class ColdState {
   setSpare(stream: Stream, spare: SpareState | undefined): void {
     const old = stream.rare?.spare;
     if (old === spare) return;
-    this.state.watch?.preserve(stream);
+    this.state.exportHook?.preserve(stream);
     rareOf(stream).spare = spare;
     if (spare !== undefined) this.objects.refer(spare.number, spare.length, true);
     if (old !== undefined) this.objects.drop(old.number, old.length, this.state.stampMs);

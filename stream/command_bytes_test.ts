@@ -314,18 +314,18 @@ const entries: [name: string, command: Command, payload: string][] = [
     "0013840116fb4279aa4b6457b0006664656d6f2f77",
   ],
   [
-    "spread",
-    { type: "spread", id: "demo/w", revision: 4 },
+    "settle_subscription",
+    { type: "settle_subscription", id: "demo/w", revision: 4 },
     "0014850117fb4279aa4b6457b0006664656d6f2f7704",
   ],
   [
-    "note",
-    { type: "note", group: 3, runs: [run] },
+    "report_pending",
+    { type: "report_pending", group: 3, runs: [run] },
     "000e84011818fb4279aa4b6457b0000381836664656d6f2f770506",
   ],
   [
-    "quiet",
-    { type: "quiet", id: "demo/w", version: 5, group: 3, since: 6 },
+    "report_drained",
+    { type: "report_drained", id: "demo/w", version: 5, group: 3, since: 6 },
     "001787011819fb4279aa4b6457b0006664656d6f2f77050306",
   ],
   ["lease", {
@@ -337,8 +337,8 @@ const entries: [name: string, command: Command, payload: string][] = [
     delayMs: 1_000,
     problem: "p",
   }, "00228a01181afb4279aa4b6457b0006664656d6f2f77646661696c026177f61903e86170"],
-  ["watch", {
-    type: "watch",
+  ["open_cursors", {
+    type: "open_cursors",
     id: "demo/w",
     version: 5,
     revision: 4,
@@ -347,14 +347,18 @@ const entries: [name: string, command: Command, payload: string][] = [
     links: ["demo/a"],
   }, "001b8801181bfb4279aa4b6457b0006664656d6f2f7705040363612f2a816664656d6f2f61"],
   [
-    "unwatch",
-    { type: "unwatch", id: "demo/w", revision: 4 },
+    "close_cursors",
+    { type: "close_cursors", id: "demo/w", revision: 4 },
     "00158501181cfb4279aa4b6457b0006664656d6f2f7704",
   ],
-  ["told", { type: "told", runs: [run] }, "000d8301181dfb4279aa4b6457b00081836664656d6f2f770506"],
   [
-    "offer",
-    { type: "offer", id: "demo/w", version: 5, generation: 2, limit: 10 },
+    "mark_reported",
+    { type: "mark_reported", runs: [run] },
+    "000d8301181dfb4279aa4b6457b00081836664656d6f2f770506",
+  ],
+  [
+    "offer_streams",
+    { type: "offer_streams", id: "demo/w", version: 5, generation: 2, limit: 10 },
     "00178701181efb4279aa4b6457b0006664656d6f2f7705020a",
   ],
   ["ack", {
@@ -364,7 +368,11 @@ const entries: [name: string, command: Command, payload: string][] = [
     generation: 2,
     acks: [{ key: "demo/a", offset: 9 }],
   }, "00168601181ffb4279aa4b6457b0006664656d6f2f77050281826664656d6f2f6109"],
-  ["keys", { type: "keys", version: 1, keys: "{}" }, "001185011820fb4279aa4b6457b00001627b7d"],
+  [
+    "set_signing_keys",
+    { type: "set_signing_keys", version: 1, keys: "{}" },
+    "001185011820fb4279aa4b6457b00001627b7d",
+  ],
   ["resume", { type: "resume", beside: "life" }, "001284011821fb4279aa4b6457b000646c696665"],
   [
     "fold",
@@ -406,8 +414,8 @@ const entries: [name: string, command: Command, payload: string][] = [
     reason: "trapped",
     detail: "e",
   }, "00278a011826fb4279aa4b6457b0006664656d6f2f6165662e302e310a080967747261707065646165"],
-  ["rewatch", {
-    type: "rewatch",
+  ["relink_cursors", {
+    type: "relink_cursors",
     id: "demo/w",
     version: 5,
     since: 3,
@@ -437,14 +445,14 @@ const entries: [name: string, command: Command, payload: string][] = [
     "0015860115fb4279aa4b6457b0006664656d6f2f77050181826664656d6f2f6101",
   ],
   [
-    "spread to some groups",
-    { type: "spread", id: "demo/w", revision: 5, groups: [0, 3] },
+    "settle_subscription to some groups",
+    { type: "settle_subscription", id: "demo/w", revision: 5, groups: [0, 3] },
     "0017860117fb4279aa4b6457b0006664656d6f2f7705820003",
   ],
   [
-    "rewatch in a group that doesn't know the subscription",
+    "relink_cursors in a group that doesn't know the subscription",
     {
-      type: "rewatch",
+      type: "relink_cursors",
       id: "demo/w",
       version: 5,
       since: 0,
@@ -456,9 +464,9 @@ const entries: [name: string, command: Command, payload: string][] = [
     "002389011827fb4279aa4b6457b0006664656d6f2f77050006036a64656d6f2f77616b657381826664656d6f2f6101",
   ],
   [
-    "watch with several leases",
+    "open_cursors with several leases",
     {
-      type: "watch",
+      type: "open_cursors",
       id: "demo/w",
       version: 5,
       revision: 6,
@@ -512,8 +520,8 @@ const entries: [name: string, command: Command, payload: string][] = [
     acks: [],
   }, "00188801181ffb4279aa4b6457b0006664656d6f2f770507f60180"],
   [
-    "rouse",
-    { type: "rouse", id: "demo/w", version: 5 },
+    "end_pauses",
+    { type: "end_pauses", id: "demo/w", version: 5 },
     "001585011829fb4279aa4b6457b0006664656d6f2f7705",
   ],
   [
@@ -579,8 +587,8 @@ const entries: [name: string, command: Command, payload: string][] = [
     "00278a01182dfb4279aa4b6457b0006664656d6f2f770661646968747470733a2f2f681903e8f68101",
   ],
   [
-    "look_back",
-    { type: "look_back", id: "demo/w", version: 5, mark: 7 },
+    "backfill",
+    { type: "backfill", id: "demo/w", version: 5, mark: 7 },
     "00168601182efb4279aa4b6457b0006664656d6f2f770507",
   ],
   [

@@ -5,16 +5,16 @@
  */
 
 import {
-  among,
   flag,
   integer,
   key,
   list,
   type ObjectOf,
+  oneOf,
   optional,
   record,
   text,
-  whole,
+  uint,
 } from "./fields.ts";
 
 /** Maximum number of keys in a `touch` or `expire`, so that the header isn't too large. */
@@ -24,11 +24,11 @@ export const keys = list(key, KEYS_PER_COMMAND_MAX);
 
 /** Whether streams can be created in a bucket. Its home group decides this for all groups. */
 export type BucketPhase = "open" | "closed";
-export const phase = among<BucketPhase>("open", "closed");
+export const phase = oneOf<BucketPhase>("open", "closed");
 
 /** The idempotent producer of an append (protocol §5.2.1). */
 export type ProducerStamp = ObjectOf<typeof producer>;
-export const producer = { id: text, epoch: whole, seq: whole };
+export const producer = { id: text, epoch: uint, seq: uint };
 
 /** An append answers the events of another stream, see `inputs.ts`. */
 export type InputStep = ObjectOf<typeof inputStep>;
@@ -55,7 +55,7 @@ export const appendId = {
  * exists.
  */
 export type ForkProof = ObjectOf<typeof forkProof>;
-export const forkProof = { incarnation: text, anchor: whole, end: whole };
+export const forkProof = { incarnation: text, anchor: uint, end: uint };
 
 /**
  * Proof that a fork's path is reserved in its home group.
@@ -67,9 +67,9 @@ export const forkProof = { incarnation: text, anchor: whole, end: whole };
 export type Reservation = ObjectOf<typeof reservation>;
 export const reservation = {
   /** The group with the reservation. */
-  home: whole,
+  home: uint,
   /** Index of the log entry with the reservation. */
-  token: whole,
+  token: uint,
   /** Deadline for creating the fork, in ms of group time in the source's group. */
   deadlineMs: integer,
 };
@@ -78,11 +78,11 @@ export const reservation = {
 export type ObjectName = ObjectOf<typeof objectName>;
 export const objectName = {
   /** Unique in the group, starting with 1. */
-  number: whole,
+  number: uint,
   /** A random number, because two leaders can use the same `number`. */
-  term: whole,
+  term: uint,
   /** Size in bytes. */
-  length: whole,
+  length: uint,
 };
 
 /** A part of a stream that moves to an object. */
@@ -91,11 +91,11 @@ export const flushedRange = {
   key,
   incarnation: text,
   /** The first hot byte. */
-  from: whole,
+  from: uint,
   /** The end of a message. */
-  to: whole,
+  to: uint,
   /** Where the packed range starts in the object. */
-  at: whole,
+  at: uint,
 };
 
 /** A part of a stream that moves from objects to another one. */
@@ -103,25 +103,25 @@ export type RepackedRange = ObjectOf<typeof repackedRange>;
 export const repackedRange = {
   ...flushedRange,
   /** Size of the message lengths at its start. */
-  rowBytes: whole,
+  rowBytes: uint,
 };
 
 /** How much is kept of a stream, or of each stream in a bucket. */
 export type Retention = ObjectOf<typeof retentionFields>;
 const retentionFields = {
   /** Older messages are deleted. */
-  maxAgeSeconds: optional(whole),
+  maxAgeSeconds: optional(uint),
   /** If there are more bytes of messages, the oldest ones are deleted. */
-  maxBytes: optional(whole),
+  maxBytes: optional(uint),
 };
 export const retention = record(retentionFields);
 
 /** `bucket/id`. The bucket is empty for a subscription of all buckets. */
 export const subscription = key;
 
-/** New events of a group for a subscription, see `subscriptions/watches.ts`. */
+/** New events of a group for a subscription, see `subscriptions/cursor_table.ts`. */
 export type WorkRun = ObjectOf<typeof run>;
-export const run = { id: subscription, version: whole, since: whole };
+export const run = { id: subscription, version: uint, since: uint };
 
 /** A stream that was added to a subscription by name, or removed. */
 export type LinkChange = ObjectOf<typeof linkChange>;
@@ -131,9 +131,9 @@ export const linkChange = { key, linked: flag };
 export type ParallelSettings = ObjectOf<typeof parallel>;
 export const parallel = {
   /** Maximum number of workers. */
-  concurrency: whole,
+  concurrency: uint,
   /** An event is given up after so many failures. Absent if it's tried for ever. */
-  maxAttempts: optional(whole),
+  maxAttempts: optional(uint),
   /** Stream for events that were given up. */
   deadLetters: optional(key),
 };
@@ -141,11 +141,11 @@ export const parallel = {
 /** The last lease of a worker that asks for another stream. */
 export type LastLease = ObjectOf<typeof lastLease>;
 export const lastLease = {
-  generation: whole,
-  group: whole,
+  generation: uint,
+  group: uint,
   /** The run of that group if it has streams for further workers, and the one that has ended there. */
-  run: optional(whole),
-  over: optional(whole),
+  run: optional(uint),
+  over: optional(uint),
   /** Whether the group had no stream for it. */
   unused: optional(flag),
 };
@@ -154,10 +154,10 @@ export const lastLease = {
 export type StreamReturn = ObjectOf<typeof streamReturn>;
 export const streamReturn = {
   /** `failed`: its next event can't be processed. `expired`: its lease has ended. */
-  as: among("done", "failed", "expired"),
+  as: oneOf("done", "failed", "expired"),
   error: optional(text),
   /** Offset of the end of the failed event, if known. */
-  until: optional(whole),
+  until: optional(uint),
 };
 
 /** How to fold a stream into a state, see `folds.ts`. */
@@ -167,9 +167,9 @@ export const foldSettings = {
   fold: text,
   contentType: text,
   /** Which streams it supports. */
-  takes: among("json", "bytes", "all"),
+  takes: oneOf("json", "bytes", "all"),
   /** The state is stored after this many bytes of new messages. */
-  storeEvery: whole,
+  storeEvery: uint,
   /** Whether to publish the state as a StreamSnapshot, which trims the stream. */
   trims: flag,
 };

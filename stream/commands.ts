@@ -25,7 +25,6 @@ import {
   subscription,
 } from "./command_parts.ts";
 import {
-  among,
   bucket,
   bytes,
   type Fields,
@@ -38,11 +37,12 @@ import {
   list,
   messages,
   type ObjectOf,
+  oneOf,
   optional,
   record,
   rest,
   text,
-  whole,
+  uint,
 } from "./fields.ts";
 
 export type * from "./command_parts.ts";
@@ -72,14 +72,14 @@ export const COMMANDS = {
     contentType: optional(text),
     closed: flag,
     body: messages,
-    ttlSeconds: optional(whole),
+    ttlSeconds: optional(uint),
     expiresAtMs: optional(integer),
     fork: optional(record({
       source: key,
       /** As written by the client, see `gaps.ts`. Default: the tail of the source. */
-      offset: optional(whole),
+      offset: optional(uint),
       /** Number of bytes or JSON messages after `offset`. */
-      subOffset: whole,
+      subOffset: uint,
       /** Required if the offsets are in an object, see `ColdState.proveFork`. */
       proof: optional(record(forkProof)),
     })),
@@ -92,7 +92,7 @@ export const COMMANDS = {
      * The bucket's home has noted that this group can have streams of it: if the group doesn't know the
      * bucket yet, it does from now on. Counts from command version 6 on.
      */
-    admission: optional(record({ group: whole, bucketVersion: whole })),
+    admission: optional(record({ group: uint, bucketVersion: uint })),
     /** Needs command version 6. */
     retention: optional(retention),
     /** Replaces an open stream if the producer is newer. Needs command version 7. */
@@ -108,7 +108,7 @@ export const COMMANDS = {
     producer: optional(inline(producer)),
     streamSeq: optional(text),
     /** If-Match: the expected tail. */
-    ifMatch: optional(whole),
+    ifMatch: optional(uint),
     /** The expected incarnation. */
     incarnation: optional(text),
     /** Since command version 6. */
@@ -131,9 +131,9 @@ export const COMMANDS = {
      * `join` only lets the group have streams of a bucket that exists. `retain` sets the limits of
      * its streams, and needs command version 6.
      */
-    action: among("create", "delete", "join", "retain"),
+    action: oneOf("create", "delete", "join", "retain"),
     /** The group that is about to get a stream of the bucket. Counts from command version 6 on. */
-    group: optional(whole),
+    group: optional(uint),
     /** For `retain`: the limits to change. 0 removes one. */
     retention: optional(retention),
   }),
@@ -142,7 +142,7 @@ export const COMMANDS = {
   set_bucket: command(7, {
     bucket,
     phase,
-    version: whole,
+    version: uint,
     /** The limits of its streams. Need command version 6. */
     retention: optional(retention),
   }),
@@ -151,19 +151,19 @@ export const COMMANDS = {
    * In the home group: all groups have applied the intent with this version. With the phase
    * `closed`, the bucket is deleted, and only its version is kept.
    */
-  settle_bucket: command(8, { bucket, phase, version: whole }),
+  settle_bucket: command(8, { bucket, phase, version: uint }),
 
   /** In a fork's home group: reserves its path while it is created in the group `target`. */
-  reserve: command(9, { key, target: whole, deadlineMs: integer }),
+  reserve: command(9, { key, target: uint, deadlineMs: integer }),
 
   /** In a fork's home group: the fork was created, and the reservation becomes a link to it. */
-  link: command(10, { key, token: whole }),
+  link: command(10, { key, token: uint }),
 
   /** In a fork's home group: removes a reservation or link with this token, if there is one. */
-  unlink: command(11, { key, token: whole }),
+  unlink: command(11, { key, token: uint }),
 
   /** In a fork's own group: the fork has ended, and its home group has removed the link. */
-  forget_unlink: command(12, { key, token: whole }),
+  forget_unlink: command(12, { key, token: uint }),
 
   /**
    * Replaces hot data with references to an object. Each range is only applied if it is at the
@@ -179,15 +179,15 @@ export const COMMANDS = {
    */
   repack: command(14, { object: inline(objectName) }, {
     /** Numbers of the objects that must still contain the ranges. */
-    sources: list(whole),
+    sources: list(uint),
     ranges: rest(record(repackedRange)),
   }),
 
   /** Prevents new objects with these numbers, or with numbers below `below`. */
-  condemn: command(15, { below: whole }, { numbers: rest(whole) }),
+  condemn: command(15, { below: uint }, { numbers: rest(uint) }),
 
   /** Removes objects from the state that were deleted, if they are condemned and unused. */
-  forget: command(16, {}, { numbers: rest(whole) }),
+  forget: command(16, {}, { numbers: rest(uint) }),
 
   /**
    * A part of an object, replicated before the object is used. Only if each node has its own store.
@@ -197,7 +197,7 @@ export const COMMANDS = {
   stage: command(17, {
     object: inline(objectName),
     /** Where the part starts in the object. */
-    at: whole,
+    at: uint,
     body: bytes,
   }),
 
@@ -205,7 +205,7 @@ export const COMMANDS = {
   publish: command(18, {
     key,
     /** As written by the client, see `gaps.ts`. The snapshot replaces all data before it. */
-    offset: whole,
+    offset: uint,
     contentType: text,
     /** A new object, or one that was staged completely. */
     object: inline(objectName),
@@ -217,20 +217,20 @@ export const COMMANDS = {
   }),
 
   /** All later entries follow the rules of this command version. */
-  use_version: command(19, { version: whole }),
+  use_version: command(19, { version: uint }),
 
   /** In the home group: creates a subscription, or confirms that it exists as requested. */
   subscribe: command(20, {
     id: subscription,
     /** Digest of the client's settings. */
     digest: text,
-    delivery: among("webhook", "pull-wake"),
+    delivery: oneOf("webhook", "pull-wake"),
     pattern: optional(text),
     /** For webhooks. */
     url: optional(text),
     /** Stream for wake events. */
     wakeStream: optional(key),
-    leaseMs: whole,
+    leaseMs: uint,
     description: optional(text),
     /** URL of this server for callbacks. */
     origin: text,
@@ -238,8 +238,8 @@ export const COMMANDS = {
     creator: optional(text),
     /** With several leases. Needs command version 6. */
     parallel: optional(record(parallel)),
-    /** Includes existing messages since this group time, all with 0. The same. */
-    past: optional(whole),
+    /** Includes existing messages since this group time, all with 0. Needs command version 6. */
+    past: optional(uint),
   }, { links: rest(key) }),
 
   /** In the home group: adds or removes streams by name. */
@@ -247,7 +247,7 @@ export const COMMANDS = {
     21,
     {
       id: subscription,
-      revision: optional(whole),
+      revision: optional(uint),
       /** Tells groups again whether these paths are linked. Counts from command version 6 on. */
       again: optional(flag),
     },
@@ -255,32 +255,32 @@ export const COMMANDS = {
   ),
 
   /** In the home group: deletes a subscription. */
-  unsubscribe: command(22, { id: subscription, revision: optional(whole) }),
+  unsubscribe: command(22, { id: subscription, revision: optional(uint) }),
 
   /** In the home group: all groups that need this revision have it. */
-  spread: command(23, {
+  settle_subscription: command(23, {
     id: subscription,
-    revision: whole,
+    revision: uint,
     /** Those groups; absent if they are all. Counts from command version 6 on. */
-    groups: optional(list(whole)),
+    groups: optional(list(uint)),
   }),
 
   /** In the home group: a group has new events for subscriptions. */
-  note: command(24, { group: whole }, { runs: rest(record(run)) }),
+  report_pending: command(24, { group: uint }, { runs: rest(record(run)) }),
 
   /** In the home group: a group has no more events, up to this run. */
-  quiet: command(25, { id: subscription, version: whole, group: whole, since: whole }),
+  report_drained: command(25, { id: subscription, version: uint, group: uint, since: uint }),
 
   /** In the home group: changes which worker has the subscription. */
   lease: command(26, {
     id: subscription,
-    action: among("wake", "claim", "extend", "finish", "fail", "expire", "reach"),
-    generation: whole,
+    action: oneOf("wake", "claim", "extend", "finish", "fail", "expire", "reach"),
+    generation: uint,
     /** The current wake id, or the new one for `wake` and `claim`. */
     wakeId: text,
     worker: optional(text),
     /** For `fail`: how long to wait before the next delivery. */
-    delayMs: optional(whole),
+    delayMs: optional(uint),
     /** For `fail`: the reason, in one line. */
     problem: optional(text),
     /** For `claim` with several leases: the worker's last one, which this one replaces. */
@@ -288,54 +288,54 @@ export const COMMANDS = {
   }),
 
   /** In the streams' groups: applies a revision of a subscription. */
-  watch: command(27, {
+  open_cursors: command(27, {
     id: subscription,
-    version: whole,
-    revision: whole,
-    home: whole,
+    version: uint,
+    revision: uint,
+    home: uint,
     pattern: optional(text),
     wakeStream: optional(key),
     parallel: optional(record(parallel)),
     /** For a new subscription that includes existing messages: since this group time. */
-    past: optional(whole),
+    past: optional(uint),
   }, {
     /** Streams that were added by name, if the group needs them. */
     links: rest(key),
   }),
 
   /** In the streams' groups: removes a subscription. */
-  unwatch: command(28, { id: subscription, revision: whole }),
+  close_cursors: command(28, { id: subscription, revision: uint }),
 
   /** In the streams' groups: the home groups know about these runs. */
-  told: command(29, {}, { runs: rest(record(run)) }),
+  mark_reported: command(29, {}, { runs: rest(record(run)) }),
 
   /** In the streams' groups: returns the streams with new events for a generation. */
-  offer: command(30, { id: subscription, version: whole, generation: whole, limit: whole }),
+  offer_streams: command(30, { id: subscription, version: uint, generation: uint, limit: uint }),
 
   /** In the streams' groups: a generation has processed events. Offsets are the client's. */
   ack: command(
     31,
     {
       id: subscription,
-      version: whole,
-      generation: whole,
+      version: uint,
+      generation: uint,
       /** With several leases: gives the stream back. */
       end: optional(record(streamReturn)),
       /** With several leases: the worker begins to process the events. */
       begun: optional(flag),
       /** How many streams the generation has had before this one. Needs command version 8. */
-      turn: optional(whole),
-      /** The generation gets the next stream of this group. The same. */
+      turn: optional(uint),
+      /** The generation gets the next stream of this group. Needs command version 8. */
       next: optional(flag),
     },
-    { acks: rest(record({ key, offset: whole })) },
+    { acks: rest(record({ key, offset: uint })) },
   ),
 
   /**
    * In group 0: sets the cluster's signing keys, as JSON. Only applied if the version is still the
    * current one.
    */
-  keys: command(32, { version: whole, keys: text }),
+  set_signing_keys: command(32, { version: uint, keys: text }),
 
   /** In the home groups: sends webhooks again, after a recovery or next to a copy. */
   resume: command(33, {
@@ -351,26 +351,26 @@ export const COMMANDS = {
     body: bytes,
   }),
 
-  /** The same for all streams of a bucket that have no own fold. */
+  /** Like `fold`, for all streams of a bucket that have no own fold. */
   fold_bucket: command(35, {
     bucket,
     /** Version of the change. 0 in the home group, which decides on it. */
-    version: whole,
+    version: uint,
     settings: optional(record(foldSettings)),
     body: bytes,
   }),
 
   /** In the home group: all groups have this version of the bucket's fold. */
-  settle_fold: command(36, { bucket, version: whole }),
+  settle_fold: command(36, { bucket, version: uint }),
 
   store_state: command(37, {
     key,
     incarnation: text,
-    fold: whole,
+    fold: uint,
     /** Number of the StreamSnapshot that the fold started with, see `originOf()` in `folds.ts`. */
-    origin: whole,
+    origin: uint,
     /** The state contains all messages before this position. */
-    position: whole,
+    position: uint,
     object: inline(objectName),
     digest: text,
   }),
@@ -378,72 +378,72 @@ export const COMMANDS = {
   fail_fold: command(38, {
     key,
     incarnation: text,
-    fold: whole,
-    origin: whole,
+    fold: uint,
+    origin: uint,
     /** Start of the message that it can't fold. */
-    position: whole,
+    position: uint,
     reason: text,
     /** More details, in one line. */
     detail: text,
   }),
 
   /** In the streams' groups: applies a change to the streams of a subscription. */
-  rewatch: command(39, {
+  relink_cursors: command(39, {
     id: subscription,
-    version: whole,
+    version: uint,
     /** The previous revision. Before command version 6, groups with another one reject this. */
-    since: whole,
-    revision: whole,
+    since: uint,
+    revision: uint,
     /** For groups that don't know the subscription yet. Absent if it has a pattern: all groups do then. */
-    home: optional(whole),
+    home: optional(uint),
     wakeStream: optional(key),
     parallel: optional(record(parallel)),
-    past: optional(whole),
+    past: optional(uint),
   }, { links: rest(record(linkChange)) }),
 
   /**
    * In group 0: sets the table of nodes and groups, as text. Only applied if the version is still
    * the current one.
    */
-  place: command(40, { version: whole }, { table: text }),
+  place: command(40, { version: uint }, { table: text }),
 
   /** In the streams' groups: ends the pause of streams whose next event has failed. */
-  rouse: command(41, { id: subscription, version: whole }),
+  end_pauses: command(41, { id: subscription, version: uint }),
 
   /** In the streams' groups: skips an event that is in the stream for failures now. */
   give_up: command(42, {
     id: subscription,
-    version: whole,
+    version: uint,
     key,
     incarnation: text,
     /** Positions where the event begins and ends. */
-    from: whole,
-    to: whole,
+    from: uint,
+    to: uint,
   }),
 
   /** Changes the limits of a stream. 0 removes one. */
   retain: command(43, { key, incarnation: optional(text), retention }),
 
   /** Deletes all data before `to`, the end of a message, from streams that have reached a limit. */
-  trim: command(44, {}, { cuts: rest(record({ key, incarnation: text, to: whole })) }),
+  trim: command(44, {}, { cuts: rest(record({ key, incarnation: text, to: uint })) }),
 
   /** In the home group: changes the settings of a subscription, if the revision is the current one. */
   configure: command(45, {
     id: subscription,
-    revision: whole,
+    revision: uint,
     digest: text,
     url: optional(text),
-    leaseMs: whole,
+    leaseMs: uint,
     description: optional(text),
     parallel: optional(record(parallel)),
   }),
 
   /** In the streams' groups: finds existing messages for a new subscription, see `past.ts`. */
-  look_back: command(46, { id: subscription, version: whole, mark: whole }),
+  backfill: command(46, { id: subscription, version: uint, mark: uint }),
 
   /** In the streams' groups: lets workers have events once more. Offsets are the client's. */
-  retry: command(47, { id: subscription, version: whole }, {
-    events: rest(record({ key, incarnation: text, from: whole, until: whole })),
+  retry: command(47, { id: subscription, version: uint }, {
+    events: rest(record({ key, incarnation: text, from: uint, until: uint })),
   }),
 };
 

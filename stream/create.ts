@@ -4,7 +4,7 @@
  * @module
  */
 
-import { producerAnswer } from "./append.ts";
+import { producerOutcome } from "./append.ts";
 import { noneKnown, type Unknown } from "./boundaries.ts";
 import { openBucket } from "./bucket_commands.ts";
 import { type Bucket, bucketOf } from "./buckets.ts";
@@ -23,12 +23,12 @@ import {
   factsOf,
   type ForkOrigin,
   rareOf,
-  recount,
   refuse,
   sameMediaType,
   type Stream,
+  updateSize,
 } from "./stream.ts";
-import { ownText } from "./text.ts";
+import { copyText } from "./text.ts";
 
 /** Applies a PUT. Checks an existing stream, the path, the bucket, and the source of a fork. */
 export function applyCreate(state: GroupData, command: CreateStream): Outcome {
@@ -36,7 +36,9 @@ export function applyCreate(state: GroupData, command: CreateStream): Outcome {
   const existing = state.streams.get(key);
   if (existing !== undefined) return onExisting(state, existing, command);
   const path = state.paths.get(key);
-  if (path !== undefined) return path.linked ? state.absent(key) : { refused: "path_reserved" };
+  if (path !== undefined) {
+    return path.linked ? state.absentOutcome(key) : { refused: "path_reserved" };
+  }
   if (
     reservation !== undefined &&
     (reservation.deadlineMs < state.stampMs || state.paths.hasErrand(key, reservation.token))
@@ -96,15 +98,15 @@ function onExisting(state: GroupData, stream: Stream, command: CreateStream): Ou
   if (otherLife || !matches(stream, command)) return refuse("stream_exists", stream);
   const producer = producerOf(state, command);
   if (producer === undefined) return created("existed", stream, undefined);
-  const answer = producerAnswer(stream, producer, state.stampMs, state.commandVersion);
-  if (answer !== undefined && "ok" in answer) return created("existed", stream, answer.producer);
+  const outcome = producerOutcome(stream, producer, state.stampMs, state.commandVersion);
+  if (outcome !== undefined && "ok" in outcome) return created("existed", stream, outcome.producer);
   if (stream.closed) return created("existed", stream, undefined);
-  if (answer !== undefined) return answer;
+  if (outcome !== undefined) return outcome;
   // A create adds no data to an existing stream. If the producer's number were accepted for a body,
   // the producer would continue as if its data was stored. Without this, its next request fails and
   // says which number to repeat.
   if (command.body !== undefined) return created("existed", stream, undefined);
-  state.watch?.preserve(stream);
+  state.exportHook?.preserve(stream);
   state.acceptProducer(stream, producer);
   return created("existed", stream, producer);
 }
@@ -119,17 +121,17 @@ function replace(state: GroupData, stream: Stream, producer: ProducerStamp): Out
   if (rare?.fork || rare?.forks) return refuse("stream_exists", stream);
   if (closed) return refuse("stream_closed", stream);
   if (bucket.phase !== "open") return { refused: "bucket_not_found" };
-  const answer = producerAnswer(stream, producer, state.stampMs, state.commandVersion);
-  if (answer !== undefined) {
-    return "ok" in answer ? created("existed", stream, answer.producer) : answer;
+  const outcome = producerOutcome(stream, producer, state.stampMs, state.commandVersion);
+  if (outcome !== undefined) {
+    return "ok" in outcome ? created("existed", stream, outcome.producer) : outcome;
   }
   if (tail === 0 && rare?.producers === undefined) {
     // Nobody could have written to it. So it can stay, together with readers that wait for the data.
-    state.watch?.preserve(stream);
+    state.exportHook?.preserve(stream);
     state.acceptProducer(stream, producer);
     return created("created", stream, producer);
   }
-  state.end(stream);
+  state.endStream(stream);
   const { ttlSeconds, expiresAtMs, retention } = rare ?? {};
   const settings = { contentType: type.text, ttlSeconds, expiresAtMs, retention };
   const again = { type: "create", key: stream.key, closed: false, producer, ...settings } as const;
@@ -195,7 +197,7 @@ function make(
 ): Stream {
   const contentType = command.contentType ?? cut?.source.type.text ?? DEFAULT_CONTENT_TYPE;
   const stream = state.addStream(
-    ownText(command.key),
+    copyText(command.key),
     bucket,
     state.index,
     contentType,
@@ -211,7 +213,9 @@ function make(
   if (command.body !== undefined && command.body.data.end > command.body.data.start) {
     const { tail } = stream;
     state.addBytes(stream, command.body.data, messageEnds(command.body.lengths));
-    if (state.watches.size > 0) state.watches.appended(stream, tail, state.index, state.stampMs);
+    if (state.cursorSets.size > 0) {
+      state.cursorSets.appended(stream, tail, state.index, state.stampMs);
+    }
   }
   stream.closed = command.closed;
   if (state.commandVersion > 1) setWriter(state, stream, command);
@@ -229,7 +233,7 @@ function setWriter(
     state.acceptProducer(stream, producer);
     if (closed) rareOf(stream).closedBy = { ...producer };
   }
-  if (streamSeq !== undefined) rareOf(stream).lastStreamSeq = ownText(streamSeq);
+  if (streamSeq !== undefined) rareOf(stream).lastStreamSeq = copyText(streamSeq);
 }
 
 /** Shares the data and the snapshot of the source without copying them. */
@@ -253,10 +257,10 @@ function inherit(
   state.cold.setSnapshot(stream, cut.source.rare?.snapshot);
   const inherited = cut.end === 0 ? undefined : cut.source.log;
   if (inherited !== undefined) state.cold.inherit(stream, inherited, cut.end);
-  recount(stream);
+  updateSize(stream);
   if (inherited === undefined) return;
   inheritProgress(state, stream, cut.source);
-  if (state.folds.any) state.folds.look(stream);
+  if (state.folds.any) state.folds.refresh(stream);
 }
 
 /** Uses the lifetime of the request or of the source, see the table in protocol §4.2. */

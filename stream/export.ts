@@ -11,7 +11,7 @@ import { encodeCbor } from "./cbor.ts";
 import type { GroupData } from "./group_data.ts";
 import { freeze, type FrozenStream, pinnedItems, streamItems, tableItems } from "./items.ts";
 import { type Item, recordOf } from "./records.ts";
-import type { ExportWatch, Stream } from "./stream.ts";
+import type { ExportHook, Stream } from "./stream.ts";
 
 /** Size of a part. Only a larger single record exceeds it. */
 export const EXPORT_PIECE_BYTES = 256 * 1024;
@@ -85,7 +85,7 @@ function* allItems(state: GroupData, streams: FrozenStreams): Generator<Item, vo
   const pinned = [...state.cold.pinned()];
   yield* tableItems(state);
   for (const range of pinned) yield* pinnedItems(range);
-  for (const frozen of streams.take()) yield* streamItems(frozen);
+  for (const frozen of streams.all()) yield* streamItems(frozen);
 }
 
 function writeUint32(into: Uint8Array, at: number, value: number): void {
@@ -99,25 +99,25 @@ function writeUint32(into: Uint8Array, at: number, value: number): void {
  * Copy on write: the export lists all streams at the start and copies the state of each one when it
  * gets there. If a stream changes before that, its state is copied before the change.
  */
-class FrozenStreams implements ExportWatch {
+class FrozenStreams implements ExportHook {
   private readonly state: GroupData;
   readonly #number: number;
   readonly #version: number;
   readonly #streams: Stream[];
   readonly #early = new Map<Stream, FrozenStream>();
 
-  /** Starts to watch for changes. */
+  /** Installs itself as the hook that is called before a stream changes. */
   constructor(state: GroupData) {
     this.state = state;
-    if (state.watch !== undefined) throw new Error("another export is running");
+    if (state.exportHook !== undefined) throw new Error("another export is running");
     this.#number = ++state.exports;
     this.#version = state.commandVersion;
     this.#streams = [...state.streams.values()];
-    state.watch = this;
+    state.exportHook = this;
   }
 
   /** Returns the state of each stream at the start, in order of creation. */
-  *take(): Generator<FrozenStream, void, void> {
+  *all(): Generator<FrozenStream, void, void> {
     for (const stream of this.#streams) {
       const early = this.#early.get(stream);
       this.#early.delete(stream);
@@ -127,10 +127,10 @@ class FrozenStreams implements ExportWatch {
   }
 
   close(): void {
-    this.state.watch = undefined;
+    this.state.exportHook = undefined;
   }
 
-  /** See `ExportWatch`. */
+  /** See `ExportHook`. */
   preserve(stream: Stream): void {
     if (stream.exportSeen === this.#number) return;
     stream.exportSeen = this.#number;

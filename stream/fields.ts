@@ -106,11 +106,11 @@ const KEY_LENGTH_MAX = 1024;
 export const text: Field<string> = textField((value) => typeof value === "string");
 export const integer: Field<number> = numberField(Number.isSafeInteger);
 /** A non-negative integer. */
-export const whole: Field<number> = numberField((value) =>
+export const uint: Field<number> = numberField((value) =>
   Number.isSafeInteger(value) && (value as number) >= 0
 );
 /** A non-negative number. */
-export const amount: Field<number> = numberField((value) =>
+export const nonNegative: Field<number> = numberField((value) =>
   Number.isFinite(value) && (value as number) >= 0
 );
 export const key: Field<StreamKey> = textField((value) =>
@@ -121,7 +121,7 @@ export const bucket: Field<string> = textField((value) =>
 );
 
 /** One of these texts. */
-export function among<const T extends string>(...values: readonly T[]): Field<T> {
+export function oneOf<const T extends string>(...values: readonly T[]): Field<T> {
   return textField((value) => values.includes(value as T));
 }
 

@@ -6,13 +6,13 @@
 
 import type { Bucket } from "./buckets.ts";
 import type { CommandOf, FoldSettings, StoreState } from "./commands.ts";
-import { foldedTo, originOf, takes } from "./folds.ts";
+import { foldedTo, originOf, supports } from "./folds.ts";
 import type { GroupData } from "./group_data.ts";
 import type { Outcome } from "./outcomes.ts";
 import { adoptObject, publishSnapshot } from "./snapshot_commands.ts";
 import { changeFold, inheritStates } from "./spare_states.ts";
 import { earliestOf, factsOf, rareOf, refuse, Stream, type StreamFold } from "./stream.ts";
-import { ownText } from "./text.ts";
+import { copyText } from "./text.ts";
 import type { StreamKey } from "./types.ts";
 
 function isSame(one: FoldSettings, other: FoldSettings): boolean {
@@ -21,7 +21,7 @@ function isSame(one: FoldSettings, other: FoldSettings): boolean {
 }
 
 function ownSettings({ fold, contentType, takes, storeEvery, trims }: FoldSettings): FoldSettings {
-  return { fold: ownText(fold), contentType: ownText(contentType), takes, storeEvery, trims };
+  return { fold: copyText(fold), contentType: copyText(contentType), takes, storeEvery, trims };
 }
 
 /** Adds a fold to a stream, or removes it. */
@@ -38,10 +38,10 @@ export function applyFold(state: GroupData, command: CommandOf<"fold">): Outcome
       if (!isSame(old.settings, settings)) return refuse("fold_exists", stream);
       return { ok: "folding", created: false, version: old.version, settled: true };
     }
-    if (!takes(settings, stream)) return refuse("content_type_mismatch", stream);
+    if (!supports(settings, stream)) return refuse("content_type_mismatch", stream);
     if (!folds.use(settings, command.body)) return refuse("fold_limit", stream);
   }
-  state.watch?.preserve(stream);
+  state.exportHook?.preserve(stream);
   const before = folds.of(stream)?.settings;
   const version = 2 * state.index;
   rareOf(stream).fold = settings && { version, settings: ownSettings(settings) };
@@ -75,7 +75,7 @@ export function applyFoldBucket(state: GroupData, command: CommandOf<"fold_bucke
   }
   folds.release(old?.settings);
   const version = isHome ? state.index : command.version;
-  folds.buckets.set(ownText(command.bucket), {
+  folds.buckets.set(copyText(command.bucket), {
     version,
     settings: settings && ownSettings(settings),
     isSettled: !isHome,
@@ -137,7 +137,7 @@ export function applyStoreState(state: GroupData, command: StoreState): Outcome 
     return { ok: "published", facts: factsOf(stream), repeated: true };
   }
   if (!adoptObject(state, object)) return { ok: "condemned" };
-  state.watch?.preserve(stream);
+  state.exportHook?.preserve(stream);
   if (settings.trims) {
     const { contentType } = settings;
     publishSnapshot(state, stream, { ...object, offset: position, contentType, digest });
@@ -151,12 +151,12 @@ export function applyStoreState(state: GroupData, command: StoreState): Outcome 
     const { number, term, length } = object;
     objects.refer(number, length, true);
     state.cold.dropStored(stream);
-    const stored = { number, term, length, position, digest: ownText(digest) };
+    const stored = { number, term, length, position, digest: copyText(digest) };
     rareOf(stream).folded = { stored };
   }
-  folds.look(stream);
+  folds.refresh(stream);
   folds.pressing.delete(stream);
-  if (state.retention.isUsed) state.retention.look(stream);
+  if (state.retention.isUsed) state.retention.refresh(stream);
   return { ok: "published", facts: factsOf(stream), repeated: false };
 }
 
@@ -168,10 +168,10 @@ export function applyFailFold(state: GroupData, command: CommandOf<"fail_fold">)
   const { stream } = found;
   const progress = stream.rare?.folded;
   if (progress?.failure !== undefined || position < earliestOf(stream)) return { ok: "done" };
-  state.watch?.preserve(stream);
-  const failure = { position, reason: ownText(reason), detail: ownText(detail) };
+  state.exportHook?.preserve(stream);
+  const failure = { position, reason: copyText(reason), detail: copyText(detail) };
   rareOf(stream).folded = { stored: progress?.stored, failure };
-  state.folds.look(stream);
+  state.folds.refresh(stream);
   return { ok: "done" };
 }
 

@@ -16,7 +16,7 @@
 
 import type { FoldSettings } from "./commands.ts";
 import { earliestOf, rareOf, type Stream, type StreamFold } from "./stream.ts";
-import { ownText } from "./text.ts";
+import { copyText } from "./text.ts";
 import type { Body } from "./types.ts";
 
 /**
@@ -77,19 +77,19 @@ export class FoldTable {
     const own = stream.rare?.fold;
     if (own !== undefined) return own;
     const found = this.buckets.get(stream.bucket.id);
-    if (found?.settings === undefined || !takes(found.settings, stream)) return undefined;
+    if (found?.settings === undefined || !supports(found.settings, stream)) return undefined;
     // Folds of streams have even versions.
     return { version: 2 * found.version + 1, settings: found.settings };
   }
 
   /** Whether a read of a stream from its beginning gets its rows instead of its messages. */
-  compacts(stream: Stream | undefined): stream is Stream {
+  isCompacted(stream: Stream | undefined): stream is Stream {
     if (!this.any || stream === undefined || stream.softDeleted || stream.tail === 0) return false;
     return this.of(stream)?.settings.fold === COMPACTING_FOLD;
   }
 
   /** Updates `due` and `failed`. Call this after changes to the stream or its fold. */
-  look(stream: Stream): void {
+  refresh(stream: Stream): void {
     const fold = this.of(stream);
     const progress = stream.rare?.folded;
     const from = foldedTo(stream);
@@ -114,7 +114,7 @@ export class FoldTable {
     else if (body !== undefined) {
       const { slab, start, end } = body.data;
       if (!isDecided && this.#moduleBytes + end - start > MODULE_BYTES_MAX) return false;
-      this.addModule(ownText(fold), slab.bytes.slice(start, end), 1);
+      this.addModule(copyText(fold), slab.bytes.slice(start, end), 1);
     }
     return true;
   }
@@ -191,11 +191,11 @@ export function continueFold(folds: FoldTable, stream: Stream): void {
   const progress = stream.rare?.folded;
   if (progress?.failure === undefined || progress.failure.position >= earliestOf(stream)) return;
   rareOf(stream).folded = { stored: progress.stored };
-  folds.look(stream);
+  folds.refresh(stream);
 }
 
 /** Whether a fold supports the content type of a stream. */
-export function takes({ takes }: FoldSettings, { type }: Stream): boolean {
+export function supports({ takes }: FoldSettings, { type }: Stream): boolean {
   return takes === "all" || (takes === "json") === type.json;
 }
 

@@ -123,9 +123,9 @@ Deno.test("the fold of a bucket is only used for streams with a supported conten
 Deno.test("groups only apply newer folds of a bucket, and settle them when all groups have them", () => {
   const log = new Log();
   assert.equal(brief(log.bindBucket(SETTINGS, 0, "none")), "bucket_not_found");
-  const answer = log.bindBucket(SETTINGS);
-  assert.ok("ok" in answer && answer.ok === "folding" && !answer.settled);
-  const { version } = answer;
+  const result = log.bindBucket(SETTINGS);
+  assert.ok("ok" in result && result.ok === "folding" && !result.settled);
+  const { version } = result;
   assert.deepEqual(log.state.folds.unsettled(), [{ bucket: "demo", version, settings: SETTINGS }]);
   assert.equal(brief(log.bindBucket(TRIMMING, version)), "the same");
   assert.equal(log.state.folds.buckets.get("demo")?.settings?.trims, false);

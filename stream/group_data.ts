@@ -19,9 +19,9 @@ import { Producers } from "./producers.ts";
 import { Recoveries } from "./recoveries.ts";
 import { RetentionQueue } from "./retention_queue.ts";
 import { changeFold } from "./spare_states.ts";
-import { ContentTypes, type ExportWatch, rareOf, recount, refuse, Stream } from "./stream.ts";
+import { ContentTypes, type ExportHook, rareOf, refuse, Stream, updateSize } from "./stream.ts";
 import { SubscriptionTable } from "./subscriptions/subscriptions.ts";
-import { WatchTable } from "./subscriptions/watches.ts";
+import { CursorTable } from "./subscriptions/watches.ts";
 import type { Slice, StreamKey } from "./types.ts";
 
 /** The tables and counters of a group. {@linkcode GroupState} adds what others do with them. */
@@ -38,8 +38,8 @@ export class GroupData {
   readonly deadlines: DeadlineQueue = new DeadlineQueue();
   /** Subscriptions with this home group. */
   readonly subscriptions: SubscriptionTable = new SubscriptionTable();
-  /** The streams of subscriptions. */
-  readonly watches: WatchTable = new WatchTable();
+  /** How far each subscription is in the streams of this group. */
+  readonly cursorSets: CursorTable = new CursorTable();
   readonly folds: FoldTable = new FoldTable();
   /** Streams that have reached a limit. */
   readonly retention: RetentionQueue = new RetentionQueue();
@@ -62,7 +62,7 @@ export class GroupData {
   /** The part of it for producers. A flush doesn't free it. */
   producerBytes = 0;
   exports = 0;
-  watch: ExportWatch | undefined = undefined;
+  exportHook: ExportHook | undefined = undefined;
   /** Streams that have changed or ended since their readers were last told. */
   readonly changed = new Set<StreamKey>();
 
@@ -118,12 +118,12 @@ export class GroupData {
     const log = stream.log ??= new StreamLog();
     log.push(slab, start, length, ends, timeMs);
     stream.tail += length;
-    recount(stream);
+    updateSize(stream);
     this.hotBytes += length;
     this.hotFootprint += length + overheadOf(1, ends?.length ?? 1);
     if (log.chunks === 1) this.cold.hot.add(stream, this.stampMs);
-    if (this.folds.any) this.folds.look(stream);
-    if (this.retention.isUsed) this.retention.look(stream);
+    if (this.folds.any) this.folds.refresh(stream);
+    if (this.retention.isUsed) this.retention.refresh(stream);
   }
 
   /** Stores an accepted request of a producer. */
@@ -141,7 +141,7 @@ export class GroupData {
   }
 
   /** Returns the outcome if there is no stream at `key`. */
-  absent(key: StreamKey): Outcome {
+  absentOutcome(key: StreamKey): Outcome {
     const path = this.paths.get(key);
     if (path === undefined || !path.linked) return { refused: "stream_not_found" };
     return { ok: "moved", target: path.target, token: path.token, linked: true };
@@ -150,7 +150,7 @@ export class GroupData {
   /** Returns the stream that a command changes, or the outcome if it can't. */
   streamFor(key: StreamKey, incarnation: string | undefined): Stream | Outcome {
     const stream = this.streams.get(key);
-    if (stream === undefined) return this.absent(key);
+    if (stream === undefined) return this.absentOutcome(key);
     if (stream.softDeleted) return { refused: "stream_gone" };
     const isOther = incarnation !== undefined && incarnation !== stream.incarnation;
     return isOther ? refuse("incarnation_mismatch", stream) : stream;
@@ -158,17 +158,17 @@ export class GroupData {
 
   /** Hides a stream that still has forks (protocol §4.2). */
   softDelete(stream: Stream): void {
-    this.watch?.preserve(stream);
-    this.watches.ended(stream);
+    this.exportHook?.preserve(stream);
+    this.cursorSets.ended(stream);
     this.changed.add(stream.key);
     stream.softDeleted = true;
     stream.bucket.softDeleted++;
-    recount(stream);
-    this.folds.look(stream);
+    updateSize(stream);
+    this.folds.refresh(stream);
   }
 
   /** Removes a stream, and soft-deleted sources that only it still needed (protocol §4.2). */
-  end(first: Stream): void {
+  endStream(first: Stream): void {
     let next: Stream | undefined = first;
     while (next !== undefined) {
       const stream: Stream = next;
@@ -202,10 +202,10 @@ export class GroupData {
   }
 
   #drop(stream: Stream): void {
-    this.watch?.preserve(stream);
-    this.watches.ended(stream);
+    this.exportHook?.preserve(stream);
+    this.cursorSets.ended(stream);
     stream.ended = true;
-    recount(stream);
+    updateSize(stream);
     this.streams.delete(stream.key);
     stream.bucket.remove(stream);
     this.buckets.tidy(stream.bucket, this.stampMs);

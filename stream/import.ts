@@ -21,7 +21,7 @@ import { Producers, unusedSince } from "./producers.ts";
 import { readRecord, type RecordOf, type RecordReaders, RECORDS } from "./records.ts";
 import { retainBucket, setRetention } from "./retention.ts";
 import { SlabFiller } from "./slab_filler.ts";
-import { rareOf, RareParts, recount, type Stream } from "./stream.ts";
+import { rareOf, RareParts, type Stream, updateSize } from "./stream.ts";
 import { SubscriptionReader } from "./subscriptions/items.ts";
 
 /** Maximum size of an item. Exports write much smaller ones. */
@@ -53,20 +53,20 @@ export async function importState(
   let rest: Uint8Array = new Uint8Array(0);
   for await (const chunk of chunks) {
     const bytes = joined(rest, chunk);
-    const used = takeItems(bytes, builder);
+    const used = readItems(bytes, builder);
     rest = bytes.slice(used);
   }
   if (rest.length > 0) throw damaged("ends within an item");
   builder.finish();
 }
 
-export interface ItemTaker {
+export interface ItemSink {
   record(content: Uint8Array): void;
   raw(bytes: Uint8Array): void;
 }
 
-/** Passes the complete items at the start of `bytes` to `taker`. Returns their length. */
-export function takeItems(bytes: Uint8Array, taker: ItemTaker): number {
+/** Passes the complete items at the start of `bytes` to `sink`. Returns their length. */
+export function readItems(bytes: Uint8Array, sink: ItemSink): number {
   let at = 0;
   while (bytes.length - at >= ITEM_HEADER_BYTES) {
     const view = new DataView(bytes.buffer, bytes.byteOffset + at, ITEM_HEADER_BYTES);
@@ -75,8 +75,8 @@ export function takeItems(bytes: Uint8Array, taker: ItemTaker): number {
     const from = at + ITEM_HEADER_BYTES;
     if (from + length > bytes.length) break;
     const content = bytes.subarray(from, from + length);
-    if (tag === TAG_RAW) taker.raw(content);
-    else if (tag === TAG_RECORD) taker.record(content);
+    if (tag === TAG_RAW) sink.raw(content);
+    else if (tag === TAG_RECORD) sink.record(content);
     else throw damaged(`an item of kind ${tag}`);
     at = from + length;
   }
@@ -242,10 +242,10 @@ class Builder {
       .sort((a, b) => (a.intent?.version ?? 0) - (b.intent?.version ?? 0));
     for (const { bucket, intent } of changing) buckets.intend(bucket, intent);
     if (folds.any) {
-      for (const stream of streams.values()) folds.look(stream);
+      for (const stream of streams.values()) folds.refresh(stream);
     }
     if (retention.isUsed) {
-      for (const stream of streams.values()) retention.look(stream);
+      for (const stream of streams.values()) retention.refresh(stream);
     }
     this.#ended = true;
   }
@@ -266,7 +266,7 @@ class Builder {
     if (this.#stream !== undefined && this.#stream.tail !== this.#tail) {
       throw damaged("a stream's bytes do not reach to its tail");
     }
-    if (this.#stream !== undefined) recount(this.#stream);
+    if (this.#stream !== undefined) updateSize(this.#stream);
   }
 
   #addStream(fields: RecordOf<"stream">): void {

@@ -16,7 +16,7 @@ function given() {
   const create = () =>
     apply({ type: "create", key: OUTPUT, contentType: "text/plain", closed: false });
   create();
-  const answer = (text: string, input: InputStep, more: Partial<AppendStream> = {}) => {
+  const result = (text: string, input: InputStep, more: Partial<AppendStream> = {}) => {
     const body = text === "" ? undefined : { data: sliceOf(new TextEncoder().encode(text)) };
     const contentType = "text/plain";
     const outcome = apply({
@@ -29,7 +29,7 @@ function given() {
     return [what, facts?.tail, facts?.input].filter((part) => part !== undefined).join(" ");
   };
   const step = (from: string, to: string, input = "demo/in") => ({ input, from, to });
-  return { state, apply, create, answer, step };
+  return { state, apply, create, answer: result, step };
 }
 
 Deno.test("an output only takes the answer that continues at its position", () => {

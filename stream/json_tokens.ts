@@ -103,9 +103,9 @@ export function wordEnd(input: Uint8Array, from: number): number {
 /** Returns the error for a negative result of these functions. */
 export function scanFault(
   input: Uint8Array,
-  answer: number,
+  result: number,
 ): { readonly fault: string; readonly position: number } {
-  const position = -1 - answer;
+  const position = -1 - result;
   return { fault: faultAt(input, position), position };
 }
 

@@ -52,7 +52,7 @@ export const bytes: Type<Uint8Array> = {
 };
 
 /** One of these texts. */
-export function among<T extends string>(): Type<T> {
+export function oneOf<T extends string>(): Type<T> {
   return text as Type<string> as Type<T>;
 }
 

@@ -23,7 +23,7 @@ export function applyTouch(state: GroupData, command: CommandOf<"touch">): Outco
   for (const key of command.keys) {
     const stream = state.streams.get(key);
     if (stream?.rare?.ttlSeconds === undefined || stream.softDeleted) continue;
-    state.watch?.preserve(stream);
+    state.exportHook?.preserve(stream);
     stream.rare.touchedMs = state.stampMs;
   }
   return { ok: "done" };
@@ -51,5 +51,5 @@ export function touchWanted(stream: Stream, nowMs: number): boolean {
 function retire(state: GroupData, stream: Stream): void {
   const forks = stream.rare?.forks ?? 0;
   if (forks > 0) state.softDelete(stream);
-  else state.end(stream);
+  else state.endStream(stream);
 }

@@ -75,7 +75,7 @@
  * | --- | --- |
  * | `types.ts`, `commands.ts`, `outcomes.ts` | what goes in and comes out |
  * | `log.ts`, `boundaries.ts`, `packed.ts` | the data of a stream, in memory and in objects |
- * | `stream.ts`, `buckets.ts`, `subscriptions/watch.ts` | a stream with its bucket and subscriptions |
+ * | `stream.ts`, `buckets.ts`, `subscriptions/cursor_set.ts` | a stream with its bucket and subscriptions |
  * | `cold_state.ts`, `read.ts` | which data is in objects, and how to read it |
  * | `group_data.ts` | all tables of a group, and changes that concern several |
  * | `append.ts`, `create.ts`, `fold_commands.ts` and so on | what commands do |
@@ -107,7 +107,7 @@ export {
   pendingIn,
 } from "./subscriptions/linked_streams.ts";
 export type { Queue } from "./subscriptions/queue.ts";
-export { pathIn, type Watch } from "./subscriptions/watch.ts";
+export { type CursorSet, pathIn } from "./subscriptions/watch.ts";
 export { type FlushOptions, type FlushPlan, RANGE_BYTES_MAX } from "./flush_plan.ts";
 export type { ColdRange } from "./cold_ranges.ts";
 export { type ReadRefusal, settleRead, type Settling } from "./read.ts";

@@ -6,7 +6,7 @@
 
 import { decodeCbor } from "./cbor.ts";
 import type { ObjectName } from "./commands.ts";
-import { joined, takeItems } from "./import.ts";
+import { joined, readItems } from "./import.ts";
 import { EXPORT_MAGIC } from "./items.ts";
 import { damaged } from "./layout.ts";
 import { fieldsOf, RECORDS } from "./records.ts";
@@ -27,7 +27,7 @@ export async function objectsIn(
   let rest: Uint8Array = new Uint8Array(0);
   for await (const piece of pieces) {
     const bytes = joined(rest, piece);
-    rest = bytes.slice(takeItems(bytes, list));
+    rest = bytes.slice(readItems(bytes, list));
     if (list.isOver) return list.objects;
   }
   throw damaged("its end is missing");

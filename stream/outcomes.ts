@@ -77,7 +77,7 @@ export type Outcome =
     /** Whether subscriptions name the path. Absent before command version 6: all groups know them. */
     readonly isNamed?: boolean | undefined;
   }
-  /** A subscription's links were taken over. Forks at these paths are in other groups. */
+  /** The outcome of `open_cursors` and `relink_cursors`. Forks at these paths are in other groups. */
   | { readonly ok: "watched"; readonly moved: readonly MovedLink[] }
   | {
     /** References were added. */
@@ -169,7 +169,7 @@ export interface OfferedStream {
   readonly tail: number;
   /** With several leases. */
   readonly incarnation?: string | undefined;
-  /** The same: 1 for the first time that a worker gets the next event. */
+  /** With several leases: 1 for the first time that a worker gets the next event. */
   readonly attempt?: number | undefined;
   /** How many bytes of events before `acked` were deleted without an acknowledgement. */
   readonly lost?: number | undefined;

@@ -7,7 +7,7 @@
 
 import type { CommandOf } from "./commands.ts";
 import type { Outcome } from "./outcomes.ts";
-import { ownText } from "./text.ts";
+import { copyText } from "./text.ts";
 
 /** The table of nodes and groups. */
 export interface Placement {
@@ -25,7 +25,7 @@ export function applyPlace(
   { version, table }: CommandOf<"place">,
 ): Outcome {
   if (version === state.placement.version) {
-    state.placement = { version: version + 1, table: ownText(table) };
+    state.placement = { version: version + 1, table: copyText(table) };
   }
   return { ok: "done" };
 }

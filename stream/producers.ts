@@ -5,7 +5,7 @@
  */
 
 import type { ProducerStamp } from "./commands.ts";
-import { ownText } from "./text.ts";
+import { copyText } from "./text.ts";
 
 /** A stream remembers this many producers: those that were used last. */
 export const PRODUCERS_PER_STREAM_MAX = 100_000;
@@ -109,7 +109,7 @@ export class Producers {
   /** Stores an accepted request. If there are too many producers, removes the longest idle one. */
   accept({ id, epoch, seq }: ProducerStamp, nowMs: number, version: number): void {
     const known = this.#states.get(id);
-    const state = { id: known?.id ?? ownText(id), epoch, seq, usedMs: nowMs };
+    const state = { id: known?.id ?? copyText(id), epoch, seq, usedMs: nowMs };
     if (version > 1) this.#sort();
     if (known !== undefined) {
       if (version > 1 && state.id !== this.#newest) {

@@ -61,7 +61,7 @@ class Stretch implements ReadPlan {
  * Plans a read of up to `maxBytes`, which ends with the last complete message. If the first message
  * is larger, the plan contains all of it, or its start (see `ReadPlan.messageEnd`).
  *
- * @param within whether the read continues inside of such a message, so that it can start and end
+ * @param midMessage whether the read continues inside of such a message, so that it can start and end
  * anywhere
  */
 export function planRead(
@@ -70,7 +70,7 @@ export function planRead(
   maxBytes: number,
   incarnation: string | undefined,
   cold: ColdState,
-  within = false,
+  midMessage = false,
 ): ReadPlan | ReadRefusal {
   const facts = factsOf(stream);
   if (incarnation !== undefined && incarnation !== stream.incarnation) {
@@ -83,11 +83,11 @@ export function planRead(
     return new Stretch(stream, facts, start, { next: start });
   }
   if (start < log.start) {
-    const found = coldStretch(stream, log, start, maxBytes, cold, within);
+    const found = coldStretch(stream, log, start, maxBytes, cold, midMessage);
     if (found === "offset_not_boundary") return { refused: found, facts };
     return new MixedStretch(facts, start, found.cut, found.found, stream.rare?.snapshot);
   }
-  if (within) {
+  if (midMessage) {
     return new Stretch(stream, facts, start, { next: Math.min(tail, start + maxBytes) }, log);
   }
   if (stream.type.json && !log.isBoundary(start)) return { refused: "offset_not_boundary", facts };
@@ -218,21 +218,21 @@ function coldStretch(
   start: number,
   maxBytes: number,
   cold: ColdState,
-  within: boolean,
+  midMessage: boolean,
 ): FoundStretch | "offset_not_boundary" {
   const { objects } = cold;
   const pinned: FindPinned = (number, at) => cold.findPinned(number, at);
   const { tail, type } = stream;
   const first = known(segmentAt(log, start, pinned));
   // The offset of a snapshot is always the end of a message.
-  const proves = type.json && !within && start !== first.from && start !== earliestOf(stream);
+  const proves = type.json && !midMessage && start !== first.from && start !== earliestOf(stream);
   if (proves && first.cold === undefined && lastBoundary(first, start) !== start) {
     return "offset_not_boundary";
   }
   const limit = start + maxBytes;
   let cut: Cut = { next: Math.min(tail, limit) };
   let endsIn: Segment | undefined;
-  if (tail > limit && !within) {
+  if (tail > limit && !midMessage) {
     const last = known(segmentAt(log, limit, pinned));
     if (last.hot !== undefined) cut = cutHot(last, start, maxBytes);
     else if (last.from <= start) {

@@ -77,8 +77,8 @@ Deno.test("planRead() returns the start of a message that is too long, and where
     for (let n = 0; n < 2; n++) {
       state.addBytes(stream, sliceOf(new Uint8Array(length)), undefined);
     }
-    const read = (from: number, maxBytes: number, within?: boolean) => {
-      const plan = planRead(stream, from, maxBytes, undefined, state.cold, within);
+    const read = (from: number, maxBytes: number, midMessage?: boolean) => {
+      const plan = planRead(stream, from, maxBytes, undefined, state.cold, midMessage);
       assert.ok("next" in plan);
       return [plan.next, plan.messageEnd, plan.upToDate];
     };

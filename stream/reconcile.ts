@@ -52,7 +52,7 @@ export interface SharedTables {
   /** Subscriptions with this home group. */
   readonly subscriptions: readonly string[];
   /** Subscriptions that this group knows, with their home group and revision. */
-  readonly watches: readonly {
+  readonly cursorSets: readonly {
     readonly id: string;
     readonly home: number;
     readonly revision: number;
@@ -63,7 +63,7 @@ export interface SharedTables {
 
 /** Returns this data for a group. */
 export function sharedTables(state: GroupData): SharedTables {
-  const { group, index, buckets, paths, streams, subscriptions, watches, folds } = state;
+  const { group, index, buckets, paths, streams, subscriptions, cursorSets, folds } = state;
   const forks: LinkedFork[] = [];
   for (const { key, rare } of streams.values()) {
     if (rare?.link !== undefined) forks.push({ key, ...rare.link });
@@ -92,7 +92,7 @@ export function sharedTables(state: GroupData): SharedTables {
     forks,
     ended: paths.errands(),
     subscriptions: Array.from(subscriptions.all(), ({ id }) => id),
-    watches: Array.from(watches.all(), ({ id, home, revision }) => ({ id, home, revision })),
+    cursorSets: Array.from(cursorSets.all(), ({ id, home, revision }) => ({ id, home, revision })),
     folds: Array.from(folds.buckets, ([bucket, { version }]) => ({ bucket, version })),
   };
 }
@@ -113,7 +113,7 @@ export interface Reconciliation {
   /** Forks without a link. */
   readonly lost: readonly StreamKey[];
   /** Subscriptions that don't exist in their home group. */
-  readonly unwatched: readonly string[];
+  readonly orphanedCursorSets: readonly string[];
   /** Buckets of this home group whose folds have to be sent to all groups again. */
   readonly folded: readonly string[];
   /** Buckets without a fold in their home group. */
@@ -137,7 +137,7 @@ export function reconcile(
     links: [] as PathEntry[],
     unlinks: [] as PathEntry[],
     lost: [] as StreamKey[],
-    unwatched: [] as string[],
+    orphanedCursorSets: [] as string[],
     folded: [] as string[],
     unfolded: [] as string[],
   }));
@@ -173,10 +173,10 @@ export function reconcile(
     const { group: target, home, token } = latest;
     changes[home]?.links.push({ key, target, token, deadlineMs: 0, linked: true });
   }
-  for (const { group, watches } of all) {
-    for (const { id, home, revision } of watches) {
+  for (const { group, cursorSets } of all) {
+    for (const { id, home, revision } of cursorSets) {
       atLeast(home, revision + 1);
-      if (!all[home]?.subscriptions.includes(id)) changes[group]?.unwatched.push(id);
+      if (!all[home]?.subscriptions.includes(id)) changes[group]?.orphanedCursorSets.push(id);
     }
   }
   for (const { group, folds } of all) {
@@ -243,7 +243,7 @@ export function applyReconciliation(state: GroupData, change: Reconciliation): v
   }
   state.folds.restart(change.folded, state.index);
   for (const id of change.unfolded) state.removeBucketFold(id);
-  for (const id of change.unwatched) state.watches.remove(id, 0, state.stampMs);
+  for (const id of change.orphanedCursorSets) state.cursorSets.remove(id, 0, state.stampMs);
   state.subscriptions.restart(state.index);
-  state.watches.restart();
+  state.cursorSets.restart();
 }

@@ -17,7 +17,6 @@
 import type { BucketIntent } from "./buckets.ts";
 import type { BucketPhase, FoldSettings, Retention } from "./commands.ts";
 import {
-  among,
   bytes,
   type Copy,
   damaged,
@@ -26,6 +25,7 @@ import {
   Layout,
   list,
   number,
+  oneOf,
   optional,
   or,
   type Rows,
@@ -44,7 +44,7 @@ const producer = { id: text, epoch: number, seq: number };
 const settings = {
   fold: text,
   contentType: text,
-  takes: among<FoldSettings["takes"]>(),
+  takes: oneOf<FoldSettings["takes"]>(),
   storeEvery: number,
   trims: flag,
 };
@@ -122,9 +122,9 @@ export const RECORDS = {
   }),
   bucket: record(1, {
     id: text,
-    phase: among<BucketPhase>(),
+    phase: oneOf<BucketPhase>(),
     version: number,
-    action: optional(among<BucketIntent["action"]>()),
+    action: optional(oneOf<BucketIntent["action"]>()),
     intentVersion: number,
     groups: since(6, optional(list(number))),
     retention: since(6, optional(retention)),
@@ -220,7 +220,7 @@ export const RECORDS = {
     version: number,
     createdAtMs: number,
     digest: text,
-    delivery: among<"webhook" | "pull-wake">(),
+    delivery: oneOf<"webhook" | "pull-wake">(),
     pattern: optional(text),
     url: optional(text),
     wakeStream: optional(text),
@@ -228,12 +228,12 @@ export const RECORDS = {
     description: optional(text),
     origin: text,
     revision: number,
-    isSpread: flag,
+    isSettled: flag,
     isDeleted: flag,
     generation: number,
     wakeId: text,
     finishedId: text,
-    phase: among<LeasePhase>(),
+    phase: oneOf<LeasePhase>(),
     worker: text,
     untilMs: number,
     failures: number,
@@ -250,7 +250,7 @@ export const RECORDS = {
   }),
   /** Streams that the last subscription names. */
   subscriptionLinks: record(16, { rows: values(1500, text) }),
-  watch: record(17, {
+  cursorSet: record(17, {
     id: text,
     version: number,
     home: number,
@@ -260,7 +260,7 @@ export const RECORDS = {
     since: number,
     offeredMs: number,
     isOver: flag,
-    told: flag,
+    isReported: flag,
     generation: number,
     queue: since(
       6,
@@ -269,8 +269,8 @@ export const RECORDS = {
     past: since(6, optional(group({ mark: number, end: number, sinceMs: number }))),
     begun: since(7, optional(list(number))),
   }),
-  /** Streams that the last watch names. */
-  watchLinks: record(18, { rows: values(1500, text) }),
+  /** Streams that the last cursor set names. */
+  cursorSetLinks: record(18, { rows: values(1500, text) }),
   cursors: record(19, {
     rows: rows(300, {
       key: text,
@@ -280,8 +280,8 @@ export const RECORDS = {
       sinceMs: number,
     }),
   }),
-  /** A watch that was removed. */
-  unwatched: record(20, { id: text, revision: number, stampMs: number }),
+  /** A cursor set that was removed. */
+  closedCursorSet: record(20, { id: text, revision: number, stampMs: number }),
   /** The cluster's signing keys, and whether webhooks are allowed after a recovery. */
   keys: record(21, { version: number, keys: text, resumedAt: number, resumedBeside: text }),
 
@@ -311,7 +311,7 @@ export const RECORDS = {
       isOver: flag,
     }),
   }),
-  /** Events of the last watch that are processed once more. */
+  /** Events of the last cursor set that are processed once more. */
   retries: record(31, {
     rows: rows(300, {
       key: text,
@@ -321,7 +321,7 @@ export const RECORDS = {
       expiries: number,
     }),
   }),
-  /** Streams of the last watch whose next event has failed. */
+  /** Streams of the last cursor set whose next event has failed. */
   troubles: record(27, {
     rows: rows(300, {
       key: text,
@@ -353,13 +353,13 @@ export const RECORDS = {
       to.afterMs = from.afterMs;
     }),
   }),
-  /** Bytes of events of the last watch that were deleted. */
+  /** Bytes of events of the last cursor set that were deleted. */
   deletedEvents: record(30, { rows: rows(300, { key: text, bytes: number }) }),
 
   // Since command version 8.
-  /** Where events of the last watch end that are given up. */
+  /** Where events of the last cursor set end that are given up. */
   failedEvents: record(32, { rows: rows(1000, { key: text, to: number }) }),
-  /** Leases of the last watch that had other streams before. */
+  /** Leases of the last cursor set that had other streams before. */
   turns: record(33, { rows: rows(1000, { generation: number, turn: number }) }),
 };
 

@@ -14,14 +14,14 @@ import { continueFold, isStuck, neededFrom } from "./folds.ts";
 import type { GroupData } from "./group_data.ts";
 import type { Outcome } from "./outcomes.ts";
 import { tidySpare } from "./spare_states.ts";
-import { earliestOf, factsOf, rareOf, recount, retentionOf, Stream } from "./stream.ts";
+import { earliestOf, factsOf, rareOf, retentionOf, Stream, updateSize } from "./stream.ts";
 import { dropDeletedRetries } from "./subscriptions/retries.ts";
 
 /** Changes the limits of a stream. */
 export function applyRetain(state: GroupData, command: CommandOf<"retain">): Outcome {
   const stream = state.streamFor(command.key, command.incarnation);
   if (!(stream instanceof Stream)) return stream;
-  state.watch?.preserve(stream);
+  state.exportHook?.preserve(stream);
   setRetention(state, stream, command.retention);
   return { ok: "retained", facts: factsOf(stream) };
 }
@@ -46,7 +46,7 @@ export function setRetention(
   if (change === undefined) return;
   rareOf(stream).retention = changedRetention(stream.rare?.retention, change);
   queue.isUsed = true;
-  queue.look(stream, true);
+  queue.refresh(stream, true);
 }
 
 /** Sets the limits of a bucket in this group. */
@@ -58,7 +58,7 @@ export function retainBucket(
   if (retention === undefined && bucket.retention === undefined) return;
   bucket.retention = retention;
   queue.isUsed = true;
-  for (const stream of bucket.all()) queue.look(stream, true);
+  for (const stream of bucket.all()) queue.refresh(stream, true);
 }
 
 /** Deletes the oldest messages of streams, unless their limits were removed in the meantime. */
@@ -70,22 +70,22 @@ export function applyTrim(state: GroupData, { cuts }: CommandOf<"trim">): Outcom
     // Logs of older releases have cuts beyond the message at which a fold has failed.
     const needed = isStuck(stream) ? Infinity : neededFrom(state.folds, stream);
     deleteBefore(state, stream, Math.min(to, stream.tail, needed));
-    state.retention.look(stream);
+    state.retention.refresh(stream);
   }
   return { ok: "done" };
 }
 
 function deleteBefore(state: GroupData, stream: Stream, to: number): void {
   if (to <= earliestOf(stream)) return;
-  state.watch?.preserve(stream);
-  state.watches.trimmed(stream, to, state.index);
+  state.exportHook?.preserve(stream);
+  state.cursorSets.trimmed(stream, to, state.index);
   const rare = rareOf(stream);
   if (rare.snapshot !== undefined) {
     state.cold.setSnapshot(stream, undefined);
     rare.snapshot = undefined;
   }
   rare.earliest = to;
-  recount(stream);
+  updateSize(stream);
   state.cold.trimUpwards(stream);
   continueFold(state.folds, stream);
   tidySpare(state, stream);

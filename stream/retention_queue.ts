@@ -42,16 +42,16 @@ const LATE_SHARE = 1 / 100;
 const LARGE_SHARE = 1 / 4;
 
 /** Streams are checked for old messages at least this often, and at most once a second. */
-const LOOK_MS_MAX = 3_600_000;
-const LOOK_MS_MIN = 1_000;
+const CHECK_MS_MAX = 3_600_000;
+const CHECK_MS_MIN = 1_000;
 
 /** Streams that are checked at once. */
-const LOOKS_MAX = 2_000;
+const SCANNED_MAX = 2_000;
 
 /** When to check the age of a stream's messages, in group time. */
 interface Check {
   readonly stream: Stream;
-  readonly lookMs: number;
+  readonly checkAtMs: number;
 }
 
 /** Messages of the same age, as far as the state knows. */
@@ -70,17 +70,17 @@ export class RetentionQueue {
   /** Streams with more bytes than they may have. */
   readonly #full = new Set<Stream>();
   /** Streams whose messages can become too old, and some checks that aren't valid any more. */
-  readonly #aging = new Heap<Check>((a, b) => a.lookMs < b.lookMs);
+  readonly #aging = new Heap<Check>((a, b) => a.checkAtMs < b.checkAtMs);
   /** The valid one of each stream. */
   readonly #checks = new Map<Stream, Check>();
 
   /** Call this after a stream has grown. @param isChanged whether its limits have changed */
-  look(stream: Stream, isChanged = false): void {
+  refresh(stream: Stream, isChanged = false): void {
     const { maxBytes = Infinity, maxAgeSeconds } = retentionOf(stream) ?? {};
     if (stream.tail - earliestOf(stream) > maxBytes) this.#full.add(stream);
     else if (this.#full.size > 0) this.#full.delete(stream);
     const isNew = isChanged || !this.#checks.has(stream);
-    if (maxAgeSeconds !== undefined && isNew) this.#lookAt(stream, 0);
+    if (maxAgeSeconds !== undefined && isNew) this.#scheduleCheck(stream, 0);
   }
 
   /** Removes a stream that has ended. */
@@ -111,8 +111,8 @@ export class RetentionQueue {
       if (needed < end && !isStuck(stream)) folds.pressing.add(stream);
       return needed < end;
     };
-    let looks = 0;
-    const isFull = () => cuts.length + seeks.length >= limit || ++looks > LOOKS_MAX;
+    let scanned = 0;
+    const isFull = () => cuts.length + seeks.length >= limit || ++scanned > SCANNED_MAX;
     for (const stream of this.#full) {
       if (isFull()) return { cuts, seeks, hasMore: true };
       // The next append adds it again, and so does a stored state or a change to its fold.
@@ -124,7 +124,7 @@ export class RetentionQueue {
       const last = { messages: Number.MAX_SAFE_INTEGER, bytesMax: maxBytes };
       add(stream, to, isLarge ? { last } : undefined);
     }
-    for (let next; (next = this.#aging.first) && next.lookMs <= clock.nowMs;) {
+    for (let next; (next = this.#aging.first) && next.checkAtMs <= clock.nowMs;) {
       if (isFull()) return { cuts, seeks, hasMore: true };
       this.#aging.shift();
       const { stream } = next;
@@ -136,13 +136,13 @@ export class RetentionQueue {
       const isWaiting = add(stream, to, ms === undefined ? undefined : { since: { ms } });
       // Once all messages are deleted, the next append adds it again.
       if (to === stream.tail && !isWaiting) continue;
-      this.#lookAt(stream, clock.nowMs + (isWaiting ? LOOK_MS_MIN : waitMs));
+      this.#scheduleCheck(stream, clock.nowMs + (isWaiting ? CHECK_MS_MIN : waitMs));
     }
     return { cuts, seeks, hasMore: false };
   }
 
-  #lookAt(stream: Stream, lookMs: number): void {
-    const check = { stream, lookMs };
+  #scheduleCheck(stream: Stream, checkAtMs: number): void {
+    const check = { stream, checkAtMs };
     this.#checks.set(stream, check);
     this.#aging.push(check);
   }
@@ -170,7 +170,7 @@ function tooOld(
   ageMs: number,
   { dateMs, dateOf }: RetentionClock,
 ): { readonly to: number; readonly ms?: number; readonly waitMs: number } {
-  const intervalMs = Math.max(ageMs * LATE_SHARE, LOOK_MS_MIN);
+  const intervalMs = Math.max(ageMs * LATE_SHARE, CHECK_MS_MIN);
   const earliest = earliestOf(stream);
   let ms = dateMs - ageMs;
   let to = Math.max(olderThan(stream, ms), earliest);
@@ -196,7 +196,7 @@ function tooOld(
 }
 
 function waitFor(ms: number, intervalMs: number): number {
-  return Math.min(Math.max(ms, intervalMs), LOOK_MS_MAX);
+  return Math.min(Math.max(ms, intervalMs), CHECK_MS_MAX);
 }
 
 /** Returns when the message at a position was appended; for data in objects, those in its range. */

@@ -174,9 +174,17 @@ Deno.test("messages stay until the state of their fold is stored", async () => {
 Deno.test("the cursors of subscriptions move on, and say what was deleted", async () => {
   const log = new Log();
   const id = "/sub";
-  log.do({ type: "watch", id, version: 1, revision: 1, home: 0, pattern: "demo/*", links: [] });
+  log.do({
+    type: "open_cursors",
+    id,
+    version: 1,
+    revision: 1,
+    home: 0,
+    pattern: "demo/*",
+    links: [],
+  });
   const offer = (generation: number) => {
-    const found = log.do({ type: "offer", id, version: 1, generation, limit: 9 });
+    const found = log.do({ type: "offer_streams", id, version: 1, generation, limit: 9 });
     return found.ok === "offered" ? found.streams.map(({ acked, lost }) => [acked, lost]) : [];
   };
   log.append("1234", "5678", "9012");

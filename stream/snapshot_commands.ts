@@ -12,9 +12,9 @@ import { StreamLog } from "./log.ts";
 import type { Objects } from "./objects.ts";
 import type { Outcome, StreamSnapshot } from "./outcomes.ts";
 import { tidySpare } from "./spare_states.ts";
-import { earliestOf, factsOf, rareOf, recount, refuse, Stream } from "./stream.ts";
+import { earliestOf, factsOf, rareOf, refuse, Stream, updateSize } from "./stream.ts";
 import { dropDeletedRetries } from "./subscriptions/retries.ts";
-import { ownText } from "./text.ts";
+import { copyText } from "./text.ts";
 
 /** Adds the next part of an object. Ignores parts that were already added. */
 export function applyStage(state: GroupData, command: StageObject): Outcome {
@@ -76,8 +76,8 @@ export function applyPublish(state: GroupData, command: PublishSnapshot): Outcom
   publishSnapshot(state, stream, { ...object, offset, contentType, digest });
   const rare = rareOf(stream);
   if (rare.ttlSeconds !== undefined) rare.touchedMs = state.stampMs;
-  if (folds.any) folds.look(stream);
-  if (state.retention.isUsed) state.retention.look(stream);
+  if (folds.any) folds.refresh(stream);
+  if (state.retention.isUsed) state.retention.refresh(stream);
   return { ok: "published", facts: factsOf(stream), repeated: false };
 }
 
@@ -94,17 +94,17 @@ export function publishSnapshot(
   stream: Stream,
   { offset, contentType, digest, number, term, length }: StreamSnapshot,
 ): void {
-  state.watch?.preserve(stream);
+  state.exportHook?.preserve(stream);
   state.cold.setSnapshot(stream, {
     offset,
-    contentType: ownText(contentType),
+    contentType: copyText(contentType),
     number,
     term,
     length,
-    digest: ownText(digest),
+    digest: copyText(digest),
   });
   rareOf(stream).earliest = offset;
-  recount(stream);
+  updateSize(stream);
   state.cold.trimUpwards(stream);
   tidySpare(state, stream);
   dropDeletedRetries(state, stream);

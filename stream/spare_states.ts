@@ -25,11 +25,11 @@ export function changeFold(
   before: FoldSettings | undefined,
 ): void {
   const states = statesOf(state, stream, before);
-  if (states.length > 0) state.watch?.preserve(stream);
+  if (states.length > 0) state.exportHook?.preserve(stream);
   state.cold.forgetFolded(stream);
   takeOver(state, stream, states);
-  state.folds.look(stream);
-  if (state.retention.isUsed) state.retention.look(stream);
+  state.folds.refresh(stream);
+  if (state.retention.isUsed) state.retention.refresh(stream);
 }
 
 /** Gives a new fork those states of its source that contain only messages it has inherited. */

@@ -93,20 +93,20 @@ export class GroupState extends GroupData {
    * @param from a position, or an offset as the client has it with `isOffset`
    * @param maxBytes maximum size, except for a longer first message
    * @param incarnation the expected incarnation, if any
-   * @param within continues inside of a message, see `ReadPlan.messageEnd`
+   * @param midMessage continues inside of a message, see `ReadPlan.messageEnd`
    */
   read(
     key: StreamKey,
     from: ReadFrom,
     maxBytes: number,
     incarnation?: string,
-    within?: boolean,
+    midMessage?: boolean,
     isOffset?: boolean,
   ): ReadPlan | ReadRefusal | { readonly refused: Refusal } | MovedPath {
     const stream = this.streams.get(key);
     if (stream?.softDeleted !== false) return this.#missing(key);
     const start = isOffset && typeof from === "number" ? positionAt(stream.gaps, from) : from;
-    return planRead(stream, start, maxBytes, incarnation, this.cold, within);
+    return planRead(stream, start, maxBytes, incarnation, this.cold, midMessage);
   }
 
   /**

@@ -7,7 +7,7 @@
 
 import assert from "node:assert/strict";
 import { decodeCbor } from "./cbor.ts";
-import { takeItems } from "./import.ts";
+import { readItems } from "./import.ts";
 import { newSlab } from "./log.ts";
 import { GroupState } from "./state.ts";
 import { applyHistory } from "./testing/stored_history_test.ts";
@@ -42,7 +42,7 @@ async function stored(name: string, current: Uint8Array): Promise<Uint8Array> {
 /** Returns records as values, and only the lengths of raw bytes. That is easier to read. */
 function itemsOf(bytes: Uint8Array): unknown[] {
   const items: unknown[] = [];
-  takeItems(bytes, {
+  readItems(bytes, {
     record: (content) => items.push(decodeCbor(content)),
     raw: ({ length }) => items.push(length),
   });

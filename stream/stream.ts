@@ -10,8 +10,8 @@ import type { Gaps } from "./gaps.ts";
 import type { StreamLog } from "./log.ts";
 import type { Outcome, StreamFacts, StreamSnapshot } from "./outcomes.ts";
 import type { Producers } from "./producers.ts";
-import type { Watchers } from "./subscriptions/watch.ts";
-import { ownText } from "./text.ts";
+import type { CachedCursorSets } from "./subscriptions/watch.ts";
+import { copyText } from "./text.ts";
 import type { Refusal, StreamKey } from "./types.ts";
 
 /** The source of a fork (protocol §4.2). */
@@ -123,9 +123,9 @@ export class Stream {
   rare: RareParts | undefined = undefined;
   /** Set once. Streams share the same object if possible. */
   gaps: Gaps = undefined;
-  /** Subscriptions of this stream, after the first lookup. Not replicated. */
-  watchers: Watchers | undefined = undefined;
-  /** What it adds to the size of its bucket, see {@linkcode recount}. */
+  /** The cursor sets that include this stream, after the first lookup. Not replicated. */
+  cachedCursorSets: CachedCursorSets | undefined = undefined;
+  /** What it adds to the size of its bucket, see {@linkcode updateSize}. */
   bytes = 0;
   /** Number of the last export that already has this stream, or started before its creation. */
   exportSeen: number;
@@ -155,7 +155,7 @@ export class Stream {
 }
 
 /** Lets an export preserve a stream before it changes. */
-export interface ExportWatch {
+export interface ExportHook {
   /** Copies the state of the stream unless the export already has it. */
   preserve(stream: Stream): void;
 }
@@ -179,7 +179,7 @@ export function beginningOf(stream: Stream): number {
 }
 
 /** Updates the size of a stream and its bucket: what can be read, also if forks share it. */
-export function recount(stream: Stream): void {
+export function updateSize(stream: Stream): void {
   const { rare, tail, ended, softDeleted } = stream;
   const gone = rare === undefined
     ? 0
@@ -265,7 +265,7 @@ export class ContentTypes {
   get(text: string): ContentType {
     const known = this.#bySpelling.get(text);
     if (known !== undefined) return known;
-    const own = ownText(text);
+    const own = copyText(text);
     const media = mediaType(own);
     const type: ContentType = { text: own, media, json: media === JSON_TYPE };
     if (this.#bySpelling.size < INTERNED_MAX) this.#bySpelling.set(own, type);

@@ -28,6 +28,6 @@ const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
  * Returns the same text with its own memory. A part of a string keeps the whole string in memory.
  * Texts that are stored with a stream must not do that with a request.
  */
-export function ownText(text: string): string {
+export function copyText(text: string): string {
   return decoder.decode(encoder.encode(text));
 }

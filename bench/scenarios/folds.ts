@@ -2,7 +2,7 @@
 
 import { cpuUsage } from "node:process";
 import * as Y from "yjs";
-import { type Fold, Folder } from "../../folds/mod.ts";
+import { type Fold, FoldExecutor } from "../../folds/mod.ts";
 import { SystemClock } from "../../io/clock.ts";
 import { exampleModule } from "../../tests/folds/modules.ts";
 import { type Figures, medians, type Sample } from "../samples.ts";
@@ -48,9 +48,9 @@ function yjsMessages(): Uint8Array[] {
   return messages;
 }
 
-async function works(folder: Folder): Promise<Work[]> {
-  const small = await folder.check(await exampleModule("balance"));
-  const large = await folder.check(await exampleModule("last_messages"));
+async function works(executor: FoldExecutor): Promise<Work[]> {
+  const small = await executor.check(await exampleModule("balance"));
+  const large = await executor.check(await exampleModule("last_messages"));
   const line = encoder.encode("x".repeat(STATE_BYTES / 100));
   return [
     {
@@ -78,7 +78,7 @@ async function works(folder: Folder): Promise<Work[]> {
 }
 
 async function measure(
-  folder: Folder,
+  executor: FoldExecutor,
   { fold, messages }: Work,
   start: Uint8Array,
   size: number,
@@ -88,7 +88,11 @@ async function measure(
   const began = performance.now(), cpuBefore = cpuUsage();
   while (performance.now() - began < seconds * 1000) {
     const from = folded % MESSAGES;
-    const result = await folder.fold({ fold, state, messages: messages.slice(from, from + size) });
+    const result = await executor.fold({
+      fold,
+      state,
+      messages: messages.slice(from, from + size),
+    });
     if (result.failure !== undefined) throw new Error(result.failure.detail);
     state = result.state;
     folded += result.folded;
@@ -100,16 +104,16 @@ async function measure(
   };
 }
 
-async function samples(folder: Folder, settings: Settings): Promise<Sample[]> {
+async function samples(executor: FoldExecutor, settings: Settings): Promise<Sample[]> {
   const found: Sample[] = [];
-  for (const work of await works(folder)) {
+  for (const work of await works(executor)) {
     const { fold, messages, name } = work;
-    const { state } = await folder.fold({ fold, state: new Uint8Array(), messages });
+    const { state } = await executor.fold({ fold, state: new Uint8Array(), messages });
     for (const size of BATCHES) {
       const subject = `${name}, ${size} at once`;
       const rounds: Figures[] = [];
       for (let round = 0; round < settings.rounds; round++) {
-        rounds.push(await measure(folder, work, state, size, settings.seconds));
+        rounds.push(await measure(executor, work, state, size, settings.seconds));
       }
       settings.progress(`${subject}: ${Math.round(medians(rounds)[RATE] ?? 0)}/s`);
       found.push({ subject, figures: medians(rounds), rounds, failures: [] });
@@ -124,11 +128,11 @@ export const folds: Scenario = {
   about: "messages that a core folds into states of 100 KiB",
   async run(settings) {
     const clock = new SystemClock();
-    const folder = new Folder({ clock });
+    const executor = new FoldExecutor({ clock });
     try {
-      return { samples: await samples(folder, settings), verdicts: [] };
+      return { samples: await samples(executor, settings), verdicts: [] };
     } finally {
-      folder.close();
+      executor.close();
       clock.close();
     }
   },

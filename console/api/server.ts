@@ -38,7 +38,7 @@ const BASE = new URL(".", document.baseURI);
  * The client for the same server. It never retries: the page repeats reads itself, and users can
  * repeat their actions.
  */
-export const ursula: Ursula = new Ursula(BASE, { fetch: fetchWatched, retryMs: 0 });
+export const ursula: Ursula = new Ursula(BASE, { fetch: monitoredFetch, retryMs: 0 });
 
 /**
  * The address for clients, if this is the address for operators: a port of the same host, a
@@ -74,7 +74,7 @@ export function clientUrlOf(path: string): string {
 export async function send(path: string, init: RequestInit = {}): Promise<Response> {
   let response: Response;
   try {
-    response = await fetchWatched(urlOf(path), init);
+    response = await monitoredFetch(urlOf(path), init);
   } catch (cause) {
     init.signal?.throwIfAborted();
     throw unreachable(cause, init.method);
@@ -82,7 +82,7 @@ export async function send(path: string, init: RequestInit = {}): Promise<Respon
   if (response.ok) return response;
   const { status } = response;
   if (NO_SERVER.has(status)) {
-    lose();
+    markUnavailable();
     throw unreachable(status, init.method);
   }
   // A proxy can respond with other data, and HEAD has no body.
@@ -106,13 +106,13 @@ export async function readBody<T>(body: Promise<T>, signal?: AbortSignal | null)
     return await body;
   } catch (cause) {
     signal?.throwIfAborted();
-    lose();
+    markUnavailable();
     throw unreachable(cause);
   }
 }
 
 /** Calls `fetch()` with the token. Detects if the server is unavailable or rejects the token. */
-async function fetchWatched(input: RequestInfo | URL, init: RequestInit = {}): Promise<Response> {
+async function monitoredFetch(input: RequestInfo | URL, init: RequestInit = {}): Promise<Response> {
   const headers = new Headers(init.headers);
   if (token.value !== "") headers.set("authorization", `Bearer ${token.value}`);
   const silence = new AbortController();
@@ -129,7 +129,7 @@ async function fetchWatched(input: RequestInfo | URL, init: RequestInit = {}): P
     if (response.status === 401) needsToken.value = true;
     return response;
   } catch (reason) {
-    if (!init.signal?.aborted) lose();
+    if (!init.signal?.aborted) markUnavailable();
     throw reason;
   } finally {
     clearTimeout(timer);
@@ -145,14 +145,14 @@ function unreachable(cause: unknown, method = "GET"): UrsulaError {
 let loss = new AbortController();
 
 /** Marks the server as unavailable, and checks regularly whether it is back. */
-export function lose(): void {
+export function markUnavailable(): void {
   const { isUp, returns } = connection.value;
   if (!isUp) return;
   connection.value = { isUp: false, returns, lostAtMs: Date.now() };
   loss.abort();
   loss = new AbortController();
   const probe = async () => {
-    if (await isThere()) connection.value = { isUp: true, returns: returns + 1 };
+    if (await isServerUp()) connection.value = { isUp: true, returns: returns + 1 };
     else setTimeout(probe, PROBE_MS);
   };
   setTimeout(probe, PROBE_MS);
@@ -162,7 +162,7 @@ export function lose(): void {
  * Whether the server responds. It doesn't have to be ready: without a majority, it can still return
  * some data.
  */
-export async function isThere(): Promise<boolean> {
+export async function isServerUp(): Promise<boolean> {
   try {
     const signal = AbortSignal.timeout(PROBE_MS_MAX);
     return (await fetch(urlOf("/healthz"), { cache: "no-store", signal })).ok;

@@ -47,7 +47,7 @@ export interface StreamFacts {
 }
 
 /** A part of a stream. */
-export interface Reading {
+export interface StreamPart {
   /** Whether `messages` is complete. Otherwise, call {@linkcode readBetween}. */
   readonly isSplit: boolean;
   readonly messages: readonly Message[];
@@ -156,10 +156,10 @@ export async function readFrom(
   name: StreamName,
   { offset, max_bytes }: { readonly offset: number; readonly max_bytes: number },
   signal: AbortSignal,
-): Promise<Reading> {
+): Promise<StreamPart> {
   const options = { from: String(offset), maxBytes: max_bytes, live: false, signal };
   const { value } = await exactStream(name).open(options).batches().next();
-  return value ? readingOf(value) : { isSplit: true, messages: [], next: offset };
+  return value ? streamPartOf(value) : { isSplit: true, messages: [], next: offset };
 }
 
 /** Returns the offset of the first message since a time, such as `2030-01-31T14:05:00Z` or `10m`. */
@@ -184,7 +184,7 @@ export async function readTimes(
 }
 
 /** Converts a batch of the client. Only JSON streams show where each message ends. */
-export function readingOf(batch: Batch<string | Uint8Array>): Reading {
+export function streamPartOf(batch: Batch<string | Uint8Array>): StreamPart {
   const isSplit = batch.messages.every((message) => typeof message === "string");
   return { isSplit, messages: isSplit ? messagesOf(batch) : [], next: Number(batch.offset) };
 }

@@ -12,8 +12,8 @@ import {
   messagesOf,
   readBetween,
   readFacts,
-  readingOf,
   type StreamName,
+  streamPartOf,
 } from "../api/streams.ts";
 import type { Store } from "../ui/store.ts";
 import type { Message } from "./message.ts";
@@ -264,7 +264,7 @@ export class Feed {
       const why = `the cluster was recovered from a backup without the messages after `;
       throw new UrsulaError("stream_truncated", why + Number(truncatedOffset));
     }
-    const { isSplit, messages: split, next } = readingOf(batch);
+    const { isSplit, messages: split, next } = streamPartOf(batch);
     const messages = isSplit ? split : await readBetween(this.#name, from, next, {}, signal);
     const parts: Part[] = [];
     let at = 0;

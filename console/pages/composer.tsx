@@ -4,7 +4,7 @@ import { kindOfType } from "../messages/preview.ts";
 import { formatBytes } from "../text/numbers.ts";
 import { Command } from "../ui/command.tsx";
 import { Icon } from "../ui/icon.tsx";
-import { explain, Problem } from "../ui/problem.tsx";
+import { explainError, Problem } from "../ui/problem.tsx";
 import { ContentTypeInput } from "./create_stream.tsx";
 
 /** A form that stays open, to append several messages. */
@@ -39,7 +39,7 @@ export function Composer(
       setFile(undefined);
       area.current?.focus();
     } catch (reason) {
-      setError(explain(reason));
+      setError(explainError(reason));
     }
     setBusy(false);
   };

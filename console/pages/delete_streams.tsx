@@ -6,7 +6,7 @@ import { formatBytes, formatTime, plural } from "../text/numbers.ts";
 import { visibleLine } from "../text/visible.ts";
 import { Dialog, Field } from "../ui/dialog.tsx";
 import { useLoaded } from "../ui/loaded.ts";
-import { explain } from "../ui/problem.tsx";
+import { explainError } from "../ui/problem.tsx";
 import { NameInput } from "../ui/name_input.tsx";
 
 /** Deletes the streams below a prefix, or a bucket with all its streams. */
@@ -33,7 +33,9 @@ export function DeleteStreams({ bucket, onClose }: { bucket: string; onClose: ()
       .deleteStreams({ prefix, signal: closing.signal, onProgress: setDeleted });
     const [first] = done.left;
     if (first !== undefined) {
-      const why = first.error === undefined ? "It was created meanwhile." : explain(first.error);
+      const why = first.error === undefined
+        ? "It was created meanwhile."
+        : explainError(first.error);
       throw new Error(
         `${plural(done.left.length, "stream")} left, such as ${visibleLine(first.name)}. ${why}`,
       );
@@ -73,7 +75,7 @@ export function DeleteStreams({ bucket, onClose }: { bucket: string; onClose: ()
         {deleted !== undefined
           ? `${plural(deleted, "stream")} deleted.`
           : error !== undefined
-          ? explain(error)
+          ? explainError(error)
           : preview === undefined
           ? "Counting…"
           : count === 0

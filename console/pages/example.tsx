@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
 import { appendText, clientStream, type StreamName } from "../api/streams.ts";
 import { goTo } from "../route.ts";
-import { explain, isPassing, Problem } from "../ui/problem.tsx";
+import { explainError, isTransient, Problem } from "../ui/problem.tsx";
 
 const STREAM = "clock";
 const CONTENT_TYPE = "application/json";
@@ -22,7 +22,7 @@ export function ExampleButton({ bucket }: { bucket: string }) {
       tick(name);
       goTo({ page: "stream", ...name, from: "newest" });
     } catch (reason) {
-      setError(explain(reason));
+      setError(explainError(reason));
       setBusy(false);
     }
   };
@@ -41,7 +41,7 @@ async function tick(name: StreamName): Promise<void> {
       await appendText(name, CONTENT_TYPE, text);
     } catch (reason) {
       // Somebody has closed or deleted it.
-      if (!(reason instanceof Error) || !isPassing(reason)) return;
+      if (!(reason instanceof Error) || !isTransient(reason)) return;
     }
     await new Promise((resolve) => setTimeout(resolve, TICK_MS));
   }

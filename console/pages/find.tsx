@@ -13,7 +13,7 @@ import { type Filter, filterOf } from "../search/filter.ts";
 import { formatBytes, formatCount, formatMoment, formatTime, plural } from "../text/numbers.ts";
 import { visibleLine } from "../text/visible.ts";
 import { Heading } from "../ui/heading.tsx";
-import { explain } from "../ui/problem.tsx";
+import { explainError } from "../ui/problem.tsx";
 import { createStore, useStore } from "../ui/store.ts";
 import { ROW_HEIGHT, VirtualList } from "../ui/virtual_list.tsx";
 import { Progress } from "./search.tsx";
@@ -104,7 +104,7 @@ export function FindPage(route: Route & { readonly page: "find" }) {
       {state?.problem === undefined ? null : (
         <p class="outdated" role="alert">
           {state.skipped > 0 ? `${plural(state.skipped, "stream")} couldn't be searched: ` : ""}
-          {explain(state.problem)}
+          {explainError(state.problem)}
         </p>
       )}
       <VirtualList

@@ -54,7 +54,7 @@ export function MessageTable(
       rowHeight={DENSE_ROW_HEIGHT}
       firstNumber={isNewestFirst ? -last : firstNumber}
       isNewestFirst={isNewestFirst}
-      look={`${kind} ${times.size}`}
+      renderKey={`${kind} ${times.size}`}
       item={(row) => messages[messageAt(row) - firstNumber]}
       cells={(message) =>
         message === undefined

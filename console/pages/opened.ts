@@ -2,7 +2,7 @@ import { useRef } from "preact/hooks";
 import { readBetween, readFrom, type StreamName } from "../api/streams.ts";
 import type { FeedState } from "../messages/feed.ts";
 import type { Message } from "../messages/message.ts";
-import type { Beside } from "../route.ts";
+import type { SidePanel } from "../route.ts";
 import { useLoaded } from "../ui/loaded.ts";
 
 /** The message next to the list. */
@@ -17,7 +17,7 @@ export interface Opened {
 /** Returns the message at the offset in the URL, or undefined without an offset. */
 export function useOpened(
   name: StreamName,
-  beside: Beside | undefined,
+  beside: SidePanel | undefined,
   { messages, firstNumber }: FeedState,
 ): Opened | undefined {
   // It stays open even if it was removed from the list.

@@ -3,7 +3,7 @@ import { UrsulaError } from "../../client/mod.ts";
 import { readFacts, type StreamName, streamPath } from "../api/streams.ts";
 import { EMPTY_FEED, Feed, type FeedStart, type FeedState } from "../messages/feed.ts";
 import { kindOfType } from "../messages/preview.ts";
-import { type Beside, goTo, returnTo } from "../route.ts";
+import { goTo, returnTo, type SidePanel } from "../route.ts";
 import { AsideHeader } from "../ui/aside_header.tsx";
 import { Command } from "../ui/command.tsx";
 import { Heading } from "../ui/heading.tsx";
@@ -36,7 +36,7 @@ export function StreamPage(
     readonly name: StreamName;
     readonly from: FeedStart;
     readonly find: string | undefined;
-    readonly beside: Beside | undefined;
+    readonly beside: SidePanel | undefined;
     readonly isText: boolean;
   },
 ) {
@@ -70,7 +70,7 @@ export function StreamPage(
   const { width, splitter } = beside === undefined || beside === "details" ? details : message;
 
   const list = { page: "stream", ...name, from, find, isText } as const;
-  const show = (beside: Beside) => goTo({ ...list, beside }, hasAside);
+  const show = (beside: SidePanel) => goTo({ ...list, beside }, hasAside);
   const open = (number: number) => {
     const found = shown.messages[number - shown.firstNumber];
     if (found !== undefined) show(found.offset);

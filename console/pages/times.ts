@@ -12,7 +12,7 @@ const MESSAGE_BYTES_MAX = 256 * 1024;
 export type Times = ReadonlyMap<number, number>;
 
 /** Consecutive messages. */
-interface Run {
+interface MessageRange {
   count: number;
   /** The offset after the last one. */
   end: number;
@@ -54,7 +54,7 @@ export function useTimes(
     );
     wanted.current = [];
     for (const { offset } of missing) asked.current.add(offset);
-    for (const { count, end } of runsOf(missing, isJson)) {
+    for (const { count, end } of rangesOf(missing, isJson)) {
       readTimes(name, { last: count, until: end, incarnation, signal })
         .then((found) => setTimes((before) => new Map([...before, ...found])))
         .catch(() => {
@@ -73,14 +73,14 @@ export function useTimes(
   return { times, want };
 }
 
-function runsOf(messages: readonly Message[], isJson: boolean): readonly Run[] {
-  const runs: Run[] = [];
+function rangesOf(messages: readonly Message[], isJson: boolean): readonly MessageRange[] {
+  const ranges: MessageRange[] = [];
   for (const { offset, bytes } of messages) {
     // The server stores a comma after each JSON message.
     const end = offset + bytes.length + Number(isJson);
-    const run = runs.at(-1);
-    if (run?.end !== offset) runs.push({ count: 1, end });
-    else Object.assign(run, { count: run.count + 1, end });
+    const range = ranges.at(-1);
+    if (range?.end !== offset) ranges.push({ count: 1, end });
+    else Object.assign(range, { count: range.count + 1, end });
   }
-  return runs;
+  return ranges;
 }

@@ -6,7 +6,7 @@ import { goTo } from "../route.ts";
 import { sinceOf } from "../text/moment.ts";
 import { formatBytes } from "../text/numbers.ts";
 import { Icon } from "../ui/icon.tsx";
-import { explain } from "../ui/problem.tsx";
+import { explainError } from "../ui/problem.tsx";
 import { useStore } from "../ui/store.ts";
 import { MessageSearch, type Searching, SearchProgress } from "./search.tsx";
 
@@ -93,7 +93,7 @@ function PlaceInput(
     try {
       onStart(await readSince(name, since));
     } catch (reason) {
-      complain(explain(reason));
+      complain(explainError(reason));
     }
   };
   return (

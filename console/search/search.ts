@@ -47,7 +47,7 @@ const FOUND_MAX = 5_000;
 const SHOW_MS = 100;
 
 /** A part whose messages may still be on their way. */
-interface Coming extends Pick<Part, "first" | "next"> {
+interface PendingPart extends Pick<Part, "first" | "next"> {
   readonly content: Promise<Part["content"]>;
 }
 
@@ -132,13 +132,13 @@ export class Search {
         const hasMore = part.first > earliest && part.first < this.#first;
         older = hasMore ? this.#readBefore(part.first) : undefined;
         older?.catch(() => {});
-        const messages = await this.#look(part);
+        const messages = await this.#matchesIn(part);
         this.#first = part.first;
         this.#found.prepend(messages, part.first);
       }
       if (this.#next < this.#tail) {
         const part = await this.#readAfter(this.#next);
-        const messages = await this.#look(part);
+        const messages = await this.#matchesIn(part);
         // A recovery may have removed the last messages.
         if (part.next === this.#next) this.#tail = part.next;
         this.#next = part.next;
@@ -169,16 +169,16 @@ export class Search {
   }
 
   /** Reads the messages before an offset. */
-  #readBefore(until: number): Promise<Coming> {
+  #readBefore(until: number): Promise<PendingPart> {
     return this.#read({ last: Number.MAX_SAFE_INTEGER, until }, until);
   }
 
   /** Reads the messages from an offset. */
-  #readAfter(offset: number): Promise<Coming> {
+  #readAfter(offset: number): Promise<PendingPart> {
     return this.#read({ offset }, offset);
   }
 
-  async #read(query: Readonly<Record<string, number>>, from: number): Promise<Coming> {
+  async #read(query: Readonly<Record<string, number>>, from: number): Promise<PendingPart> {
     const { signal } = this.#abort;
     const { contentType, incarnation } = this.#facts;
     const isArray = isJson(contentType);
@@ -207,7 +207,7 @@ export class Search {
   }
 
   /** Returns the messages of a part that match. */
-  async #look({ first, next, content }: Coming): Promise<readonly Message[]> {
+  async #matchesIn({ first, next, content }: PendingPart): Promise<readonly Message[]> {
     const filter = this.#filter;
     const { contentType } = this.#facts;
     const part = { filter, first, next, content: await content, isJson: isJson(contentType) };

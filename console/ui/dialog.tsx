@@ -2,7 +2,7 @@ import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { keepFocus } from "./focus.ts";
 import { Icon } from "./icon.tsx";
-import { explain, Problem } from "./problem.tsx";
+import { explainError, Problem } from "./problem.tsx";
 
 /** Options of a {@linkcode Dialog}. */
 export interface DialogProps {
@@ -47,7 +47,7 @@ export function Dialog({ title, action, isDanger, onAction, onClose, children }:
       await onAction?.();
       dialog.current?.close();
     } catch (reason) {
-      setError(explain(reason));
+      setError(explainError(reason));
       setBusy(false);
     }
   };

@@ -1,6 +1,6 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import { connection, token } from "../api/server.ts";
-import { isPassing } from "./problem.tsx";
+import { isTransient } from "./problem.tsx";
 import { useStore } from "./store.ts";
 
 /** Data from the server for a component. */
@@ -64,7 +64,7 @@ export function useLoaded<T>(
           if (abort.signal.aborted) return;
           const error = reason instanceof Error ? reason : new Error(String(reason));
           setLoaded((before) => before.of === of ? { ...before, error } : { of, error });
-          if (isPassing(error)) againMs ??= RETRY_MS;
+          if (isTransient(error)) againMs ??= RETRY_MS;
         }
       }
       if (againMs !== undefined && !abort.signal.aborted) timer = setTimeout(run, againMs);

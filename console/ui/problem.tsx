@@ -20,8 +20,8 @@ export function Placeholder(
     return (
       <div class="empty" role="alert">
         <Icon name="warning" />
-        <p>{explain(error)}</p>
-        {isPassing(error) ? <p>The page tries again by itself.</p> : null}
+        <p>{explainError(error)}</p>
+        {isTransient(error) ? <p>The page tries again by itself.</p> : null}
       </div>
     );
   }
@@ -32,11 +32,11 @@ export function Placeholder(
 export function Outdated({ error }: { error: Error | undefined }) {
   // There is already a message above all pages.
   if (error === undefined || isUnreachable(error)) return null;
-  return <p class="outdated" role="alert">Not up to date: {explain(error)}</p>;
+  return <p class="outdated" role="alert">Not up to date: {explainError(error)}</p>;
 }
 
 /** Returns an explanation of an error. */
-export function explain(reason: unknown): string {
+export function explainError(reason: unknown): string {
   if (!(reason instanceof UrsulaError)) {
     return sentence(reason instanceof Error ? reason.message : String(reason));
   }
@@ -49,7 +49,7 @@ export function explain(reason: unknown): string {
 }
 
 /** Whether an error is temporary. */
-export function isPassing(error: Error): boolean {
+export function isTransient(error: Error): boolean {
   return error instanceof UrsulaError && (isUnreachable(error) || error.status === 503);
 }
 

@@ -39,7 +39,7 @@ export interface VirtualListProps<T> {
   /** Whether new rows appear at the top. At the top of the list, they push the others down. */
   readonly isNewestFirst?: boolean;
   /** If this changes, all rows are rendered again. */
-  readonly look?: string;
+  readonly renderKey?: string;
   /** Name of the list, to restore its scroll position. */
   readonly place?: string;
   /** The cells of a row. */
@@ -184,9 +184,9 @@ export function VirtualList<T>(props: VirtualListProps<T>) {
     );
   };
   const rendered = useRef(new Map<number, RenderedRow<T>>());
-  const look = useRef(props.look);
-  if (look.current !== props.look) rendered.current.clear();
-  look.current = props.look;
+  const renderKey = useRef(props.renderKey);
+  if (renderKey.current !== props.renderKey) rendered.current.clear();
+  renderKey.current = props.renderKey;
   const rows = new Map<number, RenderedRow<T>>();
   for (let index = first; index < last; index++) {
     const item = props.item(index);

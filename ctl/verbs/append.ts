@@ -1,8 +1,8 @@
 import { type Stream, UrsulaError } from "../../client/mod.ts";
 import type { Context } from "../context.ts";
-import { Failure, UsageError } from "../failure.ts";
+import { CliError, UsageError } from "../failure.ts";
 import { batchesOfLines, inUtf8, wholeOf } from "../lines.ts";
-import { counted } from "../output.ts";
+import { plural } from "../output.ts";
 import { parseStreamName, whyFailed } from "../streams.ts";
 
 /** Options of {@linkcode append}. */
@@ -64,14 +64,14 @@ export async function append(
             ? `line ${first}`
             : `lines ${first} to ${first + lines.length - 1}`;
           const unsure = isUnsure(error) ? `${range} may or may not have been appended: ` : "";
-          throw new Failure(`after ${counted(messages, "line")}: ${unsure}${whyFailed(error)}`);
+          throw new CliError(`after ${plural(messages, "line")}: ${unsure}${whyFailed(error)}`);
         }
-        screen.progress(`${counted(messages, "line")} appended`);
+        screen.progress(`${plural(messages, "line")} appended`);
       }
     }
   } else {
     const body = await wholeOf(isJson ? inUtf8(machine.stdin) : machine.stdin, BODY_BYTES_MAX);
-    if (body.length === 0) throw new Failure("standard input is empty; nothing was appended");
+    if (body.length === 0) throw new CliError("standard input is empty; nothing was appended");
     nextOffset = (await stream.append(body)).offset;
     messages = 1;
   }
@@ -86,14 +86,14 @@ async function typeOf(
 ): Promise<string> {
   const info = await stream.info();
   if (info === undefined) {
-    if (create !== true) throw new Failure("the stream does not exist");
+    if (create !== true) throw new CliError("the stream does not exist");
     const type = contentType ?? DEFAULT_TYPE;
     if (dryRun !== true) await stream.create({ contentType: type });
     return type;
   }
   const type = contentType ?? info.contentType;
   if (dryRun !== true && mediaTypeOf(type) !== mediaTypeOf(info.contentType)) {
-    throw new Failure(`Content-Type is ${type}, but the stream has ${info.contentType}`);
+    throw new CliError(`Content-Type is ${type}, but the stream has ${info.contentType}`);
   }
   return type;
 }
@@ -124,7 +124,7 @@ function isUnsure(error: unknown): boolean {
   return errors.some(({ maybeApplied }) => maybeApplied);
 }
 
-/** The JSON in lines that aren't blank. @throws {Failure} that names the first invalid one */
+/** The JSON in lines that aren't blank. @throws {CliError} that names the first invalid one */
 async function jsonOf(
   stream: Messages,
   lines: readonly Uint8Array[],
@@ -138,7 +138,7 @@ async function jsonOf(
       JSON.parse(text);
       texts.push(text.trim());
     } catch {
-      throw new Failure(`line ${first + at} is not valid JSON${await causeIn(stream, line)}`);
+      throw new CliError(`line ${first + at} is not valid JSON${await causeIn(stream, line)}`);
     }
   }
   return texts;

@@ -9,9 +9,9 @@ import { BackupFolder } from "../backup_folder.ts";
 import type { BucketOptions } from "../backup_store.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Context } from "../context.ts";
-import { Failure, messageOf, UsageError } from "../failure.ts";
+import { CliError, messageOf, UsageError } from "../failure.ts";
 import { makeBackup, OperationLost } from "../operations.ts";
-import { counted, sizeText } from "../output.ts";
+import { plural, sizeText } from "../output.ts";
 import { groupIds } from "../view.ts";
 import { deleteBackup, list, prune, timeText, verify } from "./backups.ts";
 
@@ -62,15 +62,15 @@ async function make(context: Context, { to, dryRun }: BackupOptions): Promise<vo
     const groups = groupIds(await cluster.ledView()).length;
     await screen.result({ groups, folder: to, dry_run: true });
     const where = to === undefined ? "" : ` to ${to}`;
-    return await screen.line(`${counted(groups, "group")} would be backed up${where}`);
+    return await screen.line(`${plural(groups, "group")} would be backed up${where}`);
   }
   if (to !== undefined) return await copyTo(context, cluster, to);
   const backup = await makeOne(context, cluster).catch((error) => {
     if (!(error instanceof OperationLost)) throw error;
-    throw new Failure(`${error.message}; "ursulactl backup ls" shows whether the backup was made`);
+    throw new CliError(`${error.message}; "ursulactl backup ls" shows whether the backup was made`);
   });
   if (isScattered(backup.manifest)) {
-    throw new Failure(
+    throw new CliError(
       "the nodes have no common store for backups; use --to to make one in a folder",
     );
   }
@@ -81,7 +81,7 @@ async function make(context: Context, { to, dryRun }: BackupOptions): Promise<vo
 
 function makeOne({ screen }: Context, cluster: Cluster): Promise<NamedBackup> {
   return makeBackup(cluster, ({ done, total }) => {
-    screen.progress(`backing up: ${done} of ${counted(total, "group")}`);
+    screen.progress(`backing up: ${done} of ${plural(total, "group")}`);
   });
 }
 
@@ -106,7 +106,7 @@ async function copyTo(context: Context, cluster: Cluster, path: string): Promise
     checkOrigin(path, folder.backups[0], manifest);
     const onFile = (done: number, total: number) => {
       const size = sizeText(copied.bytes);
-      screen.progress(`copying: ${done} of ${counted(total, "file")}, ${size}`);
+      screen.progress(`copying: ${done} of ${plural(total, "file")}, ${size}`);
     };
     const own = { id, manifest: await copyBackup(cluster, manifest, folder, copied, onFile) };
     await folder.finish(own);
@@ -125,7 +125,7 @@ async function copyTo(context: Context, cluster: Cluster, path: string): Promise
     await screen.result({ ...summary, copied_files: copied.files, copied_bytes: copied.bytes });
     await screen.line(lineOf(summary));
     const size = sizeText(copied.bytes);
-    await screen.line(`copied ${counted(copied.files, "file")} with ${size} to ${path}`);
+    await screen.line(`copied ${plural(copied.files, "file")} with ${size} to ${path}`);
   } finally {
     unlisten();
     await removeMade();
@@ -139,7 +139,7 @@ function checkOrigin(
   { formation }: BackupManifest,
 ): void {
   if (newest === undefined || newest.manifest.formation === formation) return;
-  throw new Failure(
+  throw new CliError(
     `${path} has backups of another cluster, or of this one before a recovery; use another folder`,
   );
 }
@@ -150,5 +150,5 @@ function isScattered({ groups }: BackupManifest): boolean {
 }
 
 function lineOf({ id, at, streams, bytes }: BackupSummary): string {
-  return `backup ${id}: ${counted(streams, "stream")}, ${sizeText(bytes)}, as of ${timeText(at)}`;
+  return `backup ${id}: ${plural(streams, "stream")}, ${sizeText(bytes)}, as of ${timeText(at)}`;
 }

@@ -14,11 +14,11 @@ import {
 import { BackupFolder } from "../backup_folder.ts";
 import type { BucketOptions } from "../backup_store.ts";
 import type { Context } from "../context.ts";
-import { Failure } from "../failure.ts";
+import { CliError } from "../failure.ts";
 import { CallError } from "../client.ts";
 import type { Cluster } from "../cluster.ts";
 import { verifyBackup } from "../operations.ts";
-import { counted, sizeText, table } from "../output.ts";
+import { plural, sizeText, table } from "../output.ts";
 import { inParallel } from "../../client/parallel.ts";
 import { askInTurn } from "../turns.ts";
 
@@ -65,7 +65,7 @@ export async function verify(
     : await verifyInStore(context, place);
   await screen.result({ problems });
   for (const problem of problems) await screen.line(problem);
-  if (problems.length > 0) throw new Failure(`found ${counted(problems.length, "problem")}`);
+  if (problems.length > 0) throw new CliError(`found ${plural(problems.length, "problem")}`);
 }
 
 async function verifyInStore(
@@ -77,7 +77,7 @@ async function verifyInStore(
     const cluster = await context.cluster();
     return { cluster, id: chosen ?? (await backupsOf(cluster))[0]?.id };
   });
-  if (id === undefined) throw new Failure("the cluster has no backup yet");
+  if (id === undefined) throw new CliError("the cluster has no backup yet");
   const problems = await verifyBackup(cluster, id, ({ done, total }) => {
     screen.progress(`reading: ${sizeText(done)} of ${sizeText(total)}`);
   });
@@ -106,8 +106,8 @@ async function verifyFolder(context: Context, path: string): Promise<readonly st
     screen.progress(`reading: ${sizeText(bytes += file.size)}`);
   });
   if (problems.length === 0) {
-    const size = `${counted(files.size, "file")}, ${sizeText(bytes)}`;
-    await screen.line(`${counted(backups.length, "backup")} in ${path} intact: ${size}`);
+    const size = `${plural(files.size, "file")}, ${sizeText(bytes)}`;
+    await screen.line(`${plural(backups.length, "backup")} in ${path} intact: ${size}`);
   }
   return [...new Set(problems)].sort();
 }
@@ -118,7 +118,7 @@ async function askingNodes<T>(ask: () => Promise<T>): Promise<T> {
     return await ask();
   } catch (error) {
     if (!(error instanceof CallError) || error.status !== 0) throw error;
-    throw new Failure(
+    throw new CliError(
       `${error.message}; to read backups without a cluster, name their folder, or their bucket as in ` +
         "s3://BUCKET/ROOT",
     );
@@ -219,8 +219,8 @@ async function backupsIn({ machine, screen }: Context, path: string): Promise<Na
   return backups;
 }
 
-function noBackups(path: string): Failure {
-  return new Failure(`there is no backup in ${path}`);
+function noBackups(path: string): CliError {
+  return new CliError(`there is no backup in ${path}`);
 }
 
 /** `2026-12-20 06:21:39 UTC`. */

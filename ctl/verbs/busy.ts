@@ -1,6 +1,6 @@
 import { describeRefusals, mergeBusy } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
-import { listed, sizeText, table } from "../output.ts";
+import { numberList, sizeText, table } from "../output.ts";
 import { askInTurn } from "../turns.ts";
 
 const HEAD = ["STREAM", "APPENDS/S", "LIVE READERS", "BYTES/S"];
@@ -49,13 +49,13 @@ export async function busy(
       ]),
     );
   for (const line of lines) await screen.line(line);
-  if (silent.length > 0) await screen.note(`no answer from node ${listed(silent)}`);
+  if (silent.length > 0) await screen.note(`no answer from node ${numberList(silent)}`);
 }
 
 /** Shows the sizes that the metrics of all nodes add up to. */
 async function showBuckets(context: Context): Promise<void> {
   const cluster = await context.cluster();
-  const look = async () => {
+  const measure = async () => {
     const sizes = new Map<string, number>();
     for (const { metrics } of (await cluster.ledView()).nodes) {
       for (const [bucket, bytes] of Object.entries(metrics?.buckets ?? {})) {
@@ -64,9 +64,9 @@ async function showBuckets(context: Context): Promise<void> {
     }
     return { sizes, atMs: performance.now() };
   };
-  const before = await look();
+  const before = await measure();
   await new Promise((resolve) => setTimeout(resolve, GROWTH_MS));
-  const { sizes, atMs } = await look();
+  const { sizes, atMs } = await measure();
   const buckets = Array.from(sizes, ([bucket, bytes]) => {
     const more = bytes - (before.sizes.get(bucket) ?? 0);
     return { bucket, bytes, bytes_per_second: Math.round(more * 1000 / (atMs - before.atMs)) };

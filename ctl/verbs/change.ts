@@ -1,7 +1,7 @@
 import { named, type NodeMetrics, S3_URL } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
 import { Aborted } from "../failure.ts";
-import { counted, table } from "../output.ts";
+import { plural, table } from "../output.ts";
 
 /** Settings that change in several rounds of restarts. */
 export const SETTINGS = ["secret", "tls", "cold-storage"] as const;
@@ -125,7 +125,7 @@ function nextOfMove(reports: readonly Report[]): Step {
   const absent = [...new Set(moves.flatMap(({ waits_for }) => waits_for))];
   const state = absent.length > 0
     ? `copying waits for ${named(absent)}`
-    : `copying to ${move.to}: ${counted(left, "group")} left`;
+    : `copying to ${move.to}: ${plural(left, "group")} left`;
   return { state, nodes: [] };
 }
 

@@ -1,17 +1,17 @@
 import { reasonOf } from "../client.ts";
 import type { Context } from "../context.ts";
-import { Failure } from "../failure.ts";
-import { counted, duration } from "../output.ts";
-import { type Fault, remedyFor } from "../proxies.ts";
+import { CliError } from "../failure.ts";
+import { duration, plural } from "../output.ts";
+import { type ProxyProblem, remedyFor } from "../proxies.ts";
 import { pause } from "../time.ts";
 
 /** How long a response can take that waits for nothing. */
-const ANSWER_MS_MAX = 20_000;
+const RESPONSE_MS_MAX = 20_000;
 /** How long an event can take. */
 const EVENT_MS_MAX = 5_000;
 /** How long a response may take to open, so that the event comes later. */
 const CONNECT_MS = 500;
-const LOOK_MS = 50;
+const POLL_MS = 50;
 const EVENT = "four";
 const FOREVER = new Promise<never>(() => {});
 /** More than nginx accepts by default. */
@@ -23,7 +23,7 @@ const NEEDED_HEADERS = ["stream-next-offset", "stream-up-to-date", "etag"];
 
 /** A check, and what it has found. */
 interface Result {
-  readonly check: Fault;
+  readonly check: ProxyProblem;
   /** Undefined if all is well. */
   readonly problem: string | undefined;
   readonly remedy: string | undefined;
@@ -59,13 +59,13 @@ export async function checkUrl(
   const { screen } = context;
   const url = URL.parse(address);
   if (url === null || !/^https?:$/.test(url.protocol)) {
-    throw new Failure(`expected a URL such as https://streams.example.com, got ${address}`);
+    throw new CliError(`expected a URL such as https://streams.example.com, got ${address}`);
   }
   const parent = url.pathname === "/" ? "/v1/stream" : url.pathname.replace(/\/+$/, "");
   const stream = `${url.origin}${parent}/check-url-${crypto.randomUUID()}`;
   const results: Result[] = [];
   /** Notes what a check has found, and prints it. */
-  async function note(check: Fault, { headers }: Response, problem?: string): Promise<void> {
+  async function note(check: ProxyProblem, { headers }: Response, problem?: string): Promise<void> {
     const remedy = problem === undefined ? undefined : remedyFor(check, headers);
     results.push({ check, problem, remedy });
     if (problem === undefined) return await screen.line(`ok     ${check}`);
@@ -85,7 +85,7 @@ export async function checkUrl(
   }
   const wrong = results.filter(({ problem }) => problem !== undefined).length;
   await screen.result({ url: address, works: wrong === 0, checks: results });
-  if (wrong > 0) throw new Failure(`${counted(wrong, "problem")} between here and the server`);
+  if (wrong > 0) throw new CliError(`${plural(wrong, "problem")} between here and the server`);
   await screen.line(`programs can use ${address}`);
 }
 
@@ -100,17 +100,17 @@ function sender(stream: string, token: string | undefined): Send {
         headers: { ...authorization, ...headers },
         ...body !== undefined && { body },
         redirect: "manual",
-        signal: signal ?? AbortSignal.timeout(ANSWER_MS_MAX),
+        signal: signal ?? AbortSignal.timeout(RESPONSE_MS_MAX),
       });
     } catch (reason) {
-      throw new Failure(`${method} ${stream}${query}: ${reasonOf(reason)}`);
+      throw new CliError(`${method} ${stream}${query}: ${reasonOf(reason)}`);
     }
   };
 }
 
-type Note = (check: Fault, response: Response, problem?: string) => Promise<void>;
+type Note = (check: ProxyProblem, response: Response, problem?: string) => Promise<void>;
 
-/** Creates the stream. Returns whether that was possible. @throws {Failure} if the server refuses */
+/** Creates the stream. Returns whether that was possible. @throws {CliError} if the server refuses */
 async function create(send: Send, stream: string, note: Note): Promise<boolean> {
   const headers = { "content-type": "text/plain", "stream-ttl": TTL_SECONDS };
   const response = await send("PUT", { headers });
@@ -118,13 +118,15 @@ async function create(send: Send, stream: string, note: Note): Promise<boolean> 
   const location = response.headers.get("location");
   if (status >= 300 && status < 400) {
     await response.body?.cancel();
-    throw new Failure(`the URL redirects to ${location}: use that address`);
+    throw new CliError(`the URL redirects to ${location}: use that address`);
   }
   if (status !== 201) {
     const refusal = await refusalOf(response);
-    if (refusal !== undefined) throw new Failure(`the server responded with ${status}: ${refusal}`);
+    if (refusal !== undefined) {
+      throw new CliError(`the server responded with ${status}: ${refusal}`);
+    }
     if (status >= 500) {
-      throw new Failure(`a proxy responded with ${status}: does it reach the server?`);
+      throw new CliError(`a proxy responded with ${status}: does it reach the server?`);
     }
     await note("methods", response, `PUT got status ${status}, not from Ursula`);
     return false;
@@ -179,7 +181,7 @@ async function append(send: Send, body: string, headers = {}): Promise<Response>
     return response;
   }
   const refusal = await refusalOf(response) ?? "not from Ursula";
-  throw new Failure(`an append got status ${response.status}, ${refusal}`);
+  throw new CliError(`an append got status ${response.status}, ${refusal}`);
 }
 
 function endOf({ headers }: Response): string {
@@ -214,7 +216,7 @@ async function followLive(send: Send, end: string, openMs: number, note: Note): 
     const appended = await append(send, EVENT);
     const beganMs = performance.now();
     while (!live.text.includes(EVENT) && performance.now() - beganMs < EVENT_MS_MAX) {
-      await pause(LOOK_MS);
+      await pause(POLL_MS);
     }
     const isHeld = !live.text.includes(EVENT);
     const problem = `an event doesn't arrive within ${EVENT_MS_MAX / 1_000} seconds`;

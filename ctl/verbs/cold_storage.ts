@@ -2,9 +2,9 @@ import type { ColdFlushed } from "../../protocol/mod.ts";
 import { CallError } from "../client.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Context } from "../context.ts";
-import { Failure, UsageError } from "../failure.ts";
+import { CliError, UsageError } from "../failure.ts";
 import { pause } from "../time.ts";
-import { counted } from "../output.ts";
+import { plural } from "../output.ts";
 import { parseStreamName } from "../streams.ts";
 
 /** Options of {@linkcode flushCold}. */
@@ -32,7 +32,7 @@ export async function flushCold(
   const flush = async (bucket: string, stream: string) => {
     if (dryRun !== true) bytes += (await flushOne(cluster, bucket, stream)).flushed_bytes;
     streams++;
-    screen.progress(`${counted(streams, "stream")}, ${bytes} bytes`);
+    screen.progress(`${plural(streams, "stream")}, ${bytes} bytes`);
   };
   for (const name of names.map(parseStreamName)) await flush(name.bucket, name.stream);
   if (all === true) {
@@ -45,7 +45,7 @@ export async function flushCold(
   }
   await screen.result({ streams, flushed_bytes: bytes, dry_run: dryRun });
   const would = dryRun === true ? "would be flushed" : `flushed, ${bytes} bytes`;
-  await screen.line(`${counted(streams, "stream")} ${would}`);
+  await screen.line(`${plural(streams, "stream")} ${would}`);
 }
 
 /** Flushes one stream. A node that does not lead its group names the leader. */
@@ -58,11 +58,11 @@ async function flushOne(cluster: Cluster, bucket: string, stream: string): Promi
       ? cluster.nodes[at++ % cluster.nodes.length]
       : cluster.node(hint);
     hint = undefined;
-    if (node === undefined) throw new Failure("the manifest lists no nodes");
+    if (node === undefined) throw new CliError("the manifest lists no nodes");
     try {
       return await node.flushCold(bucket, stream);
     } catch (error) {
-      if (!(error instanceof CallError) || !error.mayPass) throw error;
+      if (!(error instanceof CallError) || !error.isTransient) throw error;
       if (performance.now() > deadlineMs) throw error;
       hint = error.refusal.leaderId;
       if (hint === undefined) await pause(RETRY_MS);
@@ -79,7 +79,7 @@ export async function store(
 ): Promise<void> {
   if (action !== "forget") throw new UsageError(`store can't ${action}; use: store forget LIFE`);
   const [node] = (await context.cluster()).nodes;
-  if (node === undefined) throw new Failure("the manifest lists no nodes");
+  if (node === undefined) throw new CliError("the manifest lists no nodes");
   if (dryRun !== true) await node.forgetLife(life);
   await context.screen.result({ life, dry_run: dryRun });
   await context.screen.line(`life ${life} ${dryRun === true ? "would be" : "is"} forgotten`);

@@ -1,7 +1,7 @@
 import type { Cluster } from "../cluster.ts";
 import type { Context } from "../context.ts";
-import { Aborted, Failure } from "../failure.ts";
-import { counted } from "../output.ts";
+import { Aborted, CliError } from "../failure.ts";
+import { plural } from "../output.ts";
 import { pause, ProgressDeadline } from "../time.ts";
 import { type ClusterView, leaderOf, leaderships, nodeOf } from "../view.ts";
 import { assignRole, type RoleOptions } from "../groups.ts";
@@ -28,9 +28,9 @@ export async function drain(context: Context, { node, dryRun }: DrainOptions): P
     if (left === 0) break;
     if (deadline.isOver(performance.now(), [-left])) {
       await client.undrain();
-      throw new Aborted(`node ${node} still leads ${counted(left, "group")}; the drain was undone`);
+      throw new Aborted(`node ${node} still leads ${plural(left, "group")}; the drain was undone`);
     }
-    screen.progress(`node ${node} still leads ${counted(left, "group")}`);
+    screen.progress(`node ${node} still leads ${plural(left, "group")}`);
     await pause(ASK_EVERY_MS);
   }
   await screen.result({ node_id: node, draining: true, leaderships: 0 });
@@ -42,19 +42,19 @@ async function plan({ screen }: Context, cluster: Cluster, id: number): Promise<
   cluster.node(id);
   const view = await cluster.view();
   const node = nodeOf(view, id);
-  if (node?.metrics === undefined) throw new Failure(`node ${id}: ${node?.trouble}`);
+  if (node?.metrics === undefined) throw new CliError(`node ${id}: ${node?.trouble}`);
   const moves = movesOf(view, id);
   await screen.result({ node_id: id, dry_run: true, leaderships: leaderships(node), moves });
-  await screen.line(`node ${id} leads ${counted(leaderships(node), "group")}`);
+  await screen.line(`node ${id} leads ${plural(leaderships(node), "group")}`);
   for (const { id: successor } of view.nodes) {
     const count = moves.filter(({ to }) => to === successor).length;
     if (count > 0) {
-      await screen.line(`  ${counted(count, "group")} would move to node ${successor}`);
+      await screen.line(`  ${plural(count, "group")} would move to node ${successor}`);
     }
   }
   const stuck = moves.filter(({ to }) => to === null).length;
   if (stuck > 0) {
-    await screen.line(`  ${counted(stuck, "group")} would stay: no other voter is reachable`);
+    await screen.line(`  ${plural(stuck, "group")} would stay: no other voter is reachable`);
   }
 }
 

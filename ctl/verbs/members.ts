@@ -1,7 +1,7 @@
 import { CallError } from "../client.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Context } from "../context.ts";
-import { Aborted, Failure, UsageError } from "../failure.ts";
+import { Aborted, CliError, UsageError } from "../failure.ts";
 import {
   assignRole,
   changeGroups,
@@ -10,18 +10,18 @@ import {
   type GroupOptions,
   type RoleOptions,
 } from "../groups.ts";
-import { counted } from "../output.ts";
+import { plural } from "../output.ts";
 import { whyUnsafeToStop } from "../safety.ts";
 import { ProgressDeadline } from "../time.ts";
 import {
   type ClusterView,
-  figuresOf,
   groupIds,
   isPlaced,
   leaderOf,
   nodeOf,
+  progressFiguresOf,
   whyAbsent,
-  whyUnled,
+  whyNoLeader,
 } from "../view.ts";
 
 /** Options of {@linkcode setVoters}. */
@@ -55,7 +55,7 @@ export async function setVoters(context: Context, options: SetVotersOptions): Pr
   const rest = all.length - groups.length;
   const had = rest === 0 ? "" : `; ${rest} already had them`;
   await screen.line(
-    `${counted(changed.groups.length, "group")} ${would} the voters ${voters.join(", ")}${had}`,
+    `${plural(changed.groups.length, "group")} ${would} the voters ${voters.join(", ")}${had}`,
   );
 }
 
@@ -74,7 +74,7 @@ async function changeVoters(
     } catch (error) {
       if (!(error instanceof CallError) || error.code !== "not_caught_up") throw error;
       const view = await cluster.recentView();
-      const figures = voters.flatMap((id) => figuresOf(nodeOf(view, id)));
+      const figures = voters.flatMap((id) => progressFiguresOf(nodeOf(view, id)));
       if (deadline.isOver(view.atMs, figures)) throw error;
     }
   }
@@ -103,7 +103,7 @@ function whyNotStart(
     if (node.metrics.stopping) return `node ${id} is shutting down`;
   }
   const without = groups.find((group) => leaderOf(view, group) === undefined);
-  return without === undefined ? undefined : whyUnled(view, without);
+  return without === undefined ? undefined : whyNoLeader(view, without);
 }
 
 /** Adds a node to groups as a replica that does not vote. */
@@ -154,7 +154,7 @@ export async function replaceNode(context: Context, options: ReplaceNodeOptions)
   await screen.line(
     groups.length === 0
       ? `node ${id} is already a voter in every group; nothing to replace`
-      : `node ${id} ${would} in ${counted(changed.groups.length, "group")}`,
+      : `node ${id} ${would} in ${plural(changed.groups.length, "group")}`,
   );
 }
 
@@ -166,13 +166,13 @@ function groupsToDo(view: ClusterView, id: number): number[] {
   }
   const groups = groupIds(view);
   const withoutLeader = groups.find((group) => leaderOf(view, group) === undefined);
-  if (withoutLeader !== undefined) throw new Aborted(whyUnled(view, withoutLeader));
+  if (withoutLeader !== undefined) throw new Aborted(whyNoLeader(view, withoutLeader));
   const isMemberOf = (group: number) => {
     const led = leaderOf(view, group)?.group;
     return led?.voters.includes(id) || led?.learners.includes(id);
   };
   if (!groups.some(isMemberOf)) {
-    throw new Failure(
+    throw new CliError(
       `node ${id} is not a member of any group; use ursulactl set-voters to add it`,
     );
   }
@@ -192,7 +192,7 @@ async function replaceIn(
   const view = leaderOf(recent, group) === undefined ? await cluster.ledView() : recent;
   // Only the leader says who else votes. Without that, the new node would become the only voter.
   const voters = leaderOf(view, group)?.group.voters;
-  if (voters === undefined) throw new Aborted(whyUnled(view, group));
+  if (voters === undefined) throw new Aborted(whyNoLeader(view, group));
   const stage = stageOf(view, group, id);
   if (stage === "done") return;
   const node = nodeOf(view, id);

@@ -1,18 +1,18 @@
 import type { PlacementReport } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
-import { Failure } from "../failure.ts";
-import { counted, table } from "../output.ts";
+import { CliError } from "../failure.ts";
+import { plural, table } from "../output.ts";
 import { pause, ProgressDeadline } from "../time.ts";
 import { askInTurn } from "../turns.ts";
 
 const HEAD = ["NODE", "ZONE", "ROLE", "STATE", " GROUPS", " PLANNED", " LEADS", "URL"];
 /** How often to look at a node that is leaving. */
-const LOOK_MS = 1_000;
+const POLL_MS = 1_000;
 
 /** Shows which groups the nodes have. */
 export async function nodes(context: Context): Promise<void> {
   const { screen } = context;
-  const cluster = await context.nodesToLookAt();
+  const cluster = await context.clusterToInspect();
   const report = await askInTurn(cluster.nodes, (node) => node.placement());
   await screen.result(report);
   if (report.replicas === null) {
@@ -37,11 +37,11 @@ function remarksOf(report: PlacementReport): string[] {
   const count = report.nodes.filter(({ role }) => role === "full").length;
   return [
     `each group is on ${replicas} nodes`,
-    moving > 0 ? `${counted(moving, "group")} on the way to other nodes` : "",
+    moving > 0 ? `${plural(moving, "group")} on the way to other nodes` : "",
     ...moves.map(({ reason, groups }) => `  ${groups} ${reason}`),
-    groups_short > 0 ? `${counted(groups_short, "group")} with too few nodes` : "",
+    groups_short > 0 ? `${plural(groups_short, "group")} with too few nodes` : "",
     groups_in_one_zone > 0
-      ? `${counted(groups_in_one_zone, "group")} with several nodes in one zone`
+      ? `${plural(groups_in_one_zone, "group")} with several nodes in one zone`
       : "",
     count > nodes_max
       ? `${
@@ -72,7 +72,7 @@ export async function removeNode(context: Context, options: RemoveNodeOptions): 
   let report = await askInTurn(asked, (node) => node.placement());
   const before = stateOf(report);
   if (before === undefined) {
-    throw new Failure(
+    throw new CliError(
       report.replicas === null
         ? "every node has all groups; to remove one, take it out of the others' --raft-peer"
         : `there is no node ${id}`,
@@ -84,11 +84,11 @@ export async function removeNode(context: Context, options: RemoveNodeOptions): 
     const now = stateOf(report);
     const isDone = undo || dryRun || now === undefined || now.state === "removable";
     if (isDone) break;
-    screen.progress(`node ${id} still has ${counted(now.groups, "group")}`);
+    screen.progress(`node ${id} still has ${plural(now.groups, "group")}`);
     if (deadline.isOver(performance.now(), [now.groups])) {
-      throw new Failure(`node ${id} still has ${counted(now.groups, "group")}; try again later`);
+      throw new CliError(`node ${id} still has ${plural(now.groups, "group")}; try again later`);
     }
-    await pause(LOOK_MS);
+    await pause(POLL_MS);
     report = await askInTurn(asked, (node) => node.placement());
   }
   await screen.result({ ...report, dry_run: dryRun });
@@ -97,7 +97,7 @@ export async function removeNode(context: Context, options: RemoveNodeOptions): 
     undo
       ? `node ${id} stays, and ${would} groups again`
       : dryRun
-      ? `${counted(before.groups, "group")} would move away from node ${id}`
+      ? `${plural(before.groups, "group")} would move away from node ${id}`
       : stateOf(report) === undefined
       ? `node ${id} is forgotten`
       : `node ${id} has no groups any more: you can stop it, then run this again to forget it`,
@@ -118,9 +118,7 @@ export async function replicas(
   );
   await screen.result({ ...report, dry_run: dryRun });
   await screen.line(
-    `each group ${dryRun ? "would get" : "gets"} ${
-      counted(count, "node")
-    }; ursulactl nodes shows ` +
+    `each group ${dryRun ? "would get" : "gets"} ${plural(count, "node")}; ursulactl nodes shows ` +
       "how far this is",
   );
 }

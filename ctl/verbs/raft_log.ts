@@ -1,8 +1,8 @@
 import type { NodeClient } from "../client.ts";
 import type { Context } from "../context.ts";
-import { Failure } from "../failure.ts";
+import { CliError } from "../failure.ts";
 import { checkGroups, chosenGroups, type GroupOptions } from "../groups.ts";
-import { counted, table } from "../output.ts";
+import { plural, table } from "../output.ts";
 import { nodeOf } from "../view.ts";
 
 /** Options of {@linkcode snapshot}. */
@@ -34,7 +34,7 @@ async function onReplicas(
   const view = await cluster.view();
   const silent = nodes.map(({ id }) => nodeOf(view, id))
     .find((node) => node?.metrics === undefined);
-  if (silent !== undefined) throw new Failure(`node ${silent.id}: ${silent.trouble}`);
+  if (silent !== undefined) throw new CliError(`node ${silent.id}: ${silent.trouble}`);
   const groups = chosenGroups(view, options);
   const found: { node_id: number; group: number; index: number | null }[] = [];
   const total = groups.length * nodes.length;
@@ -49,7 +49,7 @@ async function onReplicas(
   found.sort((one, other) => one.group - other.group || one.node_id - other.node_id);
   const replicas = found.map(({ node_id, group, index }) => ({ node_id, group, [field]: index }));
   await screen.result({ replicas, dry_run: options.dryRun });
-  if (options.dryRun === true) return await screen.line(counted(found.length, "replica"));
+  if (options.dryRun === true) return await screen.line(plural(found.length, "replica"));
   const rows = found.map(({ node_id, group, index }) => [`${group}`, `${node_id}`, `${index}`]);
   for (const line of table([" GROUP", " NODE", ` ${title}`], rows)) await screen.line(line);
 }

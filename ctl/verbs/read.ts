@@ -1,7 +1,7 @@
 import type { ListedStream, Stream } from "../../client/mod.ts";
 import { parseOffset } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
-import { Failure, UsageError } from "../failure.ts";
+import { CliError, UsageError } from "../failure.ts";
 import { AS_STORED, AsObjects } from "../messages.ts";
 import { parseStreamName } from "../streams.ts";
 
@@ -74,7 +74,7 @@ async function print(
   try {
     for await (const batch of reader.batches()) {
       if (batch.snapshot !== undefined) {
-        throw new Failure(`data before offset ${batch.offset} is no longer available`);
+        throw new CliError(`data before offset ${batch.offset} is no longer available`);
       }
       if (batch.truncatedOffset !== undefined) {
         await screen.note(
@@ -82,7 +82,7 @@ async function print(
             `and what was printed after offset ${batch.truncatedOffset} is lost`,
         );
       }
-      await write(format.take(batch));
+      await write(format.encode(batch));
     }
   } finally {
     await write(format.end());

@@ -2,7 +2,7 @@ import type { Cluster } from "../cluster.ts";
 import type { Context } from "../context.ts";
 import { Aborted, UsageError } from "../failure.ts";
 import type { NodeAddress } from "../manifest.ts";
-import { counted, duration } from "../output.ts";
+import { duration, plural } from "../output.ts";
 import { RollingRestart } from "../rolling.ts";
 import { whyUnsafeToStop } from "../safety.ts";
 import { pause } from "../time.ts";
@@ -19,7 +19,7 @@ export interface RestartOptions {
   readonly dryRun?: boolean;
 }
 
-const LOOK_EVERY_MS = 200;
+const POLL_MS = 200;
 const DRAIN_EVERY_MS = 50;
 /** Text that needs no quotes in a shell command. */
 const PLAIN = /^[A-Za-z0-9_@%+=:,./-]+$/;
@@ -57,14 +57,14 @@ async function roll(
   const startedMs = performance.now();
   const rolling = new RollingRestart({ order, lagMax: lagTolerance, backMs: timeout });
   let nodeMs = startedMs;
-  let told = 0;
+  let printed = 0;
   for (;;) {
     const view = await cluster.view();
     const step = rolling.next(view, isInterrupted());
-    for (const id of rolling.done.slice(told)) {
+    for (const id of rolling.done.slice(printed)) {
       await screen.line(`node ${id} restarted in ${duration(performance.now() - nodeMs)}`);
       nodeMs = performance.now();
-      told++;
+      printed++;
     }
     if (step.act === "end") {
       const { done, left } = rolling;
@@ -72,16 +72,16 @@ async function roll(
       const aborted = step.aborted ?? null;
       await screen.result({ done, left, aborted, duration_ms: ms });
       if (aborted !== null) throw new Aborted(`${aborted} (${remainder(done, left)})`);
-      return await screen.line(`restarted ${counted(done.length, "node")} in ${duration(ms)}`);
+      return await screen.line(`restarted ${plural(done.length, "node")} in ${duration(ms)}`);
     }
     screen.progress(`${rolling.done.length}/${order.length} ${step.why}`);
     switch (step.act) {
-      case "look":
-        await pause(LOOK_EVERY_MS);
+      case "poll":
+        await pause(POLL_MS);
         break;
       case "drain":
       case "undrain":
-        // The next look shows the result.
+        // The next poll shows the result.
         await cluster.node(step.node)[step.act]().catch(() => {});
         await pause(DRAIN_EVERY_MS);
         break;
@@ -132,7 +132,7 @@ async function plan(
   await screen.result({ dry_run: true, steps });
   for (const { node_id, leaderships, command } of steps) {
     await screen.line(
-      `node ${node_id}: move ${counted(leaderships, "leadership")}, run: ${command}`,
+      `node ${node_id}: move ${plural(leaderships, "leadership")}, run: ${command}`,
     );
   }
   const problem = steps.find(({ obstacle }) => obstacle !== null)?.obstacle;

@@ -1,5 +1,5 @@
 import type { Context } from "../context.ts";
-import { Failure, UsageError } from "../failure.ts";
+import { CliError, UsageError } from "../failure.ts";
 
 /** Options of {@linkcode retain}. */
 export interface RetainOptions {
@@ -26,7 +26,7 @@ export async function retain(
   if (key.includes("/")) {
     const stream = ursula.stream(key);
     if (!dryRun) await stream.retain(limits);
-    else if (await stream.info() === undefined) throw new Failure(`there is no stream /${key}`);
+    else if (await stream.info() === undefined) throw new CliError(`there is no stream /${key}`);
   } else {
     const bucket = ursula.bucket(key);
     // Setting the limits would create a missing bucket.

@@ -1,7 +1,7 @@
 import type { Bucket, Deletion } from "../../client/mod.ts";
 import type { Context } from "../context.ts";
-import { Failure } from "../failure.ts";
-import { counted, sizeText } from "../output.ts";
+import { CliError } from "../failure.ts";
+import { plural, sizeText } from "../output.ts";
 import { parseStreamName, whyFailed } from "../streams.ts";
 
 /** How many names to show before anything is deleted. */
@@ -27,17 +27,17 @@ export async function rm(
   const bucket = ursula.bucket(name);
   const which = { prefix, exact: whole === undefined && !isPrefix };
 
-  const looksFirst = !yes || which.exact;
-  const found = looksFirst ? (await bucket.deleteStreams({ ...which, dryRun: true })).left : [];
+  const checksFirst = !yes || which.exact;
+  const found = checksFirst ? (await bucket.deleteStreams({ ...which, dryRun: true })).left : [];
   if (found.length === 0 && which.exact && await hasStreams(bucket, `${prefix}/`)) {
-    throw new Failure(`there is no stream /${key}; to delete those below it, use /${key}/`);
+    throw new CliError(`there is no stream /${key}; to delete those below it, use /${key}/`);
   }
   if (!yes && (found.length > 0 || whole !== undefined)) {
     const bytes = found.reduce((sum, { bytes }) => sum + bytes, 0);
     await screen.result({ place: `/${key}`, deleted: 0, left: found.length, bytes });
     for (const { name } of found.slice(0, NAMES_SHOWN)) await screen.line(`/${name}`);
     if (found.length > NAMES_SHOWN) await screen.line(`… and ${found.length - NAMES_SHOWN} more`);
-    const what = `${whole ? "the bucket and its " : ""}${counted(found.length, "stream")}`;
+    const what = `${whole ? "the bucket and its " : ""}${plural(found.length, "stream")}`;
     return await screen.line(`${what} would be deleted (${sizeText(bytes)}); to delete, add --yes`);
   }
 
@@ -45,7 +45,7 @@ export async function rm(
   let count: number | undefined;
   const onProgress = (deleted: number) => {
     count = deleted;
-    screen.progress(`${counted(deleted, "stream")} deleted`);
+    screen.progress(`${plural(deleted, "stream")} deleted`);
   };
   const { deleted, left, erasedBy } = await bucket.deleteStreams({
     ...which,
@@ -54,16 +54,16 @@ export async function rm(
   })
     .catch((error) => {
       if (count === undefined) throw error;
-      const so = `${counted(count, "stream")} deleted, but not all`;
-      throw new Failure(`${so}: ${whyFailed(error)}; to continue, run this again`);
+      const so = `${plural(count, "stream")} deleted, but not all`;
+      throw new CliError(`${so}: ${whyFailed(error)}; to continue, run this again`);
     });
   const [first] = left;
   if (whole !== undefined && first === undefined) await bucket.delete();
   await screen.result({ place: `/${key}`, deleted, left: left.length, erased_by: erasedBy });
-  await screen.line(`${counted(deleted, "stream")} deleted`);
+  await screen.line(`${plural(deleted, "stream")} deleted`);
   if (first !== undefined) {
     const why = first.error ? whyFailed(first.error) : "it was created meanwhile; run this again";
-    throw new Failure(`${counted(left.length, "stream")} left, such as /${first.name}: ${why}`);
+    throw new CliError(`${plural(left.length, "stream")} left, such as /${first.name}: ${why}`);
   }
   await screen.line(`nothing is left ${isPrefix ? "below" : "of"} /${key}`);
   await screen.line(aboutCopies(erasedBy));

@@ -1,7 +1,7 @@
 import { type Health, healthOf, type NodeWarning, type Severity } from "../../protocol/mod.ts";
 import { UNKNOWN_ID } from "../cluster.ts";
 import type { Context } from "../context.ts";
-import { type Colour, counted, duration, listed, table } from "../output.ts";
+import { type Colour, duration, numberList, plural, table } from "../output.ts";
 import { VERSION_HEAD, versionCells, versionsDiffer } from "../versions.ts";
 import { type ClusterView, lags, leaderless, leaderships, type NodeView } from "../view.ts";
 
@@ -10,7 +10,7 @@ const HEAD = ["NODE", "STATE", " GROUPS", " LEADS", " LAG", "UPTIME"];
 /** Prints a line for each node, even if it does not respond. */
 export async function status(context: Context): Promise<void> {
   const { screen } = context;
-  const cluster = await context.nodesToLookAt();
+  const cluster = await context.clusterToInspect();
   screen.progress("asking the nodes");
   const view = await cluster.view();
   const without = leaderless(view);
@@ -52,7 +52,7 @@ export async function status(context: Context): Promise<void> {
     await screen.line(`node ${node_id}: ${message}`, "yellow");
   }
   if (without.length > 0) {
-    await screen.line(`groups without a leader: ${listed(without)}`, "red");
+    await screen.line(`groups without a leader: ${numberList(without)}`, "red");
   }
   const isWarned = warnings.some(({ code }) => code.startsWith("certificate_"));
   const expiry = isWarned ? undefined : firstExpiry(view);
@@ -147,5 +147,5 @@ function firstExpiry({ nodes }: ClusterView): string | undefined {
     }
   }
   if (first === undefined) return undefined;
-  return `the first certificate expires in ${counted(first.days, "day")}, on node ${first.node}`;
+  return `the first certificate expires in ${plural(first.days, "day")}, on node ${first.node}`;
 }

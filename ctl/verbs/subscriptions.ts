@@ -2,7 +2,7 @@ import type { SubscriptionStatus } from "../../protocol/mod.ts";
 import type { NodeClient } from "../client.ts";
 import type { Context } from "../context.ts";
 import { UsageError } from "../failure.ts";
-import { counted, duration, type Screen, table } from "../output.ts";
+import { duration, plural, type Screen, table } from "../output.ts";
 import { askInTurn } from "../turns.ts";
 
 /** What `subscriptions` can do besides listing. */
@@ -40,7 +40,7 @@ export async function subscriptions(
   if (action === "resume") {
     const paused = subscriptions.filter(({ state }) => state === "paused").length;
     await screen.result({ subscriptions: paused, dry_run: true });
-    return await screen.line(`${counted(paused, "subscription")} would send webhooks again`);
+    return await screen.line(`${plural(paused, "subscription")} would send webhooks again`);
   }
   await screen.result({ subscriptions });
   const rows = subscriptions.map(cellsOf);
@@ -76,7 +76,7 @@ async function retry(
     const { subscriptions } = await askInTurn(nodes, (node) => node.subscriptions());
     const found = subscriptions.find((one) => one.id === id && one.bucket === bucket);
     await screen.result({ given_up: found?.given_up ?? 0, dry_run: true });
-    return await screen.line(`up to ${counted(found?.given_up ?? 0, "event")} would be retried`);
+    return await screen.line(`up to ${plural(found?.given_up ?? 0, "event")} would be retried`);
   }
   let events = 0, gone = 0, next = from;
   for (let more = true; more;) {
@@ -87,8 +87,8 @@ async function retry(
     more = part.more;
   }
   await screen.result({ events, gone, next_offset: next });
-  await screen.line(`workers get ${counted(events, "event")} again`);
-  if (gone > 0) await screen.line(`${counted(gone, "event")} no longer exist, or wait already`);
+  await screen.line(`workers get ${plural(events, "event")} again`);
+  if (gone > 0) await screen.line(`${plural(gone, "event")} no longer exist, or wait already`);
   await screen.line(`to retry only later ones next time, use --from ${next}`);
 }
 
@@ -97,7 +97,7 @@ async function resume(screen: Screen, nodes: readonly NodeClient[]): Promise<voi
   await screen.result(resumed);
   const { subscriptions, recovered, beside } = resumed;
   if (!recovered && beside === null) return await screen.line("no webhooks were held back");
-  await screen.line(`${counted(subscriptions, "subscription")} can send webhooks again`);
+  await screen.line(`${plural(subscriptions, "subscription")} can send webhooks again`);
   const again = "receivers can get events that they have processed before";
   if (recovered) {
     await screen.line(`the cluster was recovered from a backup, so ${again}`);
@@ -127,7 +127,7 @@ function cellsOf(subscription: SubscriptionStatus): string[] {
   const since = failing_since == null ? "" : ` (since ${withoutMs(failing_since)})`;
   const problems = [
     ...(last_error === null ? [] : [last_error + since]),
-    ...(given_up === 0 ? [] : [`${counted(given_up, "event")} given up`]),
+    ...(given_up === 0 ? [] : [`${plural(given_up, "event")} given up`]),
   ];
   return [
     id,

@@ -1,8 +1,8 @@
 import { createHash, randomBytes } from "node:crypto";
 import type { TokenStatus } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
-import { Failure, UsageError } from "../failure.ts";
-import { listed, type Screen, table } from "../output.ts";
+import { CliError, UsageError } from "../failure.ts";
+import { numberList, type Screen, table } from "../output.ts";
 import { askInTurn } from "../turns.ts";
 
 /** What `tokens` can do besides listing. */
@@ -36,8 +36,8 @@ export async function tokens(
       return [];
     }
   }));
-  const missing = `no answer from node ${listed(silent)}, which may have got tokens later`;
-  if (silent.length > 0 && unused) throw new Failure(missing);
+  const missing = `no answer from node ${numberList(silent)}, which may have got tokens later`;
+  if (silent.length > 0 && unused) throw new CliError(missing);
   const since = new Date(Date.now() - UNUSED_MS).toISOString().slice(0, 10);
   const all = merged(found.flat())
     .filter((token) => !unused || (token.last_used ?? token.since) < since);

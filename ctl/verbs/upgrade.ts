@@ -1,6 +1,6 @@
 import type { Context } from "../context.ts";
 import { Aborted } from "../failure.ts";
-import { counted, table } from "../output.ts";
+import { plural, table } from "../output.ts";
 import { nodeProblem } from "../safety.ts";
 import { askInTurn } from "../turns.ts";
 import { VERSION_HEAD, versionCells, versionsDiffer } from "../versions.ts";
@@ -32,7 +32,7 @@ export async function upgrade(
   await screen.line(
     finished.groups === 0
       ? ALREADY
-      : `${counted(finished.groups, "group")} now use new data formats; ` +
+      : `${plural(finished.groups, "group")} now use new data formats; ` +
         "you can't go back to older versions any more",
   );
 }

@@ -1,18 +1,18 @@
 import type { Context } from "../context.ts";
-import { Failure } from "../failure.ts";
-import { counted, duration } from "../output.ts";
+import { CliError } from "../failure.ts";
+import { duration, plural } from "../output.ts";
 import { whyUnhealthy } from "../safety.ts";
 import { pause, ProgressDeadline } from "../time.ts";
 import {
   type ClusterView,
-  figuresOf,
   groupIds,
   isPlaced,
   lags,
   leaderOf,
   nodeOf,
+  progressFiguresOf,
   whyAbsent,
-  whyUnled,
+  whyNoLeader,
 } from "../view.ts";
 
 /** Options of {@linkcode waitReady}. */
@@ -23,7 +23,7 @@ export interface WaitReadyOptions {
   readonly timeout: number;
 }
 
-const LOOK_EVERY_MS = 200;
+const POLL_MS = 200;
 
 /** Waits until every node is ready and every group has a leader. */
 export async function waitReady(context: Context, options: WaitReadyOptions): Promise<void> {
@@ -38,14 +38,14 @@ export async function waitReady(context: Context, options: WaitReadyOptions): Pr
       const ms = performance.now() - startedMs;
       const groups = groupIds(view).length;
       await screen.result({ ready: true, nodes: view.nodes.length, groups, waited_ms: ms });
-      const nodes = counted(view.nodes.length, "node");
-      return await screen.line(`ready: ${nodes}, ${counted(groups, "group")}`);
+      const nodes = plural(view.nodes.length, "node");
+      return await screen.line(`ready: ${nodes}, ${plural(groups, "group")}`);
     }
     if (performance.now() > deadlineMs) {
-      throw new Failure(`not ready after ${duration(options.timeout)}: ${reason}`);
+      throw new CliError(`not ready after ${duration(options.timeout)}: ${reason}`);
     }
     screen.progress(`waiting: ${reason}`);
-    await pause(LOOK_EVERY_MS);
+    await pause(POLL_MS);
   }
 }
 
@@ -89,11 +89,11 @@ export async function wait(context: Context, options: WaitOptions): Promise<void
       await screen.result({ node_id: id, caught_up: true, groups: node.groups.size, lag });
       return await screen.line(`node ${id} votes in ${node.groups.size} groups and has caught up`);
     }
-    if (deadline.isOver(view.atMs, figuresOf(node))) {
-      throw new Failure(`no progress for ${duration(timeout)}: ${problem}`);
+    if (deadline.isOver(view.atMs, progressFiguresOf(node))) {
+      throw new CliError(`no progress for ${duration(timeout)}: ${problem}`);
     }
     screen.progress(`waiting: ${problem}`);
-    await pause(LOOK_EVERY_MS);
+    await pause(POLL_MS);
   }
 }
 
@@ -102,7 +102,7 @@ function groupWithout(view: ClusterView, id: number): string | undefined {
   const node = nodeOf(view, id);
   for (const group of groupIds(view)) {
     const led = leaderOf(view, group);
-    if (led === undefined) return whyUnled(view, group);
+    if (led === undefined) return whyNoLeader(view, group);
     if (node !== undefined && isPlaced(node) && !node.groups.has(group)) continue;
     if (!led.group.voters.includes(id)) return `node ${id} does not vote in group ${group}`;
   }

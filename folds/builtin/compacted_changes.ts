@@ -62,7 +62,7 @@ export class CompactedChanges implements Reducer {
     const text = state.length === 0 ? "{}" : jsonText(state) ?? "";
     const compacted = compactedChanges(text);
     if (compacted !== undefined) {
-      for (const change of compacted.changes) this.#take(change);
+      for (const change of compacted.changes) this.#applyText(change);
       this.#hasSkipped = compacted.hasSkipped;
     } else if (isObject(text, 0)) {
       for (const [type, rows = ""] of Object.entries(membersOf(text))) {
@@ -74,7 +74,7 @@ export class CompactedChanges implements Reducer {
   }
 
   fold(message: Uint8Array): boolean {
-    return this.#take(jsonText(message) ?? "");
+    return this.#applyText(jsonText(message) ?? "");
   }
 
   state(): Uint8Array {
@@ -84,7 +84,7 @@ export class CompactedChanges implements Reducer {
     return new TextEncoder().encode(`[${[this.#hasSkipped, ...texts].join()}]`);
   }
 
-  #take(text: string): boolean {
+  #applyText(text: string): boolean {
     const message = readMessage(text);
     if (message === "reset") {
       for (const row of this.#rows.values()) this.#replace(row);

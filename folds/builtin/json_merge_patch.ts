@@ -10,7 +10,7 @@ import { eachMember, endOfValue, isNull, isObject } from "./json_text.ts";
 export class JsonMergePatch extends JsonReducer {
   #root: Change | undefined;
 
-  protected take(text: string): boolean {
+  protected apply(text: string): boolean {
     if (isObject(text, 0)) {
       if (typeof this.#root === "string") this.#root = new ObjectChanges(true);
       this.#root ??= new ObjectChanges(false);

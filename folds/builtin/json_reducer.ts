@@ -14,14 +14,14 @@ export abstract class JsonReducer implements Reducer {
     this.before = text;
   }
 
-  /** Takes the next message. Returns false to skip it. */
-  protected abstract take(text: string): boolean;
+  /** Applies the next message. Returns false to skip it. */
+  protected abstract apply(text: string): boolean;
   /** Returns the state as JSON text. */
   protected abstract write(): string;
 
   fold(message: Uint8Array): boolean {
     const text = jsonText(message);
-    return text !== undefined && this.take(text);
+    return text !== undefined && this.apply(text);
   }
 
   state(): Uint8Array {

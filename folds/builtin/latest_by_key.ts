@@ -20,7 +20,7 @@ export class LatestByKey extends JsonReducer {
     throw new FoldError("invalid_state", "the state isn't a JSON object");
   }
 
-  protected take(text: string): boolean {
+  protected apply(text: string): boolean {
     if (!isObject(text, 0)) return false;
     let key: string | undefined, value: string | undefined;
     eachMember(text, 0, (name, start) => {

@@ -21,10 +21,10 @@ export class StateProtocol extends JsonReducer {
     if (compacted === undefined) {
       throw new FoldError("invalid_state", "the state isn't a JSON object");
     }
-    for (const change of compacted.changes) this.take(change);
+    for (const change of compacted.changes) this.apply(change);
   }
 
-  protected take(text: string): boolean {
+  protected apply(text: string): boolean {
     const message = readMessage(text);
     if (message === "reset") this.#types = new ObjectChanges(true);
     if (typeof message !== "object") return message !== undefined;

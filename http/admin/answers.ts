@@ -26,7 +26,7 @@ import {
   RETRY_AFTER,
   type UpgradeFinished,
 } from "../../protocol/mod.ts";
-import type { GroupOrder, OrderAnswer, OrderRefused } from "../../shard/mod.ts";
+import type { GroupOrder, OrderRefused, OrderResult } from "../../shard/mod.ts";
 import { nodeOf } from "../../storage/member.ts";
 import { type Clock, pause } from "../../io/mod.ts";
 import {
@@ -40,9 +40,9 @@ import type { HttpContext } from "../context.ts";
 import { respondHealth } from "../health.ts";
 import { readiness } from "../readiness.ts";
 import { metricsJson, metricsText } from "../metrics/mod.ts";
-import { answerBackups, isBackupRoute } from "./backups.ts";
-import { answerPlacement } from "./placement.ts";
-import { answerSubscriptions, isSubscriptionRoute } from "./subscriptions.ts";
+import { handleBackups, isBackupRoute } from "./backups.ts";
+import { handlePlacement } from "./placement.ts";
+import { handleSubscriptions, isSubscriptionRoute } from "./subscriptions.ts";
 import { type AdminRoute, parseVoters } from "./routes.ts";
 
 const COUNTING_MS = 1_100;
@@ -57,7 +57,7 @@ export type AdminNode =
   & Pick<ShardRuntime, "placements" | "firstPlacement">;
 
 /** This node, as the admin API uses it. */
-export interface Operated {
+export interface AdminTarget {
   readonly nodeId: number;
   readonly node: AdminNode;
   /** For routes that clients have, too. */
@@ -65,17 +65,17 @@ export interface Operated {
 }
 
 /** A request without its path. */
-export interface Asked {
+export interface AdminRequest {
   readonly method: string;
   /** The query with its `?`. */
   readonly search: string;
 }
 
 /** Carries out a request for this node. */
-export async function answerRoute(
-  { nodeId, node, context }: Operated,
+export async function handleRoute(
+  { nodeId, node, context }: AdminTarget,
   route: AdminRoute,
-  { method, search }: Asked,
+  { method, search }: AdminRequest,
 ): Promise<Reply> {
   if ("group" in route) {
     const order = orderOf(route, search);
@@ -83,13 +83,13 @@ export async function answerRoute(
     return await runOrder(node, route.group, order);
   }
   if (route.kind === "placement" || route.kind === "node") {
-    return await answerPlacement(node, route, { method, search });
+    return await handlePlacement(node, route, { method, search });
   }
   if (isBackupRoute(route)) {
     if (node.backups === undefined) throw new Error("invariant: the first shard has backups");
-    return await answerBackups(node.backups, route, { method, search });
+    return await handleBackups(node.backups, route, { method, search });
   }
-  if (isSubscriptionRoute(route)) return await answerSubscriptions(node, context, route, search);
+  if (isSubscriptionRoute(route)) return await handleSubscriptions(node, context, route, search);
   switch (route.kind) {
     case "readyz":
       return readiness(await context.facts());
@@ -140,23 +140,23 @@ function orderOf(
 }
 
 async function runOrder(node: AdminNode, group: number, order: GroupOrder): Promise<Reply> {
-  const answer = await node.order(group, order);
+  const result = await node.order(group, order);
   // The shard has stopped.
-  if ("unavailable" in answer) {
-    const isUnknown = answer.unavailable === "outcome_unknown";
+  if ("unavailable" in result) {
+    const isUnknown = result.unavailable === "outcome_unknown";
     return renderRefusal({ refused: isUnknown ? "outcome_unknown" : "shutting_down" });
   }
   // Leaders follow the table, so it only gets voters that the group has accepted.
-  if (order.order === "membership" && "voters" in answer && node.placements !== undefined) {
+  if (order.order === "membership" && "voters" in result && node.placements !== undefined) {
     const isKept = await setGroup(
       node.placements,
       group,
       order.voters,
-      answer.learners.map(nodeOf),
+      result.learners.map(nodeOf),
     );
     if (!isKept) return renderRefusal({ refused: "outcome_unknown" });
   }
-  return renderOrder(group, order, answer);
+  return renderOrder(group, order, result);
 }
 
 async function maintain(node: AdminNode, nodeId: number, draining: boolean): Promise<Reply> {
@@ -164,7 +164,7 @@ async function maintain(node: AdminNode, nodeId: number, draining: boolean): Pro
   return respondJson(200, { node_id: nodeId, draining, leaderships } satisfies Maintenance);
 }
 
-/** Requests are only counted while somebody asks, so the first answer takes a second. */
+/** Requests are only counted while somebody asks, so the first response takes a second. */
 async function busyStreams(node: AdminNode, clock: Clock): Promise<BusyStreamList> {
   const found = await node.busy();
   if (found !== undefined) return found;
@@ -230,27 +230,27 @@ const UNKNOWN = "the server does not know whether the change was applied; repeat
 function renderOrder(
   group: number,
   { order }: GroupOrder,
-  answer: OrderAnswer,
+  result: OrderResult,
 ): Reply {
-  if ("refused" in answer) return renderRefusal(answer);
-  return respondJson(200, resultOf(group, order, answer));
+  if ("refused" in result) return renderRefusal(result);
+  return respondJson(200, resultOf(group, order, result));
 }
 
-function resultOf(group: number, order: GroupOrder["order"], answer: OrderAnswer) {
-  if ("index" in answer) {
-    return { group, index: answer.index } satisfies RaftSnapshotTaken;
+function resultOf(group: number, order: GroupOrder["order"], result: OrderResult) {
+  if ("index" in result) {
+    return { group, index: result.index } satisfies RaftSnapshotTaken;
   }
-  if ("firstIndex" in answer) {
-    return { group, first_index: answer.firstIndex } satisfies LogPurged;
+  if ("firstIndex" in result) {
+    return { group, first_index: result.firstIndex } satisfies LogPurged;
   }
-  if ("flushedBytes" in answer) {
-    return { group, flushed_bytes: answer.flushedBytes } satisfies ColdFlushed;
+  if ("flushedBytes" in result) {
+    return { group, flushed_bytes: result.flushedBytes } satisfies ColdFlushed;
   }
-  if ("leader" in answer && answer.leader !== undefined) {
-    return { group, leader_id: nodeOf(answer.leader) } satisfies LeaderTransferred;
+  if ("leader" in result && result.leader !== undefined) {
+    return { group, leader_id: nodeOf(result.leader) } satisfies LeaderTransferred;
   }
-  if ("voters" in answer) {
-    const { voters, learners } = answer;
+  if ("voters" in result) {
+    const { voters, learners } = result;
     return { group, voters: idsOf(voters), learners: idsOf(learners) } satisfies GroupMembers;
   }
   throw new Error(`invariant: no result of ${order}`);

@@ -8,7 +8,7 @@ import {
 } from "../../protocol/mod.ts";
 import { ColdError } from "../../storage/cold/mod.ts";
 import {
-  OF_CLIENTS,
+  CLIENT_DATA_CSP,
   type Reply,
   respond,
   respondError,
@@ -33,8 +33,8 @@ const NO_OPERATION =
   "this node has no operation with this id; it forgets them an hour after their end, and when it " +
   "restarts";
 
-/** Answers a request about backups, operations and their files. */
-export async function answerBackups(
+/** Handles a request about backups, operations and their files. */
+export async function handleBackups(
   backups: Backups,
   route: BackupRoute,
   { method, search }: { readonly method: string; readonly search: string },
@@ -82,7 +82,7 @@ async function file({ files }: Backups, key: string): Promise<Reply> {
   if ("failed" in found) return failure(found);
   const headers = {
     "content-type": "application/octet-stream",
-    [CONTENT_SECURITY_POLICY]: OF_CLIENTS,
+    [CONTENT_SECURITY_POLICY]: CLIENT_DATA_CSP,
     "content-length": String(found.size),
     "cache-control": "no-store",
   };

@@ -27,19 +27,19 @@ function fold({ state, messages }: FoldRequest, tries: number): Promise<FoldResu
 
 async function given() {
   let tries = 0;
-  const folder = {
+  const executor = {
     fold: (request: FoldRequest) => fold(request, ++tries),
     check: () => Promise.reject(new Error("not used")),
     close: () => {},
   };
-  const node = await givenPlane({}, {}, undefined, undefined, undefined, undefined, folder);
+  const node = await givenPlane({}, {}, undefined, undefined, undefined, undefined, executor);
   const { runtime, clock } = node;
   const handler = createAdminHandler({
     serving: () => ({
       nodeId: 1,
       node: runtime,
       context: {} as HttpContext,
-      streams: node.plane.answer,
+      streams: node.plane.handle,
     }),
     console: true,
     hostNames: [],

@@ -10,7 +10,7 @@
  */
 
 import { type HeaderMap, type Reply, respond, respondError } from "../answer.ts";
-import { answerRoute, type Asked, type Operated } from "./answers.ts";
+import { type AdminRequest, type AdminTarget, handleRoute } from "./answers.ts";
 import { type AdminRoute, routeOnNode } from "./routes.ts";
 
 /** The first line of another node's response, as JSON. The rest is the body. */
@@ -26,25 +26,25 @@ const UNKNOWN = "the node did not respond, so it is unknown whether it has done 
 
 /** Handles a request for any node of the cluster. */
 export async function askNode(
-  on: Operated,
+  on: AdminTarget,
   { node, path, asked: route }: Extract<AdminRoute, { kind: "other_node" }>,
-  asked: Asked,
+  asked: AdminRequest,
 ): Promise<Reply> {
-  if (node === on.nodeId) return await answerRoute(on, route, asked);
+  if (node === on.nodeId) return await handleRoute(on, route, asked);
   const request = new TextEncoder().encode(`${asked.method} ${path}`);
-  const answer = await on.node.operate(node, request);
-  if (typeof answer !== "string") return decodeReply(answer);
-  if (answer === "node_outdated") return respondError(answer, {}, { message: OUTDATED });
-  if (answer !== "outcome_unknown") return respondError(answer);
+  const result = await on.node.operate(node, request);
+  if (typeof result !== "string") return decodeReply(result);
+  if (result === "node_outdated") return respondError(result, {}, { message: OUTDATED });
+  if (result !== "outcome_unknown") return respondError(result);
   const changesNothing = asked.method === "GET" || asked.method === "HEAD";
   return changesNothing
     ? respondError("node_unreachable")
-    : respondError(answer, {}, { message: UNKNOWN });
+    : respondError(result, {}, { message: UNKNOWN });
 }
 
 /** Handles a request that another node has forwarded. Never rejects. */
-export async function answerNode(
-  on: Operated,
+export async function handleForwarded(
+  on: AdminTarget,
   request: Uint8Array,
   onError: (reason: unknown) => void,
 ): Promise<Uint8Array> {
@@ -52,7 +52,7 @@ export async function answerNode(
     const [method = "", path = ""] = new TextDecoder().decode(request).split(" ");
     const route = routeOnNode(path, on.node.access.groupCount);
     if (typeof route === "string") return encodeReply(respondError(route));
-    return encodeReply(await answerRoute(on, route, { method, search: "" }));
+    return encodeReply(await handleRoute(on, route, { method, search: "" }));
   } catch (reason) {
     onError(reason);
     return encodeReply(respondError("internal"));

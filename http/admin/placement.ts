@@ -2,7 +2,7 @@ import { isUnavailable } from "../../node/cluster.ts";
 import { describePlacement, setLeaving, setReplicas } from "../../node/placement/operate.ts";
 import { ERRORS, parseDecimal } from "../../protocol/mod.ts";
 import { type Reply, respondError, respondFailure, respondJson } from "../answer.ts";
-import type { AdminNode, Asked } from "./answers.ts";
+import type { AdminNode, AdminRequest } from "./answers.ts";
 import type { AdminRoute } from "./routes.ts";
 
 /** The routes that are about nodes and their groups. */
@@ -10,11 +10,11 @@ export type PlacementRoute = Extract<AdminRoute, { readonly kind: "placement" | 
 
 const REPLICAS = /^\?replicas=([1-9])$/;
 
-/** Answers a request about nodes and their groups. */
-export async function answerPlacement(
+/** Handles a request about nodes and their groups. */
+export async function handlePlacement(
   node: AdminNode,
   route: PlacementRoute,
-  { method, search }: Asked,
+  { method, search }: AdminRequest,
 ): Promise<Reply> {
   const { access, placements } = node;
   const isChange = method === "POST" || method === "DELETE";

@@ -2,7 +2,7 @@ import { ALLOW, type ErrorCode, type Health } from "../../protocol/mod.ts";
 import { type Reply, respondError } from "../answer.ts";
 import { type AuditLog, changeOf } from "../audit_log.ts";
 import { ADMIN_NEED, BACKUP_NEED, type Credentials, type Gate, refusalOf } from "../auth/mod.ts";
-import { answerConsole } from "../console/mod.ts";
+import { handleConsole } from "../console/mod.ts";
 import type { Handler } from "../handler.ts";
 import { respondHealth } from "../health.ts";
 import { needsOf, routeOf } from "../routes.ts";
@@ -12,7 +12,7 @@ import type { RequestLog } from "../request_log.ts";
 import type { Arrival } from "../stalled_clients.ts";
 import { whereOf, whoOf } from "../who.ts";
 import { readFields, refusePrecondition } from "../write_request.ts";
-import { answerRoute, type Operated } from "./answers.ts";
+import { type AdminTarget, handleRoute } from "./answers.ts";
 import { askNode } from "./nodes.ts";
 import { type AdminRoute, adminRoute, METHODS } from "./routes.ts";
 
@@ -20,7 +20,7 @@ import { type AdminRoute, adminRoute, METHODS } from "./routes.ts";
 export interface AdminOptions {
   /** Returns undefined until the cluster has formed. */
   readonly serving: () =>
-    | Operated & {
+    | AdminTarget & {
       /** Handles requests for streams and buckets. */
       readonly streams: Handler;
     }
@@ -57,7 +57,7 @@ const RESOURCE_POLICY = "cross-origin-resource-policy";
 const SCHEME_LENGTH = "http://".length;
 
 /** What the logs contain about a request, apart from the response. */
-interface Asking {
+interface RequestLogInfo {
   /** Whether a token was valid, or none is needed. */
   isKnown: boolean;
   credentials?: Credentials;
@@ -69,10 +69,10 @@ export function createAdminHandler(options: AdminOptions): Handler {
   return async (request, arrival) => {
     const { audit, requestLog, onError } = options;
     const beganMs = requestLog?.clock.monotonicMs() ?? 0;
-    const asking: Asking = { isKnown: false };
+    const asking: RequestLogInfo = { isKnown: false };
     let reply: Reply;
     try {
-      reply = await answer(options, request, arrival, asking);
+      reply = await handleRequest(options, request, arrival, asking);
     } catch (reason) {
       onError(reason);
       reply = respondError("internal");
@@ -88,7 +88,7 @@ export function createAdminHandler(options: AdminOptions): Handler {
       }
       if (requestLog !== undefined && asking.route?.kind !== "streams") {
         const ms = Math.round((requestLog.clock.monotonicMs() - beganMs) * 1000) / 1000;
-        requestLog.tell({ method: request.method, path, status, ms, ...sender });
+        requestLog.write({ method: request.method, path, status, ms, ...sender });
       }
     }
     const { status, headers, body } = reply;
@@ -104,17 +104,17 @@ function isAudited(method: string, route: AdminRoute | undefined): boolean {
   return route?.kind === "file" && route.key.endsWith(".state");
 }
 
-async function answer(
+async function handleRequest(
   options: AdminOptions,
   request: HttpRequest,
   arrival: Arrival | undefined,
-  asking: Asking,
+  asking: RequestLogInfo,
 ): Promise<Reply> {
   const forbidden = webPageRefusal(request, options.hostNames);
   if (forbidden !== undefined) return respondError(forbidden);
   const { path, search } = partsOf(request.url);
   const clients = () => options.clients?.(new URL(request.url).port) ?? "";
-  const file = options.console ? answerConsole(path, request, clients) : undefined;
+  const file = options.console ? handleConsole(path, request, clients) : undefined;
   if (file !== undefined) return await file;
   const visitor = await options.gate?.identify(request.headers);
   asking.isKnown = typeof visitor !== "string";
@@ -157,7 +157,7 @@ async function answer(
   const asked = { method: request.method, search };
   return route.kind === "other_node"
     ? await askNode(serving, route, asked)
-    : await answerRoute(serving, route, asked);
+    : await handleRoute(serving, route, asked);
 }
 
 function isOpen(path: string, { method, headers }: HttpRequest): boolean {

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { GroupOrder, OrderAnswer } from "../../shard/mod.ts";
+import type { GroupOrder, OrderResult } from "../../shard/mod.ts";
 import { respond } from "../answer.ts";
 import type { HttpContext } from "../context.ts";
 import { responseOf } from "../response.ts";
@@ -7,20 +7,20 @@ import type { AdminNode } from "./answers.ts";
 import { createAdminHandler } from "./plane.ts";
 
 /** A plane for a node that always returns this answer, and the orders that the node got. */
-function given(answer?: OrderAnswer | { unavailable: "stopping" } | Error) {
+function given(result?: OrderResult | { unavailable: "stopping" } | Error) {
   const ordered: [group: number, order: GroupOrder][] = [];
   const errors: unknown[] = [];
   const node = {
     access: { groupCount: 4 },
     order(group: number, order: GroupOrder) {
       ordered.push([group, order]);
-      return answer instanceof Error ? Promise.reject(answer) : Promise.resolve(answer);
+      return result instanceof Error ? Promise.reject(result) : Promise.resolve(result);
     },
   } as unknown as AdminNode; // the parts that orders use
   const streams = () => Promise.resolve(respond(200, {}));
   const handler = createAdminHandler({
-    problem: () => "no answer from node 2 yet",
-    serving: () => answer && { nodeId: 1, node, context: {} as HttpContext, streams },
+    problem: () => "no result from node 2 yet",
+    serving: () => result && { nodeId: 1, node, context: {} as HttpContext, streams },
     console: true,
     hostNames: [],
     gate: undefined,
@@ -35,7 +35,7 @@ function given(answer?: OrderAnswer | { unavailable: "stopping" } | Error) {
 }
 
 Deno.test("orders go to the group in the path, and have the documented responses", async () => {
-  const rows: [path: string, order: GroupOrder, answer: OrderAnswer, body: unknown][] = [
+  const rows: [path: string, order: GroupOrder, result: OrderResult, body: unknown][] = [
     ["raft/3/snapshot", { order: "snapshot" }, { index: 7 }, { group: 3, index: 7 }],
     ["raft/0/purge", { order: "purge" }, { firstIndex: 8 }, { group: 0, first_index: 8 }],
     [
@@ -63,8 +63,8 @@ Deno.test("orders go to the group in the path, and have the documented responses
       { group: 1, voters: [1, 2], learners: [] },
     ],
   ];
-  for (const [path, order, answer, body] of rows) {
-    const { ask, ordered } = given(answer);
+  for (const [path, order, result, body] of rows) {
+    const { ask, ordered } = given(result);
     const { status, text } = await ask(`/__ursula/${path}`);
     assert.deepEqual([status, JSON.parse(text)], [200, body]);
     assert.deepEqual(ordered, [[(body as { group: number }).group, order]]);
@@ -73,7 +73,7 @@ Deno.test("orders go to the group in the path, and have the documented responses
 
 Deno.test("a refusal contains the leader or the affected nodes, and when to try again", async () => {
   const path = "/__ursula/raft/0/membership?voters=1,2";
-  const rows: [answer: OrderAnswer | { unavailable: "stopping" }, status: number, said: RegExp][] =
+  const rows: [result: OrderResult | { unavailable: "stopping" }, status: number, said: RegExp][] =
     [
       [{ refused: "not_leader", leader: "2.b" }, 409, /"not_leader".*"leader_id":2/],
       [{ refused: "not_leader" }, 409, /"leader_id":null/],
@@ -89,8 +89,8 @@ Deno.test("a refusal contains the leader or the affected nodes, and when to try 
       [{ refused: "transfer_failed" }, 503, /"transfer_failed"/],
       [{ unavailable: "stopping" }, 503, /"shutting_down"/],
     ];
-  for (const [answer, expected, said] of rows) {
-    const { status, text, headers } = await given(answer).ask(path);
+  for (const [result, expected, said] of rows) {
+    const { status, text, headers } = await given(result).ask(path);
     assert.equal(status, expected);
     assert.match(text, said);
     assert.equal(headers.get("retry-after"), expected === 503 ? "1" : null, text);
@@ -103,7 +103,7 @@ Deno.test("before the cluster has formed, only /healthz works", async () => {
   for (const [path, method] of [["/readyz", "GET"], ["/__ursula/raft/9/purge", "POST"]] as const) {
     const { status, text } = await ask(path, method);
     assert.equal(status, 503);
-    assert.match(text, /"not_ready".*has not formed yet: no answer from node 2 yet/);
+    assert.match(text, /"not_ready".*has not formed yet: no result from node 2 yet/);
   }
 });
 

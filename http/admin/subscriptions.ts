@@ -14,7 +14,7 @@ import type { AdminRoute } from "./routes.ts";
 
 const KINDS = ["subscriptions", "resume_webhooks", "retry_events", "webhook_key"] as const;
 
-type Used = Pick<HttpContext, "keys" | "clock" | "streams" | "subscriptions">;
+type SubscriptionContext = Pick<HttpContext, "keys" | "clock" | "streams" | "subscriptions">;
 
 /** Routes for subscriptions and webhooks. */
 export type SubscriptionRoute = Extract<AdminRoute, { readonly kind: typeof KINDS[number] }>;
@@ -24,9 +24,9 @@ export function isSubscriptionRoute(route: AdminRoute): route is SubscriptionRou
 }
 
 /** Handles requests about subscriptions and the keys of webhooks. */
-export async function answerSubscriptions(
+export async function handleSubscriptions(
   { access, otherLife }: AdminNode,
-  { keys, clock, streams, subscriptions }: Used,
+  { keys, clock, streams, subscriptions }: SubscriptionContext,
   { kind }: SubscriptionRoute,
   search: string,
 ): Promise<Reply> {

@@ -15,7 +15,7 @@ async function given(send?: WebhookClient["send"]) {
   // the parts that these routes use
   const context = { keys: runtime.keys, clock } as unknown as HttpContext;
   const handler = createAdminHandler({
-    serving: () => ({ nodeId: 1, node: runtime, context, streams: node.plane.answer }),
+    serving: () => ({ nodeId: 1, node: runtime, context, streams: node.plane.handle }),
     console: true,
     hostNames: [],
     gate: undefined,

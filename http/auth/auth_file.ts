@@ -109,16 +109,16 @@ function refuseSame(list: string, field: string, values: readonly string[]): voi
 }
 
 /** Finds valid settings that are probably mistakes. Returns lines with the field, but no values. */
-export function oddities({ tokens, issuers }: AuthFile): string[] {
+export function authFileWarnings({ tokens, issuers }: AuthFile): string[] {
   const lines: string[] = [];
-  const look = (where: string, { buckets }: Rights) => {
+  const check = (where: string, { buckets }: Rights) => {
     const at = buckets.findIndex((pattern) => /^\s|\/|\s$/.test(pattern));
     if (at < 0) return;
     lines.push(`${where}.buckets[${at}] matches no bucket: leave out slashes and white space`);
   };
-  tokens.forEach((token, at) => look(`tokens[${at}]`, token));
+  tokens.forEach((token, at) => check(`tokens[${at}]`, token));
   issuers.forEach((issuer, at) => {
-    look(`issuers[${at}]`, issuer);
+    check(`issuers[${at}]`, issuer);
     const { toleranceMs } = issuer;
     if (toleranceMs === 0 || toleranceMs >= 1000) return;
     const means = `means ${toleranceMs}ms; add the unit, such as ${toleranceMs}s`;

@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import assert from "node:assert/strict";
 import { authFileOf } from "../../tests/given/tokens.ts";
-import { oddities, parseAuthFile } from "./auth_file.ts";
+import { authFileWarnings, parseAuthFile } from "./auth_file.ts";
 import { AuthFileError } from "./field_reader.ts";
 import { Gate } from "./gate.ts";
 import { parseKeySet } from "./issuers.ts";
@@ -108,8 +108,8 @@ Deno.test("parseAuthFile() has no limit for the number of tokens", () => {
   assert.equal(parseAuthFile(JSON.stringify({ tokens })).tokens.length, tokens.length);
 });
 
-Deno.test("oddities() finds valid settings that are probably mistakes", () => {
-  const odd = (text: string) => oddities(parseAuthFile(text));
+Deno.test("authFileWarnings() finds valid settings that are probably mistakes", () => {
+  const odd = (text: string) => authFileWarnings(parseAuthFile(text));
   const buckets = ["demo", "a*", "/demo"];
   const matchesNone = "matches no bucket: leave out slashes and white space";
   assert.deepEqual(odd(token({ buckets })), [`tokens[0].buckets[2] ${matchesNone}`]);

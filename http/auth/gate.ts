@@ -1,12 +1,12 @@
 import { hash } from "node:crypto";
 import { type Clock, Recent } from "../../io/mod.ts";
 import { WWW_AUTHENTICATE } from "../../protocol/mod.ts";
-import type { Eventually } from "../../shard/mod.ts";
+import type { MaybePromise } from "../../shard/mod.ts";
 import { type Reply, respondError } from "../answer.ts";
 import type { HttpHeaders } from "../request.ts";
 import { type AuthFile, parseAuthFile, type Rights } from "./auth_file.ts";
 import { Issuers, type Verified } from "./issuers.ts";
-import { type Credentials, lackOf, type Need, type Source } from "./permissions.ts";
+import { type Credentials, missingPermission, type Need, type Source } from "./permissions.ts";
 import { isSameAuth } from "./texts.ts";
 import { StaticTokens } from "./tokens.ts";
 
@@ -89,22 +89,22 @@ export class Gate {
       const source = { ...entry.source, text: entry.source.text + keys };
       return { ...entry, source: before.get(source.text) ?? source };
     };
-    const ofTokens = tokens.map((entry) => keep(entry));
-    const ofIssuers = issuers.map((entry) =>
+    const tokenCredentials = tokens.map((entry) => keep(entry));
+    const issuerCredentials = issuers.map((entry) =>
       keep(entry, "file" in entry.keys ? keyFiles.get(entry.keys.file) : undefined)
     );
-    this.#tokens = new StaticTokens(ofTokens);
-    this.#issuers = new Issuers(ofIssuers, keyFiles, this.#clock, this.#log);
+    this.#tokens = new StaticTokens(tokenCredentials);
+    this.#issuers = new Issuers(issuerCredentials, keyFiles, this.#clock, this.#log);
     this.#verified.clear();
     this.#texts = texts;
-    this.#sources = [...ofTokens, ...ofIssuers].map(({ source }) => source);
+    this.#sources = [...tokenCredentials, ...issuerCredentials].map(({ source }) => source);
     for (const source of this.#sources) before.delete(source.text);
     for (const source of before.values()) source.isRemoved = true;
     this.onRenew();
   }
 
   /** Finds out who has sent a request. Never rejects. @param inUrl only used without a header */
-  identify(headers: HttpHeaders, inUrl?: string): Eventually<Visitor> {
+  identify(headers: HttpHeaders, inUrl?: string): MaybePromise<Visitor> {
     const header = headers.get("authorization");
     const isShort = header !== null && header.length <= TOKEN_LENGTH_MAX;
     const token = isShort ? BEARER.exec(header)?.[1] : undefined;
@@ -129,7 +129,7 @@ export class Gate {
     );
   }
 
-  #verify(token: string, name: string, isInUrl: boolean): Eventually<Visitor> {
+  #verify(token: string, name: string, isInUrl: boolean): MaybePromise<Visitor> {
     const known = this.#verified.get(name);
     const nowMs = this.#clock.monotonicMs();
     if (known !== undefined && nowMs < known.untilMs) return this.#unlessExpired(known.credentials);
@@ -157,8 +157,8 @@ export class Gate {
 export function refusalOf(visitor: Visitor, needs: readonly Need[]): Reply | undefined {
   if (typeof visitor === "string") return needs.length === 0 ? undefined : respondUnknown(visitor);
   for (const need of needs) {
-    const lack = lackOf(visitor, need);
-    if (lack !== undefined) return respondForbidden(lack);
+    const missing = missingPermission(visitor, need);
+    if (missing !== undefined) return respondForbidden(missing);
   }
 }
 
@@ -172,11 +172,11 @@ function respondUnknown(visitor: Exclude<Visitor, Credentials>): Reply {
 }
 
 /**
- * The response for a valid token without the necessary permission. @param lack the end of a
- * sentence, see {@linkcode lackOf}
+ * The response for a valid token without the necessary permission. @param missing the end of a
+ * sentence, see {@linkcode missingPermission}
  */
-export function respondForbidden(lack: string): Reply {
+export function respondForbidden(missing: string): Reply {
   const challenge = 'Bearer realm="ursula", error="insufficient_scope"';
-  const message = `the access token ${lack}`;
+  const message = `the access token ${missing}`;
   return respondError("forbidden", { [WWW_AUTHENTICATE]: challenge }, { message });
 }

@@ -452,7 +452,7 @@ Deno.test("a token is only refused temporarily if its keys are missing", async (
     keys.push(ours.jwk);
     state.broken = true;
     const gate = gateOf({ jwks_url: url }, { clock });
-    const answerTo = async (token: string) => {
+    const statusFor = async (token: string) => {
       const reply = await adminRefusal(gate, new Headers({ authorization: `Bearer ${token}` }));
       return [reply?.status, reply?.headers["retry-after"]];
     };
@@ -468,9 +468,9 @@ Deno.test("a token is only refused temporarily if its keys are missing", async (
       unsigned(good),
       "a.b.c",
     ];
-    for (const token of bad) assert.deepEqual(await answerTo(token), [401, undefined]);
+    for (const token of bad) assert.deepEqual(await statusFor(token), [401, undefined]);
     assert.equal(state.asked, 0, "no key could make them good");
-    assert.deepEqual(await answerTo(good), [503, "1"]);
+    assert.deepEqual(await statusFor(good), [503, "1"]);
     assert.equal(gate.problem, `cannot get the keys at ${url}: the response status is 500`);
     state.broken = false;
     clock.atMs += 5_000;
@@ -480,7 +480,7 @@ Deno.test("a token is only refused temporarily if its keys are missing", async (
     keys.push(newer.jwk);
     state.broken = true;
     clock.atMs += 30_000;
-    assert.deepEqual(await answerTo(await newer.sign()), [503, "1"]);
+    assert.deepEqual(await statusFor(await newer.sign()), [503, "1"]);
     assert.equal(await shown(gate, await ours.sign({ jti: "x" })), "login: read write");
     state.broken = false;
     clock.atMs += 5_000;
@@ -544,8 +544,8 @@ Deno.test("live reads end when their token expires", async () => {
     clock.until(given.begin("GET", `${PATH}?offset=now&live=sse`, { headers: bearer(name) }));
   const [brief, lasting] = [await live("brief"), await live("lasting")];
   const ended = clock.until(drained(brief)).then(() => clock.monotonicMs() - startMs);
-  const answer = await clock.until(wait);
-  assert.equal(answer.status, 204);
+  const result = await clock.until(wait);
+  assert.equal(result.status, 204);
   assert.ok(Math.abs(clock.monotonicMs() - startMs - untilMs) < 50);
   const tookMs = await ended;
   assert.ok(tookMs >= untilMs - 50 && tookMs < untilMs + LATE_MS, `${tookMs} ms of ${untilMs}`);

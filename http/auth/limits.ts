@@ -66,7 +66,7 @@ export function within(claimed: TokenLimits, most: TokenLimits = {}): TokenLimit
 }
 
 /** The limits that apply to a token: its own, or else those of the options. */
-export function effective(own: Limits = {}, options: Limits = {}): Limits {
+export function effectiveLimits(own: Limits = {}, options: Limits = {}): Limits {
   const { connections, requests, bytes, bucketBytes } = options;
   const limit = <T extends number | Rate>(value: T | undefined) =>
     value === Infinity || value === ANY_RATE ? undefined : value;

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { effective, readLimits, within } from "./limits.ts";
+import { effectiveLimits, readLimits, within } from "./limits.ts";
 
 const read = (value: unknown) => readLimits("limits", value);
 
@@ -24,9 +24,9 @@ Deno.test("within() lets a claim lower the limits of its issuer, and never raise
   assert.deepEqual(within(claim, issuer), expected);
 });
 
-Deno.test("effective() takes what a token leaves out from the options, and none lifts it", () => {
+Deno.test("effectiveLimits() takes what a token leaves out from the options, and none lifts it", () => {
   const options = read({ connections: 5, requests: "10/s", bytes: "1MiB/s" });
-  assert.deepEqual(effective(read({ connections: 50, requests: "none" }), options), {
+  assert.deepEqual(effectiveLimits(read({ connections: 50, requests: "none" }), options), {
     connections: 50,
     requests: undefined,
     bytes: options.bytes,

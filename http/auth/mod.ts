@@ -15,18 +15,18 @@
  * @module
  */
 
-export { oddities, parseAuthFile } from "./auth_file.ts";
+export { authFileWarnings, parseAuthFile } from "./auth_file.ts";
 export { AuthFileError } from "./field_reader.ts";
-export { effective, type Limits } from "./limits.ts";
+export { effectiveLimits, type Limits } from "./limits.ts";
 export {
   ADMIN_NEED,
   BACKUP_NEED,
   coversBucket,
   type Credentials,
-  lackOf,
+  missingPermission,
+  missingWritePermission,
   type Need,
   type Scope,
-  writeLack,
 } from "./permissions.ts";
 export { TokenDays } from "./token_days.ts";
 export type { Right } from "./stream_rights.ts";

@@ -104,7 +104,7 @@ export const ADMIN_NEED: Need = { scopes: ["admin"], rights: [] };
 export const BACKUP_NEED: Need = { scopes: ["read"], bucket: "", rights: ["read"] };
 
 /** What the token lacks for a request, as the end of a sentence; undefined if it is allowed. */
-export function lackOf(credentials: Credentials, need: Need): string | undefined {
+export function missingPermission(credentials: Credentials, need: Need): string | undefined {
   const { scopes, bucket } = need;
   if (!scopes.some((scope) => credentials.scopes.has(scope))) {
     return `lacks the scope ${scopes.join(" or ")}`;
@@ -112,10 +112,10 @@ export function lackOf(credentials: Credentials, need: Need): string | undefined
   if (bucket !== undefined && !coversBucket(credentials, bucket)) {
     return `does not cover ${bucket === "" ? "all buckets" : `the bucket ${bucket}`}`;
   }
-  return credentials.streams && rightLack(credentials, credentials.streams, need);
+  return credentials.streams && missingRight(credentials, credentials.streams, need);
 }
 
-function rightLack(
+function missingRight(
   { scopes }: Credentials,
   streams: StreamRights,
   { scopes: asked, rights, bucket = "", stream }: Need,
@@ -130,7 +130,7 @@ function rightLack(
 }
 
 /** What a token with rights for streams lacks to append to a stream, close it or delete its data. */
-export function writeLack(
+export function missingWritePermission(
   credentials: Credentials | undefined,
   stream: string,
   appends: boolean,

@@ -151,15 +151,15 @@ export function isCovered(pattern: string, covering: readonly Pattern[]): boolea
       }),
     );
   const seen = new Set<string>();
-  let looks = 0;
+  let steps = 0;
   const waiting: [number, Places][] = [[0, reached(others.map((_, other) => [other, 0] as const))]];
   for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {
     const [at, places] = next;
     const name = `${at} ${[...places.keys()].sort().join()}`;
     if (seen.has(name)) continue;
     seen.add(name);
-    looks += places.size;
-    if (looks > PLACES_MAX) return false;
+    steps += places.size;
+    if (steps > PLACES_MAX) return false;
     const segment = segments[at];
     if (segment === undefined) {
       if (!places.values().some(([other, end]) => end === others[other]?.length)) return false;

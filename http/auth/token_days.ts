@@ -5,7 +5,7 @@ import { replaceFile } from "../../storage/identity.ts";
 import type { Gate } from "./gate.ts";
 
 /** How often to ask the shards which tokens were used. */
-const LOOK_MS = 30_000;
+const REFRESH_MS = 30_000;
 /** In the data directory. */
 const FILE = "tokens.json";
 const PIECE_BYTES = 64 * 1024;
@@ -36,15 +36,15 @@ export class TokenDays {
   readonly #options: TokenDaysOptions;
   /** By the source's id. */
   #days: ReadonlyMap<string, Days>;
-  #looking: Promise<void> = Promise.resolve();
+  #refreshing: Promise<void> = Promise.resolve();
 
   private constructor(options: TokenDaysOptions, days: ReadonlyMap<string, Days>) {
     this.#options = options;
     this.#days = days;
     new BackgroundTask({
-      step: () => this.#look(),
+      step: () => this.#refresh(),
       onError: options.onError,
-      repeat: { clock: options.clock, everyMs: LOOK_MS },
+      repeat: { clock: options.clock, everyMs: REFRESH_MS },
     }).start();
   }
 
@@ -60,9 +60,9 @@ export class TokenDays {
     return new TokenDays(options, days);
   }
 
-  /** The answer to `GET /__ursula/tokens`. */
+  /** The response to `GET /__ursula/tokens`. */
   async list(): Promise<TokenList> {
-    await this.#look();
+    await this.#refresh();
     const tokens = this.#options.gate.sources.map(({ id, name, type }): TokenStatus => {
       const { since, used } = this.#days.get(id) ?? { since: this.#today, used: null };
       return { name, id, type, since, last_used: used };
@@ -75,8 +75,10 @@ export class TokenDays {
   }
 
   /** Never rejects. */
-  #look(): Promise<void> {
-    return this.#looking = this.#looking.then(() => this.#update()).catch(this.#options.onError);
+  #refresh(): Promise<void> {
+    return this.#refreshing = this.#refreshing.then(() => this.#update()).catch(
+      this.#options.onError,
+    );
   }
 
   async #update(): Promise<void> {

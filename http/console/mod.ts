@@ -116,7 +116,7 @@ export function consolePath(path: string, method: string, headers: HttpHeaders):
  *
  * @param clients at the admin address: the port for clients, a whole URL, or an empty text
  */
-export function answerConsole(
+export function handleConsole(
   path: string,
   request: HttpRequest,
   clients?: () => string,

@@ -2,7 +2,7 @@ import { type Clock, Recent } from "../../io/mod.ts";
 import { isUnavailable } from "../../node/cluster.ts";
 import type { Listings } from "../../node/listing.ts";
 import { withDeadline } from "../../node/retry.ts";
-import type { Eventually } from "../../shard/mod.ts";
+import type { MaybePromise } from "../../shard/mod.ts";
 
 const KNOWN_MAX = 16_384;
 /** A shard writes this part of the free space before it asks again, because others write, too. */
@@ -46,15 +46,15 @@ export class BucketSizes {
     bytes: number,
     most: number,
     nowMs: number,
-  ): Eventually<Release | undefined> {
+  ): MaybePromise<Release | undefined> {
     const known = this.#known.get(bucket) ?? this.#begin(bucket);
     const room = Math.max(0, most - known.bytes);
     const knownMs = Math.min(KNOWN_MS_MAX, Math.max(KNOWN_MS_MIN, room * MS_PER_BYTE));
     const isSure = known.written + bytes <= (room - known.openBefore) * ROOM_PART ||
       (bytes > room && !known.written);
-    if (isSure && nowMs - known.askedMs < knownMs) return take(known, bytes, most);
+    if (isSure && nowMs - known.askedMs < knownMs) return reserve(known, bytes, most);
     known.asking ??= this.#ask(bucket, known).finally(() => known.asking = undefined);
-    return known.asking.then(() => take(known, bytes, most));
+    return known.asking.then(() => reserve(known, bytes, most));
   }
 
   #begin(bucket: string): Known {
@@ -83,7 +83,7 @@ export class BucketSizes {
   }
 }
 
-function take(known: Known, bytes: number, most: number): Release | undefined {
+function reserve(known: Known, bytes: number, most: number): Release | undefined {
   // A full bucket takes no empty streams either.
   if (known.bytes + known.openBefore + known.written + Math.max(1, bytes) > most) return undefined;
   known.written += bytes;

@@ -24,7 +24,7 @@ import {
   STREAM_CLOSED,
   STREAM_INPUT,
 } from "../../protocol/mod.ts";
-import type { Admission, Eventually, GroupAccess } from "../../shard/mod.ts";
+import type { Admission, GroupAccess, MaybePromise } from "../../shard/mod.ts";
 import { type Reply, respondError } from "../answer.ts";
 import type { Limits } from "../auth/mod.ts";
 import type { BodyReader } from "../body.ts";
@@ -130,13 +130,13 @@ export class Limiter {
     if (refusal === undefined) cost += (bytes ?? 0) / BYTES_PER_COST;
     const isLight = !isBusy || share === undefined || share.use(cost, nowMs);
     if (isLight || !this.#fairness.isContested(nowMs)) {
-      if (refusal !== undefined) return exchange.answer(refusal);
+      if (refusal !== undefined) return exchange.reply(refusal);
       return this.#reserve(exchange, usage, purpose, bytes, goOn);
     }
     // Refusals wait, too. Otherwise, a client that tries again at once would keep the shard busy.
     this.#fairness.wait(share, cost, (isInTime) => {
-      if (refusal !== undefined) return exchange.answer(refusal);
-      if (!isInTime) return exchange.answer(this.#refuse(sender, "fair_share"));
+      if (refusal !== undefined) return exchange.reply(refusal);
+      if (!isInTime) return exchange.reply(this.#refuse(sender, "fair_share"));
       usage.begin(isLive(exchange) ? 0 : cost);
       try {
         this.#reserve(exchange, usage, purpose, bytes, goOn);
@@ -223,7 +223,7 @@ export class Limiter {
     const { bucketBytes } = sender.limits;
     const { reports } = this.#counters;
     const isConnection = isLive(exchange) && !isRefused;
-    let hasRoom: Eventually<boolean>;
+    let hasRoom: MaybePromise<boolean>;
     if (isConnection) {
       hasRoom = reports.open(sender, exchange.startMs);
     } else if (bucket === undefined || bucketBytes === undefined) {
@@ -235,7 +235,7 @@ export class Limiter {
     const decide = (hasRoom: boolean) => {
       if (hasRoom && isConnection) usage.hold();
       if (hasRoom) goOn();
-      else exchange.answer(this.#refuse(sender, isConnection ? "connections" : "bucket_bytes"));
+      else exchange.reply(this.#refuse(sender, isConnection ? "connections" : "bucket_bytes"));
     };
     if (hasRoom instanceof Promise) hasRoom.then(decide).catch((reason) => exchange.fail(reason));
     else decide(hasRoom);

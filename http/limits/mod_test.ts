@@ -145,7 +145,7 @@ Deno.test("tokens have their own limits, and refused tokens count for their addr
   assert.deepEqual(await outcomes("page", "a", "b", "a"), [200, 200, "request_limit"]);
   const request = new Request(`http://node${S}`, { headers: bearer("script") });
   assert.equal(
-    (await node.clock.until(Promise.resolve(node.plane.adminAnswer(request)))).status,
+    (await node.clock.until(Promise.resolve(node.plane.handleAdmin(request)))).status,
     200,
   );
 });

@@ -1,7 +1,7 @@
 import { type Clock, pause, type Random, type Timer } from "../../io/mod.ts";
 import { isUnavailable } from "../../node/cluster.ts";
 import { newId } from "../../node/store.ts";
-import type { Eventually, GroupAccess, Total, Use } from "../../shard/mod.ts";
+import type { GroupAccess, MaybePromise, Total, Use } from "../../shard/mod.ts";
 import type { Sender } from "./sender.ts";
 
 /** Time between two reports, if nobody is close to a limit. */
@@ -65,7 +65,7 @@ export class Reports {
   }
 
   /** Counts a live read of a sender, unless it has as many as it can have. */
-  open(sender: Sender, nowMs: number): Eventually<boolean> {
+  open(sender: Sender, nowMs: number): MaybePromise<boolean> {
     const { connections, elsewhere, heardMs, limits: { connections: most = Infinity } } = sender;
     if (connections >= most) return false;
     const isFarBelow = nowMs - heardMs < 2 * REPORT_MS && connections + elsewhere < most / 2;
@@ -139,20 +139,20 @@ export class Reports {
     // Those that wait come first.
     const senders = new Set(this.#wanted.keys().take(USES_MAX));
     for (const sender of this.#changed.values().take(USES_MAX - senders.size)) senders.add(sender);
-    const asked = Array.from(senders, (sender) => this.#take(sender, nowMs));
+    const asked = Array.from(senders, (sender) => this.#takeUse(sender, nowMs));
     if (this.#changed.size > 0) this.#isUrgent = true;
     const from = this.#from ??= newId({ random: this.#random });
-    const answer = await this.#access.ask(0, "usage", { from, uses: asked.map(({ use }) => use) });
-    const totals = isUnavailable(answer) ? [] : answer.totals;
+    const result = await this.#access.ask(0, "usage", { from, uses: asked.map(({ use }) => use) });
+    const totals = isUnavailable(result) ? [] : result.totals;
     for (const [at, one] of asked.entries()) this.#learn(one, totals[at]);
-    if (isUnavailable(answer) || !answer.isFirst) return;
+    if (isUnavailable(result) || !result.isFirst) return;
     for (const sender of this.#all()) {
       const isCounted = sender.connections > 0 && sender.limits.connections !== undefined;
       if (isCounted) this.note(sender, true, nowMs);
     }
   }
 
-  #take(sender: Sender, nowMs: number): Asked {
+  #takeUse(sender: Sender, nowMs: number): ReportedSender {
     const grants = [...this.#wanted.get(sender) ?? []];
     const use = {
       id: sender.id,
@@ -170,7 +170,7 @@ export class Reports {
   }
 
   /** @param total undefined if the cluster hasn't answered */
-  #learn({ sender, use, grants }: Asked, total: Total | undefined): void {
+  #learn({ sender, use, grants }: ReportedSender, total: Total | undefined): void {
     const nowMs = this.#clock.monotonicMs();
     for (const [at, grant] of grants.entries()) grant(at < (total?.granted ?? Infinity));
     // The cluster may count other connections than there are.
@@ -185,7 +185,7 @@ export class Reports {
 }
 
 /** A sender in a report. */
-interface Asked {
+interface ReportedSender {
   readonly sender: Sender;
   readonly use: Use;
   readonly grants: readonly Grant[];

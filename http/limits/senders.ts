@@ -1,13 +1,13 @@
 import type { Clock } from "../../io/mod.ts";
 import type { BusySender, LimitName } from "../../protocol/mod.ts";
 import { mostOf, Rates } from "../../shard/mod.ts";
-import { type Credentials, effective, type Limits } from "../auth/mod.ts";
+import { type Credentials, effectiveLimits, type Limits } from "../auth/mod.ts";
 import { Sender } from "./sender.ts";
 
 /** Most senders without live reads. Above this, debts are forgotten, too. */
 const SENDERS_MAX = 100_000;
 /** Senders to check for each new one, whether they can be forgotten. */
-const LOOKS = 4;
+const EVICTION_CHECKS = 4;
 const IDLE_MS = 60_000;
 /** How long operators see that a sender was refused, after its last request. */
 const REFUSED_MS = 15 * 60_000;
@@ -34,7 +34,7 @@ export class Senders {
   readonly #identities = new WeakMap<Credentials, Identity>();
   /** By their id; without a token, by their address, which is found faster than a new text. */
   readonly #senders = new Map<string, Sender>();
-  #looked = this.#senders.entries();
+  #evictionCursor = this.#senders.entries();
   readonly requests: Rates;
   readonly bytes: Rates;
 
@@ -42,7 +42,7 @@ export class Senders {
   constructor(clock: Clock, options: Limits | undefined) {
     this.#clock = clock;
     this.#options = options;
-    this.#anonymous = identityOf("address", "", effective({}, options), true, false);
+    this.#anonymous = identityOf("address", "", effectiveLimits({}, options), true, false);
     this.requests = new Rates(clock);
     this.bytes = new Rates(clock);
   }
@@ -58,7 +58,7 @@ export class Senders {
         : `${source.type} ${source.name}`;
       // Without a subject, nothing but the address tells the users of an issuer apart.
       const isPerAddress = limits?.isPerAddress ?? (source.type === "issuer" && !isUser);
-      const own = effective(limits, this.#options);
+      const own = effectiveLimits(limits, this.#options);
       identity = identityOf(name, source.id, own, isPerAddress, isUser);
       this.#identities.set(credentials, identity);
     }
@@ -115,9 +115,9 @@ export class Senders {
 
   /** Checks the next few senders, and forgets those that have been idle. */
   #forget(nowMs: number): void {
-    for (let looks = 0; looks < LOOKS; looks++) {
-      const { done, value } = this.#looked.next();
-      if (done) return void (this.#looked = this.#senders.entries());
+    for (let checks = 0; checks < EVICTION_CHECKS; checks++) {
+      const { done, value } = this.#evictionCursor.next();
+      if (done) return void (this.#evictionCursor = this.#senders.entries());
       const [key, sender] = value;
       const isIdle = nowMs - sender.usedMs > (sender.refused ? REFUSED_MS : IDLE_MS);
       const hasToGo = this.#senders.size > SENDERS_MAX && sender.connections === 0;

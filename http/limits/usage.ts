@@ -1,5 +1,5 @@
 import type { Clock } from "../../io/mod.ts";
-import type { Eventually } from "../../shard/mod.ts";
+import type { MaybePromise } from "../../shard/mod.ts";
 import type { TaskQueue } from "../task_queue.ts";
 import type { BucketSizes, Release } from "./bucket_sizes.ts";
 import { BYTES_PER_COST, type SenderShare, SENT_BYTES_PER_COST } from "./fairness.ts";
@@ -62,7 +62,7 @@ export class Usage {
   }
 
   /** Whether the sender can add bytes to a bucket. If so, they keep their room until the response. */
-  reserve(bucket: string, bytes: number): Eventually<boolean> {
+  reserve(bucket: string, bytes: number): MaybePromise<boolean> {
     const { bucketBytes } = this.sender.limits;
     if (bucketBytes === undefined) return true;
     const keep = (release: Release | undefined): boolean => {
@@ -85,7 +85,7 @@ export class Usage {
   }
 
   /** The request has its response, with a body of this length. */
-  answered(bytes: number, nowMs: number): void {
+  countReply(bytes: number, nowMs: number): void {
     this.#finish?.();
     this.#reserved?.splice(0).forEach((release) => release());
     const cost = bytes / SENT_BYTES_PER_COST;

@@ -11,8 +11,8 @@ async function given(tokens: Parameters<typeof authFileOf>[0]) {
   const node = await givenPlane({}, {}, undefined, authFileOf(tokens));
   for (const name of ["a", "secret", "open/1", "shut/1"]) {
     const headers = { ...JSON_TYPE, ...bearer("all") };
-    const answer = await node.ask("PUT", `/v1/stream/demo/${name}`, "1", headers);
-    assert.equal(answer.status, 201);
+    const response = await node.ask("PUT", `/v1/stream/demo/${name}`, "1", headers);
+    assert.equal(response.status, 201);
   }
   const open = async (query: string, headers: HeadersInit = bearer("some")) => {
     const response = await node.clock.until(

@@ -47,7 +47,7 @@ export class FollowedStream implements FeedReader {
   /** The last error that was sent to the reader. */
   problem: string | undefined;
   /** When to look for the stream again, if it wasn't found. */
-  lookMs = 0;
+  retryAtMs = 0;
   /** Whether the stream is closed and was sent completely. */
   isOver = false;
   /** Whether an earlier response has already sent the complete, closed stream. */

@@ -12,7 +12,7 @@
 
 import { CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE } from "../../protocol/mod.ts";
 import { TimeSlices } from "../../shard/mod.ts";
-import { NO_TRANSFORM, OF_CLIENTS, type Reply, respond, respondError } from "../answer.ts";
+import { CLIENT_DATA_CSP, NO_TRANSFORM, type Reply, respond, respondError } from "../answer.ts";
 import type { HttpContext } from "../context.ts";
 import { isEventSource } from "../event_source.ts";
 import { type Exchange, OPERATION } from "../exchange.ts";
@@ -55,7 +55,7 @@ export async function readLive(context: HttpContext, exchange: Exchange): Promis
     return respondError("invalid_live", {}, { message: "signals only come with live=sse" });
   }
   const headersOfAll = {
-    [CONTENT_SECURITY_POLICY]: OF_CLIENTS,
+    [CONTENT_SECURITY_POLICY]: CLIENT_DATA_CSP,
     [CACHE_CONTROL]: `no-store, ${NO_TRANSFORM}`,
   };
   if (isPoll) {
@@ -82,9 +82,9 @@ async function hasAll({ streams }: HttpContext, wanted: Wanted): Promise<boolean
   });
   if (!knowsAll || patterns.length + wanted.channels.length > 0) return false;
   const ends = await Promise.all(wanted.streams.map(async ({ key }, at) => {
-    const answer = await streams.read({ key, from: "now", maxBytes: 0, touch: false });
-    if (!("plan" in answer)) return false;
-    const { facts } = answer.plan;
+    const result = await streams.read({ key, from: "now", maxBytes: 0, touch: false });
+    if (!("plan" in result)) return false;
+    const { facts } = result.plan;
     return facts.closed && shortMark(facts.incarnation) === places?.named[at]?.mark;
   }));
   return ends.every((isEnd) => isEnd);

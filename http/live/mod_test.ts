@@ -41,9 +41,9 @@ class Writer {
     const stream = this.streams[at] as Written;
     const path = `/v1/stream/${nameOf(at)}`;
     const ask = async (method: string, path: string, body?: string, headers = {}) => {
-      const answer = await this.node.ask(method, path, body, { ...JSON_TYPE, ...headers });
-      assert.ok(answer.ok, `${method} ${path}: ${await answer.text()}`);
-      return answer;
+      const response = await this.node.ask(method, path, body, { ...JSON_TYPE, ...headers });
+      assert.ok(response.ok, `${method} ${path}: ${await response.text()}`);
+      return response;
     };
     if (!stream.exists) {
       await ask("PUT", path);
@@ -128,14 +128,14 @@ class Page {
       const events = text.split("\n\n");
       text = events.pop() ?? "";
       for (const event of events) {
-        if (await this.#take(event)) return await reader.cancel();
+        if (await this.#receive(event)) return await reader.cancel();
       }
     }
     await reader.cancel();
   }
 
   /** Says whether the page needs another URL. */
-  async #take(event: string): Promise<boolean> {
+  async #receive(event: string): Promise<boolean> {
     this.#id = /^id:(.*)$/m.exec(event)?.[1] ?? this.#id;
     const data = /^data:(.+)$/m.exec(event)?.[1];
     if (data === undefined) return false;

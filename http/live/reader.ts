@@ -28,7 +28,7 @@ import type { Usage } from "../limits/usage.ts";
 import { readBeginning } from "../compacted.ts";
 
 /** How often to look for a stream that doesn't exist. */
-const LOOK_AGAIN_MS = 2_000;
+const MISSING_RETRY_MS = 2_000;
 
 /** What a client wants to read. */
 export interface Wanted extends Search {
@@ -75,13 +75,18 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
     const { streams, known, patterns, channels, limits, places, credentials } = wanted;
     this.#context = context;
     this.usage = wanted.usage;
-    const ofPatterns = patterns.length > 0 ? places : undefined;
-    this.#wanted = { patterns, channels, limits, places: ofPatterns, credentials };
+    const patternPlaces = patterns.length > 0 ? places : undefined;
+    this.#wanted = { patterns, channels, limits, places: patternPlaces, credentials };
     this.#writer = new EventWriter(outlet, context.liveReaders, this);
     const named = streams.map((stream, at) => new FollowedStream(this, stream, places?.named[at]));
     const matched = known.map((stream) => new FollowedStream(this, stream, undefined));
     const hasPatterns = patterns.length > 0;
-    this.#streams = new StreamSet(named, hasPatterns ? matched : undefined, ofPatterns, limits.all);
+    this.#streams = new StreamSet(
+      named,
+      hasPatterns ? matched : undefined,
+      patternPlaces,
+      limits.all,
+    );
     this.#opening = this.#streams.size + patterns.length + channels.length;
     this.isSettled = patterns.length === 0;
     const { promise, resolve } = Promise.withResolvers<boolean>();
@@ -156,7 +161,7 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
   onStreamEnd(stream: FollowedStream): void {
     // Another node may have newer data.
     if (stream.feed?.lost) return this.#end();
-    this.#lookAgain(stream, "stream_not_found");
+    this.#retryLater(stream, "stream_not_found");
     this.#idle();
   }
 
@@ -201,7 +206,7 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
 
   onMore({ text: pattern }: Pattern, isSure: boolean): void {
     this.#streams.hasMore ||= isSure;
-    this.#tell({ pattern, more: true });
+    this.#sendControl({ pattern, more: true });
   }
 
   onLost(): void {
@@ -221,7 +226,7 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
     this.#writer.onTime(nowMs);
     if (this.#isOver) return;
     for (const stream of this.#absent) {
-      if (stream.lookMs > nowMs) continue;
+      if (stream.retryAtMs > nowMs) continue;
       this.#absent.delete(stream);
       this.#soon(this.#open(stream));
     }
@@ -237,26 +242,26 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
     const touch = isAllowed && !stream.isMatch;
     // What the token doesn't cover takes as long as what doesn't exist.
     const { since } = stream;
-    const place = since === undefined ? {} : { since, measures: true };
-    const answer = await streams.read({ key, from: "now", ...place, maxBytes: 0, touch });
+    const place = since === undefined ? {} : { since, omitBytes: true };
+    const result = await streams.read({ key, from: "now", ...place, maxBytes: 0, touch });
     if (this.#isOver) return;
     if (!isAllowed) {
-      return stream.isMatch ? this.#forget(stream) : this.#tellError(stream, "stream_not_found");
+      return stream.isMatch ? this.#forget(stream) : this.#sendError(stream, "stream_not_found");
     }
     // A stream that doesn't exist yet is read from its start.
-    if (!("unavailable" in answer)) stream.since = undefined;
-    if (!("plan" in answer)) return this.#fail(stream, answer);
-    const { facts, from } = answer.plan;
+    if (!("unavailable" in result)) stream.since = undefined;
+    if (!("plan" in result)) return this.#fail(stream, result);
+    const { facts, from } = result.plan;
     if (since !== undefined) {
       stream.from = offsetAt(facts.gaps, from);
       stream.incarnation = facts.incarnation;
     }
     // The feed can't tell, because it may be a moment behind.
     if (!stream.isOther(facts.incarnation) && isBeyondTail(facts, stream.from)) {
-      return this.#tellError(stream, "offset_beyond_tail");
+      return this.#sendError(stream, "offset_beyond_tail");
     }
     const feed = await streams.watch(key, facts.incarnation, touch);
-    if (feed === undefined) return this.#lookAgain(stream, "no_leader");
+    if (feed === undefined) return this.#retryLater(stream, "no_leader");
     if (this.#isOver) return feed.cancel();
     this.#follow(stream, feed);
   }
@@ -273,7 +278,7 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
     if (recreated || from === "start") stream.moveTo(feed, 0);
     else if (from !== "now") stream.moveTo(feed, positionAt(facts.gaps, from));
     if (recreated || cut !== undefined) {
-      this.#tell({
+      this.#sendControl({
         stream: name,
         offset: placeText(facts, stream.position),
         recreated: recreated || undefined,
@@ -322,13 +327,13 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
     // The oldest messages may have been deleted.
     const from: ReadFrom = position === 0 ? "start" : position;
     const asked = { key, from, maxBytes: LINE_BYTES, incarnation, touch: false };
-    const answer =
+    const result =
       await (position === 0
         ? readBeginning(this.#context, asked)
         : this.#context.streams.read(asked));
     if (this.#isOver || stream.feed !== feed || stream.position !== position) return;
-    if (!("plan" in answer)) return this.#fail(stream, answer);
-    const { plan } = answer;
+    if (!("plan" in result)) return this.#fail(stream, result);
+    const { plan } = result;
     if (plan.messageEnd !== undefined) {
       return await this.#sendLong(stream, feed, plan, plan.messageEnd);
     }
@@ -409,40 +414,40 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
       const code = unavailable === "not_leader" || unavailable === "stopping"
         ? "no_leader"
         : unavailable;
-      return this.#lookAgain(stream, code);
+      return this.#retryLater(stream, code);
     }
     const { refused, facts } = why;
-    if (ABSENT.includes(refused)) return this.#lookAgain(stream, "stream_not_found");
+    if (ABSENT.includes(refused)) return this.#retryLater(stream, "stream_not_found");
     stream.leave();
-    this.#tellError(stream, refused, facts && offsetText(facts, facts.earliest));
+    this.#sendError(stream, refused, facts && offsetText(facts, facts.earliest));
   }
 
-  #lookAgain(stream: FollowedStream, code: ErrorCode): void {
+  #retryLater(stream: FollowedStream, code: ErrorCode): void {
     stream.leave();
     if (stream.isMatch && code === "stream_not_found") return this.#forget(stream);
     // It isn't known where to continue.
     if (stream.isMatch && stream.from === "now") return this.#end();
     if (code === "stream_not_found") stream.reset();
-    stream.lookMs = this.#context.clock.monotonicMs() + LOOK_AGAIN_MS;
+    stream.retryAtMs = this.#context.clock.monotonicMs() + MISSING_RETRY_MS;
     this.#absent.add(stream);
-    this.#tellError(stream, code);
+    this.#sendError(stream, code);
   }
 
   /** Its pattern finds it again if it is created again. */
   #forget(stream: FollowedStream): void {
     this.#remove(stream);
-    if (stream.isKnown) this.#tellError(stream, "stream_not_found");
+    if (stream.isKnown) this.#sendError(stream, "stream_not_found");
     // The news of the next one came first.
     if (stream.hasNext) this.onMatch(stream.key, true);
   }
 
-  #tellError(stream: FollowedStream, code: ErrorCode, earliestOffset?: string): void {
+  #sendError(stream: FollowedStream, code: ErrorCode, earliestOffset?: string): void {
     if (stream.problem === code) return;
     stream.problem = code;
-    this.#tell({ stream: stream.name, error: errorOf(code), earliestOffset });
+    this.#sendControl({ stream: stream.name, error: errorOf(code), earliestOffset });
   }
 
-  #tell(control: Control): void {
+  #sendControl(control: Control): void {
     if (!this.#isOver) this.#writer.write(controlEvent(control));
   }
 

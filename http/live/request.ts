@@ -53,7 +53,7 @@ export interface LiveParams {
 }
 
 /** Why a request is invalid. */
-export interface Invalid {
+export interface InvalidRequest {
   readonly code: ErrorCode;
   readonly message?: string;
 }
@@ -67,7 +67,7 @@ export async function parseLiveParams(
   headers: HttpHeaders,
   streamsMax: number,
   slices: TimeSlices,
-): Promise<LiveParams | Invalid> {
+): Promise<LiveParams | InvalidRequest> {
   if (text.split("&", PARAMETERS_MAX + 1).length > PARAMETERS_MAX) {
     return { code: "bad_request", message: `there can be up to ${PARAMETERS_MAX} parameters` };
   }
@@ -141,7 +141,7 @@ export async function parseLiveParams(
   }
   const hasOneId = fields.get("ids") === "first";
   const count = streams.length + channels.length;
-  const tooMany: Invalid = {
+  const tooMany: InvalidRequest = {
     code: "bad_request",
     message: `there are ${count} streams: a URL can have up to ${URL_STREAMS_MAX}, ` +
       `and the body of a POST ${BODY_STREAMS_MAX}`,

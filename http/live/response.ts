@@ -1,5 +1,5 @@
 import type { HttpContext } from "../context.ts";
-import { isRevoked, leftMs } from "../read_request.ts";
+import { isRevoked, msUntilTokenExpires } from "../read_request.ts";
 import { ALIVE, joinBytes, KEEP_ALIVE, opening, retryLine } from "../sse_events.ts";
 import { controlEvent, jsonOf } from "./events.ts";
 import { StreamsReader, type Wanted } from "./reader.ts";
@@ -31,7 +31,8 @@ abstract class LiveBody implements Outlet {
     this.context = context;
     this.#sender = { credentials: wanted.credentials, usage: wanted.usage };
     this.#lastSentMs = context.clock.monotonicMs();
-    this.#endsAtMs = this.#lastSentMs + Math.min(maxAgeMs, leftMs(wanted, context.clock));
+    this.#endsAtMs = this.#lastSentMs +
+      Math.min(maxAgeMs, msUntilTokenExpires(wanted, context.clock));
     this.body = new ReadableStream<Uint8Array<ArrayBuffer>>({
       start: (controller) => {
         this.#controller = controller;
@@ -159,7 +160,7 @@ export class EventList extends LiveBody {
     this.reader.begin();
   }
 
-  /** Resolves with false if the answer can't be complete. */
+  /** Resolves with false if the response can't be complete. */
   get settled(): Promise<boolean> {
     return this.reader.settled;
   }

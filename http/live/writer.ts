@@ -1,6 +1,6 @@
 import type { LiveReader, LiveReaders } from "../live_readers.ts";
 
-/** Where events go: into a response that stays open, or into one answer. */
+/** Where events go: into a response that stays open, or into one response. */
 export interface Outlet {
   /** Whether there is space for another event. */
   readonly hasRoom: boolean;

@@ -100,14 +100,14 @@ export function reportOf(facts: NodeFacts, credentials?: Credentials): JsonObjec
 }
 
 function peers(facts: NodeFacts): JsonObject {
-  const { nodeId, groups, hears } = facts;
+  const { nodeId, groups, isConnected } = facts;
   const members = new Set(groups.flatMap(({ voters, learners }) => [...voters, ...learners]));
   const others = [...members].filter((member) => nodeOf(member) !== nodeId);
   const reports = peersOf(facts);
   const clocks = clocksOf(facts);
   return {
     count: others.length,
-    reached: others.filter((member) => hears(member)).length,
+    reached: others.filter((member) => isConnected(member)).length,
     mismatched: reports.filter(isMismatched).length,
     copied: reports.filter(({ copyAt }) => copyAt !== undefined).length,
     nodes: Object.fromEntries(

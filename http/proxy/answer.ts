@@ -22,8 +22,8 @@ export function read(
   query: Query,
 ): void {
   begin(context, exchange, route).then((refusal) => {
-    if (refusal !== undefined) exchange.answer(refusal);
-    else if (!OFFSET.test(query.offset ?? "-1")) exchange.answer(respondError("invalid_offset"));
+    if (refusal !== undefined) exchange.reply(refusal);
+    else if (!OFFSET.test(query.offset ?? "-1")) exchange.reply(respondError("invalid_offset"));
     else readStream(context, exchange, route, query);
   }).catch((reason) => exchange.fail(reason));
 }
@@ -45,7 +45,7 @@ async function begin(
   exchange.headers = fieldsOf(facts);
   const { sseMaxAgeMs, longPollTimeoutMs } = context.settings;
   const readMs = 2 * Math.max(sseMaxAgeMs, longPollTimeoutMs);
-  if (!facts.closed) context.answers.watch(key, facts.incarnation, readMs);
+  if (!facts.closed) context.proxy.monitorWriter(key, facts.incarnation, readMs);
 }
 
 function idOf({ key, bucket }: Route): string {
@@ -83,9 +83,9 @@ export async function abort(
   if ("unavailable" in found) return respondFailure(found);
   if (!("plan" in found) || found.plan.facts.closed) return respond(204, {});
   const { incarnation } = found.plan.facts;
-  const answer = await context.streams.append(change(key, incarnation, { streamSeq: "stopped" }));
+  const result = await context.streams.append(change(key, incarnation, { streamSeq: "stopped" }));
   // Otherwise, it has just ended, or somebody has already stopped it.
-  return "unavailable" in answer ? respondFailure(answer) : respond(204, {});
+  return "unavailable" in result ? respondFailure(result) : respond(204, {});
 }
 
 /** `DELETE /v1/proxy/{id}`. The writer notices it. */

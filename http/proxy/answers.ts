@@ -4,7 +4,7 @@ import type { StreamKey } from "../../stream/mod.ts";
 import type { HttpSettings } from "../context.ts";
 import { copyAnswer } from "./copy.ts";
 import { Upstream, type UpstreamResponse } from "./upstream.ts";
-import { WriterWatch } from "./watch.ts";
+import { WriterMonitor } from "./watch.ts";
 import { AnswerWriter } from "./writer.ts";
 
 /** Maximum number of connections of a shard. Each has up to 64 KiB that aren't in a stream yet. */
@@ -12,13 +12,13 @@ const CONNECTIONS_MAX = 1_000;
 /** How long a node waits for its answers before it stops. */
 const END_MS_MAX = 3_000;
 
-/** The answers that this shard writes or watches. */
-export class Answers {
+/** The proxy of a shard: copies responses into streams, and monitors the writers of other shards. */
+export class UpstreamProxy {
   readonly upstream: Upstream;
   readonly #streams: Pick<Streams, "append" | "read">;
   readonly #clock: Clock;
   readonly #ending = new AbortController();
-  readonly #watch: WriterWatch;
+  readonly #monitor: WriterMonitor;
   /** By stream. */
   readonly #copies = new Map<StreamKey, Promise<void>>();
   readonly #onError: (reason: unknown) => void;
@@ -35,7 +35,7 @@ export class Answers {
     this.upstream = new Upstream(settings, clock);
     this.#streams = streams;
     this.#clock = clock;
-    this.#watch = new WriterWatch(streams, clock, this.#ending.signal, onError);
+    this.#monitor = new WriterMonitor(streams, clock, this.#ending.signal, onError);
   }
 
   /** Whether there can't be another one. */
@@ -55,8 +55,8 @@ export class Answers {
   }
 
   /** Makes sure that a reader isn't left waiting. @param ms how long it can read */
-  watch(key: StreamKey, incarnation: string, ms: number): void {
-    if (!this.#copies.has(key)) this.#watch.add(key, incarnation, ms);
+  monitorWriter(key: StreamKey, incarnation: string, ms: number): void {
+    if (!this.#copies.has(key)) this.#monitor.add(key, incarnation, ms);
   }
 
   /** Ends all, so that readers know at once. Call this while the node can still change streams. */

@@ -9,9 +9,9 @@ import {
   STREAM_REPLACE,
 } from "../../protocol/mod.ts";
 import {
+  CLIENT_DATA_CSP,
   type HeaderMap,
   headerSafe,
-  OF_CLIENTS,
   type Reply,
   respond,
   respondError,
@@ -44,7 +44,7 @@ const NOT_FORWARDED =
 export function ask(context: HttpContext, exchange: Exchange): void {
   exchange.headers = forPages();
   admit(context, exchange, [{ scopes: ["write"], rights: [] }]).then((refusal) => {
-    const goOn = () => exchange.answerWith(refusal ?? send(context, exchange));
+    const goOn = () => exchange.replyWith(refusal ?? send(context, exchange));
     if (context.limiter?.concerns(exchange) !== true) return goOn();
     context.limiter.admit(exchange, { isRefused: refusal !== undefined }, goOn);
   }).catch((reason) => exchange.fail(reason));
@@ -63,17 +63,17 @@ async function send(context: HttpContext, exchange: Exchange): Promise<Reply> {
   const isAllowed = url !== null && url.username + url.password === "" &&
     new UrlPatterns(proxyAllow).matches(url) && mayReach(exchange.credentials, url);
   if (!isAllowed) return refuse("UPSTREAM_NOT_ALLOWED");
-  const { answers, bodies } = context;
-  if (answers.isFull) return respondError("overloaded");
+  const { proxy, bodies } = context;
+  if (proxy.isFull) return respondError("overloaded");
   const replaced = await replacedBy(context, exchange);
   if ("status" in replaced) return replaced;
   const body = await bodies.read(request, appendBytesMax);
   if (typeof body === "string") return respondBodyError(body, appendBytesMax);
   bodies.bytesInFlight += body.length;
-  answers.asking++;
+  proxy.asking++;
   try {
     const sent = { method, headers: () => forwarded(headers), body };
-    const response = await answers.upstream.send(url, sent, request.signal);
+    const response = await proxy.upstream.send(url, sent, request.signal);
     return await respondTo(context, exchange, response, replaced);
   } catch (reason) {
     if (!(reason instanceof WebhookError)) throw reason;
@@ -82,7 +82,7 @@ async function send(context: HttpContext, exchange: Exchange): Promise<Reply> {
       reason.message,
     );
   } finally {
-    answers.asking--;
+    proxy.asking--;
     bodies.bytesInFlight -= body.length;
   }
 }
@@ -137,15 +137,15 @@ async function respondTo(
   const timer = context.clock.setTimer(ERROR_MS_MAX, end);
   try {
     if (status >= 300 && status < 400) return refuse("REDIRECT_NOT_ALLOWED");
-    const told: HeaderMap = {
+    const relayed: HeaderMap = {
       [CONTENT_TYPE]: type,
-      [CONTENT_SECURITY_POLICY]: OF_CLIENTS,
+      [CONTENT_SECURITY_POLICY]: CLIENT_DATA_CSP,
       [UPSTREAM_CONTENT_TYPE]: type,
       [UPSTREAM_STATUS]: String(status),
     };
     const retryAfter = headers["retry-after"];
-    if (retryAfter !== undefined) told[RETRY_AFTER] = headerSafe(retryAfter);
-    return respond(502, told, await startOf(response));
+    if (retryAfter !== undefined) relayed[RETRY_AFTER] = headerSafe(retryAfter);
+    return respond(502, relayed, await startOf(response));
   } finally {
     timer.cancel();
     end();
@@ -159,7 +159,7 @@ async function store(
   type: string,
   { id, incarnation }: Replaced,
 ): Promise<Reply> {
-  const { answers, clock, keys, settings, streams } = context;
+  const { proxy, clock, keys, settings, streams } = context;
   const ring = await keys.get();
   if (incarnation !== undefined) {
     const deleted = await streams.delete({ type: "delete", key: keyOf(id), incarnation });
@@ -179,7 +179,7 @@ async function store(
     response.end();
     return "unavailable" in created ? respondFailure(created) : refuse("STORAGE_ERROR");
   }
-  answers.copy(keyOf(id), created.facts.incarnation, response);
+  proxy.copy(keyOf(id), created.facts.incarnation, response);
   const location = locationOf(request, settings.publicUrl);
   return respond(201, {
     [LOCATION]: `${location}/${id}?${signedQuery(ring, id, clock.wallMs())}`,

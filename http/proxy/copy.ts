@@ -66,12 +66,12 @@ interface News extends Disposable {
 
 function newsOf(source: Readable, signal: AbortSignal): News {
   let resolve = () => {};
-  const tell = () => resolve();
-  for (const event of ["readable", "end", "error", "close"]) source.on(event, tell);
-  signal.addEventListener("abort", tell);
+  const notify = () => resolve();
+  for (const event of ["readable", "end", "error", "close"]) source.on(event, notify);
+  signal.addEventListener("abort", notify);
   return {
     next: () => new Promise((next) => resolve = next),
     // The signal lasts as long as the shard.
-    [Symbol.dispose]: () => signal.removeEventListener("abort", tell),
+    [Symbol.dispose]: () => signal.removeEventListener("abort", notify),
   };
 }

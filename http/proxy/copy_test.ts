@@ -4,7 +4,7 @@ import { PassThrough } from "node:stream";
 import { type GivenPlane, givenPlane } from "../../tests/given/plane.ts";
 import { pause } from "../../io/mod.ts";
 import { copyAnswer } from "./copy.ts";
-import { WriterWatch } from "./watch.ts";
+import { WriterMonitor } from "./watch.ts";
 import { AnswerWriter, change, endOf } from "./writer.ts";
 
 const MINUTE_MS = 60_000;
@@ -105,9 +105,9 @@ Deno.test("copyAnswer() ends an answer after an hour", () =>
     assert.match(await shown(), /^6[01] interrupted$/);
   }));
 
-Deno.test("WriterWatch closes an answer if its writer has failed, and only then", () =>
+Deno.test("WriterMonitor closes an answer if its writer has failed, and only then", () =>
   given(async ({ clock, runtime: { streams }, incarnation, pass, shown }) => {
-    const watch = new WriterWatch(streams, clock, new AbortController().signal, (reason) => {
+    const watch = new WriterMonitor(streams, clock, new AbortController().signal, (reason) => {
       assert.fail(String(reason));
     });
     watch.add("proxy/1", incarnation, MINUTE_MS);

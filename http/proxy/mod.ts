@@ -13,10 +13,10 @@
  *
  * - A request to stop leaves a mark, with which the writer's next append is refused.
  * - While no data arrives, the writer appends nothing once a second. If it stops doing so, its node has
- *   failed, and a node with a reader closes the stream (`watch.ts`).
+ *   failed, and a node with a reader closes the stream (`writer_monitor.ts`).
  *
  * @module
  */
 
-export { Answers } from "./answers.ts";
+export { UpstreamProxy } from "./answers.ts";
 export { PROXY_ROUTES } from "./routes.ts";

@@ -44,8 +44,8 @@ Deno.test("Upstream decodes responses that are compressed although nobody asked 
     const { headers, response } = await server.next();
     assert.equal(headers["accept-encoding"], "identity");
     response.writeHead(200, { "content-encoding": encoding }).end(body);
-    const answer = await sent;
-    assert.equal(new TextDecoder().decode(await startOf(answer)), "tea", encoding);
-    answer.end();
+    const result = await sent;
+    assert.equal(new TextDecoder().decode(await startOf(result)), "tea", encoding);
+    result.end();
   }
 });

@@ -1,4 +1,4 @@
-import type { Answer } from "../../group/mod.ts";
+import type { CommandResult } from "../../group/mod.ts";
 import { type Clock, pause } from "../../io/mod.ts";
 import type { Streams } from "../../node/streams.ts";
 import { type AppendStream, sliceOf, type StreamFacts, type StreamKey } from "../../stream/mod.ts";
@@ -71,29 +71,29 @@ export class AnswerWriter {
     const body = bytes && { data: sliceOf(new Uint8Array(bytes)) };
     // After a mark, this is too low.
     const streamSeq = String(this.#seq).padStart(SEQ_DIGITS, "0");
-    const answer = await this.#send({ body, streamSeq });
-    const isMarked = "refused" in answer && answer.refused === "stream_seq_conflict";
-    if (!isMarked) return "ok" in answer ? "go on" : "leave";
+    const result = await this.#send({ body, streamSeq });
+    const isMarked = "refused" in result && result.refused === "stream_seq_conflict";
+    if (!isMarked) return "ok" in result ? "go on" : "leave";
     if (body !== undefined) await this.#send({ body });
     return "stop";
   }
 
   /** Closes the stream. */
   async close(mark?: Mark): Promise<void> {
-    const answer = await this.#send({ closed: true, streamSeq: mark });
-    const isMarked = "refused" in answer && answer.refused === "stream_seq_conflict";
+    const result = await this.#send({ closed: true, streamSeq: mark });
+    const isMarked = "refused" in result && result.refused === "stream_seq_conflict";
     if (isMarked) await this.#send({ closed: true });
   }
 
-  async #send(changes: Changes = {}): Promise<Answer> {
+  async #send(changes: Changes = {}): Promise<CommandResult> {
     const producer = { id: "proxy", epoch: 0, seq: this.#seq };
     const command = change(this.#key, this.#incarnation, { ...changes, producer });
     const untilMs = this.#clock.monotonicMs() + WAIT_MS_MAX;
     for (;;) {
-      const answer = await this.#streams.append(command);
-      const passes = "unavailable" in answer && answer.unavailable !== "stopping";
-      if ("ok" in answer) this.#seq++;
-      if (!passes || this.#clock.monotonicMs() > untilMs) return answer;
+      const result = await this.#streams.append(command);
+      const passes = "unavailable" in result && result.unavailable !== "stopping";
+      if ("ok" in result) this.#seq++;
+      if (!passes || this.#clock.monotonicMs() > untilMs) return result;
       await pause(this.#clock, PAUSE_MS);
     }
   }

@@ -2,8 +2,8 @@ import type { Signal, SignalFailure, SignalListener } from "../../node/signals/s
 import { CACHE_CONTROL, CONTENT_SECURITY_POLICY, ERRORS } from "../../protocol/mod.ts";
 import type { Slot } from "../../shard/mod.ts";
 import {
+  CLIENT_DATA_CSP,
   NO_TRANSFORM,
-  OF_CLIENTS,
   type Reply,
   respond,
   respondError,
@@ -13,7 +13,7 @@ import type { HttpContext } from "../context.ts";
 import { isEventSource } from "../event_source.ts";
 import type { Exchange } from "../exchange.ts";
 import type { LiveReader } from "../live_readers.ts";
-import { isRevoked, leftMs } from "../read_request.ts";
+import { isRevoked, msUntilTokenExpires } from "../read_request.ts";
 import {
   ALIVE,
   DataEvent,
@@ -91,7 +91,7 @@ export async function respondSignals(
   events.onBatchEnd();
   return respond(200, {
     ...eventHeaders(request.headers),
-    [CONTENT_SECURITY_POLICY]: OF_CLIENTS,
+    [CONTENT_SECURITY_POLICY]: CLIENT_DATA_CSP,
     [CACHE_CONTROL]: `no-store, ${NO_TRANSFORM}`,
   }, events.body);
 }
@@ -127,7 +127,7 @@ class SignalEvents implements SignalListener, LiveReader {
     this.#render = render;
     this.#lastSentMs = clock.monotonicMs();
     // There is no other limit, because clients miss signals while they reconnect.
-    this.#endsAtMs = this.#lastSentMs + leftMs({ credentials }, clock);
+    this.#endsAtMs = this.#lastSentMs + msUntilTokenExpires({ credentials }, clock);
     this.body = new ReadableStream<Uint8Array<ArrayBuffer>>({
       start: (controller) => {
         this.#controller = controller;

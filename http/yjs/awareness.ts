@@ -20,7 +20,7 @@ import {
   STREAM_SSE_DATA_ENCODING,
   STREAM_UP_TO_DATE,
 } from "../../protocol/mod.ts";
-import type { Eventually } from "../../shard/mod.ts";
+import type { MaybePromise } from "../../shard/mod.ts";
 import { DEFAULT_CONTENT_TYPE } from "../../stream/mod.ts";
 import { type Access, CREATE, SIGNAL } from "../action.ts";
 import {
@@ -31,11 +31,11 @@ import {
   respondFailure,
   respondJson,
 } from "../answer.ts";
-import { lackOf, respondForbidden } from "../auth/mod.ts";
+import { missingPermission, respondForbidden } from "../auth/mod.ts";
 import type { HttpContext } from "../context.ts";
 import { type Exchange, OPERATION } from "../exchange.ts";
 import { refuseNewStream } from "../limits/new_streams.ts";
-import { leftMs } from "../read_request.ts";
+import { msUntilTokenExpires } from "../read_request.ts";
 import { onceForAll, respondSignalFailure, respondSignals, sendSignal } from "../signals/mod.ts";
 import { DataEvent, joinBytes } from "../sse_events.ts";
 
@@ -54,12 +54,12 @@ const HEADERS: Readonly<HeaderMap> = {
 };
 
 /** Handles a request with `?awareness=NAME`. */
-export function answerAwareness(
+export function handleAwareness(
   context: HttpContext,
   exchange: Exchange,
   route: Route,
   { awareness: name = DEFAULT, live }: Query,
-): Eventually<Reply> {
+): MaybePromise<Reply> {
   const { key } = route;
   const channel = { ...route, offset: name };
   switch (exchange.method) {
@@ -82,8 +82,8 @@ export function answerAwareness(
 /** Other methods of the same path need other rights. */
 function refuse({ credentials }: Exchange, route: Route, access: Access): Reply | undefined {
   const { bucket, key: stream } = route;
-  const lack = credentials && lackOf(credentials, { ...access, bucket, stream });
-  return lack === undefined ? undefined : respondForbidden(lack);
+  const missing = credentials && missingPermission(credentials, { ...access, bucket, stream });
+  return missing === undefined ? undefined : respondForbidden(missing);
 }
 
 async function send(context: HttpContext, exchange: Exchange, channel: Route): Promise<Reply> {
@@ -148,24 +148,24 @@ async function create(
   if (found.status !== 200 || name === DEFAULT) return found;
   const full = await refuseNewStream(context, exchange, createdKey(key, name));
   if (full !== undefined) return full;
-  const answer = await context.streams.create({
+  const result = await context.streams.create({
     type: "create",
     key: createdKey(key, name),
     contentType: DEFAULT_CONTENT_TYPE,
     ttlSeconds: CREATED_SECONDS,
     closed: false,
   }, "refuse");
-  if (!("ok" in answer)) return respondFailure(answer);
-  return respond(answer.ok === "created" ? 201 : 200, { ...HEADERS });
+  if (!("ok" in result)) return respondFailure(result);
+  return respond(result.ok === "created" ? 201 : 200, { ...HEADERS });
 }
 
 async function remove(context: HttpContext, key: string, name: string): Promise<Reply> {
   const found = await find(context, key);
   if (found.status !== 200) return found;
   if (name === DEFAULT) return respond(204, {});
-  const answer = await context.streams.delete({ type: "delete", key: createdKey(key, name) });
-  if ("ok" in answer) return respond(204, {});
-  if ("unavailable" in answer) return respondFailure(answer);
+  const result = await context.streams.delete({ type: "delete", key: createdKey(key, name) });
+  if ("ok" in result) return respond(204, {});
+  if ("unavailable" in result) return respondFailure(result);
   const message = "nobody has created this awareness";
   return respondJson(404, { error: { code: "STREAM_NOT_FOUND", message } });
 }
@@ -205,7 +205,7 @@ async function poll(
   const next = Promise.withResolvers<Signal | undefined>();
   const stop = () => next.resolve(undefined);
   const endsAtMs = clock.monotonicMs() +
-    Math.min(settings.longPollTimeoutMs, leftMs({ credentials }, clock));
+    Math.min(settings.longPollTimeoutMs, msUntilTokenExpires({ credentials }, clock));
   const slot = liveReaders.add({
     usage,
     onTime: (nowMs) => void (nowMs >= endsAtMs && stop()),

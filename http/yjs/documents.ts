@@ -16,12 +16,12 @@ import {
   type Query,
   type Route,
 } from "../../protocol/mod.ts";
-import type { Eventually } from "../../shard/mod.ts";
+import type { MaybePromise } from "../../shard/mod.ts";
 import { positionAt } from "../../stream/mod.ts";
 import { CREATE, READ } from "../action.ts";
-import { OF_CLIENTS, type Reply, respond, respondError } from "../answer.ts";
+import { CLIENT_DATA_CSP, type Reply, respond, respondError } from "../answer.ts";
 import { append } from "../append.ts";
-import { lackOf, respondForbidden, writeLack } from "../auth/mod.ts";
+import { missingPermission, missingWritePermission, respondForbidden } from "../auth/mod.ts";
 import type { HttpContext } from "../context.ts";
 import { create } from "../create.ts";
 import type { Exchange } from "../exchange.ts";
@@ -34,7 +34,7 @@ import { incarnationOf } from "../read_request.ts";
 /** Asks for the URL of the snapshot. */
 const SNAPSHOT = "snapshot";
 /** Ends the offset of a snapshot. */
-const OF_SNAPSHOT = "_snapshot";
+const SNAPSHOT_SUFFIX = "_snapshot";
 /**
  * Others can change a document between the two requests for its snapshot. So a newer one counts as the
  * same if it has at most this many bytes of further updates.
@@ -50,12 +50,12 @@ export async function createDocument(
 ): Promise<Reply> {
   const { credentials, fields } = exchange;
   const { bucket, key } = route;
-  const lack = credentials && lackOf(credentials, { ...CREATE, bucket, stream: key });
-  if (credentials !== undefined && lack !== undefined) {
-    const canRead = lackOf(credentials, { ...READ, bucket, stream: key }) === undefined;
-    if (!canRead || fields.ifNoneMatch !== undefined) return respondForbidden(lack);
+  const missing = credentials && missingPermission(credentials, { ...CREATE, bucket, stream: key });
+  if (credentials !== undefined && missing !== undefined) {
+    const canRead = missingPermission(credentials, { ...READ, bucket, stream: key }) === undefined;
+    if (!canRead || fields.ifNoneMatch !== undefined) return respondForbidden(missing);
     const reply = await head(context, exchange, route, query);
-    return reply.status === 404 ? respondForbidden(lack) : reply;
+    return reply.status === 404 ? respondForbidden(missing) : reply;
   }
   const reply = await create(context, exchange, route, query);
   if (reply.status < 300) await addFold(context, key);
@@ -78,15 +78,15 @@ export function appendUpdates(
   exchange: Exchange,
   route: Route,
   query: Query,
-): Eventually<Reply> | void {
+): MaybePromise<Reply> | void {
   const { fields, request } = exchange;
   const isClosing = fields.closed !== undefined;
   exchange.fields = { ...fields, closed: undefined };
   const length = request.headers.get("content-length");
   const isEmpty = length === "0" || (length === null && request.body === null);
   if (!isClosing || !isEmpty) return append(context, exchange, route, query);
-  const lack = writeLack(exchange.credentials, route.key, true, false);
-  if (lack !== undefined) return respondForbidden(lack);
+  const missing = missingWritePermission(exchange.credentials, route.key, true, false);
+  if (missing !== undefined) return respondForbidden(missing);
   return head(context, exchange, route, query)
     .then((reply) => reply.status < 300 ? respond(204, reply.headers) : reply);
 }
@@ -105,7 +105,7 @@ export function readDocument(
 ): Promise<Reply> | void {
   const { offset = "-1", live, last, since, until } = query;
   if (offset === SNAPSHOT) return findSnapshot(context, exchange, route, query);
-  if (offset.endsWith(OF_SNAPSHOT)) return readSnapshot(context, exchange, route, query);
+  if (offset.endsWith(SNAPSHOT_SUFFIX)) return readSnapshot(context, exchange, route, query);
   const from = parseOffset(offset);
   const isPart = (live ?? last ?? since ?? until) !== undefined;
   if (isPart || from === undefined || from === "now") return read(context, exchange, route, query);
@@ -113,7 +113,7 @@ export function readDocument(
   isFirst.then(async (isFirst) => {
     const found = isFirst ? await find(context, exchange, route, query, true) : undefined;
     if (found === undefined) return read(context, exchange, route, query);
-    exchange.answer("status" in found ? found : respondState(exchange, found, true));
+    exchange.reply("status" in found ? found : respondState(exchange, found, true));
   }).catch((reason) => exchange.fail(reason));
 }
 
@@ -131,7 +131,7 @@ async function findSnapshot(
   const found = await find(context, exchange, route, query, false);
   if (found !== undefined && "status" in found) return found;
   const { searchParams } = new URL(exchange.request.url);
-  const offset = found && offsetText(found.facts, found.folded.position) + OF_SNAPSHOT;
+  const offset = found && offsetText(found.facts, found.folded.position) + SNAPSHOT_SUFFIX;
   searchParams.set("offset", offset ?? "-1");
   return respond(307, {
     [LOCATION]: `?${searchParams}`,
@@ -145,7 +145,7 @@ async function readSnapshot(
   route: Route,
   query: Query,
 ): Promise<Reply> {
-  const asked = parseOffset((query.offset ?? "").slice(0, -OF_SNAPSHOT.length));
+  const asked = parseOffset((query.offset ?? "").slice(0, -SNAPSHOT_SUFFIX.length));
   if (typeof asked !== "number") return respondError("invalid_offset");
   const found = await find(context, exchange, route, query, true);
   if (found === undefined) return respondError("snapshot_not_found");
@@ -162,7 +162,7 @@ function respondState({ request }: Exchange, found: Found, asUpdate: boolean): R
     return respond(304, headers);
   }
   headers[CONTENT_TYPE] = found.facts.contentType;
-  headers[CONTENT_SECURITY_POLICY] = OF_CLIENTS;
+  headers[CONTENT_SECURITY_POLICY] = CLIENT_DATA_CSP;
   const { state = new Uint8Array(0) } = found.folded;
   return respond(200, headers, asUpdate ? withLength(state) : state);
 }

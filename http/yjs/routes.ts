@@ -10,7 +10,7 @@ import {
 import { remove } from "../create.ts";
 import { OPERATION } from "../exchange.ts";
 import { head } from "../head.ts";
-import { answerAwareness } from "./awareness.ts";
+import { handleAwareness } from "./awareness.ts";
 import { appendUpdates, createDocument, readDocument } from "./documents.ts";
 
 /** Requests with `?awareness=NAME` aren't for the document itself, and their bodies aren't stored. */
@@ -20,7 +20,7 @@ function isForDocument(query: Query): boolean {
 
 function either(handle: Action["handle"]): Action["handle"] {
   return (context, exchange, route, query) =>
-    (isForDocument(query) ? handle : answerAwareness)(context, exchange, route, query);
+    (isForDocument(query) ? handle : handleAwareness)(context, exchange, route, query);
 }
 
 /** Documents for `YjsProvider`. */

@@ -28,7 +28,7 @@ interface Answer {
 
 /** Accepts connections during `work`. All must be closed at its end. */
 async function receiving(
-  answer: Answer,
+  response: Answer,
   work: (receiver: Receiver) => Promise<void>,
   key?: { certificate: string; key: string },
 ): Promise<void> {
@@ -49,11 +49,11 @@ async function receiving(
         received[at] += decoder.decode(bytes.subarray(0, count));
         if (isAnswered || !isWhole(received[at] ?? "")) continue;
         isAnswered = true;
-        for (const piece of answer.pieces ?? []) {
+        for (const piece of response.pieces ?? []) {
           await write(connection, typeof piece === "string" ? encoder.encode(piece) : piece);
           await new Promise((resolve) => setTimeout(resolve, 5));
         }
-        if (answer.then === "close") break;
+        if (response.then === "close") break;
       }
     } catch {
       // The client has reset the connection, or has no TLS.
@@ -157,8 +157,8 @@ Deno.test("HttpWebhookClient sends one request per connection", async () => {
 
 Deno.test("HttpWebhookClient checks the certificate for the host, not for the address", async () => {
   const { authority, key } = await authorityAndKey(["worker.example", "127.0.0.1"]);
-  const answer: Answer = { pieces: [`${OK}content-length: 2\r\n\r\nok`] };
-  await receiving(answer, async ({ port, received }) => {
+  const response: Answer = { pieces: [`${OK}content-length: 2\r\n\r\nok`] };
+  await receiving(response, async ({ port, received }) => {
     const client = clientOf({ authorities: authority.pem });
     const result = async (host: string, by = client) =>
       told(await by.send(requestTo(`https://${host}:${port}/`)));
@@ -173,7 +173,7 @@ Deno.test("HttpWebhookClient checks the certificate for the host, not for the ad
     assert.equal(received.filter((text) => text !== "").length, 3);
   }, key);
   const named = await certify(authority, { hosts: ["worker.example"] });
-  await receiving(answer, async ({ port, received }) => {
+  await receiving(response, async ({ port, received }) => {
     const result = clientOf({ authorities: authority.pem }).send(
       requestTo(`https://127.0.0.1:${port}/`),
     );
@@ -301,8 +301,8 @@ Deno.test("HttpWebhookClient ends aborted requests, wherever they are", async ()
 });
 
 Deno.test("HttpWebhookClient limits requests, and signs those that waited when it sends them", async () => {
-  const answer = { pieces: ["", "", `${OK}content-length: 0\r\n\r\n`] };
-  await receiving(answer, async ({ port }) => {
+  const response = { pieces: ["", "", `${OK}content-length: 0\r\n\r\n`] };
+  await receiving(response, async ({ port }) => {
     const client = clientOf({ requestsMax: 8 });
     let [most, signed, ended] = [0, 0, 0];
     const sendOne = async () => {

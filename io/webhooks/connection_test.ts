@@ -47,9 +47,9 @@ const told = (result: WebhookResult) =>
 
 /** A server that responds with what it has received. */
 async function serving(work: (port: number) => Promise<void>): Promise<void> {
-  const answer = async (request: Request) =>
+  const response = async (request: Request) =>
     new Response(`${request.headers.get("host")} ${await request.text()}`);
-  const server = Deno.serve({ ...LOCAL, ...cert, onListen() {} }, answer);
+  const server = Deno.serve({ ...LOCAL, ...cert, onListen() {} }, response);
   try {
     await work(server.addr.port);
   } finally {

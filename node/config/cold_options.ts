@@ -22,7 +22,7 @@ const REGION = kinds.text(
 const KEY_ID = kinds.text("ID", /^\S{1,256}$/, "1 to 256 characters without white space");
 const SECRET_KEY = kinds.text("SECRET", /^\S{1,1024}$/, "1 to 1024 characters without white space");
 /** What the options for the target of a move have in common. */
-const OF_TARGET = {
+const MOVE_TARGET_OPTION = {
   group: "Cold storage",
   fallback: undefined,
   fallbackText: "as for `s3`",
@@ -138,27 +138,32 @@ export const COLD_OPTIONS: { readonly [K in ColdKey]: Option<OptionValues[K]> } 
     secret: true,
   },
   coldMoveTo: {
-    ...OF_TARGET,
+    ...MOVE_TARGET_OPTION,
     flag: "cold-move-to",
     kind: kinds.text("URL", S3_URL, "a bucket, such as s3://ursula or s3://ursula/prod"),
     fallbackText: "none",
     help: "Copy all objects to s3://BUCKET/ROOT",
   },
-  coldMoveRegion: { ...OF_TARGET, flag: "cold-move-region", kind: REGION, help: "Its region" },
+  coldMoveRegion: {
+    ...MOVE_TARGET_OPTION,
+    flag: "cold-move-region",
+    kind: REGION,
+    help: "Its region",
+  },
   coldMoveEndpoint: {
-    ...OF_TARGET,
+    ...MOVE_TARGET_OPTION,
     flag: "cold-move-endpoint",
     kind: kinds.webUrl,
     help: "Its endpoint",
   },
   coldMoveAccessKeyId: {
-    ...OF_TARGET,
+    ...MOVE_TARGET_OPTION,
     flag: "cold-move-access-key-id",
     kind: KEY_ID,
     help: "Its access key",
   },
   coldMoveSecretAccessKey: {
-    ...OF_TARGET,
+    ...MOVE_TARGET_OPTION,
     flag: "cold-move-secret-access-key",
     kind: SECRET_KEY,
     help: "Its secret key",

@@ -259,7 +259,7 @@ function layer(given: readonly Given[], machine: Machine): Omit<ResolvedConfig, 
   const explicit: Values = {};
   const origins: { [K in OptionKey]?: string } = {};
   for (const one of given) {
-    take(one.key, { ...one, raw: meantBy(one.raw, OPTIONS[one.key], machine.home) }, explicit);
+    parseInto(one.key, { ...one, raw: meantBy(one.raw, OPTIONS[one.key], machine.home) }, explicit);
     origins[one.key] = one.origin;
   }
   const profile = explicit.profile ?? "none";
@@ -282,7 +282,7 @@ function layer(given: readonly Given[], machine: Machine): Omit<ResolvedConfig, 
   return { config, origins: origins as Record<OptionKey, string> };
 }
 
-function take<K extends OptionKey>(key: K, given: Given, into: Values): void {
+function parseInto<K extends OptionKey>(key: K, given: Given, into: Values): void {
   const option: Option<OptionValues[K]> = OPTIONS[key];
   const value = option.kind.read(given.raw);
   if (value === undefined) {

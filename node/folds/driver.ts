@@ -16,7 +16,7 @@ import { SnapshotGroup } from "../stream_snapshots.ts";
 import { beginningOf, FoldedStreams, type FoldedStreamsOptions, foldOf } from "./folded_streams.ts";
 
 /** How often to look for work. */
-const LOOK_MS = 250;
+const POLL_MS = 250;
 /** Pause after a failure. */
 const RETRY_MS = 5_000;
 /** Bytes that are hashed at once, because appends wait for this. */
@@ -48,7 +48,7 @@ export class FoldDriver {
     this.#task = new BackgroundTask({
       step: (signal) => this.#storeDue(signal),
       onError: logFailure(options.log, "cannot store the state of a fold"),
-      repeat: { clock: options.clock, everyMs: LOOK_MS, retryMs: () => RETRY_MS },
+      repeat: { clock: options.clock, everyMs: POLL_MS, retryMs: () => RETRY_MS },
     }).start();
   }
 
@@ -59,8 +59,8 @@ export class FoldDriver {
   }
 
   /** How far the fold of a stream is, and its state. */
-  answer(group: Group, question: FoldQuestion): Promise<FoldedState | Unavailable> {
-    return this.#streams.answer(group, question);
+  stateOf(group: Group, question: FoldQuestion): Promise<FoldedState | Unavailable> {
+    return this.#streams.stateOf(group, question);
   }
 
   facts(): FoldFacts {
@@ -146,14 +146,14 @@ export class FoldDriver {
     }
     const digest = hash.digest("base64");
     const folded = { key, incarnation, fold: fold.version, origin, position, digest };
-    const answer = await createObject({ tier, clock }, new SnapshotGroup(group.id, access, clock), {
+    const result = await createObject({ tier, clock }, new SnapshotGroup(group.id, access, clock), {
       length: state.length,
       heldBy: "sender",
       bytes: () => ({ parts: () => [state] }),
       command: (object) => ({ type: "store_state", object, ...folded }),
     });
-    if ("unavailable" in answer) throw new Error(answer.unavailable);
-    if (!("ok" in answer) || answer.ok !== "published") return;
+    if ("unavailable" in result) throw new Error(result.unavailable);
+    if (!("ok" in result) || result.ok !== "published") return;
     this.#stored++;
     // If it is due again already, there are only messages that came in the meantime.
     if (position >= tail) this.#dueSinceMs.delete(key);

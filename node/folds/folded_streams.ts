@@ -1,4 +1,4 @@
-import type { BuiltinFold, Fold, Folder } from "../../folds/mod.ts";
+import type { BuiltinFold, Fold, FoldExecutor } from "../../folds/mod.ts";
 import type { BootstrapStretch, Group, Unavailable } from "../../group/mod.ts";
 import type { Clock, LogLine } from "../../io/mod.ts";
 import {
@@ -25,7 +25,7 @@ import { MessageReader } from "./message_reader.ts";
 /** After this time, a long stream makes way for others. */
 const TURN_MS = 1_000;
 /** After this time, a question is answered without a state, and is repeated. */
-const ANSWER_MS = 2_000;
+const RESULT_MS_MAX = 2_000;
 /** Streams that are folded at the same time: one is read while another one is folded. */
 const STREAMS_AT_ONCE = 2;
 /**
@@ -39,7 +39,7 @@ const NOTHING = new Uint8Array(0);
 /** Options of {@linkcode FoldedStreams}. */
 export interface FoldedStreamsOptions {
   readonly shard: Shard;
-  readonly folder: Pick<Folder, "fold">;
+  readonly executor: Pick<FoldExecutor, "fold">;
   readonly clock: Clock;
   readonly log: LogLine;
 }
@@ -85,19 +85,19 @@ export class FoldedStreams {
   }
 
   /** How far the fold of a stream is, and its state. */
-  async answer(group: Group, question: FoldQuestion): Promise<FoldedState | Unavailable> {
+  async stateOf(group: Group, question: FoldQuestion): Promise<FoldedState | Unavailable> {
     const { key, incarnation, touch, wantsState } = question;
     const read = await group.read({ key, from: "now", maxBytes: 0, incarnation, touch });
     if ("unavailable" in read) return read;
     if ("ok" in read) return { refused: "stream_not_found" };
     if ("refused" in read) return { refused: read.refused, facts: read.facts };
     const { facts } = read.plan;
-    const { clock, folder } = this.#options;
-    const untilMs = clock.monotonicMs() + ANSWER_MS;
+    const { clock, executor } = this.#options;
+    const untilMs = clock.monotonicMs() + RESULT_MS_MAX;
     for (;;) {
       // It was deleted in the meantime, and there may be another one.
       const isSame = group.state.streams.get(key)?.incarnation === facts.incarnation;
-      if (!isSame) return await this.answer(group, question);
+      if (!isSame) return await this.stateOf(group, question);
       const found = foldOf(group, key);
       if (found === undefined) return { refused: "fold_not_found", facts };
       const { stream, origin, fold: { settings, version } } = found;
@@ -111,7 +111,7 @@ export class FoldedStreams {
         const isBucket = stream.rare?.fold === undefined;
         let state = isWhole && wantsState ? known.state : undefined;
         if (state !== undefined && settings.fold === COMPACTING_FOLD && !question.wantsChanges) {
-          ({ state } = await folder.fold({ fold: "state-protocol", state, messages: [] }));
+          ({ state } = await executor.fold({ fold: "state-protocol", state, messages: [] }));
         }
         return {
           facts,
@@ -185,7 +185,7 @@ export class FoldedStreams {
     beginning: Pick<KnownState, "position" | "state">,
     next: () => Promise<BootstrapStretch | { readonly broken: string }>,
   ): Promise<void> {
-    const { clock, folder, shard } = this.#options;
+    const { clock, executor, shard } = this.#options;
     const { stream, fold, origin } = found;
     const { key, incarnation } = stream;
     const how = howToFold(group, fold);
@@ -204,7 +204,7 @@ export class FoldedStreams {
         isLast = stretch.isLast;
       }
       const { messages, lengths } = reader.take();
-      const result = await folder.fold({ fold: how, state, messages });
+      const result = await executor.fold({ fold: how, state, messages });
       for (const length of lengths.slice(0, result.folded)) position += length;
       state = result.state;
       this.counts.messages += result.folded;
@@ -212,14 +212,14 @@ export class FoldedStreams {
       this.#known.set(key, { origin: idOf(found), position, state }, clock.monotonicMs());
       if (result.failure === undefined) continue;
       const failure = { ...result.failure, position, fold: fold.version, origin };
-      const answer = await shard.submit(group.id, {
+      const recorded = await shard.submit(group.id, {
         type: "fail_fold",
         key,
         incarnation,
         ...failure,
       });
-      if (!("unavailable" in answer)) return;
-      throw new Error(`a failure can't be recorded: ${answer.unavailable}`);
+      if (!("unavailable" in recorded)) return;
+      throw new Error(`a failure can't be recorded: ${recorded.unavailable}`);
     }
   }
 

@@ -31,11 +31,11 @@ async function given() {
     });
   };
   const log = (line: string) => assert.fail(line);
-  const streams = new FoldedStreams({ shard, folder: { fold }, clock, log });
+  const streams = new FoldedStreams({ shard, executor: { fold }, clock, log });
   const run = async (...commands: Command[]) => {
     for (const command of commands) {
-      const answer = await clock.until(shard.submit(0, command));
-      assert.ok("ok" in answer, JSON.stringify(answer));
+      const result = await clock.until(shard.submit(0, command));
+      assert.ok("ok" in result, JSON.stringify(result));
     }
   };
   await run(openBucketOf("demo"), createOf(KEY));
@@ -43,9 +43,9 @@ async function given() {
   const group = shard.group(0);
   const ask = async () => {
     const question = { key: KEY, touch: false, wantsState: true };
-    const answer = await clock.until(streams.answer(group, question));
-    assert.ok("folded" in answer && answer.folded !== undefined, JSON.stringify(answer));
-    return answer.folded;
+    const result = await clock.until(streams.stateOf(group, question));
+    assert.ok("folded" in result && result.folded !== undefined, JSON.stringify(result));
+    return result.folded;
   };
   return { clock, group, streams, asked, run, ask };
 }

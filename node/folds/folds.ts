@@ -2,9 +2,9 @@ import {
   BUILTIN_FOLDS,
   type BuiltinFold,
   type CheckedModule,
-  type Folder,
+  type FoldExecutor,
 } from "../../folds/mod.ts";
-import type { Answer, Unavailable } from "../../group/mod.ts";
+import type { CommandResult, Unavailable } from "../../group/mod.ts";
 import type { Clock } from "../../io/mod.ts";
 import { type FoldedState, type FoldQuestion, type GroupAccess, groupOf } from "../../shard/mod.ts";
 import {
@@ -17,7 +17,7 @@ import {
 } from "../../stream/mod.ts";
 import { findBucket } from "../buckets.ts";
 import { isUnavailable } from "../cluster.ts";
-import { submitUntilKnown, tellGroups } from "../retry.ts";
+import { submitToGroups, submitUntilKnown } from "../retry.ts";
 import type { Streams } from "../streams.ts";
 
 /** How a client wants streams to be folded. */
@@ -31,9 +31,9 @@ export interface FoldRequest {
 }
 
 type FoldBucket = Extract<Command, { type: "fold_bucket" }>;
-type Folding = Extract<Answer, { ok: "folding" }>;
+type Folding = Extract<CommandResult, { ok: "folding" }>;
 /** The result of a change, or why it failed. */
-export type FoldAnswer = Folding | Exclude<Answer, { ok: unknown }>;
+export type FoldChangeResult = Folding | Exclude<CommandResult, { ok: unknown }>;
 
 const NOT_FOUND = { refused: "stream_not_found" } as const;
 const UNKNOWN = { unavailable: "outcome_unknown" } as const;
@@ -43,25 +43,25 @@ export class Folds {
   readonly #access: GroupAccess;
   readonly #clock: Clock;
   readonly #streams: Pick<Streams, "findGroup">;
-  readonly #folder: Pick<Folder, "check">;
+  readonly #executor: Pick<FoldExecutor, "check">;
   /** By bucket: the last change that some groups don't have, and those that have it. */
-  readonly #spreading = new Map<string, { version: number; groups: Set<number> }>();
+  readonly #propagating = new Map<string, { version: number; groups: Set<number> }>();
 
   constructor(
     access: GroupAccess,
     clock: Clock,
     streams: Pick<Streams, "findGroup">,
-    folder: Pick<Folder, "check">,
+    executor: Pick<FoldExecutor, "check">,
   ) {
     this.#access = access;
     this.#clock = clock;
     this.#streams = streams;
-    this.#folder = folder;
+    this.#executor = executor;
   }
 
   /** Checks a module. @throws ModuleRefusal if the server doesn't run it */
   check(module: Uint8Array): Promise<CheckedModule> {
-    return this.#folder.check(module);
+    return this.#executor.check(module);
   }
 
   /** Folds a stream from now on; without a request, ends that. */
@@ -69,7 +69,7 @@ export class Folds {
     key: StreamKey,
     incarnation: string | undefined,
     request: FoldRequest | undefined,
-  ): Promise<FoldAnswer> {
+  ): Promise<FoldChangeResult> {
     const group = await this.#groupOf(key);
     if (typeof group !== "number") return group;
     return foldingOf(
@@ -78,12 +78,12 @@ export class Folds {
   }
 
   /** The same for all streams of a bucket that have no fold of their own. */
-  async changeBucket(bucket: string, request: FoldRequest | undefined): Promise<FoldAnswer> {
+  async changeBucket(bucket: string, request: FoldRequest | undefined): Promise<FoldChangeResult> {
     const home = groupOf(bucket, this.#access.groupCount);
     const change = { type: "fold_bucket", bucket, ...how(request) } as const;
-    const answer = foldingOf(await this.#submit(home, { ...change, version: 0 }));
-    if (!("ok" in answer) || answer.settled) return answer;
-    return await this.#spread(home, { ...change, version: answer.version }) ? answer : UNKNOWN;
+    const result = foldingOf(await this.#submit(home, { ...change, version: 0 }));
+    if (!("ok" in result) || result.settled) return result;
+    return await this.#propagate(home, { ...change, version: result.version }) ? result : UNKNOWN;
   }
 
   /** Tells the bucket's groups of a change that somebody did not finish. */
@@ -93,14 +93,14 @@ export class Folds {
   ): Promise<void> {
     const home = groupOf(bucket, this.#access.groupCount);
     const body = module && { data: sliceOf(module) };
-    await this.#spread(home, { type: "fold_bucket", bucket, version, settings, body });
+    await this.#propagate(home, { type: "fold_bucket", bucket, version, settings, body });
   }
 
   /** The fold of a bucket; undefined if it has none. */
-  async ofBucket(bucket: string): Promise<FoldSettings | undefined | Unavailable> {
+  async bucketFold(bucket: string): Promise<FoldSettings | undefined | Unavailable> {
     const home = groupOf(bucket, this.#access.groupCount);
-    const answer = await this.#access.ask(home, "bucket_fold", { bucket });
-    return isUnavailable(answer) ? answer : answer.settings;
+    const result = await this.#access.ask(home, "bucket_fold", { bucket });
+    return isUnavailable(result) ? result : result.settings;
   }
 
   /** The state of a stream, or how far its fold is. It may have to be asked for again. */
@@ -119,23 +119,23 @@ export class Folds {
    * Returns whether all groups of the bucket have it. If not, a further attempt leaves out those that have, because a
    * module is large.
    */
-  async #spread(home: number, command: FoldBucket): Promise<boolean> {
+  async #propagate(home: number, command: FoldBucket): Promise<boolean> {
     const { bucket, version } = command;
     const found = await findBucket(this.#access, bucket);
     if (isUnavailable(found)) return false;
-    const known = this.#spreading.get(bucket);
-    const told = known?.version === version ? known.groups : new Set([home]);
-    this.#spreading.set(bucket, { version, groups: told });
+    const known = this.#propagating.get(bucket);
+    const accepted = known?.version === version ? known.groups : new Set([home]);
+    this.#propagating.set(bucket, { version, groups: accepted });
     const commands = found.groups.map((group) => [group, command] as const);
-    const answers = await tellGroups(this.#access, this.#clock, commands, told);
-    if (!Array.isArray(answers) || !answers.every((answer) => "ok" in answer)) return false;
+    const results = await submitToGroups(this.#access, this.#clock, commands, accepted);
+    if (!Array.isArray(results) || !results.every((result) => "ok" in result)) return false;
     const settled = await this.#submit(home, { type: "settle_fold", bucket, version });
     if (!("ok" in settled)) return false;
-    this.#spreading.delete(bucket);
+    this.#propagating.delete(bucket);
     return true;
   }
 
-  #submit(group: number, command: Command): Promise<Answer> {
+  #submit(group: number, command: Command): Promise<CommandResult> {
     return submitUntilKnown(this.#access, this.#clock, group, command);
   }
 }
@@ -170,8 +170,8 @@ function how(request: FoldRequest | undefined) {
   };
 }
 
-function foldingOf(answer: Answer): FoldAnswer {
-  if (!("ok" in answer) || answer.ok === "folding") return answer;
+function foldingOf(result: CommandResult): FoldChangeResult {
+  if (!("ok" in result) || result.ok === "folding") return result;
   // The stream has moved or ended since its group was looked up.
   return NOT_FOUND;
 }

@@ -19,8 +19,8 @@ Deno.test("finish() sends a module to each group once, even if one of them has n
   const module = { digest: "d", bytes: new Uint8Array(1_000) };
   const fold = { module, contentType: "text/plain" };
   const request = { fold, storeEvery: 1, trims: false };
-  const answer = await clock.until(folds.changeBucket("demo", request));
-  assert.deepEqual(answer, { unavailable: "outcome_unknown" });
+  const result = await clock.until(folds.changeBucket("demo", request));
+  assert.deepEqual(result, { unavailable: "outcome_unknown" });
 
   const finish = async () => {
     const [change] = shard.group(home).state.folds.unsettled();

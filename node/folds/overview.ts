@@ -6,7 +6,7 @@
 
 import type { Unavailable } from "../../group/mod.ts";
 import { bucketOf, type FoldList, type FoldStatus, formatOffset } from "../../protocol/mod.ts";
-import type { AnswerTo, GroupAccess } from "../../shard/mod.ts";
+import type { GroupAccess, ResultOf } from "../../shard/mod.ts";
 import { compareUtf8, type FoldSettings } from "../../stream/mod.ts";
 import { askAll } from "../cluster.ts";
 import { builtinOf } from "./folds.ts";
@@ -14,7 +14,7 @@ import { builtinOf } from "./folds.ts";
 /** Most folds in a list. */
 const LISTED_MAX = 1_000;
 
-type FoldedStream = AnswerTo<"folds">["streams"][number];
+type FoldedStream = ResultOf<"folds">["streams"][number];
 
 /** Folds of buckets and streams. Those of a bucket's streams are only listed if they aren't `ok`. */
 export async function listFolds(

@@ -11,9 +11,9 @@ import { type FirstTable, PLACEMENT_GROUP, type Placements } from "./placements.
 import { isSame, peersOf, type PlacedNode, type PlacementTable } from "./table.ts";
 
 /** How often the table is read, and groups are moved. */
-const LOOK_MS = 1_000;
-/** The same while there is no table, which most clusters don't need. */
-const LOOK_FOR_TABLE_MS = 5_000;
+const RECONCILE_MS = 1_000;
+/** How often to check for a table while there is none, which most clusters don't need. */
+const NO_TABLE_POLL_MS = 5_000;
 /** A node that is gone for less time has only been restarted. */
 const NOTED_MS = 10_000;
 
@@ -67,9 +67,9 @@ export class PlacementDriver {
     this.#options = options;
     this.#nodes = options.nodes;
     this.#task = new BackgroundTask({
-      step: async () => await this.#look() ? LOOK_MS : LOOK_FOR_TABLE_MS,
+      step: async () => await this.#reconcile() ? RECONCILE_MS : NO_TABLE_POLL_MS,
       onError: logFailure(options.log, "cannot move groups"),
-      repeat: { clock: options.clock, everyMs: LOOK_MS },
+      repeat: { clock: options.clock, everyMs: RECONCILE_MS },
     }).start(0);
   }
 
@@ -88,7 +88,7 @@ export class PlacementDriver {
   }
 
   /** Returns whether there is a table. */
-  async #look(): Promise<boolean> {
+  async #reconcile(): Promise<boolean> {
     const { placements, groups, clock, isHeld } = this.#options;
     // There can't be a table yet, and older releases would complain about the question.
     if (this.#hasOlderPeers) return false;
@@ -104,7 +104,9 @@ export class PlacementDriver {
       const first = leading && await this.#options.first?.();
       if (first === undefined) return false;
       if ("unlisted" in first) {
-        this.#tell(`cannot move groups: --raft-peer lacks node ${first.unlisted.join(" and ")}`);
+        this.#warnOnce(
+          `cannot move groups: --raft-peer lacks node ${first.unlisted.join(" and ")}`,
+        );
       } else if (!isUnavailable(first)) await this.#change(() => first);
       return true;
     }
@@ -131,9 +133,9 @@ export class PlacementDriver {
     const { peers } = this.#options;
     for (const id of peers.nodes) {
       if (peers.peer(id) === undefined) continue;
-      const answer = await peers.call(id, PEER_KINDS.JOIN, []);
-      if (!(answer instanceof Uint8Array) || answer.length === 0) continue;
-      const nodes = JSON.parse(new TextDecoder().decode(answer)) as ClusterPeer[];
+      const result = await peers.call(id, PEER_KINDS.JOIN, []);
+      if (!(result instanceof Uint8Array) || result.length === 0) continue;
+      const nodes = JSON.parse(new TextDecoder().decode(result)) as ClusterPeer[];
       const isNews = nodes.some(({ nodeId }) =>
         nodeId !== this.#options.self.nodeId && !peers.nodes.includes(nodeId)
       );
@@ -251,14 +253,14 @@ export class PlacementDriver {
   async #change(change: Parameters<Placements["change"]>[0]): Promise<void> {
     const changed = await this.#options.placements.change(change);
     if (changed === undefined || !("refused" in changed)) return;
-    this.#tell(
+    this.#warnOnce(
       "groups can't be placed on some of the nodes before the upgrade is finished; run " +
         "ursulactl upgrade --finish",
     );
   }
 
   /** Logs a line, unless it was the last one. */
-  #tell(line: string): void {
+  #warnOnce(line: string): void {
     if (line !== this.#problem) this.#options.log(line, "warn");
     this.#problem = line;
   }

@@ -36,11 +36,11 @@ import { isSame, peersOf, type PlacedNode, withNode } from "./table.ts";
 /** Pause between two attempts. */
 const ASK_MS = 500;
 /** How long one node can take to answer. */
-const ANSWER_MS_MAX = 3_000;
+const RESPONSE_MS_MAX = 3_000;
 /** A node that has been in the cluster before starts without an answer after this time. */
 const KNOWN_MS_MAX = 5_000;
 /** The log says again what a node waits for after so many attempts. */
-const TOLD_ATTEMPTS = 20;
+const ATTEMPTS_PER_LOG_LINE = 20;
 
 /** What a node says when it joins. */
 export interface JoinRequest {
@@ -63,8 +63,8 @@ export interface JoinRequest {
   readonly role: PlacedNode["role"];
 }
 
-/** The answer to a {@linkcode JoinRequest}. The node tries again if it is refused. */
-export type JoinAnswer =
+/** The response to a {@linkcode JoinRequest}. The node tries again if it is refused. */
+export type JoinResponse =
   | {
     readonly nodeId: number;
     readonly nodes: readonly ClusterPeer[];
@@ -85,7 +85,7 @@ export async function welcome(
   first: () => Promise<FirstTable>,
   settings: CommonSettings,
   storeOn: (nodeId: number) => string = () => "",
-): Promise<JoinAnswer> {
+): Promise<JoinResponse> {
   const { store, port, zone, role, clusterId } = request;
   if (clusterId !== undefined && clusterId !== settings.clusterId) {
     return { refused: `it belongs to the cluster ${settings.clusterId}, not to ${clusterId}` };
@@ -180,13 +180,13 @@ export async function withNodes(config: Config, io: JoinIo, log: LogLine): Promi
   const storeId = found?.storeId ?? newId(io);
   const isKnown = found?.formation !== undefined && known !== undefined;
   const self = { storeId, nodeId: found?.nodeId, formation: found?.formation?.id };
-  const answer = await askAny(cluster.join, config, self, {
+  const response = await askAny(cluster.join, config, self, {
     io,
     log,
     waitMsMax: isKnown ? KNOWN_MS_MAX : Infinity,
   });
-  if (answer !== undefined) {
-    const { nodeId, nodes, settings } = answer;
+  if (response !== undefined) {
+    const { nodeId, nodes, settings } = response;
     // Earlier releases accept every node.
     const wanted = wantedCluster(config);
     if (wanted !== undefined && wanted !== settings.clusterId) {
@@ -218,7 +218,7 @@ async function askAny(
   config: Config,
   { storeId, nodeId, formation }: { storeId: string } & Pick<JoinRequest, "nodeId" | "formation">,
   { io, log, waitMsMax }: { io: JoinIo; log: LogLine; waitMsMax: number },
-): Promise<Extract<JoinAnswer, { nodeId: number }> | undefined> {
+): Promise<Extract<JoinResponse, { nodeId: number }> | undefined> {
   const { cluster, zone = "", role } = config;
   const request: JoinRequest = {
     store: storeId,
@@ -237,10 +237,10 @@ async function askAny(
     const address = addresses[attempt % addresses.length] as HostPort; // There is at least one.
     const asked = { ...request, asks: address.hostname };
     const bytes = new TextEncoder().encode(JSON.stringify(asked));
-    const answer = await ask(address, bytes, storeId, cluster.secret, io);
-    if (answer !== undefined && "nodeId" in answer) return answer;
-    if (attempt % TOLD_ATTEMPTS === 0) {
-      const why = answer?.refused ??
+    const response = await ask(address, bytes, storeId, cluster.secret, io);
+    if (response !== undefined && "nodeId" in response) return response;
+    if (attempt % ATTEMPTS_PER_LOG_LINE === 0) {
+      const why = response?.refused ??
         "it doesn't answer; a single server may have to be restarted with URSULA_CLUSTER_SECRET first";
       const node = formatHostPort(address.hostname, address.port);
       log(`waiting for node ${node} to join its cluster: ${why}`, "warn");
@@ -257,7 +257,7 @@ async function ask(
   storeId: string,
   secret: string | undefined,
   io: JoinIo,
-): Promise<JoinAnswer | undefined> {
+): Promise<JoinResponse | undefined> {
   const { clock } = io;
   const connected = Promise.withResolvers<void>();
   const plane = new PeerPlane({
@@ -279,15 +279,15 @@ async function ask(
     onCall: (_, respond) => respond(new Uint8Array()),
     onPeer: () => connected.resolve(),
   });
-  const timer = clock.setTimer(ANSWER_MS_MAX, connected.resolve);
+  const timer = clock.setTimer(RESPONSE_MS_MAX, connected.resolve);
   try {
     await connected.promise;
-    const answer = await plane.call(ANY_NODE, PEER_KINDS.JOIN, [request]);
-    if (!(answer instanceof Uint8Array)) {
+    const response = await plane.call(ANY_NODE, PEER_KINDS.JOIN, [request]);
+    if (!(response instanceof Uint8Array)) {
       const problem = plane.report()[0]?.problem?.problem;
       return problem === undefined ? undefined : { refused: `it ${problem}` };
     }
-    return answer.length === 0 ? undefined : JSON.parse(new TextDecoder().decode(answer));
+    return response.length === 0 ? undefined : JSON.parse(new TextDecoder().decode(response));
   } finally {
     timer.cancel();
     await plane.close();

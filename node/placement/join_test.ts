@@ -43,10 +43,10 @@ function given() {
 
 Deno.test("welcome() gives new nodes ids, and groups a place on them", async () => {
   const { placements, join } = given();
-  const answer = await join();
-  assert.ok("nodeId" in answer);
-  assert.equal(answer.nodeId, 4);
-  assert.deepEqual(answer.nodes.at(-1), {
+  const response = await join();
+  assert.ok("nodeId" in response);
+  assert.equal(response.nodeId, 4);
+  assert.deepEqual(response.nodes.at(-1), {
     nodeId: 4,
     hostname: "10.0.0.9",
     port: 14_437,
@@ -71,8 +71,8 @@ Deno.test("welcome() knows nodes by their store, their id or their address", asy
       [{ store: "h" }, "[fd00::1]:1"],
     ] as const
   ) {
-    const answer = await join(request, remote);
-    ids.push("nodeId" in answer && answer.nodeId);
+    const response = await join(request, remote);
+    ids.push("nodeId" in response && response.nodeId);
   }
   assert.deepEqual(ids, [4, 4, 4, 5, 6]);
   const urls = placements.table?.nodes.slice(3).map(({ url }) => url);
@@ -119,8 +119,8 @@ Deno.test("welcome() makes no table unless all members are known", async () => {
   ) {
     const { placements } = given();
     const from = { remote: "10.0.0.9:1" };
-    const answer = await welcome(placements, REQUEST, from, () => Promise.resolve(first), {});
-    assert.match("refused" in answer ? answer.refused : "", why);
+    const response = await welcome(placements, REQUEST, from, () => Promise.resolve(first), {});
+    assert.match("refused" in response ? response.refused : "", why);
     assert.equal(placements.table, undefined);
   }
 });

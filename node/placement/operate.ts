@@ -11,7 +11,7 @@ import {
   type PlacementMove,
   type PlacementReport,
 } from "../../protocol/mod.ts";
-import type { AnswerTo, GroupAccess } from "../../shard/mod.ts";
+import type { GroupAccess, ResultOf } from "../../shard/mod.ts";
 import { nodeOf } from "../../storage/member.ts";
 import { askAll, isUnavailable } from "../cluster.ts";
 import type { PlacementRefused, Placements } from "./placements.ts";
@@ -22,13 +22,13 @@ export interface PlacementFailed {
   readonly refused: "invalid_node" | "too_few_nodes";
 }
 
-/** The answer to a change. */
+/** The result of a change. */
 export type PlacementChanged = PlacementFailed | PlacementRefused | Unavailable | undefined;
 
 /** A shorter delay is normal, for example while a node restarts. */
 const STUCK_MS = 20_000;
 
-type Members = AnswerTo<"members">;
+type Members = ResultOf<"members">;
 
 /** Where the groups are, and where they should be. */
 export async function describePlacement(

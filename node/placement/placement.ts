@@ -111,7 +111,7 @@ export class Placement {
   }
 
   /** Answers a node that wants to join, or one that asks which nodes there are with an empty request. */
-  async answer(from: PeerInfo, bytes: Uint8Array): Promise<Uint8Array> {
+  async handleCall(from: PeerInfo, bytes: Uint8Array): Promise<Uint8Array> {
     if (bytes.length === 0) {
       const { table } = this.placements;
       return table === undefined ? NOTHING : encoder.encode(JSON.stringify(peersOf(table)));
@@ -131,11 +131,11 @@ export class Placement {
       if (this.#options.peers.nodes.length === 0) await this.#useVersions(from);
       return await this.first(undefined, request.asks);
     };
-    const answer = isUnavailable(table)
+    const result = isUnavailable(table)
       ? { refused: "it has no leader now" }
       : await welcome(this.placements, request, from, first, settings, (id) => this.#storeOn(id));
     if (table === undefined) this.#driver.hurry();
-    return encoder.encode(JSON.stringify(answer));
+    return encoder.encode(JSON.stringify(result));
   }
 
   /**

@@ -69,9 +69,9 @@ export class Placements {
       const version = this.#version;
       const table = JSON.stringify(plan(next));
       const command = { type: "place", version, table } as const;
-      const answer = await submitUntilKnown(this.#access, this.#clock, PLACEMENT_GROUP, command);
-      if (isUnavailable(answer)) return answer;
-      if ("refused" in answer) return { refused: "upgrade_unfinished" };
+      const result = await submitUntilKnown(this.#access, this.#clock, PLACEMENT_GROUP, command);
+      if (isUnavailable(result)) return result;
+      if ("refused" in result) return { refused: "upgrade_unfinished" };
       const after = await this.read();
       if (isUnavailable(after)) return after;
       if (this.#version === version + 1 && JSON.stringify(after) === table) return after;

@@ -80,9 +80,9 @@ export async function recover(source: RecoverySource, target: RecoveryTarget): P
   const changes = reconcile(tables, (name) => groupOf(name, source.groupCount));
   for (const [group, change] of changes.entries()) {
     const { indexMin, ...changed } = change;
-    const { index = 0, subscriptions = [], watches = [] } = tables[group] ?? {};
+    const { index = 0, subscriptions = [], cursorSets = [] } = tables[group] ?? {};
     const isSettled = indexMin <= index &&
-      [...Object.values(changed), subscriptions, watches].every(({ length }) => length === 0);
+      [...Object.values(changed), subscriptions, cursorSets].every(({ length }) => length === 0);
     if (isSettled) continue;
     const state = await read(group, target);
     applyReconciliation(state, change);

@@ -74,7 +74,7 @@ Deno.test("no node waits for a state that was replaced before the cluster was lo
     apply(appendOf("demo/a", "x"));
     const object = { number, term: 1, length: 5 };
     apply({ type: "stage", object, at: 0, body: bodyOf("state") });
-    const answer = apply({
+    const result = apply({
       type: "store_state",
       key: "demo/a",
       incarnation: stream.incarnation,
@@ -84,7 +84,7 @@ Deno.test("no node waits for a state that was replaced before the cluster was lo
       object,
       digest: "d",
     });
-    assert.ok("ok" in answer);
+    assert.ok("ok" in result);
     // This node has written it to its store.
     if (number === 1) state.cold.unpin(number);
   }

@@ -33,7 +33,7 @@ export interface RecoveryOptions {
 }
 
 /** How long a store can take to answer. */
-const ANSWER_MS_MAX = 30_000;
+const RESPONSE_MS_MAX = 30_000;
 /** Pause before a source is looked for again. */
 const AGAIN_MS = 5_000;
 /** `latest` or a backup's id, with its formation or the whole name that the log has. */
@@ -52,7 +52,7 @@ const USED = "recovered/";
 export class Recovery {
   readonly #options: RecoveryOptions;
   #source: RecoverySource | undefined;
-  #looked: { readonly atMs: number; readonly problem: Promise<string | undefined> } | undefined;
+  #lastCheck: { readonly atMs: number; readonly problem: Promise<string | undefined> } | undefined;
   /** The folder of the source, if it is in one. */
   #folder: ColdStore | undefined;
   /** Clusters that were recovered from the same data, or may have been. */
@@ -87,10 +87,10 @@ export class Recovery {
   whyNot(): Promise<string | undefined> {
     const nowMs = this.#options.io.clock.monotonicMs();
     if (this.#source !== undefined) return Promise.resolve(undefined);
-    if (this.#looked === undefined || nowMs - this.#looked.atMs >= AGAIN_MS) {
-      this.#looked = { atMs: nowMs, problem: this.#look() };
+    if (this.#lastCheck === undefined || nowMs - this.#lastCheck.atMs >= AGAIN_MS) {
+      this.#lastCheck = { atMs: nowMs, problem: this.#checkSource() };
     }
-    return this.#looked.problem;
+    return this.#lastCheck.problem;
   }
 
   /**
@@ -127,7 +127,7 @@ export class Recovery {
     this.#source?.close();
   }
 
-  async #look(): Promise<string | undefined> {
+  async #checkSource(): Promise<string | undefined> {
     const { config: { recover = "", clusterId, raftGroupCount, raftMemory } } = this.#options;
     if (raftMemory) return "--recover needs a data directory; leave out --raft-memory";
     try {
@@ -158,7 +158,7 @@ export class Recovery {
       );
     }
     const find = (signal: AbortSignal) => this.#findShared(shared, formation, id, signal);
-    return within(shared, io.clock, ANSWER_MS_MAX, find);
+    return within(shared, io.clock, RESPONSE_MS_MAX, find);
   }
 
   async #findShared(

@@ -25,7 +25,7 @@ export class SignalDelivery {
   }
 
   add(room: Room, signal: Signal): void {
-    if (!room.take(signal)) return;
+    if (!room.enqueue(signal)) return;
     this.#rooms.add(room);
     if (this.#timer !== undefined) return;
     const waitMs = this.#nextMs - this.#clock.monotonicMs();

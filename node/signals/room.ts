@@ -87,7 +87,7 @@ export class Room implements FeedReader {
   }
 
   /** Keeps a signal for {@linkcode Room.deliver}. Returns false if nobody wants it. */
-  take(signal: Signal): boolean {
+  enqueue(signal: Signal): boolean {
     const isWanted = signal.incarnation === this.incarnation && this.#channels.has(signal.channel);
     if (isWanted) this.#waiting.push(signal);
     return isWanted;

@@ -18,9 +18,9 @@
 import { BackgroundTask, type Clock, logFailure, type LogLine, pause } from "../../io/mod.ts";
 import type { PeerInfo } from "../../peer/mod.ts";
 import {
-  type Eventually,
   Feed,
   type Mailbox,
+  type MaybePromise,
   PEER_KINDS,
   type Peers,
   SIGNALS_PROTOCOL,
@@ -42,7 +42,7 @@ const ROOMS_MAX = 100_000;
 /** Pause before another attempt to watch a stream, if no replica can tell whether it exists. */
 const PAUSE_MS = 250;
 
-/** Why nobody can send or listen: the answer to a read of the stream, or a limit. */
+/** Why nobody can send or listen: the result of a read of the stream, or a limit. */
 export type SignalFailure =
   | Exclude<Awaited<ReturnType<Streams["read"]>>, { readonly plan: unknown }>
   | { readonly refused: "payload_too_large" | "signal_limit" };
@@ -97,7 +97,7 @@ export class Signals {
     key: StreamKey,
     channel: string,
     { bytes, isText }: Pick<Signal, "bytes" | "isText">,
-  ): Eventually<SignalFailure | undefined> {
+  ): MaybePromise<SignalFailure | undefined> {
     if (bytes.length > SIGNAL_BYTES_MAX) return { refused: "payload_too_large" };
     const sendIn = (room: Room | SignalFailure): SignalFailure | undefined => {
       if (!(room instanceof Room)) return room;
@@ -139,13 +139,13 @@ export class Signals {
     };
   }
 
-  /** Takes signals from another shard of this node. */
-  takeFromShard(batch: Uint8Array): void {
+  /** Receives signals from another shard of this node. */
+  receiveFromShard(batch: Uint8Array): void {
     for (const signal of readSignals(batch)) this.#deliverHere(signal);
   }
 
-  /** Takes signals from another node. */
-  takeFromNode(from: PeerInfo, batch: Uint8Array): void {
+  /** Receives signals from another node. */
+  receiveFromNode(from: PeerInfo, batch: Uint8Array): void {
     try {
       for (const signal of readSignals(batch)) this.#deliver(signal);
     } catch (reason) {
@@ -228,9 +228,9 @@ export class Signals {
   async #watch(key: StreamKey, incarnation?: string): Promise<Feed | SignalFailure> {
     const { streams } = this.#options;
     const request = { key, from: "now", maxBytes: 0, touch: false } as const;
-    const answer = await streams.read({ ...request, incarnation });
-    if (!("plan" in answer)) return answer;
-    return await streams.watch(key, answer.plan.facts.incarnation) ?? { unavailable: "no_leader" };
+    const result = await streams.read({ ...request, incarnation });
+    if (!("plan" in result)) return result;
+    return await streams.watch(key, result.plan.facts.incarnation) ?? { unavailable: "no_leader" };
   }
 
   /** Ends a room whose feed has ended, unless the stream may still exist. */

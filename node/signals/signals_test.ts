@@ -60,7 +60,7 @@ function given(nodeCount = 3, shardCount = 2) {
       await way();
       if (state.down.has(node)) return await new Promise<CallFailed>(() => {});
       if (state.old.has(node)) return NOT_SENT;
-      nodes[node]?.at(-1)?.takeFromNode({ nodeId: own } as PeerInfo, batch);
+      nodes[node]?.at(-1)?.receiveFromNode({ nodeId: own } as PeerInfo, batch);
       return new Uint8Array(0);
     },
   });
@@ -70,7 +70,7 @@ function given(nodeCount = 3, shardCount = 2) {
       const sent = structuredClone(fields);
       await way();
       const there = nodes[node]?.[shard];
-      if (question === "signals") there?.takeFromShard((sent as { batch: Uint8Array }).batch);
+      if (question === "signals") there?.receiveFromShard((sent as { batch: Uint8Array }).batch);
       else {
         const { shard, key, listens } = sent as { shard: number; key: string; listens: boolean };
         there?.noteListeners(shard, key, listens);
@@ -294,9 +294,9 @@ Deno.test("signals above the limits are refused", async () => {
   const { clock, at, send, close } = given(1, 1);
   assert.equal(await send(at(0), "x".repeat(16 << 10)), undefined);
   assert.deepEqual(await send(at(0), "x".repeat((16 << 10) + 1)), { refused: "payload_too_large" });
-  const answers = await Promise.all(Array.from({ length: 1_000 }, () => send(at(0), "a")));
-  assert.equal(answers.filter((answer) => answer !== undefined).length, 16);
-  assert.deepEqual(answers.at(-1), { refused: "signal_limit" });
+  const results = await Promise.all(Array.from({ length: 1_000 }, () => send(at(0), "a")));
+  assert.equal(results.filter((result) => result !== undefined).length, 16);
+  assert.deepEqual(results.at(-1), { refused: "signal_limit" });
   await clock.run(500);
   assert.equal(await send(at(0), "a"), undefined);
   await close();
@@ -318,7 +318,7 @@ Deno.test("streams without listeners are only watched for a moment", async () =>
 
 Deno.test("signals of another node that can't be read are logged", async () => {
   const { state, at, close } = given(1, 1);
-  at(0).takeFromNode({ nodeId: 2 } as PeerInfo, new Uint8Array([0xa1, 0x61]));
+  at(0).receiveFromNode({ nodeId: 2 } as PeerInfo, new Uint8Array([0xa1, 0x61]));
   assert.match(state.lines[0] ?? "", /cannot read the signals of node 2: malformed/);
   await close();
 });

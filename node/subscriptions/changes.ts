@@ -1,4 +1,4 @@
-import type { Answer, Unavailable } from "../../group/mod.ts";
+import type { CommandResult, Unavailable } from "../../group/mod.ts";
 import type { Clock } from "../../io/mod.ts";
 import { bucketOf } from "../../protocol/mod.ts";
 import { type GroupAccess, groupOf } from "../../shard/mod.ts";
@@ -12,7 +12,7 @@ import {
   type SubscriptionView,
 } from "../../stream/mod.ts";
 import { allGroups, isUnavailable } from "../cluster.ts";
-import { retryWhile, submitUntilKnown, tellGroups } from "../retry.ts";
+import { retryWhile, submitToGroups, submitUntilKnown } from "../retry.ts";
 
 /** Why a request about a subscription has failed. */
 export type SubscriptionRefusal =
@@ -28,7 +28,7 @@ export interface SubscriptionFound {
 }
 
 /** Groups that were told of something, undefined if all were, or why one could not be. */
-type Told = number[] | undefined | Unavailable;
+type UpdatedGroups = number[] | undefined | Unavailable;
 
 /** A command that changes what a subscription is, or what is linked to it. */
 export type SubscriptionChange = Extract<
@@ -43,7 +43,7 @@ export type Settings = Omit<Extract<Command, { type: "configure" }>, "type" | "i
 export class SubscriptionChanges {
   readonly #access: GroupAccess;
   readonly #clock: Clock;
-  /** Before command version 6: groups whose members can all read `rewatch`, for ever. */
+  /** Before command version 6: groups whose members can all read `relink_cursors`, for ever. */
   readonly #knowsChanges = new Set<number>();
 
   constructor(access: GroupAccess, clock: Clock) {
@@ -61,7 +61,7 @@ export class SubscriptionChanges {
     version?: number,
   ): Promise<SubscriptionFound | SubscriptionRefusal> {
     let since: number | undefined;
-    const answer = await retryWhile<Answer>(
+    const result = await retryWhile<CommandResult>(
       this.#clock,
       async () => {
         const home = this.#homeOf(command.id);
@@ -78,11 +78,11 @@ export class SubscriptionChanges {
         const revision = since = subscription.revision;
         return await submitUntilKnown(this.#access, this.#clock, home, { ...command, revision });
       },
-      (answer) => "refused" in answer && answer.refused === "subscription_busy",
+      (result) => "refused" in result && result.refused === "subscription_busy",
     );
-    if (!("ok" in answer) || answer.ok !== "subscribed") return refusalOf(answer);
-    const failure = await this.spread(answer.subscription, command.type === "unsubscribe");
-    return failure ?? { ...answer, since };
+    if (!("ok" in result) || result.ok !== "subscribed") return refusalOf(result);
+    const failure = await this.propagate(result.subscription, command.type === "unsubscribe");
+    return failure ?? { ...result, since };
   }
 
   /**
@@ -94,7 +94,7 @@ export class SubscriptionChanges {
     id: string,
     settingsOf: (subscription: SubscriptionView, links: readonly StreamKey[]) => Settings | T,
   ): Promise<SubscriptionFound | SubscriptionRefusal | T> {
-    const answer = await retryWhile<Answer | T>(this.#clock, async () => {
+    const result = await retryWhile<CommandResult | T>(this.#clock, async () => {
       const found = await this.#access.ask(this.#homeOf(id), "subscription", { id });
       if (isUnavailable(found)) return found;
       const { subscription, links } = found;
@@ -104,41 +104,50 @@ export class SubscriptionChanges {
       const { revision } = subscription;
       const command = { type: "configure", id, revision, ...settings } as const;
       return await submitUntilKnown(this.#access, this.#clock, this.#homeOf(id), command);
-    }, (answer) => "refused" in answer && answer.refused === "subscription_busy");
-    if (!("ok" in answer || "refused" in answer || "unavailable" in answer)) return answer;
-    const changed = answer as Answer; // all others have been returned
+    }, (result) => "refused" in result && result.refused === "subscription_busy");
+    if (!("ok" in result || "refused" in result || "unavailable" in result)) return result;
+    const changed = result as CommandResult; // all others have been returned
     if (!("ok" in changed) || changed.ok !== "subscribed") return refusalOf(changed);
-    return await this.spread(changed.subscription, false) ?? changed;
+    return await this.propagate(changed.subscription, false) ?? changed;
   }
 
   /** Tells groups of a revision that concerns them, and the home that they know. Can be repeated. */
-  async spread(
+  async propagate(
     { id, revision, groups }: SubscriptionView,
     isDeleted: boolean,
   ): Promise<Unavailable | undefined> {
     const home = this.#homeOf(id);
-    let told: Told | false;
+    let updated: UpdatedGroups | false;
     if (isDeleted) {
-      told = await this.#tell(groups ?? allGroups(this.#access), { type: "unwatch", id, revision });
+      updated = await this.#submitTo(groups ?? allGroups(this.#access), {
+        type: "close_cursors",
+        id,
+        revision,
+      });
     } else {
       const found = await this.#access.ask(home, "subscription", { id, brief: true });
       if (isUnavailable(found)) return found;
       // Otherwise these groups know, and it may have changed again since.
-      const { subscription, change, isSpread, isLocal } = found;
-      if (subscription?.revision !== revision || isSpread) return undefined;
-      told = isLocal && await this.#tellConcerned(subscription, change);
-      if (told === false) {
+      const { subscription, change, isSpread: isSettled, isLocal } = found;
+      if (subscription?.revision !== revision || isSettled) return undefined;
+      updated = isLocal && await this.#updateConcernedGroups(subscription, change);
+      if (updated === false) {
         // Until all groups follow the rules that this needs, it waits.
         const { parallel, past } = subscription.settings;
         if (parallel !== undefined || past !== undefined) return { unavailable: "no_leader" };
-        told = await this.#tellAll(subscription, change);
+        updated = await this.#updateAllGroups(subscription, change);
       }
     }
-    if (isUnavailable(told)) return told;
+    if (isUnavailable(updated)) return updated;
     // If all groups may know of it, there is nothing to remember.
-    const spread = { type: "spread", id, revision, groups: groups && told } as const;
-    const answer = await submitUntilKnown(this.#access, this.#clock, home, spread);
-    return isUnavailable(answer) ? answer : undefined;
+    const settle = {
+      type: "settle_subscription",
+      id,
+      revision,
+      groups: groups && updated,
+    } as const;
+    const result = await submitUntilKnown(this.#access, this.#clock, home, settle);
+    return isUnavailable(result) ? result : undefined;
   }
 
   /**
@@ -149,7 +158,7 @@ export class SubscriptionChanges {
    *
    * @returns these groups; false if one of them follows older rules
    */
-  async #tellConcerned(
+  async #updateConcernedGroups(
     subscription: SubscriptionView,
     change: LinksChange | undefined,
   ): Promise<number[] | false | Unavailable> {
@@ -159,11 +168,11 @@ export class SubscriptionChanges {
     // Later revisions can't reach a group first.
     const past = revision === version ? settings.past : undefined;
     const own = pattern === undefined ? { home, wakeStream, parallel, past } : {};
-    const rewatch = { type: "rewatch", id, version, since: 0, revision, ...own } as const;
+    const relink = { type: "relink_cursors", id, version, since: 0, revision, ...own } as const;
     const commands = new Map<number, Command>();
     if (change !== undefined) {
       const concerned = this.#byGroup(subscription, change.links, change.since === 0);
-      for (const [group, links] of concerned) commands.set(group, { ...rewatch, links });
+      for (const [group, links] of concerned) commands.set(group, { ...relink, links });
     } else {
       // It has a new pattern, or nobody remembers what was changed.
       const found = await this.#access.ask(home, "subscription", { id });
@@ -175,8 +184,16 @@ export class SubscriptionChanges {
       );
       for (const group of new Set([...groups ?? allGroups(this.#access), ...concerned.keys()])) {
         const links = concerned.get(group)?.map(({ key }) => key) ?? [];
-        const watch = { type: "watch", id, version, revision, home, pattern, wakeStream } as const;
-        commands.set(group, { ...watch, parallel, past, links });
+        const open = {
+          type: "open_cursors",
+          id,
+          version,
+          revision,
+          home,
+          pattern,
+          wakeStream,
+        } as const;
+        commands.set(group, { ...open, parallel, past, links });
       }
     }
     const moved = await this.#submitAll(commands);
@@ -186,7 +203,7 @@ export class SubscriptionChanges {
       Array.from(Map.groupBy(moved, ({ group }) => group), ([group, links]) => {
         const changes = links.filter(({ key }) => key !== wakeStream)
           .map(({ key }) => ({ key, linked: !removed.has(key) }));
-        return [group, { ...rewatch, links: changes }];
+        return [group, { ...relink, links: changes }];
       }),
     );
     const last = await this.#submitAll(forks);
@@ -219,28 +236,28 @@ export class SubscriptionChanges {
   async #submitAll(
     commands: ReadonlyMap<number, Command>,
   ): Promise<MovedLink[] | false | Unavailable> {
-    const answers = await tellGroups(this.#access, this.#clock, commands);
-    if (!Array.isArray(answers)) return answers;
+    const results = await submitToGroups(this.#access, this.#clock, commands);
+    if (!Array.isArray(results)) return results;
     const moved: MovedLink[] = [];
-    for (const answer of answers) {
-      if (!("ok" in answer) || answer.ok !== "watched") return false;
-      moved.push(...answer.moved);
+    for (const result of results) {
+      if (!("ok" in result) || result.ok !== "watched") return false;
+      moved.push(...result.moved);
     }
     return moved;
   }
 
   /** Tells all groups everything, as before command version 6. */
-  async #tellAll(
+  async #updateAllGroups(
     { id, version, revision, settings }: SubscriptionView,
     change: LinksChange | undefined,
-  ): Promise<Told> {
+  ): Promise<UpdatedGroups> {
     let groups = allGroups(this.#access);
     if (change !== undefined) {
-      const command = { type: "rewatch", id, version, revision, ...change } as const;
-      const answers = await Promise.all(groups.map((group) => this.#tellLinks(group, command)));
-      const failure = answers.find((answer) => typeof answer === "object");
+      const command = { type: "relink_cursors", id, version, revision, ...change } as const;
+      const results = await Promise.all(groups.map((group) => this.#updateLinks(group, command)));
+      const failure = results.find((result) => typeof result === "object");
       if (failure !== undefined) return failure;
-      groups = groups.filter((group) => answers[group] === false);
+      groups = groups.filter((group) => results[group] === false);
       if (groups.length === 0) return undefined;
     }
     // The subscription is new, or these groups can't take over a change.
@@ -249,30 +266,39 @@ export class SubscriptionChanges {
     if (isUnavailable(found)) return found;
     const { links } = found;
     const { pattern, wakeStream } = settings;
-    const all = { type: "watch", id, version, revision, home, pattern, wakeStream, links } as const;
-    return await this.#tell(groups, all);
+    const all = {
+      type: "open_cursors",
+      id,
+      version,
+      revision,
+      home,
+      pattern,
+      wakeStream,
+      links,
+    } as const;
+    return await this.#submitTo(groups, all);
   }
 
-  async #tell(groups: readonly number[], command: Command): Promise<Unavailable | undefined> {
+  async #submitTo(groups: readonly number[], command: Command): Promise<Unavailable | undefined> {
     const commands = groups.map((group) => [group, command] as const);
-    const answers = await tellGroups(this.#access, this.#clock, commands);
-    return Array.isArray(answers) ? undefined : answers;
+    const results = await submitToGroups(this.#access, this.#clock, commands);
+    return Array.isArray(results) ? undefined : results;
   }
 
   /** Tells a group which links have changed. False if it needs to know all of them. */
-  async #tellLinks(
+  async #updateLinks(
     group: number,
-    command: Extract<Command, { type: "rewatch" }>,
+    command: Extract<Command, { type: "relink_cursors" }>,
   ): Promise<boolean | Unavailable> {
     if (!this.#knowsChanges.has(group)) {
       // Older releases can't read the command.
-      const version = COMMANDS.rewatch.since;
+      const version = COMMANDS.relink_cursors.since;
       const use = await this.#access.ask(group, "command_version", { version, begins: false });
       if (isUnavailable(use) || use.outdated.length > 0) return false;
     }
-    const answer = await submitUntilKnown(this.#access, this.#clock, group, command);
-    if (isUnavailable(answer)) return answer;
-    if ("refused" in answer) return false;
+    const result = await submitUntilKnown(this.#access, this.#clock, group, command);
+    if (isUnavailable(result)) return result;
+    if ("refused" in result) return false;
     this.#knowsChanges.add(group);
     return true;
   }
@@ -283,8 +309,8 @@ export class SubscriptionChanges {
 }
 
 /** Why a command about a subscription has failed. */
-export function refusalOf(answer: Answer): SubscriptionRefusal {
-  if (isUnavailable(answer)) return answer;
-  if ("refused" in answer) return answer;
+export function refusalOf(result: CommandResult): SubscriptionRefusal {
+  if (isUnavailable(result)) return result;
+  if ("refused" in result) return result;
   throw new Error("invariant: a subscription's answer is about a subscription");
 }

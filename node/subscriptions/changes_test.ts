@@ -50,9 +50,9 @@ async function given(older: readonly number[] = []) {
   /** Subscriptions that hear of appends to a path. */
   const hearing = (key: string) =>
     ALL.flatMap((id) => {
-      const { streams, watches } = shard.group(id).state;
+      const { streams, cursorSets } = shard.group(id).state;
       const stream = streams.get(key);
-      return stream === undefined ? [] : watches.of(stream).map(({ id }) => id);
+      return stream === undefined ? [] : cursorSets.of(stream).map(({ id }) => id);
     });
   await clock.until(streams.create(createOf(SOURCE), "make"));
   return { clock, shard, access, streams, changes, subscribe, link, fork, remove, hearing };
@@ -67,13 +67,14 @@ Deno.test("a change of links goes to the path's group and to the home of its buc
   const { clock, access, subscribe, link } = await given();
   const [key = "", other = ""] = PATHS;
   const groups = (...keys: string[]) =>
-    [HOME, ...keys.map((key) => groupOf(key, GROUPS))].map((group) => `${group} rewatch`).sort();
+    [HOME, ...keys.map((key) => groupOf(key, GROUPS))].map((group) => `${group} relink_cursors`)
+      .sort();
   await clock.until(subscribe("/named", [key]));
-  assert.deepEqual(told(access, "rewatch"), groups(key));
+  assert.deepEqual(told(access, "relink_cursors"), groups(key));
   await clock.until(link("/named", other, true));
-  assert.deepEqual(told(access, "rewatch"), groups(other));
+  assert.deepEqual(told(access, "relink_cursors"), groups(other));
   await clock.until(link("/named", other, false));
-  assert.deepEqual(told(access, "rewatch"), groups(other));
+  assert.deepEqual(told(access, "relink_cursors"), groups(other));
 });
 
 Deno.test("only groups that know of a subscription are told of its end", async () => {
@@ -85,12 +86,15 @@ Deno.test("only groups that know of a subscription are told of its end", async (
   access.sent.length = 0;
   await clock.until(changes.change({ type: "unsubscribe", id: "/named" }));
   const groups = [HOME, groupOf(key, GROUPS), groupOf(other, GROUPS)];
-  assert.deepEqual(told(access, "unwatch"), groups.map((group) => `${group} unwatch`).sort());
+  assert.deepEqual(
+    told(access, "close_cursors"),
+    groups.map((group) => `${group} close_cursors`).sort(),
+  );
   await clock.until(subscribe("/all", [another], "demo/**"));
-  assert.equal(told(access, "watch").length, GROUPS);
+  assert.equal(told(access, "open_cursors").length, GROUPS);
   await clock.until(changes.change({ type: "unsubscribe", id: "/all" }));
-  assert.equal(told(access, "unwatch").length, GROUPS);
-  for (const id of ALL) assert.equal(shard.group(id).state.watches.size, 0);
+  assert.equal(told(access, "close_cursors").length, GROUPS);
+  for (const id of ALL) assert.equal(shard.group(id).state.cursorSets.size, 0);
 });
 
 Deno.test("a fork is linked by its path, whichever came first", async () => {

@@ -3,12 +3,12 @@ import { type Clock, type LogLine, pause } from "../../io/mod.ts";
 import { bucketOf, ERRORS, formatOffset } from "../../protocol/mod.ts";
 import type { GroupAccess } from "../../shard/mod.ts";
 import {
+  type CursorSet,
   offsetAt,
   pathIn,
   type Queue,
   sliceOf,
   type Stream,
-  type Watch,
 } from "../../stream/mod.ts";
 import { submitUntilKnown } from "../retry.ts";
 import type { Streams } from "../streams.ts";
@@ -44,43 +44,43 @@ export class DeadLetters {
   }
 
   /** Starts what is due. */
-  look(group: Group): void {
+  startDueWork(group: Group): void {
     const { access, once } = this.#options;
-    for (const { id, version, past } of group.state.watches.looking) {
+    for (const { id, version, past } of group.state.cursorSets.backfilling) {
       if (past === undefined) continue;
-      const lookBack = { type: "look_back", id, version, mark: past.mark } as const;
-      once(`${group.id} ${id} look back`, () => access.submit(group.id, lookBack));
+      const backfill = { type: "backfill", id, version, mark: past.mark } as const;
+      once(`${group.id} ${id} look back`, () => access.submit(group.id, backfill));
     }
-    for (const watch of group.state.watches.waiting()) {
-      const { queue, id, version } = watch;
+    for (const cursorSet of group.state.cursorSets.waiting()) {
+      const { queue, id, version } = cursorSet;
       if (queue === undefined) continue;
       if (queue.isDue(group.nowMs)) {
         once(
-          `${group.id} ${id} rouse`,
-          () => access.submit(group.id, { type: "rouse", id, version }),
+          `${group.id} ${id} end pauses`,
+          () => access.submit(group.id, { type: "end_pauses", id, version }),
         );
       }
       if (queue.lost.size > 0) {
-        once(`${group.id} ${id} give up`, () => this.#giveUpAll(group, watch, queue));
+        once(`${group.id} ${id} give up`, () => this.#giveUpAll(group, cursorSet, queue));
       }
     }
   }
 
-  async #giveUpAll(group: Group, watch: Watch, queue: Queue): Promise<void> {
+  async #giveUpAll(group: Group, cursorSet: CursorSet, queue: Queue): Promise<void> {
     const { clock, signal, log } = this.#options;
     let isWaiting = false;
     for (const stream of [...queue.lost]) {
       if (signal.aborted || !group.leads) return;
-      const problem = await this.#giveUp(group, watch, queue, stream);
+      const problem = await this.#giveUp(group, cursorSet, queue, stream);
       if (problem === undefined) {
-        this.#problems.delete(watch.id);
+        this.#problems.delete(cursorSet.id);
         continue;
       }
       // Once is enough, because this goes on until somebody does something.
-      if (this.#problems.get(watch.id) !== problem) {
-        log(`events of ${watch.id} can't be given up: ${problem}`, "warn");
+      if (this.#problems.get(cursorSet.id) !== problem) {
+        log(`events of ${cursorSet.id} can't be given up: ${problem}`, "warn");
       }
-      this.#problems.set(watch.id, problem);
+      this.#problems.set(cursorSet.id, problem);
       isWaiting = true;
       // The other streams have events of their own, but the same stream for failures.
       if (problem !== UNREADABLE) break;
@@ -91,7 +91,7 @@ export class DeadLetters {
   /** Returns why it's impossible now. */
   async #giveUp(
     group: Group,
-    { id, version }: Watch,
+    { id, version }: CursorSet,
     queue: Queue,
     stream: Stream,
   ): Promise<string | undefined> {
@@ -113,7 +113,7 @@ export class DeadLetters {
       error,
       subscription: id.slice(bucket.length + 1),
     };
-    const answer = await streams.append({
+    const result = await streams.append({
       type: "append",
       key: deadLetters,
       contentType: "application/json",
@@ -122,9 +122,9 @@ export class DeadLetters {
       // The next event of this stream has a higher epoch.
       producer: { id: `${id}#${version} ${incarnation}`, epoch: from, seq: 0 },
     });
-    const isLate = "refused" in answer && answer.refused === "producer_epoch_stale";
-    if (!("ok" in answer) && !isLate) {
-      const reason = "refused" in answer ? ERRORS[answer.refused].message : "it has no leader";
+    const isLate = "refused" in result && result.refused === "producer_epoch_stale";
+    if (!("ok" in result) && !isLate) {
+      const reason = "refused" in result ? ERRORS[result.refused].message : "it has no leader";
       return `the stream for failures can't take them: ${reason}`;
     }
     const giveUp = { type: "give_up", id, version, key, incarnation, from, to } as const;
@@ -136,10 +136,10 @@ export class DeadLetters {
   /** Where the message ends that begins at a position. */
   async #endOf({ key, incarnation }: Stream, from: number): Promise<number | undefined> {
     const request = { key, from, maxBytes: 1, incarnation, touch: false };
-    const answer = await this.#options.streams.read(request);
-    if ("plan" in answer) return answer.plan.messageEnd ?? answer.plan.next;
+    const result = await this.#options.streams.read(request);
+    if ("plan" in result) return result.plan.messageEnd ?? result.plan.next;
     // A StreamSnapshot has replaced it.
-    const isTrimmed = "refused" in answer && answer.refused === "offset_trimmed";
-    return isTrimmed ? answer.facts?.earliest : undefined;
+    const isTrimmed = "refused" in result && result.refused === "offset_trimmed";
+    return isTrimmed ? result.facts?.earliest : undefined;
   }
 }

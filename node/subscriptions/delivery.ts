@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { Answer, Unavailable } from "../../group/mod.ts";
+import type { CommandResult, Unavailable } from "../../group/mod.ts";
 import { type Backoff, backoffMs, type Clock, type Random, type Timer } from "../../io/mod.ts";
 import {
   isDelivered,
@@ -71,7 +71,7 @@ export class Delivery {
   }
 
   /** Appends a wake event. The producer makes sure that this happens once. */
-  async announce(subscription: SubscriptionView, stream: StreamKey = "/"): Promise<Answer> {
+  async announce(subscription: SubscriptionView, stream: StreamKey = "/"): Promise<CommandResult> {
     const { streams, clock } = this.#options;
     const { id, version, generation, settings: { wakeStream = "" } } = subscription;
     const bucket = bucketOf(id);
@@ -189,9 +189,9 @@ export function problemOf(result: WebhookResult | Unavailable): string {
 }
 
 /** Why a wake event can't be appended, in one line. */
-export function wakeProblemOf(answer: Exclude<Answer, { readonly ok: unknown }>): string {
-  return "refused" in answer
-    ? `the wake stream can't take events: ${ERRORS[answer.refused].message}`
+export function wakeProblemOf(result: Exclude<CommandResult, { readonly ok: unknown }>): string {
+  return "refused" in result
+    ? `the wake stream can't take events: ${ERRORS[result.refused].message}`
     : "the wake stream's group has no leader";
 }
 

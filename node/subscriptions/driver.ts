@@ -12,10 +12,10 @@ import type { OtherLife } from "./other_life.ts";
 import { Wakes } from "./wakes.ts";
 
 /** How often to look for work while there are subscriptions, and otherwise. */
-const LOOK_MS = 5;
-const IDLE_LOOK_MS = 250;
+const POLL_MS = 5;
+const IDLE_POLL_MS = 250;
 /** How often to look at all subscriptions, for those whose time has come. */
-const LOOK_AT_ALL_MS = 100;
+const FULL_SCAN_MS = 100;
 
 /** Options of {@linkcode SubscriptionDriver}. */
 export interface SubscriptionDriverOptions extends DeliveryOptions {
@@ -42,21 +42,21 @@ export class SubscriptionDriver {
   /** When to look at all subscriptions again. */
   #allMs = 0;
   /** When it last looked at once for news of each kind. */
-  readonly #atOnceMs = { streams: -LOOK_MS, subscriptions: -LOOK_MS };
+  readonly #atOnceMs = { streams: -POLL_MS, subscriptions: -POLL_MS };
 
   constructor(options: SubscriptionDriverOptions) {
     this.#options = options;
     this.#task = new BackgroundTask({
-      step: () => this.#look(),
+      step: () => this.#poll(),
       onError: logFailure(options.log, "cannot run subscriptions", "error"),
-      repeat: { clock: options.clock, everyMs: LOOK_MS },
-    }).start(IDLE_LOOK_MS);
+      repeat: { clock: options.clock, everyMs: POLL_MS },
+    }).start(IDLE_POLL_MS);
     const { signal } = this.#task;
     const once = (name: string, work: () => Promise<unknown>) => this.#once(name, work);
     const delivery = new Delivery(options, signal);
     this.#wakes = new Wakes({ ...options, delivery, signal, once });
     this.#deadLetters = new DeadLetters({ ...options, signal, once });
-    for (const group of options.groups) group.watches.onNews = (of) => this.#lookAtOnce(of);
+    for (const group of options.groups) group.watches.onNews = (of) => this.#pollSoon(of);
   }
 
   /** Status of the subscriptions in the groups that this node leads. */
@@ -71,40 +71,40 @@ export class SubscriptionDriver {
     void this.#task.stop();
   }
 
-  /** Looks after this turn, because workers wait. If there is much news, the next look is enough. */
-  #lookAtOnce(of: "streams" | "subscriptions"): void {
+  /** Polls after this turn, because workers wait. If there is much news, the next poll is enough. */
+  #pollSoon(of: "streams" | "subscriptions"): void {
     const { clock } = this.#options;
     const nowMs = clock.monotonicMs();
-    if (nowMs - this.#atOnceMs[of] < LOOK_MS) return;
+    if (nowMs - this.#atOnceMs[of] < POLL_MS) return;
     this.#atOnceMs[of] = nowMs;
     clock.defer(() => this.#task.hurry());
   }
 
-  /** Starts what is due. Returns when to look again. */
-  #look(): number {
+  /** Starts what is due. Returns when to poll again. */
+  #poll(): number {
     let isIdle = true;
     const { otherLife, clock } = this.#options;
     const nowMs = clock.monotonicMs();
     const all = nowMs >= this.#allMs;
-    if (all) this.#allMs = nowMs + LOOK_AT_ALL_MS;
+    if (all) this.#allMs = nowMs + FULL_SCAN_MS;
     for (const group of this.#options.groups) {
-      const { watches, subscriptions } = group.state;
-      if (watches.size === 0 && subscriptions.size === 0) continue;
+      const { cursorSets, subscriptions } = group.state;
+      if (cursorSets.size === 0 && subscriptions.size === 0) continue;
       isIdle = false;
       if (!group.leads || !group.ready) continue;
-      if (watches.untold.size > 0) this.#tell(group);
-      if (all) this.#deadLetters.look(group);
+      if (cursorSets.unreported.size > 0) this.#notifyHomes(group);
+      if (all) this.#deadLetters.startDueWork(group);
       const found = [...(all ? subscriptions.all() : subscriptions.news)];
       subscriptions.news.clear();
       for (const subscription of found) {
         const isHeldBack = () => !otherLife.isKnown || isPaused(group.state, otherLife.id);
         if (subscription.isDeleted) this.#wakes.forget(subscription.id);
-        else if (subscription.isSpread) this.#wakes.look(group, subscription, isHeldBack);
+        else if (subscription.isSettled) this.#wakes.startDueWork(group, subscription, isHeldBack);
         // It may have to wake somebody as soon as all groups know of it.
         else subscriptions.news.add(subscription);
       }
     }
-    return isIdle ? IDLE_LOOK_MS : LOOK_MS;
+    return isIdle ? IDLE_POLL_MS : POLL_MS;
   }
 
   /** Runs something unless it is already running. */
@@ -121,18 +121,18 @@ export class SubscriptionDriver {
   }
 
   /** Tells the homes of subscriptions that the group has new events. */
-  #tell(group: Group): void {
+  #notifyHomes(group: Group): void {
     const homes = new Map<number, WorkRun[]>();
-    for (const { home, id, version, since } of group.state.watches.untold) {
+    for (const { home, id, version, since } of group.state.cursorSets.unreported) {
       const runs = homes.get(home) ?? [];
       homes.set(home, [...runs, { id, version, since }]);
     }
     for (const [home, runs] of homes) {
       this.#once(`${group.id}>${home}`, async () => {
         const { access, clock } = this.#options;
-        const note = { type: "note", group: group.id, runs } as const;
-        if (isUnavailable(await submitUntilKnown(access, clock, home, note))) return;
-        await access.submit(group.id, { type: "told", runs });
+        const report = { type: "report_pending", group: group.id, runs } as const;
+        if (isUnavailable(await submitUntilKnown(access, clock, home, report))) return;
+        await access.submit(group.id, { type: "mark_reported", runs });
       });
     }
   }

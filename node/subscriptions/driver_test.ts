@@ -106,10 +106,10 @@ Deno.test("a receiver that calls back later keeps its lease, and gets no second 
   assert.equal(sent.length, 1);
   const found = await clock.until(subscriptions.get(ID, 10));
   assert.ok("streams" in found);
-  const answer = await clock.until(
+  const result = await clock.until(
     subscriptions.acknowledge(ID, found.subscription, allOf(found), true),
   );
-  assert.deepEqual(answer, { hasMore: false });
+  assert.deepEqual(result, { hasMore: false });
   await clock.run(2 * LEASE_MS);
   assert.equal(sent.length, 1);
   driver.stop();

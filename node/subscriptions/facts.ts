@@ -37,7 +37,7 @@ export function countSubscriptions(
       if (failures > 0) kind.failing++;
       if (isWebhook && isHeldBack) counts.paused++;
     }
-    for (const { open, waitsSinceMs, queue } of state.watches.waiting()) {
+    for (const { open, waitsSinceMs, queue } of state.cursorSets.waiting()) {
       counts.streamsPending += open;
       counts.streamsFailing += queue?.troubles.size ?? 0;
       counts.oldestMs = Math.max(counts.oldestMs, nowMs - (waitsSinceMs ?? nowMs));

@@ -58,13 +58,13 @@ export class KeyStore {
   ): Promise<KeyRing | KeysRefused | Unavailable> {
     const next = createSigningKey(this.#random);
     const keys = JSON.stringify(replaceSigningKey(old, next, this.#clock.wallMs()));
-    const answer = await submitUntilKnown(this.#access, this.#clock, GROUP, {
-      type: "keys",
+    const result = await submitUntilKnown(this.#access, this.#clock, GROUP, {
+      type: "set_signing_keys",
       version,
       keys,
     });
-    if (isUnavailable(answer)) return answer;
-    if ("refused" in answer) return { refused: "upgrade_unfinished" };
+    if (isUnavailable(result)) return result;
+    if ("refused" in result) return { refused: "upgrade_unfinished" };
     // Another node may have been faster.
     const found = await this.#access.ask(GROUP, "keys", {});
     if (isUnavailable(found)) return found;

@@ -1,6 +1,6 @@
-import type { Answer, Unavailable } from "../../group/mod.ts";
+import type { CommandResult, Unavailable } from "../../group/mod.ts";
 import type { Clock } from "../../io/mod.ts";
-import { type AnswerTo, type GroupAccess, groupOf } from "../../shard/mod.ts";
+import { type GroupAccess, groupOf, type ResultOf } from "../../shard/mod.ts";
 import type { LastLease, OfferedStream, StreamReturn, SubscriptionView } from "../../stream/mod.ts";
 import { isUnavailable } from "../cluster.ts";
 import { submitUntilKnown } from "../retry.ts";
@@ -44,8 +44,8 @@ export function leaseOf(
 }
 
 /** Whether a lease has gone on to another stream. */
-function isLate(answer: Answer): boolean {
-  return "ok" in answer && answer.ok === "acked" && answer.isLate === true;
+function isLate(result: CommandResult): boolean {
+  return "ok" in result && result.ok === "acked" && result.isLate === true;
 }
 
 /** Gives each worker one stream of a subscription. The home group counts them, see `stream/subscriptions/leases.ts`. */
@@ -65,14 +65,14 @@ export class StreamLeases {
    *
    * @param last the worker's lease that ends with this
    */
-  async take(id: string, worker: string, last?: LastLease): Promise<Work | SubscriptionRefusal> {
+  async acquire(id: string, worker: string, last?: LastLease): Promise<Work | SubscriptionRefusal> {
     let failure: Unavailable | undefined;
     for (let asks = 0; asks < ASKS_MAX; asks++) {
       const wakeId = this.#newWakeId();
       const claim = { type: "lease", id, action: "claim", generation: 0, wakeId, worker } as const;
-      const answer = await this.#submit(this.#homeOf(id), { ...claim, last });
-      if (!("ok" in answer) || answer.ok !== "subscribed") return refusalOf(answer);
-      const { subscription } = answer;
+      const result = await this.#submit(this.#homeOf(id), { ...claim, last });
+      if (!("ok" in result) || result.ok !== "subscribed") return refusalOf(result);
+      const { subscription } = result;
       const { version, generation, group, work, workers = 0, settings } = subscription;
       if (group === undefined) {
         const isFull = work.length > 0 && workers >= (settings.parallel?.concurrency ?? 0);
@@ -80,12 +80,12 @@ export class StreamLeases {
           ? { refused: "subscription_claimed", subscription }
           : { refused: "subscription_idle" };
       }
-      const offer = { type: "offer", id, version, generation, limit: 1 } as const;
+      const offer = { type: "offer_streams", id, version, generation, limit: 1 } as const;
       const offered = await this.#submit(group, offer);
       if ("ok" in offered && offered.ok === "offered") {
         const { streams, more, over, turn: number } = offered;
         if (streams.length > 0) {
-          if (over > 0) this.#tellQuiet(id, version, group, over);
+          if (over > 0) this.#reportDrained(id, version, group, over);
           const untilMs = this.#clock.wallMs() + STAYS * settings.leaseMs;
           const turn = number === undefined ? undefined : { number, untilMs };
           return { subscription, streams, more: more || work.length > 1, turn };
@@ -141,24 +141,24 @@ export class StreamLeases {
       ]);
     const sent = await send(stays);
     // The lease went on in time, but the worker has got no answer.
-    const [answer, found] = wantsNext && !stays && isLate(sent[0]) ? await send(true) : sent;
-    const isAcked = "ok" in answer && answer.ok === "acked";
+    const [result, found] = wantsNext && !stays && isLate(sent[0]) ? await send(true) : sent;
+    const isAcked = "ok" in result && result.ok === "acked";
     // During a lease, a group only takes a stream back if the stream has ended.
-    const hasEnded = "refused" in answer && answer.refused === "subscription_fenced" &&
+    const hasEnded = "refused" in result && result.refused === "subscription_fenced" &&
       (end === undefined || "created" in await this.#lease(id, "extend", generation, wakeId));
     if (!isAcked && !hasEnded) {
-      if (!isUnavailable(answer)) await this.#lease(id, "finish", generation, wakeId);
-      return refusalOf(answer);
+      if (!isUnavailable(result)) await this.#lease(id, "finish", generation, wakeId);
+      return refusalOf(result);
     }
     if (end === undefined) return { hasMore: false };
-    if (isAcked && answer.next !== undefined && found !== undefined) {
-      return this.#goOn(lease, found, answer.next, answer);
+    if (isAcked && result.next !== undefined && found !== undefined) {
+      return this.#goOn(lease, found, result.next, result);
     }
-    if (isAcked && answer.isLate) return { hasMore: false };
-    const run = isAcked ? answer.run : undefined;
-    const lost = isAcked && answer.isLost ? { isLost: true } : {};
+    if (isAcked && result.isLate) return { hasMore: false };
+    const run = isAcked ? result.run : undefined;
+    const lost = isAcked && result.isLost ? { isLost: true } : {};
     if (wantsNext) {
-      const next = await this.take(id, "", { generation, group, run });
+      const next = await this.acquire(id, "", { generation, group, run });
       if ("streams" in next) return { hasMore: next.more, next, ...lost };
       const isNone = "refused" in next &&
         (next.refused === "subscription_idle" || next.refused === "subscription_claimed");
@@ -177,7 +177,7 @@ export class StreamLeases {
   /** Returns the next stream of a lease, which the home doesn't have to know. */
   #goOn(
     { version, generation, wakeId, group, turn }: LeaseReference,
-    found: AnswerTo<"subscription"> | Unavailable,
+    found: ResultOf<"subscription"> | Unavailable,
     stream: OfferedStream,
     { run, over }: { readonly run?: number | undefined; readonly over?: number | undefined },
   ): Acknowledgement | SubscriptionRefusal {
@@ -185,7 +185,7 @@ export class StreamLeases {
     if (isUnavailable(found)) return found;
     const { subscription: home } = found;
     if (home?.version !== version) return { refused: "subscription_not_found" };
-    if (over !== undefined) this.#tellQuiet(home.id, version, group, over);
+    if (over !== undefined) this.#reportDrained(home.id, version, group, over);
     const more = run !== undefined || home.work.some((other) => other !== group);
     const subscription = { ...home, generation, wakeId, group };
     const next = turn && { ...turn, number: turn.number + 1 };
@@ -193,8 +193,8 @@ export class StreamLeases {
   }
 
   /** Tells the home that a group has no more streams. Without that, a later claim finds nothing there. */
-  #tellQuiet(id: string, version: number, group: number, since: number): void {
-    void this.#submit(this.#homeOf(id), { type: "quiet", id, version, group, since });
+  #reportDrained(id: string, version: number, group: number, since: number): void {
+    void this.#submit(this.#homeOf(id), { type: "report_drained", id, version, group, since });
   }
 
   /** Takes a stream back from a worker whose lease has run out. */
@@ -205,8 +205,8 @@ export class StreamLeases {
     if (!("created" in expired)) return;
     const end = { as: "expired", error: "the worker's lease has ended" } as const;
     const ack = { type: "ack", id, version, generation, end, acks: [] } as const;
-    const answer = await this.#submit(group, ack);
-    if (!isUnavailable(answer)) await this.#lease(id, "finish", generation, wakeId);
+    const result = await this.#submit(group, ack);
+    if (!isUnavailable(result)) await this.#lease(id, "finish", generation, wakeId);
   }
 
   async #lease(
@@ -216,11 +216,11 @@ export class StreamLeases {
     wakeId: string,
   ) {
     const lease = { type: "lease", id, action, generation, wakeId } as const;
-    const answer = await this.#submit(this.#homeOf(id), lease);
-    return "ok" in answer && answer.ok === "subscribed" ? answer : refusalOf(answer);
+    const result = await this.#submit(this.#homeOf(id), lease);
+    return "ok" in result && result.ok === "subscribed" ? result : refusalOf(result);
   }
 
-  #submit(group: number, command: Parameters<GroupAccess["submit"]>[1]): Promise<Answer> {
+  #submit(group: number, command: Parameters<GroupAccess["submit"]>[1]): Promise<CommandResult> {
     return submitUntilKnown(this.#access, this.#clock, group, command);
   }
 

@@ -54,9 +54,9 @@ Deno.test("acknowledge() can return the next stream, which keeps the worker's pl
   let work = workOf(await claim(ID));
   const got = [...keysOf(work)];
   while (got.length < keys.length) {
-    const answer = await finish(given, work, true);
-    assert.ok("next" in answer && answer.next !== undefined, JSON.stringify(answer));
-    work = answer.next;
+    const result = await finish(given, work, true);
+    assert.ok("next" in result && result.next !== undefined, JSON.stringify(result));
+    work = result.next;
     got.push(...keysOf(work));
     const others = got.length < keys.length ? "subscription_claimed" : "subscription_idle";
     assert.equal(await claim(ID), others);
@@ -81,9 +81,9 @@ Deno.test("a lease goes on to other streams of its group, but not for ever", asy
     got.push(...keysOf(work));
     // Slow work lets the home extend the lease.
     if (got.length === 45) await clock.run(LEASE_MS / 5);
-    const answer = await finish(given, work, true);
-    assert.ok("hasMore" in answer, JSON.stringify(answer));
-    work = answer.next;
+    const result = await finish(given, work, true);
+    assert.ok("hasMore" in result, JSON.stringify(result));
+    work = result.next;
   }
   assert.deepEqual(got.sort(), keys.sort());
   assert.equal(Math.max(...turns.values()), 11);
@@ -99,11 +99,11 @@ Deno.test("a worker that asks for its next stream again, because no answer came,
   const driver = given.drive();
   await clock.run(1_000);
   const work = workOf(await claim(ID));
-  const answers = [await finish(given, work, true)];
+  const results = [await finish(given, work, true)];
   await clock.run(LEASE_MS / 2);
-  answers.push(await finish(given, work, true));
-  const [first, again] = answers.map((answer) =>
-    "next" in answer && answer.next ? keysOf(answer.next) : assert.fail(JSON.stringify(answer))
+  results.push(await finish(given, work, true));
+  const [first, again] = results.map((result) =>
+    "next" in result && result.next ? keysOf(result.next) : assert.fail(JSON.stringify(result))
   );
   assert.deepEqual(again, first);
   driver.stop();
@@ -116,10 +116,10 @@ Deno.test("acknowledge() of a part extends the lease, and keeps the stream", asy
   const work = workOf(await claim(ID));
   for (let times = 0; times < 3; times++) {
     await clock.run(LEASE_MS * 0.8);
-    const answer = await clock.until(
+    const result = await clock.until(
       subscriptions.leases.acknowledge(ID, lease(work), allOf(work)),
     );
-    assert.deepEqual(answer, { hasMore: false });
+    assert.deepEqual(result, { hasMore: false });
   }
   await write("demo/a");
   assert.equal(await claim(ID), "subscription_idle");
@@ -137,7 +137,7 @@ Deno.test("expire() gives the stream to another worker, as one more attempt", as
   await clock.until(subscriptions.leases.expire(ID, lease(late)));
   const next = workOf(await claim(ID, "second"));
   assert.deepEqual(next.streams.map(({ key, attempt }) => [key, attempt]), [["demo/a", 2]]);
-  const answer = await finish(given, late);
-  assert.equal("refused" in answer && answer.refused, "subscription_fenced");
+  const result = await finish(given, late);
+  assert.equal("refused" in result && result.refused, "subscription_fenced");
   assert.deepEqual(await finish(given, next), { hasMore: false });
 });

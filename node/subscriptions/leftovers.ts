@@ -11,7 +11,7 @@ import { bucketOf } from "../../protocol/mod.ts";
 import { type GroupAccess, groupOf } from "../../shard/mod.ts";
 import type { BucketView, Leftover } from "../../stream/mod.ts";
 import { askAll, isUnavailable } from "../cluster.ts";
-import { tellGroups } from "../retry.ts";
+import { submitToGroups } from "../retry.ts";
 import type { SubscriptionChanges } from "./changes.ts";
 
 /** Deletes what has outlived a bucket. Can be repeated. */
@@ -20,9 +20,9 @@ export async function removeLeftoversOf(
   clock: Clock,
   bucket: string,
 ): Promise<Unavailable | undefined> {
-  const answers = await askAll(access, "errands", {});
-  if (!Array.isArray(answers)) return answers;
-  const found = answers.flatMap(({ leftovers = [] }) => leftovers);
+  const results = await askAll(access, "errands", {});
+  if (!Array.isArray(results)) return results;
+  const found = results.flatMap(({ leftovers = [] }) => leftovers);
   return await removeLeftovers(access, clock, found.filter((one) => one.bucket === bucket));
 }
 
@@ -34,15 +34,15 @@ export async function removeLeftovers(
 ): Promise<Unavailable | undefined> {
   const { groupCount } = access;
   for (const [bucket, subscriptions] of Map.groupBy(leftovers, ({ bucket }) => bucket)) {
-    const answer = await access.ask(groupOf(bucket, groupCount), "bucket", { bucket });
-    if (isUnavailable(answer)) return answer;
-    if (!isGone(answer.view)) continue;
+    const result = await access.ask(groupOf(bucket, groupCount), "bucket", { bucket });
+    if (isUnavailable(result)) return result;
+    if (!isGone(result.view)) continue;
     // The home's leader tells the other groups. The revision spares a new subscription of this name.
     const commands = subscriptions.map(({ id, revision }) =>
       [groupOf(id, groupCount), { type: "unsubscribe", id, revision }] as const
     );
-    const answers = await tellGroups(access, clock, commands);
-    if (!Array.isArray(answers)) return answers;
+    const results = await submitToGroups(access, clock, commands);
+    if (!Array.isArray(results)) return results;
   }
   return undefined;
 }

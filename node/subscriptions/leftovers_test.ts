@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { type AnswerTo, groupOf } from "../../shard/mod.ts";
+import { groupOf, type ResultOf } from "../../shard/mod.ts";
 import { COMMAND_VERSION } from "../../stream/mod.ts";
-import { answerTo, LossyAccess } from "../../tests/given/access.ts";
+import { askNow, LossyAccess } from "../../tests/given/access.ts";
 import { createOf } from "../../tests/given/commands.ts";
 import { followOlderRules, givenShard } from "../../tests/given/shard.ts";
 import { Buckets } from "../buckets.ts";
@@ -22,8 +22,8 @@ async function givenRules(version: number) {
   const changes = new SubscriptionChanges(access, clock);
   const submit = async (command: SubscriptionChange) => {
     await clock.run(10);
-    const answer = await clock.until(changes.change(command));
-    assert.ok("created" in answer, JSON.stringify(answer));
+    const result = await clock.until(changes.change(command));
+    assert.ok("created" in result, JSON.stringify(result));
     await clock.run(10);
   };
   const subscribe = (id: string, pattern?: string, links: string[] = []) =>
@@ -38,8 +38,8 @@ async function givenRules(version: number) {
       origin: "http://127.0.0.1:4437/shop",
       links,
     });
-  const find = (id: string): AnswerTo<"subscription"> =>
-    answerTo(shard, groupOf(id, GROUPS), "subscription", { id });
+  const find = (id: string): ResultOf<"subscription"> =>
+    askNow(shard, groupOf(id, GROUPS), "subscription", { id });
   const left = (...ids: string[]) => ids.filter((id) => find(id).subscription !== undefined);
   const create = () => clock.until(buckets.create("shop"));
   const remove = () => clock.until(buckets.delete("shop"));

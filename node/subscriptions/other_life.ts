@@ -10,13 +10,13 @@ const RETRY_MS = 5_000;
  * the store that both use can tell.
  */
 export class OtherLife {
-  readonly #users: Pick<Users, "life" | "older" | "look"> | undefined;
+  readonly #users: Pick<Users, "life" | "older" | "refresh"> | undefined;
   readonly #clock: Clock;
   readonly #stopping = new AbortController();
   #isAsking = false;
 
   /** @param users undefined if nobody else can use the store */
-  constructor(users: Pick<Users, "life" | "older" | "look"> | undefined, clock: Clock) {
+  constructor(users: Pick<Users, "life" | "older" | "refresh"> | undefined, clock: Clock) {
     this.#users = users;
     this.#clock = clock;
   }
@@ -38,11 +38,11 @@ export class OtherLife {
     this.#stopping.abort(new Error("the node is stopping"));
   }
 
-  async #ask(users: Pick<Users, "look">): Promise<void> {
+  async #ask(users: Pick<Users, "refresh">): Promise<void> {
     const { signal } = this.#stopping;
     this.#isAsking = true;
     // The store may be down. Other parts of the node say so.
-    await users.look(signal, true).catch(() => {});
+    await users.refresh(signal, true).catch(() => {});
     await pause(this.#clock, RETRY_MS, signal);
     this.#isAsking = false;
   }

@@ -5,14 +5,14 @@ import { OtherLife } from "./other_life.ts";
 
 Deno.test("isKnown asks the store until it has an answer", async () => {
   const clock = new SimClock();
-  const answers = [new Error("no connection"), "own"];
+  const results = [new Error("no connection"), "own"];
   const users = {
     life: undefined as string | undefined,
     older: undefined,
-    look() {
-      const answer = answers.shift();
-      if (typeof answer !== "string") return Promise.reject(answer);
-      users.life = answer;
+    refresh() {
+      const result = results.shift();
+      if (typeof result !== "string") return Promise.reject(result);
+      users.life = result;
       return Promise.resolve();
     },
   };
@@ -20,7 +20,7 @@ Deno.test("isKnown asks the store until it has an answer", async () => {
   assert.equal(other.isKnown, false);
   await clock.until(pause(clock, 1_000));
   assert.equal(other.isKnown, false);
-  assert.equal(answers.length, 1, "it waits before it asks again");
+  assert.equal(results.length, 1, "it waits before it asks again");
   await clock.until(pause(clock, 5_000));
   assert.equal(other.isKnown, false);
   await clock.until(pause(clock, 1));

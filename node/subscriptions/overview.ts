@@ -7,14 +7,14 @@
 import type { Unavailable } from "../../group/mod.ts";
 import type { Clock } from "../../io/mod.ts";
 import { bucketOf, type SubscriptionStatus, type WebhooksResumed } from "../../protocol/mod.ts";
-import type { AnswerTo, GroupAccess } from "../../shard/mod.ts";
+import type { GroupAccess, ResultOf } from "../../shard/mod.ts";
 import type { SubscriptionView } from "../../stream/mod.ts";
 import { askAll } from "../cluster.ts";
-import { tellGroups } from "../retry.ts";
+import { submitToGroups } from "../retry.ts";
 import { progressOf } from "./progress.ts";
 
-type Homed = AnswerTo<"subscriptions">;
-type Pending = AnswerTo<"pending">["watches"][number];
+type Homed = ResultOf<"subscriptions">;
+type Pending = ResultOf<"pending">["watches"][number];
 
 /**
  * All subscriptions, sorted by bucket and id.
@@ -53,9 +53,9 @@ export async function resumeWebhooks(
   if (!Array.isArray(homes)) return homes;
   const command = { type: "resume", beside: otherLife ?? "" } as const;
   const paused = Array.from(homes.keys()).filter((group) => homes[group]?.isPaused);
-  const answers = await tellGroups(access, clock, paused.map((group) => [group, command]));
-  if (!Array.isArray(answers)) return answers;
-  if (answers.some((answer) => "refused" in answer)) return { refused: "upgrade_unfinished" };
+  const results = await submitToGroups(access, clock, paused.map((group) => [group, command]));
+  if (!Array.isArray(results)) return results;
+  if (results.some((result) => "refused" in result)) return { refused: "upgrade_unfinished" };
   return {
     subscriptions: paused.flatMap((group) => homes[group]?.subscriptions ?? []).filter(isWebhook)
       .length,

@@ -1,4 +1,4 @@
-import type { AnswerTo } from "../../shard/mod.ts";
+import type { ResultOf } from "../../shard/mod.ts";
 import type { SubscriptionView } from "../../stream/mod.ts";
 
 /** How a subscription gets on. */
@@ -17,7 +17,7 @@ export interface Progress {
 }
 
 /** What a group says of the events of a subscription. */
-type PartOfProgress = Omit<AnswerTo<"linked">, "streams">;
+type PartOfProgress = Omit<ResultOf<"linked">, "streams">;
 
 /** Adds up what the groups of a subscription say of its events. */
 export function progressOf(

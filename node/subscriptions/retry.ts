@@ -33,7 +33,7 @@ interface Letter {
   readonly until: number;
 }
 
-type Refused =
+type RetryRefusal =
   | { readonly refused: "subscription_not_found" | "invalid_subscription" | "stream_not_found" }
   | Unavailable;
 
@@ -47,7 +47,7 @@ export async function retryEvents(
   { access, clock, streams, subscriptions }: Retrying,
   id: string,
   from: number | "start",
-): Promise<EventsRetried | Refused> {
+): Promise<EventsRetried | RetryRefusal> {
   const found = await subscriptions.find(id, true);
   if (isUnavailable(found)) return found;
   const { subscription } = found;
@@ -55,9 +55,9 @@ export async function retryEvents(
   const { version, settings: { parallel } } = subscription;
   if (parallel?.deadLetters === undefined) return { refused: "invalid_subscription" };
   const request = { key: parallel.deadLetters, from, isOffset: true, maxBytes: READ_BYTES };
-  const answer = await streams.read({ ...request, touch: false });
-  if (!("plan" in answer)) return isUnavailable(answer) ? answer : { refused: "stream_not_found" };
-  const { next, messageEnd: end = next, slices, facts } = answer.plan;
+  const result = await streams.read({ ...request, touch: false });
+  if (!("plan" in result)) return isUnavailable(result) ? result : { refused: "stream_not_found" };
+  const { next, messageEnd: end = next, slices, facts } = result.plan;
   // The server's own messages are short.
   const isOther = end > next;
   const text = isOther ? "" : new TextDecoder().decode(joinSlices(slices));

@@ -38,12 +38,12 @@ async function given() {
     const counts = { events: 0, gone: 0 };
     let from: number | "start" = "start";
     for (let isOver = false; !isOver;) {
-      const answer = await clock.until(retryEvents(all, ID, from));
-      assert.ok("events" in answer, JSON.stringify(answer));
-      counts.events += answer.events;
-      counts.gone += answer.gone;
-      isOver = !answer.more;
-      from = parseOffset(answer.next_offset) as number; // the server's own
+      const result = await clock.until(retryEvents(all, ID, from));
+      assert.ok("events" in result, JSON.stringify(result));
+      counts.events += result.events;
+      counts.gone += result.gone;
+      isOver = !result.more;
+      from = parseOffset(result.next_offset) as number; // the server's own
     }
     await clock.run(2_000);
     return { ...counts, got: sent.map(({ streams: [stream] }) => stream?.path).sort() };

@@ -1,7 +1,7 @@
 import type { Unavailable } from "../../group/mod.ts";
 import type { Clock, Random } from "../../io/mod.ts";
 import { bucketOf } from "../../protocol/mod.ts";
-import { type AnswerTo, type GroupAccess, groupOf } from "../../shard/mod.ts";
+import { type GroupAccess, groupOf, type ResultOf } from "../../shard/mod.ts";
 import type { OfferedStream, StreamKey, SubscriptionView } from "../../stream/mod.ts";
 import { allGroups, askAll, isUnavailable } from "../cluster.ts";
 import { submitUntilKnown } from "../retry.ts";
@@ -48,8 +48,8 @@ export class Subscriptions {
   readonly #random: Random;
   readonly #streams: Pick<Streams, "findGroup">;
   readonly #changes: SubscriptionChanges;
-  /** All workers that find nothing at the same time share the answers of the groups. */
-  readonly #finds = new Shared<Map<number, AnswerTo<"linked">> | Unavailable | undefined>();
+  /** All workers that find nothing at the same time share the results of the groups. */
+  readonly #finds = new CoalescedCalls<Map<number, ResultOf<"linked">> | Unavailable | undefined>();
   /** For subscriptions with `concurrency`. */
   readonly leases: StreamLeases;
 
@@ -80,8 +80,8 @@ export class Subscriptions {
   }
 
   /** Tells groups of a revision, and the home that they know. Can be repeated. */
-  spread(view: SubscriptionView, isDeleted: boolean): Promise<Unavailable | undefined> {
-    return this.#changes.spread(view, isDeleted);
+  propagate(view: SubscriptionView, isDeleted: boolean): Promise<Unavailable | undefined> {
+    return this.#changes.propagate(view, isDeleted);
   }
 
   /** A subscription and, unless `isBrief` is set, the streams that are linked to it by name. */
@@ -114,10 +114,10 @@ export class Subscriptions {
     if (isUnavailable(found)) return found;
     const { subscription, links } = found;
     if (subscription === undefined) return { refused: "subscription_not_found" };
-    const answers = await this.#linked(subscription, limit, prefix);
-    if (isUnavailable(answers)) return answers;
+    const results = await this.#linked(subscription, limit, prefix);
+    if (isUnavailable(results)) return results;
     const known = new Map<StreamKey, OfferedStream>();
-    for (const { streams } of answers.values()) {
+    for (const { streams } of results.values()) {
       for (const stream of streams) known.set(stream.key, stream);
     }
     for (const key of links) {
@@ -127,7 +127,7 @@ export class Subscriptions {
       stream.key === prefix ? 0 : stream.error ? 1 : hasEvents(stream) ? 2 : 3;
     const streams = [...known.values()].filter(({ key }) => key.startsWith(prefix ?? ""))
       .sort((one, other) => rankOf(one) - rankOf(other) || (one.key < other.key ? -1 : 1));
-    const progress = progressOf(subscription, [...answers.values()]);
+    const progress = progressOf(subscription, [...results.values()]);
     return {
       subscription,
       streams: streams.slice(0, limit),
@@ -145,7 +145,7 @@ export class Subscriptions {
     if (subscription === undefined) return { refused: "subscription_not_found" };
     if (subscription.settings.parallel !== undefined) {
       const isPulled = subscription.settings.delivery === "pull-wake";
-      return isPulled ? await this.#take(id, worker) : { refused: "invalid_subscription" };
+      return isPulled ? await this.#acquireLease(id, worker) : { refused: "invalid_subscription" };
     }
     const groups = await this.#groupsWithEvents(subscription);
     if (isUnavailable(groups)) return groups;
@@ -156,17 +156,17 @@ export class Subscriptions {
       if (subscription.phase === "held") return { refused: "subscription_claimed", subscription };
       return { refused: "subscription_idle" };
     }
-    const answer = await submitUntilKnown(this.#access, this.#clock, this.homeOf(id), claim);
-    if (!("ok" in answer) || answer.ok !== "subscribed") return refusalOf(answer);
-    const work = await this.offer(answer.subscription, groups);
+    const result = await submitUntilKnown(this.#access, this.#clock, this.homeOf(id), claim);
+    if (!("ok" in result) || result.ok !== "subscribed") return refusalOf(result);
+    const work = await this.offer(result.subscription, groups);
     if (isUnavailable(work) || work.streams.length > 0) return work;
-    await this.finish(id, answer.subscription);
+    await this.finish(id, result.subscription);
     return { refused: "subscription_idle" };
   }
 
   /** Gives a worker one stream, also if the home has not heard of it yet. */
-  async #take(id: string, worker: string): Promise<Work | SubscriptionRefusal> {
-    const work = await this.leases.take(id, worker);
+  async #acquireLease(id: string, worker: string): Promise<Work | SubscriptionRefusal> {
+    const work = await this.leases.acquire(id, worker);
     if (!("refused" in work) || work.refused !== "subscription_idle") return work;
     const found = await this.#finds.run(id, async () => {
       const known = await this.find(id, true);
@@ -177,7 +177,7 @@ export class Subscriptions {
     if (found === undefined || isUnavailable(found)) return found ?? work;
     for (const [group, { run }] of found) {
       if (run !== undefined) {
-        return await this.leases.take(id, worker, { generation: 0, group, run });
+        return await this.leases.acquire(id, worker, { generation: 0, group, run });
       }
     }
     return work;
@@ -197,17 +197,17 @@ export class Subscriptions {
     const limit = Math.max(1, Math.floor(STREAMS_PER_WAKE_MAX / Math.max(1, groups.length)));
     const streams: OfferedStream[] = [];
     let more = false;
-    const offer = { type: "offer", id, version, generation, limit } as const;
-    const answers = await Promise.all(groups.map(async (group) => {
-      const answer = await submitUntilKnown(this.#access, this.#clock, group, offer);
-      if (!("ok" in answer) || answer.ok !== "offered") return answer;
-      streams.push(...answer.streams);
-      more ||= answer.more;
-      if (answer.over === 0) return undefined;
-      const quiet = { type: "quiet", id, version, group, since: answer.over } as const;
-      return await submitUntilKnown(this.#access, this.#clock, this.homeOf(id), quiet);
+    const offer = { type: "offer_streams", id, version, generation, limit } as const;
+    const results = await Promise.all(groups.map(async (group) => {
+      const result = await submitUntilKnown(this.#access, this.#clock, group, offer);
+      if (!("ok" in result) || result.ok !== "offered") return result;
+      streams.push(...result.streams);
+      more ||= result.more;
+      if (result.over === 0) return undefined;
+      const drained = { type: "report_drained", id, version, group, since: result.over } as const;
+      return await submitUntilKnown(this.#access, this.#clock, this.homeOf(id), drained);
     }));
-    const failure = answers.find((answer) => answer !== undefined && isUnavailable(answer));
+    const failure = results.find((result) => result !== undefined && isUnavailable(result));
     if (failure !== undefined && isUnavailable(failure) && streams.length === 0) return failure;
     more ||= failure !== undefined && isUnavailable(failure) ||
       streams.length > STREAMS_PER_WAKE_MAX;
@@ -240,9 +240,9 @@ export class Subscriptions {
   ): Promise<{ readonly hasMore: boolean } | SubscriptionRefusal> {
     const extended = await this.#lease(id, "extend", wake);
     if (!("subscription" in extended) || !("created" in extended)) return extended;
-    const answer = await this.#ack(extended.subscription, acks, ({ key }) => this.homeOf(key));
-    if (!("missing" in answer)) return answer;
-    const { missing } = answer;
+    const result = await this.#ack(extended.subscription, acks, ({ key }) => this.homeOf(key));
+    if (!("missing" in result)) return result;
+    const { missing } = result;
     if (missing.length > 0) {
       // Forks can be in another group than their path's.
       const groups = new Map<StreamKey, number>();
@@ -268,17 +268,17 @@ export class Subscriptions {
     acks: readonly Acknowledged[],
     groupOf: (ack: Acknowledged) => number,
   ): Promise<{ readonly missing: readonly Acknowledged[] } | SubscriptionRefusal> {
-    const answers = await Promise.all(
+    const results = await Promise.all(
       Array.from(Map.groupBy(acks, groupOf), async ([group, acks]) => {
         const command = { type: "ack", id, version, generation, acks } as const;
         return await submitUntilKnown(this.#access, this.#clock, group, command);
       }),
     );
     const missing = new Set<StreamKey>();
-    for (const answer of answers) {
-      if (!("ok" in answer)) return refusalOf(answer);
-      if (answer.ok === "acked") {
-        answer.missing.forEach((key) => missing.add(key));
+    for (const result of results) {
+      if (!("ok" in result)) return refusalOf(result);
+      if (result.ok === "acked") {
+        result.missing.forEach((key) => missing.add(key));
       }
     }
     return { missing: acks.filter(({ key }) => missing.has(key)) };
@@ -286,9 +286,9 @@ export class Subscriptions {
 
   /** Ends the lease of a worker. Returns why this is impossible. */
   async finish(id: string, wake: Wake): Promise<SubscriptionRefusal | undefined> {
-    const answer = await this.#lease(id, "finish", wake);
-    if ("created" in answer) return undefined;
-    return answer;
+    const result = await this.#lease(id, "finish", wake);
+    if ("created" in result) return undefined;
+    return result;
   }
 
   /** Home group of a subscription. */
@@ -307,15 +307,15 @@ export class Subscriptions {
     { generation, wakeId }: Wake,
   ): Promise<SubscriptionFound | SubscriptionRefusal> {
     const command = { type: "lease", id, action, generation, wakeId } as const;
-    const answer = await submitUntilKnown(this.#access, this.#clock, this.homeOf(id), command);
-    return "ok" in answer && answer.ok === "subscribed" ? answer : refusalOf(answer);
+    const result = await submitUntilKnown(this.#access, this.#clock, this.homeOf(id), command);
+    return "ok" in result && result.ok === "subscribed" ? result : refusalOf(result);
   }
 
   /** Groups with new events, also those that the home has not heard of yet. */
   async #groupsWithEvents(subscription: SubscriptionView): Promise<number[] | Unavailable> {
-    const answers = await this.#linked(subscription, 0);
-    if (isUnavailable(answers)) return answers;
-    return Array.from(answers).filter(([, { open }]) => open > 0).map(([group]) => group);
+    const results = await this.#linked(subscription, 0);
+    if (isUnavailable(results)) return results;
+    return Array.from(results).filter(([, { open }]) => open > 0).map(([group]) => group);
   }
 
   /** What each group that knows of a subscription says of its streams. */
@@ -323,24 +323,24 @@ export class Subscriptions {
     { id, groups }: SubscriptionView,
     limit: number,
     prefix?: string,
-  ): Promise<Map<number, AnswerTo<"linked">> | Unavailable> {
+  ): Promise<Map<number, ResultOf<"linked">> | Unavailable> {
     const asked = groups ?? allGroups(this.#access);
-    const answers = await Promise.all(
+    const results = await Promise.all(
       asked.map(async (group) =>
         [group, await this.#access.ask(group, "linked", { id, limit, prefix })] as const
       ),
     );
-    const found = new Map<number, AnswerTo<"linked">>();
-    for (const [group, answer] of answers) {
-      if (isUnavailable(answer)) return answer;
-      found.set(group, answer);
+    const found = new Map<number, ResultOf<"linked">>();
+    for (const [group, result] of results) {
+      if (isUnavailable(result)) return result;
+      found.set(group, result);
     }
     return found;
   }
 }
 
 /** Runs something for all who ask for it before it begins. */
-class Shared<T> {
+class CoalescedCalls<T> {
   /** By name, the last run, and whether it has begun. */
   readonly #runs = new Map<string, { readonly result: Promise<T>; hasBegun: boolean }>();
 

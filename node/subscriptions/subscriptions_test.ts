@@ -29,8 +29,8 @@ Deno.test("acknowledge() with `done` ends the lease, so that another worker can 
   const { subscription, streams } = workOf(await claim(ID, "first"));
   await write("demo/b");
   const acks = allOf({ subscription, streams, more: false });
-  const answer = await clock.until(subscriptions.acknowledge(ID, subscription, acks, true));
-  assert.deepEqual(answer, { hasMore: true });
+  const result = await clock.until(subscriptions.acknowledge(ID, subscription, acks, true));
+  assert.deepEqual(result, { hasMore: true });
   assert.deepEqual(keysOf(await claim(ID, "second")), ["demo/b"]);
 });
 
@@ -41,10 +41,10 @@ Deno.test("acknowledge() without `done` extends the lease", async () => {
   const work = workOf(await claim(ID, "first"));
   const [ack = assert.fail()] = allOf(work);
   await clock.run(LEASE_MS * 0.8);
-  const answer = await clock.until(
+  const result = await clock.until(
     subscriptions.acknowledge(ID, work.subscription, [ack], false),
   );
-  assert.deepEqual(answer, { hasMore: false });
+  assert.deepEqual(result, { hasMore: false });
   await clock.run(LEASE_MS * 0.8);
   assert.equal(await claim(ID, "second"), "subscription_claimed");
   await clock.run(LEASE_MS * 0.3);
@@ -60,18 +60,18 @@ Deno.test("acknowledge() refuses a worker whose lease has gone to another", asyn
   await clock.run(LEASE_MS + 1);
   const next = workOf(await claim(ID, "second"));
   for (const isDone of [false, true]) {
-    const answer = await clock.until(
+    const result = await clock.until(
       subscriptions.acknowledge(ID, late.subscription, allOf(late), isDone),
     );
-    assert.equal("refused" in answer && answer.refused, "subscription_fenced");
+    assert.equal("refused" in result && result.refused, "subscription_fenced");
   }
   const found = await clock.until(subscriptions.get(ID, 10));
   assert.ok("streams" in found);
   assert.ok(found.streams.every(({ acked, tail }) => acked < tail), "nothing is acknowledged");
-  const answer = await clock.until(
+  const result = await clock.until(
     subscriptions.acknowledge(ID, next.subscription, allOf(next), true),
   );
-  assert.deepEqual(answer, { hasMore: false });
+  assert.deepEqual(result, { hasMore: false });
 });
 
 Deno.test("get() lists streams with new events first, and says whether there are more", async () => {

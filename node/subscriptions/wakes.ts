@@ -1,4 +1,4 @@
-import type { Answer, Group, Unavailable } from "../../group/mod.ts";
+import type { CommandResult, Group, Unavailable } from "../../group/mod.ts";
 import type { Clock } from "../../io/mod.ts";
 import { isDelivered, type WebhookResult } from "../../io/webhooks/mod.ts";
 import type { GroupAccess } from "../../shard/mod.ts";
@@ -39,7 +39,7 @@ export interface WakesOptions {
 interface Sent {
   /** The last wake that this node has begun, and the last one that workers were told of. */
   begun: string;
-  told: string;
+  notified: string;
   /** Number of webhooks that the receiver hasn't answered. */
   open: number;
   /** When the receiver last accepted a webhook. */
@@ -69,7 +69,7 @@ export class Wakes {
   }
 
   /** Starts what is due. @param isHeldBack whether webhooks must not be sent */
-  look(group: Group, subscription: Subscription, isHeldBack: () => boolean): void {
+  startDueWork(group: Group, subscription: Subscription, isHeldBack: () => boolean): void {
     const { once, subscriptions } = this.#options;
     const { id, version, settings, leases, phase, wakeId, untilMs, failures } = subscription;
     const { nowMs } = group;
@@ -80,9 +80,10 @@ export class Wakes {
     }
     const isParallel = settings.parallel !== undefined;
     const isWebhook = settings.delivery === "webhook";
-    const isUntold = phase === "waking" && untilMs > nowMs && this.#sentTo(id).told !== wakeId;
+    const needsNotice = phase === "waking" && untilMs > nowMs &&
+      this.#sentTo(id).notified !== wakeId;
     const isDue = isParallel ? isWakeDue(subscription, nowMs) : subscription.isDue(nowMs);
-    if ((!isUntold && !isDue) || (isWebhook && isHeldBack())) return;
+    if ((!needsNotice && !isDue) || (isWebhook && isHeldBack())) return;
     if (!isParallel || !isWebhook) {
       const view = viewOf(subscription);
       once(id, () => this.#wake(view, nowMs));
@@ -98,16 +99,16 @@ export class Wakes {
     const isWaking = phase === "waking" && untilMs > nowMs;
     // A worker may have got a webhook from another node: this one sends another generation.
     const isOwn = this.#sentTo(id).begun === wakeId || settings.delivery !== "webhook";
-    if (isWaking && isOwn) return await this.#tell(view);
+    if (isWaking && isOwn) return await this.#notifyWorkers(view);
     if (phase !== "idle" && !isWaking && settings.parallel === undefined) {
       return void await this.#change(view, "expire", "");
     }
     const woken = await this.#change(view, "wake", this.#options.subscriptions.newWakeId());
-    if ("ok" in woken && woken.ok === "subscribed") await this.#tell(woken.subscription);
+    if ("ok" in woken && woken.ok === "subscribed") await this.#notifyWorkers(woken.subscription);
   }
 
   /** Tells workers of the present wake. */
-  async #tell(subscription: SubscriptionView): Promise<void> {
+  async #notifyWorkers(subscription: SubscriptionView): Promise<void> {
     const { subscriptions } = this.#options;
     const { id, generation, wakeId, work: groups, settings } = subscription;
     const isWebhook = settings.delivery === "webhook";
@@ -123,7 +124,7 @@ export class Wakes {
     if (isOver && settings.parallel === undefined) {
       return void await subscriptions.finish(id, subscription);
     }
-    sent.told = wakeId;
+    sent.notified = wakeId;
     if (isOver) return;
     if (isWebhook) await this.#send(work);
     else await this.#announce(work);
@@ -131,23 +132,23 @@ export class Wakes {
 
   async #announce({ subscription, streams }: Work): Promise<void> {
     this.counts.wakes++;
-    const answer = await this.#options.delivery.announce(subscription, streams[0]?.key);
+    const result = await this.#options.delivery.announce(subscription, streams[0]?.key);
     // A later event has woken the workers.
-    const isLate = "refused" in answer && answer.refused === "producer_epoch_stale";
-    if ("ok" in answer || isLate) {
+    const isLate = "refused" in result && result.refused === "producer_epoch_stale";
+    if ("ok" in result || isLate) {
       this.counts.delivered++;
       if (subscription.failures > 0) await this.#change(subscription, "reach");
       return;
     }
     this.counts.failed++;
-    await this.#delay(subscription, wakeProblemOf(answer));
+    await this.#delay(subscription, wakeProblemOf(result));
   }
 
   /** Sends a webhook for each stream that the subscription may have at a time. */
   async #sendAll(id: string, isAllowed: () => boolean): Promise<void> {
     const { subscriptions, once } = this.#options;
     while (isAllowed()) {
-      const work = await subscriptions.leases.take(id, "");
+      const work = await subscriptions.leases.acquire(id, "");
       if (!("streams" in work)) return;
       const { generation, failures } = work.subscription;
       const sent = this.#sentTo(id);
@@ -192,12 +193,18 @@ export class Wakes {
         return void await subscriptions.acknowledge(id, subscription, acks, true);
       }
       const end = { as: "done" } as const;
-      const answer = await subscriptions.leases.acknowledge(id, lease, acks, end, wantsNext());
-      return "next" in answer ? answer.next : undefined;
+      const acknowledged = await subscriptions.leases.acknowledge(
+        id,
+        lease,
+        acks,
+        end,
+        wantsNext(),
+      );
+      return "next" in acknowledged ? acknowledged.next : undefined;
     }
     if (lease === undefined && isUnavailable(result)) {
       // The keys that sign it can't be read now. The same wake can be sent later.
-      sent.told = "";
+      sent.notified = "";
       return undefined;
     }
     this.counts.failed++;
@@ -211,7 +218,7 @@ export class Wakes {
   }
 
   #sentTo(id: string): Sent {
-    const sent = this.#sent.get(id) ?? { begun: "", told: "", open: 0, acceptedMs: -1 };
+    const sent = this.#sent.get(id) ?? { begun: "", notified: "", open: 0, acceptedMs: -1 };
     this.#sent.set(id, sent);
     return sent;
   }
@@ -221,7 +228,7 @@ export class Wakes {
     { id, generation, wakeId: present }: SubscriptionView,
     action: "wake" | "expire" | "reach",
     wakeId: string = present,
-  ): Promise<Answer> {
+  ): Promise<CommandResult> {
     const { access, subscriptions } = this.#options;
     const lease = { type: "lease", id, action, generation, wakeId } as const;
     return access.submit(subscriptions.homeOf(id), lease);
@@ -248,11 +255,11 @@ export class Wakes {
 function failureOf(
   result: WebhookResult | Unavailable,
   problem: string,
-  answersOthers: boolean,
+  respondsToOthers: boolean,
 ): StreamReturn | undefined {
   const error = problem.slice(0, PROBLEM_LENGTH_MAX);
   if ("status" in result) {
     return RECEIVER_DOWN.has(result.status) ? undefined : { as: "failed", error };
   }
-  return "failure" in result && answersOthers ? { as: "expired", error } : undefined;
+  return "failure" in result && respondsToOthers ? { as: "expired", error } : undefined;
 }

@@ -14,7 +14,7 @@ import {
   type Payload,
   Raft,
   type RaftConfig,
-  type ReadAnswer,
+  type ReadIndexResult,
   type Ready,
   type SnapshotMark,
 } from "../mod.ts";
@@ -92,7 +92,7 @@ export class Machine {
   /** Taken but not durable yet, oldest first. */
   readonly outstanding: Ready<Text>[] = [];
   state: string[];
-  readonly reads: ReadAnswer[] = [];
+  readonly reads: ReadIndexResult[] = [];
   readonly fetches: Fetch[] = [];
   /** Received RaftSnapshots that are not installed yet, by index. */
   readonly #staged = new Map<number, readonly string[]>();

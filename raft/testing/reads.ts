@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { MemberId, ReadAnswer } from "../mod.ts";
+import type { MemberId, ReadIndexResult } from "../mod.ts";
 import type { SafetyChecker } from "./checker.ts";
 import type { Machine } from "./machine.ts";
 
@@ -34,13 +34,13 @@ export class ReadChecker {
     const { committed } = this.#checker;
     this.#asked.set(context, { id: machine.id, committed });
     if (machine.raft.readIndex(context, nowMs) !== undefined) this.#asked.delete(context);
-    for (const answer of machine.raft.takeReads()) {
-      if (answer.context === context && answer.index !== undefined) this.leased++;
-      this.answered(machine, answer);
+    for (const result of machine.raft.takeReads()) {
+      if (result.context === context && result.index !== undefined) this.leased++;
+      this.answered(machine, result);
     }
   }
 
-  answered(machine: Machine, { context, index }: ReadAnswer): void {
+  answered(machine: Machine, { context, index }: ReadIndexResult): void {
     const asked = this.#asked.get(context);
     this.#asked.delete(context);
     if (asked === undefined) throw new Error(`read ${context} is answered twice, or was refused`);

@@ -225,11 +225,11 @@ class Simulation {
     const seat = this.#seat(message.to);
     this.#report(packet, seat?.machine !== undefined);
     if (seat?.machine === undefined) return;
-    const answer = seat.machine.receive(packet, this.#clock(seat));
+    const result = seat.machine.receive(packet, this.#clock(seat));
     this.#observe(seat, seat.machine);
-    if (answer === undefined) return;
+    if (result === undefined) return;
     this.#coalesced++;
-    this.#send([answer]);
+    this.#send([result]);
   }
 
   #observe(seat: Seat, machine: Machine): void {
@@ -255,7 +255,7 @@ class Simulation {
     }
     this.#apply(machine);
     for (const fetch of machine.fetches.splice(0)) machine.provide(fetch);
-    for (const answer of machine.reads.splice(0)) this.#reads.answered(machine, answer);
+    for (const result of machine.reads.splice(0)) this.#reads.answered(machine, result);
   }
 
   #tick(seat: Seat, machine: Machine): void {

@@ -38,7 +38,7 @@ export class Progress {
   /** Whether it has said that it has no room for entries. */
   full = false;
   /** The last commit index that was sent to it. */
-  toldCommit = 0;
+  sentCommit = 0;
   /** `match` at the last heartbeat response. If it is still the same, appends may be lost. */
   matchAtHeartbeat = -1;
   /** When it last sent a message in this term. */

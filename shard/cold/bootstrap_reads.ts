@@ -1,8 +1,8 @@
 import type {
   BootstrapBroken,
   BootstrapStretch,
-  Eventually,
   Group,
+  MaybePromise,
   StretchPlan,
 } from "../../group/mod.ts";
 import { type Clock, type LogLine, pause } from "../../io/mod.ts";
@@ -55,10 +55,10 @@ export class BootstrapReads {
    * Returns the next stretch of a bootstrap in memory of its own. Each stretch is a cold read like
    * any other, and ends when it has been read, however long the client takes to receive it.
    */
-  next(group: Group, id: number): Eventually<BootstrapStretch | BootstrapBroken> {
+  next(group: Group, id: number): MaybePromise<BootstrapStretch | BootstrapBroken> {
     let coldBytes = 0;
     let waits = false;
-    const next = this.#take(group, id, (plan) => {
+    const next = this.#nextStretch(group, id, (plan) => {
       if (!plan.pieces.some((piece) => "cold" in piece)) return true;
       coldBytes = plan.to - plan.from;
       waits = !(this.#reads?.tryAcquire(coldBytes) ?? true);
@@ -69,21 +69,21 @@ export class BootstrapReads {
     const begun = waits ? undefined : begin(next);
     if (begun !== undefined && coldBytes === 0) return stretchOf(begun);
     return this.#complete(group.id, next.session, coldBytes, begun, () => {
-      const again = this.#take(group, id);
+      const again = this.#nextStretch(group, id);
       return "broken" in again ? again : begin(again);
     });
   }
 
   /** Plans the next stretch for a node that reads the objects itself. */
   plan(group: Group, id: number): PlannedStretch | BootstrapBroken {
-    return this.#take(group, id);
+    return this.#nextStretch(group, id);
   }
 
   /** Returns a stretch that another node has planned. */
   complete(
     group: number,
     { plan, isLast }: PlannedStretch,
-  ): Eventually<BootstrapStretch | BootstrapBroken> {
+  ): MaybePromise<BootstrapStretch | BootstrapBroken> {
     const session: Session = {
       broken: undefined,
       breakOff(reason) {
@@ -97,7 +97,7 @@ export class BootstrapReads {
     return this.#complete(group, session, plan.to - plan.from, undefined, () => begun);
   }
 
-  #take(group: Group, id: number, admits?: (plan: MessagePlan) => boolean) {
+  #nextStretch(group: Group, id: number, admits?: (plan: MessagePlan) => boolean) {
     return group.bootstraps.next(id, group.state, this.#clock.monotonicMs(), admits);
   }
 

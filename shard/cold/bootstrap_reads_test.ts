@@ -44,7 +44,7 @@ Deno.test("a bootstrap has a node's missing copy repaired, and breaks off where 
   for (const text of ["one", "two", "three"]) await stage.submit(appendOf(KEY, text));
   const { leader } = stage;
   const { ranges, length } = leader.group.state.cold.planFlush({ maxBytes: 1 << 20 });
-  const object = { ...leader.cold.numbers.take(leader.group), length };
+  const object = { ...leader.cold.numbers.allocate(leader.group), length };
   await stage.submit({ type: "flush", object, ranges });
   await stage.settled();
   await stage.until(() =>
@@ -127,7 +127,7 @@ Deno.test("a stretch waits for its turn among cold reads, and is planned anew th
   const asked = new Set(all.store.askedTo("get"));
   assert.equal(asked.size, 1, "of the large stream's object alone");
   hold.release();
-  for (const answer of await all.clock.until(Promise.all(reads))) assert.ok("plan" in answer);
+  for (const result of await all.clock.until(Promise.all(reads))) assert.ok("plan" in result);
   const found = await all.clock.until(next);
   assert.ok("bytes" in found);
   assert.equal(textOf(found.bytes), "cold,hot");
@@ -143,7 +143,7 @@ Deno.test("bootstraps whose clients take nothing leave all room to reads", async
   }
   const beganMs = all.clock.monotonicMs();
   const reads = Array.from({ length: 16 }, () => all.read());
-  for (const answer of await all.clock.until(Promise.all(reads))) assert.ok("plan" in answer);
+  for (const result of await all.clock.until(Promise.all(reads))) assert.ok("plan" in result);
   assert.equal(all.clock.monotonicMs(), beganMs);
   all.open.abandon();
 });

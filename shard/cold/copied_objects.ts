@@ -121,8 +121,8 @@ export class MovedObjects extends GroupJob {
   protected override async visit(group: Group, signal: AbortSignal): Promise<void> {
     if (this.#done.has(group.id) || !leadsNow(group)) return;
     // After a command without an effect, the state has all objects of earlier commands.
-    const answer = await proposed(group, { type: "condemn", below: 0, numbers: [] }, signal);
-    if (!("ok" in answer)) return;
+    const result = await proposed(group, { type: "condemn", below: 0, numbers: [] }, signal);
+    if (!("ok" in result)) return;
     await copyMissing(this.#parts, group, this.#move.target, this.#move, signal);
     if (this.#absent().length > 0) return;
     await this.#move.finish(group.id, signal);

@@ -23,11 +23,11 @@ Deno.test("the old folder of a recovered cluster is needed until the new one has
   const bytes = await store.stored.get(key, 0, size);
   await store.stored.delete(key);
   const job = new RecoveredObjects(cold.parts);
-  await cold.lookFor(10_000, 1_000, job);
+  await cold.runJobsFor(10_000, 1_000, job);
   assert.deepEqual(job.neededFormations, ["old"]);
   assert.deepEqual(await olderFormations(store, COLD_FORMATION), ["old"]);
   await store.put(key, size, [bytes]);
-  await cold.lookFor(70_000, 1_000, job);
+  await cold.runJobsFor(70_000, 1_000, job);
   assert.deepEqual(job.neededFormations, []);
   assert.deepEqual(await olderFormations(store, COLD_FORMATION), []);
   await job.stop();

@@ -84,7 +84,7 @@ export class ColdFetcher {
   }
 
   /** Starts to fetch missing objects. Call this about every second. */
-  look(nowMs: number): void {
+  poll(nowMs: number): void {
     if (this.#stopping.signal.aborted) return;
     this.#listing ??= this.#list().finally(() => this.#listing = undefined);
     this.#dropUnneeded();
@@ -334,10 +334,10 @@ class PeerCopies {
   ): Promise<Uint8Array | undefined> {
     const name = { group, number, term, length: bytes };
     const request = encodeRequest({ ask: "part", ...name, offset, partBytes });
-    const answer = await this.#peers.call(node, PEER_KINDS.COLD, [request]);
-    if (!(answer instanceof Uint8Array) || answer.length !== partBytes) return undefined;
+    const result = await this.#peers.call(node, PEER_KINDS.COLD, [request]);
+    if (!(result instanceof Uint8Array) || result.length !== partBytes) return undefined;
     // Readers keep the bytes. A part of a larger buffer would keep all of it in memory.
-    return answer.length < answer.buffer.byteLength ? answer.slice() : answer;
+    return result.length < result.buffer.byteLength ? result.slice() : result;
   }
 }
 

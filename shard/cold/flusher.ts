@@ -12,7 +12,7 @@ const FLUSH_AGE_MS = 5 * 60_000;
 /** Above this part of the shard's limit, memory is short, and everything that can be flushed is. */
 const MEMORY_SHORT = 3 / 4;
 /** How often a requested flush checks whether the one in progress has ended. */
-const FLUSH_LOOK_MS = 10;
+const FLUSH_POLL_MS = 10;
 
 /** A flush in progress. */
 interface Flush {
@@ -49,7 +49,7 @@ export class Flusher implements ColdJob {
     this.#parts = parts;
   }
 
-  look(_nowMs: number, hot: HotBytes): void {
+  poll(_nowMs: number, hot: HotBytes): void {
     this.#hot = hot;
     this.#begin();
   }
@@ -73,7 +73,7 @@ export class Flusher implements ColdJob {
     const options = { maxBytes: setup.flushMaxBytes, skips: (other: StreamKey) => other !== key };
     for (let bytes = 0;;) {
       while (this.#flushes.has(group.id) && !this.#stopped && clock.monotonicMs() < untilMs) {
-        await pause(clock, FLUSH_LOOK_MS);
+        await pause(clock, FLUSH_POLL_MS);
       }
       if (!group.leads) return { bytes, ended: "not_leader" };
       if (this.#stopped) return { bytes, ended: "stopped" };
@@ -90,7 +90,7 @@ export class Flusher implements ColdJob {
       bytes += flushed;
       // The log has no room, or this replica may not lead any more. Don't try again immediately.
       if (flushed === 0) {
-        await pause(clock, FLUSH_LOOK_MS);
+        await pause(clock, FLUSH_POLL_MS);
       }
       // This was less than a full object, so it was everything. Appends may continue forever.
       if (wanted < setup.flushMaxBytes / 2 && flushed > 0) return { bytes, ended: "done" };
@@ -177,16 +177,16 @@ export class Flusher implements ColdJob {
     const led = flush.led = new LedGroup(group, this.#parts, signal);
     const plan = group.state.cold.planFlush(options ?? { maxBytes: tier.setup.flushMaxBytes });
     if (plan.ranges.length === 0) return 0;
-    const answer = await createObject(this.#parts, led, {
+    const result = await createObject(this.#parts, led, {
       length: plan.length,
       heldBy: "replicas",
       bytes: () => plan.bytes(),
       command: (object) => ({ type: "flush", object, ranges: plan.ranges }),
     }, signal);
-    if ("refused" in answer) throw new Error(`the flush was refused: ${answer.refused}`);
-    if (!("ok" in answer) || answer.ok !== "stored") return 0;
+    if ("refused" in result) throw new Error(`the flush was refused: ${result.refused}`);
+    if (!("ok" in result) || result.ok !== "stored") return 0;
     counters.flushes++;
-    counters.flushedBytes += answer.bytes;
-    return answer.bytes;
+    counters.flushedBytes += result.bytes;
+    return result.bytes;
   }
 }

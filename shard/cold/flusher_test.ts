@@ -25,7 +25,7 @@ function hotOf({ groups }: GivenCold): number[] {
 for (const isShared of [true, false]) {
   const kind = isShared ? "shared" : "own";
 
-  Deno.test(`${kind}: look() flushes a group at its threshold, and goes on while it is above`, async () => {
+  Deno.test(`${kind}: poll() flushes a group at its threshold, and goes on while it is above`, async () => {
     const given = await givenCold({ store: new GivenStore(isShared), ...FLUSHES });
     const { clock, store } = given;
     const { state } = only(given);
@@ -38,7 +38,7 @@ for (const isShared of [true, false]) {
       assert.deepEqual([store.askedTo("put").length, state.hotBytes], [0, 9 * KIB]);
     }
     await clock.run(1100);
-    assert.equal(state.hotBytes, 0, "three flushes of 18 KiB in one look");
+    assert.equal(state.hotBytes, 0, "three flushes of 18 KiB in one poll");
     assert.deepEqual([state.cold.objects.count, store.done.length], [3, 3]);
     assert.equal(state.cold.pinnedBytes, 0);
     assert.ok(text === await contentOf(only(given), "s0", store));
@@ -47,7 +47,7 @@ for (const isShared of [true, false]) {
     await clock.until(given.open.stop());
   });
 
-  Deno.test(`${kind}: look() flushes what has waited for five minutes, however little it is`, async () => {
+  Deno.test(`${kind}: poll() flushes what has waited for five minutes, however little it is`, async () => {
     const given = await givenCold({ store: new GivenStore(isShared), ...FLUSHES });
     await append(given, "s0", "little");
     await given.clock.run(299_000);
@@ -57,7 +57,7 @@ for (const isShared of [true, false]) {
     await given.clock.until(given.open.stop());
   });
 
-  Deno.test(`${kind}: look() flushes the largest groups while memory is short`, async () => {
+  Deno.test(`${kind}: poll() flushes the largest groups while memory is short`, async () => {
     const given = await givenCold({
       store: new GivenStore(isShared),
       groupCount: 3,
@@ -88,7 +88,7 @@ Deno.test("a flush takes no more ranges than may be applied at once, and another
   await clock.until(Promise.all(made));
   await clock.run(1100);
   const lengths = [...state.cold.objects.all()].map(({ length }) => length);
-  assert.deepEqual(lengths, [2 * KIB, 2 * KIB], "in one look");
+  assert.deepEqual(lengths, [2 * KIB, 2 * KIB], "in one poll");
   assert.equal(state.hotBytes, KIB, "below the threshold");
   await clock.until(given.open.stop());
 });
@@ -267,22 +267,22 @@ async function givenFlushers() {
     return new Flusher({ tier, groups: [group], clock, numbers, health, counters, log });
   });
   const hot = new HotBytes(1 << 30, log);
-  const look = () => {
+  const poll = () => {
     for (const flusher of flushers) flusher.tick();
-    for (const flusher of flushers) flusher.look(clock.monotonicMs(), hot);
+    for (const flusher of flushers) flusher.poll(clock.monotonicMs(), hot);
   };
   const leader = await replicas.elect();
   await replicas.submit(leader, openBucketOf("demo"));
   await replicas.submit(leader, createOf("demo/a"));
   await replicas.submit(leader, appendOf("demo/a", "a".repeat(12 * KIB)));
   await replicas.run(100);
-  return { replicas, store, leader, look, lines };
+  return { replicas, store, leader, poll, lines };
 }
 
 Deno.test("who leads alone flushes, and breaks off once it leads no more", async () => {
-  const { replicas, store, leader, look, lines } = await givenFlushers();
+  const { replicas, store, leader, poll, lines } = await givenFlushers();
   const hold = store.hold("put");
-  look();
+  poll();
   await replicas.run(100);
   assert.deepEqual(store.askedTo("put").length, 1);
   const other = replicas.groups.find((group) => group !== leader) as Group;
@@ -290,7 +290,7 @@ Deno.test("who leads alone flushes, and breaks off once it leads no more", async
   await replicas.run(1000);
   assert.ok(other.leads && !leader.leads);
   assert.equal(store.underWay, 1);
-  look();
+  poll();
   await replicas.run(100);
   assert.deepEqual([store.underWay, store.askedTo("put").length], [1, 2], "the new leader's");
   hold.release();

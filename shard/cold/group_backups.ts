@@ -27,7 +27,7 @@ import {
 } from "../../storage/cold/mod.ts";
 import { decodeHeader, HEADER_BYTES } from "../../storage/cold/object.ts";
 import { nodeOf } from "../../storage/member.ts";
-import { among, integer, list, optional, record, text, whole } from "../../stream/fields.ts";
+import { integer, list, oneOf, optional, record, text, uint } from "../../stream/fields.ts";
 import type { Field, ObjectOf } from "../../stream/fields.ts";
 import { TimeSlices } from "./jobs.ts";
 import { leadsNow } from "./new_object.ts";
@@ -40,7 +40,7 @@ const READ_BYTES = 1 << 20;
 /** How long results are remembered. */
 const REMEMBERED_MS = 3_600_000;
 
-const stateFile = { key: text, size: whole, sha256: text };
+const stateFile = { key: text, size: uint, sha256: text };
 
 /** What a leader is asked to do. */
 export const backupFields = {
@@ -53,16 +53,16 @@ export const backupFields = {
 /** Fields of a {@linkcode BackupStep}. */
 export const backupStep: Field<BackupStep> = record({
   /** With `unchanged`, the last saved state has everything. */
-  progress: among("running", "unchanged", "done", "failed"),
+  progress: oneOf("running", "unchanged", "done", "failed"),
   /** The state has everything that was acknowledged before this time. */
   atMs: integer,
   /** Objects that the state refers to stay for at least so long. */
-  keepsMs: whole,
-  index: whole,
-  streams: whole,
+  keepsMs: uint,
+  index: uint,
+  streams: uint,
   files: list(record(stateFile)),
   /** The node whose own store has the files; undefined if all nodes share one. */
-  nodeId: optional(whole),
+  nodeId: optional(uint),
   error: optional(text),
 });
 
@@ -237,7 +237,7 @@ export class GroupBackups {
     const { clock, users, own, formation, random } = this.#options;
     const { signal } = this.#stopping;
     // Without its life, nobody could tell later whose state this is.
-    await users?.look(signal);
+    await users?.refresh(signal);
     if (users !== undefined && users.life === undefined) {
       throw new Error("the store doesn't know this node yet");
     }

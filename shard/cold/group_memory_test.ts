@@ -90,10 +90,10 @@ Deno.test("before its body is sent, a large append is refused, but no piece of a
   assert.equal(await append(given, "s0", "x".repeat(21 * KIB)), "appended");
   const running = runningOf(given.shard);
   const asked = { append: { key: "demo/s0", closed: false } };
-  const refused = await QUESTIONS.large_body.answer(running, 0, asked);
+  const refused = await QUESTIONS.large_body.handle(running, 0, asked);
   assert.deepEqual(refused, { unavailable: "overloaded" });
   assert.equal(given.counters.refusals, 1);
-  assert.ok("voters" in await QUESTIONS.large_body.answer(running, 0, {}));
+  assert.ok("voters" in await QUESTIONS.large_body.handle(running, 0, {}));
   await given.clock.until(given.open.stop());
 });
 
@@ -114,14 +114,14 @@ Deno.test("objects that a memory store keeps count towards the shard's bound", a
   await clock.until(shard.submit(0, openBucketOf("demo")));
   await clock.until(shard.submit(0, createOf("demo/a")));
   for (let i = 0; i < 4; i++) {
-    const answer = await clock.until(shard.submit(0, appendOf("demo/a", "x".repeat(30 * KIB))));
-    assert.ok("ok" in answer, `append ${i}`);
+    const result = await clock.until(shard.submit(0, appendOf("demo/a", "x".repeat(30 * KIB))));
+    assert.ok("ok" in result, `append ${i}`);
     await clock.run(1100);
     assert.equal(shard.facts(0).hotBytes, 0);
   }
   const { now, max } = shard.report().hotBytes;
   assert.ok(now > 120 * KIB && now < 130 * KIB && max === 100 * KIB, `${now}`);
-  const answer = await clock.until(shard.submit(0, appendOf("demo/a", "x")));
-  assert.deepEqual(answer, { unavailable: "overloaded" });
+  const result = await clock.until(shard.submit(0, appendOf("demo/a", "x")));
+  assert.deepEqual(result, { unavailable: "overloaded" });
   await clock.until(given.open.stop());
 });

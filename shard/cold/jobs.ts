@@ -14,7 +14,7 @@ const SLICE_MS = 2;
 /** A background task. */
 export interface ColdJob {
   /** Checks what has to be done, and starts it. Called every flush interval. Never throws. */
-  look(nowMs: number, hot: HotBytes): void;
+  poll(nowMs: number, hot: HotBytes): void;
   /** Does what can't wait for the next look. Called on each of the shard's ticks. Never throws. */
   tick?(nowMs: number): void;
   /** Why the last round failed, as the log has it; undefined if it didn't. */
@@ -82,7 +82,7 @@ export abstract class GroupJob implements ColdJob {
     return failure && `${this.#options.name} failed: ${failure.message}`;
   }
 
-  look(nowMs: number): void {
+  poll(nowMs: number): void {
     this.#dueMs ??= nowMs + this.#options.firstMs;
     if (nowMs < this.#dueMs || this.#task.isRunning) return;
     this.#dueMs = nowMs + this.#options.everyMs;

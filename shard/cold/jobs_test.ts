@@ -96,7 +96,7 @@ async function live(seed: number, isShared: boolean): Promise<ColdGroup> {
       await publish(all, dice, key);
     } else if (kind < 14) {
       // Uploads an object that no command refers to.
-      const lost = { ...all.numbers.take(group), length: 1 };
+      const lost = { ...all.numbers.allocate(group), length: 1 };
       await putObject(store, all.tier.object(0, lost), [new Uint8Array(1)]);
     } else if (kind < 15) {
       const odds = 1 + dice.below(4);
@@ -108,11 +108,11 @@ async function live(seed: number, isShared: boolean): Promise<ColdGroup> {
       await all.flush(4096);
     }
     // Most of the time, nobody checks streams.
-    await all.lookFor(dice.below(20) * MINUTE, 30 * SECOND, ...jobs);
+    await all.runJobsFor(dice.below(20) * MINUTE, 30 * SECOND, ...jobs);
     store.recover();
     if (i % 20 === 0) await all.checkStreams();
   }
-  await all.lookFor(3 * HOUR, 30 * SECOND, ...jobs);
+  await all.runJobsFor(3 * HOUR, 30 * SECOND, ...jobs);
   return all;
 }
 
@@ -122,7 +122,7 @@ async function publish(all: ColdGroup, dice: Dice, key: string): Promise<void> {
   const facts = all.group.state.find(key);
   const offset = dice.one(ends);
   if (offset === undefined || !("earliest" in facts) || offset < facts.earliest) return;
-  const object = { ...all.numbers.take(all.group), length: 1 };
+  const object = { ...all.numbers.allocate(all.group), length: 1 };
   await putObject(all.store, all.tier.object(0, object), [new Uint8Array(1)]);
   await all.run({
     type: "publish",
@@ -149,7 +149,7 @@ for (const isShared of [true, false]) {
       deleted += all.parts.counters.deletedObjects;
       for (const key of [...all.expected.keys()]) await all.delete(key);
       const jobs = [new Sweeper(all.parts), new Orphans(all.parts)];
-      await all.lookFor(3 * HOUR, 30 * SECOND, ...jobs);
+      await all.runJobsFor(3 * HOUR, 30 * SECOND, ...jobs);
       assert.deepEqual(await all.store.keys(), []);
       assert.equal(all.group.state.cold.objects.count, 0);
     }

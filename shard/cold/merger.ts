@@ -36,7 +36,7 @@ import { fillFrom, isDamage, OutOfReach, type Repair, withRepair } from "./objec
 import type { ColdParts, ColdTier } from "./tier.ts";
 
 /** How often groups are checked. */
-const LOOK_MS = 60_000;
+const CHECK_MS = 60_000;
 /**
  * Pause between two objects, so that merging leaves most of the store's and the CPU's time to
  * others.
@@ -80,7 +80,7 @@ export class Merger extends GroupJob {
   /** Merges objects of all groups of the shard. */
   constructor(parts: ColdParts, timing: MergerTiming = {}) {
     const { eraseMs = Infinity } = parts.tier.setup;
-    const { everyMs = Math.min(LOOK_MS, eraseMs), pauseMs = PAUSE_MS } = timing;
+    const { everyMs = Math.min(CHECK_MS, eraseMs), pauseMs = PAUSE_MS } = timing;
     super({ name: "merging cold objects", firstMs: everyMs, everyMs, ...parts });
     this.#parts = parts;
     this.#pauseMs = pauseMs;
@@ -183,7 +183,7 @@ export class Merger extends GroupJob {
     sources: readonly ObjectView[],
     gatherer: RunGatherer,
     signal: AbortSignal,
-  ): AsyncGenerator<readonly Run[]> {
+  ): AsyncGenerator<readonly RangeRun[]> {
     const slices = new TimeSlices(this.#parts.clock);
     for (const portion of cold.ranges(new Set(sources.map(({ number }) => number)))) {
       for (const range of portion) {
@@ -200,7 +200,7 @@ export class Merger extends GroupJob {
   /** Creates an object from runs. Returns whether the group refers to it now. */
   async #merge(
     led: LedGroup,
-    runs: readonly Run[],
+    runs: readonly RangeRun[],
     reader: ColdReader,
     signal: AbortSignal,
   ): Promise<boolean> {
@@ -208,15 +208,15 @@ export class Merger extends GroupJob {
     const from = { tier, group: led.id, reader, repair };
     const merged = await mergeRuns(runs, from, new TimeSlices(clock), signal);
     const { parts, length, sources, ranges } = merged;
-    const answer = await createObject(this.#parts, led, {
+    const result = await createObject(this.#parts, led, {
       length,
       heldBy: "leader",
       bytes: () => ({ parts: () => parts }),
       command: (object) => ({ type: "repack", object, sources, ranges }),
     }, signal);
-    if (!("ok" in answer) || answer.ok !== "stored") return false;
+    if (!("ok" in result) || result.ok !== "stored") return false;
     counters.merges++;
-    counters.mergedBytes += answer.bytes;
+    counters.mergedBytes += result.bytes;
     await pause(clock, this.#pauseMs, signal);
     return true;
   }
@@ -264,7 +264,7 @@ interface MergeSources {
  * error
  */
 async function mergeRuns(
-  runs: readonly Run[],
+  runs: readonly RangeRun[],
   sources: MergeSources,
   slices: TimeSlices,
   signal: AbortSignal,
@@ -336,7 +336,7 @@ function rowError(pieces: readonly ColdPiece[], { tier, group }: MergeSources): 
 const NOTHING = new Uint8Array(0);
 
 /** Adjacent ranges of one stream that become one range. */
-export interface Run {
+export interface RangeRun {
   readonly key: StreamKey;
   readonly incarnation: string;
   readonly from: number;
@@ -351,7 +351,7 @@ export class RunGatherer {
   runs = 0;
   ranges = 0;
   objects = 0;
-  #runs: Run[] = [];
+  #runs: RangeRun[] = [];
   #pieces = 0;
   #bytes = 0;
 
@@ -361,7 +361,7 @@ export class RunGatherer {
   }
 
   /** Adds a range. Returns the runs before it if they fill an object. */
-  add({ key, incarnation, piece }: HeldRange): Run[] | undefined {
+  add({ key, incarnation, piece }: HeldRange): RangeRun[] | undefined {
     this.ranges++;
     const last = this.#runs.at(-1);
     const joins = last !== undefined && last.to === piece.rangeFrom && last.key === key &&
@@ -383,7 +383,7 @@ export class RunGatherer {
   }
 
   /** Returns the runs of the last object. */
-  end(): Run[] | undefined {
+  end(): RangeRun[] | undefined {
     const runs = this.#runs;
     if (runs.length === 0) return undefined;
     this.#runs = [];

@@ -3,7 +3,7 @@ import { type ColdObject, objectKey } from "../../storage/cold/mod.ts";
 import type { HeldRange } from "../../stream/mod.ts";
 import { ColdGroup } from "../../tests/given/cold_group.ts";
 import type { ColdSetup } from "../setup.ts";
-import { Merger, type Run, RunGatherer } from "./merger.ts";
+import { Merger, type RangeRun, RunGatherer } from "./merger.ts";
 import { Orphans } from "./orphans.ts";
 import { Sweeper } from "./sweeper.ts";
 
@@ -36,10 +36,10 @@ for (const isShared of [true, false]) {
     const all = await given(isShared);
     const merger = new Merger(all.parts);
     const sweeper = new Sweeper(all.parts);
-    await all.lookFor(MINUTE, MINUTE, merger);
+    await all.runJobsFor(MINUTE, MINUTE, merger);
     for (let round = 0; round < 20; round++) {
       await flushSlowly(all, 5, 10);
-      await all.lookFor(2 * MINUTE, MINUTE, merger, sweeper);
+      await all.runJobsFor(2 * MINUTE, MINUTE, merger, sweeper);
     }
     assert.ok(referredTo(all).length <= 50, `${referredTo(all).length} objects`);
     const { mergedBytes, merges } = all.parts.counters;
@@ -49,7 +49,7 @@ for (const isShared of [true, false]) {
     const held = [...all.group.state.cold.ranges(new Set(referredTo(all)))].flat();
     assert.ok(held.length < 5 * 60, `${held.length} ranges of 1000`);
     await all.checkStreams();
-    await all.lookFor(5 * MINUTE, 30_000, sweeper);
+    await all.runJobsFor(5 * MINUTE, 30_000, sweeper);
     await all.checkObjects();
     await merger.stop();
   });
@@ -64,14 +64,14 @@ for (const isShared of [true, false]) {
         key: "demo/0",
         offset: 40 * i,
         contentType: "text/plain",
-        object: { ...all.numbers.take(all.group), length: 3 },
+        object: { ...all.numbers.allocate(all.group), length: 3 },
         digest: `${i}`,
       });
     }
-    await all.lookFor(10 * MINUTE, MINUTE, merger);
+    await all.runJobsFor(10 * MINUTE, MINUTE, merger);
     assert.equal(all.parts.counters.merges, 0);
     await flushSlowly(all, 2, 1);
-    await all.lookFor(2 * MINUTE, MINUTE, merger);
+    await all.runJobsFor(2 * MINUTE, MINUTE, merger);
     assert.equal(all.parts.counters.merges, 1);
   });
 
@@ -84,10 +84,10 @@ for (const isShared of [true, false]) {
       await all.flush();
     }
     await all.delete("demo/dies0");
-    await all.lookFor(2 * MINUTE, MINUTE, merger);
+    await all.runJobsFor(2 * MINUTE, MINUTE, merger);
     assert.equal(all.parts.counters.merges, 0);
     await all.delete("demo/dies1");
-    await all.lookFor(2 * MINUTE, MINUTE, merger);
+    await all.runJobsFor(2 * MINUTE, MINUTE, merger);
     assert.equal(all.parts.counters.merges, 1);
     assert.deepEqual(referredTo(all), [3, 4]);
     await all.checkStreams();
@@ -99,7 +99,7 @@ for (const isShared of [true, false]) {
     await flushSlowly(all, 300, 16, 100);
     const sources = referredTo(all);
     assert.equal(sources.length, 16);
-    await all.lookFor(2 * MINUTE, MINUTE, merger);
+    await all.runJobsFor(2 * MINUTE, MINUTE, merger);
     await all.checkStreams();
     const held = [...all.group.state.cold.ranges(new Set(referredTo(all)))].flat();
     assert.ok(referredTo(all).every((number) => !sources.includes(number)));
@@ -116,7 +116,7 @@ for (const isShared of [true, false]) {
       await all.flush();
     }
     const asked = all.store.asked.length;
-    await all.lookFor(10 * MINUTE, MINUTE, merger);
+    await all.runJobsFor(10 * MINUTE, MINUTE, merger);
     assert.equal(all.store.asked.length, asked);
   });
 
@@ -128,10 +128,10 @@ for (const isShared of [true, false]) {
         let left = step;
         all.store.fails = (asked) => asked === operation && left-- <= 0;
         const merger = new Merger(all.parts);
-        await all.lookFor(5 * MINUTE, MINUTE, merger);
+        await all.runJobsFor(5 * MINUTE, MINUTE, merger);
         await all.checkStreams().catch(() => {});
         all.store.recover();
-        await all.lookFor(5 * MINUTE, MINUTE, merger);
+        await all.runJobsFor(5 * MINUTE, MINUTE, merger);
         assert.ok(referredTo(all).length < 5);
         await all.checkStreams();
         assert.equal(all.lines.length, left < 0 ? 1 : 0);
@@ -148,7 +148,7 @@ Deno.test("Merger does without a source that is damaged", async () => {
   const [, second = ""] = await all.store.keys();
   const size = (await all.store.stat(second))?.size ?? 0;
   await all.store.stored.put(second, size, [new Uint8Array(size)]);
-  await all.lookFor(5 * MINUTE, MINUTE, merger);
+  await all.runJobsFor(5 * MINUTE, MINUTE, merger);
   assert.deepEqual(referredTo(all).slice(0, 1), [2]);
   assert.equal(referredTo(all).length, 2);
   assert.match(all.lines.join(), /^merging cold objects failed: given: .*damaged/);
@@ -168,7 +168,7 @@ Deno.test("Merger has a damaged source repaired where it can be, and goes on wit
     return "repaired" as const;
   };
   const merger = new Merger({ ...all.parts, repair });
-  await all.lookFor(2 * MINUTE, MINUTE, merger);
+  await all.runJobsFor(2 * MINUTE, MINUTE, merger);
   assert.deepEqual(repaired, [second]);
   assert.deepEqual(referredTo(all), [18]);
   await all.checkStreams();
@@ -189,11 +189,11 @@ Deno.test("Merger proposes nothing before a majority has its object, where nodes
     },
   };
   const merger = new Merger(parts);
-  await all.lookFor(3 * MINUTE, MINUTE, merger);
+  await all.runJobsFor(3 * MINUTE, MINUTE, merger);
   assert.equal(spread.length, 2);
   assert.equal(referredTo(all).length, 20);
   isWell = true;
-  await all.lookFor(MINUTE, MINUTE, merger);
+  await all.runJobsFor(MINUTE, MINUTE, merger);
   assert.deepEqual(referredTo(all), spread.slice(-1));
 });
 
@@ -207,10 +207,10 @@ Deno.test("Merger's object whose number was condemned is made anew, and deleted"
     }
     return false;
   };
-  await all.lookFor(2 * MINUTE, MINUTE, new Merger(all.parts));
+  await all.runJobsFor(2 * MINUTE, MINUTE, new Merger(all.parts));
   assert.deepEqual(referredTo(all), [22]);
   assert.equal(all.parts.counters.merges, 1);
-  await all.lookFor(5 * MINUTE, MINUTE, new Sweeper(all.parts), new Orphans(all.parts));
+  await all.runJobsFor(5 * MINUTE, MINUTE, new Sweeper(all.parts), new Orphans(all.parts));
   assert.deepEqual(await all.store.numbers(), [22]);
   await all.checkStreams();
 });
@@ -223,7 +223,7 @@ Deno.test("Merger leaves out what is deleted while it merges", async () => {
     if (operation === "put") all.given.propose({ type: "delete", key: "demo/1" });
     return false;
   };
-  await all.lookFor(2 * MINUTE, MINUTE, merger);
+  await all.runJobsFor(2 * MINUTE, MINUTE, merger);
   all.expected.delete("demo/1");
   await all.checkStreams();
   assert.deepEqual(referredTo(all), [21]);
@@ -243,9 +243,9 @@ function rangeOf(key: string, n: number): HeldRange {
 }
 
 /** Runs of each object that the ranges become. */
-function gathered(ranges: Iterable<HeldRange>, fullBytes = 1 << 30): Run[][] {
+function gathered(ranges: Iterable<HeldRange>, fullBytes = 1 << 30): RangeRun[][] {
   const gatherer = new RunGatherer(fullBytes);
-  const objects: Run[][] = [];
+  const objects: RangeRun[][] = [];
   for (const range of ranges) objects.push(gatherer.add(range) ?? []);
   objects.push(gatherer.end() ?? []);
   return objects.filter((runs) => runs.length > 0);

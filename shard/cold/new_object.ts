@@ -21,7 +21,7 @@
  * @module
  */
 
-import type { Answer, Eventually, Group, Unavailable } from "../../group/mod.ts";
+import type { CommandResult, Group, MaybePromise, Unavailable } from "../../group/mod.ts";
 import { type Backoff, backoffMs, type Clock, pause } from "../../io/mod.ts";
 import {
   ColdError,
@@ -81,7 +81,7 @@ export interface NewObject {
    * Called before {@linkcode createObject} returns its promise, or never if nobody needs the bytes.
    */
   readonly bytes: () => ObjectBytes;
-  /** Refers to the object. If its answer is `condemned`, it has had no effect. */
+  /** Refers to the object. If its result is `condemned`, it has had no effect. */
   readonly command: (object: ObjectName) => Command;
 }
 
@@ -89,9 +89,9 @@ export interface NewObject {
 export interface ObjectGroup {
   readonly id: number;
   /** Asks the leader for the name of a new object. */
-  name(): Eventually<NewObjectName | Unavailable>;
+  name(): MaybePromise<NewObjectName | Unavailable>;
   /** Proposes a command. Repeats it if that is safe and can help. */
-  submit(command: Command): Promise<Answer>;
+  submit(command: Command): Promise<CommandResult>;
   /** Has a majority copy an object from this node's own store. False if that fails. */
   replicate?(object: ObjectName): Promise<boolean>;
 }
@@ -105,7 +105,7 @@ export interface ObjectParts {
 }
 
 /**
- * Creates an object. Returns the answer to its command, or why it wasn't proposed.
+ * Creates an object. Returns the result to its command, or why it wasn't proposed.
  *
  * @throws ColdError if the object can't be uploaded
  * @throws the signal's reason
@@ -115,7 +115,7 @@ export async function createObject(
   group: ObjectGroup,
   object: NewObject,
   signal?: AbortSignal,
-): Promise<Answer> {
+): Promise<CommandResult> {
   const { length, heldBy, command } = object;
   const isUploaded = parts.tier?.store.isShared === true || parts.tier?.move !== undefined;
   const isStored = length === 0 || (heldBy === "replicas" && !isUploaded);
@@ -126,14 +126,14 @@ export async function createObject(
     const { number, term } = name;
     const made = { number, term, length };
     const failure = bytes && await store(parts, group, made, heldBy, bytes, signal);
-    const answer = failure ?? await group.submit(command(made));
-    if (isCondemned(answer)) continue;
+    const result = failure ?? await group.submit(command(made));
+    if (isCondemned(result)) continue;
     // Frees the memory of staged bytes immediately. This has no effect on an object with
     // references.
-    if (heldBy === "sender" && bytes !== undefined && !isReferredTo(answer)) {
+    if (heldBy === "sender" && bytes !== undefined && !isReferredTo(result)) {
       void group.submit({ type: "condemn", below: 0, numbers: [number] });
     }
-    return answer;
+    return result;
   }
   return NO_LEADER;
 }
@@ -146,7 +146,7 @@ async function store(
   heldBy: NewObject["heldBy"],
   bytes: ObjectBytes,
   signal: AbortSignal | undefined,
-): Promise<Answer | undefined> {
+): Promise<CommandResult | undefined> {
   if (tier === undefined) return await stage(clock, group, object, bytes);
   const how = heldBy === "replicas"
     ? { health, triesMax: Infinity, signal }
@@ -168,18 +168,18 @@ async function stage(
   group: ObjectGroup,
   object: ObjectName,
   bytes: ObjectBytes,
-): Promise<Answer | undefined> {
+): Promise<CommandResult | undefined> {
   let at = 0;
   for (const part of bytes.parts()) {
     for (let from = 0; from < part.length; from += STAGED_BYTES_MAX) {
       const piece = part.subarray(from, from + STAGED_BYTES_MAX);
       const beganMs = clock.monotonicMs();
       const body = { data: sliceOf(piece) };
-      const answer = await group.submit({ type: "stage", object, at, body });
-      if (isCondemned(answer)) return answer;
+      const result = await group.submit({ type: "stage", object, at, body });
+      if (isCondemned(result)) return result;
       // Nothing has had a visible effect yet, so the outcome is not unknown.
-      if (isUnknown(answer) || "refused" in answer) return NO_LEADER;
-      if ("unavailable" in answer) return answer;
+      if (isUnknown(result) || "refused" in result) return NO_LEADER;
+      if ("unavailable" in result) return result;
       const tookMs = clock.monotonicMs() - beganMs;
       const { least, most } = at < LARGE_BYTES ? STAGE_PAUSE_MS : LARGE_STAGE_PAUSE_MS;
       await pause(clock, Math.min(Math.max(STAGE_PAUSES * tookMs, least), most));
@@ -189,17 +189,17 @@ async function stage(
   return undefined;
 }
 
-function isCondemned(answer: Answer): boolean {
-  return "ok" in answer && answer.ok === "condemned";
+function isCondemned(result: CommandResult): boolean {
+  return "ok" in result && result.ok === "condemned";
 }
 
-function isUnknown(answer: Answer): boolean {
-  return "unavailable" in answer && answer.unavailable === "outcome_unknown";
+function isUnknown(result: CommandResult): boolean {
+  return "unavailable" in result && result.unavailable === "outcome_unknown";
 }
 
 /** A snapshot that was published before can have this object or another one. */
-function isReferredTo(answer: Answer): boolean {
-  return "ok" in answer && !(answer.ok === "published" && answer.repeated);
+function isReferredTo(result: CommandResult): boolean {
+  return "ok" in result && !(result.ok === "published" && result.repeated);
 }
 
 /**
@@ -230,15 +230,15 @@ export class LedGroup implements ObjectGroup {
   }
 
   name(): NewObjectName | Unavailable {
-    return this.isLed ? this.parts.numbers.take(this.group) : NO_LEADER;
+    return this.isLed ? this.parts.numbers.allocate(this.group) : NO_LEADER;
   }
 
-  async submit(command: Command): Promise<Answer> {
+  async submit(command: Command): Promise<CommandResult> {
     const { clock, tier } = this.parts;
     for (let failures = 1;; failures++) {
       if (!this.isLed) return NO_LEADER;
-      const answer = await proposed(this.group, command, this.signal);
-      if (!("unavailable" in answer) || answer.unavailable !== "overloaded") return answer;
+      const result = await proposed(this.group, command, this.signal);
+      if (!("unavailable" in result) || result.unavailable !== "overloaded") return result;
       await pause(clock, backoffMs(UPLOAD_BACKOFF, failures, tier.random), this.signal);
       this.signal.throwIfAborted();
     }
@@ -249,15 +249,19 @@ export class LedGroup implements ObjectGroup {
   }
 }
 
-/** Proposes a command. Resolves to its answer, or to `outcome_unknown` when the signal aborts. */
-export function proposed(group: Group, command: Command, signal: AbortSignal): Promise<Answer> {
+/** Proposes a command. Resolves to its result, or to `outcome_unknown` when the signal aborts. */
+export function proposed(
+  group: Group,
+  command: Command,
+  signal: AbortSignal,
+): Promise<CommandResult> {
   return new Promise((resolve) => {
     const giveUp = () => resolve({ unavailable: "outcome_unknown" });
     if (signal.aborted) return giveUp();
     signal.addEventListener("abort", giveUp, { once: true });
-    group.propose(command, (answer) => {
+    group.propose(command, (result) => {
       signal.removeEventListener("abort", giveUp);
-      resolve(answer);
+      resolve(result);
     });
   });
 }
@@ -300,7 +304,7 @@ export async function upload(
     try {
       const put = to.put(objectKey(object), storedBytes(object), parts, signal);
       await unlessAborted(put, signal);
-      return health?.worked();
+      return health?.succeeded();
     } catch (reason) {
       signal?.throwIfAborted();
       health?.failed(reason);

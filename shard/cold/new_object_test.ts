@@ -32,9 +32,9 @@ Deno.test("createObject() uploads an object again while the store is unavailable
     const group = new LedGroup(all.group, all.parts, signal);
     const made = createObject(all.parts, group, SNAPSHOT).catch((reason) => reason);
     await all.settle();
-    const answer = await made;
+    const result = await made;
     assert.equal(all.store.askedTo("put").length, puts);
-    assert.equal(answer instanceof ColdError, failures === puts, `${kind} ${failures} times`);
+    assert.equal(result instanceof ColdError, failures === puts, `${kind} ${failures} times`);
     assert.deepEqual(await all.store.numbers(), failures === puts ? [] : [1]);
   }
 });

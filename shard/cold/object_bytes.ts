@@ -8,7 +8,7 @@ import {
 import { type ColdState, copySlices, type ObjectName, type Slice } from "../../stream/mod.ts";
 import type { LogLine } from "../../io/mod.ts";
 
-/** Most bytes of an object in one answer to `fetch`: a block of the reader. */
+/** Most bytes of an object in one result of `fetch`: a block of the reader. */
 export const FETCH_BYTES_MAX = 1 << 20;
 /** How often the log can have a line about the same object. */
 const QUIET_MS = 60_000;
@@ -136,7 +136,7 @@ export class OutOfReach extends ColdError {
   }
 }
 
-/** The answer to a read of cold data that has failed. */
+/** The result of a read of cold data that has failed. */
 export function failureOf(reason: unknown): Unavailable {
   if (isDamage(reason)) return { unavailable: "cold_damaged", object: reason.key };
   return { unavailable: "cold_unavailable" };

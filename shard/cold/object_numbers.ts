@@ -40,7 +40,7 @@ export class ObjectNumbers {
   }
 
   /** A new name for an object of the group. This node must lead the group. */
-  take(group: Group): NewObjectName {
+  allocate(group: Group): NewObjectName {
     const { term: raftTerm } = group.status();
     const last = this.#given.get(group.id);
     const after = last?.raftTerm === raftTerm ? last.number + 1 : 0;

@@ -3,11 +3,11 @@ import { givenGroup } from "../../tests/given/group.ts";
 import { SimRandom } from "../../tests/sim/random.ts";
 import { ObjectNumbers } from "./object_numbers.ts";
 
-Deno.test("ObjectNumbers.take() gives copies of a cluster different names", () => {
+Deno.test("ObjectNumbers.allocate() gives copies of a cluster different names", () => {
   const { group } = givenGroup();
   const numbers = new ObjectNumbers(new SimRandom(1));
   const ofCopy = new ObjectNumbers(new SimRandom(2));
-  const names = [numbers.take(group), numbers.take(group), ofCopy.take(group)];
+  const names = [numbers.allocate(group), numbers.allocate(group), ofCopy.allocate(group)];
   assert.deepEqual(names.map(({ number }) => number), [1, 2, 1]);
   assert.notEqual(names[0]?.term, names[2]?.term);
   for (const { term } of names) assert.ok(term >= 2 ** 32 && Number.isSafeInteger(term));

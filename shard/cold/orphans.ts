@@ -53,7 +53,7 @@ export class Orphans extends GroupJob {
   readonly #underWayMs: number;
   /** When unknown keys were first seen, by group and number. */
   readonly #unknown = new Map<number, Map<number, number>>();
-  #toldOfForeign = false;
+  #warnedOfForeign = false;
 
   /** Lists the keys of all groups of the shard. */
   constructor(parts: ColdParts, timing: OrphansTiming = {}) {
@@ -64,7 +64,7 @@ export class Orphans extends GroupJob {
   }
 
   protected override async visitAll(signal: AbortSignal): Promise<void> {
-    await this.#parts.tier.users?.look(signal);
+    await this.#parts.tier.users?.refresh(signal);
     await super.visitAll(signal);
   }
 
@@ -93,8 +93,8 @@ export class Orphans extends GroupJob {
     const name = objectNameOf(key);
     const { store, setup } = this.#parts.tier;
     if (name?.formation === setup.formation && name.group === group.id) return name;
-    if (!this.#toldOfForeign) {
-      this.#toldOfForeign = true;
+    if (!this.#warnedOfForeign) {
+      this.#warnedOfForeign = true;
       this.#parts.log(
         `${store.name}: ${key} is not an object of this cluster; the node ignores such keys`,
       );
@@ -126,7 +126,7 @@ export class Orphans extends GroupJob {
     }
     if (orphans.length === 0) return;
     // The process that wrote one of these announced itself before that.
-    await tier.users?.look(signal, true);
+    await tier.users?.refresh(signal, true);
     await deleteObjects(tier, counters, orphans, signal);
   }
 
@@ -149,7 +149,7 @@ export class Orphans extends GroupJob {
   ): Promise<void> {
     if (lost.length === 0 || !leadsNow(group)) return;
     const numbers = [...new Set(lost.map(({ number }) => number))];
-    const answer = await proposed(group, { type: "condemn", below: 0, numbers }, signal);
-    if ("ok" in answer) await this.#judge(group, lost, [], signal);
+    const result = await proposed(group, { type: "condemn", below: 0, numbers }, signal);
+    if ("ok" in result) await this.#judge(group, lost, [], signal);
   }
 }

@@ -32,14 +32,14 @@ for (const isShared of [true, false]) {
       await put(all, number, term);
     }
     const orphans = new Orphans(all.parts);
-    await all.look(orphans);
+    await all.poll(orphans);
     assert.deepEqual(await keysOf(all), ["1-7", "1-?", "3-1", "5-1", "6-2"]);
     await all.wait(MINUTE);
-    await all.look(orphans);
+    await all.poll(orphans);
     assert.deepEqual(await keysOf(all), ["1-?", "5-1", "6-2"]);
-    await all.lookFor(9 * MINUTE, MINUTE, orphans);
+    await all.runJobsFor(9 * MINUTE, MINUTE, orphans);
     assert.deepEqual(await keysOf(all), ["1-?", "5-1", "6-2"]);
-    await all.lookFor(2 * MINUTE, MINUTE, orphans);
+    await all.runJobsFor(2 * MINUTE, MINUTE, orphans);
     assert.deepEqual(await keysOf(all), ["1-?"]);
     for (const number of [5, 6]) assert.ok(all.group.state.cold.objects.isCondemned(number));
     await all.checkStreams();
@@ -61,7 +61,7 @@ for (const isShared of [true, false]) {
     ];
     for (const name of foreign) await all.store.put(name, 0, []);
     const orphans = new Orphans(all.parts);
-    await all.lookFor(60 * MINUTE, MINUTE, orphans);
+    await all.runJobsFor(60 * MINUTE, MINUTE, orphans);
     assert.deepEqual(await all.store.keys(), foreign.sort());
     assert.equal(all.lines.length, 1);
     assert.ok(all.store.asked.every((asked) => /^(put|list f0000000\/0\/$)/.test(asked)));
@@ -77,11 +77,11 @@ for (const isShared of [true, false]) {
     await putObject(all.store, all.tier.object(0, object), payload);
     const late = { number: 2, term: 1, length: plan.length };
     await putObject(all.store, all.tier.object(0, late), payload);
-    await all.lookFor(9 * MINUTE, MINUTE, orphans);
-    const answer = await all.run({ type: "flush", object, ranges: plan.ranges });
-    assert.ok("ok" in answer && answer.ok === "stored");
+    await all.runJobsFor(9 * MINUTE, MINUTE, orphans);
+    const result = await all.run({ type: "flush", object, ranges: plan.ranges });
+    assert.ok("ok" in result && result.ok === "stored");
     if (!isShared) all.group.state.cold.unpin(1);
-    await all.lookFor(3 * MINUTE, MINUTE, orphans);
+    await all.runJobsFor(3 * MINUTE, MINUTE, orphans);
     assert.deepEqual(await keysOf(all), ["1-1"]);
     await all.checkStreams();
     const refused = await all.run({ type: "flush", object: late, ranges: [] });
@@ -95,9 +95,9 @@ for (const isShared of [true, false]) {
       const orphans = new Orphans(all.parts, { firstMs: 0, everyMs: MINUTE });
       let left = step;
       all.store.fails = () => left-- <= 0;
-      await all.lookFor(12 * MINUTE, MINUTE, orphans);
+      await all.runJobsFor(12 * MINUTE, MINUTE, orphans);
       all.store.recover();
-      await all.lookFor(12 * MINUTE, MINUTE, orphans);
+      await all.runJobsFor(12 * MINUTE, MINUTE, orphans);
       assert.deepEqual(await keysOf(all), []);
       await orphans.stop();
     }
@@ -112,7 +112,7 @@ Deno.test("Orphans of a follower deletes condemned ones from its own store, and 
     const all = await ColdGroup.open({ isShared, given });
     for (const number of [4, 5]) await put(all, number, 1);
     const orphans = new Orphans(all.parts);
-    await all.lookFor(60 * MINUTE, MINUTE, orphans);
+    await all.runJobsFor(60 * MINUTE, MINUTE, orphans);
     assert.deepEqual(await keysOf(all), isShared ? ["4-1", "5-1"] : ["5-1"]);
   }
 });

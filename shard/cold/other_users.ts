@@ -81,11 +81,11 @@ export class OtherUsers {
   }
 
   /** Reads who uses the store, unless this is known. @param anew read it in any case */
-  async look(signal: AbortSignal, anew: boolean = false): Promise<void> {
+  async refresh(signal: AbortSignal, anew: boolean = false): Promise<void> {
     const { showMs } = this.#timing;
     // This process joins its life soon, and others may be processes of this cluster that will.
-    const looks = this.life === undefined ? 100 : this.others.length > 0 ? 10 : 1;
-    if (!anew && this.#isFresh(showMs / looks)) return;
+    const refreshes = this.life === undefined ? 100 : this.others.length > 0 ? 10 : 1;
+    if (!anew && this.#isFresh(showMs / refreshes)) return;
     const asked = { monotonicMs: this.#clock.monotonicMs(), wallMs: this.#clock.wallMs() };
     const lives = await readLives(this.#store, this.#formation, signal);
     this.#backups = await storedBackups(this.#store, this.#formation, this.#backups, signal);
@@ -124,10 +124,10 @@ export class OtherUsers {
   /** Forgets another life. Returns whether there was one. @throws ColdError */
   async forget(life: string): Promise<boolean> {
     return await within(this.#store, this.#clock, FORGET_MS_MAX, async (signal) => {
-      await this.look(signal, true);
+      await this.refresh(signal, true);
       if (!this.others.some(({ id }) => id === life)) return false;
       await forgetLife(this.#store, this.#formation, life, signal);
-      await this.look(signal, true);
+      await this.refresh(signal, true);
       return true;
     });
   }

@@ -56,7 +56,7 @@ Deno.test("mayDelete() holds back what a copy may need, until the copy is forgot
   await store.put(objectKey(OBJECT), 0, []);
   await clock.run(60_000);
   await show("bb");
-  await users.look(NEVER);
+  await users.refresh(NEVER);
   const idle = { ...OBJECT, idleMs: 3_600_000 };
   assert.equal(await users.mayDelete(idle, NEVER), false);
   assert.equal(users.mustStay(idle), true);
@@ -70,11 +70,11 @@ Deno.test("mayDelete() allows nothing once the machine has slept, before it has 
   const { clock, store, users } = await given();
   await clock.run(60_000);
   await store.put(objectKey(OBJECT), 0, []);
-  await users.look(NEVER);
+  await users.refresh(NEVER);
   await clock.run(DAY);
   const idle = { ...OBJECT, idleMs: DAY };
   assert.equal(await users.mayDelete(idle, NEVER), false);
-  await users.look(NEVER);
+  await users.refresh(NEVER);
   assert.equal(await users.mayDelete(idle, NEVER), true);
 });
 

@@ -11,19 +11,19 @@ import {
 } from "../../storage/cold/mod.ts";
 import { nodeOf } from "../../storage/member.ts";
 import type { ObjectName, Slice } from "../../stream/mod.ts";
-import { type Peers, presentMember } from "../peers.ts";
+import { connectedMember, type Peers } from "../peers.ts";
 import { ColdFetcher } from "./fetcher.ts";
 import type { ColdJob } from "./jobs.ts";
 import { isDamage, type RepairOutcome } from "./object_bytes.ts";
 import type { StoredObjects } from "./own_store.ts";
 import {
   confirms,
+  type CopyRequest,
   decodeRequest,
   type LostRequest,
-  NO,
   type PartRequest,
-  type TakeRequest,
-  YES,
+  REPLY_NO,
+  REPLY_YES,
 } from "./requests.ts";
 import { Semaphore } from "./semaphore.ts";
 import type { ColdTier } from "./tier.ts";
@@ -85,8 +85,8 @@ export class OwnCopies implements ColdJob {
     return this.#parts.nodes().length === 0;
   }
 
-  look(nowMs: number): void {
-    if (!this.#isAlone) this.#fetcher.look(nowMs);
+  poll(nowMs: number): void {
+    if (!this.#isAlone) this.#fetcher.poll(nowMs);
     for (const group of this.#parts.groups) this.hasCaughtUp(group);
   }
 
@@ -143,7 +143,7 @@ export class OwnCopies implements ColdJob {
     const ask = async (member: MemberId) => {
       asked.add(member);
       const has = await confirms(peers, nodeOf(member), {
-        ask: "take",
+        ask: "copy",
         group: group.id,
         ...object,
       });
@@ -157,7 +157,7 @@ export class OwnCopies implements ColdJob {
       if (isMajority(having, voters) && isMajority(having, outgoing)) return true;
       for (const member of new Set([...voters, ...outgoing])) {
         if (having.has(member) || asked.has(member)) continue;
-        if (presentMember(peers, nodeOf(member)) === member) void ask(member);
+        if (connectedMember(peers, nodeOf(member)) === member) void ask(member);
       }
       await new Promise<void>((resolve) => {
         const timer = clock.setTimer(AGAIN_MS, resolve);
@@ -172,19 +172,21 @@ export class OwnCopies implements ColdJob {
     return false;
   }
 
-  /** Answers another node. @throws Error if the request is malformed */
-  async answer(group: Group, from: MemberId, bytes: Uint8Array): Promise<Uint8Array> {
+  /** Handles another node's request. @throws Error if the request is malformed */
+  async handle(group: Group, from: MemberId, bytes: Uint8Array): Promise<Uint8Array> {
     const request = decodeRequest(bytes);
-    if (this.#stopping.signal.aborted) return NO;
+    if (this.#stopping.signal.aborted) return REPLY_NO;
     switch (request.ask) {
       case "part":
         return await this.#part(group, request);
       case "whole":
-        return group.status().appliedIndex >= request.index && this.#hasAll(group) ? YES : NO;
-      case "take":
-        return await this.#copy(group, from, request) ? YES : NO;
+        return group.status().appliedIndex >= request.index && this.#hasAll(group)
+          ? REPLY_YES
+          : REPLY_NO;
+      case "copy":
+        return await this.#copy(group, from, request) ? REPLY_YES : REPLY_NO;
       case "lost":
-        return await this.#hasLost(group, request) ? YES : NO;
+        return await this.#hasLost(group, request) ? REPLY_YES : REPLY_NO;
     }
   }
 
@@ -221,12 +223,12 @@ export class OwnCopies implements ColdJob {
     const nodes = new Set([...voters, ...outgoing].map(nodeOf));
     nodes.delete(nodeOf(group.member));
     const request = { ask: "lost", group: id, number, term, length } as const;
-    const answers = await Promise.all(Array.from(nodes, (node) => confirms(peers, node, request)));
-    return answers.every((isLost) => isLost);
+    const results = await Promise.all(Array.from(nodes, (node) => confirms(peers, node, request)));
+    return results.every((isLost) => isLost);
   }
 
   /** Copies a new object from the node that created it. Returns whether this node has it now. */
-  async #copy(group: Group, from: MemberId, request: TakeRequest): Promise<boolean> {
+  async #copy(group: Group, from: MemberId, request: CopyRequest): Promise<boolean> {
     const { tier, stored } = this.#parts;
     if (request.length > Math.max(COPIED_BYTES_MAX, tier.setup.flushMaxBytes)) return false;
     const { objects } = group.state.cold;
@@ -239,10 +241,10 @@ export class OwnCopies implements ColdJob {
     return await this.#fetcher.fetch(tier.object(group.id, request), nodeOf(from));
   }
 
-  /** A part of an object as it is stored, without checks; {@linkcode NO} if it isn't here. */
+  /** A part of an object as it is stored, without checks; {@linkcode REPLY_NO} if it isn't here. */
   async #part(group: Group, request: PartRequest): Promise<Uint8Array> {
     const { offset, partBytes, length } = request;
-    if (offset + partBytes > storedBytes({ bytes: length }) || this.#reads.isFull) return NO;
+    if (offset + partBytes > storedBytes({ bytes: length }) || this.#reads.isFull) return REPLY_NO;
     const { tier } = this.#parts;
     const { signal } = this.#stopping;
     const key = objectKey(tier.object(group.id, request));
@@ -254,7 +256,7 @@ export class OwnCopies implements ColdJob {
       );
     } catch {
       // The object is damaged, missing or unavailable. The caller asks another node.
-      return NO;
+      return REPLY_NO;
     }
   }
 
@@ -308,8 +310,8 @@ function* bytesOf(slices: Iterable<Slice>): Generator<Uint8Array> {
   for (const { slab, start, end } of slices) yield slab.bytes.subarray(start, end);
 }
 
-/** The last answer of a learner about a group. */
-interface LastAnswer {
+/** The last reply of a learner about a group. */
+interface LastReply {
   /** When the last question that it confirmed was asked, and the log index in it. */
   yesMs: number;
   index: number;
@@ -319,7 +321,7 @@ interface LastAnswer {
 /** Tells which learners have all objects of their groups. Only asks them when it matters. */
 export class Learners {
   readonly #peers: Peers;
-  readonly #answers = new Map<string, LastAnswer>();
+  readonly #replies = new Map<string, LastReply>();
 
   constructor(peers: Peers) {
     this.#peers = peers;
@@ -330,7 +332,7 @@ export class Learners {
    * Call this repeatedly.
    */
   hadAllObjects(group: Group, member: MemberId, index: number, nowMs: number): boolean {
-    const { index: confirmed = -1 } = this.#answers.get(`${group.id} ${member}`) ?? {};
+    const { index: confirmed = -1 } = this.#replies.get(`${group.id} ${member}`) ?? {};
     if (confirmed < index) this.hasAllObjects(group, member, nowMs);
     return confirmed >= index;
   }
@@ -341,14 +343,14 @@ export class Learners {
    */
   hasAllObjects(group: Group, learner: MemberId, nowMs: number): boolean {
     const name = `${group.id} ${learner}`;
-    const last = this.#answers.get(name) ?? { yesMs: -Infinity, index: -1, isAsked: false };
-    this.#answers.set(name, last);
+    const last = this.#replies.get(name) ?? { yesMs: -Infinity, index: -1, isAsked: false };
+    this.#replies.set(name, last);
     if (!last.isAsked) void this.#ask(group, learner, nowMs, last);
     return nowMs - last.yesMs <= FRESH_MS;
   }
 
-  async #ask(group: Group, learner: MemberId, nowMs: number, last: LastAnswer): Promise<void> {
-    if (presentMember(this.#peers, nodeOf(learner)) !== learner) return;
+  async #ask(group: Group, learner: MemberId, nowMs: number, last: LastReply): Promise<void> {
+    if (connectedMember(this.#peers, nodeOf(learner)) !== learner) return;
     const index = group.status().commitIndex;
     last.isAsked = true;
     const hasAllObjects = await confirms(this.#peers, nodeOf(learner), {

@@ -49,9 +49,9 @@ async function flush(stage: GivenShards, keepers: readonly number[]): Promise<Co
     assert.ok("ok" in await stage.submit(appendOf(KEY, text)));
   }
   const { ranges, length } = leader.group.state.cold.planFlush({ maxBytes: 8 << 20 });
-  const object = { ...leader.cold.numbers.take(leader.group), length };
-  const answer = await stage.submit({ type: "flush", object, ranges });
-  assert.ok("ok" in answer && answer.ok === "stored", JSON.stringify(answer));
+  const object = { ...leader.cold.numbers.allocate(leader.group), length };
+  const result = await stage.submit({ type: "flush", object, ranges });
+  assert.ok("ok" in result && result.ok === "stored", JSON.stringify(result));
   await stage.settled();
   for (const id of keepers) await keep(stage, stage.at(id));
   return stage.object(object.number);
@@ -102,10 +102,10 @@ Deno.test("a learner gets every object, is no voter before, and has all when the
   const stage = await given([1, 2, 3]);
   const objects = await flushAll(stage, [1, 2, 3]);
   let isHeld = true;
-  stage.bend = ({ from, request }, answer) =>
+  stage.intercept = ({ from, request }, result) =>
     from === 3 && isHeld && decodeRequest(request).ask === "part"
       ? Promise.resolve({ failed: "unanswered" })
-      : answer();
+      : result();
   stage.kill(3);
   await stage.elected();
   const back = await stage.start(3, "b");
@@ -202,19 +202,20 @@ Deno.test("a copy that is gone is lost once all other voters say so, and out of 
   const read = async () => {
     node.open.tier?.reader.forget(object);
     const request = { key: KEY, from: 0, maxBytes: 100, touch: false };
-    const answer = await stage.clock.until(Promise.resolve(shard.read(0, request)));
-    return "unavailable" in answer ? answer.unavailable : "read";
+    const result = await stage.clock.until(Promise.resolve(shard.read(0, request)));
+    return "unavailable" in result ? result.unavailable : "read";
   };
   const whole = await stage.at(2).store.get(key, 0, storedBytes(object));
   const rotten = whole.with(500, 255 ^ (whole[500] ?? 0));
   const put = (id: number, bytes: Uint8Array) => stage.at(id).store.put(key, bytes.length, [bytes]);
   await put(3, rotten);
   await put(1, rotten);
-  stage.bend = ({ to }, answer) => to === 2 ? Promise.resolve({ failed: "unanswered" }) : answer();
+  stage.intercept = ({ to }, result) =>
+    to === 2 ? Promise.resolve({ failed: "unanswered" }) : result();
   assert.equal(await read(), "cold_unavailable", "2 is silent");
-  stage.bend = (call, answer) => call.to === 2 ? Promise.resolve(new Uint8Array(0)) : answer();
+  stage.intercept = (call, result) => call.to === 2 ? Promise.resolve(new Uint8Array(0)) : result();
   assert.equal(await read(), "cold_unavailable", "2 can't say");
-  stage.bend = (_call, answer) => answer();
+  stage.intercept = (_call, result) => result();
   assert.equal(await read(), "read");
   assert.ok(await holds(node, object));
   await put(3, rotten);
@@ -233,22 +234,22 @@ Deno.test("a peer that lies, says too much, or never ends does no harm", async (
   const stage = await given([1, 2, 3]);
   const object = await flush(stage, [1, 2, 3]);
   const { store } = ownOf(stage.at(3));
-  const lies: ((answer: Uint8Array) => Uint8Array)[] = [
+  const lies: ((result: Uint8Array) => Uint8Array)[] = [
     () => new Uint8Array(0),
-    (answer) => new Uint8Array(answer.length),
-    (answer) => new Uint8Array(answer.length + 1),
+    (result) => new Uint8Array(result.length),
+    (result) => new Uint8Array(result.length + 1),
     () => new Uint8Array(50 << 20),
-    (answer) => answer.subarray(1),
-    (answer) => answer.with(answer.length - 1, 255 ^ (answer[answer.length - 1] ?? 0)),
+    (result) => result.subarray(1),
+    (result) => result.with(result.length - 1, 255 ^ (result[result.length - 1] ?? 0)),
   ];
   for (const lie of lies) {
     stage.asked.length = 0;
-    stage.bend = async (_call, answer) => lie(await answer());
+    stage.intercept = async (_call, result) => lie(await result());
     await store.delete(objectKey(object));
     await stage.clock.run(3_000);
     assert.equal(await store.stat(objectKey(object)), undefined);
     assert.ok(stage.asked.length > 0 && stage.asked.length < 40, `${stage.asked.length}`);
-    stage.bend = async ({ to }, answer) => to === 1 ? lie(await answer()) : await answer();
+    stage.intercept = async ({ to }, result) => to === 1 ? lie(await result()) : await result();
     await stage.until(() => stage.at(3).open.shard.facts(0).coldLacking === 0);
     assert.ok(await holds(stage.at(3), object), "the other one gives it");
   }
@@ -259,17 +260,17 @@ Deno.test("a source that goes down half-way is left for another", async () => {
   const stage = await given([1, 2, 3]);
   const object = await flush(stage, [1, 2, 3]);
   const { store } = ownOf(stage.at(3));
-  stage.bend = ({ to, request }, answer) => {
+  stage.intercept = ({ to, request }, result) => {
     const asked = decodeRequest(request);
     if (asked.ask === "part" && asked.offset >= 2 << 20) {
       stage.cut = (one, other) => [one, other].sort().join() === `${to},3`;
     }
-    return answer();
+    return result();
   };
   await store.delete(objectKey(object));
   await stage.until(() => stage.asked.length > 0);
   await stage.clock.run(1_000);
-  stage.bend = (_call, answer) => answer();
+  stage.intercept = (_call, result) => result();
   await stage.until(() => stage.at(3).open.shard.facts(0).coldLacking === 0);
   assert.ok(await holds(stage.at(3), object));
   assert.equal(new Set(stage.asked.map(({ to }) => to)).size, 2);
@@ -294,9 +295,9 @@ Deno.test("an object that is condemned while it comes leaves nothing behind", as
   const object = await flush(stage, [1, 2, 3]);
   const node = stage.at(3);
   const { store } = ownOf(node);
-  stage.bend = async (_call, answer) => {
+  stage.intercept = async (_call, result) => {
     await new Promise<void>((resolve) => stage.clock.setTimer(10_000, resolve));
-    return await answer();
+    return await result();
   };
   await store.delete(objectKey(object));
   await stage.until(() => stage.asked.length > 0);
@@ -308,7 +309,7 @@ Deno.test("an object that is condemned while it comes leaves nothing behind", as
   assert.notEqual(await stage.clock.until(repair), "repaired");
   assert.equal(await store.stat(objectKey(object)), undefined);
   // The same if somebody waits for it.
-  stage.bend = (_call, answer) => answer();
+  stage.intercept = (_call, result) => result();
   await stage.clock.until(ownOf(node).repair(object));
   assert.equal(await store.stat(objectKey(object)), undefined);
   await stage.stop();
@@ -319,7 +320,7 @@ Deno.test("spread() has a majority take an object that nothing refers to, or say
   const { leader } = stage;
   const own = ownOf(leader);
   const payload = stage.random.bytes(3_000_000);
-  const merged = { ...leader.cold.numbers.take(leader.group), length: payload.length };
+  const merged = { ...leader.cold.numbers.allocate(leader.group), length: payload.length };
   assert.equal(await stage.clock.until(own.replicate(leader.group, merged)), false, "not here");
   const object: ColdObject = {
     formation: COLD_FORMATION,
@@ -343,10 +344,10 @@ Deno.test("spread() ends when no majority takes it, and when the shard stops", a
   const stage = await given([1, 2, 3]);
   const { leader } = stage;
   const own = ownOf(leader);
-  const merged = { ...leader.cold.numbers.take(leader.group), length: 10 };
+  const merged = { ...leader.cold.numbers.allocate(leader.group), length: 10 };
   const object: ColdObject = { formation: COLD_FORMATION, group: 0, ...merged, bytes: 10 };
   await putObject(own.store, object, [new Uint8Array(10)]);
-  stage.bend = () => Promise.resolve(new Uint8Array(0));
+  stage.intercept = () => Promise.resolve(new Uint8Array(0));
   assert.equal(await stage.clock.until(own.replicate(leader.group, merged)), false);
   assert.ok(stage.asked.length > 10 && stage.asked.length < 200, "told again, now and then");
   const last = own.replicate(leader.group, merged);
@@ -354,7 +355,7 @@ Deno.test("spread() ends when no majority takes it, and when the shard stops", a
   assert.equal(await stage.clock.until(last, 10), false);
 });
 
-Deno.test("answer() refuses what is malformed or beyond any object, before it does anything", async () => {
+Deno.test("handle() refuses what is malformed or beyond any object, before it does anything", async () => {
   const stage = await given([1]);
   const object = await flush(stage, [1]);
   const node = stage.at(1);
@@ -364,14 +365,14 @@ Deno.test("answer() refuses what is malformed or beyond any object, before it do
     gets.push(length);
     return get(key, start, length);
   };
-  const answer = (bytes: Uint8Array) =>
+  const result = (bytes: Uint8Array) =>
     (accessTo(node.open.shard).ask(0, "cold", { from: "2.a", bytes }) as Promise<Uint8Array>).catch(
       (error) => String(error),
     );
   const { number, term, bytes: length } = object;
   const part = { ask: "part", group: 0, number, term, length, offset: 0, partBytes: 100 } as const;
   const good = encodeRequest(part);
-  assert.equal((await answer(good)).length, 100);
+  assert.equal((await result(good)).length, 100);
   const malformed = [
     new Uint8Array(0),
     good.subarray(0, good.length - 1),
@@ -382,20 +383,20 @@ Deno.test("answer() refuses what is malformed or beyond any object, before it do
     encodeRequest({ ...part, partBytes: 2 ** 52 }),
     good.with(good.length - 8, 255),
   ];
-  for (const bytes of malformed) assert.match(String(await answer(bytes)), /malformed/);
+  for (const bytes of malformed) assert.match(String(await result(bytes)), /malformed/);
   const beyond = [
     { ...part, offset: storedBytes(object) },
     { ...part, offset: 2 ** 52 },
     { ...part, length: 0, offset: 128 },
   ];
-  for (const request of beyond) assert.equal((await answer(encodeRequest(request))).length, 0);
+  for (const request of beyond) assert.equal((await result(encodeRequest(request))).length, 0);
   assert.deepEqual(gets, [100]);
   const absent = [{ ...part, number: 99 }, { ...part, term: 99 }, {
     ...part,
     length: 2 ** 50,
     offset: 2 ** 49,
   }];
-  for (const request of absent) assert.equal((await answer(encodeRequest(request))).length, 0);
+  for (const request of absent) assert.equal((await result(encodeRequest(request))).length, 0);
   // No node can make this one store an object that is too large, or that has the number of another
   // one.
   const takes = [
@@ -405,8 +406,8 @@ Deno.test("answer() refuses what is malformed or beyond any object, before it do
   ];
   await stage.submit({ type: "condemn", below: 0, numbers: [60] });
   for (const name of [...takes, { number: 60, term: 1, length: 10 }]) {
-    const request = encodeRequest({ ask: "take", group: 0, ...name });
-    assert.equal((await answer(request)).length, 0, JSON.stringify(name));
+    const request = encodeRequest({ ask: "copy", group: 0, ...name });
+    assert.equal((await result(request)).length, 0, JSON.stringify(name));
   }
   await stage.stop();
 });
@@ -425,15 +426,15 @@ Deno.test("on disk a wiped node gets all again, and one that kept its data asks 
   const hasAllObjects = () =>
     ownOf(leader).learners.hasAllObjects(leader.group, "3.b", stage.clock.monotonicMs());
   assert.equal(hasAllObjects(), false);
-  stage.bend = ({ request }, answer) =>
-    decodeRequest(request).ask === "part" ? Promise.resolve(new Uint8Array(0)) : answer();
+  stage.intercept = ({ request }, result) =>
+    decodeRequest(request).ask === "part" ? Promise.resolve(new Uint8Array(0)) : result();
   leader.group.changeMembership({ voters: ["1.a", "2.a"], learners: ["3.b"] });
   await stage.until(() => wiped.open.shard.facts(0).coldLacking === OBJECTS);
   for (let ms = 0; ms < 5_000; ms += 1_000) {
     await stage.clock.run(1_000);
     assert.equal(hasAllObjects(), false);
   }
-  stage.bend = (_call, answer) => answer();
+  stage.intercept = (_call, result) => result();
   await stage.until(hasAllObjects);
   for (const object of objects) assert.ok(await stage.clock.until(holds(wiped, object)));
   assert.ok(wiped.open.shard.facts(0).caughtUp);

@@ -27,7 +27,7 @@ export class PinnedWriter implements ColdJob {
     this.#parts = parts;
   }
 
-  look(nowMs: number): void {
+  poll(nowMs: number): void {
     this.tick(nowMs);
   }
 

@@ -15,7 +15,7 @@ import {
   optional,
   record,
   text,
-  whole,
+  uint,
 } from "../../stream/fields.ts";
 import { type ColdPiece, type ColdRead, sliceOf, type TimeEnds } from "../../stream/mod.ts";
 import type { PlannedStretch } from "./bootstrap_reads.ts";
@@ -23,40 +23,40 @@ import type { PlannedStretch } from "./bootstrap_reads.ts";
 const NOTHING = new Uint8Array(0);
 
 const coldPiece: Field<ColdPiece> = record({
-  number: whole,
-  term: whole,
-  objectBytes: whole,
-  at: whole,
-  length: whole,
-  rowBytes: whole,
-  rangeFrom: whole,
-  rangeTo: whole,
-  firstMs: whole,
-  from: whole,
-  to: whole,
+  number: uint,
+  term: uint,
+  objectBytes: uint,
+  at: uint,
+  length: uint,
+  rowBytes: uint,
+  rangeFrom: uint,
+  rangeTo: uint,
+  firstMs: uint,
+  from: uint,
+  to: uint,
 });
 
 /** See `Count` in `stream/last.ts`. */
-export const countField = record({ incarnation: text, until: whole, at: whole, left: whole });
+export const countField = record({ incarnation: text, until: uint, at: uint, left: uint });
 
 /** See `Sought` in `stream/times.ts`. */
-export const soughtField = record({ incarnation: text, at: whole, isFound: flag });
+export const soughtField = record({ incarnation: text, at: uint, isFound: flag });
 
 const coldFields = {
   /** Each has one of the two. */
   pieces: list(record({ bytes: optional(byteString), cold: optional(coldPiece) })),
   startsIn: optional(coldPiece),
   endsIn: optional(coldPiece),
-  maxBytes: whole,
-  end: optional(whole),
+  maxBytes: uint,
+  end: optional(uint),
   count: optional(record({
     count: countField,
     /** Undefined without a limit. */
-    bytesMax: optional(whole),
+    bytesMax: optional(uint),
     json: flag,
     ranges: list(coldPiece),
   })),
-  seek: optional(record({ ms: whole, piece: coldPiece })),
+  seek: optional(record({ ms: uint, piece: coldPiece })),
 };
 
 /** A {@linkcode ColdRead} as nodes send it. */
@@ -89,12 +89,12 @@ export function unpackColdRead(
 }
 
 const stretchFields = {
-  from: whole,
-  to: whole,
+  from: uint,
+  to: uint,
   isLast: flag,
   pieces: list(record({
-    from: whole,
-    to: whole,
+    from: uint,
+    to: uint,
     /** These two are only there without `cold`. */
     bytes: optional(byteString),
     ends: optional(byteString),

@@ -1,4 +1,4 @@
-import type { Answer, Group, Unavailable } from "../../group/mod.ts";
+import type { CommandResult, Group, Unavailable } from "../../group/mod.ts";
 import type { Clock } from "../../io/mod.ts";
 import type {
   ColdPiece,
@@ -43,13 +43,18 @@ export class Proofs {
    * Proposes a command. If the outcome is that it needs a proof, nothing was applied, and it is
    * proposed again with one.
    */
-  propose(group: Group, command: Provable, done: (answer: Answer) => void): void {
+  propose(group: Group, command: Provable, done: (result: CommandResult) => void): void {
     this.#propose(group, command, PROOFS_MAX, done);
   }
 
-  #propose(group: Group, command: Provable, left: number, done: (answer: Answer) => void): void {
-    group.propose(command, (answer) => {
-      if (!("ok" in answer) || answer.ok !== "unproven") return done(answer);
+  #propose(
+    group: Group,
+    command: Provable,
+    left: number,
+    done: (result: CommandResult) => void,
+  ): void {
+    group.propose(command, (result) => {
+      if (!("ok" in result) || result.ok !== "unproven") return done(result);
       if (left === 0) return done({ unavailable: "cold_unavailable" });
       this.#prove(group, command).then((found) => {
         if (!("type" in found)) return done(found);

@@ -51,9 +51,9 @@ for (const pins of [false, true]) {
     assert.equal(outcomeOf(await submit(forkAt("demo/f", 2, 1))), "created");
     assert.equal(outcomeOf(await submit(forkAt("demo/f", 2, 1))), "existed");
     const request = { key: "demo/f", from: "start", maxBytes: 100, touch: false } as const;
-    const answer = await given.clock.until(Promise.resolve(shard.read(0, request)));
-    assert.ok("plan" in answer);
-    assert.equal(textOf(joinSlices(answer.plan.slices)), '1,22,"own",');
+    const result = await given.clock.until(Promise.resolve(shard.read(0, request)));
+    assert.ok("plan" in result);
+    assert.equal(textOf(joinSlices(result.plan.slices)), '1,22,"own",');
     const refused = await submit(publishAt(3));
     assert.ok("refused" in refused && refused.facts?.tail === 9);
     assert.equal(refused.refused, "offset_not_boundary");
@@ -86,8 +86,8 @@ Deno.test("what can't be proven for want of an object is an answer, and changes 
 Deno.test("a command whose proof is under way when the shard stops is answered", async () => {
   const { store, shard, publishAt, clock, open } = await flushed();
   store.hold("get");
-  const answer = shard.submit(0, publishAt(5));
+  const result = shard.submit(0, publishAt(5));
   await clock.run(10);
   await clock.until(open.stop());
-  assert.deepEqual(await clock.until(answer), { unavailable: "stopping" });
+  assert.deepEqual(await clock.until(result), { unavailable: "stopping" });
 });

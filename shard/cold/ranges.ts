@@ -1,4 +1,4 @@
-import type { ReadAnswer, ReadRequest } from "../../group/mod.ts";
+import type { ReadRequest, ReadResult } from "../../group/mod.ts";
 import {
   type ColdPiece,
   type ColdRead,
@@ -13,29 +13,29 @@ import {
 /** A read plan that needs data from objects. */
 export type ColdPlan = ReadPlan & { readonly cold: ColdRead };
 
-/** Whether a read's answer needs data from objects. */
-export function isCold(answer: ReadAnswer): answer is { readonly plan: ColdPlan } {
-  return "plan" in answer && answer.plan.cold !== undefined;
+/** Whether a read's result needs data from objects. */
+export function isCold(result: ReadResult): result is { readonly plan: ColdPlan } {
+  return "plan" in result && result.plan.cold !== undefined;
 }
 
 /**
- * Copies all data in memory that the answer needs, so that it stays valid. Call this before any
+ * Copies all data in memory that the result needs, so that it stays valid. Call this before any
  * more entries are applied.
  */
-export function owned(answer: ReadAnswer): ReadAnswer {
-  if (!("plan" in answer)) return answer;
-  const { plan } = answer;
+export function owned(result: ReadResult): ReadResult {
+  if (!("plan" in result)) return result;
+  const { plan } = result;
   const { facts, from, next, messageEnd, upToDate, snapshot } = plan;
   const same = { facts, from, next, messageEnd, upToDate, snapshot };
-  if (!isCold(answer)) return { plan: { ...same, slices: plan.slices } };
-  const { cold } = answer.plan;
+  if (!isCold(result)) return { plan: { ...same, slices: plan.slices } };
+  const { cold } = result.plan;
   const pieces = ownPieces(cold.pieces);
   return { plan: { ...same, slices: [], cold: { ...cold, pieces } } };
 }
 
-/** Completes no answer, but lets it stay valid. */
-export function ownAnswer(_group: unknown, _request: ReadRequest, answer: ReadAnswer): ReadAnswer {
-  return owned(answer);
+/** Completes no result, but lets it stay valid. */
+export function ownResult(_group: unknown, _request: ReadRequest, result: ReadResult): ReadResult {
+  return owned(result);
 }
 
 /** Joins adjacent slices. Otherwise, there could be one for each of many small messages. */
@@ -68,7 +68,7 @@ export function coldPieces({ pieces, startsIn, endsIn, count, seek }: ColdRead):
 }
 
 /**
- * How far to read ahead in the object after the last piece of an answer, if the stream continues.
+ * How far to read ahead in the object after the last piece of a result, if the stream continues.
  * This is the end of its range, or the end of the object if the range is large, because then the
  * next range is usually the stream's next data. After a small range, there is data of other
  * streams.

@@ -1,9 +1,9 @@
 import type {
   Completion,
-  Eventually,
   Group,
-  ReadAnswer,
+  MaybePromise,
   ReadRequest,
+  ReadResult,
   Unavailable,
 } from "../../group/mod.ts";
 import type { Clock, LogLine } from "../../io/mod.ts";
@@ -36,8 +36,8 @@ import {
   coldPieces,
   type ColdPlan,
   isCold,
-  ownAnswer,
   owned,
+  ownResult,
   RangeRows,
 } from "./ranges.ts";
 import { Semaphore } from "./semaphore.ts";
@@ -52,7 +52,7 @@ const READS_WAITING_MAX = 8_192;
 /** Timeout of a read, including the time that it waits. Few clients wait longer. */
 const READ_TIMEOUT_MS = 20_000;
 /**
- * Pieces of one answer that are fetched at the same time. The store gets fewer requests, because
+ * Pieces of one result that are fetched at the same time. The store gets fewer requests, because
  * adjacent blocks are fetched together.
  */
 const PIECES_AT_A_TIME = 8;
@@ -68,7 +68,7 @@ const STOPPING: Unavailable = { unavailable: "stopping" };
 export interface PlanningGroup {
   readonly id: number;
   /** Reads a stream. `complete` leaves the plan as it is. */
-  read(request: ReadRequest, complete: Completion): Eventually<ReadAnswer>;
+  read(request: ReadRequest, complete: Completion): MaybePromise<ReadResult>;
 }
 
 /** Options of {@linkcode ColdReads}. */
@@ -123,18 +123,18 @@ export class ColdReads {
 
   /**
    * Returns a read's answer with all of its bytes in memory. Call this before any more entries are
-   * applied. An answer that needs no object is returned unchanged.
+   * applied. A result that needs no object is returned unchanged.
    */
   readonly complete = (
     group: PlanningGroup,
     request: ReadRequest,
-    answer: ReadAnswer,
-  ): Eventually<ReadAnswer> => {
-    if (!isCold(answer)) return answer;
-    const bytes = request.measures ? 0 : answer.plan.next - answer.plan.from;
+    result: ReadResult,
+  ): MaybePromise<ReadResult> => {
+    if (!isCold(result)) return result;
+    const bytes = request.omitBytes ? 0 : result.plan.next - result.plan.from;
     // A read that has to wait keeps no plan, and makes a new one afterwards.
-    const plan = this.#semaphore.tryAcquire(bytes) ? ownPlan(answer) : undefined;
-    return this.runLimited<ReadAnswer>(
+    const plan = this.#semaphore.tryAcquire(bytes) ? ownPlan(result) : undefined;
+    return this.runLimited<ReadResult>(
       bytes,
       plan !== undefined,
       (signal) => this.#read(group, request, plan, signal),
@@ -278,15 +278,15 @@ export class ColdReads {
     request: ReadRequest,
     first: ColdPlan | undefined,
     signal: AbortSignal,
-  ): Promise<ReadAnswer> {
+  ): Promise<ReadResult> {
     let again: ReadRequest = { ...request, touch: false };
     const tried = new Set<string>();
     let plan = first;
     for (let attempt = 1;;) {
       if (plan === undefined) {
-        const answer = await group.read(again, ownAnswer);
-        if (!isCold(answer)) return answer;
-        plan = answer.plan;
+        const result = await group.read(again, ownResult);
+        if (!isCold(result)) return result;
+        plan = result.plan;
       }
       try {
         const { cold: { count, seek }, facts } = plan;
@@ -299,7 +299,7 @@ export class ColdReads {
           continue;
         }
         if (count === undefined) {
-          return await this.#fetchAll(group, plan, request.measures, signal);
+          return await this.#fetchAll(group, plan, request.omitBytes, signal);
         }
         const rows = count.ranges.map((piece) => this.#ends(group.id, piece, signal));
         const counted = countBack(count, await Promise.all(rows));
@@ -309,9 +309,9 @@ export class ColdReads {
         plan = undefined;
       } catch (reason) {
         if (!isDamage(reason)) throw reason;
-        const answer = await group.read(again, ownAnswer);
-        if (!isCold(answer)) return answer;
-        plan = answer.plan;
+        const result = await group.read(again, ownResult);
+        if (!isCold(result)) return result;
+        plan = result.plan;
         const { key } = reason;
         const damaged = coldPieces(plan.cold).map((piece) => this.#tier.objectOf(group.id, piece))
           .find((object) => objectKey(object) === key);
@@ -330,9 +330,9 @@ export class ColdReads {
   async #fetchAll(
     group: PlanningGroup,
     plan: ColdPlan,
-    measures: boolean | undefined,
+    omitBytes: boolean | undefined,
     signal: AbortSignal,
-  ): Promise<ReadAnswer> {
+  ): Promise<ReadResult> {
     const { startsIn, endsIn } = plan.cold;
     const starts = startsIn && this.#ends(group.id, startsIn, signal);
     const isSame = startsIn?.number === endsIn?.number && startsIn?.at === endsIn?.at;
@@ -341,7 +341,7 @@ export class ColdReads {
     const settled = settleRead(plan, { startEnds, endEnds });
     if ("refused" in settled) return settled;
     const { facts, from, next, messageEnd, upToDate, snapshot } = settled;
-    const slices = measures ? [] : [sliceOf(await this.#join(group, settled, signal))];
+    const slices = omitBytes ? [] : [sliceOf(await this.#join(group, settled, signal))];
     return { plan: { facts, from, next, messageEnd, upToDate, snapshot, slices } };
   }
 
@@ -426,7 +426,7 @@ export class ColdReads {
   }
 }
 
-function ownPlan(answer: { readonly plan: ColdPlan }): ColdPlan | undefined {
-  const copy = owned(answer);
+function ownPlan(result: { readonly plan: ColdPlan }): ColdPlan | undefined {
+  const copy = owned(result);
   return isCold(copy) ? copy.plan : undefined;
 }

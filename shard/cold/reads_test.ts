@@ -42,10 +42,10 @@ function from(offset: ReadRequest["from"], maxBytes = WHOLE, key = KEY): ReadReq
 }
 
 async function textAt(given: Given, request: ReadRequest): Promise<string> {
-  const answer = await given.clock.until(Promise.resolve(given.shard.read(0, request)));
-  if (!("plan" in answer)) return JSON.stringify(answer);
-  assert.ok(answer.plan.slices.length <= 1, "in one piece");
-  return textOf(joinSlices(answer.plan.slices));
+  const result = await given.clock.until(Promise.resolve(given.shard.read(0, request)));
+  if (!("plan" in result)) return JSON.stringify(result);
+  assert.ok(result.plan.slices.length <= 1, "in one piece");
+  return textOf(joinSlices(result.plan.slices));
 }
 
 /** Three flushed messages and a hot one. */
@@ -73,9 +73,9 @@ Deno.test("a read spans objects and memory", async () => {
 
 Deno.test("a read of hot bytes is answered at once, and asks the store for nothing", async () => {
   const { given } = await mixed();
-  const answer = given.shard.read(0, from(14));
-  assert.ok(!(answer instanceof Promise) && "plan" in answer);
-  assert.equal(textOf(joinSlices(answer.plan.slices)), "four");
+  const result = given.shard.read(0, from(14));
+  assert.ok(!(result instanceof Promise) && "plan" in result);
+  assert.equal(textOf(joinSlices(result.plan.slices)), "four");
   assert.deepEqual(given.store.askedTo("get"), []);
   given.open.abandon();
 });
@@ -83,11 +83,11 @@ Deno.test("a read of hot bytes is answered at once, and asks the store for nothi
 Deno.test("a read holds what is hot, whatever is flushed and deleted while the store is slow", async () => {
   const { given } = await mixed();
   const hold = given.store.hold("get");
-  const answer = Promise.resolve(given.shard.read(0, from("start")));
+  const result = Promise.resolve(given.shard.read(0, from("start")));
   await flush(given);
   await given.submit({ type: "delete", key: KEY });
   hold.release();
-  const found = await given.clock.until(answer);
+  const found = await given.clock.until(result);
   assert.ok("plan" in found);
   assert.equal(textOf(joinSlices(found.plan.slices)), "one two three four");
   given.open.abandon();
@@ -95,11 +95,11 @@ Deno.test("a read holds what is hot, whatever is flushed and deleted while the s
 
 Deno.test("a plan whose slices were looked up keeps them, whatever is flushed", async () => {
   const { given } = await mixed();
-  const answer = given.shard.read(0, from(14));
-  assert.ok(!(answer instanceof Promise) && "plan" in answer);
-  assert.equal(textOf(joinSlices(answer.plan.slices)), "four");
+  const result = given.shard.read(0, from(14));
+  assert.ok(!(result instanceof Promise) && "plan" in result);
+  assert.equal(textOf(joinSlices(result.plan.slices)), "four");
   await flush(given);
-  assert.equal(textOf(joinSlices(answer.plan.slices)), "four");
+  assert.equal(textOf(joinSlices(result.plan.slices)), "four");
   given.open.abandon();
 });
 
@@ -130,21 +130,21 @@ Deno.test("a message of 5 MiB comes in part, with its end", async () => {
   }
   await flush(given);
   for (const [key, end] of [["demo/j", (5 << 20) + 3], ["demo/o", 5 << 20]] as const) {
-    const answer = await given.clock.until(
+    const result = await given.clock.until(
       Promise.resolve(given.shard.read(0, from("start", WHOLE, key))),
     );
-    assert.ok("plan" in answer);
-    const [slice, ...others] = answer.plan.slices;
+    assert.ok("plan" in result);
+    const [slice, ...others] = result.plan.slices;
     assert.equal(slice?.slab.bytes.byteLength, WHOLE, "no more memory than the answer has");
     assert.equal(slice.slab.bytes.buffer.byteLength, WHOLE);
-    assert.deepEqual([others, answer.plan.upToDate, answer.plan.messageEnd], [[], false, end]);
-    const rest = { ...from(WHOLE, 1 << 20, key), within: true };
+    assert.deepEqual([others, result.plan.upToDate, result.plan.messageEnd], [[], false, end]);
+    const rest = { ...from(WHOLE, 1 << 20, key), midMessage: true };
     const next = await given.clock.until(Promise.resolve(given.shard.read(0, rest)));
     assert.ok("plan" in next);
     assert.equal(next.plan.next, WHOLE + (1 << 20));
     const asked = given.store.askedTo("get").length;
     const measured = await given.clock.until(
-      Promise.resolve(given.shard.read(0, { ...from("start", WHOLE, key), measures: true })),
+      Promise.resolve(given.shard.read(0, { ...from("start", WHOLE, key), omitBytes: true })),
     );
     assert.ok("plan" in measured);
     assert.deepEqual([measured.plan.messageEnd, measured.plan.slices], [end, []]);
@@ -160,13 +160,13 @@ Deno.test("reads beyond what may be under way wait, and are answered alike", asy
   await flush(given);
   const hold = given.store.hold("get");
   const read = () => Promise.resolve(given.shard.read(0, from("start")));
-  const answers = Promise.all(Array.from({ length: 20 }, read));
+  const results = Promise.all(Array.from({ length: 20 }, read));
   await given.clock.run(1);
   hold.release();
-  for (const answer of await given.clock.until(answers)) {
-    assert.ok("plan" in answer);
-    assert.deepEqual([answer.plan.next, answer.plan.upToDate], [WHOLE, false]);
-    assert.equal(answer.plan.slices[0]?.end, WHOLE);
+  for (const result of await given.clock.until(results)) {
+    assert.ok("plan" in result);
+    assert.deepEqual([result.plan.next, result.plan.upToDate], [WHOLE, false]);
+    assert.equal(result.plan.slices[0]?.end, WHOLE);
   }
   given.open.abandon();
 });
@@ -208,10 +208,10 @@ Deno.test("a store that fails or keeps silent is an answer, and the next read as
 Deno.test("a read under way when the shard stops is answered", async () => {
   const { given } = await mixed();
   given.store.hold("get");
-  const answer = Promise.resolve(given.shard.read(0, from("start")));
+  const result = Promise.resolve(given.shard.read(0, from("start")));
   await given.clock.run(10);
   await given.clock.until(given.open.stop());
-  assert.deepEqual(await given.clock.until(answer), { unavailable: "stopping" });
+  assert.deepEqual(await given.clock.until(result), { unavailable: "stopping" });
   assert.equal(given.shard.report().cold?.readFailures, 0, "the store is not at fault");
 });
 
@@ -241,12 +241,12 @@ Deno.test("a read whose object was replaced and deleted meanwhile finds the othe
   const { given, keys } = await mixed();
   const repack = await merge(given);
   const hold = given.store.hold("get");
-  const answer = Promise.resolve(given.shard.read(0, from("start")));
+  const result = Promise.resolve(given.shard.read(0, from("start")));
   await given.clock.run(1);
   assert.equal(outcomeOf(await given.submit(repack)), "stored");
   for (const key of keys.slice(0, 2)) await given.store.delete(key);
   hold.release();
-  const found = await given.clock.until(answer);
+  const found = await given.clock.until(result);
   assert.ok("plan" in found);
   assert.equal(textOf(joinSlices(found.plan.slices)), "one two three four");
   assert.deepEqual(given.lines, [], "nothing was wrong");
@@ -268,11 +268,11 @@ Deno.test("a read of the newest messages asks for no object that it needs nothin
 /** What a read of the last two messages gets when something happens while it counts. */
 async function whileCounting(given: Given, does: () => Promise<unknown>): Promise<unknown> {
   const hold = given.store.hold("get");
-  const answer = Promise.resolve(given.shard.read(0, lastOf(2)));
+  const result = Promise.resolve(given.shard.read(0, lastOf(2)));
   await given.clock.run(1);
   await does();
   hold.release();
-  const found = await given.clock.until(answer);
+  const found = await given.clock.until(result);
   if (!("plan" in found)) return found;
   const { slices, next, upToDate } = found.plan;
   return [textOf(joinSlices(slices)), next, upToDate];
@@ -330,9 +330,9 @@ Deno.test("ColdReads repairs a damaged object, where it can", async () => {
   });
   const read = () => Promise.resolve(group.read(from("start"), reads.complete));
   await store.delete(key);
-  const answer = await clock.until(read());
-  assert.ok("plan" in answer);
-  assert.equal(textOf(joinSlices(answer.plan.slices)), "one two three four");
+  const result = await clock.until(read());
+  assert.ok("plan" in result);
+  assert.equal(textOf(joinSlices(result.plan.slices)), "one two three four");
   assert.deepEqual([repairs, lines, counters.readFailures], [[key], [], 0]);
   tier.reader.forget({ formation: COLD_FORMATION, group: 0, number: 1, term: 1, bytes: 4 });
   await store.rot(key, HEADER_BYTES);
@@ -394,14 +394,14 @@ Deno.test("what was fetched or looked up names the snapshot that its stream begi
   const plan = given.group.state.read(KEY, 4, WHOLE);
   assert.ok("facts" in plan && "cold" in plan);
   for (
-    const answer of [
+    const result of [
       owned({ plan }),
       await given.clock.until(Promise.resolve(given.shard.read(0, from(4)))),
       owned(await given.clock.until(Promise.resolve(given.shard.read(0, from("now"))))),
     ]
   ) {
-    assert.ok("plan" in answer);
-    assert.deepEqual(answer.plan.snapshot, { ...what, ...object });
+    assert.ok("plan" in result);
+    assert.deepEqual(result.plan.snapshot, { ...what, ...object });
   }
   await given.clock.until(given.open.stop());
 });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import type { Answer, Group, ReadAnswer } from "../../group/mod.ts";
+import type { CommandResult, Group, ReadResult } from "../../group/mod.ts";
 import { joinSlices } from "../../group/mod.ts";
 import { type Command, type LastMessages, type ReadFrom, sliceOf } from "../../stream/mod.ts";
 import { flush, OWN_STORE, SHARED_STORE } from "../../tests/given/cold_reads.ts";
@@ -96,19 +96,19 @@ function bodyOf(json: boolean, parts: readonly number[]): Command & { type: "app
 }
 
 /** Everything that has to be equal. One log has entries that the other doesn't. */
-function plain(answer: Answer | ReadAnswer): unknown {
-  if ("plan" in answer) {
-    const { facts, from, next, upToDate, slices } = answer.plan;
+function plain(result: CommandResult | ReadResult): unknown {
+  if ("plan" in result) {
+    const { facts, from, next, upToDate, slices } = result.plan;
     const { tail, earliest, closed, json, contentType } = facts;
     const stream = { tail, earliest, closed, json, contentType };
     const bytes = joinSlices(slices);
     assert.equal(bytes.length, next - from);
     return { stream, from, next, upToDate, bytes: bytes.toBase64() };
   }
-  if (!("facts" in answer) || answer.facts === undefined) {
-    return { ...answer, incarnation: undefined };
+  if (!("facts" in result) || result.facts === undefined) {
+    return { ...result, incarnation: undefined };
   }
-  const { facts, ...rest } = answer;
+  const { facts, ...rest } = result;
   return { ...rest, tail: facts.tail };
 }
 
@@ -127,10 +127,10 @@ async function twins(cold: typeof OWN_STORE) {
   const [group] = groups;
   assert.ok(group !== undefined);
   const both = async (command: () => Command) => {
-    const answers = await clock.until(
+    const results = await clock.until(
       Promise.all([one, two].map(({ shard }) => shard.submit(0, command()))),
     );
-    assert.deepEqual(plain(answers[0] as Answer), plain(answers[1] as Answer));
+    assert.deepEqual(plain(results[0] as CommandResult), plain(results[1] as CommandResult));
   };
   const read = async (
     key: string,
@@ -139,10 +139,10 @@ async function twins(cold: typeof OWN_STORE) {
     last?: LastMessages,
   ): Promise<void> => {
     const request = { key, from, maxBytes, last, touch: false };
-    const answers = await clock.until(
+    const results = await clock.until(
       Promise.all([one, two].map(({ shard }) => shard.read(0, request))),
     );
-    assert.deepEqual(plain(answers[0] as ReadAnswer), plain(answers[1] as ReadAnswer));
+    assert.deepEqual(plain(results[0] as ReadResult), plain(results[1] as ReadResult));
   };
   const close = () => {
     one.open.abandon();

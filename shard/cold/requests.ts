@@ -2,8 +2,8 @@
  * Requests about objects that nodes send each other as `COLD` calls.
  *
  * A request consists of one byte for its kind, the group (4 bytes) and numbers (8 bytes each), all
- * big-endian. The answer to a `part` is its bytes, and the answer to the others is {@linkcode YES}.
- * An empty answer means no.
+ * big-endian. The reply to a `part` is its bytes, and the reply to the others is {@linkcode REPLY_YES}.
+ * An empty reply means no.
  *
  * @module
  */
@@ -13,10 +13,10 @@ import { PEER_KINDS, type Peers } from "../peers.ts";
 
 /** Largest part, in bytes. */
 export const PART_BYTES_MAX = 1 << 20;
-/** The answer to a question if it is true. */
-export const YES: Uint8Array = Uint8Array.of(1);
-/** The answer if a question isn't true, or a request is refused. */
-export const NO: Uint8Array = new Uint8Array(0);
+/** The reply to a question if it is true. */
+export const REPLY_YES: Uint8Array = Uint8Array.of(1);
+/** The reply if a question isn't true, or a request is refused. */
+export const REPLY_NO: Uint8Array = new Uint8Array(0);
 
 /** Asks for a part of an object as it is in the receiver's store. */
 export interface PartRequest extends ObjectName {
@@ -42,8 +42,8 @@ export interface WholeRequest {
  * Asks the receiver to copy an object from the sender that nothing refers to yet. Answered once it
  * is durable.
  */
-export interface TakeRequest extends ObjectName {
-  readonly ask: "take";
+export interface CopyRequest extends ObjectName {
+  readonly ask: "copy";
   readonly group: number;
 }
 
@@ -57,21 +57,21 @@ export interface LostRequest extends ObjectName {
 }
 
 /** A request about objects. */
-export type ColdRequest = PartRequest | WholeRequest | TakeRequest | LostRequest;
+export type ColdRequest = PartRequest | WholeRequest | CopyRequest | LostRequest;
 
 const HEAD_BYTES = 5;
 const NUMBER_BYTES = 8;
 /** The first byte of each request, and how many numbers follow. */
-const FORMS = { part: [1, 5], whole: [2, 1], take: [3, 3], lost: [4, 3] } as const;
+const FORMS = { part: [1, 5], whole: [2, 1], copy: [3, 3], lost: [4, 3] } as const;
 
-/** Asks a node a question. Without an answer, this is false. */
+/** Asks a node a question. Without a reply, this is false. */
 export async function confirms(
   peers: Peers,
   node: number,
   request: Exclude<ColdRequest, PartRequest>,
 ): Promise<boolean> {
-  const answer = await peers.call(node, PEER_KINDS.COLD, [encodeRequest(request)]);
-  return answer instanceof Uint8Array && answer[0] === 1;
+  const result = await peers.call(node, PEER_KINDS.COLD, [encodeRequest(request)]);
+  return result instanceof Uint8Array && result[0] === 1;
 }
 
 /** Encodes a request. */
@@ -108,7 +108,7 @@ export function groupOfRequest(bytes: Uint8Array): number {
 }
 
 function askOf(bytes: Uint8Array): ColdRequest["ask"] {
-  for (const ask of ["part", "whole", "take", "lost"] as const) {
+  for (const ask of ["part", "whole", "copy", "lost"] as const) {
     const [kind, count] = FORMS[ask];
     if (bytes[0] === kind && bytes.length === HEAD_BYTES + count * NUMBER_BYTES) return ask;
   }

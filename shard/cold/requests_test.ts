@@ -5,7 +5,7 @@ const NAME = { group: 0xffff_fffe, number: 7, term: 2 ** 40, length: Number.MAX_
 const REQUESTS: ColdRequest[] = [
   { ask: "part", ...NAME, offset: 2 ** 41, partBytes: 1 << 20 },
   { ask: "whole", group: 3, index: 2 ** 52 },
-  { ask: "take", ...NAME },
+  { ask: "copy", ...NAME },
   { ask: "lost", ...NAME },
 ];
 

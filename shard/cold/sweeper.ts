@@ -96,7 +96,7 @@ export class Sweeper extends GroupJob {
     // A copy of the disks can be used for `keepsMs`, and may have announced itself after the users
     // were read.
     const idle = (forMs: number) => cold.unreferenced(group.nowMs - forMs);
-    if (users !== undefined && idle(this.#keepsMs).length > 0) await users.look(signal);
+    if (users !== undefined && idle(this.#keepsMs).length > 0) await users.refresh(signal);
     const unreferenced = () =>
       idle(this.#keepsMs + (users?.ageMs ?? 0))
         .filter((object) => !tier?.users?.mustStay(unneeded(tier, group, object)))
@@ -124,8 +124,8 @@ export class Sweeper extends GroupJob {
     const numbers = old.map(({ number }) => number)
       .filter((number) => number >= below && !cold.objects.isCondemned(number));
     if (below <= cold.watermark && numbers.length === 0) return;
-    const answer = await proposed(group, { type: "condemn", below, numbers }, signal);
-    if (!("ok" in answer)) notes.mark = undefined;
+    const result = await proposed(group, { type: "condemn", below, numbers }, signal);
+    if (!("ok" in result)) notes.mark = undefined;
   }
 
   /** How far the watermark can rise; 0 if it is too early to tell. */

@@ -23,12 +23,12 @@ for (const isShared of [true, false]) {
     await all.append("demo/b", "more");
     await all.flush();
     await all.delete("demo/a");
-    await all.lookFor(2 * HOUR, 30 * SECOND, sweeper);
+    await all.runJobsFor(2 * HOUR, 30 * SECOND, sweeper);
     assert.deepEqual(await all.store.numbers(), [1, 2]);
     await all.delete("demo/b");
-    await all.lookFor(HOUR - MINUTE, 30 * SECOND, sweeper);
+    await all.runJobsFor(HOUR - MINUTE, 30 * SECOND, sweeper);
     assert.deepEqual(await all.store.numbers(), [1, 2]);
-    await all.lookFor(2 * MINUTE, 30 * SECOND, sweeper);
+    await all.runJobsFor(2 * MINUTE, 30 * SECOND, sweeper);
     assert.deepEqual(await all.store.numbers(), []);
     assert.deepEqual(objectsOf(all), []);
     assert.equal(all.parts.counters.deletedObjects, 2);
@@ -42,11 +42,11 @@ for (const isShared of [true, false]) {
     await all.flush();
     await all.fork("demo/f", "demo/a");
     await all.delete("demo/a");
-    await all.lookFor(HOUR, 30 * SECOND, sweeper);
+    await all.runJobsFor(HOUR, 30 * SECOND, sweeper);
     await all.checkStream("demo/f");
     assert.deepEqual(await all.store.numbers(), [1]);
     await all.delete("demo/f");
-    await all.lookFor(2 * MINUTE, 30 * SECOND, sweeper);
+    await all.runJobsFor(2 * MINUTE, 30 * SECOND, sweeper);
     assert.deepEqual(await all.store.numbers(), []);
   });
 
@@ -61,13 +61,13 @@ for (const isShared of [true, false]) {
       let left = step;
       all.store.fails = () => left-- <= 0;
       let sweeper = new Sweeper(all.parts);
-      await all.lookFor(2 * MINUTE, 30 * SECOND, sweeper);
+      await all.runJobsFor(2 * MINUTE, 30 * SECOND, sweeper);
       assert.equal(all.lines.length, step < 6 ? 1 : 0, "one line for a streak of failures");
       // The next sweeper knows nothing about this object.
       await sweeper.stop();
       sweeper = new Sweeper(all.parts);
       all.store.recover();
-      await all.lookFor(2 * MINUTE, 30 * SECOND, sweeper);
+      await all.runJobsFor(2 * MINUTE, 30 * SECOND, sweeper);
       assert.deepEqual(await all.store.numbers(), []);
       assert.deepEqual(objectsOf(all), []);
     }
@@ -94,9 +94,9 @@ Deno.test("Sweeper deletes what is condemned from a follower's own store, and no
       await putObject(all.store, all.tier.object(0, { number, term: 1, length: 0 }), []);
     }
     const sweeper = new Sweeper(all.parts);
-    await all.lookFor(HOUR - MINUTE, 30 * SECOND, sweeper);
+    await all.runJobsFor(HOUR - MINUTE, 30 * SECOND, sweeper);
     assert.deepEqual(await all.store.numbers(), [1, 2, 3]);
-    await all.lookFor(2 * MINUTE, 30 * SECOND, sweeper);
+    await all.runJobsFor(2 * MINUTE, 30 * SECOND, sweeper);
     assert.deepEqual(await all.store.numbers(), isShared ? [1, 2, 3] : [2]);
     const deletions = all.store.asked.filter((asked) => asked.startsWith("delete"));
     assert.equal(deletions.length, isShared ? 0 : 2, "each is deleted once");
@@ -118,18 +118,18 @@ Deno.test("Sweeper without a store lets go of what lies in memory alone, a minut
   assert.ok(object !== undefined);
   const published = { offset: 5, contentType: "text/plain", digest: "d" };
   await all.run({ type: "publish", key: "demo/a", object, ...published });
-  await all.lookFor(MINUTE - 5 * SECOND, SECOND, sweeper);
+  await all.runJobsFor(MINUTE - 5 * SECOND, SECOND, sweeper);
   assert.deepEqual(objectsOf(all), [1, 2]);
   assert.equal(cold.pinnedBytes, 8);
-  await all.lookFor(15 * SECOND, SECOND, sweeper);
+  await all.runJobsFor(15 * SECOND, SECOND, sweeper);
   assert.deepEqual(objectsOf(all), [1]);
   assert.equal(cold.pinnedBytes, 4);
   const entries = all.given.log.entries.length;
-  await all.lookFor(HOUR, 5 * SECOND, sweeper);
+  await all.runJobsFor(HOUR, 5 * SECOND, sweeper);
   assert.deepEqual(objectsOf(all), [1]);
   assert.ok(all.given.log.entries.length <= entries + 2, "a quiet group's log does not grow");
   await all.delete("demo/a");
-  await all.lookFor(MINUTE + 15 * SECOND, SECOND, sweeper);
+  await all.runJobsFor(MINUTE + 15 * SECOND, SECOND, sweeper);
   assert.deepEqual([objectsOf(all), cold.pinnedBytes], [[], 0]);
   assert.deepEqual(all.store.asked, []);
   await sweeper.stop();
@@ -143,11 +143,11 @@ Deno.test("Sweeper raises the watermark to what was next some time ago, but not 
     await all.append(key, "bytes");
     await all.flush();
   }
-  await all.lookFor(8 * MINUTE, 30 * SECOND, sweeper);
+  await all.runJobsFor(8 * MINUTE, 30 * SECOND, sweeper);
   await all.append("demo/d", "bytes");
   await all.flush();
   assert.equal(cold.watermark, 1);
-  await all.lookFor(3 * MINUTE, 30 * SECOND, sweeper);
+  await all.runJobsFor(3 * MINUTE, 30 * SECOND, sweeper);
   assert.equal(cold.watermark, 4);
   const object = { number: 6, term: 1, length: 60 };
   const data = { slab: { bytes: new Uint8Array(2) }, start: 0, end: 2 };
@@ -155,28 +155,28 @@ Deno.test("Sweeper raises the watermark to what was next some time ago, but not 
     await all.run({ type: "stage", object, at: 2 * at, body: { data } });
     await all.append("demo/d", "bytes");
     if (at < 3) await all.flush();
-    await all.lookFor(MINUTE, 30 * SECOND, sweeper);
+    await all.runJobsFor(MINUTE, 30 * SECOND, sweeper);
   }
   assert.equal(cold.watermark, 6);
-  await all.lookFor(2 * HOUR, 30 * SECOND, sweeper);
+  await all.runJobsFor(2 * HOUR, 30 * SECOND, sweeper);
   assert.equal(cold.watermark, cold.nextNumber);
   await all.checkStreams();
   const entries = all.given.log.entries.length;
-  await all.lookFor(HOUR / 2, 30 * SECOND, sweeper);
+  await all.runJobsFor(HOUR / 2, 30 * SECOND, sweeper);
   assert.equal(all.given.log.entries.length, entries, "a quiet group's log does not grow");
 });
 
 Deno.test("Sweeper keeps what was published while it had it condemned", async () => {
   const all = await ColdGroup.open({ isShared: true, setup: { keepsMs: 0 } });
   await all.append("demo/a", "bytes");
-  const object = { ...all.numbers.take(all.group), length: 2 };
+  const object = { ...all.numbers.allocate(all.group), length: 2 };
   const data = { slab: { bytes: new Uint8Array(2) }, start: 0, end: 2 };
   await putObject(all.store, all.tier.object(0, object), [data.slab.bytes]);
   await all.run({ type: "stage", object, at: 0, body: { data } });
   const sweeper = new Sweeper(all.parts, { everyMs: SECOND });
-  await all.look(sweeper);
+  await all.poll(sweeper);
   await all.wait(2 * SECOND);
-  const answers = all.given.propose({
+  const results = all.given.propose({
     type: "publish",
     key: "demo/a",
     offset: 5,
@@ -184,17 +184,17 @@ Deno.test("Sweeper keeps what was published while it had it condemned", async ()
     contentType: "text/plain",
     digest: "digest",
   });
-  await all.look(sweeper);
-  assert.ok(answers[0] !== undefined && "ok" in answers[0] && answers[0].ok === "published");
+  await all.poll(sweeper);
+  assert.ok(results[0] !== undefined && "ok" in results[0] && results[0].ok === "published");
   assert.ok(all.group.state.cold.objects.isCondemned(object.number));
-  await all.lookFor(10 * SECOND, SECOND, sweeper);
+  await all.runJobsFor(10 * SECOND, SECOND, sweeper);
   assert.deepEqual(await all.store.numbers(), [object.number]);
 });
 
 Deno.test("a flush whose number was condemned under its feet is refused, and nothing is lost", async () => {
   const all = await ColdGroup.open({ isShared: true });
   await all.append("demo/a", "one", "two");
-  const late = all.numbers.take(all.group);
+  const late = all.numbers.allocate(all.group);
   const { ranges, length } = all.group.state.cold.planFlush({ maxBytes: 100 });
   await all.run({ type: "condemn", below: 0, numbers: [late.number] });
   const refused = await all.run({ type: "flush", object: { ...late, length }, ranges });

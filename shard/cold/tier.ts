@@ -138,7 +138,7 @@ export class StoreHealth {
   }
 
   /** Records a successful upload. */
-  worked(): void {
+  succeeded(): void {
     if (this.#failure === undefined) return;
     this.#failure = undefined;
     this.log(`cold store ${this.store}: works again`);

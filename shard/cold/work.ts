@@ -1,4 +1,4 @@
-import type { Answer, Group, SharedBody, Unavailable } from "../../group/mod.ts";
+import type { CommandResult, Group, SharedBody, Unavailable } from "../../group/mod.ts";
 import type { MemberId } from "../../raft/mod.ts";
 import type { Command, StreamKey } from "../../stream/mod.ts";
 import type { HotBytes } from "../hot_bytes.ts";
@@ -14,7 +14,7 @@ import { OwnCopies } from "./own_copies.ts";
 import { PinnedWriter } from "./pinned_writer.ts";
 import { isProvable, Proofs } from "./proofs.ts";
 import { ColdReads } from "./reads.ts";
-import { NO } from "./requests.ts";
+import { REPLY_NO } from "./requests.ts";
 import { MovedObjects, RecoveredObjects } from "./copied_objects.ts";
 import { RemovedObjects } from "./removed_objects.ts";
 import { Sweeper } from "./sweeper.ts";
@@ -53,7 +53,7 @@ export class ColdWork {
   readonly #memory: GroupMemory;
   readonly #jobs: readonly ColdJob[];
   readonly #proofs: Proofs;
-  #lookedMs = -Infinity;
+  #checkedMs = -Infinity;
 
   constructor({ peers, nodes, ...given }: ColdWorkOptions) {
     const { tier, counters, log, clock } = given;
@@ -102,7 +102,7 @@ export class ColdWork {
   propose(
     group: Group,
     command: Command,
-    done: (answer: Answer) => void,
+    done: (result: CommandResult) => void,
     sharedBody?: SharedBody,
   ): void {
     if (group.leads && !this.#memory.admits(group, command)) {
@@ -117,9 +117,9 @@ export class ColdWork {
     return this.#flusher.flushNow(group, key, FLUSH_NOW_MS_MAX);
   }
 
-  /** Answers another node's request. @throws Error if it is malformed */
-  async answer(group: Group, from: MemberId, bytes: Uint8Array): Promise<Uint8Array> {
-    return this.own === undefined ? NO : await this.own.answer(group, from, bytes);
+  /** Handles another node's request. @throws Error if it is malformed */
+  async handle(group: Group, from: MemberId, bytes: Uint8Array): Promise<Uint8Array> {
+    return this.own === undefined ? REPLY_NO : await this.own.handle(group, from, bytes);
   }
 
   /** Number of objects that a group's replica needs and this node doesn't have. */
@@ -136,9 +136,9 @@ export class ColdWork {
   tick(nowMs: number, hot: HotBytes): void {
     this.#memory.tick();
     for (const job of this.#jobs) job.tick?.(nowMs);
-    if (nowMs - this.#lookedMs < this.#flushIntervalMs) return;
-    this.#lookedMs = nowMs;
-    for (const job of this.#jobs) job.look(nowMs, hot);
+    if (nowMs - this.#checkedMs < this.#flushIntervalMs) return;
+    this.#checkedMs = nowMs;
+    for (const job of this.#jobs) job.poll(nowMs, hot);
   }
 
   /** Status for operators. */

@@ -3,15 +3,9 @@ import type { Clock, Timer } from "../../io/mod.ts";
 import { sliceOf, type StreamFacts } from "../../stream/mod.ts";
 import { PEER_KINDS, type Peers } from "../peers.ts";
 import { decodeValue, encodeValue } from "../sent_values.ts";
-import {
-  followAnswer,
-  FOLLOWS,
-  KEEP_ALIVE_MS,
-  watchAnswer,
-  type WatchCall,
-} from "./watch_codec.ts";
+import { followReply, FOLLOWS, KEEP_ALIVE_MS, type WatchCall, watchReply } from "./watch_codec.ts";
 
-/** After this long without an answer, events may be missing. */
+/** After this long without a reply, events may be missing. */
 const SILENT_MS_MAX = 1_000;
 /** If a check is this late, the thread was suspended, and answers may have arrived in the meantime. */
 const LATE_MS = 100;
@@ -42,19 +36,19 @@ export class Channel {
   readonly node: number;
   readonly #options: ChannelOptions;
   readonly #followers = new Map<number, Follower>();
-  /** Ends the wait for an answer to WATCH. */
-  readonly #beginning = new Set<(answer: undefined) => void>();
+  /** Ends the wait for a reply to WATCH. */
+  readonly #beginning = new Set<(result: undefined) => void>();
   #over: number[] = [];
   #nextWatch = 1;
   #heardMs: number;
-  #lookedMs: number;
+  #checkedMs: number;
   #timer: Timer | undefined;
   #ended = false;
 
   constructor(options: ChannelOptions) {
     this.node = options.node;
     this.#options = options;
-    this.#heardMs = this.#lookedMs = options.clock.monotonicMs();
+    this.#heardMs = this.#checkedMs = options.clock.monotonicMs();
     this.#setTimer();
   }
 
@@ -79,10 +73,10 @@ export class Channel {
     void this.#call(PEER_KINDS.WATCH, call).then(answered.resolve);
     // The node learns of the channel from the first watch.
     if (watch === 1) { for (let i = 0; i < FOLLOWS; i++) void this.#follow(); }
-    const answer = this.#read(watchAnswer, await answered.promise);
+    const result = this.#read(watchReply, await answered.promise);
     this.#beginning.delete(answered.resolve);
-    if (answer === undefined) this.end();
-    const facts = this.#ended ? undefined : answer?.facts;
+    if (result === undefined) this.end();
+    const facts = this.#ended ? undefined : result?.facts;
     if (facts !== undefined) return { watch, facts };
     this.#followers.delete(watch);
   }
@@ -111,10 +105,10 @@ export class Channel {
       this.#over = [];
       const reply = await this.#call(PEER_KINDS.FOLLOW, { channel: this.#options.id, over });
       if (this.#ended) return;
-      const answer = this.#read(followAnswer, reply);
-      if (answer?.known !== true) return this.end();
+      const result = this.#read(followReply, reply);
+      if (result?.known !== true) return this.end();
       this.#heardMs = this.#options.clock.monotonicMs();
-      for (const { watch, bytes, ...event } of answer.events) {
+      for (const { watch, bytes, ...event } of result.events) {
         const follower = this.#followers.get(watch);
         if (event.ended) this.#followers.delete(watch);
         follower?.onEvent({ ...event, slices: bytes && [sliceOf(bytes)] });
@@ -140,8 +134,8 @@ export class Channel {
   #setTimer(): void {
     this.#timer = this.#options.clock.setTimer(KEEP_ALIVE_MS, () => {
       const nowMs = this.#options.clock.monotonicMs();
-      const wasSuspended = nowMs - this.#lookedMs > KEEP_ALIVE_MS + LATE_MS;
-      this.#lookedMs = nowMs;
+      const wasSuspended = nowMs - this.#checkedMs > KEEP_ALIVE_MS + LATE_MS;
+      this.#checkedMs = nowMs;
       const isSilent = nowMs - this.#heardMs > SILENT_MS_MAX;
       if ((isSilent && !wasSuspended) || this.#followers.size === 0) this.end();
       else this.#setTimer();

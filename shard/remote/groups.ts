@@ -1,11 +1,11 @@
-import type { ReadAnswer, ReadRequest, Unavailable, Watcher } from "../../group/mod.ts";
+import type { ReadRequest, ReadResult, Unavailable, Watcher } from "../../group/mod.ts";
 import type { Clock, LogLine, Random } from "../../io/mod.ts";
 import type { StreamFacts, StreamKey } from "../../stream/mod.ts";
 import type { BootstrapReads } from "../cold/bootstrap_reads.ts";
 import type { ColdReads } from "../cold/reads.ts";
 import { Semaphore } from "../cold/semaphore.ts";
 import type { Peers } from "../peers.ts";
-import type { AnswerTo, FieldsOf, QuestionName } from "../questions.ts";
+import type { FieldsOf, QuestionName, ResultOf } from "../questions.ts";
 import { SENT_BYTES_MAX } from "../replica_questions.ts";
 import { nameOf, SharedReads } from "../shared_reads.ts";
 import { Replicas } from "./replicas.ts";
@@ -82,7 +82,7 @@ export class RemoteGroups {
   }
 
   /** See `GroupAccess.read()`. */
-  read(group: number, request: ReadRequest): Promise<ReadAnswer> {
+  read(group: number, request: ReadRequest): Promise<ReadResult> {
     return this.#reads.read(nameOf(group, request), () => this.#read(group, request));
   }
 
@@ -91,13 +91,13 @@ export class RemoteGroups {
     group: number,
     question: Q,
     fields: FieldsOf<Q>,
-  ): Promise<AnswerTo<Q> | Unavailable> {
+  ): Promise<ResultOf<Q> | Unavailable> {
     const id = (fields as { readonly session?: number }).session;
     if (id !== undefined) return await this.#continue(group, question, id);
     if (question === "fetch") {
       const { object, offset, length } = fields as FieldsOf<"fetch">;
       const found = await this.#options.objects?.reads.fetchStored(group, object, offset, length);
-      if (found instanceof Uint8Array) return found as AnswerTo<Q>;
+      if (found instanceof Uint8Array) return found as ResultOf<Q>;
     }
     return await this.#ask(group, question, fields);
   }
@@ -130,23 +130,23 @@ export class RemoteGroups {
   }
 
   /** Reads objects here, so that their bytes don't take the way through the other node. */
-  async #read(group: number, request: ReadRequest): Promise<ReadAnswer> {
+  async #read(group: number, request: ReadRequest): Promise<ReadResult> {
     const { objects } = this.#options;
     if (objects === undefined) return await this.#askForBytes(group, request);
     const planning = {
       id: group,
-      read: (again: ReadRequest) => this.#askForBytes(group, { ...again, refers: true }),
+      read: (again: ReadRequest) => this.#askForBytes(group, { ...again, skipColdFetch: true }),
     };
-    const answer = await objects.reads.complete(planning, request, await planning.read(request));
+    const result = await objects.reads.complete(planning, request, await planning.read(request));
     // The other node may still reach the store.
-    const isCutOff = "unavailable" in answer && answer.unavailable === "cold_unavailable";
-    return isCutOff ? await this.#askForBytes(group, request) : answer;
+    const isCutOff = "unavailable" in result && result.unavailable === "cold_unavailable";
+    return isCutOff ? await this.#askForBytes(group, request) : result;
   }
 
-  async #askForBytes(group: number, request: ReadRequest): Promise<ReadAnswer> {
+  async #askForBytes(group: number, request: ReadRequest): Promise<ReadResult> {
     if (request.maxBytes > FIRST_BYTES && request.last === undefined) {
-      const answer = await this.#ask(group, "read", { ...request, maxBytes: FIRST_BYTES });
-      if (!("plan" in answer) || answer.plan.upToDate) return answer;
+      const result = await this.#ask(group, "read", { ...request, maxBytes: FIRST_BYTES });
+      if (!("plan" in result) || result.plan.upToDate) return result;
     }
     const maxBytes = Math.min(request.maxBytes, SENT_BYTES_MAX);
     return await this.#ask(group, "read", { ...request, maxBytes });
@@ -157,18 +157,18 @@ export class RemoteGroups {
     group: number,
     question: Q,
     fields: FieldsOf<Q>,
-  ): Promise<AnswerTo<Q> | Unavailable> {
+  ): Promise<ResultOf<Q> | Unavailable> {
     for (let tries = 0; tries < NODES_MAX; tries++) {
       const place = await this.replicas.find(group);
       if (place === undefined || this.#closing.signal.aborted) return NO_LEADER;
       const { node } = place;
       const bytes = (fields as { readonly maxBytes?: number }).maxBytes ?? 0;
-      const answer = await this.#limited(
+      const result = await this.#limited(
         node,
         bytes,
         () => this.replicas.ask(node, group, question, fields),
       );
-      if (answer !== undefined && !isElsewhere(answer)) return this.#adopt(node, answer);
+      if (result !== undefined && !isElsewhere(result)) return this.#adopt(node, result);
       this.replicas.forget(group, node);
     }
     return NO_LEADER;
@@ -200,9 +200,9 @@ export class RemoteGroups {
   }
 
   /** Gives a new bootstrap an id that is unique on this node. */
-  #adopt<T>(node: number, answer: T): T {
-    const { bootstrap } = answer as { readonly bootstrap?: { readonly session: number } };
-    if (bootstrap === undefined) return answer;
+  #adopt<T>(node: number, result: T): T {
+    const { bootstrap } = result as { readonly bootstrap?: { readonly session: number } };
+    if (bootstrap === undefined) return result;
     const nowMs = this.#options.clock.monotonicMs();
     for (const [id, { usedMs }] of this.#sessions) {
       if (nowMs - usedMs < SESSION_MS_MAX) break;
@@ -210,7 +210,7 @@ export class RemoteGroups {
     }
     const session = this.#nextSession++;
     this.#sessions.set(session, { node, session: bootstrap.session, usedMs: nowMs });
-    return { ...answer, bootstrap: { ...bootstrap, session } };
+    return { ...result, bootstrap: { ...bootstrap, session } };
   }
 
   /** Continues a bootstrap on the node where it began. */
@@ -218,7 +218,7 @@ export class RemoteGroups {
     group: number,
     question: Q,
     id: number,
-  ): Promise<AnswerTo<Q> | Unavailable> {
+  ): Promise<ResultOf<Q> | Unavailable> {
     const found = this.#sessions.get(id);
     if (found === undefined) return NO_LEADER;
     const { node, session } = found;
@@ -233,16 +233,16 @@ export class RemoteGroups {
     if (question === "next_stretch" && objects && objects.reads.recentFailure === undefined) {
       const planned = await this.replicas.ask(node, group, "plan_stretch", { session }) ??
         NO_LEADER;
-      if (!("plan" in planned)) return planned as AnswerTo<Q> | Unavailable;
-      return await objects.bootstraps.complete(group, planned) as AnswerTo<Q>;
+      if (!("plan" in planned)) return planned as ResultOf<Q> | Unavailable;
+      return await objects.bootstraps.complete(group, planned) as ResultOf<Q>;
     }
     return await this.replicas.ask(node, group, question, { session } as FieldsOf<Q>) ?? NO_LEADER;
   }
 }
 
-/** Whether another replica may have the answer. */
-function isElsewhere(answer: unknown): boolean {
-  if (typeof answer !== "object" || answer === null || !("unavailable" in answer)) return false;
-  const { unavailable } = answer;
+/** Whether another replica may have the result. */
+function isElsewhere(result: unknown): boolean {
+  if (typeof result !== "object" || result === null || !("unavailable" in result)) return false;
+  const { unavailable } = result;
   return unavailable === "not_leader" || unavailable === "no_leader" || unavailable === "stopping";
 }

@@ -36,8 +36,8 @@ function given(...lost: [answer?: object]) {
       }
       asked.push(node);
       load.now--;
-      const answer = node === 2 && lost.length > 0 ? lost[0] : NOT_FOUND;
-      return answer ? encodeValue(answer) : { failed: "unanswered" };
+      const result = node === 2 && lost.length > 0 ? lost[0] : NOT_FOUND;
+      return result ? encodeValue(result) : { failed: "unanswered" };
     },
   };
   const log = (line: string) => assert.fail(line);
@@ -60,15 +60,15 @@ Deno.test("a node answers any number of reads, but only some large ones at the s
   // Reads of the newest messages ask for all of their bytes at once.
   const last = { messages: 1 };
   const reads = Array.from({ length: 50 }, (_, at) => read({ key: `demo/${at}`, last }));
-  for (const answer of await clock.until(Promise.all(reads), 10_000)) {
-    assert.deepEqual(answer, NOT_FOUND);
+  for (const result of await clock.until(Promise.all(reads), 10_000)) {
+    assert.deepEqual(result, NOT_FOUND);
   }
   assert.equal(load.most, 6, "48 MiB");
 });
 
 Deno.test("another node is asked if one has no replica any more, or doesn't answer", async () => {
-  for (const answer of [undefined, { unavailable: "not_leader" }, { unavailable: "stopping" }]) {
-    const { clock, asked, read } = given(answer);
+  for (const result of [undefined, { unavailable: "not_leader" }, { unavailable: "stopping" }]) {
+    const { clock, asked, read } = given(result);
     assert.deepEqual(await clock.until(read({ maxBytes: 1 })), NOT_FOUND);
     assert.deepEqual(asked, [2, 3]);
   }

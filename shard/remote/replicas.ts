@@ -3,9 +3,9 @@ import type { Clock, LogLine } from "../../io/mod.ts";
 import type { MemberId } from "../../raft/mod.ts";
 import type { PeerPlane } from "../../peer/mod.ts";
 import { nodeOf } from "../../storage/member.ts";
-import { decodeQuestionAnswer, encodeQuestion } from "../call_codec.ts";
+import { decodeQuestionResult, encodeQuestion } from "../call_codec.ts";
 import { PEER_KINDS, REPLICA_PROTOCOL } from "../peers.ts";
-import { type AnswerTo, type FieldsOf, type QuestionName, questionOf } from "../questions.ts";
+import { type FieldsOf, type QuestionName, questionOf, type ResultOf } from "../questions.ts";
 
 /** A replica on another node. */
 export interface Place {
@@ -27,7 +27,7 @@ export interface ReplicasOptions {
 }
 
 /** How long a node can take to say whether it has a replica. The others may have one, too. */
-const ANSWER_MS_MAX = 250;
+const REPLY_MS_MAX = 250;
 /** After a search without success, the next one waits this long. */
 const PAUSE_MS = 25;
 /** How long a known leader is asked directly before it is looked up again. */
@@ -98,15 +98,15 @@ export class Replicas {
     group: number,
     question: Q,
     fields: FieldsOf<Q>,
-  ): Promise<AnswerTo<Q> | Unavailable | undefined> {
+  ): Promise<ResultOf<Q> | Unavailable | undefined> {
     const { peers, log } = this.#options;
     const isOlder = (peers.peer(node)?.protocol ?? Infinity) < (questionOf(question)?.since ?? 0);
     if (isOlder) return { unavailable: "overloaded" };
     const call = encodeQuestion(group, question, fields);
-    const reply = await peers.call(node, PEER_KINDS.SURVEY, call);
+    const reply = await peers.call(node, PEER_KINDS.QUESTION, call);
     if (!(reply instanceof Uint8Array)) return undefined;
     try {
-      return decodeQuestionAnswer(question, reply);
+      return decodeQuestionResult(question, reply);
     } catch (reason) {
       log(`cannot read the response of node ${node}: ${(reason as Error).message}`, "warn");
     }
@@ -191,10 +191,10 @@ export class Replicas {
         timer.cancel();
         resolve(found);
       };
-      const timer = clock.setTimer(ANSWER_MS_MAX, end);
+      const timer = clock.setTimer(REPLY_MS_MAX, end);
       for (const node of nodes) {
-        this.ask(node, group, "place", {}).then((answer) => {
-          const facts = answer && "serves" in answer ? answer : undefined;
+        this.ask(node, group, "place", {}).then((result) => {
+          const facts = result && "serves" in result ? result : undefined;
           waiting--;
           if (facts !== undefined) this.#heardMs = clock.monotonicMs();
           // Traffic between zones is slow and costs money.

@@ -7,14 +7,14 @@ import { PEER_KINDS } from "../peers.ts";
 import type { OwnReplicas } from "./watches.ts";
 import {
   EVENTS_BYTES_MAX,
-  type FollowAnswer,
   followCall,
+  type FollowReply,
   KEEP_ALIVE_MS,
-  type WatchAnswer,
   type WatchCall,
   watchCall,
   WATCHES_MAX,
   type WatchEvent,
+  type WatchReply,
 } from "./watch_codec.ts";
 
 /** A node that asks for nothing for this long doesn't follow any more. */
@@ -26,7 +26,7 @@ const FOLLOWS_MAX = 64;
 /** If a stream has more new bytes than this, readers fetch them themselves. */
 const EVENT_BYTES_MAX = 256 * 1024;
 
-/** Sends the answer to a call. It must use the bytes before it returns. */
+/** Sends the reply to a call. It must use the bytes before it returns. */
 type Respond = (bytes: Uint8Array) => void;
 
 /** Streams of this node's replicas that other nodes watch; see `watch_codec.ts`. */
@@ -51,8 +51,8 @@ export class ServedWatches {
     });
   }
 
-  /** Answers a WATCH or FOLLOW call. An empty answer says that it is malformed. */
-  answer(kind: number, from: PeerInfo, bytes: Uint8Array, respond: Respond): void {
+  /** Handles a WATCH or FOLLOW call. An empty reply says that it is malformed. */
+  handle(kind: number, from: PeerInfo, bytes: Uint8Array, respond: Respond): void {
     const refuse = (reason: unknown) => {
       const detail = (reason as Error).message;
       this.#log(`cannot answer a request of node ${from.nodeId}: ${detail}`, "warn");
@@ -77,7 +77,7 @@ export class ServedWatches {
     const call = decodeValue(watchCall, bytes, "watch");
     if (call.group >= this.#groupCount) throw new MalformedCall("group");
     const channel = this.#channels.get(call.channel) ?? this.#open(call.channel);
-    return encodeValue({ facts: await channel?.watch(call) } satisfies WatchAnswer);
+    return encodeValue({ facts: await channel?.watch(call) } satisfies WatchReply);
   }
 
   /** Answers as soon as there are events. */
@@ -109,7 +109,7 @@ export class ServedWatches {
 }
 
 const NOTHING = new Uint8Array(0);
-const UNKNOWN = encodeValue({ known: false, events: [] } satisfies FollowAnswer).slice();
+const UNKNOWN = encodeValue({ known: false, events: [] } satisfies FollowReply).slice();
 
 interface ServedWatch {
   readonly group: number;
@@ -122,19 +122,19 @@ class ServedChannel {
   readonly #replicas: OwnReplicas;
   readonly #clock: Clock;
   readonly #watches = new Map<number, ServedWatch>();
-  /** What the next answer contains, by watch. */
+  /** What the next reply contains, by watch. */
   readonly #queue = new Map<number, WatchEvent>();
   #queuedBytes = 0;
   #waiting: Respond[] = [];
   #scheduled = false;
   #heardMs: number;
-  #answeredMs: number;
+  #repliedMs: number;
   #ended = false;
 
   constructor(replicas: OwnReplicas, clock: Clock) {
     this.#replicas = replicas;
     this.#clock = clock;
-    this.#heardMs = this.#answeredMs = clock.monotonicMs();
+    this.#heardMs = this.#repliedMs = clock.monotonicMs();
   }
 
   async watch(
@@ -154,13 +154,13 @@ class ServedChannel {
     for (const watch of over) this.#stop(watch);
     this.#heardMs = this.#clock.monotonicMs();
     this.#waiting.push(respond);
-    if (this.#waiting.length > FOLLOWS_MAX) this.#answer();
+    if (this.#waiting.length > FOLLOWS_MAX) this.#reply();
     else if (this.#queue.size > 0) this.#schedule();
   }
 
   /** Returns whether the other node still follows. */
   tick(nowMs: number): boolean {
-    if (nowMs - this.#answeredMs >= KEEP_ALIVE_MS / 2) this.#answer();
+    if (nowMs - this.#repliedMs >= KEEP_ALIVE_MS / 2) this.#reply();
     return nowMs - this.#heardMs < IDLE_MS_MAX;
   }
 
@@ -199,7 +199,7 @@ class ServedChannel {
     this.#schedule();
   }
 
-  /** Bytes of a stream since the last answer; undefined if there are too many. */
+  /** Bytes of a stream since the last reply; undefined if there are too many. */
   #join(before: WatchEvent | undefined, { slices }: LiveEvent): Uint8Array | undefined {
     if (slices === undefined || (before !== undefined && before.bytes === undefined)) {
       return undefined;
@@ -218,18 +218,18 @@ class ServedChannel {
     this.#scheduled = true;
     this.#clock.defer(() => {
       this.#scheduled = false;
-      if (this.#queue.size > 0) this.#answer();
+      if (this.#queue.size > 0) this.#reply();
     });
   }
 
   /** Answers the oldest FOLLOW call, if there is one. */
-  #answer(): void {
+  #reply(): void {
     const respond = this.#waiting.shift();
     if (respond === undefined) return;
     const events = [...this.#queue.values()];
     this.#queue.clear();
     this.#queuedBytes = 0;
-    this.#answeredMs = this.#clock.monotonicMs();
-    respond(encodeValue({ known: true, events } satisfies FollowAnswer));
+    this.#repliedMs = this.#clock.monotonicMs();
+    respond(encodeValue({ known: true, events } satisfies FollowReply));
   }
 }

@@ -23,7 +23,7 @@ import {
   optional,
   record,
   text,
-  whole,
+  uint,
 } from "../../stream/fields.ts";
 import { streamFacts } from "../stream_facts.ts";
 
@@ -31,7 +31,7 @@ import { streamFacts } from "../stream_facts.ts";
 export const KEEP_ALIVE_MS = 250;
 /** FOLLOW calls of a channel at the same time. */
 export const FOLLOWS = 4;
-/** Most bytes in an answer to FOLLOW. Readers fetch the rest themselves. */
+/** Most bytes in a reply to FOLLOW. Readers fetch the rest themselves. */
 export const EVENTS_BYTES_MAX = 4 << 20;
 /** Most streams that one thread can watch on another one. */
 export const WATCHES_MAX = 1 << 18;
@@ -39,8 +39,8 @@ export const WATCHES_MAX = 1 << 18;
 const watchFields = {
   channel: text,
   /** Chosen by the node that follows, and never used again in the channel. */
-  watch: whole,
-  group: whole,
+  watch: uint,
+  group: uint,
   key,
   incarnation: text,
   /** Whether this extends the stream's TTL. */
@@ -50,26 +50,26 @@ const watchFields = {
 export type WatchCall = ObjectOf<typeof watchFields>;
 export const watchCall: Field<WatchCall> = record(watchFields);
 
-/** The answer to a WATCH call. */
-export interface WatchAnswer {
+/** The reply to a WATCH call. */
+export interface WatchReply {
   /** Undefined if the incarnation doesn't exist, or there is no replica that can tell. */
   readonly facts?: StreamFacts | undefined;
 }
-export const watchAnswer: Field<WatchAnswer> = record({ facts: optional(streamFacts) });
+export const watchReply: Field<WatchReply> = record({ facts: optional(streamFacts) });
 
 const followFields = {
   channel: text,
   /** Watches that nobody needs any more. */
-  over: list(whole, WATCHES_MAX),
+  over: list(uint, WATCHES_MAX),
 };
 /** A FOLLOW call. */
 export type FollowCall = ObjectOf<typeof followFields>;
 export const followCall: Field<FollowCall> = record(followFields);
 
 const eventFields = {
-  watch: whole,
-  from: whole,
-  to: whole,
+  watch: uint,
+  from: uint,
+  to: uint,
   closed: flag,
   ended: flag,
   lost: flag,
@@ -79,13 +79,13 @@ const eventFields = {
 /** An event of a watched stream. See `LiveEvent`. */
 export type WatchEvent = ObjectOf<typeof eventFields>;
 
-/** The answer to a FOLLOW call. */
-export interface FollowAnswer {
+/** The reply to a FOLLOW call. */
+export interface FollowReply {
   /** Whether the thread knows the channel. If not, all watches are lost. */
   readonly known: boolean;
   readonly events: readonly WatchEvent[];
 }
-export const followAnswer: Field<FollowAnswer> = record({
+export const followReply: Field<FollowReply> = record({
   known: flag,
   events: list(record(eventFields)),
 });

@@ -1,4 +1,4 @@
-import type { Eventually, ReadAnswer, ReadRequest, Watcher } from "../../group/mod.ts";
+import type { MaybePromise, ReadRequest, ReadResult, Watcher } from "../../group/mod.ts";
 import { backoffMs, type Clock, type LogLine, pause, type Random } from "../../io/mod.ts";
 import type { StreamFacts, StreamKey } from "../../stream/mod.ts";
 import { Semaphore } from "../cold/semaphore.ts";
@@ -28,7 +28,7 @@ export interface OwnReplicas {
     incarnation: string,
     watcher: Watcher,
     touch?: boolean,
-  ): Eventually<StreamFacts | undefined>;
+  ): MaybePromise<StreamFacts | undefined>;
   /** Stops watching. */
   unwatch(group: number, key: StreamKey, watcher: Watcher): void;
 }
@@ -41,7 +41,7 @@ export interface RemoteWatchesOptions {
   readonly clock: Clock;
   readonly random: Random;
   /** Reads a stream of a group, wherever a replica is. */
-  readonly read: (group: number, request: ReadRequest) => Promise<ReadAnswer>;
+  readonly read: (group: number, request: ReadRequest) => Promise<ReadResult>;
   readonly log: LogLine;
 }
 

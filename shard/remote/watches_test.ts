@@ -39,13 +39,13 @@ function given() {
   ): Promise<Uint8Array | CallFailed> => {
     const bytes = joined(parts);
     await way();
-    const answer = await new Promise<Uint8Array>((resolve) => {
-      served.answer(kind, from, bytes, (answer) => resolve(answer.slice()));
+    const result = await new Promise<Uint8Array>((resolve) => {
+      served.handle(kind, from, bytes, (result) => resolve(result.slice()));
     });
     await way();
     if (state.isCut) return new Promise(() => {});
-    state.sentBytes += answer.length;
-    return answer;
+    state.sentBytes += result.length;
+    return result;
   };
   const watches = new RemoteWatches({
     peers: { call },
@@ -159,13 +159,13 @@ Deno.test("a watch that was lost begins again, and tells what is new", async () 
 
 Deno.test("ServedWatches refuses calls that it can't read, and groups that don't exist", async () => {
   const { served, from, lines, close } = given();
-  const answers: Uint8Array[] = [];
+  const results: Uint8Array[] = [];
   for (const kind of [PEER_KINDS.WATCH, PEER_KINDS.FOLLOW]) {
-    served.answer(kind, from, new Uint8Array([0xa1, 0x61]), (answer) => answers.push(answer));
+    served.handle(kind, from, new Uint8Array([0xa1, 0x61]), (result) => results.push(result));
   }
   await Promise.resolve();
   await Promise.resolve();
-  assert.deepEqual(answers.map(({ length }) => length), [0, 0]);
+  assert.deepEqual(results.map(({ length }) => length), [0, 0]);
   assert.match(lines[0] ?? "", /cannot answer a request of node 1: malformed/);
   close();
 });

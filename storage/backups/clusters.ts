@@ -30,7 +30,7 @@ export async function clustersIn(
   const folders = await Array.fromAsync(store.folders(signal));
   const left = new Set([...known, ...folders.filter((name) => FORMATION.test(name))]).values();
   const found: StoredCluster[] = [];
-  const look = async () => {
+  const worker = async () => {
     for (const formation of left) {
       const [newest] = await listBackups(store, formation, signal);
       const isWanted = known.has(formation) || newest !== undefined &&
@@ -39,7 +39,7 @@ export async function clustersIn(
       if (isWanted) found.push({ formation, newest });
     }
   };
-  await Promise.all(Array.from({ length: FORMATIONS_AT_ONCE }, look));
+  await Promise.all(Array.from({ length: FORMATIONS_AT_ONCE }, worker));
   const rank = ({ newest = "", formation }: StoredCluster) => `${newest} ${formation}`;
   return found.sort((one, other) => rank(one) < rank(other) ? 1 : -1);
 }

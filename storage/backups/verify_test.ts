@@ -16,8 +16,8 @@ async function given() {
   const store = new MemoryColdStore();
   const state = new GroupState({ group: 0, formation: FORMATION });
   const run = (command: Command) => {
-    const answer = state.apply(command, state.index + 1, 1_000);
-    assert.ok("ok" in answer, JSON.stringify(answer));
+    const response = state.apply(command, state.index + 1, 1_000);
+    assert.ok("ok" in response, JSON.stringify(response));
   };
   run(openBucketOf("demo"));
   const objects: ColdObject[] = [];

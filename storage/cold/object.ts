@@ -163,7 +163,7 @@ export async function* objectParts(
   const writer = new BlockWriter(object);
   for (const piece of payload) {
     for (let at = 0; at < piece.length;) {
-      at += writer.take(piece, at);
+      at += writer.add(piece, at);
       if (writer.isFull) yield writer.takeOut();
     }
   }
@@ -199,7 +199,7 @@ class BlockWriter {
   }
 
   /** Adds bytes to the current block. Returns how many have fitted. */
-  take(piece: Uint8Array, from: number): number {
+  add(piece: Uint8Array, from: number): number {
     const room = BLOCK_PAYLOAD_BYTES - (this.#filled - this.#blockStart);
     const taken = piece.subarray(from, from + room);
     this.#left -= taken.length;
@@ -336,7 +336,7 @@ export async function* checkedParts(
 ): AsyncGenerator<Uint8Array> {
   const check = new BlockChecker(source, object);
   for await (const part of parts) {
-    check.take(part);
+    check.add(part);
     yield part;
   }
   check.end();
@@ -387,7 +387,7 @@ class BlockChecker {
     this.#coming = new Uint8Array(HEADER_BYTES);
   }
 
-  take(part: Uint8Array): void {
+  add(part: Uint8Array): void {
     for (let at = 0; at < part.length;) {
       if (this.#isOver) throw this.#cut("the object continues after its expected end");
       const piece = part.subarray(at, at + this.#coming.length - this.#filled);

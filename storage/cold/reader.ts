@@ -69,11 +69,11 @@ export class ColdReader {
   readonly #fetchesMax: number;
   readonly #runsAhead: number;
   /** By key, then by block. */
-  #blocks = new Map<string, Map<number, Run>>();
+  #blocks = new Map<string, Map<number, BlockRun>>();
   /** Least recently used first. */
-  #kept = new Set<Run>();
-  #queue: Run[] = [];
-  #underWay = new Set<Run>();
+  #kept = new Set<BlockRun>();
+  #queue: BlockRun[] = [];
+  #underWay = new Set<BlockRun>();
   #bytes = 0;
   #fetches = 0;
   #blocksFound = 0;
@@ -145,7 +145,7 @@ export class ColdReader {
   }
 
   /** Returns the run with a block. Creates it if it isn't cached or requested. */
-  #demand(object: ColdObject, block: number, last: number): Run {
+  #demand(object: ColdObject, block: number, last: number): BlockRun {
     if (this.#isClosed) throw this.#closed();
     const found = this.#blocks.get(objectKey(object))?.get(block);
     if (found === undefined) {
@@ -175,20 +175,20 @@ export class ColdReader {
   }
 
   /** Creates a run from a block on, up to `last` or to the next known block. */
-  #begin(object: ColdObject, first: number, last: number, isAhead: boolean): Run {
+  #begin(object: ColdObject, first: number, last: number, isAhead: boolean): BlockRun {
     const key = objectKey(object);
-    const blocks = this.#blocks.get(key) ?? new Map<number, Run>();
+    const blocks = this.#blocks.get(key) ?? new Map<number, BlockRun>();
     this.#blocks.set(key, blocks);
     const end = Math.min(last, first + this.#runBlocksMax - 1, blockCount(object) - 1);
     let to = first;
     while (to < end && !blocks.has(to + 1)) to++;
-    const run = new Run(object, key, first, to, isAhead);
+    const run = new BlockRun(object, key, first, to, isAhead);
     for (let block = first; block <= to; block++) blocks.set(block, run);
     this.#kept.add(run);
     return run;
   }
 
-  async #wait(run: Run, signal: AbortSignal | undefined): Promise<readonly Uint8Array[]> {
+  async #wait(run: BlockRun, signal: AbortSignal | undefined): Promise<readonly Uint8Array[]> {
     signal?.throwIfAborted();
     if (run.payloads !== undefined) return run.payloads;
     run.waiting++;
@@ -201,7 +201,7 @@ export class ColdReader {
   }
 
   /** Ends a requested run that nobody waits for any more. Later readers start again. */
-  #giveUp(run: Run): void {
+  #giveUp(run: BlockRun): void {
     this.#drop(run);
     const at = this.#queue.indexOf(run);
     if (at >= 0) this.#queue.splice(at, 1);
@@ -216,7 +216,7 @@ export class ColdReader {
     }
   }
 
-  async #fetch(run: Run): Promise<void> {
+  async #fetch(run: BlockRun): Promise<void> {
     const { object, first, last, signal } = run;
     this.#underWay.add(run);
     this.#fetches++;
@@ -252,7 +252,7 @@ export class ColdReader {
     }
   }
 
-  #drop(run: Run): void {
+  #drop(run: BlockRun): void {
     if (!this.#kept.delete(run)) return;
     if (run.takesMemory) this.#bytes -= run.bytes;
     const blocks = this.#blocks.get(run.key);
@@ -267,7 +267,7 @@ const NOTHING = new Uint8Array(0);
  * Blocks `first` to `last` of an object. They are fetched with one request, and cached and removed
  * together.
  */
-class Run {
+class BlockRun {
   readonly object: ColdObject;
   readonly key: string;
   readonly first: number;

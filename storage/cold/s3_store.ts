@@ -105,8 +105,8 @@ export class S3ColdStore implements ColdStore {
     const command = new this.sdk.GetObjectCommand({ ...to, Range });
     const options = { signal, firstMsMax: GET_MS_MAX };
     return await this.options.requests.ask(key, options, async (abortSignal) => {
-      const answer = await this.client.send(command, { abortSignal });
-      return await this.#body(key, start, length, answer);
+      const response = await this.client.send(command, { abortSignal });
+      return await this.#body(key, start, length, response);
     });
   }
 
@@ -279,14 +279,16 @@ export class S3ColdStore implements ColdStore {
     key: string,
     start: number,
     length: number,
-    answer: GetObjectCommandOutput,
+    response: GetObjectCommandOutput,
   ): Promise<Uint8Array> {
-    const range = /^bytes (\d+)-(\d+)\//.exec(answer.ContentRange ?? "");
+    const range = /^bytes (\d+)-(\d+)\//.exec(response.ContentRange ?? "");
     const from = range === null ? 0 : Number(range[1]);
-    const announced = range === null ? answer.ContentLength ?? length : Number(range[2]) - from + 1;
+    const announced = range === null
+      ? response.ContentLength ?? length
+      : Number(range[2]) - from + 1;
     // Without a range, this could be anything.
     if (from !== start || announced > length || range === null && announced < length) {
-      cancel(answer);
+      cancel(response);
       throw new ColdError(
         "unavailable",
         this.name,
@@ -295,14 +297,14 @@ export class S3ColdStore implements ColdStore {
       );
     }
     if (announced < length) {
-      cancel(answer);
+      cancel(response);
       const detail = `the object ends here, but should have at least ${start + length} bytes`;
       throw new ColdError("corrupt", this.name, key, detail, { offset: start + announced });
     }
     const into = new Uint8Array(length);
     let filled = 0;
     // The SDK's type includes the streams of all platforms, which can all be iterated.
-    for await (const chunk of (answer.Body ?? []) as AsyncIterable<Uint8Array>) {
+    for await (const chunk of (response.Body ?? []) as AsyncIterable<Uint8Array>) {
       if (filled + chunk.length <= length) into.set(chunk, filled);
       filled += chunk.length;
     }

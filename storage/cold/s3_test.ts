@@ -35,7 +35,7 @@ async function withStore(
 
 /** A store whose server responds as the test decides. */
 async function withAnswers(
-  answer: Answer,
+  response: Answer,
   work: (store: ColdStore) => Promise<void>,
   options: Partial<S3ColdStoreOptions> = {},
 ): Promise<void> {
@@ -44,7 +44,7 @@ async function withAnswers(
     { port: 0, hostname: "127.0.0.1", signal: ending.signal, onListen: () => {} },
     async (request) => {
       const body = await request.bytes();
-      return await (answer(request, body) ?? new Promise<Response>((resolve) => {
+      return await (response(request, body) ?? new Promise<Response>((resolve) => {
         ending.signal.addEventListener("abort", () => resolve(new Response()));
       }));
     },
@@ -204,11 +204,11 @@ Deno.test("S3 store finds out why a HEAD request was rejected, which has no body
     });
   }
   // Only this request is rejected.
-  const answer: Answer = ({ method }) =>
+  const response: Answer = ({ method }) =>
     method === "HEAD" ? refusal(403, "AccessDenied") : new Response(
       "<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>",
     );
-  await withAnswers(answer, async (store) => {
+  await withAnswers(response, async (store) => {
     const { message } = await failsWith("denied", store.stat(KEY));
     assert.match(message, /: the credentials do not allow this request for this bucket: 403$/);
   });
@@ -261,8 +261,8 @@ async function takeSilently(connection: Deno.Conn): Promise<void> {
     const size = Number(/^content-length: (\d+)\r$/im.exec(head)?.[1]);
     missing = size - (head.length - end - 4);
   }
-  const answer = "HTTP/1.1 200 OK\r\netag: e\r\ncontent-length: 0\r\nconnection: close\r\n\r\n";
-  await connection.write(new TextEncoder().encode(answer));
+  const response = "HTTP/1.1 200 OK\r\netag: e\r\ncontent-length: 0\r\nconnection: close\r\n\r\n";
+  await connection.write(new TextEncoder().encode(response));
   connection.close();
 }
 
@@ -300,8 +300,8 @@ Deno.test("S3 store uses the proxy of the environment, except for NO_PROXY", asy
       const head = new Uint8Array(9_000);
       const length = await connection.read(head) ?? 0;
       asked.push(new TextDecoder().decode(head.subarray(0, length)).split(" HTTP")[0] ?? "");
-      const answer = "HTTP/1.1 502 no\r\ncontent-length: 0\r\nconnection: close\r\n\r\n";
-      await connection.write(new TextEncoder().encode(answer));
+      const response = "HTTP/1.1 502 no\r\ncontent-length: 0\r\nconnection: close\r\n\r\n";
+      await connection.write(new TextEncoder().encode(response));
       connection.close();
     }
   })();
@@ -328,7 +328,7 @@ Deno.test("S3 store uses the proxy of the environment, except for NO_PROXY", asy
 Deno.test("S3 store uses the server's time if its own clock is wrong", async () => {
   const hourMs = 3_600_000;
   const stamps: number[] = [];
-  const answer: Answer = (request) => {
+  const response: Answer = (request) => {
     const stamp = request.headers.get("x-amz-date") ?? "";
     const [, y, m, d, h, min, s] = /^(....)(..)(..)T(..)(..)(..)Z$/.exec(stamp) ?? [];
     stamps.push(Date.parse(`${y}-${m}-${d}T${h}:${min}:${s}Z`));
@@ -337,7 +337,7 @@ Deno.test("S3 store uses the server's time if its own clock is wrong", async () 
     refused.headers.set("date", new Date(Date.now() + hourMs).toUTCString());
     return refused;
   };
-  await withAnswers(answer, async (store) => {
+  await withAnswers(response, async (store) => {
     await failsWith("unavailable", store.delete(KEY), KEY);
     await store.delete(KEY);
   });
@@ -360,13 +360,13 @@ Deno.test("S3 store doesn't repeat a delete request after too long", async () =>
 Deno.test("S3 store finds credentials itself, and has a clear error without any", async () => {
   const variables = { AWS_ACCESS_KEY_ID: "from-the-environment", AWS_SECRET_ACCESS_KEY: "b" };
   let asked = "";
-  const answer: Answer = (request) => {
+  const response: Answer = (request) => {
     asked = request.headers.get("authorization") ?? "";
     return new Response(null, { status: 204 });
   };
   const nobody = { accessKeyId: undefined, secretAccessKey: undefined };
   await withEnvironment(variables, () =>
-    withAnswers(answer, async (store) => {
+    withAnswers(response, async (store) => {
       await store.delete(KEY);
       assert.match(asked, /Credential=from-the-environment\//);
     }, nobody));
@@ -381,7 +381,7 @@ Deno.test("S3 store finds credentials itself, and has a clear error without any"
     AWS_CONFIG_FILE: `${place}/config`,
   };
   await withEnvironment(none, async () => {
-    await withAnswers(answer, async (store) => {
+    await withAnswers(response, async (store) => {
       const error = await failsWith("denied", store.delete(KEY), KEY);
       assert.match(error.message, /no credentials found/);
     }, nobody);
@@ -451,8 +451,8 @@ Deno.test("S3 store rejects responses that are incomplete or have another range"
 Deno.test("S3 store rejects a 200 response that isn't from S3", async () => {
   const page = () => new Response("<html><body>Log in</body></html>");
   const failure = () => refusal(200, "InternalError");
-  for (const answer of [page, failure]) {
-    await withAnswers(answer, async (store) => {
+  for (const response of [page, failure]) {
+    await withAnswers(response, async (store) => {
       await failsWith("unavailable", store.put(KEY, 3, [patterned(3)]));
       await failsWith("unavailable", store.put(KEY, 20 << 20, [new Uint8Array(20 << 20)]));
       await failsWith("unavailable", store.get(KEY, 0, 1_000));
@@ -479,7 +479,7 @@ Deno.test("S3 store lists all pages of keys", async () => {
 
 Deno.test("S3 store aborts a multipart upload if one part fails", async () => {
   const asked: string[] = [];
-  const answer: Answer = (request, body) => {
+  const response: Answer = (request, body) => {
     const { searchParams } = new URL(request.url);
     asked.push(`${request.method} ${[...searchParams.keys()].filter((key) => key !== "x-id")}`);
     if (searchParams.has("uploads")) {
@@ -492,7 +492,7 @@ Deno.test("S3 store aborts a multipart upload if one part fails", async () => {
     assert.equal(body.length, PART_BYTES);
     return new Response(null, { headers: { etag: '"e"' } });
   };
-  await withAnswers(answer, async (store) => {
+  await withAnswers(response, async (store) => {
     await failsWith("unavailable", store.put(KEY, 20 << 20, [new Uint8Array(20 << 20)]), KEY);
   });
   assert.deepEqual(asked, [

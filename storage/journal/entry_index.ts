@@ -22,7 +22,7 @@ export interface EntryPlace {
 }
 
 /** Consecutive entries in the same segment, in order. There can be other records between them. */
-class Run {
+class EntryRun {
   readonly segment: Segment;
   /** Alternately the index and the position of an entry, starting with the first entry. */
   readonly points: number[];
@@ -64,11 +64,11 @@ class Run {
 export class EntryIndex {
   /** How often entries were cut off or replaced. Doesn't count those that a RaftSnapshot covers. */
   cuts = 0;
-  #runs: Run[] = [];
+  #runs: EntryRun[] = [];
   /** The run of the newest entries, in the current segment. */
-  #tail: Run | undefined = undefined;
+  #tail: EntryRun | undefined = undefined;
   /** The run that the next call of `place` probably extends. */
-  #placed: Run | undefined = undefined;
+  #placed: EntryRun | undefined = undefined;
   /** Bytes in that run since its last known position. */
   #placedBytes = 0;
 
@@ -76,9 +76,9 @@ export class EntryIndex {
    * Adds the position of an appended entry. This is only required for the first entry of a segment
    * and the first after a cut, and otherwise every {@linkcode POINT_STRIDE_BYTES}.
    */
-  note(segment: Segment, index: number, position: number): void {
+  record(segment: Segment, index: number, position: number): void {
     if (this.#tail !== undefined) this.#tail.points.push(index, position);
-    else this.#runs.push(this.#tail = new Run(segment, index, position));
+    else this.#runs.push(this.#tail = new EntryRun(segment, index, position));
   }
 
   /** Ends the current segment. `last` is its last entry, and all its records start before `end`. */
@@ -105,7 +105,7 @@ export class EntryIndex {
       run.end = position + 1;
       return;
     }
-    const next = new Run(segment, index, position);
+    const next = new EntryRun(segment, index, position);
     next.last = index;
     next.end = position + 1;
     this.#placedBytes = bytes;
@@ -139,7 +139,7 @@ export class EntryIndex {
     return undefined;
   }
 
-  #keep(isKept: (run: Run) => boolean): void {
+  #keep(isKept: (run: EntryRun) => boolean): void {
     if (this.#runs.every(isKept)) return;
     this.#runs = this.#runs.filter(isKept);
     if (this.#placed && !isKept(this.#placed)) this.#placed = undefined;

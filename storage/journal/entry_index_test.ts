@@ -15,10 +15,10 @@ function found(index: EntryIndex, ...entries: number[]): string[] {
 function given(): EntryIndex {
   const index = new EntryIndex();
   if (!one || !two) assert.fail();
-  index.note(one, 1, 100);
-  index.note(one, 5, 500);
+  index.record(one, 1, 100);
+  index.record(one, 5, 500);
   index.endSegment(9, 1_000);
-  index.note(two, 10, 100);
+  index.record(two, 10, 100);
   return index;
 }
 
@@ -32,7 +32,7 @@ Deno.test("find() returns the nearest position at or before the entry", () => {
     "1@500..9",
   ]);
   assert.deepEqual(found(index, 10, 99), ["2@100..Infinity", "2@100..Infinity"]);
-  index.note(two ?? assert.fail(), 12, 300);
+  index.record(two ?? assert.fail(), 12, 300);
   assert.deepEqual(found(index, 11, 12), ["2@100..Infinity", "2@300..Infinity"]);
 });
 
@@ -43,7 +43,7 @@ Deno.test("truncate() removes later entries, and new ones can follow in the same
   index.truncate(5);
   assert.deepEqual(found(index, 4, 5, 10), ["1@100..4", "nowhere", "nowhere"]);
   assert.equal(index.cuts, 2);
-  index.note(two ?? assert.fail(), 5, 700);
+  index.record(two ?? assert.fail(), 5, 700);
   assert.deepEqual(found(index, 4, 5), ["1@100..4", "2@700..Infinity"]);
 });
 

@@ -79,7 +79,7 @@ export class Gathering {
    * @param last the last entry to search for
    * @throws JournalDamaged
    */
-  take(
+  search(
     window: Slab,
     filled: number,
     segment: Segment,
@@ -122,7 +122,7 @@ export class Gathering {
   }
 
   /** Adds a complete record that has its own slab. */
-  takeWhole(slab: Slab): void {
+  addWhole(slab: Slab): void {
     const record = decodeRecord(slab.view, 0);
     this.#push(record, slab, RECORD_HEADER_BYTES);
     this.next++;

@@ -59,9 +59,9 @@ export class Journal implements ReadableLog {
   static async open(
     options: JournalOptions,
   ): Promise<{ journal: Journal; groups: Map<number, StoredGroup> }> {
-    const { disk, directory, number, log, takerOf } = options;
+    const { disk, directory, number, log, sinkOf } = options;
     await disk.makeDirectory(directory);
-    const recovered = await recover({ disk, directory, journal: number, log, takerOf });
+    const recovered = await recover({ disk, directory, journal: number, log, sinkOf });
     if (recovered.segments.length === 0 && options.mustExist) {
       throw new Error(
         `${directory}: journal ${number} is missing, but the data directory is not new`,
@@ -327,7 +327,7 @@ export class Journal implements ReadableLog {
   /** Adds the position of the last entry to the group's index. */
   #point(track: GroupTrack, index: number, bytes: number): void {
     track.nextPoint = track.segmentBytes + POINT_STRIDE_BYTES;
-    track.places.note(this.#batch.segment, index, this.#batch.position - bytes);
+    track.places.record(this.#batch.segment, index, this.#batch.position - bytes);
   }
 
   #copy({ group, kind, index, term }: RecordHeader, payload: Uint8Array): void {

@@ -5,7 +5,7 @@
  */
 
 import type { Clock, Disk, LogLine, Random } from "../../io/mod.ts";
-import type { EntryTaker } from "../types.ts";
+import type { EntrySink } from "../types.ts";
 
 /** Options of {@linkcode Journal.open}. */
 export interface JournalOptions {
@@ -23,8 +23,8 @@ export interface JournalOptions {
   readonly sync: boolean;
   /** Whether to throw an error instead of creating a journal if it doesn't exist. */
   readonly mustExist?: boolean;
-  /** Who takes a group's entries while the journal is read. Without a taker, they stay in memory. */
-  readonly takerOf?: (group: number) => EntryTaker | undefined;
+  /** Who takes a group's entries while the journal is read. Without a sink, they stay in memory. */
+  readonly sinkOf?: (group: number) => EntrySink | undefined;
   readonly random: Random;
   /** Receives log messages for the operator. */
   readonly log: LogLine;

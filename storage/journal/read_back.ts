@@ -106,8 +106,8 @@ export class ReadBack {
         if (count < RECORD_HEADER_BYTES) {
           throw new JournalDamaged(segment.path, position + count, "the file ends too early");
         }
-        const taken = gathering.take(window, count, segment, position, end, place.last);
-        position += taken > 0 ? taken : await takeLarge(gathering, file, window, segment, position);
+        const taken = gathering.search(window, count, segment, position, end, place.last);
+        position += taken > 0 ? taken : await readLarge(gathering, file, window, segment, position);
       }
     } finally {
       file.close();
@@ -121,7 +121,7 @@ export class ReadBack {
 }
 
 /** Reads a record that is larger than the window, and returns its size. */
-async function takeLarge(
+async function readLarge(
   gathering: Gathering,
   file: DiskFile,
   window: Slab,
@@ -141,6 +141,6 @@ async function takeLarge(
   if (sum !== recordSum(slab.view, 0)) {
     throw new JournalDamaged(segment.path, position, "a record is damaged");
   }
-  gathering.takeWhole(slab);
+  gathering.addWhole(slab);
   return slab.bytes.length;
 }

@@ -6,7 +6,7 @@
  */
 
 import type { Disk, DiskFile, LogLine } from "../../io/mod.ts";
-import type { EntryTaker, StoredGroup } from "../types.ts";
+import type { EntrySink, StoredGroup } from "../types.ts";
 import { JournalDamaged } from "./damaged.ts";
 import { ZERO_STEP_BYTES } from "./format.ts";
 import type { GroupTrack } from "./group_track.ts";
@@ -28,7 +28,7 @@ export interface JournalPlace {
   readonly journal: number;
   readonly log: LogLine;
   /** See `JournalOptions`. */
-  readonly takerOf?: ((group: number) => EntryTaker | undefined) | undefined;
+  readonly sinkOf?: ((group: number) => EntrySink | undefined) | undefined;
 }
 
 /** The result of {@linkcode recover}. */
@@ -54,7 +54,7 @@ export async function recover(place: JournalPlace): Promise<Recovered> {
   const opened: OpenSegment[] = [];
   try {
     for (const sequence of sequences) opened.push(await openSegment(place, sequence));
-    const replay = new Replay(pinsOf(opened), place.takerOf);
+    const replay = new Replay(pinsOf(opened), place.sinkOf);
     await foresee(opened, replay);
     for (let at = 0; at < opened.length - 1; at++) await readOlder(opened, at, replay);
     const newest = opened.at(-1);
@@ -198,7 +198,7 @@ async function zero(file: DiskFile, from: number, to: number): Promise<void> {
 function visitorOf({ path, sequence }: Segment, replay: Replay): RecordVisitor {
   return {
     visit(record, slab, start, position) {
-      if (isKnown(record.kind)) return replay.take(record, slab, start, sequence, position);
+      if (isKnown(record.kind)) return replay.add(record, slab, start, sequence, position);
       throw new Error(
         `${path}: has a record of kind ${record.kind}, which this version of Ursula does not know`,
       );

@@ -7,7 +7,7 @@
  * @module
  */
 
-import type { EntryTaker, StoredEntry, StoredGroup } from "../types.ts";
+import type { EntrySink, StoredEntry, StoredGroup } from "../types.ts";
 import { JournalDamaged } from "./damaged.ts";
 import { GroupTrack } from "./group_track.ts";
 import { recordBytes, type RecordHeader } from "./record.ts";
@@ -19,7 +19,7 @@ import type { Slab } from "./slab.ts";
 /** Number of taken entries after which a group's arrays are copied without them. */
 const FREE_SLOTS_MAX = 4096;
 
-/** An {@linkcode EntryTaker} has entries that were replaced. Read the group again without it. */
+/** An {@linkcode EntrySink} has entries that were replaced. Read the group again without it. */
 export class LogReplaced extends Error {
   readonly group: number;
 
@@ -32,7 +32,7 @@ export class LogReplaced extends Error {
 /** The state of one group while reading. Uses arrays because there can be millions of entries. */
 class GroupReplay {
   private readonly pin: EntryVisitor;
-  private readonly taker: EntryTaker | undefined;
+  private readonly sink: EntrySink | undefined;
   readonly track: GroupTrack;
   /** Index of the last entry that was taken. */
   taken = 0;
@@ -49,10 +49,10 @@ class GroupReplay {
   constructor(
     group: number,
     pin: EntryVisitor,
-    taker: EntryTaker | undefined,
+    sink: EntrySink | undefined,
   ) {
     this.pin = pin;
-    this.taker = taker;
+    this.sink = sink;
     this.track = new GroupTrack(group);
   }
 
@@ -98,7 +98,7 @@ class GroupReplay {
     positions[at] = position;
     // Only commands make earlier entries final.
     const isNewest = at === entries.length - 1 && entry.kind === "command";
-    if (isNewest && this.taker !== undefined) this.#handOver(this.taker);
+    if (isNewest && this.sink !== undefined) this.#handOver(this.sink);
   }
 
   /** Makes space at the start. Copied entries come after later entries in the journal. */
@@ -110,15 +110,15 @@ class GroupReplay {
     this.base = index;
   }
 
-  #handOver(taker: EntryTaker): void {
+  #handOver(sink: EntrySink): void {
     const { entries, track } = this;
     if (this.base > track.last + 1) return;
     for (let at = track.last + 1 - this.base;; at++) {
       const entry = entries[at];
       if (entry === undefined) break;
       const bytes = this.#bytes - commandBytes(entry);
-      if (!taker.isFinal(entry, entries.length - at - 1, bytes)) break;
-      taker.take(entry);
+      if (!sink.isFinal(entry, entries.length - at - 1, bytes)) break;
+      sink.accept(entry);
       this.settle(entry);
       this.taken = entry.index;
       this.#bytes = bytes;
@@ -157,16 +157,16 @@ export type EntryVisitor = (
 /** The state of all groups while reading the journal. */
 export class Replay {
   private readonly pin: EntryVisitor;
-  private readonly takerOf: ((group: number) => EntryTaker | undefined) | undefined;
+  private readonly sinkOf: ((group: number) => EntrySink | undefined) | undefined;
   #groups = new Map<number, GroupReplay>();
 
   /** @param pin called for every entry */
   constructor(
     pin: EntryVisitor,
-    takerOf: ((group: number) => EntryTaker | undefined) | undefined,
+    sinkOf: ((group: number) => EntrySink | undefined) | undefined,
   ) {
     this.pin = pin;
-    this.takerOf = takerOf;
+    this.sinkOf = sinkOf;
   }
 
   /**
@@ -179,7 +179,7 @@ export class Replay {
   }
 
   /** Adds the next record. Returns true if this keeps a reference to the slab. */
-  take(
+  add(
     record: RecordHeader,
     slab: Slab,
     start: number,
@@ -243,7 +243,7 @@ export class Replay {
   #of(group: number): GroupReplay {
     let found = this.#groups.get(group);
     if (found === undefined) {
-      found = new GroupReplay(group, this.pin, this.takerOf?.(group));
+      found = new GroupReplay(group, this.pin, this.sinkOf?.(group));
       this.#groups.set(group, found);
     }
     return found;

@@ -200,7 +200,7 @@ export class SegmentWriter {
   readonly #syncedOne = (): void => {
     const { clock } = this.options;
     const wasLone = this.#written === this.#syncTicket;
-    if (clock) this.#way.told(clock.monotonicMs() - this.#syncStartMs, wasLone);
+    if (clock) this.#way.recordAsync(clock.monotonicMs() - this.#syncStartMs, wasLone);
     this.#finishOne();
   };
 

@@ -206,13 +206,13 @@ class World {
       sync: this.sync,
       random: this.random,
       log: (line) => this.lines.push(line),
-      takerOf(group) {
+      sinkOf(group) {
         if (replaced.has(group)) return undefined;
         const entries: StoredEntry[] = [];
         taken.set(group, entries);
         return {
           isFinal: (_entry, entries) => entries >= entriesMin,
-          take: (entry) => void entries.push(entry),
+          accept: (entry) => void entries.push(entry),
         };
       },
     });

@@ -24,7 +24,7 @@ const LONE_SYNCS = 4;
  */
 const LONE_RUN = 8;
 /** Its syncs only run on the event loop if they take at most this long outside it. */
-const LONE_TOLD_MS_MAX = 1;
+const LONE_ASYNC_MS_MAX = 1;
 /** After a sync that takes longer than this on the event loop, they run outside again. */
 const LONE_HELD_MS_MAX = 4;
 
@@ -45,7 +45,7 @@ export class SyncWay {
   readonly #holdsLone: () => boolean;
   /** Number of syncs in a row during which nothing else was written. */
   #lone = 0;
-  #toldMs = 0;
+  #asyncMs = 0;
   /** Number of syncs that are left to run on the event loop. */
   #left = 0;
   #triesAtMs = 0;
@@ -59,17 +59,17 @@ export class SyncWay {
   /** Whether the next sync should run on the event loop. */
   holds(nowMs: number): boolean {
     if (this.#left > 0 || this.isLone) return true;
-    return this.#toldMs >= BUSY_MS && this.#toldMs <= DISK_MS && nowMs >= this.#triesAtMs;
+    return this.#asyncMs >= BUSY_MS && this.#asyncMs <= DISK_MS && nowMs >= this.#triesAtMs;
   }
 
   /**
    * Adds how long a sync outside the event loop took until the event loop noticed its end.
    * @param wasLone whether nothing else was written meanwhile
    */
-  told(tookMs: number, wasLone = false): void {
+  recordAsync(tookMs: number, wasLone = false): void {
     this.#lone = wasLone && this.#holdsLone() ? Math.min(this.#lone + 1, LONE_SYNCS) : 0;
-    const beforeMs = this.#toldMs === 0 ? tookMs : this.#toldMs;
-    this.#toldMs = beforeMs + SHARE * (tookMs - beforeMs);
+    const beforeMs = this.#asyncMs === 0 ? tookMs : this.#asyncMs;
+    this.#asyncMs = beforeMs + SHARE * (tookMs - beforeMs);
   }
 
   /** Adds how long a sync on the event loop took. */
@@ -77,19 +77,19 @@ export class SyncWay {
     if (this.isLone) {
       if (tookMs > LONE_HELD_MS_MAX) this.#lone = 0;
       else if (++this.#lone === LONE_SYNCS + LONE_RUN) this.#lone = LONE_SYNCS - 1;
-    } else if (tookMs * GAIN > this.#toldMs) {
+    } else if (tookMs * GAIN > this.#asyncMs) {
       this.#left = 0;
       this.#triesAtMs = nowMs + backoffMs(BACKOFF, ++this.#failures);
     } else if (this.#left === 0) {
       this.#left = RUN;
     } else if (--this.#left === 0) {
-      this.#toldMs = 0;
+      this.#asyncMs = 0;
       this.#failures = 0;
     }
   }
 
   /** Whether a single writer waits for a fast disk. */
   get isLone(): boolean {
-    return this.#lone >= LONE_SYNCS && this.#toldMs <= LONE_TOLD_MS_MAX;
+    return this.#lone >= LONE_SYNCS && this.#asyncMs <= LONE_ASYNC_MS_MAX;
   }
 }

@@ -5,8 +5,8 @@ import { SyncWay } from "./sync_way.ts";
 function passes(
   way: SyncWay,
   count: number,
-  { toldMs, heldMs, everyMs = 1, isLone = false }: {
-    toldMs: number;
+  { asyncMs, heldMs, everyMs = 1, isLone = false }: {
+    asyncMs: number;
     heldMs: number;
     everyMs?: number;
     isLone?: boolean;
@@ -18,30 +18,30 @@ function passes(
       held++;
       way.held(heldMs, i * everyMs);
     } else {
-      way.told(toldMs, isLone);
+      way.recordAsync(asyncMs, isLone);
     }
   }
   return held;
 }
 
 Deno.test("SyncWay doesn't block an idle event loop", () => {
-  assert.equal(passes(new SyncWay(), 1_000, { toldMs: 3, heldMs: 0.1 }), 0);
+  assert.equal(passes(new SyncWay(), 1_000, { asyncMs: 3, heldMs: 0.1 }), 0);
 });
 
 Deno.test("SyncWay blocks a busy event loop for a fast disk, and checks this regularly", () => {
-  const held = passes(new SyncWay(), 1_020, { toldMs: 8, heldMs: 0.3 });
+  const held = passes(new SyncWay(), 1_020, { asyncMs: 8, heldMs: 0.3 });
   assert.ok(held > 950 && held < 1_000, `${held} of 1020`);
 });
 
 Deno.test("SyncWay notices when the event loop is no longer busy", () => {
   const way = new SyncWay();
-  passes(way, 500, { toldMs: 8, heldMs: 0.3 });
-  passes(way, 40, { toldMs: 3, heldMs: 0.3 });
-  assert.equal(passes(way, 500, { toldMs: 3, heldMs: 0.3 }), 0);
+  passes(way, 500, { asyncMs: 8, heldMs: 0.3 });
+  passes(way, 40, { asyncMs: 3, heldMs: 0.3 });
+  assert.equal(passes(way, 500, { asyncMs: 3, heldMs: 0.3 }), 0);
 });
 
 Deno.test("SyncWay tries a slow disk less and less often", () => {
-  const second = { toldMs: 12, heldMs: 10, everyMs: 20 };
+  const second = { asyncMs: 12, heldMs: 10, everyMs: 20 };
   const way = new SyncWay();
   assert.equal(passes(way, 40, second), 1);
   // After 1, 2, 4 … 32 s, and then once a minute.
@@ -49,12 +49,12 @@ Deno.test("SyncWay tries a slow disk less and less often", () => {
 });
 
 Deno.test("SyncWay never blocks the event loop for a very slow disk", () => {
-  assert.equal(passes(new SyncWay(), 900, { toldMs: 101, heldMs: 1 }), 0);
+  assert.equal(passes(new SyncWay(), 900, { asyncMs: 101, heldMs: 1 }), 0);
 });
 
 Deno.test("SyncWay stops blocking the event loop after one slow sync", () => {
   const way = new SyncWay();
-  passes(way, 10, { toldMs: 8, heldMs: 0.3 });
+  passes(way, 10, { asyncMs: 8, heldMs: 0.3 });
   assert.equal(way.holds(10), true);
   way.held(9, 10);
   assert.equal(way.holds(11), false);
@@ -63,23 +63,26 @@ Deno.test("SyncWay stops blocking the event loop after one slow sync", () => {
 
 Deno.test("SyncWay blocks the event loop for a single writer with a fast disk", () => {
   const way = new SyncWay(() => true);
-  assert.equal(passes(way, 4 + 9 * 100, { toldMs: 0.8, heldMs: 0.4, isLone: true }), 8 * 100);
+  assert.equal(passes(way, 4 + 9 * 100, { asyncMs: 0.8, heldMs: 0.4, isLone: true }), 8 * 100);
   // It may take a whole run to notice others.
-  assert.equal(passes(way, 1_000, { toldMs: 0.8, heldMs: 0.4 }), 8);
+  assert.equal(passes(way, 1_000, { asyncMs: 0.8, heldMs: 0.4 }), 8);
 });
 
 Deno.test("SyncWay never blocks the event loop for a single writer with a slow disk", () => {
-  assert.equal(passes(new SyncWay(() => true), 1_000, { toldMs: 2, heldMs: 1.5, isLone: true }), 0);
+  assert.equal(
+    passes(new SyncWay(() => true), 1_000, { asyncMs: 2, heldMs: 1.5, isLone: true }),
+    0,
+  );
 });
 
 Deno.test("SyncWay stops blocking the event loop when a single writer's sync is slow", () => {
   const way = new SyncWay(() => true);
-  passes(way, 10, { toldMs: 0.8, heldMs: 0.4, isLone: true });
+  passes(way, 10, { asyncMs: 0.8, heldMs: 0.4, isLone: true });
   way.held(10, 10);
-  assert.equal(passes(way, 4, { toldMs: 0.8, heldMs: 0.4, isLone: true }), 0);
+  assert.equal(passes(way, 4, { asyncMs: 0.8, heldMs: 0.4, isLone: true }), 0);
   assert.equal(way.holds(20), true);
 });
 
 Deno.test("SyncWay doesn't block the event loop for a single writer in a cluster", () => {
-  assert.equal(passes(new SyncWay(), 1_000, { toldMs: 0.8, heldMs: 0.4, isLone: true }), 0);
+  assert.equal(passes(new SyncWay(), 1_000, { asyncMs: 0.8, heldMs: 0.4, isLone: true }), 0);
 });

@@ -48,21 +48,21 @@ class Given {
 
   run(command: Command): void {
     this.#nowMs += 1_000;
-    const answer = this.state.apply(command, this.state.index + 1, this.#nowMs);
-    assert.ok("ok" in answer, JSON.stringify(answer));
+    const result = this.state.apply(command, this.state.index + 1, this.#nowMs);
+    assert.ok("ok" in result, JSON.stringify(result));
   }
 
   configure(parallel: typeof PARALLEL): void {
     const version = this.#version, revision = this.state.index + 1;
-    const watch = { id: ID, version, revision, home: 0, pattern: "chats/*", links: [] };
-    this.run({ type: "watch", ...watch, parallel });
+    const cursorSet = { id: ID, version, revision, home: 0, pattern: "chats/*", links: [] };
+    this.run({ type: "open_cursors", ...cursorSet, parallel });
   }
 
   /** A worker gets the next event and gives it back. */
   work(as: StreamReturn["as"], offset = 0): void {
     const generation = ++this.#generation;
     const claim = { id: ID, version: this.#version, generation };
-    this.run({ type: "offer", ...claim, limit: 1 });
+    this.run({ type: "offer_streams", ...claim, limit: 1 });
     this.run({ type: "ack", ...claim, end: { as }, acks: [{ key: KEY, offset }] });
   }
 

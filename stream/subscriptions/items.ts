@@ -12,11 +12,11 @@ import type { StreamKey } from "../types.ts";
 import { Pattern } from "./pattern.ts";
 import { Queue, type Retry, type Trouble } from "./queue.ts";
 import { Subscription } from "./subscriptions.ts";
-import { type Cursor, Watch } from "./watch.ts";
+import { type Cursor, CursorSet } from "./watch.ts";
 
 /** Returns all records, or none without subscriptions. */
 export function* subscriptionItems(
-  { subscriptions, watches }: GroupData,
+  { subscriptions, cursorSets }: GroupData,
 ): Generator<Item, void, void> {
   const { keysVersion: version, keys, resumedAt, resumedBeside } = subscriptions;
   if (version > 0 || resumedAt > 0) {
@@ -27,20 +27,20 @@ export function* subscriptionItems(
     yield* recordsOf("subscriptionLinks", {}, subscription.links);
     yield* recordsOf("leases", {}, subscription.leases.values());
   }
-  for (const watch of watches.all()) {
-    const queue = watch.queue && { ...watch.queue, ...stored(watch.queue.settings) };
-    const begun = watch.begun && [...watch.begun];
-    yield recordOf("watch", { ...watch, pattern: watch.pattern?.text, queue, begun });
-    yield* recordsOf("watchLinks", {}, watch.links);
-    yield* recordsOf("cursors", {}, cursorsOf(watch));
-    yield* recordsOf("troubles", {}, troublesOf(watch));
-    yield* recordsOf("deletedEvents", {}, deletedOf(watch));
-    yield* recordsOf("retries", {}, retriesOf(watch));
-    yield* recordsOf("failedEvents", {}, failedOf(watch));
-    yield* recordsOf("turns", {}, turnsOf(watch));
+  for (const cursorSet of cursorSets.all()) {
+    const queue = cursorSet.queue && { ...cursorSet.queue, ...stored(cursorSet.queue.settings) };
+    const begun = cursorSet.begun && [...cursorSet.begun];
+    yield recordOf("cursorSet", { ...cursorSet, pattern: cursorSet.pattern?.text, queue, begun });
+    yield* recordsOf("cursorSetLinks", {}, cursorSet.links);
+    yield* recordsOf("cursors", {}, cursorsOf(cursorSet));
+    yield* recordsOf("troubles", {}, troublesOf(cursorSet));
+    yield* recordsOf("deletedEvents", {}, deletedOf(cursorSet));
+    yield* recordsOf("retries", {}, retriesOf(cursorSet));
+    yield* recordsOf("failedEvents", {}, failedOf(cursorSet));
+    yield* recordsOf("turns", {}, turnsOf(cursorSet));
   }
-  for (const [id, { revision, stampMs }] of watches.gone()) {
-    yield recordOf("unwatched", { id, revision, stampMs });
+  for (const [id, { revision, stampMs }] of cursorSets.gone()) {
+    yield recordOf("closedCursorSet", { id, revision, stampMs });
   }
 }
 
@@ -62,59 +62,59 @@ function stored({ concurrency, maxAttempts, deadLetters }: ParallelSettings) {
   return { concurrency, maxAttempts, deadLetters };
 }
 
-function* cursorsOf({ cursors }: Watch) {
+function* cursorsOf({ cursors }: CursorSet) {
   for (const [{ key }, cursor] of cursors) yield { key, ...cursor };
 }
 
-function* troublesOf({ queue }: Watch) {
+function* troublesOf({ queue }: CursorSet) {
   for (const [{ key }, trouble] of queue?.troubles ?? []) yield { key, ...trouble };
 }
 
-function* deletedOf({ deleted = new Map() }: Watch) {
+function* deletedOf({ deleted = new Map() }: CursorSet) {
   for (const [{ key }, bytes] of deleted) yield { key, bytes };
 }
 
-function* retriesOf({ queue }: Watch) {
+function* retriesOf({ queue }: CursorSet) {
   for (const [{ key }, retries] of queue?.retries ?? []) {
     for (const retry of retries) yield { key, ...retry };
   }
 }
 
-function* failedOf({ queue }: Watch) {
+function* failedOf({ queue }: CursorSet) {
   for (const [{ key }, ends] of queue?.failed ?? []) for (const to of ends) yield { key, to };
 }
 
-function* turnsOf({ queue }: Watch) {
+function* turnsOf({ queue }: CursorSet) {
   for (const [generation, turn] of queue?.turns ?? []) yield { generation, turn };
 }
 
 type OfSubscription = "keys" | "subscription" | "subscriptionLinks" | "leases";
-type OfWatch =
-  | "watch"
-  | "watchLinks"
+type OfCursorSet =
+  | "cursorSet"
+  | "cursorSetLinks"
   | "cursors"
   | "troubles"
   | "deletedEvents"
   | "retries"
   | "failedEvents"
   | "turns"
-  | "unwatched";
+  | "closedCursorSet";
 
 /** Reads the records. */
 export class SubscriptionReader {
-  readonly readers: Pick<RecordReaders, OfSubscription | OfWatch>;
+  readonly readers: Pick<RecordReaders, OfSubscription | OfCursorSet>;
   readonly #state: GroupData;
-  readonly #cursors: [Watch, StreamKey, Cursor][] = [];
+  readonly #cursors: [CursorSet, StreamKey, Cursor][] = [];
   readonly #troubles: [Queue | undefined, StreamKey, Trouble][] = [];
-  readonly #deleted: [Watch, StreamKey, number][] = [];
+  readonly #deleted: [CursorSet, StreamKey, number][] = [];
   readonly #retries: [Queue | undefined, StreamKey, Retry][] = [];
   readonly #failed: [Queue | undefined, StreamKey, number][] = [];
 
   constructor(state: GroupData) {
     this.#state = state;
-    const { subscriptions, watches } = state;
+    const { subscriptions, cursorSets } = state;
     let subscription: Subscription | undefined;
-    let watch: Watch | undefined;
+    let cursorSet: CursorSet | undefined;
     this.readers = {
       keys({ version, ...rest }) {
         Object.assign(subscriptions, { keysVersion: version, ...rest });
@@ -124,40 +124,42 @@ export class SubscriptionReader {
       leases({ rows }) {
         for (const { ...lease } of rows) subscription?.leases.set(lease.generation, lease);
       },
-      watch: (fields) => watches.put(watch = watchOf(fields)),
-      watchLinks({ rows }) {
-        for (const key of rows) if (watch !== undefined) watches.link(watch, key, true);
+      cursorSet: (fields) => cursorSets.put(cursorSet = cursorSetOf(fields)),
+      cursorSetLinks({ rows }) {
+        for (const key of rows) if (cursorSet !== undefined) cursorSets.link(cursorSet, key, true);
       },
       cursors: ({ rows }) => {
         for (const { key, position, claimedBy, offered, sinceMs } of rows) {
           const cursor = { position, claimedBy, offered, sinceMs };
-          if (watch !== undefined) this.#cursors.push([watch, key, cursor]);
+          if (cursorSet !== undefined) this.#cursors.push([cursorSet, key, cursor]);
         }
       },
       troubles: ({ rows }) => {
-        for (const { key, ...trouble } of rows) this.#troubles.push([watch?.queue, key, trouble]);
+        for (const { key, ...trouble } of rows) {
+          this.#troubles.push([cursorSet?.queue, key, trouble]);
+        }
       },
       deletedEvents: ({ rows }) => {
         for (const { key, bytes } of rows) {
-          if (watch !== undefined) this.#deleted.push([watch, key, bytes]);
+          if (cursorSet !== undefined) this.#deleted.push([cursorSet, key, bytes]);
         }
       },
       retries: ({ rows }) => {
-        for (const { key, ...retry } of rows) this.#retries.push([watch?.queue, key, retry]);
+        for (const { key, ...retry } of rows) this.#retries.push([cursorSet?.queue, key, retry]);
       },
       failedEvents: ({ rows }) => {
-        for (const { key, to } of rows) this.#failed.push([watch?.queue, key, to]);
+        for (const { key, to } of rows) this.#failed.push([cursorSet?.queue, key, to]);
       },
       turns({ rows }) {
-        for (const { generation, turn } of rows) watch?.queue?.turns.set(generation, turn);
+        for (const { generation, turn } of rows) cursorSet?.queue?.turns.set(generation, turn);
       },
-      unwatched: ({ id, revision, stampMs }) => watches.remove(id, revision, stampMs),
+      closedCursorSet: ({ id, revision, stampMs }) => cursorSets.remove(id, revision, stampMs),
     };
   }
 
   /** Applies the cursors. All streams must have been read. */
   end(): void {
-    const { streams, watches } = this.#state;
+    const { streams, cursorSets } = this.#state;
     for (const [queue, key, trouble] of this.#troubles) {
       const stream = streams.get(key);
       if (stream !== undefined) queue?.troubles.set(stream, trouble);
@@ -171,21 +173,21 @@ export class SubscriptionReader {
       const stream = streams.get(key);
       if (stream !== undefined) queue?.giveUp(stream, to);
     }
-    for (const [watch, key, cursor] of this.#cursors) {
+    for (const [cursorSet, key, cursor] of this.#cursors) {
       const stream = streams.get(key);
       if (stream === undefined) continue;
-      watch.cursors.set(stream, cursor);
-      if (cursor.position < stream.tail) watch.open++;
-      if (cursor.claimedBy !== 0) watch.queue?.claims.set(cursor.claimedBy, stream);
-      else if (cursor.position < stream.tail || watch.queue?.retries.has(stream)) {
-        watch.queue?.add(stream);
+      cursorSet.cursors.set(stream, cursor);
+      if (cursor.position < stream.tail) cursorSet.open++;
+      if (cursor.claimedBy !== 0) cursorSet.queue?.claims.set(cursor.claimedBy, stream);
+      else if (cursor.position < stream.tail || cursorSet.queue?.retries.has(stream)) {
+        cursorSet.queue?.add(stream);
       }
     }
-    for (const [watch, key, bytes] of this.#deleted) {
+    for (const [cursorSet, key, bytes] of this.#deleted) {
       const stream = streams.get(key);
-      if (stream !== undefined) (watch.deleted ??= new Map()).set(stream, bytes);
+      if (stream !== undefined) (cursorSet.deleted ??= new Map()).set(stream, bytes);
     }
-    watches.restored();
+    cursorSets.restored();
   }
 }
 
@@ -210,13 +212,15 @@ function subscriptionOf(fields: RecordOf<"subscription">): Subscription {
   return Object.assign(subscription, current, { groups: groups && new Set(groups) });
 }
 
-function watchOf({ id, version, home, pattern, queue, begun, ...rest }: RecordOf<"watch">): Watch {
-  const watch = Object.assign(new Watch(id, version, home), rest);
-  if (pattern !== undefined) watch.pattern = new Pattern(pattern);
-  if (begun !== undefined) watch.begun = new Set(begun);
+function cursorSetOf(
+  { id, version, home, pattern, queue, begun, ...rest }: RecordOf<"cursorSet">,
+): CursorSet {
+  const cursorSet = Object.assign(new CursorSet(id, version, home), rest);
+  if (pattern !== undefined) cursorSet.pattern = new Pattern(pattern);
+  if (begun !== undefined) cursorSet.begun = new Set(begun);
   if (queue !== undefined) {
     const { givenUpElse, failingMs, ...settings } = queue;
-    watch.queue = Object.assign(new Queue(settings), { givenUpElse, failingMs });
+    cursorSet.queue = Object.assign(new Queue(settings), { givenUpElse, failingMs });
   }
-  return watch;
+  return cursorSet;
 }

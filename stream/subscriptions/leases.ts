@@ -98,8 +98,8 @@ function replace(
   { generation, group, run = 0, over = 0, unused = false }: LastLease,
 ): number {
   const after = unused ? subscription.leases.get(generation)?.after ?? 0 : generation;
-  subscription.noted(group, run);
-  if (over > 0) subscription.quiet(group, over);
+  subscription.markPending(group, run);
+  if (over > 0) subscription.markDrained(group, over);
   subscription.leases.delete(generation);
   return after;
 }

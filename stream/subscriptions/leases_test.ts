@@ -33,7 +33,7 @@ class Home {
   }
 
   delete(): void {
-    this.spread(held(this.change({ type: "unsubscribe" })).revision);
+    this.settle(held(this.change({ type: "unsubscribe" })).revision);
   }
 
   /** Returns the subscription after a change, or the error. */
@@ -55,14 +55,14 @@ class Home {
   }
 
   /** All groups have the current revision. */
-  spread(revision: number): void {
-    this.#apply({ type: "spread", id: ID, revision });
+  settle(revision: number): void {
+    this.#apply({ type: "settle_subscription", id: ID, revision });
   }
 
   #apply(command: Parameters<GroupState["apply"]>[0], stampMs = 0): SubscriptionView | string {
-    const answer = this.state.apply(command, this.state.index + 1, stampMs);
-    if ("refused" in answer) return answer.refused;
-    return answer.ok === "subscribed" ? answer.subscription : answer.ok;
+    const result = this.state.apply(command, this.state.index + 1, stampMs);
+    if ("refused" in result) return result.refused;
+    return result.ok === "subscribed" ? result.subscription : result.ok;
   }
 }
 
@@ -149,9 +149,9 @@ Deno.test("a repeated finish is accepted even after the next wake", () => {
 Deno.test("delayed copies of a change don't affect a later subscription", () => {
   const home = new Home("pull-wake");
   const { revision } = held(home.lease("claim", { generation: 0, wakeId: "a" }));
-  home.spread(revision);
+  home.settle(revision);
   const link = { type: "relink", revision, links: [{ key: "b/x", linked: true }] } as const;
-  home.spread(held(home.change(link)).revision);
+  home.settle(held(home.change(link)).revision);
   assert.equal(home.change(link), "subscription_busy");
   home.delete();
   home.create();

@@ -4,7 +4,7 @@ import type { Stream } from "../stream.ts";
 import type { StreamKey } from "../types.ts";
 import { countMessages, type MessageCounts } from "./message_counts.ts";
 import type { Queue } from "./queue.ts";
-import { offered, type Watch } from "./watch.ts";
+import { type CursorSet, offered } from "./watch.ts";
 
 /** The streams of a subscription in a group. */
 export interface LinkedStreams {
@@ -24,7 +24,7 @@ export interface LinkedStreams {
 }
 
 /** Number of streams to compare with a pattern for a listing. */
-const LOOKS_MAX = 10_000;
+const SCANNED_MAX = 10_000;
 
 /** Returns up to `limit` streams of a subscription in this group. */
 export function linkedStreams(
@@ -33,43 +33,45 @@ export function linkedStreams(
   limit: number,
   prefix: string = "",
 ): LinkedStreams {
-  const watch = state.watches.get(id);
-  if (watch === undefined) return { open: 0, streams: [] };
+  const cursorSet = state.cursorSets.get(id);
+  if (cursorSet === undefined) return { open: 0, streams: [] };
   const found = new Map<StreamKey, OfferedStream>();
   const add = (stream: Stream) => {
-    const cursor = watch.cursors.get(stream) ?? { position: stream.tail };
+    const cursor = cursorSet.cursors.get(stream) ?? { position: stream.tail };
     if (found.size >= limit || !stream.key.startsWith(prefix)) return;
-    const { error } = watch.queue?.troubles.get(stream) ?? {};
-    found.set(stream.key, { ...offered(watch, [stream, cursor]), ...error && { error } });
+    const { error } = cursorSet.queue?.troubles.get(stream) ?? {};
+    found.set(stream.key, { ...offered(cursorSet, [stream, cursor]), ...error && { error } });
   };
   const named = state.streams.get(prefix);
-  if (named?.softDeleted === false && watch.matches(prefix)) add(named);
-  for (const stream of watch.queue?.troubles.keys() ?? []) {
+  if (named?.softDeleted === false && cursorSet.matches(prefix)) add(named);
+  for (const stream of cursorSet.queue?.troubles.keys() ?? []) {
     if (found.size >= limit) break;
     add(stream);
   }
-  let looks = 0;
-  for (const [stream, { position }] of watch.cursors) {
-    if (found.size >= limit || prefix !== "" && ++looks > LOOKS_MAX) break;
+  let scanned = 0;
+  for (const [stream, { position }] of cursorSet.cursors) {
+    if (found.size >= limit || prefix !== "" && ++scanned > SCANNED_MAX) break;
     if (position < stream.tail) add(stream);
   }
-  for (const key of watch.links) {
+  for (const key of cursorSet.links) {
     if (found.size >= limit) break;
     const stream = state.streams.get(key);
     if (stream?.softDeleted === false) add(stream);
   }
-  const { pattern } = watch;
+  const { pattern } = cursorSet;
   if (pattern !== undefined && found.size < limit) {
-    looks = 0;
+    scanned = 0;
     for (const stream of state.streams.values()) {
-      if (found.size >= limit || ++looks > LOOKS_MAX) break;
-      if (!stream.softDeleted && watch.matches(stream.key)) add(stream);
+      if (found.size >= limit || ++scanned > SCANNED_MAX) break;
+      if (!stream.softDeleted && cursorSet.matches(stream.key)) add(stream);
     }
   }
-  const run = watch.queue !== undefined && watch.queue.free.size > 0 ? watch.since : undefined;
+  const run = cursorSet.queue !== undefined && cursorSet.queue.free.size > 0
+    ? cursorSet.since
+    : undefined;
   // A wake event only needs one stream.
-  const more = limit > 1 && { ...countMessages(state, watch), ...failuresIn(watch.queue) };
-  return { open: watch.open, streams: [...found.values()], run, ...more };
+  const more = limit > 1 && { ...countMessages(state, cursorSet), ...failuresIn(cursorSet.queue) };
+  return { open: cursorSet.open, streams: [...found.values()], run, ...more };
 }
 
 /** The new events of a subscription in a group. */
@@ -105,11 +107,11 @@ function failuresIn(
 /** Returns the subscriptions that have new events, or have given up some. */
 export function pendingIn(state: GroupData, nowMs: number): PendingEvents[] {
   const found: PendingEvents[] = [];
-  for (const watch of state.watches.all()) {
-    const { id, open: streams, waitsSinceMs = nowMs, queue } = watch;
+  for (const cursorSet of state.cursorSets.all()) {
+    const { id, open: streams, waitsSinceMs = nowMs, queue } = cursorSet;
     if (streams === 0 && !queue?.givenUp && !queue?.retries.size) continue;
     const waitedMs = Math.max(0, nowMs - waitsSinceMs);
-    const counts = countIfPossible(state, watch);
+    const counts = countIfPossible(state, cursorSet);
     found.push({ id, streams, waitedMs, ...counts, ...failuresIn(queue) });
   }
   return found;
@@ -119,9 +121,9 @@ export function pendingIn(state: GroupData, nowMs: number): PendingEvents[] {
  * Operators need the list of all subscriptions most when something is wrong, so one that can't be counted
  * is listed without numbers. A request for that subscription alone reports the error.
  */
-function countIfPossible(state: GroupData, watch: Watch): MessageCounts | undefined {
+function countIfPossible(state: GroupData, cursorSet: CursorSet): MessageCounts | undefined {
   try {
-    return countMessages(state, watch);
+    return countMessages(state, cursorSet);
   } catch {
     return undefined;
   }

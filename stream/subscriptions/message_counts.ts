@@ -10,7 +10,7 @@ import type { GroupData } from "../group_data.ts";
 import { rowBytesOf } from "../message_ends.ts";
 import { earliestOf, type Stream } from "../stream.ts";
 import { retryOf } from "./retries.ts";
-import type { Watch } from "./watch.ts";
+import type { CursorSet } from "./watch.ts";
 
 /** Messages of a subscription in a group. */
 export interface MessageCounts {
@@ -21,7 +21,7 @@ export interface MessageCounts {
 }
 
 /** Number of streams to look at. The others are assumed to have as many messages each. */
-const LOOKS_MAX = 1_000;
+const SCANNED_MAX = 1_000;
 /** How often to improve an estimate. */
 const STEPS = 4;
 
@@ -29,19 +29,19 @@ const STEPS = 4;
  * Counts the messages of all streams with new events. The state doesn't know where messages in objects
  * end, so these are estimated.
  */
-export function countMessages(state: GroupData, watch: Watch): MessageCounts {
-  const { queue } = watch;
-  let looks = 0, messages = 0, claimed = 0;
-  for (const [stream, { position, claimedBy, offered }] of watch.cursors) {
+export function countMessages(state: GroupData, cursorSet: CursorSet): MessageCounts {
+  const { queue } = cursorSet;
+  let scanned = 0, messages = 0, claimed = 0;
+  for (const [stream, { position, claimedBy, offered }] of cursorSet.cursors) {
     if (position >= stream.tail) continue;
-    if (++looks > LOOKS_MAX) break;
+    if (++scanned > SCANNED_MAX) break;
     messages += countBetween(state, stream, position, stream.tail);
     const isClaimed = queue === undefined
-      ? claimedBy === watch.generation
+      ? claimedBy === cursorSet.generation
       : claimedBy !== 0 && retryOf(queue, stream, claimedBy) === undefined;
     if (isClaimed && claimedBy !== 0) claimed += countBetween(state, stream, position, offered);
   }
-  const share = looks > LOOKS_MAX ? watch.open / LOOKS_MAX : 1;
+  const share = scanned > SCANNED_MAX ? cursorSet.open / SCANNED_MAX : 1;
   const retries = [...queue?.retries.values() ?? []].flat();
   return {
     messages: Math.round(messages * share) + retries.length,

@@ -11,14 +11,14 @@ function given(streams: number) {
   const state = new GroupState({ group: 0, formation: "f0000000" });
   let nowMs = 0;
   const run = (command: Command) => {
-    const answer = state.apply(command, state.index + 1, nowMs);
-    assert.ok("ok" in answer, JSON.stringify(answer));
+    const result = state.apply(command, state.index + 1, nowMs);
+    assert.ok("ok" in result, JSON.stringify(result));
   };
   run({ type: "use_version", version: 8 });
   run({ type: "set_bucket", bucket: "jobs", phase: "open", version: 2 });
   const version = state.index;
-  const watch = { id: ID, version, revision: version, home: 0, pattern: "jobs/*", links: [] };
-  run({ type: "watch", ...watch, parallel: { concurrency: 5 } });
+  const cursorSet = { id: ID, version, revision: version, home: 0, pattern: "jobs/*", links: [] };
+  run({ type: "open_cursors", ...cursorSet, parallel: { concurrency: 5 } });
   for (let at = 0; at < streams; at++) {
     run({ type: "create", key: `jobs/${at}`, contentType: "text/plain", closed: false });
   }
@@ -34,7 +34,7 @@ function given(streams: number) {
     },
     /** The next worker gets a stream, and gives it back. */
     work(key: string, generation: number, offset?: number) {
-      run({ type: "offer", id: ID, version, generation, limit: 1 });
+      run({ type: "offer_streams", id: ID, version, generation, limit: 1 });
       if (offset === undefined) return;
       const acks = [{ key, offset }];
       run({ type: "ack", id: ID, version, generation, end: { as: "done" }, acks });
@@ -117,7 +117,7 @@ Deno.test("messages that a snapshot has replaced aren't counted if a fork still 
 
 Deno.test("pendingIn() lists all subscriptions if the messages of one can't be counted", () => {
   const { state, run, append } = given(2);
-  run({ type: "watch", id: "/other", version: 9, revision: 9, home: 0, links: ["jobs/1"] });
+  run({ type: "open_cursors", id: "/other", version: 9, revision: 9, home: 0, links: ["jobs/1"] });
   append("jobs/0", [3, 4]);
   append("jobs/1", [5]);
   state.streams.get("jobs/0")?.log?.takeBefore(3);

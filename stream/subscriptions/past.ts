@@ -17,31 +17,33 @@ import { beginningFor } from "./watches.ts";
 /** Number of streams to look at for one command. */
 const PORTION = 500;
 
-/** The next streams of a watch, so that each portion doesn't begin with all of those before. */
+/** The next streams of a cursor set, so that each portion doesn't begin with all of those before. */
 const iterators = new WeakMap<Past, Iterator<Stream>>();
 
 /** Goes on through the streams from a mark, unless that has happened. */
-export function applyLookBack(
+export function applyBackfill(
   state: GroupData,
-  { id, version, mark }: CommandOf<"look_back">,
+  { id, version, mark }: CommandOf<"backfill">,
 ): Outcome {
-  const watch = state.watches.get(id);
-  const past = watch?.past;
-  if (watch?.version !== version || past?.mark !== mark) return { ok: "done" };
+  const cursorSet = state.cursorSets.get(id);
+  const past = cursorSet?.past;
+  if (cursorSet?.version !== version || past?.mark !== mark) return { ok: "done" };
   const streams = iterators.get(past) ?? state.streams.values();
   iterators.set(past, streams);
-  for (let looks = 0; looks < PORTION;) {
+  for (let scanned = 0; scanned < PORTION;) {
     const { done, value: stream } = streams.next();
     if (done || stream.index > past.end) {
-      watch.past = undefined;
-      state.watches.looking.delete(watch);
+      cursorSet.past = undefined;
+      state.cursorSets.backfilling.delete(cursorSet);
       break;
     }
     if (stream.index <= past.mark) continue;
-    looks++;
-    const from = beginningFor(watch, stream);
-    if (from !== undefined && !stream.softDeleted && state.watches.of(stream).includes(watch)) {
-      state.watches.beginAt(watch, stream, from, state.index, state.stampMs);
+    scanned++;
+    const from = beginningFor(cursorSet, stream);
+    if (
+      from !== undefined && !stream.softDeleted && state.cursorSets.of(stream).includes(cursorSet)
+    ) {
+      state.cursorSets.beginAt(cursorSet, stream, from, state.index, state.stampMs);
     }
     past.mark = stream.index;
   }

@@ -2,14 +2,14 @@
  * The streams of a subscription with `concurrency`, in their group. Each worker gets one stream:
  *
  * ```text
- *   free ──────── offer ────────► claimed ──── ack with `end` ───► free, paused or lost
+ *   free ──── offer_streams ────► claimed ──── ack with `end` ───► free, paused or lost
  *    ▲                                                                   │
- *    └────────────────────── rouse, give_up ─────────────────────────────┘
+ *    └───────────────── end_pauses, give_up ─────────────────────────────┘
  * ```
  *
  * The home group counts the workers, and this group decides who has a stream. It only gives one to a
  * generation that is higher than all before. So a delayed offer can't take a stream for a lease that
- * has ended. A run (see `watches.ts`) lasts as long as there are free streams.
+ * has ended. A run (see `cursor_table.ts`) lasts as long as there are free streams.
  *
  * A generation that gives its stream back can get the next one in the same step. The home group doesn't
  * have to know that. The number of its _turn_ tells repeated requests about an earlier stream.
@@ -155,18 +155,18 @@ export class Queue {
   }
 
   /** Ends pauses. Returns their streams. */
-  rouse(nowMs: number): Stream[] {
-    const roused: Stream[] = [];
+  endPauses(nowMs: number): Stream[] {
+    const resumed: Stream[] = [];
     for (const paused of this.#paused) {
       for (const stream of paused ?? []) {
         const trouble = this.troubles.get(stream);
         if (trouble !== undefined && trouble.untilMs > nowMs) break;
         paused.delete(stream);
         if (trouble !== undefined) trouble.untilMs = 0;
-        roused.push(stream);
+        resumed.push(stream);
       }
     }
-    return roused;
+    return resumed;
   }
 
   /** Changes the limits. Returns streams with failures that no worker has. They must be added again. */

@@ -12,56 +12,56 @@ import type { OfferedStream, Outcome } from "../outcomes.ts";
 import type { Stream } from "../stream.ts";
 import { pauseMsOf, type Queue } from "./queue.ts";
 import { ackRetry, retryOf } from "./retries.ts";
-import { enqueue, moveTo, type Watch } from "./watch.ts";
+import { type CursorSet, enqueue, moveTo } from "./watch.ts";
 
-/** Gives the next free stream to a generation, see `applyOffer()`. Generation 0 only looks. */
+/** Gives the next free stream to a generation, see `applyOfferStreams()`. Generation 0 only peeks. */
 export function offerOne(
   { commandVersion, stampMs }: GroupData,
-  watch: Watch,
+  cursorSet: CursorSet,
   queue: Queue,
   generation: number,
 ): Outcome {
   let stream = queue.claims.get(generation);
-  if (stream === undefined && generation > watch.generation) {
-    watch.generation = generation;
-    stream = give(watch, queue, generation, stampMs);
+  if (stream === undefined && generation > cursorSet.generation) {
+    cursorSet.generation = generation;
+    stream = give(cursorSet, queue, generation, stampMs);
   } else if (generation === 0) [stream] = queue.free;
-  const streams = stream === undefined ? [] : [offeredOne(watch, queue, stream, generation)];
+  const streams = stream === undefined ? [] : [offeredOne(cursorSet, queue, stream, generation)];
   const more = queue.free.size > 0;
-  if (!more) watch.isOver = true;
+  if (!more) cursorSet.isOver = true;
   const turn = commandVersion < 8 ? undefined : queue.turns.get(generation) ?? 0;
-  return { ok: "offered", streams, more, over: more ? 0 : watch.since, turn };
+  return { ok: "offered", streams, more, over: more ? 0 : cursorSet.since, turn };
 }
 
 /** Gives the next free stream to a generation that has none. */
 function give(
-  watch: Watch,
+  cursorSet: CursorSet,
   queue: Queue,
   generation: number,
   stampMs: number,
 ): Stream | undefined {
   const [stream] = queue.free;
-  const cursor = stream && watch.cursors.get(stream);
+  const cursor = stream && cursorSet.cursors.get(stream);
   if (stream === undefined || cursor === undefined) return undefined;
   queue.free.delete(stream);
   queue.claims.set(generation, stream);
   cursor.claimedBy = generation;
   cursor.offered = stream.tail;
-  watch.offeredMs = stampMs;
+  cursorSet.offeredMs = stampMs;
   const [retry] = queue.retries.get(stream) ?? [];
   if (retry !== undefined) retry.claimedBy = generation;
   return stream;
 }
 
 function offeredOne(
-  watch: Watch,
+  cursorSet: CursorSet,
   queue: Queue,
   stream: Stream,
   generation: number,
 ): OfferedStream {
   const { key, gaps, tail, incarnation } = stream;
   const { failures, expiries } = queue.troubles.get(stream) ?? { failures: 0, expiries: 0 };
-  const explicit = watch.links.has(key);
+  const explicit = cursorSet.links.has(key);
   const retry = generation > 0 ? retryOf(queue, stream, generation) : undefined;
   if (retry !== undefined) {
     const acked = offsetAt(gaps, retry.from), end = offsetAt(gaps, retry.to);
@@ -71,11 +71,11 @@ function offeredOne(
   return {
     key,
     explicit,
-    acked: offsetAt(gaps, watch.cursors.get(stream)?.position ?? tail),
+    acked: offsetAt(gaps, cursorSet.cursors.get(stream)?.position ?? tail),
     tail: offsetAt(gaps, tail),
     incarnation,
     attempt: failures + expiries + 1,
-    lost: watch.deleted?.get(stream),
+    lost: cursorSet.deleted?.get(stream),
   };
 }
 
@@ -85,7 +85,7 @@ function offeredOne(
  */
 export function ackOne(
   state: GroupData,
-  watch: Watch,
+  cursorSet: CursorSet,
   queue: Queue,
   { generation, acks, end, begun, turn, next }: CommandOf<"ack">,
 ): Outcome {
@@ -93,17 +93,17 @@ export function ackOne(
   if (turn !== undefined && turn !== present && queue.claims.has(generation)) {
     const again = queue.claims.get(generation);
     const isRepeated = next && turn + 1 === present && again !== undefined;
-    const stream = isRepeated ? offeredOne(watch, queue, again, generation) : undefined;
+    const stream = isRepeated ? offeredOne(cursorSet, queue, again, generation) : undefined;
     return { ok: "acked", missing: [], next: stream, isLate: true };
   }
-  const hasBegun = watch.begun?.has(generation) ?? true;
-  if (end !== undefined) watch.begun?.delete(generation);
+  const hasBegun = cursorSet.begun?.has(generation) ?? true;
+  if (end !== undefined) cursorSet.begun?.delete(generation);
   const stream = queue.claims.get(generation);
-  const cursor = stream && watch.cursors.get(stream);
+  const cursor = stream && cursorSet.cursors.get(stream);
   if (stream === undefined || cursor === undefined) {
     // A later offer for it finds nothing.
-    if (end?.as === "expired") watch.generation = Math.max(watch.generation, generation);
-    const isKnown = acks.every(({ key, offset }) => isAcked(state, watch, key, offset));
+    if (end?.as === "expired") cursorSet.generation = Math.max(cursorSet.generation, generation);
+    const isKnown = acks.every(({ key, offset }) => isAcked(state, cursorSet, key, offset));
     return isKnown ? { ok: "acked", missing: [] } : { refused: "subscription_fenced" };
   }
   const offset = acks.find(({ key }) => key === stream.key)?.offset ?? 0;
@@ -114,10 +114,10 @@ export function ackOne(
     isLost = ackRetry(queue, stream, retry, position, end);
     if (isLost && state.commandVersion >= 8) queue.giveUp(stream, retry.to);
   } else if (position > cursor.position) {
-    moveTo(watch, stream, cursor, position);
+    moveTo(cursorSet, stream, cursor, position);
     queue.troubles.delete(stream);
   }
-  if (begun) (watch.begun ??= new Set()).add(generation);
+  if (begun) (cursorSet.begun ??= new Set()).add(generation);
   if (end === undefined) return { ok: "acked", missing: [] };
   queue.claims.delete(generation);
   queue.turns.delete(generation);
@@ -127,26 +127,26 @@ export function ackOne(
   if (end.as !== "done" && retry === undefined && isFault) {
     fail(state, queue, stream, cursor.position, end);
   }
-  enqueue(watch, queue, stream, cursor);
+  enqueue(cursorSet, queue, stream, cursor);
   isLost ||= queue.lost.has(stream);
   const acked = { ok: "acked", missing: [], ...(isLost && { isLost }) } as const;
-  const following = next ? give(watch, queue, generation, state.stampMs) : undefined;
+  const following = next ? give(cursorSet, queue, generation, state.stampMs) : undefined;
   if (following !== undefined) queue.turns.set(generation, present + 1);
-  const rest = following && { next: offeredOne(watch, queue, following, generation) };
+  const rest = following && { next: offeredOne(cursorSet, queue, following, generation) };
   if (queue.free.size > 0) {
-    state.watches.begin(watch, state.index);
-    return { ...acked, ...rest, run: watch.since };
+    state.cursorSets.begin(cursorSet, state.index);
+    return { ...acked, ...rest, run: cursorSet.since };
   }
-  if (following === undefined || watch.isOver) return { ...acked, ...rest };
-  watch.isOver = true;
-  state.watches.untold.delete(watch);
-  return { ...acked, ...rest, over: watch.since };
+  if (following === undefined || cursorSet.isOver) return { ...acked, ...rest };
+  cursorSet.isOver = true;
+  state.cursorSets.unreported.delete(cursorSet);
+  return { ...acked, ...rest, over: cursorSet.since };
 }
 
 /** Whether everything up to an offset is acknowledged: a worker has sent the same request before. */
-function isAcked(state: GroupData, watch: Watch, key: string, offset: number): boolean {
+function isAcked(state: GroupData, cursorSet: CursorSet, key: string, offset: number): boolean {
   const stream = state.streams.get(key);
-  const cursor = stream && watch.cursors.get(stream);
+  const cursor = stream && cursorSet.cursors.get(stream);
   return stream === undefined ||
     positionAt(stream.gaps, offset) <= (cursor?.position ?? stream.tail);
 }
@@ -174,10 +174,15 @@ function fail(
 }
 
 /** Lets workers have streams again whose pause is over. */
-export function applyRouse(state: GroupData, { id, version }: CommandOf<"rouse">): Outcome {
-  const watch = state.watches.get(id);
-  if (watch?.version === version && watch.queue !== undefined) {
-    for (const stream of watch.queue.rouse(state.stampMs)) again(state, watch, watch.queue, stream);
+export function applyEndPauses(
+  state: GroupData,
+  { id, version }: CommandOf<"end_pauses">,
+): Outcome {
+  const cursorSet = state.cursorSets.get(id);
+  if (cursorSet?.version === version && cursorSet.queue !== undefined) {
+    for (const stream of cursorSet.queue.endPauses(state.stampMs)) {
+      again(state, cursorSet, cursorSet.queue, stream);
+    }
   }
   return { ok: "done" };
 }
@@ -187,23 +192,25 @@ export function applyGiveUp(
   state: GroupData,
   { id, version, key, incarnation, from, to }: CommandOf<"give_up">,
 ): Outcome {
-  const watch = state.watches.get(id);
+  const cursorSet = state.cursorSets.get(id);
   const stream = state.streams.get(key);
-  const queue = watch?.version === version ? watch.queue : undefined;
-  const cursor = stream && watch?.cursors.get(stream);
+  const queue = cursorSet?.version === version ? cursorSet.queue : undefined;
+  const cursor = stream && cursorSet?.cursors.get(stream);
   const isSame = stream?.incarnation === incarnation && cursor?.position === from;
-  if (watch === undefined || !isSame || queue?.lost.delete(stream) !== true) return { ok: "done" };
+  if (cursorSet === undefined || !isSame || queue?.lost.delete(stream) !== true) {
+    return { ok: "done" };
+  }
   const end = Math.min(Math.max(from, to), stream.tail);
-  moveTo(watch, stream, cursor, end);
+  moveTo(cursorSet, stream, cursor, end);
   queue.troubles.delete(stream);
   if (state.commandVersion >= 8) queue.giveUp(stream, end);
   else queue.givenUpElse++;
-  again(state, watch, queue, stream);
+  again(state, cursorSet, queue, stream);
   return { ok: "done" };
 }
 
-function again(state: GroupData, watch: Watch, queue: Queue, stream: Stream): void {
-  const cursor = watch.cursors.get(stream);
-  if (cursor !== undefined) enqueue(watch, queue, stream, cursor);
-  if (queue.free.size > 0) state.watches.begin(watch, state.index);
+function again(state: GroupData, cursorSet: CursorSet, queue: Queue, stream: Stream): void {
+  const cursor = cursorSet.cursors.get(stream);
+  if (cursor !== undefined) enqueue(cursorSet, queue, stream, cursor);
+  if (queue.free.size > 0) state.cursorSets.begin(cursorSet, state.index);
 }

@@ -26,9 +26,16 @@ class Given {
     const described = { leaseMs: LEASE_MS, origin: "http://h", parallel: PARALLEL, links: [] };
     this.run({ type: "subscribe", id: ID, ...settings, ...described });
     const revision = this.version;
-    const watch = { id: ID, version: revision, revision, home: 0, pattern: "chats/*", links: [] };
-    this.run({ type: "watch", ...watch, parallel: PARALLEL });
-    this.run({ type: "spread", id: ID, revision });
+    const cursorSet = {
+      id: ID,
+      version: revision,
+      revision,
+      home: 0,
+      pattern: "chats/*",
+      links: [],
+    };
+    this.run({ type: "open_cursors", ...cursorSet, parallel: PARALLEL });
+    this.run({ type: "settle_subscription", id: ID, revision });
   }
 
   get version(): number {
@@ -41,7 +48,7 @@ class Given {
 
   pass(ms: number): void {
     this.#nowMs += ms;
-    this.run({ type: "rouse", id: ID, version: this.version });
+    this.run({ type: "end_pauses", id: ID, version: this.version });
   }
 
   append(key: string): void {
@@ -51,38 +58,50 @@ class Given {
   }
 
   tell(): void {
-    const runs = Array.from(this.state.watches.untold, ({ id, version, since }) => {
+    const runs = Array.from(this.state.cursorSets.unreported, ({ id, version, since }) => {
       return { id, version, since };
     });
-    this.run({ type: "note", group: 0, runs });
-    this.run({ type: "told", runs });
+    this.run({ type: "report_pending", group: 0, runs });
+    this.run({ type: "mark_reported", runs });
   }
 
   /** Gives a worker a lease. */
   claim(last?: CommandOf<"lease">["last"]): SubscriptionView {
     const wakeId = `w${++this.#wakes}`;
     const lease = { type: "lease", id: ID, action: "claim", generation: 0, wakeId, last } as const;
-    const answer = this.run(lease);
-    assert.ok("ok" in answer && answer.ok === "subscribed");
-    return answer.subscription;
+    const result = this.run(lease);
+    assert.ok("ok" in result && result.ok === "subscribed");
+    return result.subscription;
   }
 
   offer(generation: number): OfferedStream | undefined {
-    const offer = { type: "offer", id: ID, version: this.version, generation, limit: 1 } as const;
-    const answer = this.run(offer);
-    assert.ok("ok" in answer && answer.ok === "offered");
-    if (answer.over > 0) {
-      this.run({ type: "quiet", id: ID, version: this.version, group: 0, since: answer.over });
+    const offer = {
+      type: "offer_streams",
+      id: ID,
+      version: this.version,
+      generation,
+      limit: 1,
+    } as const;
+    const result = this.run(offer);
+    assert.ok("ok" in result && result.ok === "offered");
+    if (result.over > 0) {
+      this.run({
+        type: "report_drained",
+        id: ID,
+        version: this.version,
+        group: 0,
+        since: result.over,
+      });
     }
-    return answer.streams[0];
+    return result.streams[0];
   }
 
   ack(generation: number, key: string, offset: number, as?: StreamReturn["as"]): string {
     const end = as && { as };
     const acks = [{ key, offset }];
-    const answer = this.run({ type: "ack", id: ID, version: this.version, generation, end, acks });
+    const result = this.run({ type: "ack", id: ID, version: this.version, generation, end, acks });
     this.tell();
-    return "ok" in answer ? answer.ok : "refused" in answer ? answer.refused : "";
+    return "ok" in result ? result.ok : "refused" in result ? result.refused : "";
   }
 
   async restart(): Promise<void> {
@@ -130,7 +149,7 @@ Deno.test("no more workers than `concurrency` have a lease", () => {
 Deno.test("leases that run out count less than reported failures", () => {
   const given = new Given();
   given.append("chats/a");
-  const lost = () => given.state.watches.get(ID)?.queue?.lost.size;
+  const lost = () => given.state.cursorSets.get(ID)?.queue?.lost.size;
   let generation = 1;
   for (let at = 0; at < 16; at++) {
     given.pass(60_000);
@@ -165,7 +184,7 @@ Deno.test("if workers say that they begin, other leases count only once for an e
   assert.equal(attempt(true), 4);
   assert.deepEqual(Array.from({ length: 30 }, () => attempt(false)), Array(30).fill(5));
   assert.deepEqual(Array.from({ length: 14 }, () => attempt(true)).slice(0, 3), [5, 6, 7]);
-  assert.equal(given.state.watches.get(ID)?.queue?.lost.size, 1);
+  assert.equal(given.state.cursorSets.get(ID)?.queue?.lost.size, 1);
 });
 
 type Step = (given: Given, held: Map<string, number>) => void | Promise<void>;
@@ -202,7 +221,7 @@ Deno.test("each stream has one worker at a time, and the home knows of all that 
       const held = new Map<string, number>();
       for (const step of steps) {
         await step(given, held);
-        const { free = new Set() } = given.state.watches.get(ID)?.queue ?? {};
+        const { free = new Set() } = given.state.cursorSets.get(ID)?.queue ?? {};
         given.tell();
         const { work } = given.state.subscriptions.get(ID) ?? {};
         assert.ok(free.size === 0 || work?.size === 1, "a free stream that nobody would get");

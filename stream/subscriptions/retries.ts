@@ -19,9 +19,9 @@ const RETRIES_MAX = 10_000;
 
 /** Lets workers have events again. Returns the streams that have ended, or have lost these events. */
 export function applyRetry(state: GroupData, { id, version, events }: CommandOf<"retry">): Outcome {
-  const watch = state.watches.get(id);
-  const queue = watch?.version === version ? watch.queue : undefined;
-  if (watch === undefined || queue === undefined) return { refused: "subscription_not_found" };
+  const cursorSet = state.cursorSets.get(id);
+  const queue = cursorSet?.version === version ? cursorSet.queue : undefined;
+  if (cursorSet === undefined || queue === undefined) return { refused: "subscription_not_found" };
   const missing: StreamKey[] = [];
   /** Whether `givenUp` is what is given up now. */
   const counts = state.commandVersion >= 8;
@@ -42,11 +42,11 @@ export function applyRetry(state: GroupData, { id, version, events }: CommandOf<
     count++;
     if (counts) queue.takeBack(stream, to);
     queue.retries.set(stream, [...retries, { from, to, claimedBy: 0, expiries: 0 }]);
-    const cursor = watch.cursors.get(stream) ??
+    const cursor = cursorSet.cursors.get(stream) ??
       { position: stream.tail, claimedBy: 0, offered: 0, sinceMs: state.stampMs };
-    if (cursor.claimedBy === 0) enqueue(watch, queue, stream, cursor);
+    if (cursor.claimedBy === 0) enqueue(cursorSet, queue, stream, cursor);
   }
-  if (queue.free.size > 0) state.watches.begin(watch, state.index);
+  if (queue.free.size > 0) state.cursorSets.begin(cursorSet, state.index);
   return { ok: "acked", missing };
 }
 
@@ -83,10 +83,13 @@ export function ackRetry(
  * Call this after messages were deleted. A worker that asked for such an event would get the snapshot
  * or the oldest messages instead, and process them a second time.
  */
-export function dropDeletedRetries({ watches, commandVersion }: GroupData, stream: Stream): void {
-  if (commandVersion < 10 || watches.size === 0) return;
-  for (const watch of watches.of(stream)) {
-    const { queue } = watch;
+export function dropDeletedRetries(
+  { cursorSets, commandVersion }: GroupData,
+  stream: Stream,
+): void {
+  if (commandVersion < 10 || cursorSets.size === 0) return;
+  for (const cursorSet of cursorSets.of(stream)) {
+    const { queue } = cursorSet;
     const retries = queue?.retries.get(stream);
     if (queue === undefined || retries === undefined) continue;
     for (const retry of retries) {
@@ -99,8 +102,8 @@ export function dropDeletedRetries({ watches, commandVersion }: GroupData, strea
       continue;
     }
     queue.retries.delete(stream);
-    const cursor = watch.cursors.get(stream);
+    const cursor = cursorSet.cursors.get(stream);
     const isIdle = cursor?.claimedBy === 0 && cursor.position >= stream.tail;
-    if (isIdle) enqueue(watch, queue, stream, cursor);
+    if (isIdle) enqueue(cursorSet, queue, stream, cursor);
   }
 }

@@ -14,16 +14,16 @@ function given(commandVersion = 6) {
   let generation = 0;
   let nowMs = 0;
   const run = (command: Command) => {
-    const answer = state.apply(command, state.index + 1, nowMs);
-    assert.ok("ok" in answer, JSON.stringify(answer));
-    return answer;
+    const result = state.apply(command, state.index + 1, nowMs);
+    assert.ok("ok" in result, JSON.stringify(result));
+    return result;
   };
   run({ type: "use_version", version: commandVersion });
   run({ type: "set_bucket", bucket: "chats", phase: "open", version: 2 });
   run({ type: "create", key: KEY, contentType: "text/plain", closed: false });
   const version = state.index;
-  const watch = { id: ID, version, revision: version, home: 0, pattern: "chats/*", links: [] };
-  run({ type: "watch", ...watch, parallel: PARALLEL });
+  const cursorSet = { id: ID, version, revision: version, home: 0, pattern: "chats/*", links: [] };
+  run({ type: "open_cursors", ...cursorSet, parallel: PARALLEL });
   const append = (text: string) => {
     const body = { data: sliceOf(new TextEncoder().encode(text)) };
     run({ type: "append", key: KEY, contentType: "text/plain", closed: false, body });
@@ -31,22 +31,22 @@ function given(commandVersion = 6) {
   /** Gives the next worker a stream, if there is one. */
   const take = (): OfferedStream | undefined => {
     generation++;
-    const answer = run({ type: "offer", id: ID, version, generation, limit: 1 });
-    return answer.ok === "offered" ? answer.streams[0] : assert.fail();
+    const result = run({ type: "offer_streams", id: ID, version, generation, limit: 1 });
+    return result.ok === "offered" ? result.streams[0] : assert.fail();
   };
   /** The last worker gives its stream back. */
   const end = (as: StreamReturn["as"], offset = 0) => {
     const acks = [{ key: KEY, offset }];
     run({ type: "ack", id: ID, version, generation, end: { as }, acks });
     nowMs += 120_000;
-    run({ type: "rouse", id: ID, version });
+    run({ type: "end_pauses", id: ID, version });
   };
   /** Lets workers have an event once more. Returns whether it is still there. */
   const retry = (from: number, until: number, incarnation?: string) => {
     const known = state.streams.get(KEY)?.incarnation ?? "";
     const event = { key: KEY, incarnation: incarnation ?? known, from, until };
-    const answer = run({ type: "retry", id: ID, version, events: [event] });
-    return answer.ok === "acked" ? answer.missing.length === 0 : assert.fail();
+    const result = run({ type: "retry", id: ID, version, events: [event] });
+    return result.ok === "acked" ? result.missing.length === 0 : assert.fail();
   };
   for (const text of "ab") append(text);
   assert.equal(take()?.tail, 2);

@@ -45,9 +45,9 @@ export function isPaused(
 }
 
 /** Replaces the signing keys, unless they have changed since `version`. */
-export function applyKeys(
+export function applySetSigningKeys(
   { subscriptions }: GroupData,
-  { version, keys }: CommandOf<"keys">,
+  { version, keys }: CommandOf<"set_signing_keys">,
 ): Outcome {
   if (version !== subscriptions.keysVersion) return { ok: "done" };
   subscriptions.keys = keys;
@@ -98,7 +98,7 @@ export function applyRelink(
   const subscription = subscriptions.change(id);
   if (subscription === undefined) return NOT_FOUND;
   // All groups must have one change before the next.
-  if (!subscription.isSpread || (revision ?? subscription.revision) !== subscription.revision) {
+  if (!subscription.isSettled || (revision ?? subscription.revision) !== subscription.revision) {
     return { refused: "subscription_busy" };
   }
   const { wakeStream } = subscription.settings;
@@ -118,7 +118,7 @@ export function applyRelink(
     }
     subscription.change = { since: subscription.revision, links: changed };
     subscription.revision = index;
-    subscription.isSpread = false;
+    subscription.isSettled = false;
   }
   return { ok: "subscribed", created: false, subscription: viewOf(subscription) };
 }
@@ -133,7 +133,7 @@ export function applyConfigure(
 ): Outcome {
   const subscription = subscriptions.change(id);
   if (subscription === undefined) return NOT_FOUND;
-  if (!subscription.isSpread || revision !== subscription.revision) {
+  if (!subscription.isSettled || revision !== subscription.revision) {
     return { refused: "subscription_busy" };
   }
   const { parallel } = subscription.settings;
@@ -148,7 +148,7 @@ export function applyConfigure(
   reached(subscription);
   subscription.retryMs = 0;
   subscription.revision = index;
-  subscription.isSpread = false;
+  subscription.isSettled = false;
   subscription.change = undefined;
   return { ok: "subscribed", created: false, subscription: viewOf(subscription) };
 }
@@ -168,21 +168,21 @@ export function applyUnsubscribe(
   }
   subscription.isDeleted = true;
   // Somebody may be telling further groups.
-  if (!subscription.isSpread) subscription.groups = undefined;
-  subscription.isSpread = false;
+  if (!subscription.isSettled) subscription.groups = undefined;
+  subscription.isSettled = false;
   subscription.revision = index;
   toIdle(subscription);
   return { ok: "subscribed", created: false, subscription: viewOf(subscription) };
 }
 
 /** The groups that need a revision have it. */
-export function applySpread(
+export function applySettleSubscription(
   { subscriptions }: GroupData,
-  { id, revision, groups }: CommandOf<"spread">,
+  { id, revision, groups }: CommandOf<"settle_subscription">,
 ): Outcome {
   const subscription = subscriptions.record(id);
   if (subscription?.revision !== revision) return { ok: "done" };
-  subscription.isSpread = true;
+  subscription.isSettled = true;
   subscription.change = undefined;
   if (groups === undefined) subscription.groups = undefined;
   else for (const group of groups) subscription.groups?.add(group);
@@ -191,25 +191,25 @@ export function applySpread(
 }
 
 /** A group has new events for subscriptions. */
-export function applyNote(
+export function applyReportPending(
   { subscriptions }: GroupData,
-  { group, runs }: CommandOf<"note">,
+  { group, runs }: CommandOf<"report_pending">,
 ): Outcome {
   for (const { id, version, since } of runs) {
     const subscription = subscriptions.change(id);
     if (subscription?.version !== version) continue;
-    if (subscription.noted(group, since)) wakeAgain(subscription);
+    if (subscription.markPending(group, since)) wakeAgain(subscription);
   }
   return { ok: "done" };
 }
 
 /** A group has no more events of a run. */
-export function applyQuiet(
+export function applyReportDrained(
   { subscriptions }: GroupData,
-  { id, version, group, since }: CommandOf<"quiet">,
+  { id, version, group, since }: CommandOf<"report_drained">,
 ): Outcome {
   const subscription = subscriptions.change(id);
-  if (subscription?.version === version) subscription.quiet(group, since);
+  if (subscription?.version === version) subscription.markDrained(group, since);
   return { ok: "done" };
 }
 

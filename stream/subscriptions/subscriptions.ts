@@ -2,7 +2,7 @@
  * Subscriptions (protocol §6, §7) in their home group, which depends on a hash of the id.
  *
  * The home group stores the settings of a subscription and who works for it. The groups of the
- * streams store how far it has processed each stream, see `watches.ts`. Each change of its streams
+ * streams store how far it has processed each stream, see `cursor_table.ts`. Each change of its streams
  * gets a _revision_. All groups that need it have to get it before the next change.
  *
  * ```text
@@ -71,7 +71,7 @@ export class Subscription {
   /** Index of the last entry that has changed its streams. */
   revision: number;
   /** Whether all groups that need this revision have it. */
-  isSpread = false;
+  isSettled = false;
   /**
    * The last change, until these groups have it. Not part of RaftSnapshots. Without it, groups get
    * the whole list of streams.
@@ -121,7 +121,7 @@ export class Subscription {
 
   /** Whether the leader of the home group has something to do at this group time. */
   isDue(nowMs: number): boolean {
-    if (!this.isSpread) return true;
+    if (!this.isSettled) return true;
     if (this.settings.parallel !== undefined) {
       for (const { untilMs } of this.leases.values()) if (untilMs <= nowMs) return true;
       return isWakeDue(this, nowMs);
@@ -131,7 +131,7 @@ export class Subscription {
   }
 
   /** A group has new events since this run. Returns whether that is news. */
-  noted(group: number, run: number): boolean {
+  markPending(group: number, run: number): boolean {
     const { work, over } = this;
     if (run <= Math.max(work.get(group) ?? 0, over.get(group) ?? 0)) return false;
     work.set(group, run);
@@ -139,7 +139,7 @@ export class Subscription {
   }
 
   /** A group has no more events, up to this run. */
-  quiet(group: number, run: number): void {
+  markDrained(group: number, run: number): void {
     const { work, over } = this;
     if ((work.get(group) ?? 0) <= run) work.delete(group);
     over.set(group, Math.max(over.get(group) ?? 0, run));
@@ -237,7 +237,7 @@ export class SubscriptionTable {
       toIdle(subscription);
       subscription.generation += GENERATIONS_PER_RECOVERY;
       subscription.revision = index;
-      subscription.isSpread = false;
+      subscription.isSettled = false;
       subscription.change = undefined;
       subscription.groups = undefined;
       subscription.work.clear();

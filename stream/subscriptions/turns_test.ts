@@ -14,8 +14,8 @@ class Given {
     this.run({ type: "use_version", version: 8 });
     this.run({ type: "set_bucket", bucket: "jobs", phase: "open", version: 2 });
     const version = this.#version = this.state.index;
-    const watch = { id: ID, version, revision: version, home: 0, pattern: "jobs/*", links: [] };
-    this.run({ type: "watch", ...watch, parallel: { concurrency: 5 } });
+    const cursorSet = { id: ID, version, revision: version, home: 0, pattern: "jobs/*", links: [] };
+    this.run({ type: "open_cursors", ...cursorSet, parallel: { concurrency: 5 } });
     for (const key of keys) {
       const body = { data: sliceOf(new TextEncoder().encode("x")) };
       this.run({ type: "create", key, contentType: "text/plain", closed: false, body });
@@ -23,22 +23,28 @@ class Given {
   }
 
   run(command: Command) {
-    const answer = this.state.apply(command, this.state.index + 1, 0);
-    assert.ok("ok" in answer, JSON.stringify(answer));
-    return answer;
+    const result = this.state.apply(command, this.state.index + 1, 0);
+    assert.ok("ok" in result, JSON.stringify(result));
+    return result;
   }
 
   offer(generation: number): string | undefined {
-    const offer = { type: "offer", id: ID, version: this.#version, generation, limit: 1 } as const;
-    const answer = this.run(offer);
-    return answer.ok === "offered" ? answer.streams[0]?.key : assert.fail();
+    const offer = {
+      type: "offer_streams",
+      id: ID,
+      version: this.#version,
+      generation,
+      limit: 1,
+    } as const;
+    const result = this.run(offer);
+    return result.ok === "offered" ? result.streams[0]?.key : assert.fail();
   }
 
   /** A worker has processed the message of a stream. Returns the next one. */
   ack(key: string, more: Partial<CommandOf<"ack">>) {
     const done = { generation: 1, end: { as: "done" }, acks: [{ key, offset: 1 }] } as const;
-    const answer = this.run({ type: "ack", id: ID, version: this.#version, ...done, ...more });
-    return answer.ok === "acked" ? answer : assert.fail();
+    const result = this.run({ type: "ack", id: ID, version: this.#version, ...done, ...more });
+    return result.ok === "acked" ? result : assert.fail();
   }
 }
 
@@ -74,6 +80,6 @@ Deno.test("when a lease has ended, its present stream goes to another worker", (
   assert.equal(given.offer(2), "jobs/b");
   const late = { type: "ack", id: ID, version: 2, generation: 1, turn: 1, next: true } as const;
   const acks = [{ key: "jobs/b", offset: 1 }];
-  const answer = given.state.apply({ ...late, end: { as: "done" }, acks }, 99, 0);
-  assert.deepEqual(answer, { refused: "subscription_fenced" });
+  const result = given.state.apply({ ...late, end: { as: "done" }, acks }, 99, 0);
+  assert.deepEqual(result, { refused: "subscription_fenced" });
 });

@@ -1,5 +1,5 @@
 /**
- * A subscription in a group with streams, see `watches.ts`.
+ * The cursors of one subscription in one group, see `cursor_table.ts`.
  *
  * @module
  */
@@ -16,7 +16,7 @@ import { Queue } from "./queue.ts";
 export const DEFAULT_BUCKET = "_default";
 
 /** Number of streams to check for the oldest new event. */
-const WAITING_LOOKS_MAX = 1_000;
+const SCANNED_MAX = 1_000;
 
 /** How far a subscription has processed a stream with new events. */
 export interface Cursor {
@@ -40,8 +40,8 @@ export interface Past {
   readonly sinceMs: number;
 }
 
-/** A subscription in a group with streams. */
-export class Watch {
+/** The cursors of one subscription in the streams of one group. */
+export class CursorSet {
   readonly id: string;
   readonly version: number;
   readonly home: number;
@@ -65,7 +65,7 @@ export class Watch {
   /** Whether the last run has ended. */
   isOver = true;
   /** Whether the home group knows about the run. */
-  told = false;
+  isReported = false;
   /** With several leases. */
   queue: Queue | undefined = undefined;
   /**
@@ -97,16 +97,16 @@ export class Watch {
    */
   get waitsSinceMs(): number | undefined {
     let oldestMs: number | undefined;
-    let looks = 0;
+    let scanned = 0;
     if (this.open === 0) return undefined;
     for (const [{ tail }, { position, sinceMs }] of this.cursors) {
-      if (++looks > WAITING_LOOKS_MAX && oldestMs !== undefined) break;
+      if (++scanned > SCANNED_MAX && oldestMs !== undefined) break;
       if (position < tail) oldestMs = Math.min(sinceMs, oldestMs ?? Infinity);
     }
     return oldestMs;
   }
 
-  /** Whether adding or removing this watch affects a stream. */
+  /** Whether adding or removing this cursor set affects a stream. */
   concerns(key: StreamKey): boolean {
     return key === this.wakeStream || key === this.deadLetters || this.links.has(key) ||
       this.matches(key);
@@ -126,10 +126,10 @@ export class Watch {
   }
 }
 
-/** The watches of a stream, as of a number of changes to the index. */
-export interface Watchers {
+/** The cursor sets of a stream, as of a number of changes to the index. */
+export interface CachedCursorSets {
   readonly changes: number;
-  readonly watches: readonly Watch[];
+  readonly cursorSets: readonly CursorSet[];
 }
 
 /**
@@ -148,49 +148,57 @@ export function streamIdOf(key: StreamKey): string {
 }
 
 /** Whether a group still has to get to a stream. */
-export function isAhead({ past }: Watch, { index }: Stream): boolean {
+export function isAhead({ past }: CursorSet, { index }: Stream): boolean {
   return past !== undefined && index > past.mark && index <= past.end;
 }
 
 /** Puts a stream at the end of the queue. Without new events, it needs no memory. */
-export function enqueue(watch: Watch, queue: Queue, stream: Stream, cursor: Cursor): void {
-  watch.cursors.delete(stream);
+export function enqueue(cursorSet: CursorSet, queue: Queue, stream: Stream, cursor: Cursor): void {
+  cursorSet.cursors.delete(stream);
   const isOpen = cursor.position < stream.tail || queue.retries.has(stream);
   if (!isOpen) queue.remove(stream, cursor.claimedBy);
-  if (isOpen || isAhead(watch, stream)) watch.cursors.set(stream, cursor);
+  if (isOpen || isAhead(cursorSet, stream)) cursorSet.cursors.set(stream, cursor);
   if (isOpen) queue.add(stream);
 }
 
 /** A worker has processed a stream up to a position. */
-export function moveTo(watch: Watch, stream: Stream, cursor: Cursor, position: number): void {
+export function moveTo(
+  cursorSet: CursorSet,
+  stream: Stream,
+  cursor: Cursor,
+  position: number,
+): void {
   cursor.position = position;
-  watch.deleted?.delete(stream);
+  cursorSet.deleted?.delete(stream);
   // The remaining events came after the worker got the stream.
-  if (position >= cursor.offered) cursor.sinceMs = watch.offeredMs;
-  if (position === stream.tail) watch.open--;
+  if (position >= cursor.offered) cursor.sinceMs = cursorSet.offeredMs;
+  if (position === stream.tail) cursorSet.open--;
 }
 
 /** Begins to give each worker one stream, or changes the limits. Without settings, stops that. */
-export function configureQueue(watch: Watch, settings: ParallelSettings | undefined): void {
-  if (settings === undefined && watch.queue === undefined) return;
-  const known = settings && watch.queue;
-  const queue = watch.queue = known ?? (settings && new Queue(settings));
-  const streams = settings && known ? known.configure(settings) : [...watch.cursors.keys()];
+export function configureQueue(cursorSet: CursorSet, settings: ParallelSettings | undefined): void {
+  if (settings === undefined && cursorSet.queue === undefined) return;
+  const known = settings && cursorSet.queue;
+  const queue = cursorSet.queue = known ?? (settings && new Queue(settings));
+  const streams = settings && known ? known.configure(settings) : [...cursorSet.cursors.keys()];
   for (const stream of streams) {
-    const cursor = watch.cursors.get(stream);
+    const cursor = cursorSet.cursors.get(stream);
     if (cursor === undefined) continue;
     if (known === undefined) cursor.claimedBy = 0;
-    if (queue !== undefined) enqueue(watch, queue, stream, cursor);
+    if (queue !== undefined) enqueue(cursorSet, queue, stream, cursor);
   }
 }
 
 /** Returns a stream with new events for a worker, with offsets as clients see them. */
-export function offered(watch: Watch, [stream, cursor]: [Stream, Pick<Cursor, "position">]) {
+export function offered(
+  cursorSet: CursorSet,
+  [stream, cursor]: [Stream, Pick<Cursor, "position">],
+) {
   return {
     key: stream.key,
-    explicit: watch.links.has(stream.key),
+    explicit: cursorSet.links.has(stream.key),
     acked: offsetAt(stream.gaps, cursor.position),
     tail: offsetAt(stream.gaps, stream.tail),
-    lost: watch.deleted?.get(stream),
+    lost: cursorSet.deleted?.get(stream),
   };
 }

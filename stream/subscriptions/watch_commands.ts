@@ -1,5 +1,5 @@
 /**
- * Applies the commands for subscriptions in the groups of their streams, see `watches.ts`.
+ * Applies the commands for subscriptions in the groups of their streams, see `cursor_table.ts`.
  *
  * @module
  */
@@ -9,51 +9,53 @@ import { positionAt } from "../gaps.ts";
 import type { GroupData } from "../group_data.ts";
 import type { Outcome } from "../outcomes.ts";
 import type { Stream } from "../stream.ts";
-import { ownText } from "../text.ts";
+import { copyText } from "../text.ts";
 import type { StreamKey } from "../types.ts";
 import { Pattern } from "./pattern.ts";
 import { ackOne, offerOne } from "./queue_commands.ts";
-import { configureQueue, type Cursor, isAhead, moveTo, offered, Watch } from "./watch.ts";
+import { configureQueue, type Cursor, CursorSet, isAhead, moveTo, offered } from "./watch.ts";
 import { dropCursor } from "./watches.ts";
 
 /** Applies a new subscription, or a change to one. */
-export function applyWatch(state: GroupData, command: CommandOf<"watch">): Outcome {
+export function applyOpenCursors(state: GroupData, command: CommandOf<"open_cursors">): Outcome {
   const { id, version, revision, home, pattern, wakeStream, links, parallel } = command;
-  const { watches } = state;
-  const done = watched(state, links, wakeStream);
-  if (revision <= watches.revisionOf(id)) return done;
-  const known = watches.get(id);
-  const watch = known?.version === version ? known : new Watch(id, version, home);
-  const take = () => {
-    watch.revision = revision;
-    watch.pattern = pattern === undefined ? undefined : new Pattern(pattern);
-    watch.wakeStream = wakeStream;
-    watch.links = new Set(links);
-    configureQueue(watch, parallel);
+  const { cursorSets } = state;
+  const done = movedLinks(state, links, wakeStream);
+  if (revision <= cursorSets.revisionOf(id)) return done;
+  const known = cursorSets.get(id);
+  const cursorSet = known?.version === version ? known : new CursorSet(id, version, home);
+  const configure = () => {
+    cursorSet.revision = revision;
+    cursorSet.pattern = pattern === undefined ? undefined : new Pattern(pattern);
+    cursorSet.wakeStream = wakeStream;
+    cursorSet.links = new Set(links);
+    configureQueue(cursorSet, parallel);
   };
-  const { deadLetters } = watch;
-  const hadQueue = watch.queue !== undefined;
-  if (watch !== known && command.past !== undefined) {
-    watch.past = { mark: 0, end: state.index, sinceMs: command.past };
+  const { deadLetters } = cursorSet;
+  const hadQueue = cursorSet.queue !== undefined;
+  if (cursorSet !== known && command.past !== undefined) {
+    cursorSet.past = { mark: 0, end: state.index, sinceMs: command.past };
   }
-  if (watch === known) {
-    watches.change(watch, take);
+  if (cursorSet === known) {
+    cursorSets.change(cursorSet, configure);
   } else {
-    take();
-    watches.put(watch);
+    configure();
+    cursorSets.put(cursorSet);
   }
-  if (state.commandVersion >= 8 && watch.deadLetters !== deadLetters) watch.queue?.forgetAll();
+  if (state.commandVersion >= 8 && cursorSet.deadLetters !== deadLetters) {
+    cursorSet.queue?.forgetAll();
+  }
   // The home group has forgotten what it knew, because its leases are others now.
-  if (hadQueue !== (parallel !== undefined) && watch.open > 0) {
-    watch.isOver = true;
-    watches.begin(watch, state.index);
+  if (hadQueue !== (parallel !== undefined) && cursorSet.open > 0) {
+    cursorSet.isOver = true;
+    cursorSets.begin(cursorSet, state.index);
   }
-  for (const stream of watch.cursors.keys()) unlessLinked(state, watch, stream);
+  for (const stream of cursorSet.cursors.keys()) unlessLinked(state, cursorSet, stream);
   return done;
 }
 
 /** Returns which of these paths have forks in other groups. */
-function watched(
+function movedLinks(
   { commandVersion, paths }: GroupData,
   links: readonly StreamKey[],
   wakeStream: StreamKey | undefined,
@@ -71,63 +73,69 @@ function watched(
  * Applies a change to the streams of a subscription. Before command version 6, the group must have all
  * earlier changes.
  */
-export function applyRewatch(state: GroupData, command: CommandOf<"rewatch">): Outcome {
+export function applyRelinkCursors(
+  state: GroupData,
+  command: CommandOf<"relink_cursors">,
+): Outcome {
   const { id, since, revision, links } = command;
-  const { watches, streams, commandVersion } = state;
-  const known = watches.revisionOf(id);
-  const done = watched(state, links.map(({ key }) => key), command.wakeStream);
+  const { cursorSets, streams, commandVersion } = state;
+  const known = cursorSets.revisionOf(id);
+  const done = movedLinks(state, links.map(({ key }) => key), command.wakeStream);
   // A group can be told of several parts of a revision.
   if (commandVersion < 6 ? revision <= known : revision < known) return done;
-  const watch = watchFor(state, command);
-  if (watch === undefined || (commandVersion < 6 && watch.revision !== since)) {
+  const cursorSet = cursorSetFor(state, command);
+  if (cursorSet === undefined || (commandVersion < 6 && cursorSet.revision !== since)) {
     return { refused: "subscription_not_found" };
   }
-  watch.revision = revision;
+  cursorSet.revision = revision;
   for (const { key, linked } of links) {
-    watches.link(watch, key, linked);
+    cursorSets.link(cursorSet, key, linked);
     const stream = streams.get(key);
-    if (!linked && stream !== undefined) unlessLinked(state, watch, stream);
+    if (!linked && stream !== undefined) unlessLinked(state, cursorSet, stream);
   }
   return done;
 }
 
-/** The watch of a subscription that a group may not know yet. */
-function watchFor(
-  { watches, commandVersion, index }: GroupData,
-  { id, version, home, wakeStream, parallel, past }: CommandOf<"rewatch">,
-): Watch | undefined {
-  const known = watches.get(id);
+/** The cursor set of a subscription that a group may not know yet. */
+function cursorSetFor(
+  { cursorSets, commandVersion, index }: GroupData,
+  { id, version, home, wakeStream, parallel, past }: CommandOf<"relink_cursors">,
+): CursorSet | undefined {
+  const known = cursorSets.get(id);
   if (known?.version === version) return known;
   if (home === undefined || commandVersion < 6) return undefined;
-  const watch = new Watch(ownText(id), version, home);
-  watch.wakeStream = wakeStream;
-  configureQueue(watch, parallel);
-  if (past !== undefined) watch.past = { mark: 0, end: index, sinceMs: past };
-  watches.put(watch);
-  return watch;
+  const cursorSet = new CursorSet(copyText(id), version, home);
+  cursorSet.wakeStream = wakeStream;
+  configureQueue(cursorSet, parallel);
+  if (past !== undefined) cursorSet.past = { mark: 0, end: index, sinceMs: past };
+  cursorSets.put(cursorSet);
+  return cursorSet;
 }
 
 /** Removes the cursor of a stream that doesn't belong to the subscription any more. */
-function unlessLinked({ watches }: GroupData, watch: Watch, stream: Stream): void {
-  if (!watches.of(stream).includes(watch)) dropCursor(watch, stream);
+function unlessLinked({ cursorSets }: GroupData, cursorSet: CursorSet, stream: Stream): void {
+  if (!cursorSets.of(stream).includes(cursorSet)) dropCursor(cursorSet, stream);
 }
 
 /** Removes a deleted subscription. */
-export function applyUnwatch(
-  { watches, stampMs }: GroupData,
-  { id, revision }: CommandOf<"unwatch">,
+export function applyCloseCursors(
+  { cursorSets, stampMs }: GroupData,
+  { id, revision }: CommandOf<"close_cursors">,
 ): Outcome {
-  if (revision > watches.revisionOf(id)) watches.remove(id, revision, stampMs);
+  if (revision > cursorSets.revisionOf(id)) cursorSets.remove(id, revision, stampMs);
   return { ok: "done" };
 }
 
 /** The home group knows about these runs. */
-export function applyTold({ watches }: GroupData, { runs }: CommandOf<"told">): Outcome {
+export function applyMarkReported(
+  { cursorSets }: GroupData,
+  { runs }: CommandOf<"mark_reported">,
+): Outcome {
   for (const { id, version, since } of runs) {
-    const watch = watches.get(id);
-    if (watch?.version !== version || watch.since !== since) continue;
-    watch.told = true;
-    watches.untold.delete(watch);
+    const cursorSet = cursorSets.get(id);
+    if (cursorSet?.version !== version || cursorSet.since !== since) continue;
+    cursorSet.isReported = true;
+    cursorSets.unreported.delete(cursorSet);
   }
   return { ok: "done" };
 }
@@ -137,53 +145,54 @@ export function applyTold({ watches }: GroupData, { runs }: CommandOf<"told">): 
  * Without any, the run ends, and the next event starts another one.
  *
  * If a generation asks again, it gets no additional streams. Its worker could otherwise get another
- * stream with the same key. Generation 0 only looks.
+ * stream with the same key. Generation 0 only peeks.
  */
-export function applyOffer(state: GroupData, command: CommandOf<"offer">): Outcome {
-  const { watches, stampMs } = state;
+export function applyOfferStreams(state: GroupData, command: CommandOf<"offer_streams">): Outcome {
+  const { cursorSets, stampMs } = state;
   const { id, version, generation, limit } = command;
-  const watch = watches.get(id);
-  const isLook = generation === 0;
-  const isLate = !isLook && watch?.queue === undefined && generation < (watch?.generation ?? 0);
-  if (watch?.version !== version || isLate) {
+  const cursorSet = cursorSets.get(id);
+  const isPeek = generation === 0;
+  const isLate = !isPeek && cursorSet?.queue === undefined &&
+    generation < (cursorSet?.generation ?? 0);
+  if (cursorSet?.version !== version || isLate) {
     return { ok: "offered", streams: [], more: false, over: 0 };
   }
-  if (watch.queue !== undefined) {
-    const outcome = offerOne(state, watch, watch.queue, generation);
-    if (watch.isOver) watches.untold.delete(watch);
+  if (cursorSet.queue !== undefined) {
+    const outcome = offerOne(state, cursorSet, cursorSet.queue, generation);
+    if (cursorSet.isOver) cursorSets.unreported.delete(cursorSet);
     return outcome;
   }
-  const isAgain = !isLook && generation === watch.generation;
+  const isAgain = !isPeek && generation === cursorSet.generation;
   const given: [Stream, Cursor][] = [];
-  for (const [stream, cursor] of watch.cursors) {
+  for (const [stream, cursor] of cursorSet.cursors) {
     if (cursor.position >= stream.tail) {
-      if (!isAhead(watch, stream)) watch.cursors.delete(stream);
+      if (!isAhead(cursorSet, stream)) cursorSet.cursors.delete(stream);
     } else if (given.length === limit) break;
     else if (!isAgain || cursor.claimedBy === generation) given.push([stream, cursor]);
   }
-  if (!isLook && given.length > 0) claim(watch, generation, given, stampMs);
-  const more = watch.open > given.length;
+  if (!isPeek && given.length > 0) claim(cursorSet, generation, given, stampMs);
+  const more = cursorSet.open > given.length;
   if (given.length > 0 || more) {
-    return { ok: "offered", streams: given.map((one) => offered(watch, one)), more, over: 0 };
+    return { ok: "offered", streams: given.map((one) => offered(cursorSet, one)), more, over: 0 };
   }
-  watch.isOver = true;
-  watches.untold.delete(watch);
-  return { ok: "offered", streams: [], more, over: watch.since };
+  cursorSet.isOver = true;
+  cursorSets.unreported.delete(cursorSet);
+  return { ok: "offered", streams: [], more, over: cursorSet.since };
 }
 
 function claim(
-  watch: Watch,
+  cursorSet: CursorSet,
   generation: number,
   given: readonly [Stream, Cursor][],
   stampMs: number,
 ): void {
-  watch.generation = generation;
-  watch.offeredMs = stampMs;
+  cursorSet.generation = generation;
+  cursorSet.offeredMs = stampMs;
   for (const [stream, cursor] of given) {
     cursor.claimedBy = generation;
     cursor.offered = stream.tail;
-    watch.cursors.delete(stream);
-    watch.cursors.set(stream, cursor);
+    cursorSet.cursors.delete(stream);
+    cursorSet.cursors.set(stream, cursor);
   }
 }
 
@@ -195,21 +204,21 @@ function claim(
  */
 export function applyAck(state: GroupData, command: CommandOf<"ack">): Outcome {
   const { id, version, generation, acks } = command;
-  const watch = state.watches.get(id);
+  const cursorSet = state.cursorSets.get(id);
   const missing: StreamKey[] = [];
-  if (watch?.version !== version) return { refused: "subscription_not_found" };
-  if (watch.queue !== undefined) return ackOne(state, watch, watch.queue, command);
-  if (generation < watch.generation) return { refused: "subscription_fenced" };
+  if (cursorSet?.version !== version) return { refused: "subscription_not_found" };
+  if (cursorSet.queue !== undefined) return ackOne(state, cursorSet, cursorSet.queue, command);
+  if (generation < cursorSet.generation) return { refused: "subscription_fenced" };
   for (const { key, offset } of acks) {
     const stream = state.streams.get(key);
     if (stream === undefined) {
       missing.push(key);
       continue;
     }
-    const cursor = watch.cursors.get(stream);
+    const cursor = cursorSet.cursors.get(stream);
     if (cursor?.claimedBy !== generation) continue;
     const position = Math.min(positionAt(stream.gaps, offset), stream.tail);
-    if (position > cursor.position) moveTo(watch, stream, cursor, position);
+    if (position > cursor.position) moveTo(cursorSet, stream, cursor, position);
   }
   return { ok: "acked", missing };
 }

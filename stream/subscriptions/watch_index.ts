@@ -1,5 +1,5 @@
 /**
- * Finds the watches of a stream.
+ * Finds the cursor sets of a stream.
  *
  * Streams cache the result. After a change, a stream only searches again if the change affects it.
  * So the cost of a new subscription doesn't depend on how many there are.
@@ -11,66 +11,66 @@ import { bucketOf } from "../buckets.ts";
 import type { Stream } from "../stream.ts";
 import type { StreamKey } from "../types.ts";
 import { bucketIn } from "./pattern.ts";
-import { streamIdOf, type Watch, type Watchers } from "./watch.ts";
+import { type CachedCursorSets, type CursorSet, streamIdOf } from "./watch.ts";
 
 /** Number of changes to store. Streams that have missed more search again. */
 const CHANGES_MAX = 256;
 /** Maximum number of lists that streams share. */
 const LISTS_MAX = 1_024;
 
-const NOBODY: readonly Watch[] = [];
+const NOBODY: readonly CursorSet[] = [];
 
-/** A watch that was added or removed, or a stream that was added or removed by name. */
-type Change = Watch | StreamKey;
+/** A cursor set that was added or removed, or a stream that was added or removed by name. */
+type Change = CursorSet | StreamKey;
 
-/** The watches of a group, by their streams. */
-export class WatchIndex {
-  /** Watches with a pattern, by the start of all matching paths. */
-  readonly #byPrefix = new Map<string, Set<Watch>>();
-  /** Watches that are limited to a bucket. */
-  readonly #byBucket = new Map<string, Set<Watch>>();
+/** The cursor sets of a group, by their streams. */
+export class CursorIndex {
+  /** Cursor sets with a pattern, by the start of all matching paths. */
+  readonly #byPrefix = new Map<string, Set<CursorSet>>();
+  /** Cursor sets that are limited to a bucket. */
+  readonly #byBucket = new Map<string, Set<CursorSet>>();
   /** By bucket, then by the stream that they name. */
-  readonly #byLink = new Map<string, Map<StreamKey, Watch[]>>();
+  readonly #byLink = new Map<string, Map<StreamKey, CursorSet[]>>();
   /** By their stream for wake events. Patterns never match these streams. */
-  readonly #byWakeStream = new Map<StreamKey, Set<Watch>>();
+  readonly #byWakeStream = new Map<StreamKey, Set<CursorSet>>();
   /**
    * By their stream for failures. Patterns of subscriptions that have one never match any of these:
    * two subscriptions could give up each other's failures for ever.
    */
-  readonly #byDeadLetters = new Map<StreamKey, Set<Watch>>();
+  readonly #byDeadLetters = new Map<StreamKey, Set<CursorSet>>();
   /** The last changes, and the number of changes before them. */
   readonly #changes: Change[] = [];
   #forgotten = 0;
   /** Lists that streams share, since there are only a few different ones. */
-  readonly #lists = new Map<string, readonly Watch[]>();
+  readonly #lists = new Map<string, readonly CursorSet[]>();
   /** The cached result for each list, as of the last change. */
-  #current = new Map<readonly Watch[], Watchers>();
+  #current = new Map<readonly CursorSet[], CachedCursorSets>();
 
-  /** Adds a watch. Its pattern and its own streams must not change until it is removed. */
-  add(watch: Watch): void {
-    const { pattern, wakeStream, deadLetters, links } = watch;
-    if (deadLetters !== undefined) addTo(this.#byDeadLetters, deadLetters, watch);
-    if (pattern !== undefined) addTo(this.#byPrefix, pattern.prefix, watch);
-    addTo(this.#byBucket, limitOf(watch), watch);
-    if (wakeStream !== undefined) addTo(this.#byWakeStream, wakeStream, watch);
-    for (const key of links) this.#link(watch, key, true);
-    this.#changed(watch);
+  /** Adds a cursor set. Its pattern and its own streams must not change until it is removed. */
+  add(cursorSet: CursorSet): void {
+    const { pattern, wakeStream, deadLetters, links } = cursorSet;
+    if (deadLetters !== undefined) addTo(this.#byDeadLetters, deadLetters, cursorSet);
+    if (pattern !== undefined) addTo(this.#byPrefix, pattern.prefix, cursorSet);
+    addTo(this.#byBucket, limitOf(cursorSet), cursorSet);
+    if (wakeStream !== undefined) addTo(this.#byWakeStream, wakeStream, cursorSet);
+    for (const key of links) this.#link(cursorSet, key, true);
+    this.#changed(cursorSet);
   }
 
-  remove(watch: Watch): void {
-    const { pattern, wakeStream, deadLetters, links } = watch;
-    if (deadLetters !== undefined) removeFrom(this.#byDeadLetters, deadLetters, watch);
-    if (pattern !== undefined) removeFrom(this.#byPrefix, pattern.prefix, watch);
-    removeFrom(this.#byBucket, limitOf(watch), watch);
-    if (wakeStream !== undefined) removeFrom(this.#byWakeStream, wakeStream, watch);
-    for (const key of links) this.#link(watch, key, false);
+  remove(cursorSet: CursorSet): void {
+    const { pattern, wakeStream, deadLetters, links } = cursorSet;
+    if (deadLetters !== undefined) removeFrom(this.#byDeadLetters, deadLetters, cursorSet);
+    if (pattern !== undefined) removeFrom(this.#byPrefix, pattern.prefix, cursorSet);
+    removeFrom(this.#byBucket, limitOf(cursorSet), cursorSet);
+    if (wakeStream !== undefined) removeFrom(this.#byWakeStream, wakeStream, cursorSet);
+    for (const key of links) this.#link(cursorSet, key, false);
     this.#lists.clear();
-    this.#changed(watch);
+    this.#changed(cursorSet);
   }
 
-  /** A stream was added to a watch by name, or removed. */
-  link(watch: Watch, key: StreamKey, linked: boolean): void {
-    this.#link(watch, key, linked);
+  /** A stream was added to a cursor set by name, or removed. */
+  link(cursorSet: CursorSet, key: StreamKey, linked: boolean): void {
+    this.#link(cursorSet, key, linked);
     this.#changed(key);
   }
 
@@ -81,44 +81,44 @@ export class WatchIndex {
     this.#current = new Map();
   }
 
-  of(stream: Stream): readonly Watch[] {
+  of(stream: Stream): readonly CursorSet[] {
     const changes = this.#forgotten + this.#changes.length;
-    const known = stream.watchers;
-    if (known?.changes === changes) return known.watches;
-    const watches = known !== undefined && this.#isSame(stream.key, known.changes)
-      ? known.watches
+    const known = stream.cachedCursorSets;
+    if (known?.changes === changes) return known.cursorSets;
+    const cursorSets = known !== undefined && this.#isSame(stream.key, known.changes)
+      ? known.cursorSets
       : this.#shared(this.#find(stream.key));
-    let watchers = this.#current.get(watches);
-    if (watchers === undefined) this.#current.set(watches, watchers = { changes, watches });
-    stream.watchers = watchers;
-    return watches;
+    let cached = this.#current.get(cursorSets);
+    if (cached === undefined) this.#current.set(cursorSets, cached = { changes, cursorSets });
+    stream.cachedCursorSets = cached;
+    return cursorSets;
   }
 
   /**
-   * Watches that concern one bucket: those that are limited to it, without keys, and those that name
+   * Cursor sets that concern one bucket: those that are limited to it, without keys, and those that name
    * streams of it beside others.
    */
-  ofBucket(bucket: string): ReadonlyMap<Watch, readonly StreamKey[]> {
-    const found = new Map<Watch, StreamKey[]>();
-    for (const watch of this.#byBucket.get(bucket) ?? []) found.set(watch, []);
-    for (const [key, watches] of this.#byLink.get(bucket) ?? []) {
-      for (const watch of watches) {
-        if (limitOf(watch) === bucket) continue;
-        const keys = found.get(watch);
-        if (keys === undefined) found.set(watch, [key]);
+  ofBucket(bucket: string): ReadonlyMap<CursorSet, readonly StreamKey[]> {
+    const found = new Map<CursorSet, StreamKey[]>();
+    for (const cursorSet of this.#byBucket.get(bucket) ?? []) found.set(cursorSet, []);
+    for (const [key, cursorSets] of this.#byLink.get(bucket) ?? []) {
+      for (const cursorSet of cursorSets) {
+        if (limitOf(cursorSet) === bucket) continue;
+        const keys = found.get(cursorSet);
+        if (keys === undefined) found.set(cursorSet, [key]);
         else keys.push(key);
       }
     }
     return found;
   }
 
-  /** Watches that name a path, as a link, or for wake events or failures. */
-  naming(key: StreamKey): readonly Watch[] {
+  /** Cursor sets that name a path, as a link, or for wake events or failures. */
+  naming(key: StreamKey): readonly CursorSet[] {
     const own = [this.#byWakeStream, this.#byDeadLetters].flatMap((by) => [...by.get(key) ?? []]);
     return [...this.#linking(key), ...own];
   }
 
-  #linking(key: StreamKey): readonly Watch[] {
+  #linking(key: StreamKey): readonly CursorSet[] {
     return this.#byLink.get(bucketOf(key))?.get(key) ?? NOBODY;
   }
 
@@ -132,35 +132,35 @@ export class WatchIndex {
     return true;
   }
 
-  #find(key: StreamKey): readonly Watch[] {
+  #find(key: StreamKey): readonly CursorSet[] {
     const found = new Set(this.#linking(key));
     if (!this.#byWakeStream.has(key) && this.#byPrefix.size > 0) {
       for (const prefix of new Set([...prefixesOf(key), ...prefixesOf(streamIdOf(key))])) {
-        for (const watch of this.#byPrefix.get(prefix) ?? []) {
-          const isFailure = watch.deadLetters !== undefined && this.#byDeadLetters.has(key);
-          if (!isFailure && watch.matches(key)) found.add(watch);
+        for (const cursorSet of this.#byPrefix.get(prefix) ?? []) {
+          const isFailure = cursorSet.deadLetters !== undefined && this.#byDeadLetters.has(key);
+          if (!isFailure && cursorSet.matches(key)) found.add(cursorSet);
         }
       }
     }
     return found.size === 0 ? NOBODY : [...found];
   }
 
-  #shared(found: readonly Watch[]): readonly Watch[] {
+  #shared(found: readonly CursorSet[]): readonly CursorSet[] {
     if (found.length === 0) return NOBODY;
     const name = found.map(({ id }) => id).join("\n");
     const known = this.#lists.get(name);
     // There may have been another subscription with the same id.
-    if (known?.every((watch, at) => watch === found[at])) return known;
+    if (known?.every((cursorSet, at) => cursorSet === found[at])) return known;
     this.#lists.set(name, found);
     return found;
   }
 
-  #link(watch: Watch, key: StreamKey, linked: boolean): void {
+  #link(cursorSet: CursorSet, key: StreamKey, linked: boolean): void {
     const bucket = bucketOf(key);
-    const links = this.#byLink.get(bucket) ?? new Map<StreamKey, Watch[]>();
+    const links = this.#byLink.get(bucket) ?? new Map<StreamKey, CursorSet[]>();
     const found = links.get(key) ?? [];
-    if (linked) found.push(watch);
-    else found.splice(found.indexOf(watch), 1);
+    if (linked) found.push(cursorSet);
+    else found.splice(found.indexOf(cursorSet), 1);
     if (found.length > 0) links.set(key, found);
     else links.delete(key);
     if (links.size > 0) this.#byLink.set(bucket, links);
@@ -177,20 +177,20 @@ export class WatchIndex {
   }
 }
 
-function addTo(index: Map<string, Set<Watch>>, name: string, watch: Watch): void {
+function addTo(index: Map<string, Set<CursorSet>>, name: string, cursorSet: CursorSet): void {
   const found = index.get(name);
-  if (found === undefined) index.set(name, new Set([watch]));
-  else found.add(watch);
+  if (found === undefined) index.set(name, new Set([cursorSet]));
+  else found.add(cursorSet);
 }
 
-function removeFrom(index: Map<string, Set<Watch>>, name: string, watch: Watch): void {
+function removeFrom(index: Map<string, Set<CursorSet>>, name: string, cursorSet: CursorSet): void {
   const found = index.get(name);
-  found?.delete(watch);
+  found?.delete(cursorSet);
   if (found?.size === 0) index.delete(name);
 }
 
 /** The bucket that a subscription is limited to; empty for others. */
-function limitOf({ bucket, pattern }: Watch): string {
+function limitOf({ bucket, pattern }: CursorSet): string {
   return bucket || bucketIn(pattern?.text);
 }
 

@@ -1,7 +1,7 @@
 /**
  * Subscriptions in the groups of their streams.
  *
- * A group has a _watch_ for each subscription with a pattern, and for those that name streams of the
+ * A group has a _cursor set_ for each subscription with a pattern, and for those that name streams of the
  * group. It contains the streams of the subscription, and a cursor for each stream with new events.
  * Streams without new events need no memory. The home group of a bucket also knows which of the
  * bucket's streams are named, because a bucket is deleted together with its subscriptions.
@@ -11,8 +11,8 @@
  * of the entry that has started it, so that old messages can be recognized:
  *
  * ```text
- * append ──► a run begins ──► `note` in the home ──► `told` here
- *                             the home wakes a worker ──► `offer` here: cursors, or the run is over
+ * append ──► a run begins ──► `report_pending` in the home ──► `mark_reported` here
+ * the home wakes a worker ──► `offer_streams` here: cursors, or the run is over
  * ```
  *
  * @module
@@ -21,45 +21,46 @@
 import { earliestOf, type Stream } from "../stream.ts";
 import { olderThan } from "../times.ts";
 import type { StreamKey } from "../types.ts";
-import { enqueue, isAhead, Watch } from "./watch.ts";
-import { WatchIndex } from "./watch_index.ts";
+import { CursorSet, enqueue, isAhead } from "./watch.ts";
+import { CursorIndex } from "./watch_index.ts";
 
 /** How long the revision of a deleted subscription is stored, in ms of group time. */
 const TOMBSTONE_MS = 3_600_000;
 
-/** All watches of a group. */
-export class WatchTable {
-  readonly #byId = new Map<string, Watch>();
+/** All cursor sets of a group. */
+export class CursorTable {
+  readonly #byId = new Map<string, CursorSet>();
   /** Revisions of deleted subscriptions, the oldest first. */
   readonly #gone = new Map<string, { readonly revision: number; readonly stampMs: number }>();
-  readonly #index = new WatchIndex();
-  /** Watches with a run that the home group doesn't know about. */
-  readonly untold = new Set<Watch>();
-  /** Watches with a current run, and some others. */
-  readonly #running = new Set<Watch>();
-  /** Watches that still look for existing messages. */
-  readonly looking = new Set<Watch>();
+  readonly #index = new CursorIndex();
+  /** Cursor sets with a run that the home group doesn't know about. */
+  readonly unreported = new Set<CursorSet>();
+  /** Cursor sets with a current run, and some others. */
+  readonly #running = new Set<CursorSet>();
+  /** Cursor sets that still look for existing messages. */
+  readonly backfilling = new Set<CursorSet>();
 
   /** Number of subscriptions. */
   get size(): number {
     return this.#byId.size;
   }
 
-  get(id: string): Watch | undefined {
+  get(id: string): CursorSet | undefined {
     return this.#byId.get(id);
   }
 
-  /** Returns all watches in order of creation. */
-  all(): Iterable<Watch> {
+  /** Returns all cursor sets in order of creation. */
+  all(): Iterable<CursorSet> {
     return this.#byId.values();
   }
 
-  /** Returns watches with new events. */
-  *waiting(): Iterable<Watch> {
-    for (const watch of this.#running) {
+  /** Returns cursor sets with new events. */
+  *waiting(): Iterable<CursorSet> {
+    for (const cursorSet of this.#running) {
       // With several leases, workers can have all streams.
-      if (watch.queue === undefined ? watch.isOver : watch.open === 0) this.#running.delete(watch);
-      else if (watch.open > 0) yield watch;
+      if (cursorSet.queue === undefined ? cursorSet.isOver : cursorSet.open === 0) {
+        this.#running.delete(cursorSet);
+      } else if (cursorSet.open > 0) yield cursorSet;
     }
   }
 
@@ -73,33 +74,33 @@ export class WatchTable {
     return this.#byId.get(id)?.revision ?? this.#gone.get(id)?.revision ?? 0;
   }
 
-  put(watch: Watch): void {
+  put(cursorSet: CursorSet): void {
     // After a recovery, a group can have an earlier subscription with the same id.
-    this.#drop(this.#byId.get(watch.id));
-    this.#byId.set(watch.id, watch);
-    this.#gone.delete(watch.id);
-    if (watch.past !== undefined) this.looking.add(watch);
-    this.#index.add(watch);
+    this.#drop(this.#byId.get(cursorSet.id));
+    this.#byId.set(cursorSet.id, cursorSet);
+    this.#gone.delete(cursorSet.id);
+    if (cursorSet.past !== undefined) this.backfilling.add(cursorSet);
+    this.#index.add(cursorSet);
   }
 
-  /** Changes the streams of a watch. */
-  change(watch: Watch, change: () => void): void {
-    this.#index.remove(watch);
+  /** Changes the streams of a cursor set. */
+  change(cursorSet: CursorSet, change: () => void): void {
+    this.#index.remove(cursorSet);
     change();
-    this.#index.add(watch);
-    // Streams may have lost this watch.
+    this.#index.add(cursorSet);
+    // Streams may have lost this cursor set.
     this.#index.forgetChanges();
   }
 
   /** Adds or removes a stream by name. */
-  link(watch: Watch, key: StreamKey, linked: boolean): void {
-    if (watch.links.has(key) === linked) return;
-    if (linked) watch.links.add(key);
-    else watch.links.delete(key);
-    this.#index.link(watch, key, linked);
+  link(cursorSet: CursorSet, key: StreamKey, linked: boolean): void {
+    if (cursorSet.links.has(key) === linked) return;
+    if (linked) cursorSet.links.add(key);
+    else cursorSet.links.delete(key);
+    this.#index.link(cursorSet, key, linked);
   }
 
-  /** Removes a watch and stores its revision. */
+  /** Removes a cursor set and stores its revision. */
   remove(id: string, revision: number, stampMs: number): void {
     this.#drop(this.#byId.get(id));
     this.#byId.delete(id);
@@ -111,147 +112,159 @@ export class WatchTable {
     }
   }
 
-  #drop(watch: Watch | undefined): void {
-    if (watch === undefined) return;
-    this.#index.remove(watch);
-    this.untold.delete(watch);
-    this.#running.delete(watch);
-    this.looking.delete(watch);
+  #drop(cursorSet: CursorSet | undefined): void {
+    if (cursorSet === undefined) return;
+    this.#index.remove(cursorSet);
+    this.unreported.delete(cursorSet);
+    this.#running.delete(cursorSet);
+    this.backfilling.delete(cursorSet);
   }
 
-  /** Prepares all watches for a recovered cluster, where the home groups know about no events. */
+  /** Prepares all cursor sets for a recovered cluster, where the home groups know about no events. */
   restart(): void {
-    for (const watch of this.#byId.values()) {
-      for (const cursor of watch.cursors.values()) cursor.claimedBy = 0;
-      const { queue } = watch;
+    for (const cursorSet of this.#byId.values()) {
+      for (const cursor of cursorSet.cursors.values()) cursor.claimedBy = 0;
+      const { queue } = cursorSet;
       for (const stream of queue?.claims.values() ?? []) {
-        const cursor = watch.cursors.get(stream);
-        if (queue !== undefined && cursor !== undefined) enqueue(watch, queue, stream, cursor);
+        const cursor = cursorSet.cursors.get(stream);
+        if (queue !== undefined && cursor !== undefined) enqueue(cursorSet, queue, stream, cursor);
       }
       queue?.claims.clear();
       queue?.turns.clear();
       for (const retry of [...queue?.retries.values() ?? []].flat()) retry.claimedBy = 0;
-      if (queue !== undefined && queue.free.size > 0) watch.isOver = false;
-      watch.told = false;
-      if (!watch.isOver) this.untold.add(watch);
+      if (queue !== undefined && queue.free.size > 0) cursorSet.isOver = false;
+      cursorSet.isReported = false;
+      if (!cursorSet.isOver) this.unreported.add(cursorSet);
     }
   }
 
-  /** Called when all watches were read from an export. */
+  /** Called when all cursor sets were read from an export. */
   restored(): void {
-    for (const watch of this.#byId.values()) {
-      if (watch.open > 0) this.#running.add(watch);
-      if (watch.isOver) continue;
-      this.#running.add(watch);
-      if (!watch.told) this.untold.add(watch);
+    for (const cursorSet of this.#byId.values()) {
+      if (cursorSet.open > 0) this.#running.add(cursorSet);
+      if (cursorSet.isOver) continue;
+      this.#running.add(cursorSet);
+      if (!cursorSet.isReported) this.unreported.add(cursorSet);
     }
   }
 
-  of(stream: Stream): readonly Watch[] {
+  of(stream: Stream): readonly CursorSet[] {
     return this.#index.of(stream);
   }
 
-  /** See {@linkcode WatchIndex.naming}. */
-  naming(key: StreamKey): readonly Watch[] {
+  /** See {@linkcode CursorIndex.naming}. */
+  naming(key: StreamKey): readonly CursorSet[] {
     return this.#index.naming(key);
   }
 
-  /** See {@linkcode WatchIndex.ofBucket}. */
-  ofBucket(bucket: string): ReadonlyMap<Watch, readonly StreamKey[]> {
+  /** See {@linkcode CursorIndex.ofBucket}. */
+  ofBucket(bucket: string): ReadonlyMap<CursorSet, readonly StreamKey[]> {
     return this.#index.ofBucket(bucket);
   }
 
   /** Called when the entry at `index` has appended data to a stream at `position`. */
   appended(stream: Stream, position: number, index: number, stampMs: number): void {
-    for (const watch of this.of(stream)) {
-      const cursor = watch.cursors.get(stream);
+    for (const cursorSet of this.of(stream)) {
+      const cursor = cursorSet.cursors.get(stream);
       if (cursor !== undefined && cursor.position < position) continue;
-      const from = cursor === undefined ? beginningFor(watch, stream) : undefined;
-      this.#open(watch, stream, from ?? position, index, stampMs);
+      const from = cursor === undefined ? beginningFor(cursorSet, stream) : undefined;
+      this.#open(cursorSet, stream, from ?? position, index, stampMs);
     }
   }
 
   /** Lets a subscription begin at a position of a stream, unless it has a cursor there. */
-  beginAt(watch: Watch, stream: Stream, position: number, index: number, stampMs: number): void {
-    const cursor = watch.cursors.get(stream);
+  beginAt(
+    cursorSet: CursorSet,
+    stream: Stream,
+    position: number,
+    index: number,
+    stampMs: number,
+  ): void {
+    const cursor = cursorSet.cursors.get(stream);
     if (cursor === undefined && position < stream.tail) {
-      this.#open(watch, stream, position, index, stampMs);
+      this.#open(cursorSet, stream, position, index, stampMs);
     } else if (cursor?.claimedBy === 0 && cursor.position >= stream.tail) {
       // Its worker was faster.
-      watch.cursors.delete(stream);
+      cursorSet.cursors.delete(stream);
     }
   }
 
   /** A stream has its first new event, at this position. */
-  #open(watch: Watch, stream: Stream, position: number, index: number, stampMs: number): void {
-    const { queue, cursors } = watch;
+  #open(
+    cursorSet: CursorSet,
+    stream: Stream,
+    position: number,
+    index: number,
+    stampMs: number,
+  ): void {
+    const { queue, cursors } = cursorSet;
     const known = cursors.get(stream);
     const cursor = known ?? { position, claimedBy: 0, offered: 0, sinceMs: stampMs };
     cursor.sinceMs = stampMs;
     if (known === undefined) cursors.set(stream, cursor);
-    watch.open++;
+    cursorSet.open++;
     if (queue !== undefined) {
-      this.#running.add(watch);
+      this.#running.add(cursorSet);
       // Its worker gets these events, too, or gives it back.
       if (cursor.claimedBy !== 0) return;
-      enqueue(watch, queue, stream, cursor);
+      enqueue(cursorSet, queue, stream, cursor);
     }
-    this.begin(watch, index);
+    this.begin(cursorSet, index);
   }
 
   /** Begins a run unless there is one. */
-  begin(watch: Watch, index: number): void {
-    if (!watch.isOver) return;
-    watch.since = index;
-    watch.isOver = false;
-    watch.told = false;
-    this.untold.add(watch);
-    this.#running.add(watch);
+  begin(cursorSet: CursorSet, index: number): void {
+    if (!cursorSet.isOver) return;
+    cursorSet.since = index;
+    cursorSet.isOver = false;
+    cursorSet.isReported = false;
+    this.unreported.add(cursorSet);
+    this.#running.add(cursorSet);
   }
 
   /** Called before the data of a stream before `position` is deleted. No cursor stays there. */
   trimmed(stream: Stream, position: number, index: number): void {
     if (this.size === 0) return;
-    for (const watch of this.of(stream)) {
-      watch.queue?.forget(stream, (to) => to <= position);
-      const cursor = watch.cursors.get(stream);
+    for (const cursorSet of this.of(stream)) {
+      cursorSet.queue?.forget(stream, (to) => to <= position);
+      const cursor = cursorSet.cursors.get(stream);
       if (cursor === undefined || cursor.position >= position) continue;
-      const { queue, deleted = new Map<Stream, number>() } = watch;
-      watch.deleted = deleted;
+      const { queue, deleted = new Map<Stream, number>() } = cursorSet;
+      cursorSet.deleted = deleted;
       deleted.set(stream, (deleted.get(stream) ?? 0) + position - cursor.position);
       cursor.position = position;
-      if (position === stream.tail) watch.open--;
+      if (position === stream.tail) cursorSet.open--;
       queue?.troubles.delete(stream);
       if (queue === undefined || cursor.claimedBy !== 0) continue;
       queue.leave(stream);
-      enqueue(watch, queue, stream, cursor);
-      if (queue.free.size > 0) this.begin(watch, index);
+      enqueue(cursorSet, queue, stream, cursor);
+      if (queue.free.size > 0) this.begin(cursorSet, index);
     }
   }
 
   /** Called when a stream has ended. Removes its cursors. */
   ended(stream: Stream): void {
     if (this.size === 0) return;
-    for (const watch of this.of(stream)) dropCursor(watch, stream);
+    for (const cursorSet of this.of(stream)) dropCursor(cursorSet, stream);
   }
 }
 
 /** Removes the cursor of a stream that has ended, or no longer belongs to the subscription. */
-export function dropCursor(watch: Watch, stream: Stream): void {
-  watch.deleted?.delete(stream);
-  watch.queue?.forget(stream);
-  const cursor = watch.cursors.get(stream);
+export function dropCursor(cursorSet: CursorSet, stream: Stream): void {
+  cursorSet.deleted?.delete(stream);
+  cursorSet.queue?.forget(stream);
+  const cursor = cursorSet.cursors.get(stream);
   if (cursor === undefined) return;
-  if (cursor.position < stream.tail) watch.open--;
-  watch.cursors.delete(stream);
-  watch.queue?.remove(stream, cursor.claimedBy);
+  if (cursor.position < stream.tail) cursorSet.open--;
+  cursorSet.cursors.delete(stream);
+  cursorSet.queue?.remove(stream, cursor.claimedBy);
 }
 
 /**
  * Returns where a subscription begins in a stream that the group still has to get to, or undefined
  * for others. With a time, this can be a little earlier in objects, which aren't read.
  */
-export function beginningFor(watch: Watch, stream: Stream): number | undefined {
-  if (watch.past === undefined || !isAhead(watch, stream)) return undefined;
-  return Math.max(earliestOf(stream), olderThan(stream, watch.past.sinceMs));
+export function beginningFor(cursorSet: CursorSet, stream: Stream): number | undefined {
+  if (cursorSet.past === undefined || !isAhead(cursorSet, stream)) return undefined;
+  return Math.max(earliestOf(stream), olderThan(stream, cursorSet.past.sinceMs));
 }

@@ -58,9 +58,9 @@ class Pair {
     const { version, revision } = created.subscription;
     this.streams.run({ type: "set_bucket", bucket: "bucket", phase: "open", version: 2 });
     for (const key of KEYS) this.#create(key);
-    const watch = { id: ID, version, revision, home: 0, pattern, links: [] };
-    this.streams.run({ type: "watch", ...watch });
-    this.home.run({ type: "spread", id: ID, revision });
+    const cursorSet = { id: ID, version, revision, home: 0, pattern, links: [] };
+    this.streams.run({ type: "open_cursors", ...cursorSet });
+    this.home.run({ type: "settle_subscription", id: ID, revision });
   }
 
   get #version(): number {
@@ -68,7 +68,7 @@ class Pair {
   }
 
   get open(): number {
-    return this.streams.state.watches.get(ID)?.open ?? 0;
+    return this.streams.state.cursorSets.get(ID)?.open ?? 0;
   }
 
   get hasWork(): boolean {
@@ -92,7 +92,7 @@ class Pair {
   /** Sends a note to the home group. */
   send(): void {
     const runs = Array.from(
-      this.streams.state.watches.untold,
+      this.streams.state.cursorSets.unreported,
       ({ id, version, since }) => ({ id, version, since }),
     );
     if (runs.length > 0) this.notes.push(runs);
@@ -102,8 +102,8 @@ class Pair {
   deliver(at: number, stays: boolean, isAnswered: boolean): void {
     const runs = this.notes[at % Math.max(1, this.notes.length)];
     if (runs === undefined) return;
-    this.home.run({ type: "note", group: 1, runs });
-    if (isAnswered) this.streams.run({ type: "told", runs });
+    this.home.run({ type: "report_pending", group: 1, runs });
+    if (isAnswered) this.streams.run({ type: "mark_reported", runs });
     if (!stays) this.notes = this.notes.filter((note) => note !== runs);
   }
 
@@ -119,10 +119,12 @@ class Pair {
     assert.ok("ok" in claimed && claimed.ok === "subscribed");
     const { generation, wakeId, version } = claimed.subscription;
     if (steps === 0) return;
-    const offer = streams.run({ type: "offer", id: ID, version, generation, limit: 2 });
+    const offer = streams.run({ type: "offer_streams", id: ID, version, generation, limit: 2 });
     assert.ok("ok" in offer && offer.ok === "offered");
     if (steps === 1) return;
-    if (offer.over > 0) home.run({ type: "quiet", id: ID, version, group: 1, since: offer.over });
+    if (offer.over > 0) {
+      home.run({ type: "report_drained", id: ID, version, group: 1, since: offer.over });
+    }
     const acks = offer.streams.map(({ key, tail }) => ({ key, offset: tail }));
     streams.run({ type: "ack", id: ID, version, generation, acks });
     if (steps === 2) return;
@@ -155,9 +157,12 @@ Deno.test("the home group always learns about new events, even with lost, late o
       const pair = new Pair();
       for (const step of steps) {
         await step(pair);
-        const isUntold = pair.streams.state.watches.untold.size > 0;
-        assert.ok(pair.open === 0 || isUntold || pair.hasWork, "events that nobody would hear of");
-        assert.equal([...pair.streams.state.watches.waiting()].length, Number(pair.open > 0));
+        const isUnreported = pair.streams.state.cursorSets.unreported.size > 0;
+        assert.ok(
+          pair.open === 0 || isUnreported || pair.hasWork,
+          "events that nobody would hear of",
+        );
+        assert.equal([...pair.streams.state.cursorSets.waiting()].length, Number(pair.open > 0));
       }
       // Everything works again.
       for (let rounds = 0; pair.open > 0 || pair.hasWork; rounds++) {
@@ -178,37 +183,37 @@ Deno.test("waitsSinceMs is the time of the oldest event that wasn't acknowledged
     const command = { type: "append", key, contentType: "text/plain", closed: false } as const;
     streams.run({ ...command, body }, stampMs);
   };
-  const watch = streams.state.watches.get(ID);
-  assert.ok(watch !== undefined);
-  const { version } = watch;
+  const cursorSet = streams.state.cursorSets.get(ID);
+  assert.ok(cursorSet !== undefined);
+  const { version } = cursorSet;
   const offer = (generation: number, stampMs: number) =>
-    streams.run({ type: "offer", id: ID, version, generation, limit: 9 }, stampMs);
+    streams.run({ type: "offer_streams", id: ID, version, generation, limit: 9 }, stampMs);
   const ack = (generation: number, offset: number, stampMs: number) => {
     const acks = [{ key: "bucket/a", offset }];
     streams.run({ type: "ack", id: ID, version, generation, acks }, stampMs);
   };
-  assert.equal(watch.waitsSinceMs, undefined);
+  assert.equal(cursorSet.waitsSinceMs, undefined);
   append("bucket/a", 1_000);
   append("bucket/a", 2_000);
-  assert.equal(watch.waitsSinceMs, 1_000);
+  assert.equal(cursorSet.waitsSinceMs, 1_000);
   offer(1, 3_000);
   append("bucket/a", 4_000);
   ack(1, 1, 5_000);
-  assert.equal(watch.waitsSinceMs, 1_000, "some of those that it was given are left");
+  assert.equal(cursorSet.waitsSinceMs, 1_000, "some of those that it was given are left");
   ack(1, 2, 6_000);
-  assert.equal(watch.waitsSinceMs, 3_000, "what is left came after that");
+  assert.equal(cursorSet.waitsSinceMs, 3_000, "what is left came after that");
   append("bucket/b", 7_000);
   offer(2, 8_000);
   ack(2, 3, 9_000);
-  assert.equal(watch.waitsSinceMs, 7_000);
+  assert.equal(cursorSet.waitsSinceMs, 7_000);
 });
 
 Deno.test("a subscription doesn't get events of an earlier one with the same id", () => {
   const pair = new Pair();
   pair.append("bucket/a");
   const { state } = pair.streams;
-  assert.equal(state.watches.untold.size, 1);
-  const watch = {
+  assert.equal(state.cursorSets.unreported.size, 1);
+  const cursorSet = {
     id: ID,
     version: 1_000,
     revision: 1_000,
@@ -216,20 +221,23 @@ Deno.test("a subscription doesn't get events of an earlier one with the same id"
     pattern: "bucket/*",
     links: [],
   };
-  pair.streams.run({ type: "watch", ...watch });
-  assert.deepEqual([state.watches.untold.size, [...state.watches.waiting()].length], [0, 0]);
+  pair.streams.run({ type: "open_cursors", ...cursorSet });
+  assert.deepEqual([state.cursorSets.unreported.size, [...state.cursorSets.waiting()].length], [
+    0,
+    0,
+  ]);
 });
 
 /** Gives the streams with new events to a generation, and returns their keys. */
 function offer({ streams }: Pair, generation: number): string[] {
-  const version = streams.state.watches.get(ID)?.version ?? 0;
-  const answer = streams.run({ type: "offer", id: ID, version, generation, limit: 9 });
-  assert.ok("ok" in answer && answer.ok === "offered");
-  return answer.streams.map(({ key }) => key);
+  const version = streams.state.cursorSets.get(ID)?.version ?? 0;
+  const result = streams.run({ type: "offer_streams", id: ID, version, generation, limit: 9 });
+  assert.ok("ok" in result && result.ok === "offered");
+  return result.streams.map(({ key }) => key);
 }
 
 function ack({ streams }: Pair, generation: number, key: string, offset: number): Outcome {
-  const version = streams.state.watches.get(ID)?.version ?? 0;
+  const version = streams.state.cursorSets.get(ID)?.version ?? 0;
   const acks = [{ key, offset }];
   return streams.run({ type: "ack", id: ID, version, generation, acks });
 }
@@ -251,7 +259,7 @@ Deno.test("a late acknowledgement of an earlier generation is rejected, not igno
   offer(pair, 2);
   assert.deepEqual(ack(pair, 1, "bucket/a", 1), { refused: "subscription_fenced" });
   assert.equal(pair.open, 1);
-  pair.streams.run({ type: "unwatch", id: ID, revision: 100 });
+  pair.streams.run({ type: "close_cursors", id: ID, revision: 100 });
   assert.deepEqual(ack(pair, 2, "bucket/a", 1), { refused: "subscription_not_found" });
 });
 
@@ -282,17 +290,17 @@ Deno.test("a group applies each change of streams once, and only after all earli
   const group = new Replica(1);
   const at = (revision: number) => ({ id: ID, version: 1, revision });
   const links = (...keys: string[]) => keys.map((key) => ({ key, linked: true }));
-  const named = () => [...group.state.watches.get(ID)?.links ?? []];
+  const named = () => [...group.state.cursorSets.get(ID)?.links ?? []];
   const missing: Outcome = { refused: "subscription_not_found" };
-  const first = { type: "rewatch", ...at(2), since: 1, links: links("bucket/b") } as const;
+  const first = { type: "relink_cursors", ...at(2), since: 1, links: links("bucket/b") } as const;
   assert.deepEqual(group.run(first), missing);
-  group.run({ type: "watch", ...at(1), home: 0, links: ["bucket/a"] });
+  group.run({ type: "open_cursors", ...at(1), home: 0, links: ["bucket/a"] });
   assert.deepEqual(group.run({ ...first, ...at(3), since: 2 }), missing);
   assert.deepEqual(group.run({ ...first, version: 9 }), missing);
   assert.deepEqual(group.run(first), { ok: "done" });
   await group.restart();
   const away = [{ key: "bucket/b", linked: false }, { key: "bucket/a", linked: true }];
-  group.run({ type: "rewatch", ...at(3), since: 2, links: away });
+  group.run({ type: "relink_cursors", ...at(3), since: 2, links: away });
   assert.deepEqual(named(), ["bucket/a"]);
   assert.deepEqual(group.run(first), { ok: "done" });
   assert.deepEqual(named(), ["bucket/a"]);
@@ -303,7 +311,7 @@ Deno.test("the cache for the subscriptions of a stream doesn't affect the result
   const patterns = ["*", "**", "bucket/*", "bucket/a/**", "bucket/b", "*/c", undefined];
   const step = fc.record({
     id: names,
-    does: fc.constantFrom("watch", "unwatch", "link", "unlink"),
+    does: fc.constantFrom("open_cursors", "close_cursors", "link", "unlink"),
     pattern: fc.constantFrom(...patterns),
     wakes: fc.boolean(),
     key: fc.constantFrom(...KEYS),
@@ -319,11 +327,11 @@ Deno.test("the cache for the subscriptions of a stream doesn't affect the result
     for (const { id: name, does, pattern, wakes, key, looks } of steps) {
       const id = `/${name}`;
       const revision = state.index + 1;
-      const known = state.watches.get(id);
+      const known = state.cursorSets.get(id);
       const wakeStream = wakes ? key : undefined;
-      if (does === "watch") {
+      if (does === "open_cursors") {
         apply({
-          type: "watch",
+          type: "open_cursors",
           id,
           version: revision,
           revision,
@@ -332,18 +340,21 @@ Deno.test("the cache for the subscriptions of a stream doesn't affect the result
           wakeStream,
           links: [],
         });
-      } else if (does === "unwatch") {
-        apply({ type: "unwatch", id, revision });
+      } else if (does === "close_cursors") {
+        apply({ type: "close_cursors", id, revision });
       } else if (known !== undefined) {
         const links = [{ key, linked: does === "link" }];
         const { version, revision: since } = known;
-        apply({ type: "rewatch", id, version, since, revision, links });
+        apply({ type: "relink_cursors", id, version, since, revision, links });
       }
       if (!looks) continue;
       for (const stream of state.streams.values()) {
-        const found = state.watches.of(stream).map((watch) => watch.id).sort();
-        stream.watchers = undefined;
-        assert.deepEqual(found, state.watches.of(stream).map((watch) => watch.id).sort());
+        const found = state.cursorSets.of(stream).map((cursorSet) => cursorSet.id).sort();
+        stream.cachedCursorSets = undefined;
+        assert.deepEqual(
+          found,
+          state.cursorSets.of(stream).map((cursorSet) => cursorSet.id).sort(),
+        );
       }
     }
   }));

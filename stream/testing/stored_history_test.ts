@@ -151,7 +151,7 @@ const LATER: Step[] = [
     links: [],
   }),
   {
-    type: "watch",
+    type: "open_cursors",
     id: "demo/hook",
     version: 35,
     revision: 35,
@@ -159,7 +159,7 @@ const LATER: Step[] = [
     links: ["demo/text", "demo/json"],
   },
   {
-    type: "watch",
+    type: "open_cursors",
     id: "/all",
     version: 36,
     revision: 36,
@@ -169,7 +169,7 @@ const LATER: Step[] = [
     links: [],
   },
   append("demo/text", "event"),
-  { type: "note", group: 3, runs: [{ id: "demo/hook", version: 35, since: 39 }] },
+  { type: "report_pending", group: 3, runs: [{ id: "demo/hook", version: 35, since: 39 }] },
   {
     type: "lease",
     id: "demo/hook",
@@ -177,7 +177,7 @@ const LATER: Step[] = [
     generation: 35,
     wakeId: "w1",
   },
-  { type: "offer", id: "demo/hook", version: 35, generation: 36, limit: 9 },
+  { type: "offer_streams", id: "demo/hook", version: 35, generation: 36, limit: 9 },
   {
     type: "lease",
     id: "demo/hook",
@@ -187,10 +187,10 @@ const LATER: Step[] = [
     delayMs: 500,
     problem: "refused",
   },
-  { type: "quiet", id: "demo/hook", version: 35, group: 5, since: 2 },
+  { type: "report_drained", id: "demo/hook", version: 35, group: 5, since: 2 },
   { type: "lease", id: "/all", action: "claim", generation: 36, wakeId: "w2", worker: "me" },
-  { type: "unwatch", id: "demo/old", revision: 3 },
-  { type: "keys", version: 0, keys: '{"keys":[]}' },
+  { type: "close_cursors", id: "demo/old", revision: 3 },
+  { type: "set_signing_keys", version: 0, keys: '{"keys":[]}' },
   { type: "resume", beside: "life" },
   { type: "fold", key: "demo/json", settings, body: undefined },
   { type: "fold", key: "demo/fork", settings: { ...settings, fold: MODULE }, body: bodyOf("wasm") },
@@ -227,7 +227,13 @@ function versionOf({ subscriptions }: Known): number {
 /** Gives a worker a stream, and its event fails. */
 function fail(generation: number, as: "failed" | "expired"): Step[] {
   return [
-    (state) => ({ type: "offer", id: SHARED, version: versionOf(state), generation, limit: 1 }),
+    (state) => ({
+      type: "offer_streams",
+      id: SHARED,
+      version: versionOf(state),
+      generation,
+      limit: 1,
+    }),
     (state) => {
       const end = { as, error: "no tea", until: 12 };
       const version = versionOf(state);
@@ -246,20 +252,33 @@ const SHARING: Step[] = [
   subscribe(SHARED, { pattern: "demo/*", parallel, past: 0, links: [] }),
   (state) => {
     const version = versionOf(state);
-    const watch = { id: SHARED, version, revision: version, home: 3, pattern: "demo/*", parallel };
-    return { type: "watch", ...watch, past: 0, links: [] };
+    const cursorSet = {
+      id: SHARED,
+      version,
+      revision: version,
+      home: 3,
+      pattern: "demo/*",
+      parallel,
+    };
+    return { type: "open_cursors", ...cursorSet, past: 0, links: [] };
   },
   append("demo/text", "first"),
   append("demo/fork", "second"),
   append("demo/trimmed", "third"),
   (state) => {
     const runs = [{ id: SHARED, version: versionOf(state), since: 3 }];
-    return { type: "note", group: 3, runs };
+    return { type: "report_pending", group: 3, runs };
   },
   { type: "lease", id: SHARED, action: "claim", generation: 0, wakeId: "w3", worker: "me" },
   ...fail(7, "failed"),
   ...fail(8, "expired"),
-  (state) => ({ type: "offer", id: SHARED, version: versionOf(state), generation: 9, limit: 1 }),
+  (state) => ({
+    type: "offer_streams",
+    id: SHARED,
+    version: versionOf(state),
+    generation: 9,
+    limit: 1,
+  }),
   (state) => {
     const incarnation = incarnationOf(state, "demo/json");
     const events = [{ key: "demo/json", incarnation, from: 0, until: 2 }];
@@ -268,7 +287,7 @@ const SHARING: Step[] = [
   subscribe("work/one", { links: [] }),
   (state) => {
     const revision = state.subscriptions.get("work/one")?.revision ?? 0;
-    return { type: "spread", id: "work/one", revision };
+    return { type: "settle_subscription", id: "work/one", revision };
   },
   (state) => {
     const revision = state.subscriptions.get("work/one")?.revision ?? 0;
@@ -321,7 +340,13 @@ const TURNS: Step[] = [
   ...fail(11, "failed"),
   create("work/demo/next", { body: bodyOf("x") }),
   create("work/demo/last", { body: bodyOf("y") }),
-  (state) => ({ type: "offer", id: SHARED, version: versionOf(state), generation: 12, limit: 1 }),
+  (state) => ({
+    type: "offer_streams",
+    id: SHARED,
+    version: versionOf(state),
+    generation: 12,
+    limit: 1,
+  }),
   (state) => {
     const claim = { id: SHARED, version: versionOf(state), generation: 12, acks: [] };
     return { type: "ack", ...claim, end: { as: "done" }, turn: 0, next: true };

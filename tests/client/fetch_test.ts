@@ -9,7 +9,7 @@ import { fetchServerSentEvents } from "@tanstack/ai-client";
 import { DefaultChatTransport, type UIMessage, type UIMessageChunk } from "ai";
 import OpenAI from "openai";
 import { createDurableFetch, type ResponseStorage } from "../../client/fetch.ts";
-import { type Asked, givenUpstream } from "../given/upstream.ts";
+import { givenUpstream, type ReceivedRequest } from "../given/upstream.ts";
 import { serve, start } from "../http/client.ts";
 
 const api = serve("--proxy-allow", "http://localhost:*/*");
@@ -26,7 +26,7 @@ function storage(): ResponseStorage & { names(): string[] } {
 }
 
 /** Sends events without ending the response. */
-function tell({ response }: Asked, ...events: (object | string)[]): void {
+function tell({ response }: ReceivedRequest, ...events: (object | string)[]): void {
   if (!response.headersSent) response.writeHead(200, { "content-type": "text/event-stream" });
   for (const event of events) {
     const { type } = Object(event);
@@ -106,7 +106,7 @@ Deno.test("the same request twice at a time gets two answers", async () => {
   await using model = await givenUpstream();
   const client = openAi(model.url, storage());
   const texts: Promise<string>[] = [];
-  const answers: Asked[] = [];
+  const answers: ReceivedRequest[] = [];
   for (const name of ["one", "two"]) {
     const begun = complete(client);
     const asked = await model.next();

@@ -18,7 +18,7 @@ class Given implements AsyncDisposable {
 
   constructor(options?: { isShared: boolean }) {
     this.store = new GivenBackups(this.planes.cluster, options);
-    this.planes.intercept = this.store.answer;
+    this.planes.intercept = this.store.respond;
   }
 
   backup(args: readonly string[] = [], options: CtlOptions = {}): Promise<CtlResult> {
@@ -79,10 +79,10 @@ Deno.test("backup makes only one backup, despite lost responses and errors", asy
   const { store, planes } = given;
   let spoilt: (() => Response)[] = [() => refusal(503, "not_ready"), lost, lost];
   planes.intercept = (order) => {
-    if (!order.endsWith(CREATE)) return store.answer(order);
+    if (!order.endsWith(CREATE)) return store.respond(order);
     const spoil = spoilt.shift();
-    if (spoil !== lost) return spoil?.() ?? store.answer(order);
-    store.answer(order);
+    if (spoil !== lost) return spoil?.() ?? store.respond(order);
+    store.respond(order);
     return lost();
   };
   assert.equal((await given.json()).id, store.backups[0]?.id);
@@ -108,7 +108,7 @@ Deno.test("backup reports a restart of its node, and --to starts again", async (
   let restarts = 2;
   planes.intercept = (order) => {
     if (order.includes("/operations/") && restarts-- > 0) store.restart();
-    return store.answer(order);
+    return store.respond(order);
   };
   const { code, stderr } = await given.backup();
   assert.equal(code, 1);
@@ -195,7 +195,7 @@ Deno.test("backup --to waits for an object, and uses a newer backup if it doesn'
       store.delete(2, gone);
       return refusal(404, "not_found");
     }
-    return store.answer(order);
+    return store.respond(order);
   };
   const { code, stdout, stderr } = await given.inFastTime(() => given.backup(["--to", folder]));
   assert.equal(code, 0, stderr);
@@ -212,7 +212,7 @@ Deno.test("backup --to leaves nothing in the cluster's store if it is interrupte
   let interrupt = () => {};
   planes.intercept = (order) => {
     if (order.endsWith(key)) interrupt();
-    return store.answer(order);
+    return store.respond(order);
   };
   const { code } = await given.backup(["--to", folder], { onStart: (stop) => interrupt = stop });
   assert.equal(code, 1);
@@ -225,7 +225,7 @@ Deno.test("backup --to reads damaged files again", async () => {
   const key = store.write(1, "whole");
   const answers = [lost(), new Response("who")];
   planes.intercept = (order) =>
-    (order.endsWith(key) ? answers.pop() : undefined) ?? store.answer(order);
+    (order.endsWith(key) ? answers.pop() : undefined) ?? store.respond(order);
   await given.json("--to", folder);
   assert.equal(given.requests(key).length, 3);
   assert.equal(await Deno.readTextFile(`${folder}/${key}`), "whole");
@@ -357,7 +357,7 @@ Deno.test("backup rejects invalid directories and names", async () => {
 
   // A node that returns files outside of the directory.
   given.planes.intercept = (order) => {
-    if (!order.endsWith("?objects")) return store.answer(order);
+    if (!order.endsWith("?objects")) return store.respond(order);
     return Response.json({ objects: [{ key: "../../outside", size: 1 }] });
   };
   await fails(

@@ -5,14 +5,20 @@
  */
 
 import assert from "node:assert/strict";
-import type { Answer, ReadAnswer, ReadRequest, Unavailable, Watcher } from "../../group/mod.ts";
+import type {
+  CommandResult,
+  ReadRequest,
+  ReadResult,
+  Unavailable,
+  Watcher,
+} from "../../group/mod.ts";
 import {
-  type AnswerTo,
-  type Eventually,
   type FieldsOf,
   type GroupAccess,
+  type MaybePromise,
   NodeGroups,
   type QuestionName,
+  type ResultOf,
   type RunningShard,
   Shard,
 } from "../../shard/mod.ts";
@@ -68,14 +74,14 @@ export class LossyAccess implements GroupAccess {
     return this.inner.groupCount;
   }
 
-  propose(group: number, command: Command, done: (answer: Answer) => void): void {
+  propose(group: number, command: Command, done: (result: CommandResult) => void): void {
     if (this.loses(group, command)) return;
     this.sent.push(`${group} ${command.type}`);
     if (this.refuses(group, command)) return done({ unavailable: "no_leader" });
     const forgotten = this.forgets(group, command);
     const propose = () => {
-      this.inner.propose(group, command, (answer) => {
-        done(forgotten ? { unavailable: "outcome_unknown" } : answer);
+      this.inner.propose(group, command, (result) => {
+        done(forgotten ? { unavailable: "outcome_unknown" } : result);
       });
     };
     const delayMs = this.delayMs?.(group, command);
@@ -83,11 +89,11 @@ export class LossyAccess implements GroupAccess {
     else this.clock?.setTimer(delayMs, propose);
   }
 
-  submit(group: number, command: Command): Promise<Answer> {
+  submit(group: number, command: Command): Promise<CommandResult> {
     return new Promise((resolve) => this.propose(group, command, resolve));
   }
 
-  read(group: number, request: ReadRequest): Eventually<ReadAnswer> {
+  read(group: number, request: ReadRequest): MaybePromise<ReadResult> {
     return this.inner.read(group, request);
   }
 
@@ -95,7 +101,7 @@ export class LossyAccess implements GroupAccess {
     group: number,
     question: Q,
     fields: FieldsOf<Q>,
-  ): Eventually<AnswerTo<Q> | Unavailable> {
+  ): MaybePromise<ResultOf<Q> | Unavailable> {
     return this.inner.ask(group, question, fields);
   }
 
@@ -105,7 +111,7 @@ export class LossyAccess implements GroupAccess {
     incarnation: string,
     watcher: Watcher,
     touch?: boolean,
-  ): Eventually<StreamFacts | undefined> {
+  ): MaybePromise<StreamFacts | undefined> {
     return this.inner.watch(group, key, incarnation, watcher, touch);
   }
 
@@ -114,18 +120,18 @@ export class LossyAccess implements GroupAccess {
   }
 }
 
-/** Returns the answer to a question. The leader must have a lease to answer immediately. */
-export function answerTo<Q extends QuestionName>(
+/** Returns the result of a question. The leader must have a lease to answer immediately. */
+export function askNow<Q extends QuestionName>(
   access: GroupAccess | Shard,
   group: number,
   question: Q,
   fields: FieldsOf<Q>,
-): AnswerTo<Q> {
-  const answer = accessTo(access).ask(group, question, fields);
-  assert.ok(!(answer instanceof Promise) && !isUnavailable(answer));
-  return answer;
+): ResultOf<Q> {
+  const result = accessTo(access).ask(group, question, fields);
+  assert.ok(!(result instanceof Promise) && !isUnavailable(result));
+  return result;
 }
 
-function isUnavailable(answer: unknown): answer is Unavailable {
-  return typeof answer === "object" && answer !== null && "unavailable" in answer;
+function isUnavailable(result: unknown): result is Unavailable {
+  return typeof result === "object" && result !== null && "unavailable" in result;
 }

@@ -4,11 +4,11 @@
  * @module
  */
 
-import type { Answer, ReadAnswer, ReadRequest, Unavailable } from "../../group/mod.ts";
+import type { CommandResult, ReadRequest, ReadResult, Unavailable } from "../../group/mod.ts";
 import { Cluster } from "../../node/cluster.ts";
 import type { PeerCalls } from "../../node/forwarder.ts";
 import type { CallFailed } from "../../peer/mod.ts";
-import { type AnswerTo, type GroupAccess, type QuestionName, Replicas } from "../../shard/mod.ts";
+import { type GroupAccess, type QuestionName, Replicas, type ResultOf } from "../../shard/mod.ts";
 import type { Command, StreamFacts } from "../../stream/mod.ts";
 import { SimClock } from "../sim/clock.ts";
 import { SimRandom } from "../sim/random.ts";
@@ -22,16 +22,16 @@ const WAY_MS = 1;
  * What happens to a call: it gets a response; it isn't sent, and the caller knows it; it arrives,
  * but the response gets lost; it gets lost; there is never any response.
  */
-export type Fate = "answered" | "not_sent" | "answer_lost" | "lost" | "silent";
+export type CallFate = "answered" | "not_sent" | "answer_lost" | "lost" | "silent";
 
-/** A replica of every group. Tests set its answers. */
+/** A replica of every group. Tests set its results. */
 class GivenGroups implements GroupAccess {
   readonly nodeId: number;
   readonly log: string[];
   readonly groupCount = GROUPS;
   /** The leader of each group, according to this node. */
   readonly beliefs: (number | undefined)[] = Array(GROUPS).fill(undefined);
-  /** The answer of this node for groups that it leads, if set. */
+  /** The result of this node for groups that it leads, if set. */
   failure: Unavailable | undefined;
   asked = 0;
 
@@ -40,32 +40,32 @@ class GivenGroups implements GroupAccess {
     this.log = log;
   }
 
-  propose(group: number, command: Command, done: (answer: Answer) => void): void {
+  propose(group: number, command: Command, done: (result: CommandResult) => void): void {
     const refusal = this.#refusal(group);
     if (refusal !== undefined) return done(refusal);
     this.log.push(`${this.nodeId} ${"key" in command ? command.key : command.type}`);
     done({ ok: "appended", facts: factsOf(this.log.length) });
   }
 
-  submit(group: number, command: Command): Promise<Answer> {
+  submit(group: number, command: Command): Promise<CommandResult> {
     return new Promise((resolve) => this.propose(group, command, resolve));
   }
 
-  read(group: number, _request?: ReadRequest): ReadAnswer {
+  read(group: number, _request?: ReadRequest): ReadResult {
     this.asked++;
     if (this.beliefs[group] === undefined) return { unavailable: "no_leader" };
     return { refused: "stream_not_found" };
   }
 
-  ask<Q extends QuestionName>(group: number, question: Q): AnswerTo<Q> | Unavailable {
+  ask<Q extends QuestionName>(group: number, question: Q): ResultOf<Q> | Unavailable {
     const refusal = this.#refusal(group);
     if (refusal !== undefined) return refusal;
-    const answers: Partial<Record<QuestionName, unknown>> = {
+    const results: Partial<Record<QuestionName, unknown>> = {
       time: { nowMs: this.nodeId },
       link: { link: undefined },
     };
     // Tests only need these.
-    return answers[question] as AnswerTo<Q>;
+    return results[question] as ResultOf<Q>;
   }
 
   watch(): undefined {
@@ -113,7 +113,7 @@ export interface GivenCluster {
   readonly calls: string[];
   readonly lines: string[];
   /** What happens to calls to a node. Default: `answered`. */
-  readonly fates: Map<number, Fate>;
+  readonly fates: Map<number, CallFate>;
   /** Replaces the response of a node, if set. */
   forged: Uint8Array | undefined;
   node(id: number): { readonly cluster: Cluster; readonly groups: GivenGroups };
@@ -128,7 +128,7 @@ export function givenCluster(size = 3): GivenCluster {
   const log: string[] = [];
   const calls: string[] = [];
   const lines: string[] = [];
-  const fates = new Map<number, Fate>();
+  const fates = new Map<number, CallFate>();
   const nodes = new Map<number, { cluster: Cluster; groups: GivenGroups }>();
   const linksOf = (from: number): PeerCalls => ({
     async call(to, kind, parts): Promise<Uint8Array | CallFailed> {
@@ -138,13 +138,13 @@ export function givenCluster(size = 3): GivenCluster {
       if (fate === "not_sent") return { failed: fate };
       await later(clock);
       if (fate === "lost") return { failed: "unanswered" };
-      const answer = fate === "silent" ? undefined : await new Promise<Uint8Array>((resolve) => {
-        node(to).cluster.answerCall(kind, bytes, (answered) => resolve(answered.slice()));
+      const result = fate === "silent" ? undefined : await new Promise<Uint8Array>((resolve) => {
+        node(to).cluster.handleCall(kind, bytes, (answered) => resolve(answered.slice()));
       });
       await later(clock);
       if (fate === "answer_lost") return { failed: "unanswered" };
-      if (answer === undefined) return new Promise(() => {});
-      return given.forged ?? answer;
+      if (result === undefined) return new Promise(() => {});
+      return given.forged ?? result;
     },
   });
   const node = (id: number) => {
@@ -154,7 +154,7 @@ export function givenCluster(size = 3): GivenCluster {
   };
   for (let nodeId = 1; nodeId <= size; nodeId++) {
     const groups = new GivenGroups(nodeId, log);
-    const takeLine = (line: string) => void lines.push(line);
+    const logLine = (line: string) => void lines.push(line);
     const peers = linksOf(nodeId);
     const replicas = new Replicas({
       groupCount: GROUPS,
@@ -162,7 +162,7 @@ export function givenCluster(size = 3): GivenCluster {
       clock,
       zone: "",
       nodesOf: () => undefined,
-      log: takeLine,
+      log: logLine,
     });
     nodes.set(nodeId, {
       groups,
@@ -173,7 +173,7 @@ export function givenCluster(size = 3): GivenCluster {
         replicas,
         clock,
         random,
-        log: takeLine,
+        log: logLine,
       }),
     });
   }

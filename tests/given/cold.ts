@@ -51,8 +51,8 @@ export async function givenCold(
   });
   for (let group = 0; group < groupCount && disk === undefined; group++) {
     for (const command of [openBucketOf("demo"), createOf(`demo/s${group}`)]) {
-      const answer = await shard.clock.until(shard.shard.submit(group, command));
-      assert.ok("ok" in answer, JSON.stringify(answer));
+      const result = await shard.clock.until(shard.shard.submit(group, command));
+      assert.ok("ok" in result, JSON.stringify(result));
     }
   }
   return {
@@ -80,11 +80,11 @@ export async function append(
   text: string,
   group = 0,
 ): Promise<string> {
-  const answer = await given.clock.until(
+  const result = await given.clock.until(
     given.shard.submit(group, appendOf(`demo/${name}`, text)),
   );
-  if ("ok" in answer) return answer.ok;
-  return "unavailable" in answer ? answer.unavailable : answer.refused;
+  if ("ok" in result) return result.ok;
+  return "unavailable" in result ? result.unavailable : result.refused;
 }
 
 /** Returns the text of `demo/<name>`, from memory and the store. */

@@ -5,7 +5,7 @@
  */
 
 import assert from "node:assert/strict";
-import type { Answer, Group } from "../../group/mod.ts";
+import type { CommandResult, Group } from "../../group/mod.ts";
 import { ColdCounters } from "../../shard/cold/facts.ts";
 import type { ColdJob } from "../../shard/cold/jobs.ts";
 import { ObjectNumbers } from "../../shard/cold/object_numbers.ts";
@@ -108,12 +108,12 @@ export class ColdGroup {
   }
 
   /** Proposes a command and returns its outcome. */
-  async run(command: Command): Promise<Answer> {
-    const answers = this.given.propose(command);
+  async run(command: Command): Promise<CommandResult> {
+    const results = this.given.propose(command);
     await this.settle();
-    const [answer] = answers;
-    assert.ok(answer !== undefined);
-    return answer;
+    const [result] = results;
+    assert.ok(result !== undefined);
+    return result;
   }
 
   /** Waits. Only work that was already started continues. */
@@ -124,18 +124,18 @@ export class ColdGroup {
   }
 
   /** Runs the check of each job, and waits for the resulting work. */
-  async look(...jobs: ColdJob[]): Promise<void> {
+  async poll(...jobs: ColdJob[]): Promise<void> {
     for (const job of jobs) {
-      job.look(this.clock.monotonicMs(), this.#hot);
+      job.poll(this.clock.monotonicMs(), this.#hot);
       await this.settle();
     }
   }
 
   /** Runs the checks of jobs regularly. */
-  async lookFor(ms: number, everyMs: number, ...jobs: ColdJob[]): Promise<void> {
+  async runJobsFor(ms: number, everyMs: number, ...jobs: ColdJob[]): Promise<void> {
     for (let left = ms; left > 0; left -= everyMs) {
       await this.wait(Math.min(left, everyMs));
-      await this.look(...jobs);
+      await this.poll(...jobs);
     }
   }
 
@@ -174,20 +174,20 @@ export class ColdGroup {
   }
 
   /** Flushes hot data to one object. Returns the object's number and the outcome. */
-  async flush(maxBytes: number = 1 << 20, rangeBytes?: number): Promise<[number, Answer]> {
+  async flush(maxBytes: number = 1 << 20, rangeBytes?: number): Promise<[number, CommandResult]> {
     const { cold } = this.group.state;
     const plan = cold.planFlush({ maxBytes, rangeBytes });
-    const object = { ...this.numbers.take(this.group), length: plan.length };
+    const object = { ...this.numbers.allocate(this.group), length: plan.length };
     const { isShared } = this.store;
     const payload = [copySlices(plan.slices)];
     const copy = this.tier.object(0, object);
     if (isShared) await putObject(this.store, copy, payload);
-    const answer = await this.run({ type: "flush", object, ranges: plan.ranges });
-    if (!isShared && "ok" in answer && answer.ok === "stored") {
+    const result = await this.run({ type: "flush", object, ranges: plan.ranges });
+    if (!isShared && "ok" in result && result.ok === "stored") {
       await putObject(this.store, copy, payload);
       cold.unpin(object.number);
     }
-    return [object.number, answer];
+    return [object.number, result];
   }
 
   /** Compares all streams with the expected data. */

@@ -5,7 +5,7 @@
  */
 
 import assert from "node:assert/strict";
-import type { Answer, Group } from "../../group/mod.ts";
+import type { CommandResult, Group } from "../../group/mod.ts";
 import type { GroupAccess } from "../../shard/mod.ts";
 import type { ColdSetup } from "../../shard/setup.ts";
 import { type ByteParts, type ColdStore, objectKey, putObject } from "../../storage/cold/mod.ts";
@@ -52,13 +52,13 @@ export async function flush(
   const name = { formation: COLD_FORMATION, group: group.id, number: object.number, term };
   const payload: ByteParts = [copySlices(plan.slices)];
   if (!pins) await putObject(store, { ...name, bytes: length }, payload);
-  const answer = await clock.until(access.submit(group.id, { type: "flush", object, ranges }));
-  assert.ok("ok" in answer && answer.ok === "stored", JSON.stringify(answer));
+  const result = await clock.until(access.submit(group.id, { type: "flush", object, ranges }));
+  assert.ok("ok" in result && result.ok === "stored", JSON.stringify(result));
   if (!pins) group.state.cold.unpin(object.number);
   return objectKey(name);
 }
 
 /** Returns the outcome of a command as text. */
-export function outcomeOf(answer: Answer): string {
-  return "ok" in answer ? answer.ok : "refused" in answer ? answer.refused : answer.unavailable;
+export function outcomeOf(result: CommandResult): string {
+  return "ok" in result ? result.ok : "refused" in result ? result.refused : result.unavailable;
 }

@@ -2,7 +2,7 @@
  * Simulates the backups of a {@linkcode GivenCluster} in its admin API:
  *
  * ```ts
- * planes.intercept = new GivenBackups(planes.cluster).answer;
+ * planes.intercept = new GivenBackups(planes.cluster).respond;
  * ```
  *
  * @module
@@ -83,7 +83,7 @@ export class GivenBackups {
   }
 
   /** Responds to `1 GET /path`, or returns undefined if it isn't about backups. */
-  answer = (order: string): Response | undefined => {
+  respond = (order: string): Response | undefined => {
     const [node = "", method, path = ""] = order.split(" ");
     if (path === ADMIN_PATHS.backups) {
       if (method === "POST") {

@@ -28,7 +28,7 @@ export interface GivenNode {
 
 /** Duration of a restart. */
 const DOWN_MS = 1_000;
-const LOOK_MS = 200;
+const POLL_MS = 200;
 /** Maximum number of steps. With more, the plan never ends. */
 const STEPS_MAX = 20_000;
 const COMMITTED = 10_000;
@@ -135,7 +135,7 @@ export class GivenCluster {
       const next = rolling.next(this.view(), isInterrupted());
       const said = next.act === "end"
         ? `end: ${next.aborted ?? "done"}`
-        : next.act === "look"
+        : next.act === "poll"
         ? ""
         : `${next.act} ${next.node}`;
       if (said !== "" && said !== trace.at(-1)) trace.push(said);
@@ -147,7 +147,7 @@ export class GivenCluster {
         const isDone = this.run(this.node(next.node));
         rolling.ran(startedMs, isDone ? 0 : 7);
       }
-      this.pass(LOOK_MS);
+      this.pass(POLL_MS);
     }
     throw new Error("the plan does not end");
   }

@@ -25,7 +25,7 @@ export class GivenPlanes implements AsyncDisposable {
       Deno.serve({ hostname: "127.0.0.1", port: 0, onListen() {} }, (request) => {
         this.tokens.add(request.headers.get("authorization"));
         const { pathname, search } = new URL(request.url);
-        return this.#answer(id, request.method, pathname + search);
+        return this.#respond(id, request.method, pathname + search);
       })
     );
   }
@@ -42,7 +42,7 @@ export class GivenPlanes implements AsyncDisposable {
     await Promise.all(this.#servers.map((server) => server.shutdown()));
   }
 
-  #answer(id: number, method: string, path: string): Response {
+  #respond(id: number, method: string, path: string): Response {
     const nowMs = performance.now();
     this.cluster.pass(nowMs - this.#passedMs);
     this.#passedMs = nowMs;

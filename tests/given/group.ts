@@ -4,7 +4,12 @@
  * @module
  */
 
-import { type Answer, type BootstrapBounds, Group, type RaftMessage } from "../../group/mod.ts";
+import {
+  type BootstrapBounds,
+  type CommandResult,
+  Group,
+  type RaftMessage,
+} from "../../group/mod.ts";
 import { MemoryLog } from "../../storage/journal/mod.ts";
 import type { ReadableLog, StoredEntryKind, StoredGroup } from "../../storage/types.ts";
 import { type Command, GroupState, type Slice } from "../../stream/mod.ts";
@@ -64,8 +69,8 @@ export interface GivenGroup {
   readonly sent: RaftMessage[];
   /** How often the group has requested a turn. */
   turns: number;
-  /** Proposes a command. The answer is added to the returned array. */
-  propose(command: Command): Answer[];
+  /** Proposes a command. The result is added to the returned array. */
+  propose(command: Command): CommandResult[];
   turn(): void;
 }
 
@@ -118,9 +123,9 @@ export function givenGroup(
     sent,
     turns: 0,
     propose(command) {
-      const answers: Answer[] = [];
-      group.propose(command, (answer) => answers.push(answer));
-      return answers;
+      const results: CommandResult[] = [];
+      group.propose(command, (result) => results.push(result));
+      return results;
     },
     turn: () => group.complete(group.absorb()),
   };

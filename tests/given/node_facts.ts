@@ -97,7 +97,7 @@ export function nodeFacts(
     draining: false,
     groups: shards.flatMap(({ groups }) => groups),
     shards,
-    hears: (member) => ["2.b", "3.c"].includes(member),
+    isConnected: (member) => ["2.b", "3.c"].includes(member),
     ...more,
   };
 }

@@ -65,7 +65,7 @@ export interface GivenPlane {
  * @param coldStore replaces the store in `setup`
  * @param authFile text of an auth file; without it, everything is allowed
  * @param webhooks without it, the node sends none
- * @param folder replaces the worker for folds, which doesn't support simulated time
+ * @param foldExecutor replaces the worker for folds, which doesn't support simulated time
  */
 export async function givenPlane(
   settings: Partial<HttpSettings> = {},
@@ -74,12 +74,20 @@ export async function givenPlane(
   authFile?: string,
   clock: SimClock = new SimClock(),
   webhooks?: Webhooks,
-  folder?: Io["folder"],
+  foldExecutor?: Io["foldExecutor"],
 ): Promise<GivenPlane> {
   const random = new SimRandom(3);
   const network = new SimNetwork({ clock, random }).of(1);
   const openCold = coldStore && (() => Promise.resolve(coldStore));
-  const io = { clock, random, disk: new SimDisk({ random }), network, openCold, webhooks, folder };
+  const io = {
+    clock,
+    random,
+    disk: new SimDisk({ random }),
+    network,
+    openCold,
+    webhooks,
+    foldExecutor,
+  };
   const errors: unknown[] = [];
   const lines: string[] = [];
   const requests: LogFields[] = [];
@@ -102,7 +110,7 @@ export async function givenPlane(
       ? undefined
       : new Gate({ text: authFile, keyFiles: new Map() }, clock, (line) => lines.push(line)),
     onError: (reason) => errors.push(reason),
-    tellRequest: (fields) => requests.push(fields),
+    logRequest: (fields) => requests.push(fields),
   });
   const begin = (method: string, path: string, init: RequestInit = {}) =>
     plane.fetch(new Request(`http://node${path}`, { method, ...init }));

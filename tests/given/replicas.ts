@@ -4,7 +4,13 @@
  * @module
  */
 
-import { type Answer, Group, type RaftMessage, readMessage, splitBatch } from "../../group/mod.ts";
+import {
+  type CommandResult,
+  Group,
+  type RaftMessage,
+  readMessage,
+  splitBatch,
+} from "../../group/mod.ts";
 import { WireWriter } from "../../group/mod.ts";
 import { MemoryLog } from "../../storage/journal/mod.ts";
 import { type Command, GroupState } from "../../stream/mod.ts";
@@ -114,11 +120,11 @@ export class GivenReplicas {
     return true;
   }
 
-  /** Proposes a command and waits for the answer. */
-  async submit(group: Group, command: Command): Promise<Answer> {
-    let answer: Answer | undefined;
-    group.propose(command, (given) => answer = given);
-    return await this.until(() => answer);
+  /** Proposes a command and waits for the result. */
+  async submit(group: Group, command: Command): Promise<CommandResult> {
+    let result: CommandResult | undefined;
+    group.propose(command, (given) => result = given);
+    return await this.until(() => result);
   }
 
   /** Waits until `value` returns a result. */

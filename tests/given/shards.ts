@@ -4,7 +4,7 @@
  * @module
  */
 
-import { type Answer, type Group, splitBatch } from "../../group/mod.ts";
+import { type CommandResult, type Group, splitBatch } from "../../group/mod.ts";
 import { type CallFailed, PEER_PROTOCOL_VERSION, type PeerInfo } from "../../peer/mod.ts";
 import { type OpenShard, openShard, PEER_KINDS, type Peers } from "../../shard/mod.ts";
 import type { ColdWork } from "../../shard/cold/work.ts";
@@ -26,10 +26,10 @@ import { COLD_FORMATION, coldSetupOf, setupOf } from "./shard.ts";
 
 /** Duration of a message. */
 const WAY_MS = 1;
-const LOOK_MS = 20;
+const POLL_MS = 20;
 const PATIENCE_MS = 60_000;
 const DIRECTORY = "/data";
-const UNANSWERED: CallFailed = { failed: "unanswered" };
+const NO_RESPONSE: CallFailed = { failed: "unanswered" };
 const NOT_SENT: CallFailed = { failed: "not_sent" };
 
 /** Where a node stores its data. */
@@ -54,9 +54,9 @@ export interface GivenNode {
 }
 
 /** Changes the response to a call about objects. */
-export type Bend = (
+export type Interceptor = (
   call: { readonly from: number; readonly to: number; readonly request: Uint8Array },
-  answer: () => Promise<Uint8Array>,
+  respond: () => Promise<Uint8Array>,
 ) => Promise<Uint8Array | CallFailed>;
 
 export class GivenShards {
@@ -68,7 +68,7 @@ export class GivenShards {
   /** Whether there is no connection from one node to another. */
   cut: (from: number, to: number) => boolean = () => false;
   /** Changes the responses to calls about objects. */
-  bend: Bend = (_call, answer) => answer();
+  intercept: Interceptor = (_call, respond) => respond();
   /** Nodes that report that they are drained. */
   readonly draining = new Set<number>();
   /** Nodes that report that their disks are almost full. */
@@ -195,7 +195,7 @@ export class GivenShards {
     const endMs = this.clock.monotonicMs() + limitMs;
     while (!holds()) {
       if (this.clock.monotonicMs() >= endMs) throw new Error(`it never held: ${holds}`);
-      await this.clock.run(LOOK_MS);
+      await this.clock.run(POLL_MS);
     }
   }
 
@@ -215,7 +215,7 @@ export class GivenShards {
   }
 
   /** Proposes a command to the leader's group. */
-  submit(command: Command): Promise<Answer> {
+  submit(command: Command): Promise<CommandResult> {
     return this.clock.until(this.leader.open.shard.submit(0, command));
   }
 
@@ -256,7 +256,7 @@ export class GivenShards {
           const target = this.#hears(id, nodeId);
           if (target === undefined) return;
           const { shard } = target.open;
-          if (kind !== PEER_KINDS.RAFT) return shard.takeHeartbeats(kind, from, bytes);
+          if (kind !== PEER_KINDS.RAFT) return shard.receiveHeartbeats(kind, from, bytes);
           for (const item of splitBatch(bytes)) shard.step(item, from);
         });
         return true;
@@ -268,19 +268,19 @@ export class GivenShards {
         await this.#way();
         const { shard } = target.open;
         const group = shard.group(0);
-        const answer = kind === PEER_KINDS.SNAPSHOT
+        const result = kind === PEER_KINDS.SNAPSHOT
           ? await shard.install(group, from, request)
           : await this.#cold({ from: id, to: nodeId, request }, () =>
             accessTo(shard).ask(0, "cold", { from, bytes: request }) as Promise<Uint8Array>);
         await this.#way();
-        return this.#hears(id, nodeId) === target ? answer : UNANSWERED;
+        return this.#hears(id, nodeId) === target ? result : NO_RESPONSE;
       },
     };
   }
 
-  #cold(call: Parameters<Bend>[0], answer: () => Promise<Uint8Array>) {
+  #cold(call: Parameters<Interceptor>[0], respond: () => Promise<Uint8Array>) {
     this.asked.push(call);
-    return this.bend(call, answer);
+    return this.intercept(call, respond);
   }
 
   #infoOf(id: number, nodeId: number): PeerInfo | undefined {

@@ -91,7 +91,7 @@ export async function givenSubscriptions(): Promise<GivenSubscriptions> {
     sent: [],
     receive: () => DONE,
     async subscribe(id, settings = {}) {
-      const answer = await clock.until(subscriptions.change({
+      const result = await clock.until(subscriptions.change({
         type: "subscribe",
         id,
         digest: id,
@@ -103,24 +103,24 @@ export async function givenSubscriptions(): Promise<GivenSubscriptions> {
         links: [],
         ...settings,
       }));
-      assert.ok("created" in answer, JSON.stringify(answer));
+      assert.ok("created" in result, JSON.stringify(result));
     },
     async write(...keys) {
       for (const key of keys) {
         await clock.until(streams.create(createOf(key), "make"));
-        const answer = await clock.until(streams.append(appendOf(key, "event")));
-        assert.ok("ok" in answer, JSON.stringify(answer));
+        const result = await clock.until(streams.append(appendOf(key, "event")));
+        assert.ok("ok" in result, JSON.stringify(result));
       }
     },
     async claim(id, worker = "worker") {
-      const answer = await clock.until(subscriptions.claim(id, worker));
-      return "refused" in answer ? answer.refused : "streams" in answer ? answer : assert.fail();
+      const result = await clock.until(subscriptions.claim(id, worker));
+      return "refused" in result ? result.refused : "streams" in result ? result : assert.fail();
     },
     async wakes() {
       const request = { key: wakeStream, from: "start", maxBytes: 1 << 20, touch: false } as const;
-      const answer = await clock.until(Promise.resolve(streams.read(request)));
-      assert.ok("plan" in answer, JSON.stringify(answer));
-      return textOf(joinSlices(answer.plan.slices));
+      const result = await clock.until(Promise.resolve(streams.read(request)));
+      assert.ok("plan" in result, JSON.stringify(result));
+      return textOf(joinSlices(result.plan.slices));
     },
     drive: (otherLife = { id: undefined, isKnown: true }) =>
       new SubscriptionDriver({
@@ -147,14 +147,14 @@ export async function givenSubscriptions(): Promise<GivenSubscriptions> {
 }
 
 /** The work that a claim returned. */
-export function workOf(answer: Work | string): Work {
-  assert.ok(typeof answer !== "string", `${answer}`);
-  return answer;
+export function workOf(result: Work | string): Work {
+  assert.ok(typeof result !== "string", `${result}`);
+  return result;
 }
 
 /** Paths of the streams that a worker got. */
-export function keysOf(answer: Work | string): string[] | string {
-  return typeof answer === "string" ? answer : answer.streams.map(({ key }) => key).sort();
+export function keysOf(result: Work | string): string[] | string {
+  return typeof result === "string" ? result : result.streams.map(({ key }) => key).sort();
 }
 
 /** Acknowledgements for everything that a worker got. */

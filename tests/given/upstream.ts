@@ -8,7 +8,7 @@ import { createServer, type IncomingHttpHeaders, type ServerResponse } from "nod
 import type { AddressInfo } from "node:net";
 
 /** A request that has arrived. */
-export interface Asked {
+export interface ReceivedRequest {
   readonly method: string;
   readonly path: string;
   readonly headers: IncomingHttpHeaders;
@@ -26,13 +26,13 @@ export interface GivenUpstream extends AsyncDisposable {
   /** Number of requests that have arrived. */
   readonly count: number;
   /** Waits for the next request. */
-  next(): Promise<Asked>;
+  next(): Promise<ReceivedRequest>;
 }
 
 /** Starts a server. It responds to nothing by itself. */
 export async function givenUpstream(): Promise<GivenUpstream> {
-  const arrived: Asked[] = [];
-  const waiting: ((asked: Asked) => void)[] = [];
+  const arrived: ReceivedRequest[] = [];
+  const waiting: ((asked: ReceivedRequest) => void)[] = [];
   let count = 0;
   const server = createServer(async (request, response) => {
     const over = new Promise<void>((resolve) => response.on("close", resolve));
@@ -42,9 +42,9 @@ export async function givenUpstream(): Promise<GivenUpstream> {
     const { method = "", url: path = "", headers } = request;
     const asked = { method, path, headers, body, response, over };
     count++;
-    const take = waiting.shift();
-    if (take === undefined) arrived.push(asked);
-    else take(asked);
+    const deliver = waiting.shift();
+    if (deliver === undefined) arrived.push(asked);
+    else deliver(asked);
   });
   await new Promise<void>((resolve) => server.listen(0, "localhost", resolve));
   return {

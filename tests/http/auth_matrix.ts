@@ -115,7 +115,7 @@ export async function authMatrix(): Promise<string> {
   await using upstream = await givenUpstream();
   const text = authFileOf(TOKENS, [{ name: "backend", ...ISSUER, ...STREAMS }]);
   const plane = await givenPlane({ proxyAllow: ["http://localhost:*/*"] }, {}, undefined, text);
-  const { runtime, plane: { context, adminAnswer } } = plane;
+  const { runtime, plane: { context, handleAdmin } } = plane;
   const { publicKey, privateKey } = await generateKeyPair("ES256");
   const keys = JSON.stringify({ keys: [await exportJWK(publicKey)] });
   context.gate?.renew({ text, keyFiles: new Map([[ISSUER.jwks_file, keys]]) });
@@ -125,7 +125,7 @@ export async function authMatrix(): Promise<string> {
       .setIssuer(ISSUER.issuer).setAudience(ISSUER.audience)
       .setExpirationTime(Math.floor(plane.clock.wallMs() / 1000) + 600).sign(privateKey);
   const admin = createAdminHandler({
-    serving: () => ({ nodeId: 1, node: runtime, context, streams: adminAnswer }),
+    serving: () => ({ nodeId: 1, node: runtime, context, streams: handleAdmin }),
     console: true,
     hostNames: ["node"],
     gate: context.gate,

@@ -1,7 +1,7 @@
 /** The proxy stores the responses of other servers. Those are in the test process. */
 
 import assert from "node:assert/strict";
-import { type Asked, givenUpstream } from "../given/upstream.ts";
+import { givenUpstream, type ReceivedRequest } from "../given/upstream.ts";
 import { authFileOf, bearer, tokenOf } from "../given/tokens.ts";
 import { type Answer, type RequestParts, serve, type Server, start } from "./client.ts";
 import { assertStatus, eventually } from "./expect.ts";
@@ -31,9 +31,9 @@ function post(api: Sender, url: string, headers: Record<string, string> = {}): P
 /** Begins an answer. Returns the path of its signed URL. */
 async function begin(
   api: Sender,
-  upstream: { url: string; next(): Promise<Asked> },
+  upstream: { url: string; next(): Promise<ReceivedRequest> },
   headers?: Record<string, string>,
-): Promise<{ path: string; asked: Asked }> {
+): Promise<{ path: string; asked: ReceivedRequest }> {
   const posted = post(api, `${upstream.url}/chat`, headers);
   const asked = await upstream.next();
   asked.response.writeHead(200, { "content-type": "text/event-stream" }).flushHeaders();

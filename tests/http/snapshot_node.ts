@@ -72,7 +72,7 @@ export async function snapshotNode(
     identity: { nodeId: 1, clusterId: "ursula", version: "0.0.0" },
     onError,
   });
-  const listener = await listen(plane.answer, {
+  const listener = await listen(plane.handle, {
     hostname: "127.0.0.1",
     port: 0,
     shared: false,

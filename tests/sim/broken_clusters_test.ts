@@ -1,7 +1,7 @@
 /** Tests that the checkers of the simulation find a bug in each of these clusters. */
 
 import assert from "node:assert/strict";
-import type { Group, ReadAnswer } from "../../group/mod.ts";
+import type { Group, ReadResult } from "../../group/mod.ts";
 import type { ClusterFault, Plan } from "./plan.ts";
 import { simulate, type SimulationOptions } from "./simulation.ts";
 import { Violation } from "./violation.ts";
@@ -30,7 +30,7 @@ function onlyFaults(...faults: readonly ClusterFault[]): (plan: Plan) => Plan {
 
 Deno.test("the checkers find a cluster with followers that read without asking the leader", async () => {
   const onGroup = (group: Group) => {
-    group.read = (request): ReadAnswer => {
+    group.read = (request): ReadResult => {
       const { key, from, maxBytes, incarnation } = request;
       const found = group.state.read(key, from, maxBytes, incarnation);
       if ("refused" in found) return found;

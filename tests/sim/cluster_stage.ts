@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { Group, ReadAnswer } from "../../group/mod.ts";
+import type { Group, ReadResult } from "../../group/mod.ts";
 import type { ShardRuntime } from "../../node/runtime.ts";
 import { SimClock } from "./clock.ts";
 import { sharedBucket, type SimBucket } from "./cold_store.ts";
@@ -124,7 +124,7 @@ export class ClusterStage {
   /** Returns all data of a stream as text, or an error code. */
   async text(node: SimNode, key: string): Promise<string> {
     const request = { key, from: "start", maxBytes: 1 << 20, touch: false } as const;
-    const answer: ReadAnswer | Lost = await this.do(node, ({ streams }) => streams.read(request));
+    const answer: ReadResult | Lost = await this.do(node, ({ streams }) => streams.read(request));
     if ("refused" in answer) return answer.refused;
     if (!("plan" in answer)) return JSON.stringify(answer);
     const decoder = new TextDecoder();

@@ -13,7 +13,7 @@ export const BAD_LENGTH = 13;
  * Folds messages without a thread. The state consists of all messages, one after the other, so it
  * shows missing and repeated messages.
  */
-export class SimFolder {
+export class SimFoldExecutor {
   readonly #clock: Clock;
   readonly #random: SimRandom;
   #isClosed = false;

@@ -14,7 +14,7 @@ import type { Clock } from "../../io/mod.ts";
 import type { FoldRequest } from "../../node/folds/folds.ts";
 import type { FoldedState } from "../../shard/mod.ts";
 import { type GroupState, sliceOf, type StreamKey } from "../../stream/mod.ts";
-import { BAD_LENGTH, SimFolder } from "./folder.ts";
+import { BAD_LENGTH, SimFoldExecutor } from "./folder.ts";
 import { oneOf } from "./plan.ts";
 import type { SimRandom } from "./random.ts";
 import { byteAt, insist } from "./subscriptions_streams.ts";
@@ -60,8 +60,8 @@ export class Folding {
     );
   }
 
-  folder(clock: Clock): SimFolder {
-    return new SimFolder(clock, this.#random.fork());
+  foldExecutor(clock: Clock): SimFoldExecutor {
+    return new SimFoldExecutor(clock, this.#random.fork());
   }
 
   /** Writes streams, changes folds and requests states until the end of the run. */

@@ -148,7 +148,7 @@ class LargeCluster {
         this.clock.setTimer(WAY_MS, () => {
           const shard = this.#shards.get(to)?.shard;
           if (shard === undefined || !this.#shards.has(from)) return;
-          if (kind !== PEER_KINDS.RAFT) return shard.takeHeartbeats(kind, memberAt(from), bytes);
+          if (kind !== PEER_KINDS.RAFT) return shard.receiveHeartbeats(kind, memberAt(from), bytes);
           for (const item of splitBatch(bytes)) shard.step(item, memberAt(from));
         });
         return true;

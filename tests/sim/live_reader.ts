@@ -1,4 +1,4 @@
-import { joinSlices, type ReadAnswer, type ReadRequest } from "../../group/mod.ts";
+import { joinSlices, type ReadRequest, type ReadResult } from "../../group/mod.ts";
 import type { Feed, FeedBatch, FeedReader, Slot } from "../../shard/mod.ts";
 import { show } from "./check/path_model.ts";
 import { takePlan } from "./requests.ts";
@@ -163,7 +163,7 @@ export class LiveReader implements FeedReader {
   }
 
   /** Processes the result of a read. Returns false if there is no data. */
-  #take(request: ReadRequest, answer: ReadAnswer): boolean {
+  #take(request: ReadRequest, answer: ReadResult): boolean {
     if (!("plan" in answer)) return false;
     takePlan(this.#world, this.#who, request, answer.plan);
     note(this.#world, this.#key, answer.plan.facts);

@@ -1,9 +1,9 @@
 /** Nodes that join, and requests of operators, must not cost a group its members. */
 
 import assert from "node:assert/strict";
-import { answerRoute, type Operated } from "../../http/admin/answers.ts";
+import { type AdminTarget, handleRoute } from "../../http/admin/answers.ts";
 import type { AdminRoute } from "../../http/admin/routes.ts";
-import type { JoinAnswer, JoinRequest } from "../../node/placement/join.ts";
+import type { JoinRequest, JoinResponse } from "../../node/placement/join.ts";
 import type { PlacementTable } from "../../node/placement/table.ts";
 import type { PeerMessage } from "../../peer/mod.ts";
 import { PEER_KINDS } from "../../shard/mod.ts";
@@ -49,7 +49,7 @@ async function join(
   stage: ClusterStage,
   through: SimNode,
   more: Partial<JoinRequest> = {},
-): Promise<JoinAnswer> {
+): Promise<JoinResponse> {
   const request: JoinRequest = {
     ...{ store: "new", host: "newcomer", port: 14_437, scheme: "http", clientPort: 4437 },
     ...{ zone: "", role: "full", ...more },
@@ -61,7 +61,7 @@ async function join(
   } as PeerMessage; // all that a join uses
   const answer = await stage.do(
     through,
-    (runtime) => new Promise<Uint8Array>((resolve) => runtime.answer(message, resolve)),
+    (runtime) => new Promise<Uint8Array>((resolve) => runtime.handleCall(message, resolve)),
   );
   assert.ok(answer instanceof Uint8Array);
   return JSON.parse(new TextDecoder().decode(answer));
@@ -76,8 +76,8 @@ async function operate(
   method = "POST",
 ): Promise<string> {
   const reply = await stage.do(node, (runtime) => {
-    const on = { nodeId: node.id, node: runtime } as unknown as Operated; // all that these routes use
-    return answerRoute(on, route, { method, search });
+    const on = { nodeId: node.id, node: runtime } as unknown as AdminTarget; // all that these routes use
+    return handleRoute(on, route, { method, search });
   });
   assert.ok("status" in reply);
   return reply.status === 200 ? "ok" : JSON.parse(`${reply.body}`).error.code;

@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { Answer, ReadAnswer, ReadRequest, Unavailable } from "../../group/mod.ts";
+import type { CommandResult, ReadRequest, ReadResult, Unavailable } from "../../group/mod.ts";
 import { joinSlices } from "../../group/mod.ts";
 import type { MissingBucket } from "../../node/buckets.ts";
 import type { AppendStream, CreateStream, DeleteStream, ReadPlan } from "../../stream/mod.ts";
@@ -25,7 +25,7 @@ export async function create(
   asked: Plain<CreateStream>,
   missingBucket: MissingBucket,
   write?: Write,
-): Promise<Answer | Lost> {
+): Promise<CommandResult | Lost> {
   const { namespace, ledger, trace } = world;
   const command: CreateStream = { ...asked, body: write && bodyOf(write) };
   const request = namespace.begin(command, asked.key, missingBucket);
@@ -69,7 +69,7 @@ export async function append(
   who: string,
   asked: Plain<AppendStream>,
   write?: Write,
-): Promise<Answer | Lost> {
+): Promise<CommandResult | Lost> {
   const { namespace, ledger, trace } = world;
   const command: AppendStream = { ...asked, body: write && bodyOf(write) };
   const request = namespace.begin(command, asked.key);
@@ -104,7 +104,7 @@ export async function remove(
   node: SimNode,
   who: string,
   command: DeleteStream,
-): Promise<Answer | Lost> {
+): Promise<CommandResult | Lost> {
   const { namespace, trace } = world;
   const request = namespace.begin(command, command.key);
   const answer = await node.call(
@@ -123,7 +123,7 @@ export async function read(
   node: SimNode,
   who: string,
   asked: ReadRequest,
-): Promise<ReadAnswer | Lost> {
+): Promise<ReadResult | Lost> {
   const { namespace, trace } = world;
   const request = namespace.begin(readCall(asked), asked.key);
   const beganMs = world.clock.monotonicMs();
@@ -236,7 +236,7 @@ function patienceOf({ plan }: World, who: string): number | undefined {
 function checkDamage(
   { clock, plan }: World,
   node: SimNode,
-  answer: Answer | ReadAnswer | Lost,
+  answer: CommandResult | ReadResult | Lost,
   beganMs: number,
 ): void {
   if (!isDamaged(answer) || node.isRotten) return;
@@ -246,13 +246,13 @@ function checkDamage(
 }
 
 /** Whether the answer means that an object is damaged. */
-export function isDamaged(answer: Answer | ReadAnswer | Lost): answer is Unavailable {
+export function isDamaged(answer: CommandResult | ReadResult | Lost): answer is Unavailable {
   return "unavailable" in answer && answer.unavailable === "cold_damaged";
 }
 
 /** Whether the result of the request will never be known. */
 export function isUnknown(
-  answer: Answer | ReadAnswer | Lost,
+  answer: CommandResult | ReadResult | Lost,
 ): answer is Lost | { unavailable: "outcome_unknown" } {
   return "lost" in answer || ("unavailable" in answer && answer.unavailable === "outcome_unknown");
 }

@@ -67,7 +67,7 @@ export interface SimNodeHooks {
   /** Returns the receiver of a process's webhooks. */
   readonly webhooks?: (clock: Clock) => Webhooks;
   /** Returns what folds streams in a process. */
-  readonly folder?: (clock: Clock) => Io["folder"];
+  readonly foldExecutor?: (clock: Clock) => Io["foldExecutor"];
   /** The server is running, but has no requests yet. */
   readonly onUp: (runtime: ShardRuntime) => void;
 }
@@ -374,7 +374,7 @@ export class SimNode {
       disk: this.disk,
       network: this.#network.of(this.id),
       webhooks: this.#hooks.webhooks?.(process.clock),
-      folder: this.#hooks.folder?.(process.clock),
+      foldExecutor: this.#hooks.foldExecutor?.(process.clock),
     };
     const hooks = {
       forNode: async (task: NodeTask) =>

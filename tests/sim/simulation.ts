@@ -314,7 +314,7 @@ class Simulation implements ClusterWorld {
         this.fail(new Violation("life", `node ${node.id} ends: ${reason.message}`));
       },
       webhooks: (clock) => this.#subscribers.webhooks(clock),
-      folder: (clock) => this.#folding.folder(clock),
+      foldExecutor: (clock) => this.#folding.foldExecutor(clock),
       onUp: (runtime) => this.#options.onUp?.(runtime),
       coldLook: cold && ((node) => cold.look(node.id)),
       onStore: this.#options.onStore,

@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { ReadAnswer } from "../../group/mod.ts";
+import type { ReadResult } from "../../group/mod.ts";
 import type { ShardRuntime } from "../../node/runtime.ts";
 import { groupOf } from "../../shard/mod.ts";
 import { type AppendStream, type CreateStream, sliceOf } from "../../stream/mod.ts";
@@ -88,7 +88,7 @@ export class Stage {
   /** Returns all data of a stream as text, or an error code. */
   async text(key: string): Promise<string> {
     const request = { key, from: "start", maxBytes: 1 << 20, touch: false } as const;
-    const answer: ReadAnswer | Lost = await this.do(({ streams }) => streams.read(request));
+    const answer: ReadResult | Lost = await this.do(({ streams }) => streams.read(request));
     if ("refused" in answer) return answer.refused;
     if (!("plan" in answer)) return JSON.stringify(answer);
     const decoder = new TextDecoder();

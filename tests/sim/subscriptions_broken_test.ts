@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import type { Group } from "../../group/mod.ts";
 import type { Command } from "../../stream/mod.ts";
-import { WatchTable } from "../../stream/subscriptions/watches.ts";
+import { CursorTable } from "../../stream/subscriptions/watches.ts";
 import { onlySubscriptions, type Plan } from "./plan.ts";
 import { simulate } from "./simulation.ts";
 import { Violation } from "./violation.ts";
@@ -40,19 +40,21 @@ const NOTHING: Command = { type: "touch", keys: [] };
 
 Deno.test("the checker finds a cluster that misses some events", async () => {
   // All replicas have this bug, including the reference of the checker.
-  const { appended } = WatchTable.prototype;
-  WatchTable.prototype.appended = function (...event) {
+  const { appended } = CursorTable.prototype;
+  CursorTable.prototype.appended = function (...event) {
     if (event[0].tail % 5 > 0) appended.apply(this, event);
   };
   try {
     assert.match(await noticed(() => {}), /^subscriptions: .*: nobody has processed more than/);
   } finally {
-    WatchTable.prototype.appended = appended;
+    CursorTable.prototype.appended = appended;
   }
 });
 
 Deno.test("the checker finds a home group that gets no events", async () => {
-  const found = await noticed(replacing((command) => command.type === "note" ? NOTHING : command));
+  const found = await noticed(
+    replacing((command) => command.type === "report_pending" ? NOTHING : command),
+  );
   assert.match(found, /^subscriptions: .* doesn't come to rest/);
 });
 

@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { Answer } from "../../group/mod.ts";
+import type { CommandResult } from "../../group/mod.ts";
 import type { ShardRuntime } from "../../node/runtime.ts";
 import { type AppendStream, type CreateStream, sliceOf, type StreamKey } from "../../stream/mod.ts";
 import { show } from "./check/path_model.ts";
@@ -162,7 +162,10 @@ export class StreamWriter {
     else this.#refused(answer);
   }
 
-  #send(more: Partial<AppendStream>, draft?: () => Uint8Array<ArrayBuffer>): Promise<Answer> {
+  #send(
+    more: Partial<AppendStream>,
+    draft?: () => Uint8Array<ArrayBuffer>,
+  ): Promise<CommandResult> {
     const incarnation = this.#incarnation;
     const key = this.#key;
     return insist(this.#world, this.#random, ({ streams }) => {
@@ -184,7 +187,7 @@ export class StreamWriter {
   }
 
   /** The writer may only get errors if the stream has ended. */
-  #refused(answer: Answer): 0 {
+  #refused(answer: CommandResult): 0 {
     this.#say("refuses", answer);
     const isOver = "refused" in answer &&
       ["stream_not_found", "stream_gone", "incarnation_mismatch"].includes(answer.refused);

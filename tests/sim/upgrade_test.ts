@@ -198,7 +198,7 @@ Deno.test("subscriptions can name other streams before, during and after an upgr
     await change({ type: "relink", id, links: named });
   };
   const links = () =>
-    stage.nodes.map((node) => [...stage.group(node).state.watches.get(id)?.links ?? []]);
+    stage.nodes.map((node) => [...stage.group(node).state.cursorSets.get(id)?.links ?? []]);
   const settings = { digest: "d", leaseMs: 1_000, origin: "http://h", links: [] };
   await change({ type: "subscribe", id, delivery: "webhook", url: "http://h/", ...settings });
   await relink(["a", true], ["b", true]);

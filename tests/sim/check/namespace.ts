@@ -5,7 +5,7 @@
  * @module
  */
 
-import type { Answer, ReadAnswer, ReadRequest } from "../../../group/mod.ts";
+import type { CommandResult, ReadRequest, ReadResult } from "../../../group/mod.ts";
 import type { MissingBucket } from "../../../node/buckets.ts";
 import type { StreamFacts } from "../../../stream/mod.ts";
 import { Violation } from "../violation.ts";
@@ -130,7 +130,7 @@ export class Namespace {
   }
 
   /** @throws Violation if no possible history explains the answer */
-  end(request: PathRequest, answer: Answer | ReadAnswer | StreamAnswer): void {
+  end(request: PathRequest, answer: CommandResult | ReadResult | StreamAnswer): void {
     if ("unavailable" in answer) {
       if (answer.unavailable === "outcome_unknown") return this.lost(request);
       request.path.void(request.number);

@@ -5,7 +5,7 @@
  * @module
  */
 
-import type { Answer, ReadAnswer, ReadRequest } from "../../../group/mod.ts";
+import type { CommandResult, ReadRequest, ReadResult } from "../../../group/mod.ts";
 import {
   type AppendStream,
   coarseIntervalMs,
@@ -66,7 +66,7 @@ export interface StreamCall {
 
 /** The answer of a request. */
 export type StreamAnswer =
-  | Exclude<Answer | ReadAnswer, { unavailable: string }>
+  | Exclude<CommandResult | ReadResult, { unavailable: string }>
   | { readonly listed: StreamFacts | undefined }
   | { readonly ended: true };
 
