@@ -16,11 +16,11 @@
  * @module
  */
 
-import type { UrsulaNode } from "./http/embed.ts";
+import type { UrsulaNode } from "./server/embed.ts";
 import { requireRuntime } from "./io/runtime.ts";
 import type { ConfigInput } from "./node/config/mod.ts";
 
-export type { ListenAddress, UrsulaNode } from "./http/embed.ts";
+export type { ListenAddress, UrsulaNode } from "./server/embed.ts";
 export type {
   ClusterConfig,
   ClusterPeer,
@@ -48,9 +48,9 @@ export type { S3AddressingStyle, S3Encryption } from "./storage/cold/mod.ts";
 export async function createNode(input: ConfigInput = {}): Promise<UrsulaNode> {
   // Versions that are too old can't load the other modules.
   requireRuntime();
-  const node = await import("./http/embed.ts");
+  const node = await import("./server/embed.ts");
   return await node.createNode(input);
 }
 
 // Without a top-level `await`, so that programs in CommonJS can import this module with `require()`.
-if (import.meta.main) void import("./http/main.ts").then(({ main }) => main());
+if (import.meta.main) void import("./server/main.ts").then(({ main }) => main());

@@ -2,7 +2,7 @@ import { type BackupFile, type BackupManifest, isStoreKey } from "../protocol/mo
 import type { FolderChange, WantedFile } from "./backup_folder.ts";
 import { CallError, type NodeClient } from "./client.ts";
 import type { Cluster } from "./cluster.ts";
-import { CliError, messageOf } from "./failure.ts";
+import { CliError, messageOf } from "./errors.ts";
 import { inParallel } from "../client/parallel.ts";
 import { askInTurn } from "./turns.ts";
 

@@ -22,7 +22,7 @@ import {
   parseManifest,
 } from "../protocol/mod.ts";
 import { CallError } from "./client.ts";
-import { CliError, messageOf, UsageError } from "./failure.ts";
+import { CliError, messageOf, UsageError } from "./errors.ts";
 import type { LockedFile, Machine } from "./machine.ts";
 
 const UNFINISHED = ".unfinished";

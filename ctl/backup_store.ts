@@ -10,12 +10,12 @@
 import { SystemClock } from "../io/clock.ts";
 import { systemDisk } from "../io/disk.ts";
 import { systemRandom } from "../io/random.ts";
-import { coldBackendOf } from "../node/cold.ts";
+import { coldBackendOf } from "../node/cold/cold.ts";
 import { resolveConfig } from "../node/config/mod.ts";
 import { type NamedBackup, S3_URL } from "../protocol/mod.ts";
 import { clustersIn, listBackups, readManifest, verifyBackup } from "../storage/backups/mod.ts";
 import { type ColdBackend, openColdStore } from "../storage/cold/mod.ts";
-import { messageOf, UsageError } from "./failure.ts";
+import { messageOf, UsageError } from "./errors.ts";
 import type { Machine } from "./machine.ts";
 
 /** The server's options for a bucket, with the names of commander's properties. */

@@ -26,7 +26,7 @@ import {
   type WebhookKeyRotated,
   type WebhooksResumed,
 } from "../protocol/mod.ts";
-import { CliError, messageOf } from "./failure.ts";
+import { CliError, messageOf } from "./errors.ts";
 import type { NodeAddress } from "./manifest.ts";
 import { pause } from "./time.ts";
 

@@ -1,6 +1,6 @@
 import type { Absence, ClusterState } from "../protocol/mod.ts";
 import { CallError, metricsAt, NodeClient } from "./client.ts";
-import { Aborted, CliError, messageOf } from "./failure.ts";
+import { Aborted, CliError, messageOf } from "./errors.ts";
 import type { Manifest } from "./manifest.ts";
 import { inParallel } from "../client/parallel.ts";
 import { pause } from "./time.ts";

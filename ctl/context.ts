@@ -1,7 +1,7 @@
 import type { Ursula } from "../client/mod.ts";
 import { decodeText } from "../protocol/mod.ts";
 import { Cluster } from "./cluster.ts";
-import { UsageError } from "./failure.ts";
+import { UsageError } from "./errors.ts";
 import type { Machine } from "./machine.ts";
 import { DEFAULT_URL, type Manifest, manifestOf, parseManifest } from "./manifest.ts";
 import { Screen } from "./output.ts";

@@ -1,7 +1,7 @@
 import type { NodeClient } from "./client.ts";
 import type { Cluster } from "./cluster.ts";
 import type { Context } from "./context.ts";
-import { Aborted, CliError, messageOf, UsageError } from "./failure.ts";
+import { Aborted, CliError, messageOf, UsageError } from "./errors.ts";
 import { plural, type Screen } from "./output.ts";
 import { type ClusterView, groupIds } from "./view.ts";
 

@@ -1,4 +1,4 @@
-import { CliError } from "./failure.ts";
+import { CliError } from "./errors.ts";
 import { pause } from "./time.ts";
 
 const encoder = new TextEncoder();

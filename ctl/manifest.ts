@@ -1,5 +1,5 @@
 import { DuplicateKey, parseJsonc } from "../protocol/mod.ts";
-import { UsageError } from "./failure.ts";
+import { UsageError } from "./errors.ts";
 
 /** The addresses of a node. */
 export interface NodeAddress {

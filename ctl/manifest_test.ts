@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { UsageError } from "./failure.ts";
+import { UsageError } from "./errors.ts";
 import { manifestOf, parseManifest } from "./manifest.ts";
 
 Deno.test("parseManifest() adds defaults for missing fields", () => {

@@ -7,7 +7,7 @@
 import type { NamedBackup, Operation } from "../protocol/mod.ts";
 import { CallError, type NodeClient } from "./client.ts";
 import type { Cluster } from "./cluster.ts";
-import { CliError, messageOf } from "./failure.ts";
+import { CliError, messageOf } from "./errors.ts";
 import { pause } from "./time.ts";
 import { askInTurn } from "./turns.ts";
 

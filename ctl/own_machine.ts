@@ -17,7 +17,7 @@ import { Readable } from "node:stream";
 import type { WriteStream } from "node:tty";
 import { lockedFile } from "../io/lock.ts";
 import { decodeText } from "../protocol/mod.ts";
-import { BrokenPipe } from "./failure.ts";
+import { BrokenPipe } from "./errors.ts";
 import type { Files, Machine, Output } from "./machine.ts";
 
 /** If the width of the terminal is unknown. */

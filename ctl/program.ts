@@ -1,7 +1,7 @@
 import { Argument, Command, CommanderError, Option } from "commander";
 import manifest from "../deno.json" with { type: "json" };
 import { type CommonOptions, Context } from "./context.ts";
-import { BrokenPipe, CliError, messageOf } from "./failure.ts";
+import { BrokenPipe, CliError, messageOf } from "./errors.ts";
 import type { Machine } from "./machine.ts";
 import {
   checkSince,

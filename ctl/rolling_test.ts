@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { GivenCluster, type GivenNode } from "../tests/given/ctl_cluster.ts";
+import { GivenCluster, type GivenNode } from "../tests/fixtures/ctl_cluster.ts";
 import { RollingRestart } from "./rolling.ts";
 import { whyUnsafeToStop } from "./safety.ts";
 

@@ -1,6 +1,6 @@
 import { Ursula, UrsulaError } from "../client/mod.ts";
 import { reasonOf } from "./client.ts";
-import { messageOf, UsageError } from "./failure.ts";
+import { messageOf, UsageError } from "./errors.ts";
 
 /**
  * A client for the streams of these nodes.

@@ -18,7 +18,7 @@
  */
 
 export * from "./bounds.ts";
-export { FoldExecutor, type FoldExecutorOptions } from "./folder.ts";
+export { FoldExecutor, type FoldExecutorOptions } from "./executor.ts";
 export { ModuleRefusal } from "./module_reader.ts";
 export * from "./types.ts";
 export { storedChanges } from "./builtin/compacted_changes.ts";

@@ -15,7 +15,7 @@ import {
   type TimeEnds,
   type TrimStreams,
 } from "../stream/mod.ts";
-import type { ReadResult } from "./answers.ts";
+import type { ReadResult } from "./results.ts";
 
 /** Longest time for a bootstrap. Default of `--bootstrap-max-age`. */
 export const BOOTSTRAP_AGE_MS_MAX = 60 * 60 * 1000;

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { appendOf, createOf, openBucketOf, textOf } from "../tests/given/commands.ts";
-import { type GivenGroup, givenGroup } from "../tests/given/group.ts";
+import { appendOf, createOf, openBucketOf, textOf } from "../tests/fixtures/commands.ts";
+import { type GivenGroup, givenGroup } from "../tests/fixtures/group.ts";
 import { type Command, copySlices, GAP_BYTES, GroupState, newSlab } from "../stream/mod.ts";
 import type { BootstrapBounds, BootstrapResult, BootstrapStart } from "./mod.ts";
 import { KeptBytes } from "./mod.ts";

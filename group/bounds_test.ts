@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { appendOf, createOf, openBucketOf } from "../tests/given/commands.ts";
-import { GivenReplicas } from "../tests/given/replicas.ts";
+import { appendOf, createOf, openBucketOf } from "../tests/fixtures/commands.ts";
+import { GivenReplicas } from "../tests/fixtures/replicas.ts";
 import type { CommandResult, Group, LiveEvent } from "./mod.ts";
 
 const KEY = "demo/a";

@@ -6,7 +6,7 @@ import {
   sinceOf,
   versionFor,
 } from "../stream/mod.ts";
-import type { CommandResult, Unavailable } from "./answers.ts";
+import type { CommandResult, Unavailable } from "./results.ts";
 
 /** The newest command version that a member is known to support, connected or not. */
 export type VersionOf = (member: MemberId) => number;

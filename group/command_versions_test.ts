@@ -1,7 +1,7 @@
 import { COMMAND_VERSION } from "../stream/mod.ts";
 import assert from "node:assert/strict";
 import type { Command } from "../stream/mod.ts";
-import type { CommandResult } from "./answers.ts";
+import type { CommandResult } from "./results.ts";
 import { CommandVersions } from "./command_versions.ts";
 
 const MEMBERS = ["1.a", "2.b", "3.c"];

@@ -32,7 +32,7 @@ import {
   type ReadResult,
   readState,
   type Unavailable,
-} from "./answers.ts";
+} from "./results.ts";
 import { type BootstrapRequest, type BootstrapResult, Bootstraps } from "./bootstraps.ts";
 import { CommandVersions } from "./command_versions.ts";
 import { Deadlines, GroupTime, QUIET_TICK_MS } from "./group_time.ts";

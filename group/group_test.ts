@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { appendOf, createOf, openBucketOf, textOf } from "../tests/given/commands.ts";
-import { type GivenGroup, givenGroup } from "../tests/given/group.ts";
+import { appendOf, createOf, openBucketOf, textOf } from "../tests/fixtures/commands.ts";
+import { type GivenGroup, givenGroup } from "../tests/fixtures/group.ts";
 import { SimClock } from "../tests/sim/clock.ts";
 import {
   type CommandResult,

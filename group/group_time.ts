@@ -5,7 +5,7 @@ import {
   KEYS_PER_COMMAND_MAX,
   type StreamKey,
 } from "../stream/mod.ts";
-import type { CommandResult } from "./answers.ts";
+import type { CommandResult } from "./results.ts";
 
 /**
  * If the time jumps ahead by less than this, the node may have been off, and idle streams expire.

@@ -1,5 +1,5 @@
 import { decode as decodeCbor, encode as encodeCbor } from "cbor-x";
-import type { CommandResult } from "./answers.ts";
+import type { CommandResult } from "./results.ts";
 import type { Entry, MemberId, Membership } from "../raft/mod.ts";
 import { type RecordLog, ROOM_BEFORE, type StoredEntry } from "../storage/types.ts";
 import {

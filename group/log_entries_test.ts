@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { type CommandResult, joinSlices } from "./answers.ts";
+import { type CommandResult, joinSlices } from "./results.ts";
 import {
   adoptBody,
   commandOf,
@@ -10,8 +10,8 @@ import {
   toEntries,
 } from "./log_entries.ts";
 import { encodeHeader, type Outcome } from "../stream/mod.ts";
-import { appendOf, bodyOf, textOf } from "../tests/given/commands.ts";
-import { NotedLog } from "../tests/given/group.ts";
+import { appendOf, bodyOf, textOf } from "../tests/fixtures/commands.ts";
+import { NotedLog } from "../tests/fixtures/group.ts";
 
 const MEMBERSHIP = { voters: ["a", "b"], outgoing: ["c"], learners: ["d"] };
 

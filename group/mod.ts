@@ -18,7 +18,7 @@ export {
   type ReadRequest,
   type ReadResult,
   type Unavailable,
-} from "./answers.ts";
+} from "./results.ts";
 export type { VersionOf, VersionUse } from "./command_versions.ts";
 export { BOOTSTRAP_AGE_MS_MAX, KEPT_BYTES_MAX, KeptBytes } from "./bootstraps.ts";
 export type {
@@ -53,4 +53,4 @@ export {
   WireWriter,
 } from "./wire.ts";
 export { bucketWatch, type LiveEvent, type Watcher } from "./watch.ts";
-export { compactedFacts } from "./answers.ts";
+export { compactedFacts } from "./results.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { Command, FoldSettings } from "../stream/mod.ts";
-import { appendOf, createOf, openBucketOf } from "../tests/given/commands.ts";
-import { followOlderRules, givenShard } from "../tests/given/shard.ts";
+import { appendOf, createOf, openBucketOf } from "../tests/fixtures/commands.ts";
+import { followOlderRules, givenShard } from "../tests/fixtures/shard.ts";
 
 const KEY = "demo/a";
 const SETTINGS: FoldSettings = {

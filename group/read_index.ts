@@ -1,6 +1,6 @@
 import type { Clock } from "../io/mod.ts";
 import type { Raft, ReadIndexResult } from "../raft/mod.ts";
-import type { MaybePromise, Unavailable } from "./answers.ts";
+import type { MaybePromise, Unavailable } from "./results.ts";
 import type { CommandPayload } from "./log_entries.ts";
 import { SILENT_MS_MAX } from "./options.ts";
 

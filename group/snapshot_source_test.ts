@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import type { Command } from "../stream/mod.ts";
-import { joined } from "../tests/given/bytes.ts";
-import { appendOf, createOf, openBucketOf } from "../tests/given/commands.ts";
-import { givenGroup } from "../tests/given/group.ts";
+import { joined } from "../tests/fixtures/bytes.ts";
+import { appendOf, createOf, openBucketOf } from "../tests/fixtures/commands.ts";
+import { givenGroup } from "../tests/fixtures/group.ts";
 
 /** A group with a few streams, whose exports consist of several pieces. */
 function given() {

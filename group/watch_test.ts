@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { type Command, GroupState, type StreamFacts } from "../stream/mod.ts";
-import { appendOf, createOf, openBucketOf, textOf } from "../tests/given/commands.ts";
-import { GivenReplicas } from "../tests/given/replicas.ts";
+import { appendOf, createOf, openBucketOf, textOf } from "../tests/fixtures/commands.ts";
+import { GivenReplicas } from "../tests/fixtures/replicas.ts";
 import type { Group } from "./mod.ts";
 import { RAFT_TIMING } from "./options.ts";
-import { joinSlices } from "./answers.ts";
+import { joinSlices } from "./results.ts";
 import { type LiveEvent, Watches } from "./watch.ts";
 
 const KEY = "demo/a";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import fc from "fast-check";
 import type { Entry } from "../raft/mod.ts";
-import { joined } from "../tests/given/bytes.ts";
+import { joined } from "../tests/fixtures/bytes.ts";
 import { type CommandPayload, type EarlyBody, encodedPayload } from "./log_entries.ts";
 import { type RaftMessage, readMessage, splitBatch, WireWriter } from "./wire.ts";
 

@@ -6,12 +6,12 @@
 
 import type { Query, Route } from "../protocol/mod.ts";
 import type { MaybePromise } from "../shard/mod.ts";
-import type { Reply } from "./answer.ts";
+import type { Reply } from "./reply.ts";
 import type { Need } from "./auth/mod.ts";
 import type { HttpContext } from "./context.ts";
 import type { Exchange } from "./exchange.ts";
 import type { HttpHeaders } from "./request.ts";
-import type { Precondition } from "./write_request.ts";
+import type { Precondition } from "./streams/write_request.ts";
 
 /** What a token needs. Without scopes, no token is needed. */
 export type Access = Pick<Need, "scopes" | "rights">;

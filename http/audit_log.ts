@@ -1,8 +1,8 @@
 import { open } from "node:fs/promises";
 import type { Clock, LogLine } from "../io/mod.ts";
 import type { LogFields } from "../node/log.ts";
-import { withDeadline } from "../node/retry.ts";
-import type { Reply } from "./answer.ts";
+import { withDeadline } from "../node/routing/retry.ts";
+import type { Reply } from "./reply.ts";
 import type { HttpSettings } from "./context.ts";
 
 /** Maximum delay of a response for its line. A disk that hangs must not lock out operators. */

@@ -2,28 +2,27 @@ import type { ProcessUsage } from "../io/machine.ts";
 import type { Clock, Random, Tracer } from "../io/mod.ts";
 import type { Health } from "../protocol/mod.ts";
 import type { Admission, GroupAccess, GroupFacts, ShardFacts } from "../shard/mod.ts";
-import type { Buckets } from "../node/buckets.ts";
+import type { Buckets } from "../node/streams/buckets.ts";
 import type { Folds } from "../node/folds/folds.ts";
-import type { Listings } from "../node/listing.ts";
+import type { Listings } from "../node/streams/listing.ts";
 import type { Signals } from "../node/signals/signals.ts";
-import type { StreamSnapshots } from "../node/stream_snapshots.ts";
+import type { StreamSnapshots } from "../node/streams/stream_snapshots.ts";
 import type { Webhooks } from "../node/subscriptions/delivery.ts";
 import type { KeyStore } from "../node/subscriptions/key_store.ts";
 import type { Subscriptions } from "../node/subscriptions/subscriptions.ts";
-import type { Streams } from "../node/streams.ts";
-import type { WebhookAllowList } from "../io/webhooks/mod.ts";
+import type { Streams } from "../node/streams/streams.ts";
+import type { WebhookAllowList } from "../io/egress/mod.ts";
 import type { AuditLog } from "./audit_log.ts";
 import type { Gate, Limits, TokenDays } from "./auth/mod.ts";
-import type { CertificateFacts } from "./certificates.ts";
-import type { BodyReader } from "./body.ts";
-import type { LargeReplies, Outgoing } from "./outgoing.ts";
+import type { CertificateFacts } from "./transport/certificates.ts";
+import type { BodyReader } from "./transport/body.ts";
+import type { LargeReplies, Outgoing } from "./transport/outgoing.ts";
 import type { Limiter } from "./limits/mod.ts";
-import type { LiveReaders } from "./live_readers.ts";
-import type { UpstreamProxy } from "./proxy/answers.ts";
-import type { RecentReads } from "./shared_body.ts";
-import type { Samples } from "./samples.ts";
-import type { SecuritySetup } from "./security.ts";
-import type { StalledClients } from "./stalled_clients.ts";
+import type { LiveReaders } from "./live/live_readers.ts";
+import type { UpstreamProxy } from "./proxy/proxy.ts";
+import type { RecentReads } from "./transport/shared_body.ts";
+import type { Samples } from "./metrics/history.ts";
+import type { StalledClients } from "./transport/stalled_clients.ts";
 import type { Traffic } from "./exchange.ts";
 import type { SettingStages } from "../protocol/mod.ts";
 
@@ -151,11 +150,4 @@ export interface HttpSettings {
   /** File for changes by operators. */
   readonly auditLog?: string | undefined;
   readonly logRequests: boolean;
-}
-
-/** What the first shard passes to the other ones. */
-export interface PlaneSetup {
-  readonly settings: HttpSettings;
-  readonly identity: NodeIdentity;
-  readonly security: SecuritySetup;
 }

@@ -1,5 +1,5 @@
 import { ALLOWED_REQUEST_HEADERS, EXPOSED_HEADERS } from "../protocol/mod.ts";
-import { type HeaderMap, varyBy } from "./answer.ts";
+import { type HeaderMap, varyBy } from "./reply.ts";
 import type { HttpSettings } from "./context.ts";
 import type { HttpRequest } from "./request.ts";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { ERROR_CODES, ERRORS } from "../protocol/mod.ts";
 import { durationFactsOf } from "../shard/mod.ts";
-import { givenPlane } from "../tests/given/plane.ts";
+import { givenPlane } from "../tests/fixtures/plane.ts";
 import { OPERATION, OPERATIONS, responsesOf, STATUSES, Traffic } from "./exchange.ts";
 
 Deno.test("Traffic.record() counts by operation and status, and times by operation", () => {

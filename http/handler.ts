@@ -11,7 +11,7 @@ import {
   type Route,
 } from "../protocol/mod.ts";
 import type { Action } from "./action.ts";
-import { type Reply, respond, respondError, RETRY_AFTER_SECONDS } from "./answer.ts";
+import { type Reply, respond, respondError, RETRY_AFTER_SECONDS } from "./reply.ts";
 import { refusalOf, type Visitor } from "./auth/mod.ts";
 import { consolePath } from "./console/mod.ts";
 import type { HttpContext, HttpSettings } from "./context.ts";
@@ -22,9 +22,9 @@ import type { HttpRequest } from "./request.ts";
 import { LoggedExchange, type RequestLog } from "./request_log.ts";
 import { RouteCache } from "./route_cache.ts";
 import { actionOf, methodsOf, needsOf, operationOf } from "./routes.ts";
-import { SharedBody } from "./shared_body.ts";
-import type { Arrival } from "./stalled_clients.ts";
-import { readFields, refusePrecondition } from "./write_request.ts";
+import { SharedBody } from "./transport/shared_body.ts";
+import type { Arrival } from "./transport/stalled_clients.ts";
+import { readFields, refusePrecondition } from "./streams/write_request.ts";
 
 const ADMIN_PREFIX = "/__ursula/";
 const NO_ADMIN =

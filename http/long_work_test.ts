@@ -2,10 +2,10 @@
 
 import assert from "node:assert/strict";
 import { Pattern } from "../stream/mod.ts";
-import { givenPlane } from "../tests/given/plane.ts";
-import { authFileOf, bearer } from "../tests/given/tokens.ts";
+import { givenPlane } from "../tests/fixtures/plane.ts";
+import { authFileOf, bearer } from "../tests/fixtures/tokens.ts";
 import { SimClock } from "../tests/sim/clock.ts";
-import { trimmed } from "./subscription_requests.ts";
+import { trimmed } from "./subscriptions/requests.ts";
 
 /** A clock for which each match of a pattern takes a millisecond. */
 class SlowClock extends SimClock {

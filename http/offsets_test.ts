@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { GAP_BYTES as G, GroupState, newSlab } from "../stream/mod.ts";
-import { batchOf } from "../tests/given/batch.ts";
-import { partsOf } from "../tests/given/multipart.ts";
-import { type GivenPlane, givenPlane } from "../tests/given/plane.ts";
+import { batchOf } from "../tests/fixtures/batch.ts";
+import { partsOf } from "../tests/fixtures/multipart.ts";
+import { type GivenPlane, givenPlane } from "../tests/fixtures/plane.ts";
 
 const PATH = "/demo/a";
 const FORKED = { "stream-forked-from": PATH };

@@ -1,9 +1,9 @@
 import type { Clock } from "../io/mod.ts";
 import type { LogFields } from "../node/log.ts";
-import type { Reply } from "./answer.ts";
+import type { Reply } from "./reply.ts";
 import { Exchange, type ExchangeServices } from "./exchange.ts";
 import type { HttpRequest } from "./request.ts";
-import type { Arrival } from "./stalled_clients.ts";
+import type { Arrival } from "./transport/stalled_clients.ts";
 import { whoOf } from "./who.ts";
 
 /** Logs a request after its response. */

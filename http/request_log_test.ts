@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { givenPlane } from "../tests/given/plane.ts";
+import { givenPlane } from "../tests/fixtures/plane.ts";
 
 const TEXT = { "content-type": "text/plain" };
 

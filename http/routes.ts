@@ -35,35 +35,40 @@ import {
   SNAPSHOT,
   WRITE_CHECKED_BY_ROUTE,
 } from "./action.ts";
-import { respondError } from "./answer.ts";
-import { append } from "./append.ts";
-import { appendBatch } from "./append_batch.ts";
+import { respondError } from "./reply.ts";
+import { append } from "./streams/append.ts";
+import { appendBatch } from "./streams/append_batch.ts";
 import type { Need } from "./auth/mod.ts";
-import { bootstrap } from "./bootstrap.ts";
+import { bootstrap } from "./streams/bootstrap.ts";
 import {
   createBucket,
   deleteBucket,
   describeBucket,
   listBuckets,
   listStreams,
-} from "./bucket_routes.ts";
+} from "./streams/buckets.ts";
 import { consoleFile } from "./console/mod.ts";
-import { create, remove } from "./create.ts";
+import { create, remove } from "./streams/create.ts";
 import { OPERATION } from "./exchange.ts";
-import { deleteFold, getFold, getState, putFold } from "./folds.ts";
-import { respondPublicHealth } from "./health.ts";
-import { health, readiness } from "./readiness.ts";
-import { readLive } from "./live/mod.ts";
+import { deleteFold, getFold, getState, putFold } from "./folds/folds.ts";
+import { respondPublicHealth } from "./metrics/health.ts";
+import { health, readiness } from "./metrics/readiness.ts";
+import { readLive } from "./live/multiplex/mod.ts";
 import { metricsJson, metricsText } from "./metrics/mod.ts";
 import { PROXY_ROUTES } from "./proxy/mod.ts";
-import { head } from "./head.ts";
-import { read } from "./read.ts";
-import { changeStream } from "./retention.ts";
+import { head } from "./streams/head.ts";
+import { read } from "./streams/read.ts";
+import { changeStream } from "./streams/retention.ts";
 import { SIGNAL_ROUTES } from "./signals/mod.ts";
-import { deleteSnapshot, locateSnapshot, publishSnapshot, readSnapshot } from "./snapshots.ts";
+import {
+  deleteSnapshot,
+  locateSnapshot,
+  publishSnapshot,
+  readSnapshot,
+} from "./streams/snapshots.ts";
 import type { HttpHeaders } from "./request.ts";
-import { listSubscriptions } from "./subscription_list.ts";
-import { acknowledge, claim, release, retry } from "./subscription_work.ts";
+import { listSubscriptions } from "./subscriptions/list.ts";
+import { acknowledge, claim, release, retry } from "./subscriptions/work.ts";
 import {
   changeSubscription,
   deleteSubscription,
@@ -72,7 +77,7 @@ import {
   putSubscription,
   unlinkStream,
   webhookKeys,
-} from "./subscriptions.ts";
+} from "./subscriptions/manage.ts";
 import { YJS_ROUTES } from "./yjs/routes.ts";
 
 /** By pattern. `/v1/stream/{path}` is another form of `/{bucket}/{stream}`, also for batches. */

@@ -1,7 +1,7 @@
 import { formatHostPort } from "../io/mod.ts";
 import type { LogFields } from "../node/log.ts";
 import type { Credentials } from "./auth/mod.ts";
-import type { Arrival } from "./stalled_clients.ts";
+import type { Arrival } from "./transport/stalled_clients.ts";
 
 /** Subjects can have any length, and others choose them. */
 const SUBJECT_LENGTH_MAX = 128;

@@ -1,7 +1,7 @@
 /** What all implementations of Disk, Clock, Random and Network must do, also the simulated ones. */
 
 import assert from "node:assert/strict";
-import { certify, makeAuthority } from "../tests/given/certificates.ts";
+import { certify, makeAuthority } from "../tests/fixtures/certificates.ts";
 import { VirtualTime } from "../tests/client/virtual_time.ts";
 import { SimClock } from "../tests/sim/clock.ts";
 import { SimDisk } from "../tests/sim/disk.ts";

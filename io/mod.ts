@@ -255,5 +255,5 @@ export { BackgroundTask, logFailure } from "./background_task.ts";
 export { type Backoff, backoffMs } from "./backoff.ts";
 export { formatHostPort } from "./host_port.ts";
 export { pause } from "./pause.ts";
-export { noProxyOf, proxyFor } from "./proxies.ts";
+export { noProxyOf, proxyFor } from "./egress/proxies.ts";
 export { Recent } from "./recent.ts";

@@ -7,7 +7,7 @@ import {
   type CertificateOptions,
   certify,
   makeAuthority,
-} from "../tests/given/certificates.ts";
+} from "../tests/fixtures/certificates.ts";
 import { type Connection, NetworkError, type NetworkListener } from "./mod.ts";
 import { type NetworkKey, TlsNetwork } from "./tls.ts";
 

@@ -8,7 +8,7 @@ import {
   type PlacementSetup,
   type ShardSetup,
 } from "../shard/mod.ts";
-import { ClusterMember } from "./cluster_member.ts";
+import { ClusterMember } from "./formation/cluster_member.ts";
 import {
   backupSetupOf,
   coldBackendOf,
@@ -16,17 +16,17 @@ import {
   coldSetupOf,
   prepareCold,
   prepareMove,
-} from "./cold.ts";
+} from "./cold/cold.ts";
 import { type Config, isAlone } from "./config/mod.ts";
 import type { Log } from "./log.ts";
 import { Recovery } from "./recovery/recovery.ts";
 import { commonSettingsOf } from "./placement/common_settings.ts";
-import { RETRY_PAUSE_MS } from "./retry.ts";
+import { RETRY_PAUSE_MS } from "./routing/retry.ts";
 import { type Io, ShardRuntime } from "./runtime.ts";
-import { SharedStore } from "./shared_store.ts";
+import { SharedStore } from "./cold/shared_store.ts";
 import { ShardWorkers } from "./shard_workers.ts";
-import { oldDataIn, restoredIn } from "./old_data.ts";
-import { openStore, type Store } from "./store.ts";
+import { oldDataIn, restoredIn } from "./formation/old_data.ts";
+import { openStore, type Store } from "./formation/store.ts";
 
 /** What a node needs in addition to its configuration. */
 export interface NodeParts {

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { appendOf, createOf } from "../tests/given/commands.ts";
+import { appendOf, createOf } from "../tests/fixtures/commands.ts";
 import { SimClock } from "../tests/sim/clock.ts";
 import { SimDisk } from "../tests/sim/disk.ts";
 import { SimNetwork } from "../tests/sim/network.ts";

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { COLD_FACTS, groupFacts, shardFacts } from "../tests/given/node_facts.ts";
+import { COLD_FACTS, groupFacts, shardFacts } from "../tests/fixtures/node_facts.ts";
 import { SimClock } from "../tests/sim/clock.ts";
 import { RecentRefusals } from "./recent_refusals.ts";
 

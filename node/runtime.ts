@@ -37,28 +37,28 @@ import {
 } from "../shard/mod.ts";
 import { ColdError } from "../storage/cold/mod.ts";
 import { memberOf, nodeOf } from "../storage/member.ts";
-import { type Backups, backupsOf } from "./backups.ts";
-import { Buckets } from "./buckets.ts";
-import { Cluster, isUnavailable } from "./cluster.ts";
+import { type Backups, backupsOf } from "./backups/backups.ts";
+import { Buckets } from "./streams/buckets.ts";
+import { Cluster, isUnavailable } from "./routing/cluster.ts";
 import { FoldDriver } from "./folds/driver.ts";
 import { Folds } from "./folds/folds.ts";
-import { Forks } from "./forks.ts";
-import type { PeerConnections, PeerReceiver } from "./cluster_member.ts";
-import { Listings } from "./listing.ts";
+import { Forks } from "./streams/forks.ts";
+import type { PeerConnections, PeerReceiver } from "./formation/cluster_member.ts";
+import { Listings } from "./streams/listing.ts";
 import { RecentRefusals } from "./recent_refusals.ts";
-import { RetentionDriver } from "./retention.ts";
+import { RetentionDriver } from "./streams/retention.ts";
 import { Placement } from "./placement/placement.ts";
 import type { FirstTable, Placements } from "./placement/placements.ts";
-import { StreamSnapshots } from "./stream_snapshots.ts";
+import { StreamSnapshots } from "./streams/stream_snapshots.ts";
 import { Signals } from "./signals/signals.ts";
-import { Streams } from "./streams.ts";
+import { Streams } from "./streams/streams.ts";
 import type { Webhooks } from "./subscriptions/delivery.ts";
 import { SubscriptionDriver } from "./subscriptions/driver.ts";
 import { KeyStore } from "./subscriptions/key_store.ts";
 import { OtherLife } from "./subscriptions/other_life.ts";
 import { Subscriptions } from "./subscriptions/subscriptions.ts";
-import { Sweep } from "./sweep.ts";
-import { LargestBuckets } from "./largest_buckets.ts";
+import { Sweep } from "./streams/sweep.ts";
+import { LargestBuckets } from "./streams/largest_buckets.ts";
 
 /** I/O that a shard needs. */
 export interface Io {

@@ -3,7 +3,7 @@ import type { CertifiedKey } from "../io/mod.ts";
 import { type LineEnd, newLine, type ShardSetup } from "../shard/mod.ts";
 import type { Log, LogFields, LogLevel } from "./log.ts";
 
-/** Messages to a worker. Only `http/worker.ts` knows the type of `extra`. */
+/** Messages to a worker. Only `server/worker.ts` knows the type of `extra`. */
 export type ToWorker =
   | {
     readonly type: "start";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { Worker } from "node:worker_threads";
 import type { ShardSetup } from "../shard/mod.ts";
-import { setupOf } from "../tests/given/shard.ts";
+import { setupOf } from "../tests/fixtures/shard.ts";
 import { ShardWorkers } from "./shard_workers.ts";
 
 /** A worker that runs this for each message. `order` is the message, and `tell()` answers. */

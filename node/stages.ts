@@ -1,5 +1,5 @@
 import type { SettingStages } from "../protocol/mod.ts";
-import { foldersOf } from "./cold.ts";
+import { foldersOf } from "./cold/cold.ts";
 import type { Config } from "./config/mod.ts";
 
 /** Where a node is in a change of its secret, TLS or cold storage. `ursulactl change` shows this. */

@@ -3,7 +3,7 @@ import type { UpgradeFinished } from "../protocol/mod.ts";
 import type { GroupAccess, ResultOf } from "../shard/mod.ts";
 import { nodeOf } from "../storage/member.ts";
 import { COMMAND_VERSION } from "../stream/mod.ts";
-import { allGroups, isUnavailable } from "./cluster.ts";
+import { allGroups, isUnavailable } from "./routing/cluster.ts";
 import type { ShardRuntime } from "./runtime.ts";
 
 /** The part of a node that is needed here. */

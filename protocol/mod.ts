@@ -8,23 +8,23 @@
  * @module
  */
 
-export * from "./admin.ts";
-export * from "./busy.ts";
-export * from "./backup_manifest.ts";
+export * from "./admin/api.ts";
+export * from "./admin/busy.ts";
+export * from "./admin/backup_manifest.ts";
 export * from "./batch.ts";
 export * from "./decimal.ts";
-export * from "./duration.ts";
+export * from "./admin/duration.ts";
 export * from "./errors.ts";
 export * from "./headers.ts";
-export * from "./health.ts";
-export * from "./health_codes.ts";
-export { named } from "./health_words.ts";
-export * from "./jsonc.ts";
-export * from "./keys.ts";
-export * from "./lag.ts";
+export * from "./health/health.ts";
+export * from "./health/codes.ts";
+export { named } from "./health/words.ts";
+export * from "./admin/jsonc.ts";
+export * from "./admin/keys.ts";
+export * from "./admin/lag.ts";
 export * from "./names.ts";
 export * from "./offset.ts";
 export * from "./path.ts";
-export * from "./placement.ts";
+export * from "./admin/placement.ts";
 export * from "./query.ts";
 export * from "./timestamp.ts";

@@ -5,7 +5,7 @@ import type { BusyStreamList, Health, LimitName } from "../protocol/mod.ts";
 import type { ColdFacts, ColdTrouble } from "./cold/facts.ts";
 import type { ColdWork } from "./cold/work.ts";
 import type { Journal } from "../storage/journal/mod.ts";
-import type { Stalled, StalledFollowers } from "./stalled_followers.ts";
+import type { Stalled, StalledFollowers } from "./replication/stalled_followers.ts";
 
 /** What a leader knows about another member. */
 export interface FollowerFacts {
@@ -161,7 +161,7 @@ export interface DeliveryFacts {
 export interface TrafficFacts {
   /** Number of responses of each kind. */
   readonly responses: Float64Array;
-  /** How long they took: histograms, see `durations.ts`. */
+  /** How long they took: histograms, see `load/durations.ts`. */
   readonly durations: Float64Array;
 }
 
@@ -223,11 +223,11 @@ export interface ShardOwnFacts {
   readonly appendBytes: number;
   /** Reads, including those of live readers. */
   readonly reads: number;
-  /** How late timers were: a histogram, see `durations.ts`. */
+  /** How late timers were: a histogram, see `load/durations.ts`. */
   readonly loopDelay: Float64Array;
   /** The shortest time between two writes to a journal, in ms; see `lane.ts`. */
   readonly writeGapMs: number;
-  /** Whether a write to a journal has recently taken a second; see `disk.ts`. */
+  /** Whether a write to a journal has recently taken a second; see `load/disk.ts`. */
   readonly diskSlow: boolean;
   /** Undefined in memory mode. */
   readonly journal: JournalFacts | undefined;
@@ -342,7 +342,7 @@ export interface JournalFacts {
   /** Turns that were written. */
   readonly batches: number;
   readonly fsyncs: number;
-  /** How long syncs took: a histogram, see `durations.ts`. */
+  /** How long syncs took: a histogram, see `load/durations.ts`. */
   readonly syncDurations: Float64Array;
 }
 

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import type { LiveEvent, Watcher } from "../group/mod.ts";
 import type { StreamFacts } from "../stream/mod.ts";
 import { sliceOf } from "../stream/mod.ts";
-import { textOf } from "../tests/given/commands.ts";
-import { factsOf } from "../tests/given/facts.ts";
+import { textOf } from "../tests/fixtures/commands.ts";
+import { factsOf } from "../tests/fixtures/facts.ts";
 import type { GroupAccess } from "./group_access.ts";
 import { type Feed, type FeedBatch, type FeedReader, Feeds } from "./feed.ts";
 

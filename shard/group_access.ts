@@ -7,7 +7,7 @@ import type {
   Watcher,
 } from "../group/mod.ts";
 import type { Command, StreamFacts, StreamKey } from "../stream/mod.ts";
-import type { FieldsOf, QuestionName, ResultOf } from "./questions.ts";
+import type { FieldsOf, QuestionName, ResultOf } from "./rpc/questions.ts";
 
 /** Access to groups: those of a shard, a node or the whole cluster. */
 export interface GroupAccess {
@@ -18,7 +18,7 @@ export interface GroupAccess {
   submit(group: number, command: Command): Promise<CommandResult>;
   /** Reads one stream. */
   read(group: number, request: ReadRequest): MaybePromise<ReadResult>;
-  /** Asks a question, see `questions.ts`. */
+  /** Asks a question, see `rpc/questions.ts`. */
   ask<Q extends QuestionName>(
     group: number,
     question: Q,

@@ -1,8 +1,8 @@
 /** Disks of a majority are put back to an earlier state, and the others elect a leader without them. */
 
 import assert from "node:assert/strict";
-import { appendOf, createOf, openBucketOf } from "../tests/given/commands.ts";
-import { GivenShards } from "../tests/given/shards.ts";
+import { appendOf, createOf, openBucketOf } from "../tests/fixtures/commands.ts";
+import { GivenShards } from "../tests/fixtures/shards.ts";
 import type { SimDisk } from "../tests/sim/disk.ts";
 
 const KEY = "demo/a";

@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import type { Group } from "../group/mod.ts";
 import type { CoreTime } from "../io/mod.ts";
 import { CoreContention, Lane } from "./lane.ts";
-import { appendOf, createOf, openBucketOf } from "../tests/given/commands.ts";
-import { NotedLog } from "../tests/given/group.ts";
-import { givenShard } from "../tests/given/shard.ts";
+import { appendOf, createOf, openBucketOf } from "../tests/fixtures/commands.ts";
+import { NotedLog } from "../tests/fixtures/group.ts";
+import { givenShard } from "../tests/fixtures/shard.ts";
 import { SimClock } from "../tests/sim/clock.ts";
 
 /** A log whose flushes end when the test says so. */

@@ -8,20 +8,20 @@
  *
  * | files | contain |
  * | --- | --- |
- * | `setup.ts`, `peers.ts`, `assignment.ts`, `hot_bytes.ts` and so on | what a shard is given, and what all parts share |
+ * | `setup.ts`, `rpc/peers.ts`, `assignment.ts`, `load/hot_bytes.ts` and so on | what a shard is given, and what all parts share |
  * | `cold/` | data in objects; `cold/work.ts` brings its parts together |
- * | `lane.ts`, `replica.ts`, `orders.ts`, `facts.ts` and so on | what a shard does for its groups |
+ * | `lane.ts`, `replica.ts`, `replication/orders.ts`, `facts.ts` and so on | what a shard does for its groups |
  * | `shard.ts`, `open.ts` | a shard, and its start |
- * | `questions.ts` | everything that a group can be asked |
+ * | `rpc/questions.ts` | everything that a group can be asked |
  * | `group_access.ts`, `feed.ts`, `remote/` | live readers, and groups that only other nodes have |
- * | `node_groups.ts`, `mailbox.ts` | all groups of a node, on any of its shards |
+ * | `rpc/node_groups.ts`, `rpc/mailbox.ts` | all groups of a node, on any of its shards |
  *
  * @module
  */
 
-export { Admission, proposeAdmitted } from "./admission.ts";
+export { Admission, proposeAdmitted } from "./load/admission.ts";
 export type { ColdFacts, ColdTrouble } from "./cold/facts.ts";
-export type { BackupStep } from "./cold/group_backups.ts";
+export type { BackupStep } from "./backups/group_backups.ts";
 export { TimeSlices } from "./cold/jobs.ts";
 export { createObject, type ObjectGroup, STAGED_BYTES_MAX } from "./cold/new_object.ts";
 export type { NewObjectName } from "./cold/object_numbers.ts";
@@ -32,7 +32,7 @@ export {
   type DurationFacts,
   durationFactsOf,
   Durations,
-} from "./durations.ts";
+} from "./load/durations.ts";
 export type {
   BackupFacts,
   BackupRounds,
@@ -48,19 +48,24 @@ export type {
   SubscriptionFacts,
   TrafficFacts,
 } from "./facts.ts";
-export { BusyStreams } from "./busy_streams.ts";
+export { BusyStreams } from "./load/busy_streams.ts";
 export { Feed, FeedBatch, type FeedReader, Feeds } from "./feed.ts";
-export { foldedBuckets, type FoldedState, type FoldQuestion } from "./folds.ts";
+export { foldedBuckets, type FoldedState, type FoldQuestion } from "./rpc/folds.ts";
 export type { GroupAccess } from "./group_access.ts";
-export { Line, type LineEnd, newLine } from "./line.ts";
-export { Mailbox } from "./mailbox.ts";
-export { NodeGroups } from "./node_groups.ts";
+export { Line, type LineEnd, newLine } from "./rpc/line.ts";
+export { Mailbox } from "./rpc/mailbox.ts";
+export { NodeGroups } from "./rpc/node_groups.ts";
 export { groupOf, journalOf, ownersOf, shardOf } from "./assignment.ts";
-export type { LeaderBalancer } from "./leader_balancer.ts";
-export type { MoveProgress, Place } from "./moves.ts";
+export type { LeaderBalancer } from "./replication/leader_balancer.ts";
+export type { MoveProgress, Place } from "./replication/moves.ts";
 export { type OpenShard, openShard } from "./open.ts";
-export type { GroupOrder, OrderRefused, OrderResult, OrderResults } from "./orders.ts";
-export { BODY_ACCEPTED, bodyMessage, type EarlyCommand, noCommandMessage } from "./early_bodies.ts";
+export type { GroupOrder, OrderRefused, OrderResult, OrderResults } from "./replication/orders.ts";
+export {
+  BODY_ACCEPTED,
+  bodyMessage,
+  type EarlyCommand,
+  noCommandMessage,
+} from "./rpc/early_bodies.ts";
 export {
   BODY_PROTOCOL,
   commandVersionOf,
@@ -71,7 +76,7 @@ export {
   RUNS_PROTOCOL,
   SIGNALS_PROTOCOL,
   UNORDERED_KINDS,
-} from "./peers.ts";
+} from "./rpc/peers.ts";
 export {
   type Errands,
   type FieldsOf,
@@ -79,7 +84,7 @@ export {
   type QuestionName,
   questionOf,
   type ResultOf,
-} from "./questions.ts";
+} from "./rpc/questions.ts";
 export { FETCH_BYTES_MAX } from "./cold/object_bytes.ts";
 export { NO_NODE, redirectNode, Replicas } from "./remote/replicas.ts";
 export { ServedWatches } from "./remote/served_watches.ts";
@@ -98,8 +103,8 @@ export type {
   ShardSetup,
 } from "./setup.ts";
 export { Shard, type ShardBounds } from "./shard.ts";
-export { streamFacts } from "./stream_facts.ts";
+export { streamFacts } from "./rpc/stream_facts.ts";
 export type { MaybePromise } from "../group/mod.ts";
 export type { LineLevel, LogLine } from "../io/mod.ts";
-export { mostOf, Rates } from "./rates.ts";
-export { type Total, UsageLedger, type Use } from "./usage.ts";
+export { mostOf, Rates } from "./load/rates.ts";
+export { type Total, UsageLedger, type Use } from "./load/usage.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { joinSlices } from "../group/mod.ts";
-import { appendOf, createOf, openBucketOf, textOf } from "../tests/given/commands.ts";
-import { type GivenShard, givenShard } from "../tests/given/shard.ts";
+import { appendOf, createOf, openBucketOf, textOf } from "../tests/fixtures/commands.ts";
+import { type GivenShard, givenShard } from "../tests/fixtures/shard.ts";
 import { SimClock } from "../tests/sim/clock.ts";
 import type { SimDisk } from "../tests/sim/disk.ts";
 import type { ShardSetup } from "./setup.ts";

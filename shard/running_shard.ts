@@ -1,10 +1,10 @@
 import type { Group, Unavailable } from "../group/mod.ts";
 import type { ShardFacts, ShardPlane } from "./facts.ts";
 import type { StreamKey } from "../stream/mod.ts";
-import type { FoldedState, FoldQuestion } from "./folds.ts";
+import type { FoldedState, FoldQuestion } from "./rpc/folds.ts";
 import type { NodeTask } from "./setup.ts";
 import type { Shard } from "./shard.ts";
-import type { UsageLedger } from "./usage.ts";
+import type { UsageLedger } from "./load/usage.ts";
 
 /** A shard and what runs on it. Together, they answer all questions. */
 export interface RunningShard {

@@ -183,7 +183,7 @@ export type NodeTask =
   | { readonly task: "note_write" }
   /** Don't use this data any more, because a replica lacks entries that it had acknowledged. */
   | { readonly task: "give_up_data" }
-  /** Compare the runs of another node's data with what this node has heard; see `node/runs.ts`. */
+  /** Compare the runs of another node's data with what this node has heard; see `node/formation/runs.ts`. */
   | { readonly task: "compare_runs"; readonly from: MemberId; readonly runs: Uint8Array };
 
 /** Called by a shard. */

@@ -1,6 +1,6 @@
 import type { Clock, LogLine } from "../io/mod.ts";
 import { duration } from "../protocol/mod.ts";
-import type { Peers } from "./peers.ts";
+import type { Peers } from "./rpc/peers.ts";
 
 /** A clock with the time in ms since the Unix epoch; undefined if it can't be trusted. */
 export interface Wall {

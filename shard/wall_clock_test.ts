@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { PeerInfo } from "../peer/mod.ts";
-import type { Peers } from "./peers.ts";
+import type { Peers } from "./rpc/peers.ts";
 import { AgreedClock, OwnClock } from "./wall_clock.ts";
 import { SimClock } from "../tests/sim/clock.ts";
 

@@ -1,2 +1,2 @@
 // Apps that embed the server compile it with `--include shard/worker.ts`.
-import "../http/worker.ts";
+import "../server/worker.ts";

@@ -4,11 +4,11 @@
  * @module
  */
 
-import { applyAppend } from "./append.ts";
-import { applyIntend, applySet, applySettle } from "./bucket_commands.ts";
-import { applyCondemn, applyFlush, applyForget, applyRepack } from "./cold_commands.ts";
+import { applyAppend } from "./write/append.ts";
+import { applyIntend, applySet, applySettle } from "./write/bucket_commands.ts";
+import { applyCondemn, applyFlush, applyForget, applyRepack } from "./cold/commands.ts";
 import type { Command, CommandOf } from "./commands.ts";
-import { applyCreate } from "./create.ts";
+import { applyCreate } from "./write/create.ts";
 import {
   applyFailFold,
   applyFold,
@@ -16,13 +16,13 @@ import {
   applySettleFold,
   applyStoreState,
   forgetBucketFold,
-} from "./fold_commands.ts";
+} from "./folds/commands.ts";
 import type { GroupData } from "./group_data.ts";
-import { applyDelete, applyExpire, applyTouch } from "./lifecycle.ts";
+import { applyDelete, applyExpire, applyTouch } from "./write/lifecycle.ts";
 import type { Outcome } from "./outcomes.ts";
 import { applyPlace } from "./placement.ts";
-import { applyRetain, applyTrim } from "./retention.ts";
-import { applyPublish, applyStage } from "./snapshot_commands.ts";
+import { applyRetain, applyTrim } from "./write/retention.ts";
+import { applyPublish, applyStage } from "./write/snapshot_commands.ts";
 import { factsOf } from "./stream.ts";
 import { applyBackfill } from "./subscriptions/past.ts";
 import { applyEndPauses, applyGiveUp } from "./subscriptions/queue_commands.ts";
@@ -46,7 +46,7 @@ import {
   applyOfferStreams,
   applyOpenCursors,
   applyRelinkCursors,
-} from "./subscriptions/watch_commands.ts";
+} from "./subscriptions/cursor_commands.ts";
 import { copyText } from "./text.ts";
 
 /** Applies a command. The index and the time of the state must already be those of its entry. */

@@ -15,7 +15,7 @@ import {
   record,
   text,
   uint,
-} from "./fields.ts";
+} from "./codec/fields.ts";
 
 /** Maximum number of keys in a `touch` or `expire`, so that the header isn't too large. */
 export const KEYS_PER_COMMAND_MAX = 60;
@@ -30,7 +30,7 @@ export const phase = oneOf<BucketPhase>("open", "closed");
 export type ProducerStamp = ObjectOf<typeof producer>;
 export const producer = { id: text, epoch: uint, seq: uint };
 
-/** An append answers the events of another stream, see `inputs.ts`. */
+/** An append answers the events of another stream, see `write/inputs.ts`. */
 export type InputStep = ObjectOf<typeof inputStep>;
 export const inputStep = {
   input: key,
@@ -160,7 +160,7 @@ export const streamReturn = {
   until: optional(uint),
 };
 
-/** How to fold a stream into a state, see `folds.ts`. */
+/** How to fold a stream into a state, see `folds/folds.ts`. */
 export type FoldSettings = ObjectOf<typeof foldSettings>;
 export const foldSettings = {
   /** The name of a built-in fold, or the digest of a module. */

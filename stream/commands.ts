@@ -43,7 +43,7 @@ import {
   rest,
   text,
   uint,
-} from "./fields.ts";
+} from "./codec/fields.ts";
 
 export type * from "./command_parts.ts";
 export {
@@ -367,7 +367,7 @@ export const COMMANDS = {
     key,
     incarnation: text,
     fold: uint,
-    /** Number of the StreamSnapshot that the fold started with, see `originOf()` in `folds.ts`. */
+    /** Number of the StreamSnapshot that the fold started with, see `originOf()` in `folds/folds.ts`. */
     origin: uint,
     /** The state contains all messages before this position. */
     position: uint,

@@ -4,24 +4,24 @@
  * @module
  */
 
-import { type Bucket, BucketTable } from "./buckets.ts";
-import { COMMAND_VERSION_FIRST } from "./codec.ts";
-import { ColdState } from "./cold_state.ts";
+import { type Bucket, BucketTable } from "./write/buckets.ts";
+import { COMMAND_VERSION_FIRST } from "./codec/codec.ts";
+import { ColdState } from "./cold/state.ts";
 import type { FoldSettings, ProducerStamp } from "./commands.ts";
-import { DeadlineQueue } from "./deadlines.ts";
-import { FoldTable } from "./folds.ts";
-import { inputBytes } from "./inputs.ts";
-import { overheadOf, StreamLog } from "./log.ts";
+import { DeadlineQueue } from "./write/deadlines.ts";
+import { FoldTable } from "./folds/folds.ts";
+import { inputBytes } from "./write/inputs.ts";
+import { overheadOf, StreamLog } from "./hot/log.ts";
 import type { Outcome } from "./outcomes.ts";
-import { Paths } from "./paths.ts";
+import { Paths } from "./write/paths.ts";
 import { NO_PLACEMENT, type Placement } from "./placement.ts";
-import { Producers } from "./producers.ts";
-import { Recoveries } from "./recoveries.ts";
-import { RetentionQueue } from "./retention_queue.ts";
-import { changeFold } from "./spare_states.ts";
+import { Producers } from "./write/producers.ts";
+import { Recoveries } from "./export/recoveries.ts";
+import { RetentionQueue } from "./write/retention_queue.ts";
+import { changeFold } from "./folds/spare_states.ts";
 import { ContentTypes, type ExportHook, rareOf, refuse, Stream, updateSize } from "./stream.ts";
 import { SubscriptionTable } from "./subscriptions/subscriptions.ts";
-import { CursorTable } from "./subscriptions/watches.ts";
+import { CursorTable } from "./subscriptions/cursor_table.ts";
 import type { Slice, StreamKey } from "./types.ts";
 
 /** The tables and counters of a group. {@linkcode GroupState} adds what others do with them. */

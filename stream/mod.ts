@@ -45,7 +45,7 @@
  * Some operations take steps in several groups. After a change of leadership the new leader
  * finishes them from {@linkcode GroupState.pendingIntents} (buckets),
  * {@linkcode GroupState.pendingReservations} and {@linkcode GroupState.pendingUnlinks} (forks).
- * Each step may be repeated. How versions and tokens make that safe: `buckets.ts` and `paths.ts`.
+ * Each step may be repeated. How versions and tokens make that safe: `write/buckets.ts` and `write/paths.ts`.
  *
  * To settle an overdue reservation: have the target's group time pass the deadline by any entry,
  * then ask it for {@linkcode GroupState.linkOf}; with this token there `link`, else `unlink`.
@@ -74,11 +74,11 @@
  * | files | contain |
  * | --- | --- |
  * | `types.ts`, `commands.ts`, `outcomes.ts` | what goes in and comes out |
- * | `log.ts`, `boundaries.ts`, `packed.ts` | the data of a stream, in memory and in objects |
- * | `stream.ts`, `buckets.ts`, `subscriptions/cursor_set.ts` | a stream with its bucket and subscriptions |
- * | `cold_state.ts`, `read.ts` | which data is in objects, and how to read it |
+ * | `hot/log.ts`, `read/boundaries.ts`, `cold/packed.ts` | the data of a stream, in memory and in objects |
+ * | `stream.ts`, `write/buckets.ts`, `subscriptions/cursor_set.ts` | a stream with its bucket and subscriptions |
+ * | `cold/state.ts`, `read/read.ts` | which data is in objects, and how to read it |
  * | `group_data.ts` | all tables of a group, and changes that concern several |
- * | `append.ts`, `create.ts`, `fold_commands.ts` and so on | what commands do |
+ * | `write/append.ts`, `write/create.ts`, `folds/commands.ts` and so on | what commands do |
  * | `state.ts` | {@linkcode GroupState}, with everything that other folders use |
  *
  * @module
@@ -87,8 +87,8 @@
 export type * from "./types.ts";
 export type * from "./commands.ts";
 export type * from "./outcomes.ts";
-export type * from "./read_plan.ts";
-export type { ColdState, HeldRange } from "./cold_state.ts";
+export type * from "./read/read_plan.ts";
+export type { ColdState, HeldRange } from "./cold/state.ts";
 export { isPattern, Pattern, PATTERN_LENGTH_MAX } from "./subscriptions/pattern.ts";
 export { type Leftover, leftovers } from "./subscriptions/leftovers.ts";
 export {
@@ -107,13 +107,13 @@ export {
   pendingIn,
 } from "./subscriptions/linked_streams.ts";
 export type { Queue } from "./subscriptions/queue.ts";
-export { type CursorSet, pathIn } from "./subscriptions/watch.ts";
-export { type FlushOptions, type FlushPlan, RANGE_BYTES_MAX } from "./flush_plan.ts";
-export type { ColdRange } from "./cold_ranges.ts";
-export { type ReadRefusal, settleRead, type Settling } from "./read.ts";
-export { seekIn, type Since } from "./times.ts";
-export { storedAppend } from "./append.ts";
-export type { BucketIntent, BucketView } from "./buckets.ts";
+export { type CursorSet, pathIn } from "./subscriptions/cursor_set.ts";
+export { type FlushOptions, type FlushPlan, RANGE_BYTES_MAX } from "./cold/flush_plan.ts";
+export type { ColdRange } from "./cold/ranges.ts";
+export { type ReadRefusal, settleRead, type Settling } from "./read/read.ts";
+export { seekIn, type Since } from "./read/times.ts";
+export { storedAppend } from "./write/append.ts";
+export type { BucketIntent, BucketView } from "./write/buckets.ts";
 export {
   DEFAULT_CONTENT_TYPE,
   factsOf,
@@ -134,7 +134,7 @@ export {
   HEADER_BYTES_MAX,
   sinceOf,
   versionFor,
-} from "./codec.ts";
+} from "./codec/codec.ts";
 export {
   appendId,
   COMMANDS,
@@ -151,13 +151,13 @@ export {
   originOf,
   storeAfter,
   type UnsettledFold,
-} from "./folds.ts";
-export { needsSpare, SPARE_VERSION } from "./spare_states.ts";
-export { coarseIntervalMs } from "./deadlines.ts";
-export type { StreamSeek } from "./retention_queue.ts";
-export { EXPORT_PIECE_BYTES } from "./export.ts";
+} from "./folds/folds.ts";
+export { needsSpare, SPARE_VERSION } from "./folds/spare_states.ts";
+export { coarseIntervalMs } from "./write/deadlines.ts";
+export type { StreamSeek } from "./write/retention_queue.ts";
+export { EXPORT_PIECE_BYTES } from "./export/export.ts";
 export { cutBefore, GAP_BYTES, type Gaps, lastCut, offsetAt, positionAt } from "./gaps.ts";
-export type { ImportOptions } from "./import.ts";
+export type { ImportOptions } from "./export/import.ts";
 export {
   JSON_DEPTH_MAX,
   type JsonFault,
@@ -165,7 +165,7 @@ export {
   type NormalizedJson,
   normalizeJson,
   type NormalizeOptions,
-} from "./json.ts";
+} from "./hot/json.ts";
 export {
   addTime,
   type ColdMessages,
@@ -174,10 +174,10 @@ export {
   type MessagePlan,
   type TimeEnds,
   timesWithin,
-} from "./messages.ts";
-export { countBack, type LastMessages } from "./last.ts";
-export { objectsIn } from "./object_list.ts";
-export type { ObjectView } from "./objects.ts";
+} from "./read/messages.ts";
+export { countBack, type LastMessages } from "./read/last.ts";
+export { objectsIn } from "./export/object_list.ts";
+export type { ObjectView } from "./cold/objects.ts";
 export {
   decodeRow,
   decodeTimes,
@@ -185,12 +185,12 @@ export {
   mergePacked,
   type TimeRuns,
   unpackRange,
-} from "./packed.ts";
-export type { PathEntry, UnlinkErrand } from "./paths.ts";
-export { PRODUCERS_PER_STREAM_MAX } from "./producers.ts";
-export type { Recovery } from "./recoveries.ts";
-export type { PackedRanges } from "./packed_ranges.ts";
-export { copySlices, newSlab, SLAB_BYTES, type SlabAllocator, sliceOf } from "./log.ts";
+} from "./cold/packed.ts";
+export type { PathEntry, UnlinkErrand } from "./write/paths.ts";
+export { PRODUCERS_PER_STREAM_MAX } from "./write/producers.ts";
+export type { Recovery } from "./export/recoveries.ts";
+export type { PackedRanges } from "./cold/packed_ranges.ts";
+export { copySlices, newSlab, SLAB_BYTES, type SlabAllocator, sliceOf } from "./hot/log.ts";
 export { GroupState, type ListedStream, type MovedPath } from "./state.ts";
 export { compareUtf8 } from "./text.ts";
-export { COMPACTING_FOLD } from "./folds.ts";
+export { COMPACTING_FOLD } from "./folds/folds.ts";

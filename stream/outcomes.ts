@@ -25,7 +25,7 @@ export interface StreamFacts {
   readonly lastWriteAtMs: number;
   /** The last `Stream-Seq`, if any. */
   readonly streamSeq?: string;
-  /** The position in the input that the request names, see `inputs.ts`. */
+  /** The position in the input that the request names, see `write/inputs.ts`. */
   readonly input?: string;
   /** The limits of the stream, or those of its bucket. */
   readonly retention?: Retention;

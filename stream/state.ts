@@ -5,23 +5,23 @@
  */
 
 import { applyCommand } from "./apply.ts";
-import type { BucketView } from "./buckets.ts";
+import type { BucketView } from "./write/buckets.ts";
 import type { Command } from "./commands.ts";
-import { deadlineOf } from "./deadlines.ts";
-import { EXPORT_PIECE_BYTES, exportState, hashState } from "./export.ts";
+import { deadlineOf } from "./write/deadlines.ts";
+import { EXPORT_PIECE_BYTES, exportState, hashState } from "./export/export.ts";
 import { positionAt } from "./gaps.ts";
 import { GroupData } from "./group_data.ts";
-import { type ImportOptions, importState } from "./import.ts";
-import { positionIn } from "./inputs.ts";
-import { type LastMessages, planLast } from "./last.ts";
-import { touchWanted } from "./lifecycle.ts";
-import { type MessagePlan, readMessages } from "./messages.ts";
+import { type ImportOptions, importState } from "./export/import.ts";
+import { positionIn } from "./write/inputs.ts";
+import { type LastMessages, planLast } from "./read/last.ts";
+import { touchWanted } from "./write/lifecycle.ts";
+import { type MessagePlan, readMessages } from "./read/messages.ts";
 import type { Outcome, StreamFacts, StreamSnapshot } from "./outcomes.ts";
-import type { PathEntry, UnlinkErrand } from "./paths.ts";
-import { planRead, type ReadRefusal } from "./read.ts";
-import type { ReadFrom, ReadPlan } from "./read_plan.ts";
+import type { PathEntry, UnlinkErrand } from "./write/paths.ts";
+import { planRead, type ReadRefusal } from "./read/read.ts";
+import type { ReadFrom, ReadPlan } from "./read/read_plan.ts";
 import { factsOf, type HomeLink } from "./stream.ts";
-import { planSince, type Since } from "./times.ts";
+import { planSince, type Since } from "./read/times.ts";
 import type { Refusal, StreamKey } from "./types.ts";
 
 /** A path whose stream is in another group, or will be. */
@@ -176,7 +176,7 @@ export class GroupState extends GroupData {
     }));
   }
 
-  /** Returns up to where a stream has answers to the events of another one, see `inputs.ts`. */
+  /** Returns up to where a stream has answers to the events of another one, see `write/inputs.ts`. */
   positionIn(key: StreamKey, input: StreamKey): string | undefined {
     const stream = this.streams.get(key);
     return stream && positionIn(stream, input);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { isLong } from "../tests/long.ts";
-import { newSlab } from "./log.ts";
+import { newSlab } from "./hot/log.ts";
 import type { Outcome } from "./outcomes.ts";
 import { GroupState } from "./state.ts";
 import { history, type Step } from "./testing/history_test.ts";

@@ -6,9 +6,9 @@
  */
 
 import assert from "node:assert/strict";
-import { decodeCbor } from "./cbor.ts";
-import { readItems } from "./import.ts";
-import { newSlab } from "./log.ts";
+import { decodeCbor } from "./codec/cbor.ts";
+import { readItems } from "./export/import.ts";
+import { newSlab } from "./hot/log.ts";
 import { GroupState } from "./state.ts";
 import { applyHistory } from "./testing/stored_history_test.ts";
 

@@ -4,13 +4,13 @@
  * @module
  */
 
-import type { Bucket } from "./buckets.ts";
+import type { Bucket } from "./write/buckets.ts";
 import type { FoldSettings, ObjectName, ProducerStamp, Retention } from "./commands.ts";
 import type { Gaps } from "./gaps.ts";
-import type { StreamLog } from "./log.ts";
+import type { StreamLog } from "./hot/log.ts";
 import type { Outcome, StreamFacts, StreamSnapshot } from "./outcomes.ts";
-import type { Producers } from "./producers.ts";
-import type { CachedCursorSets } from "./subscriptions/watch.ts";
+import type { Producers } from "./write/producers.ts";
+import type { CachedCursorSets } from "./subscriptions/cursor_set.ts";
 import { copyText } from "./text.ts";
 import type { Refusal, StreamKey } from "./types.ts";
 
@@ -92,13 +92,13 @@ export class RareParts {
   /** Earliest available position. */
   earliest = 0;
   snapshot: StreamSnapshot | undefined = undefined;
-  /** The stream's own limits, see `retention.ts`. */
+  /** The stream's own limits, see `write/retention.ts`. */
   retention: Retention | undefined = undefined;
-  /** The stream's own fold, see `folds.ts`. */
+  /** The stream's own fold, see `folds/folds.ts`. */
   fold: StreamFold | undefined = undefined;
   /** Progress of this fold or the bucket's. */
   folded: FoldProgress | undefined = undefined;
-  /** See `spare_states.ts`. */
+  /** See `folds/spare_states.ts`. */
   spare: SpareState | undefined = undefined;
 }
 

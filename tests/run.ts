@@ -15,9 +15,9 @@
  * @module
  */
 
-import { type Counts, countsOf } from "./gate/counts.ts";
-import { folderStage, quickStages, type Stage, stages } from "./gate/stages.ts";
-import { paths } from "./house/source.ts";
+import { type Counts, countsOf } from "./runner/counts.ts";
+import { folderStage, quickStages, type Stage, stages } from "./runner/stages.ts";
+import { paths } from "./conventions/source.ts";
 import { isLong } from "./long.ts";
 
 interface Result extends Counts {

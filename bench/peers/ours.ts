@@ -4,7 +4,7 @@
  * @module
  */
 
-import { onNode } from "../../tests/node/program.ts";
+import { onNode } from "../../tests/nodejs/program.ts";
 import type { Peer } from "./peer.ts";
 import { freePort, scratchFolder, startProcess } from "./process.ts";
 import { START } from "./start_task.ts";

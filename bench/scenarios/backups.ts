@@ -1,6 +1,6 @@
 /** What backups cost the appends that go on meanwhile. @module */
 
-import { ADMIN_PATHS, type Operation } from "../../protocol/admin.ts";
+import { ADMIN_PATHS, type Operation } from "../../protocol/admin/api.ts";
 import { BUDGETS } from "../budgets.ts";
 import type { CreatePlan } from "../load/plan.ts";
 import { runLoad, runWrk } from "../load/run.ts";

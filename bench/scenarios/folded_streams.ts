@@ -6,7 +6,7 @@ import { runInNewContext } from "node:vm";
 import { KnownStates } from "../../node/folds/known_states.ts";
 import { type Command, GroupState } from "../../stream/mod.ts";
 import { exampleModule } from "../../tests/folds/modules.ts";
-import { appendOf, createOf, openBucketOf } from "../../tests/given/commands.ts";
+import { appendOf, createOf, openBucketOf } from "../../tests/fixtures/commands.ts";
 import { BUDGETS } from "../budgets.ts";
 import type { CreatePlan } from "../load/plan.ts";
 import { runLoad } from "../load/run.ts";

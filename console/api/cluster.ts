@@ -14,8 +14,8 @@ import {
   type NodeSamples,
   type SubscriptionList,
   type SubscriptionStatus,
-} from "../../protocol/admin.ts";
-import { type BusyStreamList, mergeBusy } from "../../protocol/busy.ts";
+} from "../../protocol/admin/api.ts";
+import { type BusyStreamList, mergeBusy } from "../../protocol/admin/busy.ts";
 import { send, sendForJson } from "./server.ts";
 
 /** A value and its limit. */

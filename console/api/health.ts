@@ -5,8 +5,8 @@
  */
 
 import type { UrsulaError } from "../../client/mod.ts";
-import { ADMIN_PATHS } from "../../protocol/admin.ts";
-import type { Health } from "../../protocol/health.ts";
+import { ADMIN_PATHS } from "../../protocol/admin/api.ts";
+import type { Health } from "../../protocol/health/health.ts";
 import { createStore } from "../ui/store.ts";
 import { connection, isServerUp, markUnavailable, sendForJson, token } from "./server.ts";
 

@@ -5,7 +5,7 @@
  */
 
 import { Ursula, UrsulaError } from "../../client/mod.ts";
-import { ADMIN_PREFIX } from "../../protocol/admin.ts";
+import { ADMIN_PREFIX } from "../../protocol/admin/api.ts";
 import { createStore } from "../ui/store.ts";
 
 /** Whether the server responds. */

@@ -1,4 +1,4 @@
-import type { NodeSample } from "../../protocol/admin.ts";
+import type { NodeSample } from "../../protocol/admin/api.ts";
 
 /** Lines of a chart: times in seconds, then the values of each line. */
 export type ChartData = [times: number[], ...lines: (number | null)[][]];

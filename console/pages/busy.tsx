@@ -1,10 +1,10 @@
-import { ADMIN_PATHS } from "../../protocol/admin.ts";
+import { ADMIN_PATHS } from "../../protocol/admin/api.ts";
 import {
   type BusySender,
   type BusyStreamStatus,
   describeRefusals,
   refusalsOf,
-} from "../../protocol/busy.ts";
+} from "../../protocol/admin/busy.ts";
 import { readBusy } from "../api/cluster.ts";
 import { goTo, hashOf, routeOfStream } from "../route.ts";
 import { formatBytes, formatCount } from "../text/numbers.ts";

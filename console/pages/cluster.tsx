@@ -1,7 +1,7 @@
 import { useRef, useState } from "preact/hooks";
-import type { NodeWarning } from "../../protocol/admin.ts";
-import { ADMIN_PATHS } from "../../protocol/admin.ts";
-import { lagsOf } from "../../protocol/lag.ts";
+import type { NodeWarning } from "../../protocol/admin/api.ts";
+import { ADMIN_PATHS } from "../../protocol/admin/api.ts";
+import { lagsOf } from "../../protocol/admin/lag.ts";
 import {
   type ClusterNode,
   drainPath,

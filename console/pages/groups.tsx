@@ -1,5 +1,5 @@
 import { useMemo, useState } from "preact/hooks";
-import { ADMIN_PATHS, type GroupMetrics } from "../../protocol/admin.ts";
+import { ADMIN_PATHS, type GroupMetrics } from "../../protocol/admin/api.ts";
 import { type ClusterNode, order, readNodes, transferPath } from "../api/cluster.ts";
 import { formatBytes, formatCount } from "../text/numbers.ts";
 import { Command } from "../ui/command.tsx";

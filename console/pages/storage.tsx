@@ -1,5 +1,5 @@
 import { useState } from "preact/hooks";
-import { ADMIN_PATHS, type BackupList, type BackupSummary } from "../../protocol/admin.ts";
+import { ADMIN_PATHS, type BackupList, type BackupSummary } from "../../protocol/admin/api.ts";
 import { type ClusterNode, order, readBackups, readNodes } from "../api/cluster.ts";
 import { formatAgo, formatBytes, formatCount, formatTime } from "../text/numbers.ts";
 import { Command } from "../ui/command.tsx";

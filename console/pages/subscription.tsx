@@ -1,6 +1,6 @@
 import type { VNode } from "preact";
 import { useRef, useState } from "preact/hooks";
-import { ADMIN_PATHS, type SubscriptionStatus } from "../../protocol/admin.ts";
+import { ADMIN_PATHS, type SubscriptionStatus } from "../../protocol/admin/api.ts";
 import { readLinked, retryEvents, subscriptionPath } from "../api/cluster.ts";
 import { ursula } from "../api/server.ts";
 import { hashOf, routeOfStream } from "../route.ts";

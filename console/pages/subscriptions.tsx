@@ -1,5 +1,5 @@
 import { useState } from "preact/hooks";
-import { ADMIN_PATHS, type SubscriptionStatus } from "../../protocol/admin.ts";
+import { ADMIN_PATHS, type SubscriptionStatus } from "../../protocol/admin/api.ts";
 import { order, readSubscriptions } from "../api/cluster.ts";
 import { formatCount, formatDuration, plural } from "../text/numbers.ts";
 import { visibleLine } from "../text/visible.ts";

@@ -1,6 +1,6 @@
 import { type Stream, UrsulaError } from "../../client/mod.ts";
 import type { Context } from "../context.ts";
-import { CliError, UsageError } from "../failure.ts";
+import { CliError, UsageError } from "../errors.ts";
 import { batchesOfLines, inUtf8, wholeOf } from "../lines.ts";
 import { plural } from "../output.ts";
 import { parseStreamName, whyFailed } from "../streams.ts";

@@ -9,7 +9,7 @@ import { BackupFolder } from "../backup_folder.ts";
 import type { BucketOptions } from "../backup_store.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Context } from "../context.ts";
-import { CliError, messageOf, UsageError } from "../failure.ts";
+import { CliError, messageOf, UsageError } from "../errors.ts";
 import { makeBackup, OperationLost } from "../operations.ts";
 import { plural, sizeText } from "../output.ts";
 import { groupIds } from "../view.ts";

@@ -14,7 +14,7 @@ import {
 import { BackupFolder } from "../backup_folder.ts";
 import type { BucketOptions } from "../backup_store.ts";
 import type { Context } from "../context.ts";
-import { CliError } from "../failure.ts";
+import { CliError } from "../errors.ts";
 import { CallError } from "../client.ts";
 import type { Cluster } from "../cluster.ts";
 import { verifyBackup } from "../operations.ts";

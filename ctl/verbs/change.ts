@@ -1,6 +1,6 @@
 import { named, type NodeMetrics, S3_URL } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
-import { Aborted } from "../failure.ts";
+import { Aborted } from "../errors.ts";
 import { plural, table } from "../output.ts";
 
 /** Settings that change in several rounds of restarts. */

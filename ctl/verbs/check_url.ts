@@ -1,6 +1,6 @@
 import { reasonOf } from "../client.ts";
 import type { Context } from "../context.ts";
-import { CliError } from "../failure.ts";
+import { CliError } from "../errors.ts";
 import { duration, plural } from "../output.ts";
 import { type ProxyProblem, remedyFor } from "../proxies.ts";
 import { pause } from "../time.ts";

@@ -2,7 +2,7 @@ import type { ColdFlushed } from "../../protocol/mod.ts";
 import { CallError } from "../client.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Context } from "../context.ts";
-import { CliError, UsageError } from "../failure.ts";
+import { CliError, UsageError } from "../errors.ts";
 import { pause } from "../time.ts";
 import { plural } from "../output.ts";
 import { parseStreamName } from "../streams.ts";

@@ -1,6 +1,6 @@
 import type { Cluster } from "../cluster.ts";
 import type { Context } from "../context.ts";
-import { Aborted, CliError } from "../failure.ts";
+import { Aborted, CliError } from "../errors.ts";
 import { plural } from "../output.ts";
 import { pause, ProgressDeadline } from "../time.ts";
 import { type ClusterView, leaderOf, leaderships, nodeOf } from "../view.ts";

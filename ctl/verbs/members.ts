@@ -1,7 +1,7 @@
 import { CallError } from "../client.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Context } from "../context.ts";
-import { Aborted, CliError, UsageError } from "../failure.ts";
+import { Aborted, CliError, UsageError } from "../errors.ts";
 import {
   assignRole,
   changeGroups,

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { GivenCluster } from "../../tests/given/ctl_cluster.ts";
+import { GivenCluster } from "../../tests/fixtures/ctl_cluster.ts";
 import type { Context } from "../context.ts";
 import { type ClusterView, nodeView } from "../view.ts";
 import { replaceNode } from "./members.ts";

@@ -1,6 +1,6 @@
 import type { PlacementReport } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
-import { CliError } from "../failure.ts";
+import { CliError } from "../errors.ts";
 import { plural, table } from "../output.ts";
 import { pause, ProgressDeadline } from "../time.ts";
 import { askInTurn } from "../turns.ts";

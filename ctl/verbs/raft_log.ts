@@ -1,6 +1,6 @@
 import type { NodeClient } from "../client.ts";
 import type { Context } from "../context.ts";
-import { CliError } from "../failure.ts";
+import { CliError } from "../errors.ts";
 import { checkGroups, chosenGroups, type GroupOptions } from "../groups.ts";
 import { plural, table } from "../output.ts";
 import { nodeOf } from "../view.ts";

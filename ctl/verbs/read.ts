@@ -1,7 +1,7 @@
 import type { ListedStream, Stream } from "../../client/mod.ts";
 import { parseOffset } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
-import { CliError, UsageError } from "../failure.ts";
+import { CliError, UsageError } from "../errors.ts";
 import { AS_STORED, AsObjects } from "../messages.ts";
 import { parseStreamName } from "../streams.ts";
 

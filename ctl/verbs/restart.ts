@@ -1,6 +1,6 @@
 import type { Cluster } from "../cluster.ts";
 import type { Context } from "../context.ts";
-import { Aborted, UsageError } from "../failure.ts";
+import { Aborted, UsageError } from "../errors.ts";
 import type { NodeAddress } from "../manifest.ts";
 import { duration, plural } from "../output.ts";
 import { RollingRestart } from "../rolling.ts";

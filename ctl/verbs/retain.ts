@@ -1,5 +1,5 @@
 import type { Context } from "../context.ts";
-import { CliError, UsageError } from "../failure.ts";
+import { CliError, UsageError } from "../errors.ts";
 
 /** Options of {@linkcode retain}. */
 export interface RetainOptions {

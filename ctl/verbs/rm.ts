@@ -1,6 +1,6 @@
 import type { Bucket, Deletion } from "../../client/mod.ts";
 import type { Context } from "../context.ts";
-import { CliError } from "../failure.ts";
+import { CliError } from "../errors.ts";
 import { plural, sizeText } from "../output.ts";
 import { parseStreamName, whyFailed } from "../streams.ts";
 

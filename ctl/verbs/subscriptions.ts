@@ -1,7 +1,7 @@
 import type { SubscriptionStatus } from "../../protocol/mod.ts";
 import type { NodeClient } from "../client.ts";
 import type { Context } from "../context.ts";
-import { UsageError } from "../failure.ts";
+import { UsageError } from "../errors.ts";
 import { duration, plural, type Screen, table } from "../output.ts";
 import { askInTurn } from "../turns.ts";
 

@@ -1,7 +1,7 @@
 import { createHash, randomBytes } from "node:crypto";
 import type { TokenStatus } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
-import { CliError, UsageError } from "../failure.ts";
+import { CliError, UsageError } from "../errors.ts";
 import { numberList, type Screen, table } from "../output.ts";
 import { askInTurn } from "../turns.ts";
 

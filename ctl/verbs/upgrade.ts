@@ -1,5 +1,5 @@
 import type { Context } from "../context.ts";
-import { Aborted } from "../failure.ts";
+import { Aborted } from "../errors.ts";
 import { plural, table } from "../output.ts";
 import { nodeProblem } from "../safety.ts";
 import { askInTurn } from "../turns.ts";

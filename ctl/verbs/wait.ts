@@ -1,5 +1,5 @@
 import type { Context } from "../context.ts";
-import { CliError } from "../failure.ts";
+import { CliError } from "../errors.ts";
 import { duration, plural } from "../output.ts";
 import { whyUnhealthy } from "../safety.ts";
 import { pause, ProgressDeadline } from "../time.ts";

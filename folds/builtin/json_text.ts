@@ -6,7 +6,7 @@
  */
 
 // Not from `mod.ts`: the worker needs nothing else of the folder.
-import { normalizedBytesMax, normalizeJson } from "../../stream/json.ts";
+import { normalizedBytesMax, normalizeJson } from "../../stream/hot/json.ts";
 
 const QUOTE = 0x22, COMMA = 0x2c, BACKSLASH = 0x5c;
 const OPEN_ARRAY = 0x5b, CLOSE_ARRAY = 0x5d, OPEN_OBJECT = 0x7b, CLOSE_OBJECT = 0x7d;

@@ -1,5 +1,5 @@
-import type { Backups } from "../../node/backups.ts";
-import type { FileFailure } from "../../node/stored_files.ts";
+import type { Backups } from "../../node/backups/backups.ts";
+import type { FileFailure } from "../../node/backups/stored_files.ts";
 import {
   type BackupDeleted,
   type BackupList,
@@ -14,7 +14,7 @@ import {
   respondError,
   respondFailure,
   respondJson,
-} from "../answer.ts";
+} from "../reply.ts";
 import type { AdminRoute } from "./routes.ts";
 
 const KINDS = ["backups", "backup", "verify_backup", "operation", "file"] as const;

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
-import { givenPlane } from "../../tests/given/plane.ts";
+import { givenPlane } from "../../tests/fixtures/plane.ts";
 import type { FoldRequest, FoldResult } from "../../folds/mod.ts";
 import { pause } from "../../io/mod.ts";
 import { listFolds } from "../../node/folds/overview.ts";
 import type { FoldList } from "../../protocol/mod.ts";
 import type { HttpContext } from "../context.ts";
-import { responseOf } from "../response.ts";
+import { responseOf } from "../transport/response.ts";
 import { createAdminHandler } from "./plane.ts";
 
 const JSON_TYPE = { "content-type": "application/json" };

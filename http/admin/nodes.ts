@@ -9,8 +9,8 @@
  * @module
  */
 
-import { type HeaderMap, type Reply, respond, respondError } from "../answer.ts";
-import { type AdminRequest, type AdminTarget, handleRoute } from "./answers.ts";
+import { type HeaderMap, type Reply, respond, respondError } from "../reply.ts";
+import { type AdminRequest, type AdminTarget, handleRoute } from "./handlers.ts";
 import { type AdminRoute, routeOnNode } from "./routes.ts";
 
 /** The first line of another node's response, as JSON. The rest is the body. */

@@ -1,8 +1,8 @@
-import { isUnavailable } from "../../node/cluster.ts";
+import { isUnavailable } from "../../node/routing/cluster.ts";
 import { describePlacement, setLeaving, setReplicas } from "../../node/placement/operate.ts";
 import { ERRORS, parseDecimal } from "../../protocol/mod.ts";
-import { type Reply, respondError, respondFailure, respondJson } from "../answer.ts";
-import type { AdminNode, AdminRequest } from "./answers.ts";
+import { type Reply, respondError, respondFailure, respondJson } from "../reply.ts";
+import type { AdminNode, AdminRequest } from "./handlers.ts";
 import type { AdminRoute } from "./routes.ts";
 
 /** The routes that are about nodes and their groups. */

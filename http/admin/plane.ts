@@ -1,18 +1,18 @@
 import { ALLOW, type ErrorCode, type Health } from "../../protocol/mod.ts";
-import { type Reply, respondError } from "../answer.ts";
+import { type Reply, respondError } from "../reply.ts";
 import { type AuditLog, changeOf } from "../audit_log.ts";
 import { ADMIN_NEED, BACKUP_NEED, type Credentials, type Gate, refusalOf } from "../auth/mod.ts";
 import { handleConsole } from "../console/mod.ts";
 import type { Handler } from "../handler.ts";
-import { respondHealth } from "../health.ts";
+import { respondHealth } from "../metrics/health.ts";
 import { needsOf, routeOf } from "../routes.ts";
-import { health, respondUnformed } from "../readiness.ts";
+import { health, respondUnformed } from "../metrics/readiness.ts";
 import type { HttpHeaders, HttpRequest } from "../request.ts";
 import type { RequestLog } from "../request_log.ts";
-import type { Arrival } from "../stalled_clients.ts";
+import type { Arrival } from "../transport/stalled_clients.ts";
 import { whereOf, whoOf } from "../who.ts";
-import { readFields, refusePrecondition } from "../write_request.ts";
-import { type AdminTarget, handleRoute } from "./answers.ts";
+import { readFields, refusePrecondition } from "../streams/write_request.ts";
+import { type AdminTarget, handleRoute } from "./handlers.ts";
 import { askNode } from "./nodes.ts";
 import { type AdminRoute, adminRoute, METHODS } from "./routes.ts";
 

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import type { GroupOrder, OrderResult } from "../../shard/mod.ts";
-import { respond } from "../answer.ts";
+import { respond } from "../reply.ts";
 import type { HttpContext } from "../context.ts";
-import { responseOf } from "../response.ts";
-import type { AdminNode } from "./answers.ts";
+import { responseOf } from "../transport/response.ts";
+import type { AdminNode } from "./handlers.ts";
 import { createAdminHandler } from "./plane.ts";
 
 /** A plane for a node that always returns this answer, and the orders that the node got. */

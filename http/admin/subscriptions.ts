@@ -7,9 +7,9 @@ import {
   type WebhookKeyRotated,
   type WebhooksResumed,
 } from "../../protocol/mod.ts";
-import { type Reply, respondError, respondFailure, respondJson } from "../answer.ts";
+import { type Reply, respondError, respondFailure, respondJson } from "../reply.ts";
 import type { HttpContext } from "../context.ts";
-import type { AdminNode } from "./answers.ts";
+import type { AdminNode } from "./handlers.ts";
 import type { AdminRoute } from "./routes.ts";
 
 const KINDS = ["subscriptions", "resume_webhooks", "retry_events", "webhook_key"] as const;

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import { type GivenPlane, givenPlane } from "../../tests/given/plane.ts";
+import { type GivenPlane, givenPlane } from "../../tests/fixtures/plane.ts";
 import { pause } from "../../io/mod.ts";
-import type { WebhookClient } from "../../io/webhooks/mod.ts";
+import type { WebhookClient } from "../../io/egress/mod.ts";
 import type { SubscriptionStatus } from "../../protocol/mod.ts";
 import type { HttpContext } from "../context.ts";
-import { responseOf } from "../response.ts";
+import { responseOf } from "../transport/response.ts";
 import { createAdminHandler } from "./plane.ts";
 
 /** A node with its admin API. All webhooks have this result. */

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import assert from "node:assert/strict";
-import { authFileOf } from "../../tests/given/tokens.ts";
+import { authFileOf } from "../../tests/fixtures/tokens.ts";
 import { authFileWarnings, parseAuthFile } from "./auth_file.ts";
 import { AuthFileError } from "./field_reader.ts";
 import { Gate } from "./gate.ts";

@@ -2,7 +2,7 @@ import { hash } from "node:crypto";
 import { type Clock, Recent } from "../../io/mod.ts";
 import { WWW_AUTHENTICATE } from "../../protocol/mod.ts";
 import type { MaybePromise } from "../../shard/mod.ts";
-import { type Reply, respondError } from "../answer.ts";
+import { type Reply, respondError } from "../reply.ts";
 import type { HttpHeaders } from "../request.ts";
 import { type AuthFile, parseAuthFile, type Rights } from "./auth_file.ts";
 import { Issuers, type Verified } from "./issuers.ts";

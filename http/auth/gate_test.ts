@@ -2,8 +2,8 @@ import { exportJWK, generateKeyPair, type JWK, type JWTPayload, SignJWT } from "
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { type Clock, pause } from "../../io/mod.ts";
-import { givenPlane } from "../../tests/given/plane.ts";
-import { authFileOf, bearer, tokenOf } from "../../tests/given/tokens.ts";
+import { givenPlane } from "../../tests/fixtures/plane.ts";
+import { authFileOf, bearer, tokenOf } from "../../tests/fixtures/tokens.ts";
 import { mayReach } from "../proxy/access.ts";
 import { Gate, refusalOf, type Visitor } from "./gate.ts";
 import { ADMIN_NEED } from "./permissions.ts";

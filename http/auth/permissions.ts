@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { UrlPatterns } from "../../io/webhooks/mod.ts";
+import type { UrlPatterns } from "../../io/egress/mod.ts";
 import type { Right, StreamRights } from "./stream_rights.ts";
 import type { TokenLimits } from "./limits.ts";
 

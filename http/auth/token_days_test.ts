@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { pause } from "../../io/mod.ts";
-import { authFileOf, bearer } from "../../tests/given/tokens.ts";
+import { authFileOf, bearer } from "../../tests/fixtures/tokens.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
 import { SimDisk } from "../../tests/sim/disk.ts";
 import { SimRandom } from "../../tests/sim/random.ts";

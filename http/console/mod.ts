@@ -18,11 +18,11 @@ import {
   IF_NONE_MATCH,
 } from "../../protocol/mod.ts";
 import { accepts } from "../accept.ts";
-import { type HeaderMap, type Reply, respond, respondError } from "../answer.ts";
-import { compressed } from "../compress.ts";
-import { matches } from "../read.ts";
+import { type HeaderMap, type Reply, respond, respondError } from "../reply.ts";
+import { compressed } from "../transport/compress.ts";
+import { matches } from "../streams/read.ts";
 import type { HttpHeaders, HttpRequest } from "../request.ts";
-import { SharedBody } from "../shared_body.ts";
+import { SharedBody } from "../transport/shared_body.ts";
 import files from "./page.json" with { type: "json" };
 
 /** Start of the paths of all files. */

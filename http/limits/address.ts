@@ -10,10 +10,10 @@ import {
   isIn,
   parseAddress,
   parseRange,
-} from "../../io/webhooks/mod.ts";
+} from "../../io/egress/mod.ts";
 import { Recent } from "../../io/mod.ts";
 import type { HttpHeaders } from "../request.ts";
-import type { Arrival } from "../stalled_clients.ts";
+import type { Arrival } from "../transport/stalled_clients.ts";
 
 /** Parsing an address takes a tenth of the time of an append, so results are kept. */
 const KNOWN_MAX = 16_384;

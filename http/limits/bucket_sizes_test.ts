@@ -1,7 +1,7 @@
 /** No way to write gets past the limit of a bucket. */
 
 import assert from "node:assert/strict";
-import { givenPlane } from "../../tests/given/plane.ts";
+import { givenPlane } from "../../tests/fixtures/plane.ts";
 import type { Limits } from "../auth/mod.ts";
 
 const DOC = "/v1/yjs/demo/docs/doc";

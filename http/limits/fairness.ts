@@ -1,4 +1,4 @@
-import { Share, type TaskQueue } from "../task_queue.ts";
+import { Share, type TaskQueue } from "./task_queue.ts";
 
 /** Bytes of a request, and of a response, that are as much work as a small request. */
 export const BYTES_PER_COST: number = 8 * 1024;

@@ -15,7 +15,7 @@
 
 import type { Clock, Random } from "../../io/mod.ts";
 import { LIMIT_KINDS } from "../../node/config/limit_options.ts";
-import type { Listings } from "../../node/listing.ts";
+import type { Listings } from "../../node/streams/listing.ts";
 import {
   type BusySender,
   type LimitName,
@@ -25,12 +25,12 @@ import {
   STREAM_INPUT,
 } from "../../protocol/mod.ts";
 import type { Admission, GroupAccess, MaybePromise } from "../../shard/mod.ts";
-import { type Reply, respondError } from "../answer.ts";
+import { type Reply, respondError } from "../reply.ts";
 import type { Limits } from "../auth/mod.ts";
-import type { BodyReader } from "../body.ts";
+import type { BodyReader } from "../transport/body.ts";
 import { type Exchange, OPERATION } from "../exchange.ts";
-import type { TaskQueue } from "../task_queue.ts";
-import { isTrue } from "../write_request.ts";
+import type { TaskQueue } from "./task_queue.ts";
+import { isTrue } from "../streams/write_request.ts";
 import { Addresses } from "./address.ts";
 import { BucketSizes } from "./bucket_sizes.ts";
 import { BYTES_PER_COST, Fairness, type SenderShare } from "./fairness.ts";

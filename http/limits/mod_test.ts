@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { pause } from "../../io/mod.ts";
-import { type GivenPlane, givenPlane } from "../../tests/given/plane.ts";
-import { authFileOf, bearer } from "../../tests/given/tokens.ts";
+import { type GivenPlane, givenPlane } from "../../tests/fixtures/plane.ts";
+import { authFileOf, bearer } from "../../tests/fixtures/tokens.ts";
 import type { HttpSettings } from "../context.ts";
 
 const S = "/v1/stream/demo/a";

@@ -6,7 +6,7 @@
 
 import { bucketOf } from "../../protocol/mod.ts";
 import { type CreateStream, isJson, positionAt, type StreamKey } from "../../stream/mod.ts";
-import { type Reply, respondFailure } from "../answer.ts";
+import { type Reply, respondFailure } from "../reply.ts";
 import type { HttpContext } from "../context.ts";
 import type { Exchange } from "../exchange.ts";
 

@@ -7,7 +7,7 @@ const URGENT_PART = 1 / 8;
 /** Keeps rounding errors from refusing the last request that a limit allows. */
 const TOLERANCE_MS = 0.001;
 
-/** What a sender has used of a rate, as a debt; see `shard/usage.ts`. */
+/** What a sender has used of a rate, as a debt; see `shard/load/usage.ts`. */
 export class Debt {
   /** When it is paid off, by the monotonic clock. */
   untilMs = -Infinity;

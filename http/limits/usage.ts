@@ -1,6 +1,6 @@
 import type { Clock } from "../../io/mod.ts";
 import type { MaybePromise } from "../../shard/mod.ts";
-import type { TaskQueue } from "../task_queue.ts";
+import type { TaskQueue } from "./task_queue.ts";
 import type { BucketSizes, Release } from "./bucket_sizes.ts";
 import { BYTES_PER_COST, type SenderShare, SENT_BYTES_PER_COST } from "./fairness.ts";
 import type { Reports } from "./reports.ts";

@@ -9,7 +9,7 @@
  */
 
 import type { MetricInstrument, MetricRow } from "../../io/mod.ts";
-import { type Reply, respond, respondJson } from "../answer.ts";
+import { type Reply, respond, respondJson } from "../reply.ts";
 import type { Credentials } from "../auth/mod.ts";
 import type { NodeFacts } from "../context.ts";
 import { reportOf } from "./report.ts";

@@ -5,10 +5,10 @@ import {
   groupFacts,
   nodeFacts,
   shardFacts,
-} from "../../tests/given/node_facts.ts";
-import { givenPlane } from "../../tests/given/plane.ts";
-import { readMetrics, type Sample } from "../../tests/given/prometheus.ts";
-import { coldSetupOf } from "../../tests/given/shard.ts";
+} from "../../tests/fixtures/node_facts.ts";
+import { givenPlane } from "../../tests/fixtures/plane.ts";
+import { readMetrics, type Sample } from "../../tests/fixtures/prometheus.ts";
+import { coldSetupOf } from "../../tests/fixtures/shard.ts";
 import { PEER_PROTOCOL_VERSION } from "../../peer/mod.ts";
 import type { ShardFacts } from "../../shard/mod.ts";
 import type { NodeFacts } from "../context.ts";

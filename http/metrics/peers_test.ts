@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { PeerReport } from "../../peer/mod.ts";
-import { nodeFacts, shardFacts } from "../../tests/given/node_facts.ts";
+import { nodeFacts, shardFacts } from "../../tests/fixtures/node_facts.ts";
 import { clocksOf, peersOf, peerWarningsOf } from "./peers.ts";
 
 function peer(nodeId: number, more: Partial<PeerReport> = {}): PeerReport {

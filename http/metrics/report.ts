@@ -14,9 +14,9 @@ import {
 import { HEALTH_CODES } from "../../protocol/mod.ts";
 import { nodeOf, storeOf } from "../../storage/member.ts";
 import { coversBucket, type Credentials } from "../auth/mod.ts";
-import { daysUntil } from "../certificates.ts";
+import { daysUntil } from "../transport/certificates.ts";
 import type { NodeFacts } from "../context.ts";
-import { isPlaced, whyNotReady } from "../readiness.ts";
+import { isPlaced, whyNotReady } from "./readiness.ts";
 import { OPERATIONS, responsesOf, STATUSES, UPSTREAM_STATUSES } from "../exchange.ts";
 import { clocksOf, isMismatched, peersOf } from "./peers.ts";
 import { moveOf, warningsOf } from "./warnings.ts";

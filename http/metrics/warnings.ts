@@ -1,6 +1,6 @@
 import type { ColdMoveMetrics, NodeWarning } from "../../protocol/mod.ts";
 import type { RefusedFor, ShardFacts } from "../../shard/mod.ts";
-import { expiryProblem } from "../certificates.ts";
+import { expiryProblem } from "../transport/certificates.ts";
 import type { NodeFacts } from "../context.ts";
 import { peerWarningsOf } from "./peers.ts";
 

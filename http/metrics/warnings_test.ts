@@ -5,7 +5,7 @@ import {
   nodeFacts,
   shardFacts,
   SUBSCRIPTION_FACTS,
-} from "../../tests/given/node_facts.ts";
+} from "../../tests/fixtures/node_facts.ts";
 import type { ShardFacts } from "../../shard/mod.ts";
 import { warningsOf } from "./warnings.ts";
 

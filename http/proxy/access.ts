@@ -1,6 +1,6 @@
 import { Buffer } from "node:buffer";
 import type { KeyRing } from "../../node/subscriptions/keys.ts";
-import { type Reply, respondError, respondFailure } from "../answer.ts";
+import { type Reply, respondError, respondFailure } from "../reply.ts";
 import { type Credentials, type Need, refusalOf } from "../auth/mod.ts";
 import type { HttpContext } from "../context.ts";
 import type { Exchange } from "../exchange.ts";

@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import { UrlPatterns, WebhookError } from "../../io/webhooks/mod.ts";
+import { UrlPatterns, WebhookError } from "../../io/egress/mod.ts";
 import {
   CONTENT_SECURITY_POLICY,
   CONTENT_TYPE,
@@ -16,9 +16,9 @@ import {
   respond,
   respondError,
   respondFailure,
-} from "../answer.ts";
+} from "../reply.ts";
 import { DELETE } from "../action.ts";
-import { respondBodyError } from "../append.ts";
+import { respondBodyError } from "../streams/append.ts";
 import { refusalOf } from "../auth/mod.ts";
 import type { HttpContext } from "../context.ts";
 import type { Exchange } from "../exchange.ts";

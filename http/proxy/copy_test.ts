@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { getEventListeners } from "node:events";
 import { PassThrough } from "node:stream";
-import { type GivenPlane, givenPlane } from "../../tests/given/plane.ts";
+import { type GivenPlane, givenPlane } from "../../tests/fixtures/plane.ts";
 import { pause } from "../../io/mod.ts";
 import { copyAnswer } from "./copy.ts";
-import { WriterMonitor } from "./watch.ts";
+import { WriterMonitor } from "./writer_monitor.ts";
 import { AnswerWriter, change, endOf } from "./writer.ts";
 
 const MINUTE_MS = 60_000;

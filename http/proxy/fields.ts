@@ -1,6 +1,6 @@
 import { EXPOSED_HEADERS, PROXY_BUCKET } from "../../protocol/mod.ts";
 import type { StreamFacts, StreamKey } from "../../stream/mod.ts";
-import type { HeaderMap } from "../answer.ts";
+import type { HeaderMap } from "../reply.ts";
 import { ANSWER_TYPE, endOf } from "./writer.ts";
 
 /** Content type of the other server's response. */

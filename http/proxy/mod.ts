@@ -18,5 +18,5 @@
  * @module
  */
 
-export { UpstreamProxy } from "./answers.ts";
+export { UpstreamProxy } from "./proxy.ts";
 export { PROXY_ROUTES } from "./routes.ts";

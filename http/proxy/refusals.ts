@@ -1,4 +1,4 @@
-import { type HeaderMap, type Reply, respondJson } from "../answer.ts";
+import { type HeaderMap, type Reply, respondJson } from "../reply.ts";
 
 /** Statuses and messages, by the error codes of the draft. */
 const REFUSALS = {

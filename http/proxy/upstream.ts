@@ -11,7 +11,7 @@ import {
   resolveHost,
   Sockets,
   WebhookError,
-} from "../../io/webhooks/mod.ts";
+} from "../../io/egress/mod.ts";
 import type { HttpSettings } from "../context.ts";
 
 /** Longest time until the headers of a response arrive. */

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { brotliCompressSync, gzipSync } from "node:zlib";
 import { SystemClock } from "../../io/clock.ts";
-import { givenUpstream } from "../../tests/given/upstream.ts";
+import { givenUpstream } from "../../tests/fixtures/upstream.ts";
 import { startOf, Upstream } from "./upstream.ts";
 
 const REQUEST = { method: "GET", headers: () => ({}), body: new Uint8Array() };

@@ -1,6 +1,6 @@
 import type { CommandResult } from "../../group/mod.ts";
 import { type Clock, pause } from "../../io/mod.ts";
-import type { Streams } from "../../node/streams.ts";
+import type { Streams } from "../../node/streams/streams.ts";
 import { type AppendStream, sliceOf, type StreamFacts, type StreamKey } from "../../stream/mod.ts";
 
 /** Content type of all answers. Others would have to end with a character or a JSON value. */

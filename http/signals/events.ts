@@ -8,12 +8,12 @@ import {
   respond,
   respondError,
   respondFailure,
-} from "../answer.ts";
+} from "../reply.ts";
 import type { HttpContext } from "../context.ts";
-import { isEventSource } from "../event_source.ts";
+import { isEventSource } from "../live/event_source.ts";
 import type { Exchange } from "../exchange.ts";
-import type { LiveReader } from "../live_readers.ts";
-import { isRevoked, msUntilTokenExpires } from "../read_request.ts";
+import type { LiveReader } from "../live/live_readers.ts";
+import { isRevoked, msUntilTokenExpires } from "../streams/read_request.ts";
 import {
   ALIVE,
   DataEvent,
@@ -23,7 +23,7 @@ import {
   KEEP_ALIVE,
   opening,
   retryLine,
-} from "../sse_events.ts";
+} from "../live/sse_events.ts";
 
 /** If more bytes than this wait for a client, it misses signals until it has read them. */
 const QUEUE_BYTES_MAX = 64 * 1024;

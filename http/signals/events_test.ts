@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { givenPlane } from "../../tests/given/plane.ts";
-import { authFileOf, bearer } from "../../tests/given/tokens.ts";
+import { givenPlane } from "../../tests/fixtures/plane.ts";
+import { authFileOf, bearer } from "../../tests/fixtures/tokens.ts";
 
 const ALL = { scopes: ["read", "write"], buckets: ["*"] };
 const TEXT = { "content-type": "text/plain" };

@@ -30,14 +30,14 @@ import {
   respondError,
   respondFailure,
   respondJson,
-} from "../answer.ts";
+} from "../reply.ts";
 import { missingPermission, respondForbidden } from "../auth/mod.ts";
 import type { HttpContext } from "../context.ts";
 import { type Exchange, OPERATION } from "../exchange.ts";
 import { refuseNewStream } from "../limits/new_streams.ts";
-import { msUntilTokenExpires } from "../read_request.ts";
+import { msUntilTokenExpires } from "../streams/read_request.ts";
 import { onceForAll, respondSignalFailure, respondSignals, sendSignal } from "../signals/mod.ts";
-import { DataEvent, joinBytes } from "../sse_events.ts";
+import { DataEvent, joinBytes } from "../live/sse_events.ts";
 
 /** The only name that each document has from the beginning. */
 const DEFAULT = "default";

@@ -19,17 +19,17 @@ import {
 import type { MaybePromise } from "../../shard/mod.ts";
 import { positionAt } from "../../stream/mod.ts";
 import { CREATE, READ } from "../action.ts";
-import { CLIENT_DATA_CSP, type Reply, respond, respondError } from "../answer.ts";
-import { append } from "../append.ts";
+import { CLIENT_DATA_CSP, type Reply, respond, respondError } from "../reply.ts";
+import { append } from "../streams/append.ts";
 import { missingPermission, missingWritePermission, respondForbidden } from "../auth/mod.ts";
 import type { HttpContext } from "../context.ts";
-import { create } from "../create.ts";
+import { create } from "../streams/create.ts";
 import type { Exchange } from "../exchange.ts";
-import { findFold, type Found, stateHeaders, STORE_EVERY } from "../folds.ts";
+import { findFold, type Found, stateHeaders, STORE_EVERY } from "../folds/folds.ts";
 import { offsetText } from "../offsets.ts";
-import { head } from "../head.ts";
-import { matches, read } from "../read.ts";
-import { incarnationOf } from "../read_request.ts";
+import { head } from "../streams/head.ts";
+import { matches, read } from "../streams/read.ts";
+import { incarnationOf } from "../streams/read_request.ts";
 
 /** Asks for the URL of the snapshot. */
 const SNAPSHOT = "snapshot";

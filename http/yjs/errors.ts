@@ -1,5 +1,5 @@
 import { YJS_PREFIX } from "../../protocol/mod.ts";
-import type { Reply } from "../answer.ts";
+import type { Reply } from "../reply.ts";
 
 /** Error codes of the Yjs protocol (section 10) by status. All others are ours in upper case. */
 const CODES: Readonly<Record<number, string>> = {

@@ -7,9 +7,9 @@ import {
   DELETE,
   READ,
 } from "../action.ts";
-import { remove } from "../create.ts";
+import { remove } from "../streams/create.ts";
 import { OPERATION } from "../exchange.ts";
-import { head } from "../head.ts";
+import { head } from "../streams/head.ts";
 import { handleAwareness } from "./awareness.ts";
 import { appendUpdates, createDocument, readDocument } from "./documents.ts";
 

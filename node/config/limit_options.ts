@@ -4,7 +4,7 @@
  * @module
  */
 
-import { parseRange } from "../../io/webhooks/addresses.ts";
+import { parseRange } from "../../io/egress/addresses.ts";
 import { duration, integer, type Kind, size } from "./kinds.ts";
 import type { Option } from "./options.ts";
 import type { OptionValues, Rate } from "./types.ts";

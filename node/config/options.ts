@@ -5,8 +5,8 @@
  * @module
  */
 
-import { webhookAllowList } from "../../io/webhooks/allow_list.ts";
-import { urlPatterns } from "../../io/webhooks/url_patterns.ts";
+import { webhookAllowList } from "../../io/egress/allow_list.ts";
+import { urlPatterns } from "../../io/egress/url_patterns.ts";
 import { COLD_OPTIONS } from "./cold_options.ts";
 import type { Kind } from "./kinds.ts";
 import * as kinds from "./kinds.ts";

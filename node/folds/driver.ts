@@ -12,7 +12,7 @@ import {
   groupOf,
 } from "../../shard/mod.ts";
 import { storeAfter, type StreamKey } from "../../stream/mod.ts";
-import { SnapshotGroup } from "../stream_snapshots.ts";
+import { SnapshotGroup } from "../streams/stream_snapshots.ts";
 import { beginningOf, FoldedStreams, type FoldedStreamsOptions, foldOf } from "./folded_streams.ts";
 
 /** How often to look for work. */

@@ -18,7 +18,7 @@ import {
   type StreamFold,
   type StreamKey,
 } from "../../stream/mod.ts";
-import { withDeadline } from "../retry.ts";
+import { withDeadline } from "../routing/retry.ts";
 import { type KnownState, KnownStates } from "./known_states.ts";
 import { MessageReader } from "./message_reader.ts";
 

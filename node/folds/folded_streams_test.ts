@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import type { FoldRequest, FoldResult } from "../../folds/mod.ts";
 import type { Command } from "../../stream/mod.ts";
-import { appendOf, createOf, openBucketOf, textOf } from "../../tests/given/commands.ts";
-import { givenShard } from "../../tests/given/shard.ts";
+import { appendOf, createOf, openBucketOf, textOf } from "../../tests/fixtures/commands.ts";
+import { givenShard } from "../../tests/fixtures/shard.ts";
 import { FoldedStreams } from "./folded_streams.ts";
 
 const KEY = "demo/a";

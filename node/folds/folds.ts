@@ -15,10 +15,10 @@ import {
   type StreamKey,
   type UnsettledFold,
 } from "../../stream/mod.ts";
-import { findBucket } from "../buckets.ts";
-import { isUnavailable } from "../cluster.ts";
-import { submitToGroups, submitUntilKnown } from "../retry.ts";
-import type { Streams } from "../streams.ts";
+import { findBucket } from "../streams/buckets.ts";
+import { isUnavailable } from "../routing/cluster.ts";
+import { submitToGroups, submitUntilKnown } from "../routing/retry.ts";
+import type { Streams } from "../streams/streams.ts";
 
 /** How a client wants streams to be folded. */
 export interface FoldRequest {

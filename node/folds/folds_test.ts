@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { LossyAccess } from "../../tests/given/access.ts";
-import { openBucketOf } from "../../tests/given/commands.ts";
-import { givenShard } from "../../tests/given/shard.ts";
+import { LossyAccess } from "../../tests/fixtures/access.ts";
+import { openBucketOf } from "../../tests/fixtures/commands.ts";
+import { givenShard } from "../../tests/fixtures/shard.ts";
 import { groupOf } from "../../shard/mod.ts";
 import { Folds } from "./folds.ts";
 

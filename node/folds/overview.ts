@@ -8,7 +8,7 @@ import type { Unavailable } from "../../group/mod.ts";
 import { bucketOf, type FoldList, type FoldStatus, formatOffset } from "../../protocol/mod.ts";
 import type { GroupAccess, ResultOf } from "../../shard/mod.ts";
 import { compareUtf8, type FoldSettings } from "../../stream/mod.ts";
-import { askAll } from "../cluster.ts";
+import { askAll } from "../routing/cluster.ts";
 import { builtinOf } from "./folds.ts";
 
 /** Most folds in a list. */

@@ -4,7 +4,7 @@ import type { PeerPlane } from "../../peer/mod.ts";
 import { type LeaderBalancer, type MoveProgress, PEER_KINDS, type Place } from "../../shard/mod.ts";
 import { memberOf, nodeOf, replaces, storeOf } from "../../storage/member.ts";
 import { COMMANDS } from "../../stream/mod.ts";
-import { isUnavailable } from "../cluster.ts";
+import { isUnavailable } from "../routing/cluster.ts";
 import { type ClusterPeer, isAnyHost } from "../config/mod.ts";
 import { observed, type Sighting } from "./absence.ts";
 import { type FirstTable, PLACEMENT_GROUP, type Placements } from "./placements.ts";

@@ -18,7 +18,7 @@ import { ANY_NODE, GUEST, type PeerInfo, PeerPlane } from "../../peer/mod.ts";
 import { PEER_KINDS } from "../../shard/mod.ts";
 import { type Identity, readIdentity } from "../../storage/identity.ts";
 import { COMMAND_VERSION, COMMAND_VERSION_FIRST } from "../../stream/mod.ts";
-import { isUnavailable } from "../cluster.ts";
+import { isUnavailable } from "../routing/cluster.ts";
 import {
   type ClusterPeer,
   type Config,
@@ -27,7 +27,7 @@ import {
   isAnyHost,
 } from "../config/mod.ts";
 import { OPTIONS } from "../config/options.ts";
-import { newId } from "../store.ts";
+import { newId } from "../formation/store.ts";
 import { type CommonSettings, withCommonSettings } from "./common_settings.ts";
 import { readKnownCluster } from "./known_nodes.ts";
 import type { FirstTable, Placements } from "./placements.ts";

@@ -13,7 +13,7 @@ import {
 } from "../../protocol/mod.ts";
 import type { GroupAccess, ResultOf } from "../../shard/mod.ts";
 import { nodeOf } from "../../storage/member.ts";
-import { askAll, isUnavailable } from "../cluster.ts";
+import { askAll, isUnavailable } from "../routing/cluster.ts";
 import type { PlacementRefused, Placements } from "./placements.ts";
 import { hasReplicas, type PlacedNode, type PlacementTable } from "./table.ts";
 

@@ -3,7 +3,7 @@ import type { PeerInfo, PeerPlane } from "../../peer/mod.ts";
 import type { GroupAccess, GroupFacts, Shard, ShardSetup } from "../../shard/mod.ts";
 import { nodeOf, storeOf } from "../../storage/member.ts";
 import { COMMAND_VERSION } from "../../stream/mod.ts";
-import { askAll, isUnavailable } from "../cluster.ts";
+import { askAll, isUnavailable } from "../routing/cluster.ts";
 import { isAnyHost } from "../config/mod.ts";
 import { firstTable, type OwnPlace, PlacementDriver } from "./driver.ts";
 import type { CommonSettings } from "./common_settings.ts";

@@ -1,8 +1,8 @@
 import type { Unavailable } from "../../group/mod.ts";
 import type { Clock } from "../../io/mod.ts";
 import type { GroupAccess } from "../../shard/mod.ts";
-import { isUnavailable } from "../cluster.ts";
-import { submitUntilKnown } from "../retry.ts";
+import { isUnavailable } from "../routing/cluster.ts";
+import { submitUntilKnown } from "../routing/retry.ts";
 import { type PlacementTable, planned, readTable } from "./table.ts";
 
 /** The group that has the table. */

@@ -3,7 +3,7 @@
  * Without a table, all nodes have all groups.
  *
  * Groups are where their Raft membership says. The table says where they should be, and their leaders
- * move them there (`shard/moves.ts`). Whoever changes the nodes plans the groups anew in the same step, so
+ * move them there (`shard/replication/moves.ts`). Whoever changes the nodes plans the groups anew in the same step, so
  * releases with other plans don't move groups back and forth.
  *
  * @module

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { DROP_VERSION } from "../../group/mod.ts";
 import { writeIdentity } from "../../storage/identity.ts";
-import { COLD_FORMATION } from "../../tests/given/shard.ts";
-import { GivenShards } from "../../tests/given/shards.ts";
+import { COLD_FORMATION } from "../../tests/fixtures/shard.ts";
+import { GivenShards } from "../../tests/fixtures/shards.ts";
 import { DataDirectory } from "./data_directory.ts";
 
 Deno.test("read() doesn't take a group that has moved to other nodes for an empty one", async () => {

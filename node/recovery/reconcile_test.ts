@@ -1,20 +1,20 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { isLong } from "../../tests/long.ts";
-import { Buckets } from "../buckets.ts";
-import { Forks } from "../forks.ts";
-import { Streams } from "../streams.ts";
-import { LossyAccess } from "../../tests/given/access.ts";
-import { createOf } from "../../tests/given/commands.ts";
-import { givenShard, keyIn } from "../../tests/given/shard.ts";
+import { Buckets } from "../streams/buckets.ts";
+import { Forks } from "../streams/forks.ts";
+import { Streams } from "../streams/streams.ts";
+import { LossyAccess } from "../../tests/fixtures/access.ts";
+import { createOf } from "../../tests/fixtures/commands.ts";
+import { givenShard, keyIn } from "../../tests/fixtures/shard.ts";
 import { groupOf } from "../../shard/mod.ts";
-import { newSlab } from "../../stream/log.ts";
+import { newSlab } from "../../stream/hot/log.ts";
 import {
   applyReconciliation,
   reconcile,
   type SharedTables,
   sharedTables,
-} from "../../stream/reconcile.ts";
+} from "../../stream/export/reconcile.ts";
 import { GroupState } from "../../stream/state.ts";
 
 const GROUPS = 3;

@@ -17,7 +17,7 @@ import {
   reconcile,
   type SharedTables,
   sharedTables,
-} from "../../stream/reconcile.ts";
+} from "../../stream/export/reconcile.ts";
 import type { RecoverySource } from "./source.ts";
 
 /** Where the recovered data goes. */

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { appendOf, bodyOf, createOf, openBucketOf } from "../../tests/given/commands.ts";
+import { appendOf, bodyOf, createOf, openBucketOf } from "../../tests/fixtures/commands.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
 import { SimDisk } from "../../tests/sim/disk.ts";
 import { SimRandom } from "../../tests/sim/random.ts";

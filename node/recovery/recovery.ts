@@ -7,7 +7,7 @@ import {
 } from "../../storage/backups/mod.ts";
 import { type ColdStore, FsColdStore, within } from "../../storage/cold/mod.ts";
 import type { Config } from "../config/mod.ts";
-import type { Store } from "../store.ts";
+import type { Store } from "../formation/store.ts";
 import { BackupSource } from "./backup_source.ts";
 import { DataDirectory } from "./data_directory.ts";
 import { recover } from "./recover.ts";

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { storeBackup } from "../../tests/given/stored_backup.ts";
+import { storeBackup } from "../../tests/fixtures/stored_backup.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
 import { SimDisk } from "../../tests/sim/disk.ts";
 import { SimRandom } from "../../tests/sim/random.ts";

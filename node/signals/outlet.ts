@@ -1,6 +1,14 @@
 import type { Clock } from "../../io/mod.ts";
-import { decodeValue, encodeValue } from "../../shard/sent_values.ts";
-import { byteString, type Field, flag, key, list, record, text } from "../../stream/fields.ts";
+import { decodeValue, encodeValue } from "../../shard/rpc/sent_values.ts";
+import {
+  byteString,
+  type Field,
+  flag,
+  key,
+  list,
+  record,
+  text,
+} from "../../stream/codec/fields.ts";
 import type { StreamKey } from "../../stream/mod.ts";
 
 /** A message that is never stored. */

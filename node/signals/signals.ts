@@ -26,7 +26,7 @@ import {
   SIGNALS_PROTOCOL,
 } from "../../shard/mod.ts";
 import type { StreamKey } from "../../stream/mod.ts";
-import type { Streams } from "../streams.ts";
+import type { Streams } from "../streams/streams.ts";
 import { SignalDelivery } from "./delivery.ts";
 import { Outlet, readSignals, type Signal } from "./outlet.ts";
 import { Room, type SignalListener } from "./room.ts";

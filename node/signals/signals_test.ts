@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { CallFailed, PeerInfo } from "../../peer/mod.ts";
 import { Feed, type Mailbox, SIGNALS_PROTOCOL } from "../../shard/mod.ts";
-import { factsOf } from "../../tests/given/facts.ts";
+import { factsOf } from "../../tests/fixtures/facts.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
 import { type SignalListener, Signals } from "./signals.ts";
 

@@ -11,8 +11,8 @@ import {
   type StreamKey,
   type SubscriptionView,
 } from "../../stream/mod.ts";
-import { allGroups, isUnavailable } from "../cluster.ts";
-import { retryWhile, submitToGroups, submitUntilKnown } from "../retry.ts";
+import { allGroups, isUnavailable } from "../routing/cluster.ts";
+import { retryWhile, submitToGroups, submitUntilKnown } from "../routing/retry.ts";
 
 /** Why a request about a subscription has failed. */
 export type SubscriptionRefusal =

@@ -3,12 +3,12 @@ import fc from "fast-check";
 import { isLong } from "../../tests/long.ts";
 import { pause } from "../../io/mod.ts";
 import { groupOf } from "../../shard/mod.ts";
-import { LossyAccess } from "../../tests/given/access.ts";
-import { createOf } from "../../tests/given/commands.ts";
-import { followOlderRules, givenShard, keyIn } from "../../tests/given/shard.ts";
-import { Buckets } from "../buckets.ts";
-import { Forks } from "../forks.ts";
-import { Streams } from "../streams.ts";
+import { LossyAccess } from "../../tests/fixtures/access.ts";
+import { createOf } from "../../tests/fixtures/commands.ts";
+import { followOlderRules, givenShard, keyIn } from "../../tests/fixtures/shard.ts";
+import { Buckets } from "../streams/buckets.ts";
+import { Forks } from "../streams/forks.ts";
+import { Streams } from "../streams/streams.ts";
 import { SubscriptionChanges } from "./changes.ts";
 
 const GROUPS = 6;

@@ -10,8 +10,8 @@ import {
   sliceOf,
   type Stream,
 } from "../../stream/mod.ts";
-import { submitUntilKnown } from "../retry.ts";
-import type { Streams } from "../streams.ts";
+import { submitUntilKnown } from "../routing/retry.ts";
+import type { Streams } from "../streams/streams.ts";
 
 /** How long to wait if the stream for failures can't take an event. */
 const PAUSE_MS = 5_000;

@@ -11,12 +11,12 @@ import {
   type WebhookClient,
   type WebhookFailure,
   type WebhookResult,
-} from "../../io/webhooks/mod.ts";
+} from "../../io/egress/mod.ts";
 import { bucketOf, ERRORS, formatOffset } from "../../protocol/mod.ts";
 import type { OfferedStream, StreamKey, SubscriptionView } from "../../stream/mod.ts";
 import { pathIn, sliceOf } from "../../stream/mod.ts";
-import { isUnavailable } from "../cluster.ts";
-import type { Streams } from "../streams.ts";
+import { isUnavailable } from "../routing/cluster.ts";
+import type { Streams } from "../streams/streams.ts";
 import type { KeyStore } from "./key_store.ts";
 import { leaseOf } from "./leases.ts";
 import type { Subscriptions, Work } from "./subscriptions.ts";

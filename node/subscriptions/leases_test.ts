@@ -6,7 +6,7 @@ import {
   keysOf,
   LEASE_MS,
   workOf,
-} from "../../tests/given/subscriptions.ts";
+} from "../../tests/fixtures/subscriptions.ts";
 import { leaseOf, type LeaseReference } from "./leases.ts";
 import type { Work } from "./subscriptions.ts";
 

@@ -1,6 +1,6 @@
 /**
  * Deletes subscriptions after their bucket, as before command version 6. Now a bucket ends last; see
- * `Buckets` in `node/buckets.ts`.
+ * `Buckets` in `node/streams/buckets.ts`.
  *
  * @module
  */
@@ -10,8 +10,8 @@ import type { Clock } from "../../io/mod.ts";
 import { bucketOf } from "../../protocol/mod.ts";
 import { type GroupAccess, groupOf } from "../../shard/mod.ts";
 import type { BucketView, Leftover } from "../../stream/mod.ts";
-import { askAll, isUnavailable } from "../cluster.ts";
-import { submitToGroups } from "../retry.ts";
+import { askAll, isUnavailable } from "../routing/cluster.ts";
+import { submitToGroups } from "../routing/retry.ts";
 import type { SubscriptionChanges } from "./changes.ts";
 
 /** Deletes what has outlived a bucket. Can be repeated. */

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { groupOf, type ResultOf } from "../../shard/mod.ts";
 import { COMMAND_VERSION } from "../../stream/mod.ts";
-import { askNow, LossyAccess } from "../../tests/given/access.ts";
-import { createOf } from "../../tests/given/commands.ts";
-import { followOlderRules, givenShard } from "../../tests/given/shard.ts";
-import { Buckets } from "../buckets.ts";
+import { askNow, LossyAccess } from "../../tests/fixtures/access.ts";
+import { createOf } from "../../tests/fixtures/commands.ts";
+import { followOlderRules, givenShard } from "../../tests/fixtures/shard.ts";
+import { Buckets } from "../streams/buckets.ts";
 import { Folds } from "../folds/folds.ts";
-import { Forks } from "../forks.ts";
-import { Streams } from "../streams.ts";
-import { Sweep } from "../sweep.ts";
+import { Forks } from "../streams/forks.ts";
+import { Streams } from "../streams/streams.ts";
+import { Sweep } from "../streams/sweep.ts";
 import { type SubscriptionChange, SubscriptionChanges } from "./changes.ts";
 
 const GROUPS = 3;

@@ -9,8 +9,8 @@ import type { Clock } from "../../io/mod.ts";
 import { bucketOf, type SubscriptionStatus, type WebhooksResumed } from "../../protocol/mod.ts";
 import type { GroupAccess, ResultOf } from "../../shard/mod.ts";
 import type { SubscriptionView } from "../../stream/mod.ts";
-import { askAll } from "../cluster.ts";
-import { submitToGroups } from "../retry.ts";
+import { askAll } from "../routing/cluster.ts";
+import { submitToGroups } from "../routing/retry.ts";
 import { progressOf } from "./progress.ts";
 
 type Homed = ResultOf<"subscriptions">;

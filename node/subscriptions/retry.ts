@@ -9,9 +9,9 @@ import {
 } from "../../protocol/mod.ts";
 import type { GroupAccess } from "../../shard/mod.ts";
 import { offsetAt, type StreamKey } from "../../stream/mod.ts";
-import { isUnavailable } from "../cluster.ts";
-import { submitUntilKnown } from "../retry.ts";
-import type { Streams } from "../streams.ts";
+import { isUnavailable } from "../routing/cluster.ts";
+import { submitUntilKnown } from "../routing/retry.ts";
+import type { Streams } from "../streams/streams.ts";
 import type { Subscriptions } from "./subscriptions.ts";
 
 /** How much of the stream for failures one request reads. */

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { parseOffset } from "../../protocol/mod.ts";
-import { appendOf, createOf } from "../../tests/given/commands.ts";
-import { DONE, givenSubscriptions } from "../../tests/given/subscriptions.ts";
+import { appendOf, createOf } from "../../tests/fixtures/commands.ts";
+import { DONE, givenSubscriptions } from "../../tests/fixtures/subscriptions.ts";
 import { retryEvents } from "./retry.ts";
 
 const ID = "demo/workers";

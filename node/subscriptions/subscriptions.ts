@@ -3,10 +3,10 @@ import type { Clock, Random } from "../../io/mod.ts";
 import { bucketOf } from "../../protocol/mod.ts";
 import { type GroupAccess, groupOf, type ResultOf } from "../../shard/mod.ts";
 import type { OfferedStream, StreamKey, SubscriptionView } from "../../stream/mod.ts";
-import { allGroups, askAll, isUnavailable } from "../cluster.ts";
-import { submitUntilKnown } from "../retry.ts";
-import { newId } from "../store.ts";
-import type { Streams } from "../streams.ts";
+import { allGroups, askAll, isUnavailable } from "../routing/cluster.ts";
+import { submitUntilKnown } from "../routing/retry.ts";
+import { newId } from "../formation/store.ts";
+import type { Streams } from "../streams/streams.ts";
 import {
   refusalOf,
   type SubscriptionChange,

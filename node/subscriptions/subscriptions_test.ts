@@ -5,7 +5,7 @@ import {
   keysOf,
   LEASE_MS,
   workOf,
-} from "../../tests/given/subscriptions.ts";
+} from "../../tests/fixtures/subscriptions.ts";
 
 const ID = "demo/workers";
 

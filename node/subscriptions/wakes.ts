@@ -1,6 +1,6 @@
 import type { CommandResult, Group, Unavailable } from "../../group/mod.ts";
 import type { Clock } from "../../io/mod.ts";
-import { isDelivered, type WebhookResult } from "../../io/webhooks/mod.ts";
+import { isDelivered, type WebhookResult } from "../../io/egress/mod.ts";
 import type { GroupAccess } from "../../shard/mod.ts";
 import {
   isWakeDue,
@@ -9,8 +9,8 @@ import {
   type SubscriptionView,
   viewOf,
 } from "../../stream/mod.ts";
-import { isUnavailable } from "../cluster.ts";
-import { submitUntilKnown } from "../retry.ts";
+import { isUnavailable } from "../routing/cluster.ts";
+import { submitUntilKnown } from "../routing/retry.ts";
 import {
   type Delivery,
   PROBLEM_LENGTH_MAX,

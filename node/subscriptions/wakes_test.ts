@@ -7,7 +7,7 @@ import {
   keysOf,
   LEASE_MS,
   workOf,
-} from "../../tests/given/subscriptions.ts";
+} from "../../tests/fixtures/subscriptions.ts";
 import { leaseOf } from "./leases.ts";
 
 const ID = "demo/workers";

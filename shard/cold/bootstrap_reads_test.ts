@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import type { BootstrapStretch, Group } from "../../group/mod.ts";
 import { objectKey } from "../../storage/cold/mod.ts";
-import { accessTo } from "../../tests/given/access.ts";
-import { flush, SHARED_STORE } from "../../tests/given/cold_reads.ts";
-import { GivenStore } from "../../tests/given/cold_store.ts";
-import { appendOf, createOf, openBucketOf, textOf } from "../../tests/given/commands.ts";
-import { givenShard } from "../../tests/given/shard.ts";
-import { type GivenNode, GivenShards } from "../../tests/given/shards.ts";
+import { accessTo } from "../../tests/fixtures/access.ts";
+import { flush, SHARED_STORE } from "../../tests/fixtures/cold_reads.ts";
+import { GivenStore } from "../../tests/fixtures/cold_store.ts";
+import { appendOf, createOf, openBucketOf, textOf } from "../../tests/fixtures/commands.ts";
+import { givenShard } from "../../tests/fixtures/shard.ts";
+import { type GivenNode, GivenShards } from "../../tests/fixtures/shards.ts";
 
 const KEY = "demo/a";
 

@@ -18,7 +18,7 @@ import {
   storedBytes,
   storedParts,
 } from "../../storage/cold/mod.ts";
-import type { Peers } from "../peers.ts";
+import type { Peers } from "../rpc/peers.ts";
 import type { MoveProgress } from "./facts.ts";
 import { GroupJob } from "./jobs.ts";
 import { leadsNow, paced, proposed } from "./new_object.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { beginRecovering, objectKey, olderFormations } from "../../storage/cold/mod.ts";
-import { ColdGroup } from "../../tests/given/cold_group.ts";
-import { COLD_FORMATION } from "../../tests/given/shard.ts";
+import { ColdGroup } from "../../tests/fixtures/cold_group.ts";
+import { COLD_FORMATION } from "../../tests/fixtures/shard.ts";
 import { RecoveredObjects } from "./copied_objects.ts";
 
 const SCOPE = { formation: COLD_FORMATION, group: 0 };

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { GroupState } from "../../stream/mod.ts";
-import { appendOf, createOf, openBucketOf } from "../../tests/given/commands.ts";
-import { coldSetupOf, givenShard } from "../../tests/given/shard.ts";
+import { appendOf, createOf, openBucketOf } from "../../tests/fixtures/commands.ts";
+import { coldSetupOf, givenShard } from "../../tests/fixtures/shard.ts";
 import { ColdCounters, coldFactsOf } from "./facts.ts";
 
 const USAGE = { bytes: 5, fetches: 4, blocksFound: 3, blocksMissed: 2 };

@@ -10,7 +10,7 @@ import {
   unlessAborted,
 } from "../../storage/cold/mod.ts";
 import type { ObjectName } from "../../stream/mod.ts";
-import { PEER_KINDS, type Peers } from "../peers.ts";
+import { PEER_KINDS, type Peers } from "../rpc/peers.ts";
 import { isNeeded, MissingObjects, type StoredObjects } from "./own_store.ts";
 import { encodeRequest, PART_BYTES_MAX } from "./requests.ts";
 import { Semaphore } from "./semaphore.ts";

@@ -2,7 +2,7 @@ import type { Group } from "../../group/mod.ts";
 import { pause } from "../../io/mod.ts";
 import { unlessAborted } from "../../storage/cold/mod.ts";
 import type { FlushOptions, StreamKey } from "../../stream/mod.ts";
-import type { HotBytes } from "../hot_bytes.ts";
+import type { HotBytes } from "../load/hot_bytes.ts";
 import type { ColdJob } from "./jobs.ts";
 import { createObject, LedGroup } from "./new_object.ts";
 import type { ColdParts } from "./tier.ts";

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import type { Command } from "../../stream/mod.ts";
 import { sliceOf } from "../../stream/mod.ts";
-import { runningOf } from "../../tests/given/access.ts";
-import { append, type GivenCold, givenCold } from "../../tests/given/cold.ts";
-import { GivenStore } from "../../tests/given/cold_store.ts";
-import { appendOf, createOf, openBucketOf } from "../../tests/given/commands.ts";
-import { coldSetupOf, givenShard } from "../../tests/given/shard.ts";
-import { QUESTIONS } from "../questions.ts";
+import { runningOf } from "../../tests/fixtures/access.ts";
+import { append, type GivenCold, givenCold } from "../../tests/fixtures/cold.ts";
+import { GivenStore } from "../../tests/fixtures/cold_store.ts";
+import { appendOf, createOf, openBucketOf } from "../../tests/fixtures/commands.ts";
+import { coldSetupOf, givenShard } from "../../tests/fixtures/shard.ts";
+import { QUESTIONS } from "../rpc/questions.ts";
 
 const KIB = 1024;
 const MIB = 1024 * KIB;

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { GivenStore } from "../../tests/given/cold_store.ts";
+import { GivenStore } from "../../tests/fixtures/cold_store.ts";
 import { HeldStore } from "./held_store.ts";
 
 Deno.test("a file is deleted once nobody copies a backup that needs it", async () => {

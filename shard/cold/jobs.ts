@@ -6,7 +6,7 @@
 
 import type { Group } from "../../group/mod.ts";
 import { BackgroundTask, type Clock, logFailure, type LogLine, pause } from "../../io/mod.ts";
-import type { HotBytes } from "../hot_bytes.ts";
+import type { HotBytes } from "../load/hot_bytes.ts";
 
 /** Longest time that work can block the event loop. */
 const SLICE_MS = 2;

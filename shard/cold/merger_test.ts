@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { type ColdObject, objectKey } from "../../storage/cold/mod.ts";
 import type { HeldRange } from "../../stream/mod.ts";
-import { ColdGroup } from "../../tests/given/cold_group.ts";
+import { ColdGroup } from "../../tests/fixtures/cold_group.ts";
 import type { ColdSetup } from "../setup.ts";
 import { Merger, type RangeRun, RunGatherer } from "./merger.ts";
 import { Orphans } from "./orphans.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { ColdError } from "../../storage/cold/mod.ts";
-import { ColdGroup } from "../../tests/given/cold_group.ts";
+import { ColdGroup } from "../../tests/fixtures/cold_group.ts";
 import { createObject, LedGroup, type NewObject } from "./new_object.ts";
 
 const SNAPSHOT: NewObject = {

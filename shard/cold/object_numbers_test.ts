@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { givenGroup } from "../../tests/given/group.ts";
+import { givenGroup } from "../../tests/fixtures/group.ts";
 import { SimRandom } from "../../tests/sim/random.ts";
 import { ObjectNumbers } from "./object_numbers.ts";
 

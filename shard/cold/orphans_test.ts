@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { objectKey, putObject } from "../../storage/cold/mod.ts";
-import { ColdGroup, coldStateOf } from "../../tests/given/cold_group.ts";
-import { givenGroup } from "../../tests/given/group.ts";
-import { COLD_FORMATION } from "../../tests/given/shard.ts";
+import { ColdGroup, coldStateOf } from "../../tests/fixtures/cold_group.ts";
+import { givenGroup } from "../../tests/fixtures/group.ts";
+import { COLD_FORMATION } from "../../tests/fixtures/shard.ts";
 import { Orphans } from "./orphans.ts";
 
 const MINUTE = 60_000;

@@ -7,7 +7,7 @@ import {
   type ObjectStat,
   showLife,
 } from "../../storage/cold/mod.ts";
-import { GivenStore } from "../../tests/given/cold_store.ts";
+import { GivenStore } from "../../tests/fixtures/cold_store.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
 import { OtherUsers } from "./other_users.ts";
 

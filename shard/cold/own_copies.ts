@@ -11,7 +11,7 @@ import {
 } from "../../storage/cold/mod.ts";
 import { nodeOf } from "../../storage/member.ts";
 import type { ObjectName, Slice } from "../../stream/mod.ts";
-import { connectedMember, type Peers } from "../peers.ts";
+import { connectedMember, type Peers } from "../rpc/peers.ts";
 import { ColdFetcher } from "./fetcher.ts";
 import type { ColdJob } from "./jobs.ts";
 import { isDamage, type RepairOutcome } from "./object_bytes.ts";

@@ -8,10 +8,10 @@ import {
   putObject,
   storedBytes,
 } from "../../storage/cold/mod.ts";
-import { accessTo } from "../../tests/given/access.ts";
-import { appendOf, createOf, openBucketOf } from "../../tests/given/commands.ts";
-import { COLD_FORMATION } from "../../tests/given/shard.ts";
-import { type GivenNode, GivenShards } from "../../tests/given/shards.ts";
+import { accessTo } from "../../tests/fixtures/access.ts";
+import { appendOf, createOf, openBucketOf } from "../../tests/fixtures/commands.ts";
+import { COLD_FORMATION } from "../../tests/fixtures/shard.ts";
+import { type GivenNode, GivenShards } from "../../tests/fixtures/shards.ts";
 import type { OwnCopies } from "./own_copies.ts";
 import { decodeRequest, encodeRequest } from "./requests.ts";
 

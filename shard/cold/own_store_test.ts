@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import type { Group } from "../../group/mod.ts";
 import { MemoryColdStore, objectKey } from "../../storage/cold/mod.ts";
 import { type Command, GroupState, type Outcome } from "../../stream/mod.ts";
-import { appendOf, bodyOf, createOf, openBucketOf } from "../../tests/given/commands.ts";
+import { appendOf, bodyOf, createOf, openBucketOf } from "../../tests/fixtures/commands.ts";
 import { MissingObjects, StoredObjects, TrackedStore } from "./own_store.ts";
 
 const FORMATION = "f0000000";

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { ColdReader } from "../../storage/cold/mod.ts";
 import { GroupState, newSlab, sliceOf } from "../../stream/mod.ts";
-import { append, contentOf, type GivenCold, givenCold, only } from "../../tests/given/cold.ts";
-import { flush as flushHot } from "../../tests/given/cold_reads.ts";
-import { GivenStore } from "../../tests/given/cold_store.ts";
+import { append, contentOf, type GivenCold, givenCold, only } from "../../tests/fixtures/cold.ts";
+import { flush as flushHot } from "../../tests/fixtures/cold_reads.ts";
+import { GivenStore } from "../../tests/fixtures/cold_store.ts";
 
 const KIB = 1024;
 

@@ -16,7 +16,7 @@ import {
   record,
   text,
   uint,
-} from "../../stream/fields.ts";
+} from "../../stream/codec/fields.ts";
 import { type ColdPiece, type ColdRead, sliceOf, type TimeEnds } from "../../stream/mod.ts";
 import type { PlannedStretch } from "./bootstrap_reads.ts";
 
@@ -36,10 +36,10 @@ const coldPiece: Field<ColdPiece> = record({
   to: uint,
 });
 
-/** See `Count` in `stream/last.ts`. */
+/** See `Count` in `stream/read/last.ts`. */
 export const countField = record({ incarnation: text, until: uint, at: uint, left: uint });
 
-/** See `Sought` in `stream/times.ts`. */
+/** See `Sought` in `stream/read/times.ts`. */
 export const soughtField = record({ incarnation: text, at: uint, isFound: flag });
 
 const coldFields = {

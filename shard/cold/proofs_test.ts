@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import type { Group } from "../../group/mod.ts";
 import { joinSlices } from "../../group/mod.ts";
 import type { Command, PublishSnapshot } from "../../stream/mod.ts";
-import { flush, outcomeOf, OWN_STORE, SHARED_STORE } from "../../tests/given/cold_reads.ts";
-import { GivenStore } from "../../tests/given/cold_store.ts";
-import { appendOf, bodyOf, createOf, openBucketOf, textOf } from "../../tests/given/commands.ts";
-import { givenShard } from "../../tests/given/shard.ts";
+import { flush, outcomeOf, OWN_STORE, SHARED_STORE } from "../../tests/fixtures/cold_reads.ts";
+import { GivenStore } from "../../tests/fixtures/cold_store.ts";
+import { appendOf, bodyOf, createOf, openBucketOf, textOf } from "../../tests/fixtures/commands.ts";
+import { givenShard } from "../../tests/fixtures/shard.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
 
 const KEY = "demo/a";

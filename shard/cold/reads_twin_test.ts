@@ -3,10 +3,10 @@ import fc from "fast-check";
 import type { CommandResult, Group, ReadResult } from "../../group/mod.ts";
 import { joinSlices } from "../../group/mod.ts";
 import { type Command, type LastMessages, type ReadFrom, sliceOf } from "../../stream/mod.ts";
-import { flush, OWN_STORE, SHARED_STORE } from "../../tests/given/cold_reads.ts";
-import { GivenStore } from "../../tests/given/cold_store.ts";
-import { openBucketOf } from "../../tests/given/commands.ts";
-import { givenShard } from "../../tests/given/shard.ts";
+import { flush, OWN_STORE, SHARED_STORE } from "../../tests/fixtures/cold_reads.ts";
+import { GivenStore } from "../../tests/fixtures/cold_store.ts";
+import { openBucketOf } from "../../tests/fixtures/commands.ts";
+import { givenShard } from "../../tests/fixtures/shard.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
 
 /** A step of a run. Numbers are reduced to existing items. */

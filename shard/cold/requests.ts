@@ -9,7 +9,7 @@
  */
 
 import type { ObjectName } from "../../stream/mod.ts";
-import { PEER_KINDS, type Peers } from "../peers.ts";
+import { PEER_KINDS, type Peers } from "../rpc/peers.ts";
 
 /** Largest part, in bytes. */
 export const PART_BYTES_MAX = 1 << 20;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { putObject } from "../../storage/cold/mod.ts";
-import { ColdGroup, coldStateOf } from "../../tests/given/cold_group.ts";
-import { givenGroup } from "../../tests/given/group.ts";
+import { ColdGroup, coldStateOf } from "../../tests/fixtures/cold_group.ts";
+import { givenGroup } from "../../tests/fixtures/group.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
 import { Sweeper } from "./sweeper.ts";
 

@@ -1,8 +1,8 @@
 import type { CommandResult, Group, SharedBody, Unavailable } from "../../group/mod.ts";
 import type { MemberId } from "../../raft/mod.ts";
 import type { Command, StreamKey } from "../../stream/mod.ts";
-import type { HotBytes } from "../hot_bytes.ts";
-import type { Peers } from "../peers.ts";
+import type { HotBytes } from "../load/hot_bytes.ts";
+import type { Peers } from "../rpc/peers.ts";
 import { type ColdFacts, coldFactsOf, type ColdTrouble } from "./facts.ts";
 import { type FlushedNow, Flusher } from "./flusher.ts";
 import { GroupMemory } from "./group_memory.ts";

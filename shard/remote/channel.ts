@@ -1,8 +1,8 @@
 import type { LiveEvent } from "../../group/mod.ts";
 import type { Clock, Timer } from "../../io/mod.ts";
 import { sliceOf, type StreamFacts } from "../../stream/mod.ts";
-import { PEER_KINDS, type Peers } from "../peers.ts";
-import { decodeValue, encodeValue } from "../sent_values.ts";
+import { PEER_KINDS, type Peers } from "../rpc/peers.ts";
+import { decodeValue, encodeValue } from "../rpc/sent_values.ts";
 import { followReply, FOLLOWS, KEEP_ALIVE_MS, type WatchCall, watchReply } from "./watch_codec.ts";
 
 /** After this long without a reply, events may be missing. */

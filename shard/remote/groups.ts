@@ -4,10 +4,10 @@ import type { StreamFacts, StreamKey } from "../../stream/mod.ts";
 import type { BootstrapReads } from "../cold/bootstrap_reads.ts";
 import type { ColdReads } from "../cold/reads.ts";
 import { Semaphore } from "../cold/semaphore.ts";
-import type { Peers } from "../peers.ts";
-import type { FieldsOf, QuestionName, ResultOf } from "../questions.ts";
-import { SENT_BYTES_MAX } from "../replica_questions.ts";
-import { nameOf, SharedReads } from "../shared_reads.ts";
+import type { Peers } from "../rpc/peers.ts";
+import type { FieldsOf, QuestionName, ResultOf } from "../rpc/questions.ts";
+import { SENT_BYTES_MAX } from "../rpc/replica_questions.ts";
+import { nameOf, SharedReads } from "../rpc/shared_reads.ts";
 import { Replicas } from "./replicas.ts";
 import { type OwnReplicas, RemoteWatches } from "./watches.ts";
 

@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import type { ReadRequest } from "../../group/mod.ts";
 import { pause } from "../../io/mod.ts";
 import { PEER_PROTOCOL_VERSION, type PeerInfo } from "../../peer/mod.ts";
-import { joined } from "../../tests/given/bytes.ts";
+import { joined } from "../../tests/fixtures/bytes.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
 import { SimRandom } from "../../tests/sim/random.ts";
-import { decodeQuestion } from "../call_codec.ts";
-import { encodeValue } from "../sent_values.ts";
+import { decodeQuestion } from "../rpc/call_codec.ts";
+import { encodeValue } from "../rpc/sent_values.ts";
 import { RemoteGroups } from "./groups.ts";
 import { Replicas, type ReplicasOptions } from "./replicas.ts";
 

@@ -3,9 +3,9 @@ import type { Clock, LogLine } from "../../io/mod.ts";
 import type { MemberId } from "../../raft/mod.ts";
 import type { PeerPlane } from "../../peer/mod.ts";
 import { nodeOf } from "../../storage/member.ts";
-import { decodeQuestionResult, encodeQuestion } from "../call_codec.ts";
-import { PEER_KINDS, REPLICA_PROTOCOL } from "../peers.ts";
-import { type FieldsOf, type QuestionName, questionOf, type ResultOf } from "../questions.ts";
+import { decodeQuestionResult, encodeQuestion } from "../rpc/call_codec.ts";
+import { PEER_KINDS, REPLICA_PROTOCOL } from "../rpc/peers.ts";
+import { type FieldsOf, type QuestionName, questionOf, type ResultOf } from "../rpc/questions.ts";
 
 /** A replica on another node. */
 export interface Place {

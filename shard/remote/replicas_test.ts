@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import type { PeerInfo } from "../../peer/mod.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
 import { Replicas } from "./replicas.ts";
-import type { ReplicaFacts } from "../own_replicas.ts";
-import { encodeValue } from "../sent_values.ts";
+import type { ReplicaFacts } from "../rpc/own_replicas.ts";
+import { encodeValue } from "../rpc/sent_values.ts";
 
 const GROUP = 3;
 

@@ -2,8 +2,8 @@ import type { LiveEvent, Watcher } from "../../group/mod.ts";
 import { BackgroundTask, type Clock, logFailure, type LogLine } from "../../io/mod.ts";
 import type { PeerInfo } from "../../peer/mod.ts";
 import { copySlices, sliceOf, type StreamFacts, type StreamKey } from "../../stream/mod.ts";
-import { decodeValue, encodeValue, MalformedCall } from "../sent_values.ts";
-import { PEER_KINDS } from "../peers.ts";
+import { decodeValue, encodeValue, MalformedCall } from "../rpc/sent_values.ts";
+import { PEER_KINDS } from "../rpc/peers.ts";
 import type { OwnReplicas } from "./watches.ts";
 import {
   EVENTS_BYTES_MAX,

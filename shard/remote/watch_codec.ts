@@ -24,8 +24,8 @@ import {
   record,
   text,
   uint,
-} from "../../stream/fields.ts";
-import { streamFacts } from "../stream_facts.ts";
+} from "../../stream/codec/fields.ts";
+import { streamFacts } from "../rpc/stream_facts.ts";
 
 /** How often a channel without events says that it works. */
 export const KEEP_ALIVE_MS = 250;

@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import type { LiveEvent, Watcher } from "../../group/mod.ts";
 import type { CallFailed, PeerInfo } from "../../peer/mod.ts";
 import { sliceOf, type StreamFacts } from "../../stream/mod.ts";
-import { joined } from "../../tests/given/bytes.ts";
-import { factsOf } from "../../tests/given/facts.ts";
+import { joined } from "../../tests/fixtures/bytes.ts";
+import { factsOf } from "../../tests/fixtures/facts.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
 import { SimRandom } from "../../tests/sim/random.ts";
-import { PEER_KINDS } from "../peers.ts";
+import { PEER_KINDS } from "../rpc/peers.ts";
 import { ServedWatches } from "./served_watches.ts";
 import { RemoteWatches } from "./watches.ts";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { type BackupFile, type BackupManifest, isBackupId } from "../../protocol/mod.ts";
-import { joined } from "../../tests/given/bytes.ts";
+import { joined } from "../../tests/fixtures/bytes.ts";
 import { ColdError, MemoryColdStore } from "../cold/mod.ts";
 import {
   backupIdAt,

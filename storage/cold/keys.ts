@@ -1,7 +1,7 @@
 /**
  * Names of objects.
  *
- * Their keys look like `formation/group/number-term.object`. `protocol/keys.ts` explains keys in
+ * Their keys look like `formation/group/number-term.object`. `protocol/admin/keys.ts` explains keys in
  * general.
  *
  * @module

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import fc from "fast-check";
 import { failsWith, patterned } from "../../tests/cold/expectations.ts";
-import { joined } from "../../tests/given/bytes.ts";
+import { joined } from "../../tests/fixtures/bytes.ts";
 import { SimRandom } from "../../tests/sim/random.ts";
 import { objectKey } from "./keys.ts";
 import { MemoryColdStore } from "./memory.ts";

@@ -6,7 +6,7 @@ import { SystemClock } from "../../io/clock.ts";
 import { systemRandom } from "../../io/random.ts";
 import { hasRealS3, realS3, type S3Server, startS3 } from "../../tests/cold/s3_servers.ts";
 import { refusal, startStrictS3, type StrictS3 } from "../../tests/cold/strict_s3.ts";
-import { certify, makeAuthority } from "../../tests/given/certificates.ts";
+import { certify, makeAuthority } from "../../tests/fixtures/certificates.ts";
 import type { ColdErrorKind } from "./store.ts";
 import { openS3ColdStore, type S3ColdStoreOptions } from "./s3.ts";
 import { PART_BYTES } from "./s3_store.ts";

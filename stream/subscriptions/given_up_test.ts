@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { Command, StreamReturn } from "../commands.ts";
-import { newSlab, sliceOf } from "../log.ts";
+import { newSlab, sliceOf } from "../hot/log.ts";
 import { GroupState } from "../state.ts";
 import { linkedStreams } from "./linked_streams.ts";
 

@@ -1,5 +1,5 @@
 /**
- * Subscriptions in an export, see `stream/items.ts`. Links and cursors come after the record that
+ * Subscriptions in an export, see `stream/export/items.ts`. Links and cursors come after the record that
  * they belong to. Cursors can only be applied once all streams are read.
  *
  * @module
@@ -7,12 +7,18 @@
 
 import type { ParallelSettings } from "../commands.ts";
 import type { GroupData } from "../group_data.ts";
-import { type Item, type RecordOf, recordOf, type RecordReaders, recordsOf } from "../records.ts";
+import {
+  type Item,
+  type RecordOf,
+  recordOf,
+  type RecordReaders,
+  recordsOf,
+} from "../export/records.ts";
 import type { StreamKey } from "../types.ts";
 import { Pattern } from "./pattern.ts";
 import { Queue, type Retry, type Trouble } from "./queue.ts";
 import { Subscription } from "./subscriptions.ts";
-import { type Cursor, CursorSet } from "./watch.ts";
+import { type Cursor, CursorSet } from "./cursor_set.ts";
 
 /** Returns all records, or none without subscriptions. */
 export function* subscriptionItems(

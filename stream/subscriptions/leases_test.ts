@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { CommandOf } from "../commands.ts";
-import { newSlab } from "../log.ts";
+import { newSlab } from "../hot/log.ts";
 import type { SubscriptionView } from "../outcomes.ts";
 import { GroupState } from "../state.ts";
 

@@ -1,4 +1,4 @@
-import { bucketOf } from "../buckets.ts";
+import { bucketOf } from "../write/buckets.ts";
 import type { GroupData } from "../group_data.ts";
 import type { StreamKey } from "../types.ts";
 import { bucketIn } from "./pattern.ts";

@@ -4,7 +4,7 @@ import type { Stream } from "../stream.ts";
 import type { StreamKey } from "../types.ts";
 import { countMessages, type MessageCounts } from "./message_counts.ts";
 import type { Queue } from "./queue.ts";
-import { type CursorSet, offered } from "./watch.ts";
+import { type CursorSet, offered } from "./cursor_set.ts";
 
 /** The streams of a subscription in a group. */
 export interface LinkedStreams {

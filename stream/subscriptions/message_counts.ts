@@ -4,13 +4,13 @@
  * @module
  */
 
-import { segments } from "../boundaries.ts";
-import type { ColdRange } from "../cold_ranges.ts";
+import { segments } from "../read/boundaries.ts";
+import type { ColdRange } from "../cold/ranges.ts";
 import type { GroupData } from "../group_data.ts";
-import { rowBytesOf } from "../message_ends.ts";
+import { rowBytesOf } from "../hot/message_ends.ts";
 import { earliestOf, type Stream } from "../stream.ts";
 import { retryOf } from "./retries.ts";
-import type { CursorSet } from "./watch.ts";
+import type { CursorSet } from "./cursor_set.ts";
 
 /** Messages of a subscription in a group. */
 export interface MessageCounts {

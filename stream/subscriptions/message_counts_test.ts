@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { Command } from "../commands.ts";
-import { sliceOf } from "../log.ts";
+import { sliceOf } from "../hot/log.ts";
 import { GroupState } from "../state.ts";
 import { linkedStreams, pendingIn } from "./linked_streams.ts";
 

@@ -11,8 +11,8 @@ import type { CommandOf } from "../commands.ts";
 import type { GroupData } from "../group_data.ts";
 import type { Outcome } from "../outcomes.ts";
 import type { Stream } from "../stream.ts";
-import type { Past } from "./watch.ts";
-import { beginningFor } from "./watches.ts";
+import type { Past } from "./cursor_set.ts";
+import { beginningFor } from "./cursor_table.ts";
 
 /** Number of streams to look at for one command. */
 const PORTION = 500;

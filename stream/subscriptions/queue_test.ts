@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import type { Command, CommandOf, StreamReturn } from "../commands.ts";
-import { newSlab, sliceOf } from "../log.ts";
+import { newSlab, sliceOf } from "../hot/log.ts";
 import type { OfferedStream, SubscriptionView } from "../outcomes.ts";
 import { GroupState } from "../state.ts";
 

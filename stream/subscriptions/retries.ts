@@ -12,7 +12,7 @@ import type { Outcome } from "../outcomes.ts";
 import { earliestOf, type Stream } from "../stream.ts";
 import type { StreamKey } from "../types.ts";
 import { EXPIRIES_MORE, type Queue, type Retry } from "./queue.ts";
-import { enqueue } from "./watch.ts";
+import { enqueue } from "./cursor_set.ts";
 
 /** Maximum number for a subscription in a group. */
 const RETRIES_MAX = 10_000;

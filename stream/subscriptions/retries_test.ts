@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { Command, StreamReturn } from "../commands.ts";
-import { sliceOf } from "../log.ts";
+import { sliceOf } from "../hot/log.ts";
 import type { OfferedStream } from "../outcomes.ts";
 import { GroupState } from "../state.ts";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { Command, CommandOf } from "../commands.ts";
-import { newSlab, sliceOf } from "../log.ts";
+import { newSlab, sliceOf } from "../hot/log.ts";
 import { GroupState } from "../state.ts";
 
 const ID = "/bot";

@@ -17,8 +17,8 @@
 
 import assert from "node:assert/strict";
 import type { Command, FlushedRange, PublishSnapshot } from "../commands.ts";
-import { sliceOf } from "../log.ts";
-import { mergePacked } from "../packed.ts";
+import { sliceOf } from "../hot/log.ts";
+import { mergePacked } from "../cold/packed.ts";
 import type { GroupState } from "../state.ts";
 import type { Script, Words } from "./script_test.ts";
 

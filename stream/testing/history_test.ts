@@ -6,7 +6,7 @@
 
 import fc from "fast-check";
 import type { Command } from "../commands.ts";
-import { sliceOf } from "../log.ts";
+import { sliceOf } from "../hot/log.ts";
 import type { Body } from "../types.ts";
 
 /** A step: waits, then applies a command. */

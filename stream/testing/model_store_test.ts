@@ -5,10 +5,10 @@
  */
 
 import assert from "node:assert/strict";
-import { copySlices } from "../log.ts";
-import { decodeRow } from "../packed.ts";
-import { type ReadRefusal, settleRead, type Settling } from "../read.ts";
-import type { ColdPiece, ReadPlan } from "../read_plan.ts";
+import { copySlices } from "../hot/log.ts";
+import { decodeRow } from "../cold/packed.ts";
+import { type ReadRefusal, settleRead, type Settling } from "../read/read.ts";
+import type { ColdPiece, ReadPlan } from "../read/read_plan.ts";
 
 /** The uploaded objects by number. */
 export class ModelStore {

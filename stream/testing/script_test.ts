@@ -15,12 +15,12 @@
  */
 
 import assert from "node:assert/strict";
-import { bodyOf, decode, encodeHeader } from "../codec.ts";
-import type { ColdRange } from "../cold_ranges.ts";
+import { bodyOf, decode, encodeHeader } from "../codec/codec.ts";
+import type { ColdRange } from "../cold/ranges.ts";
 import type { Command, ForkProof, ProducerStamp } from "../commands.ts";
-import type { CutRefusal } from "../fork_cut.ts";
-import { normalizeJson } from "../json.ts";
-import { copySlices, newSlab, sliceOf } from "../log.ts";
+import type { CutRefusal } from "../write/fork_cut.ts";
+import { normalizeJson } from "../hot/json.ts";
+import { copySlices, newSlab, sliceOf } from "../hot/log.ts";
 import type { Outcome, StreamFacts } from "../outcomes.ts";
 import { GroupState } from "../state.ts";
 import type { Body, Slab } from "../types.ts";

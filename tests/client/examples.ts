@@ -6,7 +6,7 @@
 
 import assert from "node:assert/strict";
 import { type Block, blocksOf, isAsSaid } from "../docs/page.ts";
-import { readProjectFile } from "../house/source.ts";
+import { readProjectFile } from "../conventions/source.ts";
 
 const PAGE = "docs/client.md";
 

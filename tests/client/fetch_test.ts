@@ -9,7 +9,7 @@ import { fetchServerSentEvents } from "@tanstack/ai-client";
 import { DefaultChatTransport, type UIMessage, type UIMessageChunk } from "ai";
 import OpenAI from "openai";
 import { createDurableFetch, type ResponseStorage } from "../../client/fetch.ts";
-import { givenUpstream, type ReceivedRequest } from "../given/upstream.ts";
+import { givenUpstream, type ReceivedRequest } from "../fixtures/upstream.ts";
 import { serve, start } from "../http/client.ts";
 
 const api = serve("--proxy-allow", "http://localhost:*/*");

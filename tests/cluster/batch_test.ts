@@ -1,7 +1,7 @@
 /** Append batches through any node are complete and in order, even while leaders change. */
 
 import assert from "node:assert/strict";
-import { batchOf } from "../given/batch.ts";
+import { batchOf } from "../fixtures/batch.ts";
 import { broken } from "../crash/writer.ts";
 import { assertStatus, pause } from "../http/expect.ts";
 import { isLong } from "../long.ts";

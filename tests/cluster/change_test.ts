@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { s3Flags, type S3Server, startS3 } from "../cold/s3_servers.ts";
 import { ctlJson } from "../ctl/ctl.ts";
-import { certify, makeAuthority, writeCertified } from "../given/certificates.ts";
+import { certify, makeAuthority, writeCertified } from "../fixtures/certificates.ts";
 import { assertStatus, eventually } from "../http/expect.ts";
 import { isLong } from "../long.ts";
 import type { ClusterNode } from "./cluster_node.ts";

@@ -8,7 +8,7 @@ import {
   type GroupMetrics,
   type NodeList,
   type NodeMetrics,
-} from "../../protocol/admin.ts";
+} from "../../protocol/admin/api.ts";
 import { send as sendOnce } from "../http/client.ts";
 import { assertError, assertStatus, eventually } from "../http/expect.ts";
 import { Cluster } from "./cluster.ts";

@@ -8,7 +8,7 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { exampleModule } from "../folds/modules.ts";
-import { partsOf } from "../given/multipart.ts";
+import { partsOf } from "../fixtures/multipart.ts";
 import type { Answer } from "../http/client.ts";
 import { assertStatus, eventually } from "../http/expect.ts";
 import { append as appendOnce, send } from "./send.ts";

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { exportJWK, generateKeyPair, SignJWT } from "jose";
 import { Ursula, type UrsulaError } from "../../client/mod.ts";
 import { ctl } from "../ctl/ctl.ts";
-import { authFileOf, tokenOf } from "../given/tokens.ts";
+import { authFileOf, tokenOf } from "../fixtures/tokens.ts";
 import { send } from "../http/client.ts";
 import { eventually } from "../http/expect.ts";
 import { Cluster } from "./cluster.ts";

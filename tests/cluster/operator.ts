@@ -12,7 +12,7 @@ import {
   type GroupMetrics,
   type Maintenance,
   type NodeMetrics,
-} from "../../protocol/admin.ts";
+} from "../../protocol/admin/api.ts";
 import { eventually, pause } from "../http/expect.ts";
 import type { Cluster } from "./cluster.ts";
 import type { ClusterNode } from "./cluster_node.ts";

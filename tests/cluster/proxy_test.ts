@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { createDurableFetch } from "../../client/fetch.ts";
-import { givenUpstream } from "../given/upstream.ts";
+import { givenUpstream } from "../fixtures/upstream.ts";
 import { assertStatus, eventually } from "../http/expect.ts";
 import type { Cluster } from "./cluster.ts";
 import { clusterTest } from "./cluster_case.ts";

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { patterned } from "../cold/expectations.ts";
 import { s3Flags, startS3 } from "../cold/s3_servers.ts";
-import { partsOf } from "../given/multipart.ts";
+import { partsOf } from "../fixtures/multipart.ts";
 import { assertStatus, pause } from "../http/expect.ts";
 import { isLong } from "../long.ts";
 import { Bulk } from "./bulk.ts";

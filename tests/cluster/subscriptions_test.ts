@@ -5,7 +5,7 @@
  */
 
 import assert from "node:assert/strict";
-import { ADMIN_PATHS, type SubscriptionList } from "../../protocol/admin.ts";
+import { ADMIN_PATHS, type SubscriptionList } from "../../protocol/admin/api.ts";
 import { random, SEED } from "../crash/random.ts";
 import { eventually, pause } from "../http/expect.ts";
 import { isLong } from "../long.ts";

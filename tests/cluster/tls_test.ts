@@ -10,7 +10,7 @@ import {
   certify,
   makeAuthority,
   writeCertified,
-} from "../given/certificates.ts";
+} from "../fixtures/certificates.ts";
 import { eventually } from "../http/expect.ts";
 import { withCluster } from "./cluster_case.ts";
 import { append, send } from "./send.ts";

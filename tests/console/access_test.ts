@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import type { Page } from "playwright-core";
-import { certify, makeAuthority, writeCertified } from "../given/certificates.ts";
-import { authFileOf, tokenOf } from "../given/tokens.ts";
+import { certify, makeAuthority, writeCertified } from "../fixtures/certificates.ts";
+import { authFileOf, tokenOf } from "../fixtures/tokens.ts";
 import { serverFixture, startServer } from "../server.ts";
 import { browserTest, type Console, createStream, openConsole, PHONE, send } from "./console.ts";
 

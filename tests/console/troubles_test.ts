@@ -1,7 +1,7 @@
 /** Messages of the console if something doesn't work. */
 
 import assert from "node:assert/strict";
-import { authFileOf, tokenOf } from "../given/tokens.ts";
+import { authFileOf, tokenOf } from "../fixtures/tokens.ts";
 import { eventually } from "../http/expect.ts";
 import { serverFixture, startServer } from "../server.ts";
 import { browserTest, createStream, openConsole, send } from "./console.ts";

@@ -1,6 +1,6 @@
 import { dirname } from "node:path";
 import { fileURLToPath } from "node:url";
-import { ON_DENO, onNode } from "../node/program.ts";
+import { ON_DENO, onNode } from "../nodejs/program.ts";
 import { isOnNode } from "../server.ts";
 
 const ROOT = fileURLToPath(new URL("../../", import.meta.url));
@@ -18,16 +18,16 @@ export async function faultyCopy(folder: string): Promise<readonly string[]> {
       }
     }
   };
-  await link("", ["http", "mod.ts", "node_modules"]);
-  await link("/http", ["worker.ts"]);
-  await Deno.symlink(`${ROOT}http/worker.ts`, `${copy}/http/true_worker.ts`);
+  await link("", ["server", "mod.ts", "node_modules"]);
+  await link("/server", ["worker.ts"]);
+  await Deno.symlink(`${ROOT}server/worker.ts`, `${copy}/server/true_worker.ts`);
   await Deno.writeTextFile(
-    `${copy}/http/worker.ts`,
+    `${copy}/server/worker.ts`,
     `import "../${FAULTY}";\nimport "./true_worker.ts";\n`,
   );
   await Deno.writeTextFile(
     `${copy}/mod.ts`,
-    `import "./${FAULTY}";\nimport { main } from "./http/main.ts";\nawait main();\n`,
+    `import "./${FAULTY}";\nimport { main } from "./server/main.ts";\nawait main();\n`,
   );
   if (isOnNode) {
     const packages = `${dirname(dirname(command.at(-1) ?? ""))}/node_modules`;

@@ -7,7 +7,7 @@ import { systemRandom } from "../../io/random.ts";
 import { backupIdAt } from "../../storage/backups/mod.ts";
 import { openColdStore } from "../../storage/cold/mod.ts";
 import { startStrictS3 } from "../cold/strict_s3.ts";
-import { storeBackup } from "../given/stored_backup.ts";
+import { storeBackup } from "../fixtures/stored_backup.ts";
 import { ctl } from "./ctl.ts";
 
 const OLD = "aa0000000000000002", NEW = "bb0000000000000002";

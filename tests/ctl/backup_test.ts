@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { BackupFolder } from "../../ctl/backup_folder.ts";
 import { ownMachine } from "../../ctl/own_machine.ts";
-import { FORMATION, GivenBackups } from "../given/ctl_backups.ts";
-import { GivenCluster } from "../given/ctl_cluster.ts";
-import { GivenPlanes, refusal } from "../given/ctl_planes.ts";
+import { FORMATION, GivenBackups } from "../fixtures/ctl_backups.ts";
+import { GivenCluster } from "../fixtures/ctl_cluster.ts";
+import { GivenPlanes, refusal } from "../fixtures/ctl_planes.ts";
 import { ctl, type CtlOptions, type CtlResult } from "./ctl.ts";
 
 const CREATE = "POST /__ursula/backups";

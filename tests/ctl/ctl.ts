@@ -4,7 +4,7 @@
  * @module
  */
 
-import { BrokenPipe } from "../../ctl/failure.ts";
+import { BrokenPipe } from "../../ctl/errors.ts";
 import { ownMachine } from "../../ctl/own_machine.ts";
 import type { Files, Machine, Output } from "../../ctl/machine.ts";
 import { run } from "../../ctl/program.ts";

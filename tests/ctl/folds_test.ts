@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import type { FoldList, FoldStatus } from "../../protocol/mod.ts";
-import { GivenCluster } from "../given/ctl_cluster.ts";
-import { GivenPlanes } from "../given/ctl_planes.ts";
+import { GivenCluster } from "../fixtures/ctl_cluster.ts";
+import { GivenPlanes } from "../fixtures/ctl_planes.ts";
 import { moduleWith } from "../folds/modules.ts";
 import { eventually } from "../http/expect.ts";
 import { ctl, ctlJson } from "./ctl.ts";

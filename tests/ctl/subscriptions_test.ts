@@ -5,8 +5,8 @@ import type { SubscriptionList, SubscriptionStatus, WebhooksResumed } from "../.
 import { Ursula } from "../../client/mod.ts";
 import { startServer } from "../server.ts";
 import { eventually } from "../http/expect.ts";
-import { GivenCluster } from "../given/ctl_cluster.ts";
-import { GivenPlanes } from "../given/ctl_planes.ts";
+import { GivenCluster } from "../fixtures/ctl_cluster.ts";
+import { GivenPlanes } from "../fixtures/ctl_planes.ts";
 import { ctl, ctlJson } from "./ctl.ts";
 import { ctlTest } from "./ctl_case.ts";
 

@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import type { TokenStatus } from "../../protocol/mod.ts";
-import { GivenCluster } from "../given/ctl_cluster.ts";
-import { GivenPlanes } from "../given/ctl_planes.ts";
-import { authFileOf, tokenOf } from "../given/tokens.ts";
+import { GivenCluster } from "../fixtures/ctl_cluster.ts";
+import { GivenPlanes } from "../fixtures/ctl_planes.ts";
+import { authFileOf, tokenOf } from "../fixtures/tokens.ts";
 import { startServer } from "../server.ts";
 import { ctl } from "./ctl.ts";
 

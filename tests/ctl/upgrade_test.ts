@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { ERRORS, type NodeMetrics } from "../../protocol/mod.ts";
-import { GivenCluster } from "../given/ctl_cluster.ts";
-import { GivenPlanes } from "../given/ctl_planes.ts";
+import { GivenCluster } from "../fixtures/ctl_cluster.ts";
+import { GivenPlanes } from "../fixtures/ctl_planes.ts";
 import { ctl } from "./ctl.ts";
 
 const COMMIT = "0123456789abcdef0123456789abcdef01234567";

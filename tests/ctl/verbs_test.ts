@@ -1,8 +1,8 @@
 /** Commands of ursulactl with simulated nodes. */
 
 import assert from "node:assert/strict";
-import { GivenCluster } from "../given/ctl_cluster.ts";
-import { GivenPlanes, refusal } from "../given/ctl_planes.ts";
+import { GivenCluster } from "../fixtures/ctl_cluster.ts";
+import { GivenPlanes, refusal } from "../fixtures/ctl_planes.ts";
 import { ctl, type CtlOptions } from "./ctl.ts";
 import { deadUrl } from "./front.ts";
 

@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { parser } from "@prometheus-io/lezer-promql";
 import { metricsText } from "../../http/metrics/mod.ts";
 import { METRICS } from "../../http/metrics/table.ts";
-import { COLD_FACTS, nodeFacts, shardFacts } from "../given/node_facts.ts";
-import { readMetrics } from "../given/prometheus.ts";
-import { readProjectFile } from "../house/source.ts";
+import { COLD_FACTS, nodeFacts, shardFacts } from "../fixtures/node_facts.ts";
+import { readMetrics } from "../fixtures/prometheus.ts";
+import { readProjectFile } from "../conventions/source.ts";
 import { at, type Tree, treesOf } from "./files.ts";
 
 const SEVERITIES = ["page", "ticket"];

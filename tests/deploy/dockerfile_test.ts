@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";
 import { validate } from "dockerfile-utils";
 import { requireRuntime } from "../../io/runtime.ts";
-import { withNode24 } from "../node/install.ts";
+import { withNode24 } from "../nodejs/install.ts";
 import { configOf, deployFile, imageEnvironment } from "./files.ts";
 
 Deno.test("deploy/Dockerfile is valid, and works with an orchestrator", async () => {

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";
-import { VERSION } from "../../http/embed.ts";
+import { VERSION } from "../../server/embed.ts";
 import { deployFile } from "./files.ts";
 
 const DEPLOY = fileURLToPath(new URL("../../deploy/", import.meta.url));

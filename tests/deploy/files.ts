@@ -7,7 +7,7 @@
 import assert from "node:assert/strict";
 import { parseAllDocuments } from "yaml";
 import { resolveConfig, type ResolvedConfig } from "../../node/config/resolve.ts";
-import { readProjectFile } from "../house/source.ts";
+import { readProjectFile } from "../conventions/source.ts";
 
 /** A parsed YAML document. */
 export type Tree = Readonly<Record<string, unknown>>;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { envName, OPTION_KEYS, OPTIONS } from "../../node/config/options.ts";
 import { EXIT_USAGE } from "../../node/config/cli.ts";
-import { readProjectFile } from "../house/source.ts";
+import { readProjectFile } from "../conventions/source.ts";
 import { deployFile } from "./files.ts";
 
 const ANALYZE = "/usr/bin/systemd-analyze";
@@ -32,7 +32,7 @@ Deno.test({
 });
 
 Deno.test("deploy/ursula.service gives a node time to stop, and doesn't restart it after a disk failure", async () => {
-  const fatal = /EXIT_FATAL = (\d+)/.exec(await readProjectFile("http/main.ts"))?.[1];
+  const fatal = /EXIT_FATAL = (\d+)/.exec(await readProjectFile("server/main.ts"))?.[1];
   assert.equal(await setting("RestartPreventExitStatus"), `${EXIT_USAGE} ${fatal}`);
   assert.equal(await setting("Restart"), "on-failure");
   assert.equal(await setting("StartLimitIntervalSec"), "0", "it never gives up");

@@ -7,7 +7,7 @@
 import assert from "node:assert/strict";
 import { parser } from "@prometheus-io/lezer-promql";
 import type { Metric } from "../../http/metrics/metric.ts";
-import { readProjectFile } from "../house/source.ts";
+import { readProjectFile } from "../conventions/source.ts";
 
 /** Path of the dashboard. */
 export const DASHBOARD = "deploy/grafana-dashboard.json";

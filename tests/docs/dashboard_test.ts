@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";
 import { METRICS, SECTIONS } from "../../http/metrics/table.ts";
-import { readProjectFile } from "../house/source.ts";
+import { readProjectFile } from "../conventions/source.ts";
 import { isLong } from "../long.ts";
 import { DASHBOARD, type Panel, readDashboard, readQuery, wrongIn } from "./dashboard.ts";
 

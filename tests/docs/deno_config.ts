@@ -1,4 +1,4 @@
-import { readProjectFile } from "../house/source.ts";
+import { readProjectFile } from "../conventions/source.ts";
 
 const ROOT = new URL("../../", import.meta.url);
 

@@ -1,7 +1,7 @@
 /** The commands of `docs/deploy.md`, which sets up either one server or a cluster. @module */
 
 import assert from "node:assert/strict";
-import { readProjectFile } from "../house/source.ts";
+import { readProjectFile } from "../conventions/source.ts";
 import { type Block, blocksOf } from "./page.ts";
 
 export const DEPLOY_PAGE = "docs/deploy.md";

@@ -16,7 +16,7 @@
  */
 
 import assert from "node:assert/strict";
-import { readProjectFile } from "../house/source.ts";
+import { readProjectFile } from "../conventions/source.ts";
 import { isLong } from "../long.ts";
 import { runExamples, wrongTypes } from "./examples.ts";
 

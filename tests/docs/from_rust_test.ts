@@ -5,10 +5,10 @@ import { buildProgram } from "../../ctl/program.ts";
 import { adminRoute } from "../../http/admin/routes.ts";
 import { envName, OPTION_KEYS, OPTIONS } from "../../node/config/options.ts";
 import { routeOf } from "../../http/routes.ts";
-import { SHARED_STORE } from "../given/cold_reads.ts";
-import { GivenStore } from "../given/cold_store.ts";
-import { givenPlane } from "../given/plane.ts";
-import { readProjectFile } from "../house/source.ts";
+import { SHARED_STORE } from "../fixtures/cold_reads.ts";
+import { GivenStore } from "../fixtures/cold_store.ts";
+import { givenPlane } from "../fixtures/plane.ts";
+import { readProjectFile } from "../conventions/source.ts";
 
 const page = await readProjectFile("docs/from-rust-ursula.md");
 

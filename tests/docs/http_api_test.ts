@@ -11,9 +11,9 @@ import {
   outcomeUnknownStatus,
 } from "../../protocol/mod.ts";
 import { LIST_LIMIT_MAX, TIMEOUT_MS_MAX } from "../../protocol/query.ts";
-import { PRODUCERS_PER_STREAM_MAX } from "../../stream/producers.ts";
-import { RESPONSE_BYTES_MAX } from "../../http/read_request.ts";
-import { readProjectFile } from "../house/source.ts";
+import { PRODUCERS_PER_STREAM_MAX } from "../../stream/write/producers.ts";
+import { RESPONSE_BYTES_MAX } from "../../http/streams/read_request.ts";
+import { readProjectFile } from "../conventions/source.ts";
 
 const GROUPS = 1;
 

@@ -1,7 +1,7 @@
 /** Tests the recipes for other languages. Installing the official clients needs a network. */
 
 import assert from "node:assert/strict";
-import { readProjectFile } from "../house/source.ts";
+import { readProjectFile } from "../conventions/source.ts";
 import { runExamples } from "./examples.ts";
 import { missing } from "./programs.ts";
 

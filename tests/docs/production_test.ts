@@ -5,8 +5,8 @@
 
 import assert from "node:assert/strict";
 import { freePorts } from "../cluster/ports.ts";
-import { certify, makeAuthority } from "../given/certificates.ts";
-import { readProjectFile } from "../house/source.ts";
+import { certify, makeAuthority } from "../fixtures/certificates.ts";
+import { readProjectFile } from "../conventions/source.ts";
 import { eventually } from "../http/expect.ts";
 import { DEPLOY_PAGE, deployBlocks } from "./deploy_page.ts";
 import { Machines } from "./machines.ts";

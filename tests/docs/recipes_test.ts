@@ -1,7 +1,7 @@
 /** Tests recipes in situations that their own examples don't show. */
 
 import assert from "node:assert/strict";
-import { readProjectFile } from "../house/source.ts";
+import { readProjectFile } from "../conventions/source.ts";
 import { runExamples } from "./examples.ts";
 
 /** Runs a program with files of a page, and checks what it prints. */

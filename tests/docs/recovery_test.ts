@@ -5,7 +5,7 @@
 
 import assert from "node:assert/strict";
 import { startS3 } from "../cold/s3_servers.ts";
-import { readProjectFile } from "../house/source.ts";
+import { readProjectFile } from "../conventions/source.ts";
 import { DEPLOY_PAGE, deployBlocks } from "./deploy_page.ts";
 import { Machines } from "./machines.ts";
 import { blocksOf } from "./page.ts";

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { parseAuthFile } from "../../http/auth/auth_file.ts";
 import { needsOf, routeOf } from "../../http/routes.ts";
-import { readProjectFile } from "../house/source.ts";
+import { readProjectFile } from "../conventions/source.ts";
 
 const page = await readProjectFile("docs/security.md");
 

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { paths, readProjectFile } from "../house/source.ts";
+import { paths, readProjectFile } from "../conventions/source.ts";
 import { installsOf, invisibleIn } from "./visible.ts";
 
 Deno.test("all pages show the names of their files, and the packages to install", async () => {

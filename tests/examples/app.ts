@@ -11,7 +11,7 @@ import type { Browser, BrowserContextOptions, Page } from "playwright-core";
 import { freePorts } from "../cluster/ports.ts";
 import { writeDenoConfig } from "../docs/deno_config.ts";
 import { browserOptions, launchBrowser } from "../http/browser.ts";
-import { readProjectFile } from "../house/source.ts";
+import { readProjectFile } from "../conventions/source.ts";
 
 const WAIT_MS_MAX = 30_000;
 const ROOT = fileURLToPath(new URL("../../", import.meta.url));

@@ -7,7 +7,7 @@
 
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
-import { batchOf } from "../given/batch.ts";
+import { batchOf } from "../fixtures/batch.ts";
 import { type Answer, offset, type RequestParts } from "../http/client.ts";
 import { assertError, assertStatus } from "../http/expect.ts";
 import type { Kind } from "./kinds.ts";

@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { ADMIN_PATHS } from "../../protocol/mod.ts";
-import { certify, makeAuthority, writeCertified } from "../given/certificates.ts";
-import { authFileOf, bearer } from "../given/tokens.ts";
+import { certify, makeAuthority, writeCertified } from "../fixtures/certificates.ts";
+import { authFileOf, bearer } from "../fixtures/tokens.ts";
 import { serverFixture, startServer } from "../server.ts";
 import { send } from "./client.ts";
 import { assertError, assertErrorShape, assertStatus, eventually } from "./expect.ts";

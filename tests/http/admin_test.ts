@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { createNode } from "../../mod.ts";
-import { ADMIN_PATHS, type NodeMetrics } from "../../protocol/admin.ts";
+import { ADMIN_PATHS, type NodeMetrics } from "../../protocol/admin/api.ts";
 import type { ErrorCode } from "../../protocol/errors.ts";
 import { runProgram, serverFixture } from "../server.ts";
 import { assertError } from "./expect.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { gunzipSync } from "node:zlib";
 import fc from "fast-check";
-import { batchOf } from "../given/batch.ts";
+import { batchOf } from "../fixtures/batch.ts";
 import { type Answer, fresh, freshBucket, offset, serve } from "./client.ts";
 import { assertError, assertStatus } from "./expect.ts";
 import { exchange, request } from "./raw.ts";

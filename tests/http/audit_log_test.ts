@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { ADMIN_PATHS } from "../../protocol/mod.ts";
-import { authFileOf, bearer } from "../given/tokens.ts";
+import { authFileOf, bearer } from "../fixtures/tokens.ts";
 import { startServer } from "../server.ts";
 import { send, start } from "./client.ts";
 import { assertError, assertStatus } from "./expect.ts";

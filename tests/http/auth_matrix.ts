@@ -13,12 +13,12 @@ import { exportJWK, generateKeyPair, SignJWT } from "jose";
 import { createAdminHandler } from "../../http/admin/plane.ts";
 import { ADMIN_ROUTES } from "../../http/admin/routes.ts";
 import { RIGHTS } from "../../http/auth/stream_rights.ts";
-import { responseOf } from "../../http/response.ts";
+import { responseOf } from "../../http/transport/response.ts";
 import { ROUTES } from "../../http/routes.ts";
 import { table } from "../../ctl/output.ts";
-import { type GivenPlane, givenPlane } from "../given/plane.ts";
-import { givenUpstream } from "../given/upstream.ts";
-import { authFileOf, bearer, type GivenToken } from "../given/tokens.ts";
+import { type GivenPlane, givenPlane } from "../fixtures/plane.ts";
+import { givenUpstream } from "../fixtures/upstream.ts";
+import { authFileOf, bearer, type GivenToken } from "../fixtures/tokens.ts";
 
 const STREAMS = { scopes: ["read", "write"], buckets: ["orders"] };
 const TOKENS: Readonly<Record<string, GivenToken>> = {

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
-import { type GivenPlane, givenPlane } from "../given/plane.ts";
-import { authFileOf, bearer, tokenOf } from "../given/tokens.ts";
+import { type GivenPlane, givenPlane } from "../fixtures/plane.ts";
+import { authFileOf, bearer, tokenOf } from "../fixtures/tokens.ts";
 
 const TEXT = { "content-type": "text/plain" };
 const JSON_TYPE = { "content-type": "application/json" };

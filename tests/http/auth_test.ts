@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { exportJWK, generateKeyPair, SignJWT } from "jose";
-import { authFileOf, bearer } from "../given/tokens.ts";
+import { authFileOf, bearer } from "../fixtures/tokens.ts";
 import { Api, type RequestParts, send } from "./client.ts";
 import { serverFixture } from "../server.ts";
 import { assertError, assertStatus, eventually } from "./expect.ts";

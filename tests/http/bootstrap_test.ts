@@ -1,7 +1,7 @@
 /** Bootstraps from a server with two shards, parsed by a library. */
 
 import assert from "node:assert/strict";
-import { partsOf } from "../given/multipart.ts";
+import { partsOf } from "../fixtures/multipart.ts";
 import { serve } from "./client.ts";
 import { assertStatus } from "./expect.ts";
 

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import * as Y from "yjs";
-import { authFileOf, bearer } from "../given/tokens.ts";
+import { authFileOf, bearer } from "../fixtures/tokens.ts";
 import { Api, offset, serve, start } from "./client.ts";
 import { framed, OpenDocument, until, updatesOf } from "./documents.ts";
 import { assertStatus, eventually } from "./expect.ts";

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { type Answer, fresh, freshBucket, serve } from "./client.ts";
 import { assertError, assertStatus } from "./expect.ts";
-import { batchOf } from "../given/batch.ts";
+import { batchOf } from "../fixtures/batch.ts";
 import type { ErrorCode } from "../../protocol/errors.ts";
 
 const api = serve();

@@ -5,7 +5,7 @@
  */
 
 import assert from "node:assert/strict";
-import { PROTOCOL_CODES } from "../../http/subscription_requests.ts";
+import { PROTOCOL_CODES } from "../../http/subscriptions/requests.ts";
 import { type ErrorCode, ERRORS } from "../../protocol/errors.ts";
 
 /** Ursula's own error codes, by the protocol's codes for subscriptions. */

@@ -6,7 +6,7 @@
  */
 
 import fc from "fast-check";
-import { batchOf } from "../given/batch.ts";
+import { batchOf } from "../fixtures/batch.ts";
 
 /** A request as raw bytes, and what to expect of the response. */
 export interface FuzzRequest {

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { stream } from "@durable-streams/client";
 import fc from "fast-check";
-import { partsOf } from "../given/multipart.ts";
+import { partsOf } from "../fixtures/multipart.ts";
 import { type Answer, offset, serve } from "./client.ts";
 import { assertError, assertStatus, pause } from "./expect.ts";
 import { EventReader } from "./sse.ts";

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { lookUp } from "../../http/metrics/samples.ts";
 import { METRICS } from "../../http/metrics/table.ts";
-import { readMetrics } from "../given/prometheus.ts";
+import { readMetrics } from "../fixtures/prometheus.ts";
 import { fresh, serveProcess } from "./client.ts";
 
 const APPENDS = 20;

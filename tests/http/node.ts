@@ -5,7 +5,7 @@
  * @module
  */
 
-import { startNode, type UrsulaNode } from "../../http/embed.ts";
+import { startNode, type UrsulaNode } from "../../server/embed.ts";
 import { parseFlags } from "../../node/config/cli.ts";
 import { resolveConfig } from "../../node/config/resolve.ts";
 import { createLog } from "../../node/log.ts";
@@ -87,7 +87,7 @@ const nodes = new Map<string, Promise<NodeWithin>>();
 
 /** Starts a node in memory before the tests of the calling file, and stops it afterwards. */
 export function nodeFixture(args: readonly string[]): () => NodeWithin {
-  // Its timers continue between tests. `http/embed_test.ts` tests that it leaves none.
+  // Its timers continue between tests. `server/embed_test.ts` tests that it leaves none.
   Deno.test.sanitizer({ ops: false, resources: false });
   const name = args.join(" ");
   let node: NodeWithin | undefined;

@@ -1,8 +1,8 @@
 /** The proxy stores the responses of other servers. Those are in the test process. */
 
 import assert from "node:assert/strict";
-import { givenUpstream, type ReceivedRequest } from "../given/upstream.ts";
-import { authFileOf, bearer, tokenOf } from "../given/tokens.ts";
+import { givenUpstream, type ReceivedRequest } from "../fixtures/upstream.ts";
+import { authFileOf, bearer, tokenOf } from "../fixtures/tokens.ts";
 import { type Answer, type RequestParts, serve, type Server, start } from "./client.ts";
 import { assertStatus, eventually } from "./expect.ts";
 

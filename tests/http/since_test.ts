@@ -1,7 +1,7 @@
 /** Reads that begin at a time. */
 
 import assert from "node:assert/strict";
-import { partsOf } from "../given/multipart.ts";
+import { partsOf } from "../fixtures/multipart.ts";
 import { type Answer, offset, serve } from "./client.ts";
 import { assertError, assertStatus, pause } from "./expect.ts";
 import { EventReader } from "./sse.ts";

@@ -6,18 +6,18 @@
 
 import type { HttpSettings } from "../../http/context.ts";
 import { ClientPlane } from "../../http/plane.ts";
-import { listen } from "../../http/serve.ts";
+import { listen } from "../../http/transport/serve.ts";
 import { SystemClock } from "../../io/clock.ts";
 import { systemDisk } from "../../io/disk.ts";
 import { systemRandom } from "../../io/random.ts";
 import { tcpNetwork } from "../../io/tcp.ts";
-import { PeerConnections } from "../../node/cluster_member.ts";
+import { PeerConnections } from "../../node/formation/cluster_member.ts";
 import { ShardRuntime } from "../../node/runtime.ts";
 import type { ColdSetup } from "../../shard/setup.ts";
 import { type ColdBackend, type ColdStore, prepareColdFolder } from "../../storage/cold/mod.ts";
-import { GivenStore } from "../given/cold_store.ts";
-import { SETTINGS } from "../given/plane.ts";
-import { setupOf } from "../given/shard.ts";
+import { GivenStore } from "../fixtures/cold_store.ts";
+import { SETTINGS } from "../fixtures/plane.ts";
+import { setupOf } from "../fixtures/shard.ts";
 import { Api } from "./client.ts";
 
 /** Where snapshots are stored: only in memory, in the node's own store, or in a shared one. */
@@ -104,7 +104,7 @@ export async function snapshotNode(
 
 /**
  * A test in a file with a {@linkcode snapshotFixture}. The timers of the node continue between
- * tests. `http/embed_test.ts` tests that a node leaves none.
+ * tests. `server/embed_test.ts` tests that a node leaves none.
  */
 export function besideNode(name: string, fn: () => Promise<void>): void {
   Deno.test({ name, sanitizeOps: false, sanitizeResources: false, fn });

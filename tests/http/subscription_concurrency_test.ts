@@ -1,7 +1,7 @@
 /** Subscriptions with `concurrency`: each worker has one stream. */
 
 import assert from "node:assert/strict";
-import { ADMIN_PATHS } from "../../protocol/admin.ts";
+import { ADMIN_PATHS } from "../../protocol/admin/api.ts";
 import { fresh, serve } from "./client.ts";
 import { assertStatus, eventually } from "./expect.ts";
 

@@ -1,7 +1,7 @@
 /** How workers notice that their subscription doesn't work any more. */
 
 import assert from "node:assert/strict";
-import { ADMIN_PATHS, type SubscriptionStatus } from "../../protocol/admin.ts";
+import { ADMIN_PATHS, type SubscriptionStatus } from "../../protocol/admin/api.ts";
 import { fresh, serve } from "./client.ts";
 import { assertStatus, eventually } from "./expect.ts";
 

@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { metricsJson } from "../../http/metrics/mod.ts";
 import { Gate } from "../../http/auth/mod.ts";
-import { givenPlane } from "../given/plane.ts";
-import { readMetrics } from "../given/prometheus.ts";
-import { authFileOf, bearer } from "../given/tokens.ts";
+import { givenPlane } from "../fixtures/plane.ts";
+import { readMetrics } from "../fixtures/prometheus.ts";
+import { authFileOf, bearer } from "../fixtures/tokens.ts";
 
 const FILE = authFileOf({
   all: { scopes: ["read", "write"], buckets: ["*"] },

@@ -1,8 +1,8 @@
 /** HTTPS with real connections, and certificates that are reloaded under load. */
 
 import assert from "node:assert/strict";
-import { certify, makeAuthority, writeCertified } from "../given/certificates.ts";
-import { givenUpstream } from "../given/upstream.ts";
+import { certify, makeAuthority, writeCertified } from "../fixtures/certificates.ts";
+import { givenUpstream } from "../fixtures/upstream.ts";
 import { runProgram, type ServerProcess, startServer } from "../server.ts";
 import { eventually, pause } from "./expect.ts";
 

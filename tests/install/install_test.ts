@@ -8,7 +8,7 @@
 import assert from "node:assert/strict";
 import { send } from "../http/client.ts";
 import { assertStatus } from "../http/expect.ts";
-import { withNode24 } from "../node/install.ts";
+import { withNode24 } from "../nodejs/install.ts";
 import { startServer } from "../server.ts";
 import { OFFLINE, ROOT, run, use } from "./commands.ts";
 

@@ -8,7 +8,7 @@ import { clientExamples } from "../client/examples.ts";
 import { freePorts } from "../cluster/ports.ts";
 import { runExamples } from "../docs/examples.ts";
 import { INSTALLED, installsOf } from "../docs/visible.ts";
-import { readProjectFile } from "../house/source.ts";
+import { readProjectFile } from "../conventions/source.ts";
 import { browserOptions, launchBrowser } from "../http/browser.ts";
 import { startServer } from "../server.ts";
 import { OFFLINE, ROOT, run, use } from "./commands.ts";

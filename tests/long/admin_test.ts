@@ -7,7 +7,7 @@ import {
   type LogPurged,
   type Maintenance,
   type RaftSnapshotTaken,
-} from "../../protocol/admin.ts";
+} from "../../protocol/admin/api.ts";
 import { eventually, pause } from "../http/expect.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { clusterTest } from "../cluster/cluster_case.ts";

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import type { Group } from "../../group/mod.ts";
-import { Bootstrap } from "../../node/streams.ts";
+import { Bootstrap } from "../../node/streams/streams.ts";
 import type { ShardRuntime } from "../../node/runtime.ts";
 import type { ByteParts, ColdStore } from "../../storage/cold/mod.ts";
 import type { ColdPiece, GroupState } from "../../stream/mod.ts";

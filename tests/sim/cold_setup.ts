@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { NodeColdConfig } from "../../node/cold.ts";
+import type { NodeColdConfig } from "../../node/cold/cold.ts";
 import type { ColdSetup } from "../../shard/mod.ts";
 import type { LivesTiming } from "../../storage/cold/mod.ts";
 import type { ColdPlan, Plan } from "./plan.ts";

@@ -14,7 +14,7 @@ import type { Clock } from "../../io/mod.ts";
 import type { FoldRequest } from "../../node/folds/folds.ts";
 import type { FoldedState } from "../../shard/mod.ts";
 import { type GroupState, sliceOf, type StreamKey } from "../../stream/mod.ts";
-import { BAD_LENGTH, SimFoldExecutor } from "./folder.ts";
+import { BAD_LENGTH, SimFoldExecutor } from "./fold_executor.ts";
 import { oneOf } from "./plan.ts";
 import type { SimRandom } from "./random.ts";
 import { byteAt, insist } from "./subscriptions_streams.ts";

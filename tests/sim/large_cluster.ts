@@ -15,12 +15,12 @@ import { type PlacementTable, planned, withNode } from "../../node/placement/tab
 import { FRAME_HEADER_BYTES } from "../../peer/frames.ts";
 import { PEER_PROTOCOL_VERSION, type PeerInfo } from "../../peer/mod.ts";
 import { type OpenShard, openShard, PEER_KINDS, type Peers } from "../../shard/mod.ts";
-import { groupOfTransfer } from "../../shard/raft_snapshot_transfer.ts";
+import { groupOfTransfer } from "../../shard/replication/raft_snapshot_transfer.ts";
 import { newFormationId } from "../../storage/formation_id.ts";
 import { memberOf } from "../../storage/member.ts";
 import { COMMAND_VERSION } from "../../stream/mod.ts";
-import { joined } from "../given/bytes.ts";
-import { setupOf } from "../given/shard.ts";
+import { joined } from "../fixtures/bytes.ts";
+import { setupOf } from "../fixtures/shard.ts";
 import { SimClock } from "./clock.ts";
 import { SimDisk } from "./disk.ts";
 import { SimRandom } from "./random.ts";

@@ -1,7 +1,7 @@
 /** Nodes that join, and requests of operators, must not cost a group its members. */
 
 import assert from "node:assert/strict";
-import { type AdminTarget, handleRoute } from "../../http/admin/answers.ts";
+import { type AdminTarget, handleRoute } from "../../http/admin/handlers.ts";
 import type { AdminRoute } from "../../http/admin/routes.ts";
 import type { JoinRequest, JoinResponse } from "../../node/placement/join.ts";
 import type { PlacementTable } from "../../node/placement/table.ts";

@@ -1,5 +1,5 @@
 import { joinSlices } from "../../group/mod.ts";
-import { Bootstrap } from "../../node/streams.ts";
+import { Bootstrap } from "../../node/streams/streams.ts";
 import { type AppendStream, sliceOf } from "../../stream/mod.ts";
 import { type KnownFork, Published } from "./check/published.ts";
 import { show } from "./check/path_model.ts";

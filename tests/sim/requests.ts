@@ -6,7 +6,7 @@
 
 import type { CommandResult, ReadRequest, ReadResult, Unavailable } from "../../group/mod.ts";
 import { joinSlices } from "../../group/mod.ts";
-import type { MissingBucket } from "../../node/buckets.ts";
+import type { MissingBucket } from "../../node/streams/buckets.ts";
 import type { AppendStream, CreateStream, DeleteStream, ReadPlan } from "../../stream/mod.ts";
 import { readCall } from "./check/namespace.ts";
 import { show } from "./check/path_model.ts";

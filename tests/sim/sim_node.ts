@@ -1,12 +1,12 @@
 import type { Group } from "../../group/mod.ts";
 import type { Clock, DiskLock } from "../../io/mod.ts";
-import { ClusterMember } from "../../node/cluster_member.ts";
+import { ClusterMember } from "../../node/formation/cluster_member.ts";
 import type { ClusterConfig } from "../../node/config/mod.ts";
-import { coldSetupOf, prepareCold } from "../../node/cold.ts";
+import { coldSetupOf, prepareCold } from "../../node/cold/cold.ts";
 import { doerOf, shardSetup } from "../../node/node.ts";
-import { Presence } from "../../node/presence.ts";
+import { Presence } from "../../node/cold/presence.ts";
 import { type Io, ShardRuntime } from "../../node/runtime.ts";
-import { openStore, type Store } from "../../node/store.ts";
+import { openStore, type Store } from "../../node/formation/store.ts";
 import type { Webhooks } from "../../node/subscriptions/delivery.ts";
 import type { ColdSetup, NodeTask, PlacementSetup, ShardIo, ShardSetup } from "../../shard/mod.ts";
 import { type ColdBackend, type ColdStore, openColdStore } from "../../storage/cold/mod.ts";

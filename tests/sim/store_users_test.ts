@@ -6,7 +6,7 @@
  */
 
 import assert from "node:assert/strict";
-import { Presence } from "../../node/presence.ts";
+import { Presence } from "../../node/cold/presence.ts";
 import {
   type ColdStore,
   LIVES_TIMING,

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import type { Group } from "../../group/mod.ts";
 import type { Command } from "../../stream/mod.ts";
-import { CursorTable } from "../../stream/subscriptions/watches.ts";
+import { CursorTable } from "../../stream/subscriptions/cursor_table.ts";
 import { onlySubscriptions, type Plan } from "./plan.ts";
 import { simulate } from "./simulation.ts";
 import { Violation } from "./violation.ts";

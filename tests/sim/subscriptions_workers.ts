@@ -7,7 +7,7 @@
 
 import { joinSlices } from "../../group/mod.ts";
 import type { Clock } from "../../io/mod.ts";
-import type { WebhookRequest, WebhookResult } from "../../io/webhooks/mod.ts";
+import type { WebhookRequest, WebhookResult } from "../../io/egress/mod.ts";
 import type { Webhooks } from "../../node/subscriptions/delivery.ts";
 import type { ShardRuntime } from "../../node/runtime.ts";
 import { parseOffset, parseStreamReference } from "../../protocol/mod.ts";

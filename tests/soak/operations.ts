@@ -5,7 +5,7 @@
  * @module
  */
 
-import { partsOf } from "../given/multipart.ts";
+import { partsOf } from "../fixtures/multipart.ts";
 import { difference } from "../cluster/read_back.ts";
 import type { ClusterNode } from "../cluster/cluster_node.ts";
 import type { Answer, Requests } from "./requests.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { objectKey } from "../../../storage/cold/mod.ts";
 import { type Command, GroupState } from "../../../stream/mod.ts";
-import { appendOf, createOf, openBucketOf } from "../../given/commands.ts";
+import { appendOf, createOf, openBucketOf } from "../../fixtures/commands.ts";
 import { ColdObjects, EVERYBODY } from "./cold_objects.ts";
 
 const FORMATION = "f";

@@ -6,7 +6,7 @@
  */
 
 import type { CommandResult, ReadRequest, ReadResult } from "../../../group/mod.ts";
-import type { MissingBucket } from "../../../node/buckets.ts";
+import type { MissingBucket } from "../../../node/streams/buckets.ts";
 import type { StreamFacts } from "../../../stream/mod.ts";
 import { Violation } from "../violation.ts";
 import {

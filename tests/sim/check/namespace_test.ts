@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { createOf } from "../../given/commands.ts";
+import { createOf } from "../../fixtures/commands.ts";
 import { Namespace } from "./namespace.ts";
 
 Deno.test("begin() knows that a path is a fork before it asks for the time", () => {

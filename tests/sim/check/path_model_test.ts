@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { type Command, sliceOf, type StreamFacts } from "../../../stream/mod.ts";
 import { Violation } from "../violation.ts";
-import { factsOf } from "../../given/facts.ts";
+import { factsOf } from "../../fixtures/facts.ts";
 import { PathModel } from "./path_model.ts";
 import type { StreamAnswer, StreamCall } from "./stream_model.ts";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { Group } from "../../../group/mod.ts";
 import { type Command, GroupState, newSlab } from "../../../stream/mod.ts";
-import { appendOf, createOf, openBucketOf } from "../../given/commands.ts";
+import { appendOf, createOf, openBucketOf } from "../../fixtures/commands.ts";
 import { ReplicaChecker } from "./replicas.ts";
 
 const FORMATION = "f";

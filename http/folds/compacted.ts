@@ -1,0 +1,93 @@
+/**
+ * Reads of a compacted stream from its beginning. They get the rows that exist as one batch of changes,
+ * which ends at the offset up to which the fold has come.
+ *
+ * @module
+ */
+
+import { storedChanges } from "../../folds/mod.ts";
+import { compactedFacts, type ReadRequest } from "../../group/mod.ts";
+import {
+  COMPACTING_FOLD,
+  type ReadPlan,
+  sliceOf,
+  type StreamFacts,
+  type StreamKey,
+} from "../../stream/mod.ts";
+import { type Reply, respondError } from "../reply.ts";
+import { jsonArray } from "../transport/client_bytes.ts";
+import type { HttpContext } from "../context.ts";
+import { findFold } from "./folds.ts";
+import { SharedBody } from "../transport/shared_body.ts";
+
+/** The beginning of a compacted stream. */
+export interface Compacted {
+  readonly facts: StreamFacts;
+  /** The position after the last message that it stands for. */
+  readonly next: number;
+  /** The changes, as a JSON array. */
+  readonly body: Uint8Array | SharedBody;
+}
+
+/**
+ * Returns the rows of a stream, or an error. Returns undefined if the reader needs the messages
+ * instead, because the rows don't stand for all of them. That only helps while all are there.
+ *
+ * @param waitMs how long to wait for the fold
+ */
+export async function findCompacted(
+  context: HttpContext,
+  key: StreamKey,
+  known: StreamFacts,
+  waitMs: number,
+): Promise<Compacted | Reply | undefined> {
+  const { recentReads } = context;
+  const { incarnation, tail } = known;
+  const nameAt = (position: number) => `${incarnation}:rows:${position}`;
+  const kept = recentReads.get(nameAt(tail));
+  if (kept !== undefined) return { facts: known, next: tail, body: kept };
+  const asked = { incarnation, wantsState: true, wantsChanges: true, touch: false, waitMs };
+  const found = await findFold(context, key, asked);
+  // The stream or its fold may be gone by now. Then the read itself finds out what to answer.
+  if ("status" in found) return found.status >= 500 ? found : undefined;
+  const { facts, folded: { state, position: next, failure, settings } } = found;
+  const hasAll = facts.earliest === 0;
+  if (settings.fold !== COMPACTING_FOLD) return undefined;
+  if (state === undefined) return hasAll ? undefined : respondError("fold_behind");
+  const { hasSkipped, stored } = storedChanges(state);
+  if (hasAll && (hasSkipped || failure !== undefined)) return undefined;
+  const body = recentReads.body(nameAt(next), () => jsonArray(stored), 0);
+  // The fold may have taken messages that came after the facts.
+  return { facts: next > facts.tail ? { ...facts, tail: next } : facts, next, body };
+}
+
+/** Reads the first messages of a stream, or its rows if it is compacted. Doesn't wait long for them. */
+export async function readBeginning(
+  context: HttpContext,
+  asked: ReadRequest,
+): Promise<Awaited<ReturnType<HttpContext["streams"]["read"]>>> {
+  const result = await context.streams.read({ ...asked, refuseIfCompacted: true });
+  const facts = compactedFacts(result);
+  if (facts === undefined) return result;
+  const found = await findCompacted(context, asked.key, facts, 0);
+  if (found === undefined) return await context.streams.read(asked);
+  return "status" in found ? { unavailable: "overloaded" } : { plan: planOf(found) };
+}
+
+/** The same as the plan of a read, for readers of events. */
+export function planOf({ facts, next, body }: Compacted): ReadPlan {
+  const array = body instanceof SharedBody ? body.bytes : body;
+  return {
+    facts,
+    from: 0,
+    next,
+    upToDate: next >= facts.tail,
+    snapshot: undefined,
+    get slices() {
+      if (array.length <= "[]".length) return [];
+      const stored = array.slice(1);
+      stored[stored.length - 1] = ",".charCodeAt(0);
+      return [sliceOf(stored)];
+    },
+  };
+}

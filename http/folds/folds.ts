@@ -1,0 +1,295 @@
+/**
+ * Routes of folds: `/{bucket}/{stream}/fold`, `…/state`, and `/{bucket}/streams/fold` for a bucket.
+ *
+ * @module
+ */
+
+import {
+  BUILTIN_FOLDS,
+  type BuiltinFold,
+  MODULE_BYTES_MAX,
+  ModuleRefusal,
+} from "../../folds/mod.ts";
+import type { Unavailable } from "../../group/mod.ts";
+import { type Backoff, backoffMs, pause } from "../../io/mod.ts";
+import { builtinOf, type FoldRequest, settingsOf } from "../../node/folds/folds.ts";
+import {
+  CACHE_CONTROL,
+  CONTENT_SECURITY_POLICY,
+  CONTENT_TYPE,
+  ETAG,
+  IF_NONE_MATCH,
+  parseDecimal,
+  parseOffset,
+  PREFER,
+  type Query,
+  type Route,
+  STREAM_CLOSED,
+  STREAM_FOLD_ERROR,
+  STREAM_NEXT_OFFSET,
+  STREAM_UP_TO_DATE,
+} from "../../protocol/mod.ts";
+import type { FoldedState, FoldQuestion } from "../../shard/mod.ts";
+import {
+  COMPACTING_FOLD,
+  type FoldFailure,
+  type FoldSettings,
+  isJson,
+  mediaType,
+  offsetAt,
+  type Refusal,
+} from "../../stream/mod.ts";
+import {
+  CLIENT_DATA_CSP,
+  type Failure,
+  type HeaderMap,
+  headerSafe,
+  type Reply,
+  respond,
+  respondBeyondTail,
+  respondError,
+  respondFailure,
+  respondJson,
+  tailHeaders,
+} from "../reply.ts";
+import { respondBodyError } from "../streams/append.ts";
+import type { HttpContext } from "../context.ts";
+import type { Exchange } from "../exchange.ts";
+import { parseObject } from "../json_object.ts";
+import { isBeyondTail, offsetText } from "../offsets.ts";
+import { matches } from "../streams/read.ts";
+import { incarnationOf } from "../streams/read_request.ts";
+import { snapshotBytes } from "../streams/snapshots.ts";
+
+const WASM = "application/wasm";
+/** Default of `snapshot_every`. */
+export const STORE_EVERY: number = 1 << 20;
+/** Pause before asking again for a state without all messages. */
+const BACKOFF: Backoff = { minMs: 20, maxMs: 200 };
+/** These clients don't get an error if there is no fold (RFC 7240 section 4.4). */
+const PREFERS_LENIENT = /\bhandling\s*=\s*"?lenient\b/i;
+const NO_TRIM =
+  "with compact, leave out trim, which would delete messages that readers are about " +
+  "to get: set Stream-Max-Age on the stream or its bucket instead";
+/** How long a request for the status of a fold waits until the fold has all messages. */
+const STATUS_MS = 1_000;
+
+/** A stream and how far its fold is. */
+export type Found = FoldedState & Required<Pick<FoldedState, "facts" | "folded">>;
+
+/** `PUT …/fold`: sets the fold of a stream, or of all streams in a bucket. */
+export async function putFold(
+  context: HttpContext,
+  exchange: Exchange,
+  { key, bucket }: Route,
+  query: Query,
+): Promise<Reply> {
+  const wanted = await readFold(context, exchange, query);
+  if ("status" in wanted) return wanted;
+  const result = key === ""
+    ? await context.folds.changeBucket(bucket, wanted)
+    : await context.folds.change(key, incarnationOf(query, exchange.request.headers), wanted);
+  if (!("ok" in result)) return respondRefusal(result);
+  return respondJson(result.created ? 201 : 200, settingsJson(settingsOf(wanted)));
+}
+
+/** `DELETE …/fold`: removes a fold. Snapshots and messages stay. */
+export async function deleteFold(
+  context: HttpContext,
+  exchange: Exchange,
+  { key, bucket }: Route,
+  query: Query,
+): Promise<Reply> {
+  const result = key === ""
+    ? await context.folds.changeBucket(bucket, undefined)
+    : await context.folds.change(key, incarnationOf(query, exchange.request.headers), undefined);
+  return "ok" in result ? respond(204, {}) : respondRefusal(result);
+}
+
+/** `GET …/fold`: returns the settings and the progress of a fold. */
+export async function getFold(
+  context: HttpContext,
+  exchange: Exchange,
+  { key, bucket }: Route,
+  query: Query,
+): Promise<Reply> {
+  if (key === "") {
+    const settings = await context.folds.bucketFold(bucket);
+    if (settings === undefined) return respondError("fold_not_found");
+    return "unavailable" in settings
+      ? respondFailure(settings)
+      : respondJson(200, settingsJson(settings));
+  }
+  const { headers } = exchange.request;
+  const found = await findFold(context, key, {
+    incarnation: incarnationOf(query, headers),
+    wantsState: false,
+    touch: false,
+    waitMs: STATUS_MS,
+    isOptional: PREFERS_LENIENT.test(headers.get(PREFER) ?? ""),
+  });
+  if ("status" in found) return found;
+  const { facts, folded: { settings, isBucket, position, failure } } = found;
+  return respondJson(200, {
+    ...settingsJson(settings),
+    of: isBucket ? "bucket" : "stream",
+    offset: offsetText(facts, position),
+    lag_bytes: Math.max(0, facts.tail - position),
+    error: failure === undefined ? null : {
+      offset: offsetText(facts, failure.position),
+      reason: failure.reason,
+      message: failure.detail,
+    },
+  });
+}
+
+/** `GET …/state`: returns the state of a stream with all its messages. */
+export async function getState(
+  context: HttpContext,
+  exchange: Exchange,
+  { key }: Route,
+  query: Query,
+): Promise<Reply> {
+  const { request } = exchange;
+  const asked = query.offset === undefined ? "start" : parseOffset(query.offset);
+  if (asked === undefined) return respondError("invalid_offset");
+  const isHead = request.method === "HEAD";
+  const found = await findFold(context, key, {
+    incarnation: incarnationOf(query, exchange.request.headers),
+    wantsState: !isHead,
+    touch: !isHead,
+    waitMs: context.settings.longPollTimeoutMs,
+  });
+  if ("status" in found) return found;
+  const { facts, folded } = found;
+  if (isBeyondTail(facts, asked)) return respondBeyondTail(facts);
+  const { settings, isWhole, state } = folded;
+  if (!isWhole) return respondError("fold_behind");
+  const headers = stateHeaders(found);
+  if (matches(request.headers.get(IF_NONE_MATCH), headers[ETAG] ?? "")) {
+    return respond(304, headers);
+  }
+  headers[CONTENT_TYPE] = settings.contentType;
+  headers[CONTENT_SECURITY_POLICY] = CLIENT_DATA_CSP;
+  if (state === undefined) return respond(200, headers);
+  headers["content-length"] = String(state.length);
+  const part = (at: number, length: number) => Promise.resolve(state.subarray(at, at + length));
+  const body = await snapshotBytes(context.outgoing, part, 0, state.length);
+  return "unavailable" in body ? respondFailure(body) : respond(200, headers, body);
+}
+
+/** Headers of a response with a state, except for its type. */
+export function stateHeaders(
+  { facts, folded: { position, failure, version, origin } }: Found,
+): HeaderMap {
+  const headers = tailHeaders(facts);
+  headers[STREAM_NEXT_OFFSET] = offsetText(facts, position);
+  headers[CACHE_CONTROL] = "no-cache";
+  if (position < facts.tail) delete headers[STREAM_CLOSED];
+  else headers[STREAM_UP_TO_DATE] = "true";
+  if (failure !== undefined) headers[STREAM_FOLD_ERROR] = failureText(failure);
+  const at = offsetAt(facts.gaps, position);
+  headers[ETAG] = `"${facts.incarnation}:f${version}:${origin}:${at}"`;
+  return headers;
+}
+
+/** Waits until a fold has all messages. */
+export async function findFold(
+  { folds, clock }: HttpContext,
+  key: string,
+  { waitMs, isOptional = false, ...question }: Omit<FoldQuestion, "key"> & {
+    readonly waitMs: number;
+    /** Whether to return an empty response if there is no fold. */
+    readonly isOptional?: boolean;
+  },
+): Promise<Found | Reply> {
+  const untilMs = clock.monotonicMs() + waitMs;
+  for (let tries = 1;; tries++) {
+    const found: FoldedState | Unavailable = await folds.state({ key, ...question });
+    if ("unavailable" in found) return respondFailure(found);
+    const { refused, facts, folded } = found;
+    if (refused !== undefined || facts === undefined || folded === undefined) {
+      const why = refused ?? "fold_not_found";
+      if (why === "fold_not_found" && isOptional) return respond(204, {});
+      return respondRefusal({ refused: why as Refusal, facts });
+    }
+    if (folded.isWhole || clock.monotonicMs() >= untilMs) return { facts, folded };
+    await pause(clock, backoffMs(BACKOFF, tries));
+  }
+}
+
+/** Reads the settings and the module in a request. */
+async function readFold(
+  context: HttpContext,
+  { request }: Exchange,
+  query: Query,
+): Promise<FoldRequest | Reply> {
+  const contentType = request.headers.get(CONTENT_TYPE) ?? "";
+  const isModule = mediaType(contentType) === WASM;
+  if (!isModule && !isJson(contentType)) {
+    return notValid(`send a module as ${WASM}, or the name of a built-in fold as application/json`);
+  }
+  const bytes = await context.bodies.read(request, MODULE_BYTES_MAX);
+  if (typeof bytes === "string") return respondBodyError(bytes, MODULE_BYTES_MAX, "module");
+  const asked = isModule ? {} : parseObject(bytes);
+  if (asked === undefined) return notValid("the body must be a JSON object");
+  const { builtin, snapshot_every: every, trim, compact = false, ...others } = asked;
+  const [unknown] = Object.keys(others);
+  if (unknown !== undefined) return notValid(`there is no setting ${JSON.stringify(unknown)}`);
+  const storeEvery = every ??
+    (query.snapshotEvery === undefined ? STORE_EVERY : parseDecimal(query.snapshotEvery));
+  if (typeof storeEvery !== "number" || !Number.isSafeInteger(storeEvery) || storeEvery < 1) {
+    return notValid("snapshot_every must be a number of bytes, at least 1");
+  }
+  const trims = trim ?? flagOf(query.trim);
+  if (typeof trims !== "boolean") return notValid("trim must be true or false");
+  if (typeof compact !== "boolean") return notValid("compact must be true or false");
+  if (compact) {
+    if (builtin !== "state-protocol") return notValid("only state-protocol can compact a stream");
+    return trims ? notValid(NO_TRIM) : { fold: COMPACTING_FOLD, storeEvery, trims };
+  }
+  if (isModule) {
+    try {
+      return { fold: await context.folds.check(bytes), storeEvery, trims };
+    } catch (reason) {
+      if (reason instanceof ModuleRefusal) return notValid(`the module: ${reason.message}`);
+      throw reason;
+    }
+  }
+  const names = Object.keys(BUILTIN_FOLDS);
+  if (typeof builtin !== "string" || !names.includes(builtin)) {
+    return notValid(`builtin must be one of: ${names.join(", ")}`);
+  }
+  return { fold: builtin as BuiltinFold, storeEvery, trims };
+}
+
+/** Parses a flag in a query. `?trim` without a value also sets it. */
+function flagOf(text: string | undefined): boolean | undefined {
+  if (text === undefined || text === "false") return false;
+  return text === "true" || text === "" ? true : undefined;
+}
+
+function notValid(message: string): Reply {
+  return respondError("invalid_fold", {}, { message });
+}
+
+function respondRefusal(result: Failure): Reply {
+  if ("refused" in result && result.refused === "content_type_mismatch") {
+    return notValid(`this fold can't read streams of type ${result.facts?.contentType}`);
+  }
+  return respondFailure(result);
+}
+
+function settingsJson(settings: FoldSettings) {
+  const { fold, contentType, storeEvery, trims } = settings;
+  return {
+    ...builtinOf(settings) ?? { module: fold },
+    content_type: contentType,
+    snapshot_every: storeEvery,
+    trim: trims,
+  };
+}
+
+function failureText({ reason, detail }: FoldFailure): string {
+  return headerSafe(detail === "" ? reason : `${reason}: ${detail}`);
+}

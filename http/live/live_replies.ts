@@ -1,0 +1,55 @@
+import {
+  CACHE_CONTROL,
+  CONTENT_TYPE,
+  STREAM_CLOSED,
+  STREAM_CURSOR,
+  STREAM_INCARNATION,
+  STREAM_NEXT_OFFSET,
+  STREAM_UP_TO_DATE,
+} from "../../protocol/mod.ts";
+import type { ReadPlan, StreamKey } from "../../stream/mod.ts";
+import { type HeaderMap, type Reply, respond, respondError, respondFailure } from "../reply.ts";
+import type { HttpContext } from "../context.ts";
+import { offsetText, truncationHeaders } from "../offsets.ts";
+import type { Cursor, ReadParams } from "../streams/read_request.ts";
+
+/** Response of a live read without data. @param cursor undefined if there will be no more data */
+export function respondNothing(
+  { facts, next }: ReadPlan,
+  params: ReadParams,
+  cursor: Cursor | undefined,
+): Reply {
+  const headers: HeaderMap = {
+    [CONTENT_TYPE]: facts.contentType,
+    [STREAM_NEXT_OFFSET]: offsetText(facts, next),
+    [STREAM_INCARNATION]: facts.incarnation,
+    [STREAM_UP_TO_DATE]: "true",
+    [CACHE_CONTROL]: "no-store",
+    ...truncationHeaders(facts, params.from),
+  };
+  if (cursor === undefined) headers[STREAM_CLOSED] = "true";
+  else headers[STREAM_CURSOR] = String(cursor);
+  return respond(204, headers);
+}
+
+/** Response if a stream can't be watched any more: it is gone, or this node can't tell. */
+export async function respondEnded(
+  context: HttpContext,
+  key: StreamKey,
+  params: ReadParams,
+  incarnation: string,
+): Promise<Reply> {
+  const result = await context.streams.read({
+    key,
+    from: "now",
+    maxBytes: 0,
+    incarnation,
+    touch: false,
+  });
+  if ("plan" in result) return respondError("no_leader");
+  const renewed = "refused" in result && result.refused === "incarnation_mismatch";
+  if (renewed && (params.incarnation === undefined || params.follows)) {
+    return respondError("stream_not_found");
+  }
+  return respondFailure(result);
+}

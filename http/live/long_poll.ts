@@ -1,0 +1,273 @@
+import { CACHE_CONTROL, ETAG, STREAM_CURSOR, STREAM_TRUNCATED_OFFSET } from "../../protocol/mod.ts";
+import type { Timer } from "../../io/mod.ts";
+import type { Feed, FeedBatch, FeedReader, Slot } from "../../shard/mod.ts";
+import type { ReadPlan, StreamFacts, StreamKey } from "../../stream/mod.ts";
+import {
+  type HeaderMap,
+  NO_TRANSFORM,
+  type Reply,
+  respond,
+  respondError,
+  respondFailure,
+} from "../reply.ts";
+import type { HttpContext } from "../context.ts";
+import {
+  type Cursor,
+  isMarked,
+  isRevoked,
+  markedCursorAfter,
+  markOf,
+  msUntilTokenExpires,
+  mustReportStart,
+  type ReadParams,
+} from "../streams/read_request.ts";
+import { respondEnded, respondNothing } from "./live_replies.ts";
+import type { Exchange } from "../exchange.ts";
+import { truncationHeaders } from "../offsets.ts";
+import type { LiveReader } from "./live_readers.ts";
+import { cachedForAWhile, etagOf, planHeaders, replyPlanOf, respondLong } from "../streams/read.ts";
+import { SharedBody } from "../transport/shared_body.ts";
+import { clientBytes, jsonArray } from "../transport/client_bytes.ts";
+
+/**
+ * A wait is long once the live readers were checked this many times, after 0.5 to 1 s. Shorter ones
+ * don't create the request's `AbortSignal`, which costs as much as a whole request.
+ */
+const LONG_WAIT_CHECKS = 2;
+/** Waits with a shorter timeout start their timer immediately. */
+const SHORT_WAIT_MS = 2_000;
+
+/** GET with `live=long-poll` (protocol §5.7): returns data immediately or waits for more. */
+export function longPoll(
+  context: HttpContext,
+  exchange: Exchange,
+  key: StreamKey,
+  params: ReadParams,
+  plan: ReadPlan,
+): void {
+  new LongPoll(context, exchange, key, params, plan).replyOrWait(plan);
+}
+
+/**
+ * A long-poll. It waits until its feed passes an offset or ends, or until the timeout.
+ *
+ * Thousands can wait at the same time, most of them only for a moment. So each one needs little
+ * memory. Only long waits have a timer and listen for a disconnected client, because both cost more
+ * than everything else.
+ */
+class LongPoll implements FeedReader, LiveReader {
+  readonly usage: ReadParams["usage"];
+  readonly #context: HttpContext;
+  readonly #exchange: Exchange;
+  readonly #key: StreamKey;
+  readonly #params: ReadParams;
+  readonly #deadlineMs: number;
+  /** The result of the last read. */
+  #plan: ReadPlan;
+  /** The feed, or undefined when not waiting. */
+  #feed: Feed | undefined;
+  #feedSlot: Slot<FeedReader> | undefined;
+  #liveSlot: Slot<LiveReader> | undefined;
+  #checks = 0;
+  #timer: Timer | undefined;
+  #onAbort: (() => void) | undefined;
+
+  constructor(
+    context: HttpContext,
+    exchange: Exchange,
+    key: StreamKey,
+    params: ReadParams,
+    plan: ReadPlan,
+  ) {
+    const { clock, settings } = context;
+    this.#context = context;
+    this.#exchange = exchange;
+    this.usage = params.usage;
+    this.#key = key;
+    this.#params = params;
+    this.#plan = plan;
+    const waitMs = params.timeoutMs ?? settings.longPollTimeoutMs;
+    this.#deadlineMs = clock.monotonicMs() + Math.min(waitMs, msUntilTokenExpires(params, clock));
+  }
+
+  /** Responds with the data of a plan, or waits for more. */
+  replyOrWait(plan: ReadPlan): void {
+    this.#plan = plan;
+    if (plan.next > plan.from) {
+      const replyPlan = replyPlanOf(plan, this.#params);
+      const headers = this.#headersOf(replyPlan, this.#nextCursor(this.#context.random.next()));
+      if (replyPlan.next === plan.next) {
+        return this.#reply(respond(200, headers, clientBytes(plan)));
+      }
+      return this.#reply(respondLong(this.#context, this.#key, plan, replyPlan.next, headers));
+    }
+    if (plan.facts.closed) return this.#reply(respondNothing(plan, this.#params, undefined));
+    const { liveReaders, streams } = this.#context;
+    if (!liveReaders.admits(this.usage)) return this.#reply(respondError("overloaded"));
+    const feed = streams.watch(this.#key, plan.facts.incarnation);
+    if (feed instanceof Promise) this.#soon(feed.then((opened) => this.#wait(opened)));
+    else this.#wait(feed);
+  }
+
+  #wait(feed: Feed | undefined): void {
+    if (feed === undefined) return this.#soon(this.#replyEnded());
+    const { liveReaders, clock } = this.#context;
+    if (!liveReaders.admits(this.usage, feed)) return this.#reply(respondError("overloaded"));
+    this.#feed = feed;
+    this.#checks = 0;
+    this.#feedSlot = feed.add(this);
+    if (feed.ended) return this.onEnd();
+    if (feed.position > this.#plan.from || feed.closed) return this.#leaveAndRead();
+    this.#liveSlot = liveReaders.add(this);
+    const leftMs = this.#deadlineMs - clock.monotonicMs();
+    if (leftMs < SHORT_WAIT_MS) this.#setTimer(leftMs);
+  }
+
+  #setTimer(leftMs: number): void {
+    this.#timer = this.#context.clock.setTimer(Math.max(0, leftMs), () => this.#timeIsUp());
+  }
+
+  onBatch(batch: FeedBatch): void {
+    const { from, facts } = this.#plan;
+    if (batch.to <= from && !batch.closed) return;
+    const { bytes } = batch;
+    const isNext = batch.from === from && batch.to > from;
+    if (!isNext || bytes === undefined || bytes.length > this.#params.maxBytes) {
+      return this.#leaveAndRead();
+    }
+    this.#leave();
+    try {
+      // All readers of a batch share the random number and so the next cursor. This allows caches
+      // to combine their requests.
+      const { body, chance } = batch.rendering("long-poll", () => {
+        const stored = facts.json ? jsonArray(bytes) : bytes;
+        return {
+          body: new SharedBody(stored, batch.readers > 1),
+          chance: this.#context.random.next(),
+        };
+      });
+      const cursor = this.#nextCursor(chance);
+      const { from } = this.#params;
+      const cut = truncationHeaders(facts, from)[STREAM_TRUNCATED_OFFSET];
+      const headers = batch.rendering(
+        `long-poll ${this.#cacheControl()} ${mustReportStart(this.#params)} ${cursor} ${cut}`,
+        () => this.#headersOf(planOf(facts, batch), cursor),
+      );
+      this.#reply(respond(200, { ...headers }, body));
+    } catch (reason) {
+      // Other readers are waiting for the same batch.
+      this.#exchange.fail(reason);
+    }
+  }
+
+  onEnd(): void {
+    const lost = this.#feed?.lost;
+    if (!this.#leave()) return;
+    // This node is no longer the leader. Waiting for a new one here would only delay the reader.
+    if (lost) this.#reply(respondError("no_leader"));
+    else this.#soon(this.#replyEnded());
+  }
+
+  onShutdown(reason: "shutting_down" | "overloaded"): void {
+    if (this.#leave()) this.#reply(respondError(reason));
+  }
+
+  onTime(nowMs: number): void {
+    if (isRevoked(this.#params, nowMs)) return this.#timeIsUp();
+    if (++this.#checks !== LONG_WAIT_CHECKS) return;
+    if (this.#timer === undefined) this.#setTimer(this.#deadlineMs - nowMs);
+    const { signal } = this.#exchange.request;
+    // There is no event if the client has already disconnected.
+    if (signal.aborted) return this.#timeIsUp();
+    this.#onAbort ??= () => this.#timeIsUp();
+    signal.addEventListener("abort", this.#onAbort, { once: true });
+  }
+
+  onRoom(): void {}
+
+  #timeIsUp(): void {
+    if (!this.#leave()) return;
+    const cursor = this.#nextCursor(this.#context.random.next());
+    this.#reply(respondNothing(this.#plan, this.#params, cursor));
+  }
+
+  /** Stops waiting. Returns whether it was waiting. */
+  #leave(): boolean {
+    const feed = this.#feed;
+    if (feed === undefined) return false;
+    this.#feed = undefined;
+    this.#timer?.cancel();
+    this.#timer = undefined;
+    if (this.#liveSlot !== undefined) this.#context.liveReaders.remove(this.#liveSlot);
+    if (this.#feedSlot !== undefined) feed.remove(this.#feedSlot);
+    this.#liveSlot = this.#feedSlot = undefined;
+    return true;
+  }
+
+  /** Reads the stream, since the feed doesn't have all of the data. */
+  #leaveAndRead(): void {
+    if (this.#leave()) this.#soon(this.#readAgain());
+  }
+
+  async #readAgain(): Promise<void> {
+    const { from, facts } = this.#plan;
+    const { streams, outgoing } = this.#context;
+    const result = await streams.read({
+      key: this.#key,
+      from,
+      maxBytes: Math.min(this.#params.maxBytes, outgoing.replyBytesMax),
+      incarnation: facts.incarnation,
+      touch: false,
+    });
+    if ("plan" in result) return this.replyOrWait(result.plan);
+    // The stream still exists.
+    const goesOn = "unavailable" in result || result.refused === "offset_trimmed";
+    if (goesOn) this.#reply(respondFailure(result));
+    else await this.#replyEnded();
+  }
+
+  async #replyEnded(): Promise<void> {
+    const { incarnation } = this.#plan.facts;
+    this.#reply(await respondEnded(this.#context, this.#key, this.#params, incarnation));
+  }
+
+  #reply(reply: Reply): void {
+    this.#exchange.reply(reply);
+  }
+
+  #soon(work: Promise<void>): void {
+    work.catch((reason) => this.#exchange.fail(reason));
+  }
+
+  #nextCursor(chance: number): Cursor {
+    const mark = markOf(this.#plan.facts.incarnation);
+    return markedCursorAfter(this.#params.cursor, mark, this.#context.clock.wallMs(), chance);
+  }
+
+  #cacheControl(): string {
+    const { from, since, isNamed, cursor } = this.#params;
+    if (from === "now" || since !== undefined) return `no-store, ${NO_TRANSFORM}`;
+    const isOwn = isNamed === true || isMarked(cursor, markOf(this.#plan.facts.incarnation));
+    return `${cachedForAWhile(this.#context, isOwn)}, ${NO_TRANSFORM}`;
+  }
+
+  #headersOf(plan: ReadPlan, cursor: Cursor): HeaderMap {
+    const headers = planHeaders(plan, this.#params, this.#exchange.request);
+    headers[STREAM_CURSOR] = String(cursor);
+    headers[ETAG] = etagOf(plan);
+    headers[CACHE_CONTROL] = this.#cacheControl();
+    return headers;
+  }
+}
+
+/** Returns a batch as a plan for everybody who has waited for it. */
+function planOf(facts: StreamFacts, { from, to, closed }: FeedBatch): ReadPlan {
+  return {
+    facts: { ...facts, tail: to, closed },
+    from,
+    next: to,
+    slices: [],
+    upToDate: true,
+    snapshot: undefined,
+  };
+}

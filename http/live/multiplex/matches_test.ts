@@ -1,0 +1,34 @@
+import assert from "node:assert/strict";
+import { Pattern } from "../../../stream/mod.ts";
+import { SimClock } from "../../../tests/sim/clock.ts";
+import type { HttpContext } from "../../context.ts";
+import { findMatches, HEADER_LIMITS } from "./matches.ts";
+
+/** Searches a bucket with so many thousand names, of which only the first one matches. */
+async function search(thousands: number): Promise<unknown[]> {
+  let pages = 0;
+  const context = {
+    clock: new SimClock(),
+    streams: { newStreams: { follow: () => Promise.resolve(() => {}) } },
+    listings: {
+      streams: () => {
+        const streamId = pages === 0 ? "1/done" : `${pages}/open`;
+        return Promise.resolve({ items: [{ streamId }], hasMore: ++pages < thousands });
+      },
+    },
+  };
+  const found: unknown[] = [];
+  const asked = { credentials: undefined, places: undefined, limits: HEADER_LIMITS };
+  // The only parts that are used.
+  await findMatches(context as unknown as HttpContext, new Pattern("demo/*/done"), asked, {
+    onMatch: (key) => found.push(key),
+    onMore: ({ text }, isSure) => found.push([text, isSure]),
+    onLost: () => found.push("lost"),
+  });
+  return found;
+}
+
+Deno.test("findMatches() says if there can be streams that it hasn't found", async () => {
+  assert.deepEqual(await search(10), ["demo/1/done"]);
+  assert.deepEqual(await search(11), ["demo/1/done", ["demo/*/done", false]]);
+});

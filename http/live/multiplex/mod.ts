@@ -1,0 +1,91 @@
+/**
+ * Reads many streams with one response. Browsers only open six connections to a server without
+ * HTTPS, but a page can follow fifty streams.
+ *
+ * ```text
+ * request.ts ─► response.ts ─► reader.ts ─┬► followed.ts ─► feed of a stream
+ *                                          └► followed.ts ─► feed of another one
+ * ```
+ *
+ * @module
+ */
+
+import { CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE } from "../../../protocol/mod.ts";
+import { TimeSlices } from "../../../shard/mod.ts";
+import { CLIENT_DATA_CSP, NO_TRANSFORM, type Reply, respond, respondError } from "../../reply.ts";
+import type { HttpContext } from "../../context.ts";
+import { isEventSource } from "../event_source.ts";
+import { type Exchange, OPERATION } from "../../exchange.ts";
+import { respondBodyError } from "../../streams/append.ts";
+import { eventHeaders } from "../sse_events.ts";
+import { BODY_STREAMS_MAX, parseLiveParams, URL_STREAMS_MAX } from "./request.ts";
+import { BODY_LIMITS, HEADER_LIMITS, ONE_ID_LIMITS } from "./matches.ts";
+import { shortMark } from "./places.ts";
+import type { Wanted } from "./reader.ts";
+import { mayRead } from "./rights.ts";
+import { EventList, EventStream } from "./response.ts";
+
+/** Maximum size of a POST. It is enough for a thousand of the longest names, encoded, with offsets. */
+const BODY_BYTES_MAX = 4 * 1024 * 1024;
+
+/** GET and POST /__ursula/live. */
+export async function readLive(context: HttpContext, exchange: Exchange): Promise<Reply> {
+  const { request, method, credentials, usage } = exchange;
+  const isPost = method === "POST";
+  await context.liveReaders.turns.next(usage?.share);
+  let text = new URL(request.url).search;
+  if (isPost) {
+    const bytes = await context.bodies.read(request, BODY_BYTES_MAX);
+    if (typeof bytes === "string") return respondBodyError(bytes, BODY_BYTES_MAX);
+    text = new TextDecoder().decode(bytes);
+  }
+  const { headers } = request;
+  const streamsMax = isPost ? BODY_STREAMS_MAX : URL_STREAMS_MAX;
+  const params = await parseLiveParams(text, headers, streamsMax, new TimeSlices(context.clock));
+  if ("code" in params) return respondError(params.code, {}, { message: params.message });
+  const { streams, known, patterns, channels, places, hasOneId } = params;
+  const count = streams.length + known.length;
+  if (!context.liveReaders.admits(usage, undefined, count)) return respondError("overloaded");
+  const limits = !isPost ? HEADER_LIMITS : hasOneId ? ONE_ID_LIMITS : BODY_LIMITS;
+  const wanted = { streams, known, patterns, channels, limits, places, credentials, usage };
+  // Browsers reconnect forever unless the status is 204 (HTML, 9.2.3).
+  if (await hasAll(context, wanted)) return respond(204, { [CACHE_CONTROL]: "no-store" });
+  const isPoll = params.live === "long-poll";
+  if (isPoll && channels.length > 0) {
+    return respondError("invalid_live", {}, { message: "signals only come with live=sse" });
+  }
+  const headersOfAll = {
+    [CONTENT_SECURITY_POLICY]: CLIENT_DATA_CSP,
+    [CACHE_CONTROL]: `no-store, ${NO_TRANSFORM}`,
+  };
+  if (isPoll) {
+    exchange.operation = OPERATION.long_poll;
+    const waitMs = params.timeoutMs ?? context.settings.longPollTimeoutMs;
+    const { body, settled } = new EventList(context, wanted, waitMs);
+    // An `id` must have all streams that the patterns match.
+    if (patterns.length > 0 && !await settled) return respondError("no_leader");
+    return respond(200, { ...headersOfAll, [CONTENT_TYPE]: "application/json" }, body);
+  }
+  const hasIds = !isPost || patterns.length > 0;
+  const options = { hasIds, hasOneId, isEventSource: isEventSource(headers) };
+  return respond(200, {
+    ...headersOfAll,
+    ...eventHeaders(headers),
+  }, new EventStream(context, wanted, options).body);
+}
+
+/** Whether all streams are closed and the client already has all their data. */
+async function hasAll({ streams }: HttpContext, wanted: Wanted): Promise<boolean> {
+  const { patterns, places, credentials } = wanted;
+  const knowsAll = wanted.streams.every(({ key }, at) => {
+    return places?.named[at]?.isOver && mayRead(credentials, key);
+  });
+  if (!knowsAll || patterns.length + wanted.channels.length > 0) return false;
+  const ends = await Promise.all(wanted.streams.map(async ({ key }, at) => {
+    const result = await streams.read({ key, from: "now", maxBytes: 0, touch: false });
+    if (!("plan" in result)) return false;
+    const { facts } = result.plan;
+    return facts.closed && shortMark(facts.incarnation) === places?.named[at]?.mark;
+  }));
+  return ends.every((isEnd) => isEnd);
+}

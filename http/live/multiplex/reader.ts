@@ -1,0 +1,467 @@
+import { joinSlices } from "../../../group/mod.ts";
+import { type ErrorCode, formatOffset } from "../../../protocol/mod.ts";
+import type { Feed, FeedBatch, Slot } from "../../../shard/mod.ts";
+import {
+  cutBefore,
+  offsetAt,
+  type Pattern,
+  positionAt,
+  type ReadFrom,
+  type ReadPlan,
+  type StreamKey,
+} from "../../../stream/mod.ts";
+import type { Failure } from "../../reply.ts";
+import { readOn } from "../../transport/client_bytes.ts";
+import type { HttpContext } from "../../context.ts";
+import { ABSENT } from "../event_source.ts";
+import type { LiveReader } from "../live_readers.ts";
+import { isBeyondTail, offsetText } from "../../offsets.ts";
+import { LINE_BYTES } from "../sse_events.ts";
+import { listenTo, type NamedChannel } from "./channels.ts";
+import { type Control, controlEvent, dataEvent, errorOf, LongEvent, placeText } from "./events.ts";
+import { FollowedStream, type FollowedStreams, type NamedStream } from "./followed.ts";
+import { findMatches, type MatchesReader, nameOf, type Search } from "./matches.ts";
+import { mayRead } from "./rights.ts";
+import { StreamSet } from "./stream_set.ts";
+import { EventWriter, type Outlet } from "./writer.ts";
+import type { Usage } from "../../limits/usage.ts";
+import { readBeginning } from "../../folds/compacted.ts";
+
+/** How often to look for a stream that doesn't exist. */
+const MISSING_RETRY_MS = 2_000;
+
+/** What a client wants to read. */
+export interface Wanted extends Search {
+  readonly streams: readonly NamedStream[];
+  /** Streams that the client has found with its patterns. */
+  readonly known: readonly NamedStream[];
+  readonly patterns: readonly Pattern[];
+  readonly channels: readonly NamedChannel[];
+  readonly usage?: Usage | undefined;
+}
+
+/**
+ * Reads many streams for one client. New messages are sent immediately, as for other readers.
+ * Streams that are behind catch up in turns, so that none of them delays the others.
+ */
+export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader {
+  readonly usage: Usage | undefined;
+  readonly #context: HttpContext;
+  /** The request without its named streams, which would take memory. */
+  readonly #wanted: Omit<Wanted, "streams" | "known">;
+  readonly #writer: EventWriter;
+  readonly #streams: StreamSet;
+  /** End the search for new matches, and listening to signals. */
+  readonly #leaving: (() => void)[] = [];
+  readonly #liveSlot: Slot<LiveReader>;
+  /** Streams that are behind, in the order of their turns. */
+  readonly #behind = new Set<FollowedStream>();
+  /** Streams to look for again. */
+  readonly #absent = new Set<FollowedStream>();
+  /** How many streams and patterns are looked up for the first time. */
+  #opening: number;
+  /**
+   * Whether all streams were found that patterns match now. Before that, an `id` would be wrong, so no
+   * messages are sent.
+   */
+  isSettled: boolean;
+  readonly #onSettled: (isSettled: boolean) => void;
+  /** Resolves with false if the reader ends before it has found all streams. */
+  readonly settled: Promise<boolean>;
+  #isReading = false;
+  #isOver = false;
+
+  constructor(context: HttpContext, wanted: Wanted, outlet: Outlet) {
+    const { streams, known, patterns, channels, limits, places, credentials } = wanted;
+    this.#context = context;
+    this.usage = wanted.usage;
+    const patternPlaces = patterns.length > 0 ? places : undefined;
+    this.#wanted = { patterns, channels, limits, places: patternPlaces, credentials };
+    this.#writer = new EventWriter(outlet, context.liveReaders, this);
+    const named = streams.map((stream, at) => new FollowedStream(this, stream, places?.named[at]));
+    const matched = known.map((stream) => new FollowedStream(this, stream, undefined));
+    const hasPatterns = patterns.length > 0;
+    this.#streams = new StreamSet(
+      named,
+      hasPatterns ? matched : undefined,
+      patternPlaces,
+      limits.all,
+    );
+    this.#opening = this.#streams.size + patterns.length + channels.length;
+    this.isSettled = patterns.length === 0;
+    const { promise, resolve } = Promise.withResolvers<boolean>();
+    this.settled = promise;
+    this.#onSettled = resolve;
+    if (this.isSettled) resolve(true);
+    this.#liveSlot = context.liveReaders.add(this, this.#streams.size);
+  }
+
+  /** The `id` for the client's current places; undefined while it would lack streams. */
+  get id(): string | undefined {
+    return this.isSettled ? this.#streams.id : undefined;
+  }
+
+  get streamCount(): number {
+    return this.#streams.size;
+  }
+
+  /** Starts sending. */
+  begin(): void {
+    const openings = Array.from(this.#streams, (stream) => this.#open(stream));
+    const { patterns, channels, credentials } = this.#wanted;
+    const searches = patterns.map((pattern) =>
+      findMatches(this.#context, pattern, this.#wanted, this)
+    );
+    const listening = channels.map((channel) =>
+      listenTo(this.#context, channel, credentials, this.#writer)
+    );
+    const others = [...searches, ...listening].map(async (begun) => {
+      const leave = await begun;
+      if (this.#isOver) leave();
+      else this.#leaving.push(leave);
+    });
+    for (const work of [...openings, ...others]) this.#soon(work.then(() => this.#opened()));
+  }
+
+  #opened(): void {
+    this.#opening--;
+    if (this.#opening === 0 && !this.#isOver) {
+      this.isSettled = true;
+      this.#onSettled(true);
+    }
+    this.#catchUp();
+  }
+
+  /** Stops reading. */
+  leave(): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.#onSettled(false);
+    this.#writer.leave();
+    this.#behind.clear();
+    this.#absent.clear();
+    for (const stream of this.#streams) stream.leave();
+    for (const leave of this.#leaving) leave();
+    this.#context.liveReaders.remove(this.#liveSlot, this.#streams.size);
+  }
+
+  onBatch(stream: FollowedStream, batch: FeedBatch): void {
+    const { from, to, bytes, closed } = batch;
+    const { feed, name } = stream;
+    if (this.#isOver || feed === undefined || (to < stream.position && !closed)) return;
+    const isNext = stream.position === from && to > from;
+    const fits = isNext && bytes !== undefined && bytes.length <= LINE_BYTES;
+    if (!fits || !this.isSettled || !this.#writer.isReady) return this.#fallBehind(stream);
+    const { facts } = feed;
+    const event = batch.rendering(name, () => dataEvent({ name, facts, to, closed }, bytes));
+    this.#send(stream, feed, event, to, closed);
+    this.#idle();
+  }
+
+  onStreamEnd(stream: FollowedStream): void {
+    // Another node may have newer data.
+    if (stream.feed?.lost) return this.#end();
+    this.#retryLater(stream, "stream_not_found");
+    this.#idle();
+  }
+
+  onMatch(key: StreamKey, isNew: boolean): void {
+    if (this.#isOver) return;
+    const present = this.#streams.find(key);
+    // Nobody watches a closed stream with a name, so only this tells that there is another one now.
+    if (isNew && present?.isOver && !present.isMatch) this.#soon(this.#open(present));
+    if (present !== undefined) {
+      present.hasNext ||= isNew;
+      return;
+    }
+    const { liveReaders } = this.#context;
+    // The client tries again later, and continues where it is.
+    if (!liveReaders.admits(this.usage)) return this.#end();
+    const { places } = this.#wanted;
+    // What the client doesn't know was created while it was away, unless there were too many.
+    const wasThere = places?.matched === undefined || places.hasMore;
+    const from = isNew || !wasThere ? "start" : "now";
+    const named = { name: nameOf(key), key, from, incarnation: undefined, isMatch: true } as const;
+    const stream = new FollowedStream(this, named, this.#streams.placeOf(key));
+    this.#streams.add(stream);
+    liveReaders.grow(1);
+    this.#opening++;
+    this.#soon(this.#open(stream).then(() => this.#opened()));
+    const { matches, oldestMatch } = this.#streams;
+    if (matches > this.#wanted.limits.all && oldestMatch) this.#leaveOut(oldestMatch);
+  }
+
+  #leaveOut(stream: FollowedStream): void {
+    stream.leave();
+    this.#behind.delete(stream);
+    this.#remove(stream);
+    const [pattern] = this.#wanted.patterns;
+    if (!this.#streams.hasMore && pattern !== undefined) this.onMore(pattern, true);
+  }
+
+  #remove(stream: FollowedStream): void {
+    this.#streams.remove(stream);
+    this.#context.liveReaders.grow(-1);
+  }
+
+  onMore({ text: pattern }: Pattern, isSure: boolean): void {
+    this.#streams.hasMore ||= isSure;
+    this.#sendControl({ pattern, more: true });
+  }
+
+  onLost(): void {
+    this.#end();
+  }
+
+  onRoom(): void {
+    this.#writer.onRoom();
+    this.#catchUp();
+  }
+
+  onShutdown(): void {
+    this.#end();
+  }
+
+  onTime(nowMs: number): void {
+    this.#writer.onTime(nowMs);
+    if (this.#isOver) return;
+    for (const stream of this.#absent) {
+      if (stream.retryAtMs > nowMs) continue;
+      this.#absent.delete(stream);
+      this.#soon(this.#open(stream));
+    }
+  }
+
+  /** Opens a stream, and starts waiting for new data. */
+  async #open(stream: FollowedStream): Promise<void> {
+    const { key } = stream;
+    const { streams, liveReaders } = this.#context;
+    await liveReaders.turns.next(this.usage?.share);
+    if (this.#isOver) return;
+    const isAllowed = mayRead(this.#wanted.credentials, stream.key);
+    const touch = isAllowed && !stream.isMatch;
+    // What the token doesn't cover takes as long as what doesn't exist.
+    const { since } = stream;
+    const place = since === undefined ? {} : { since, omitBytes: true };
+    const result = await streams.read({ key, from: "now", ...place, maxBytes: 0, touch });
+    if (this.#isOver) return;
+    if (!isAllowed) {
+      return stream.isMatch ? this.#forget(stream) : this.#sendError(stream, "stream_not_found");
+    }
+    // A stream that doesn't exist yet is read from its start.
+    if (!("unavailable" in result)) stream.since = undefined;
+    if (!("plan" in result)) return this.#fail(stream, result);
+    const { facts, from } = result.plan;
+    if (since !== undefined) {
+      stream.from = offsetAt(facts.gaps, from);
+      stream.incarnation = facts.incarnation;
+    }
+    // The feed can't tell, because it may be a moment behind.
+    if (!stream.isOther(facts.incarnation) && isBeyondTail(facts, stream.from)) {
+      return this.#sendError(stream, "offset_beyond_tail");
+    }
+    const feed = await streams.watch(key, facts.incarnation, touch);
+    if (feed === undefined) return this.#retryLater(stream, "no_leader");
+    if (this.#isOver) return feed.cancel();
+    this.#follow(stream, feed);
+  }
+
+  /** Determines the first position, and tells the client if it isn't the expected one. */
+  #follow(stream: FollowedStream, feed: Feed): void {
+    stream.join(feed);
+    if (feed.ended) return stream.onEnd();
+    const { name, from, knowsEnd } = stream;
+    const { facts, position: tail } = feed;
+    const recreated = stream.isOther(facts.incarnation);
+    stream.moveTo(feed, tail);
+    const cut = typeof from === "number" && !recreated ? cutBefore(facts.gaps, from) : undefined;
+    if (recreated || from === "start") stream.moveTo(feed, 0);
+    else if (from !== "now") stream.moveTo(feed, positionAt(facts.gaps, from));
+    if (recreated || cut !== undefined) {
+      this.#sendControl({
+        stream: name,
+        offset: placeText(facts, stream.position),
+        recreated: recreated || undefined,
+        truncatedOffset: cut === undefined ? undefined : formatOffset(cut),
+      });
+    }
+    if (knowsEnd && !recreated && feed.closed && stream.position === tail) {
+      stream.moveTo(feed, tail, true);
+      return this.#close(stream);
+    }
+    if (stream.lags) this.#fallBehind(stream);
+  }
+
+  #fallBehind(stream: FollowedStream): void {
+    this.#behind.add(stream);
+    this.#catchUp();
+  }
+
+  #catchUp(): void {
+    if (this.#isOver || this.#isReading || !this.isSettled) return;
+    this.#isReading = true;
+    this.#soon(this.#readAll());
+  }
+
+  async #readAll(): Promise<void> {
+    try {
+      // This includes streams that are added during the loop.
+      for (const stream of this.#behind) {
+        if (!this.#writer.isReady) return this.#context.liveReaders.whenRoom(this);
+        this.#behind.delete(stream);
+        await this.#read(stream);
+        if (this.#isOver) return;
+        if (stream.lags) this.#behind.add(stream);
+      }
+    } finally {
+      this.#isReading = false;
+    }
+    this.#idle();
+  }
+
+  /** Sends the next data of a stream. */
+  async #read(stream: FollowedStream): Promise<void> {
+    const { feed, key, position, name } = stream;
+    if (feed === undefined || stream.isOver) return;
+    const { incarnation } = feed.facts;
+    // The oldest messages may have been deleted.
+    const from: ReadFrom = position === 0 ? "start" : position;
+    const asked = { key, from, maxBytes: LINE_BYTES, incarnation, touch: false };
+    const result =
+      await (position === 0
+        ? readBeginning(this.#context, asked)
+        : this.#context.streams.read(asked));
+    if (this.#isOver || stream.feed !== feed || stream.position !== position) return;
+    if (!("plan" in result)) return this.#fail(stream, result);
+    const { plan } = result;
+    if (plan.messageEnd !== undefined) {
+      return await this.#sendLong(stream, feed, plan, plan.messageEnd);
+    }
+    const { facts, next: to } = plan;
+    const closed = plan.upToDate && facts.closed;
+    const bytes = joinSlices(plan.slices);
+    if (bytes.length > 0) {
+      this.#send(stream, feed, dataEvent({ name, facts, to, closed }, bytes), to, closed);
+    } else if (closed) {
+      const offset = placeText(facts, to);
+      this.#send(stream, feed, controlEvent({ stream: name, offset, closed }), to, closed);
+    } else if (to > position) {
+      stream.moveTo(feed, to);
+    }
+  }
+
+  /** Sends a message in parts, because it is too long to keep it in memory for a client. */
+  async #sendLong(
+    stream: FollowedStream,
+    feed: Feed,
+    plan: ReadPlan,
+    end: number,
+  ): Promise<void> {
+    const { facts } = plan;
+    const closed = facts.closed && end === facts.tail;
+    const event = new LongEvent({ name: stream.name, facts, to: end, closed });
+    stream.moveTo(feed, end, closed);
+    await this.#writer.writeLong(this.#partsOf(stream.key, plan, event, end));
+    if (closed && !this.#isOver) this.#close(stream);
+  }
+
+  /** Reads a message as fast as the client takes it, until the reader has ended. */
+  async *#partsOf(
+    key: StreamKey,
+    plan: ReadPlan,
+    event: LongEvent,
+    end: number,
+  ): AsyncGenerator<Uint8Array, void, void> {
+    let bytes: Uint8Array = joinSlices(plan.slices);
+    for (let at = plan.next;; at += bytes.length) {
+      yield event.write(bytes, at === end);
+      if (at === end) return;
+      await this.#writer.room();
+      if (this.#isOver) return;
+      try {
+        bytes = await readOn(this.#context, key, plan, at, end);
+      } catch {
+        // The stream is gone, or its group has no leader.
+        return this.#end();
+      }
+      if (this.#isOver) return;
+    }
+  }
+
+  #idle(): void {
+    if (!this.#isOver) this.#writer.onIdle(this.#opening === 0 && this.#behind.size === 0);
+  }
+
+  #send(stream: FollowedStream, feed: Feed, event: Uint8Array, to: number, closed: boolean): void {
+    stream.moveTo(feed, to, closed);
+    this.#writer.write(event);
+    if (closed) this.#close(stream);
+  }
+
+  /** The client has received all data of a closed stream. */
+  #close(stream: FollowedStream): void {
+    // The feed of a match still tells when the stream is deleted.
+    if (!stream.isMatch) stream.leave();
+    if (this.#wanted.patterns.length + this.#wanted.channels.length > 0) return;
+    for (const { isOver } of this.#streams) if (!isOver) return;
+    this.#end();
+  }
+
+  /** Handles an error of a stream. It can be temporary, or permanent for this position. */
+  #fail(stream: FollowedStream, why: Failure): void {
+    if ("unavailable" in why) {
+      const { unavailable } = why;
+      const code = unavailable === "not_leader" || unavailable === "stopping"
+        ? "no_leader"
+        : unavailable;
+      return this.#retryLater(stream, code);
+    }
+    const { refused, facts } = why;
+    if (ABSENT.includes(refused)) return this.#retryLater(stream, "stream_not_found");
+    stream.leave();
+    this.#sendError(stream, refused, facts && offsetText(facts, facts.earliest));
+  }
+
+  #retryLater(stream: FollowedStream, code: ErrorCode): void {
+    stream.leave();
+    if (stream.isMatch && code === "stream_not_found") return this.#forget(stream);
+    // It isn't known where to continue.
+    if (stream.isMatch && stream.from === "now") return this.#end();
+    if (code === "stream_not_found") stream.reset();
+    stream.retryAtMs = this.#context.clock.monotonicMs() + MISSING_RETRY_MS;
+    this.#absent.add(stream);
+    this.#sendError(stream, code);
+  }
+
+  /** Its pattern finds it again if it is created again. */
+  #forget(stream: FollowedStream): void {
+    this.#remove(stream);
+    if (stream.isKnown) this.#sendError(stream, "stream_not_found");
+    // The news of the next one came first.
+    if (stream.hasNext) this.onMatch(stream.key, true);
+  }
+
+  #sendError(stream: FollowedStream, code: ErrorCode, earliestOffset?: string): void {
+    if (stream.problem === code) return;
+    stream.problem = code;
+    this.#sendControl({ stream: stream.name, error: errorOf(code), earliestOffset });
+  }
+
+  #sendControl(control: Control): void {
+    if (!this.#isOver) this.#writer.write(controlEvent(control));
+  }
+
+  #end(): void {
+    if (this.#isOver) return;
+    this.leave();
+    this.#writer.end();
+  }
+
+  #soon(work: Promise<void>): void {
+    work.catch((reason) => {
+      if (this.#isOver) return;
+      this.leave();
+      this.#writer.fail(reason);
+    });
+  }
+}

@@ -1,0 +1,171 @@
+import {
+  agreedIncarnation,
+  type ErrorCode,
+  LAST_EVENT_ID,
+  parseEventId,
+  parseLive,
+  parseOffset,
+  parsePath,
+  parseSince,
+  parseTimeoutMs,
+  STREAM_KEY_BYTES_MAX,
+} from "../../../protocol/mod.ts";
+import type { TimeSlices } from "../../../shard/mod.ts";
+import { isTooLong, LONG_CHANNEL } from "../../signals/mod.ts";
+import { CHANNEL_MARK, type NamedChannel } from "./channels.ts";
+import type { NamedStream } from "./followed.ts";
+import { isPattern, Pattern, PATTERN_LENGTH_MAX } from "../../../stream/mod.ts";
+import type { HttpHeaders } from "../../request.ts";
+import { nameOf } from "./matches.ts";
+import { parsePlaces, type Places } from "./places.ts";
+
+/** Maximum number of streams in a URL. Browsers and proxies limit its length. */
+export const URL_STREAMS_MAX = 100;
+/** Maximum number of streams in a body. */
+export const BODY_STREAMS_MAX = 1_000;
+/** Maximum number of streams that a client knows because of its patterns. */
+export const KNOWN_STREAMS_MAX = 10_000;
+
+/** Most patterns of a request. */
+export const PATTERNS_MAX = 10;
+/** Most parameters of a request: `stream` and `from` for the most streams, and some to spare. */
+export const PARAMETERS_MAX = 25_000;
+/** Maximum length of an `id`. One with the most streams has about 300,000 characters. */
+const ID_LENGTH_MAX = 512 * 1024;
+const LONG_PATTERN = `a pattern can have up to ${PATTERN_LENGTH_MAX} characters`;
+const BAD_PATTERN =
+  "pattern is not valid: send a path such as chats/*, whose segments can be * or **, " +
+  "except for the first one";
+
+/** What a request asks for. */
+export interface LiveParams {
+  readonly streams: readonly NamedStream[];
+  /** Streams that the client knows because of its patterns. Only with `hasOneId`. */
+  readonly known: readonly NamedStream[];
+  readonly patterns: readonly Pattern[];
+  readonly channels: readonly NamedChannel[];
+  /** Whether the client keeps its places itself, so that only the first event needs an `id`. */
+  readonly hasOneId: boolean;
+  /** Undefined if the client hasn't been here before. */
+  readonly places: Places | undefined;
+  readonly live: "sse" | "long-poll";
+  readonly timeoutMs: number | undefined;
+}
+
+/** Why a request is invalid. */
+export interface InvalidRequest {
+  readonly code: ErrorCode;
+  readonly message?: string;
+}
+
+/**
+ * Parses the query of a URL, or a body with the same format. Checks the number and length of all parts
+ * before it matches any pattern.
+ */
+export async function parseLiveParams(
+  text: string,
+  headers: HttpHeaders,
+  streamsMax: number,
+  slices: TimeSlices,
+): Promise<LiveParams | InvalidRequest> {
+  if (text.split("&", PARAMETERS_MAX + 1).length > PARAMETERS_MAX) {
+    return { code: "bad_request", message: `there can be up to ${PARAMETERS_MAX} parameters` };
+  }
+  const fields = new URLSearchParams(text);
+  // Browsers reconnect with the original URL, so `Last-Event-ID` is more current (HTML, 9.2.4).
+  const id = headers.get(LAST_EVENT_ID) || fields.get("id");
+  if (id !== null && id.length > ID_LENGTH_MAX) {
+    return { code: "bad_request", message: "id is too long: send the id of an event" };
+  }
+  const live = parseLive(fields.get("live") ?? "sse");
+  if (live === undefined) return { code: "invalid_live" };
+  const timeout = fields.get("timeout_ms");
+  const timeoutMs = timeout === null ? undefined : parseTimeoutMs(timeout);
+  if (timeout !== null && timeoutMs === undefined) return { code: "invalid_timeout" };
+  const streams: NamedStream[] = [];
+  const patterns: Pattern[] = [];
+  const channels: NamedChannel[] = [];
+  let isChannel = false;
+  for (const [name, value] of fields) {
+    if (slices.isOver) await slices.rest();
+    if (name === "stream") {
+      const mark = value.indexOf(CHANNEL_MARK);
+      isChannel = mark >= 0;
+      const key = keyOf(isChannel ? value.slice(0, mark) : value);
+      if (key === undefined) {
+        return {
+          code: "bad_request",
+          message: "stream is not valid: send a name such as demo/events",
+        };
+      }
+      if (isChannel) {
+        const channel = value.slice(mark + CHANNEL_MARK.length);
+        if (isTooLong(channel)) return { code: "path_too_long", message: LONG_CHANNEL };
+        channels.push({ name: value, key, channel });
+        continue;
+      }
+      // One string in memory, if both are the same.
+      const name = value === key ? key : value;
+      streams.push({ name, key, from: "start", incarnation: undefined });
+    } else if (name === "pattern") {
+      if (patterns.length === PATTERNS_MAX) {
+        return { code: "bad_request", message: `there can be ${PATTERNS_MAX} patterns at most` };
+      }
+      if (value.length > PATTERN_LENGTH_MAX) return { code: "bad_request", message: LONG_PATTERN };
+      const pattern = isPattern(value) && value.includes("/") ? new Pattern(value) : undefined;
+      if (pattern?.first === undefined) return { code: "bad_request", message: BAD_PATTERN };
+      patterns.push(pattern);
+    } else if (name === "from" && !isChannel) {
+      const { offset, incarnation, isLast: isOver } = parseEventId(value);
+      const since = parseSince(value);
+      const from = since === undefined ? parseOffset(offset) : "start";
+      const stream = streams.pop();
+      if (from === undefined) return { code: "invalid_offset" };
+      if (stream === undefined) {
+        return {
+          code: "bad_request",
+          message: "from belongs to the stream before it: send stream first",
+        };
+      }
+      streams.push({
+        ...stream,
+        from,
+        since,
+        isOver,
+        incarnation: agreedIncarnation(incarnation, undefined),
+      });
+    }
+  }
+  if (streams.length + patterns.length + channels.length === 0) {
+    return { code: "bad_request", message: "send at least one stream, such as stream=demo/events" };
+  }
+  const hasOneId = fields.get("ids") === "first";
+  const count = streams.length + channels.length;
+  const tooMany: InvalidRequest = {
+    code: "bad_request",
+    message: `there are ${count} streams: a URL can have up to ${URL_STREAMS_MAX}, ` +
+      `and the body of a POST ${BODY_STREAMS_MAX}`,
+  };
+  if (count > streamsMax + KNOWN_STREAMS_MAX || channels.length > streamsMax) return tooMany;
+  const named: NamedStream[] = [];
+  const known: NamedStream[] = [];
+  for (const stream of streams) {
+    if (slices.isOver) await slices.rest();
+    const path = nameOf(stream.key);
+    const isKnown = hasOneId && patterns.some((pattern) => pattern.matches(path));
+    if (isKnown) known.push({ ...stream, isMatch: true });
+    else named.push(stream);
+    if (named.length + channels.length > streamsMax || known.length > KNOWN_STREAMS_MAX) {
+      return tooMany;
+    }
+  }
+  const places = id ? parsePlaces(id) : undefined;
+  return { streams: named, known, patterns, channels, hasOneId, places, live, timeoutMs };
+}
+
+/** Returns the key of a stream such as `demo/a/b`. The first part is the bucket. */
+function keyOf(name: string): string | undefined {
+  if (name.length > STREAM_KEY_BYTES_MAX || !name.isWellFormed()) return undefined;
+  const route = parsePath(`/v1/stream/${name.split("/").map(encodeURIComponent).join("/")}`);
+  return typeof route === "object" && route.key !== "" ? route.key : undefined;
+}

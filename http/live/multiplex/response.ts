@@ -1,0 +1,188 @@
+import type { HttpContext } from "../../context.ts";
+import { isRevoked, msUntilTokenExpires } from "../../streams/read_request.ts";
+import { ALIVE, joinBytes, KEEP_ALIVE, opening, retryLine } from "../sse_events.ts";
+import { controlEvent, jsonOf } from "./events.ts";
+import { StreamsReader, type Wanted } from "./reader.ts";
+import type { Outlet } from "./writer.ts";
+
+/** Maximum number of bytes that wait for a client. After that, its streams fall behind. */
+const QUEUE_BYTES_MAX = 256 * 1024;
+/** The connection is closed if a client doesn't read for this time. */
+const STALL_MS = 30_000;
+/**
+ * After this time without an event, the response shows that the server is still there. The
+ * TypeScript client closes a connection after twice this time.
+ */
+const KEEP_ALIVE_MS = 7_000;
+
+const encoder = new TextEncoder();
+
+/** The body of a response with the events of many streams. The client can read it slowly. */
+abstract class LiveBody implements Outlet {
+  readonly body: ReadableStream<Uint8Array<ArrayBuffer>>;
+  protected readonly context: HttpContext;
+  protected readonly reader: StreamsReader;
+  readonly #sender: Pick<Wanted, "credentials" | "usage">;
+  readonly #endsAtMs: number;
+  #controller!: ReadableStreamDefaultController<Uint8Array>;
+  #lastSentMs: number;
+
+  constructor(context: HttpContext, wanted: Wanted, maxAgeMs: number) {
+    this.context = context;
+    this.#sender = { credentials: wanted.credentials, usage: wanted.usage };
+    this.#lastSentMs = context.clock.monotonicMs();
+    this.#endsAtMs = this.#lastSentMs +
+      Math.min(maxAgeMs, msUntilTokenExpires(wanted, context.clock));
+    this.body = new ReadableStream<Uint8Array<ArrayBuffer>>({
+      start: (controller) => {
+        this.#controller = controller;
+      },
+      cancel: () => this.reader.leave(),
+    }, { highWaterMark: QUEUE_BYTES_MAX, size: (chunk) => chunk?.byteLength ?? 0 });
+    this.reader = new StreamsReader(context, wanted, this);
+  }
+
+  get hasRoom(): boolean {
+    return (this.#controller.desiredSize ?? 0) > 0;
+  }
+
+  abstract write(event: Uint8Array, isNew: boolean): void;
+  abstract onIdle(isUpToDate: boolean): void;
+  /** Sent when there are no events for a while. */
+  protected abstract readonly sign: Uint8Array;
+  /** Returns the end of the response. @param isOld whether it ends because of its age */
+  protected abstract last(isOld: boolean): Uint8Array;
+
+  onTime(nowMs: number, isWithin: boolean): void {
+    const isOld = nowMs >= this.#endsAtMs || isRevoked(this.#sender, nowMs);
+    if (isOld && !isWithin) return this.finish(true);
+    const silenceMs = nowMs - this.#lastSentMs;
+    if (this.hasRoom) {
+      if (silenceMs >= KEEP_ALIVE_MS && !isWithin) this.send(this.sign);
+    } else if (silenceMs >= STALL_MS) {
+      this.reader.leave();
+      this.cutOff();
+    }
+  }
+
+  cutOff(): void {
+    // Deno would log the reason of a body that has failed.
+    const fail = () => this.fail(new Error("the client stopped reading, or an event broke off"));
+    this.context.stalled.cutOff(this.body, fail);
+  }
+
+  end(): void {
+    this.finish(false);
+  }
+
+  fail(reason: unknown): void {
+    this.#controller.error(reason);
+  }
+
+  protected send(bytes: Uint8Array): void {
+    this.#lastSentMs = this.context.liveReaders.nowMs;
+    this.#sender.usage?.addBytes(bytes.length, this.#lastSentMs);
+    this.#controller.enqueue(bytes);
+  }
+
+  protected finish(isOld: boolean): void {
+    this.reader.leave();
+    const last = this.last(isOld);
+    if (last.length > 0) this.send(last);
+    this.#controller.close();
+  }
+}
+
+/** Sends the events as server-sent events. */
+export class EventStream extends LiveBody {
+  /** Whether the next event has an `id`. */
+  #needsId: boolean;
+  readonly #hasOneId: boolean;
+  readonly #isEventSource: boolean;
+  #isUpToDate = false;
+
+  constructor(
+    context: HttpContext,
+    wanted: Wanted,
+    options: {
+      /** Whether the client continues with `Last-Event-ID`. */
+      readonly hasIds: boolean;
+      /** Whether only the first event has one, because the client keeps its places itself. */
+      readonly hasOneId: boolean;
+      /** Whether the client is an `EventSource`, which ignores comments. */
+      readonly isEventSource: boolean;
+    },
+  ) {
+    super(context, wanted, context.settings.sseMaxAgeMs);
+    this.#needsId = options.hasIds;
+    this.#hasOneId = options.hasOneId;
+    this.#isEventSource = options.isEventSource;
+    const { liveReaders, random } = context;
+    this.send(opening(liveReaders.retryMs(random.next())));
+    this.reader.begin();
+  }
+
+  write(event: Uint8Array, isNew: boolean): void {
+    const id = isNew && this.#needsId ? this.reader.id : undefined;
+    if (id === undefined) return this.send(event);
+    this.#needsId = !this.#hasOneId;
+    this.send(joinBytes(encoder.encode(`id:${id}\n`), event));
+  }
+
+  onIdle(isUpToDate: boolean): void {
+    if (this.#isUpToDate || !isUpToDate) return;
+    this.#isUpToDate = true;
+    this.write(controlEvent({ upToDate: true }), true);
+  }
+
+  protected get sign(): Uint8Array {
+    return this.#isEventSource ? ALIVE : KEEP_ALIVE;
+  }
+
+  /** After an old response, clients reconnect almost immediately. */
+  protected last(isOld: boolean): Uint8Array {
+    const { liveReaders, random } = this.context;
+    return isOld ? retryLine(liveReaders.soonMs(random.next())) : EMPTY;
+  }
+}
+
+const EMPTY = new Uint8Array(0);
+const SPACE = encoder.encode(" ");
+
+/** Sends the events as JSON: all existing ones, or else the next ones. */
+export class EventList extends LiveBody {
+  protected readonly sign: Uint8Array = SPACE;
+  #hasEvents = false;
+
+  constructor(context: HttpContext, wanted: Wanted, waitMs: number) {
+    super(context, wanted, waitMs);
+    this.send(encoder.encode('{"events":['));
+    this.reader.begin();
+  }
+
+  /** Resolves with false if the response can't be complete. */
+  get settled(): Promise<boolean> {
+    return this.reader.settled;
+  }
+
+  write(event: Uint8Array, isNew: boolean): void {
+    if (isNew && this.#hasEvents) this.send(encoder.encode(","));
+    this.#hasEvents = true;
+    this.send(isNew ? jsonOf(event) : event);
+  }
+
+  onIdle(isUpToDate: boolean): void {
+    if (isUpToDate && this.#hasEvents) this.finish(false);
+  }
+
+  override onTime(nowMs: number, isWithin: boolean): void {
+    if (!this.reader.isSettled) return;
+    // Don't wait for streams that take longer.
+    if (this.#hasEvents && !isWithin) this.finish(false);
+    else super.onTime(nowMs, isWithin);
+  }
+
+  protected last(): Uint8Array {
+    return encoder.encode(`],"id":"${this.reader.id}"}\n`);
+  }
+}

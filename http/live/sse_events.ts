@@ -1,0 +1,239 @@
+import { Buffer } from "node:buffer";
+import { CONTENT_TYPE, formatEventId } from "../../protocol/mod.ts";
+import type { HeaderMap } from "../reply.ts";
+import { JsonLines } from "./json_lines.ts";
+import type { Cursor } from "../streams/read_request.ts";
+import type { HttpHeaders } from "../request.ts";
+
+/** How events contain the bytes of a stream (protocol §5.8). */
+export type DataForm = "text" | "json" | "base64";
+
+const encoder = new TextEncoder();
+const DATA_LINE = encoder.encode("\ndata:");
+const END = encoder.encode("\n\n");
+const ARRAY_END = encoder.encode("]\n\n");
+const EMPTY = new Uint8Array(0);
+const LF = 0x0a;
+const CR = 0x0d;
+const SPACE = 0x20;
+const COMMA = 0x2c;
+/**
+ * Maximum number of stored bytes in a line, if it can be split. Many readers refuse lines of 64
+ * KiB, such as `bufio.Scanner` in Go, and base64 or UTF-8 can double the length.
+ */
+export const LINE_BYTES = 30_000;
+
+/** A comment that keeps the connection alive. */
+export const KEEP_ALIVE: Uint8Array = encoder.encode(":\n\n");
+/** The same for web pages, which see no comments, but must notice a dead connection. */
+export const ALIVE: Uint8Array = encoder.encode("event: alive\ndata:\n\n");
+
+const EVENT_STREAM = "text/event-stream";
+
+/** Headers of all responses with events. @param headers those of the request */
+export function eventHeaders(headers: HttpHeaders): HeaderMap {
+  // Events are always UTF-8, but Python's `requests` assumes Latin-1 if that isn't said. Clients that
+  // only accept this type know it, and so does `fetch`, which always sends a language. Some of their
+  // programs compare the whole value.
+  const isKnown = headers.get("accept") === EVENT_STREAM || headers.get("accept-language");
+  return {
+    [CONTENT_TYPE]: isKnown ? EVENT_STREAM : `${EVENT_STREAM}; charset=utf-8`,
+    // Otherwise, nginx would collect events until its buffer is full (ngx_http_proxy_module,
+    // proxy_buffering).
+    "x-accel-buffering": "no",
+  };
+}
+
+/** iPhones hold back this many bytes at the start of a text. */
+const HELD_BACK_BYTES = 512;
+const PADDING = `:${" ".repeat(HELD_BACK_BYTES)}\n`;
+
+/** Begins a response that stays open, so that clients get the first event at once. */
+export function opening(retryMs: number): Uint8Array {
+  return joinBytes(encoder.encode(PADDING), retryLine(retryMs));
+}
+
+/** Selects the form for a content type (protocol §5.8). */
+export function dataFormOf(contentType: string, json: boolean): DataForm {
+  if (json) return "json";
+  return /^\s*text\//i.test(contentType) ? "text" : "base64";
+}
+
+/** Content of a `control` event. */
+export interface Control {
+  readonly nextOffset: string;
+  readonly incarnation: string;
+  readonly cursor: Cursor;
+  readonly upToDate: boolean;
+  readonly closed: boolean;
+  /** Where a recovery has cut the stream, if the reader was past it. */
+  readonly truncated?: string | undefined;
+  /** Whether the following data is from a new stream. */
+  readonly recreated?: boolean;
+}
+
+/**
+ * Creates a `control` event. A browser's `EventSource` reconnects with its `id`. Closed streams
+ * have no cursor, because nobody reconnects (protocol §5.8).
+ */
+export function controlEvent(control: Control): Uint8Array {
+  const { nextOffset, incarnation, cursor, upToDate, closed, truncated } = control;
+  const id = formatEventId(nextOffset, incarnation, closed);
+  let fields = `"streamNextOffset":"${nextOffset}"`;
+  if (!closed) fields += `,"streamCursor":"${cursor}"`;
+  if (upToDate) fields += `,"upToDate":true`;
+  if (closed) fields += `,"streamClosed":true`;
+  if (truncated) fields += `,"streamTruncatedOffset":"${truncated}"`;
+  if (control.recreated) fields += `,"streamRecreated":true`;
+  return encoder.encode(`id:${id}\nevent: control\ndata:{${fields}}\n\n`);
+}
+
+/** Tells an `EventSource` how long to wait before it reconnects. */
+export function retryLine(retryMs: number): Uint8Array {
+  return encoder.encode(`retry:${Math.round(retryMs)}\n`);
+}
+
+/** Creates a `control` event with an error. */
+export function errorEvent(
+  { id, retryMs, error, earliest }: {
+    /** Undefined doesn't change the reader's position. */
+    readonly id: string | undefined;
+    readonly retryMs: number;
+    readonly error: { readonly status: number; readonly code: string; readonly message: string };
+    readonly earliest: string | undefined;
+  },
+): Uint8Array {
+  const data = JSON.stringify({ error, streamEarliestOffset: earliest });
+  const idLine = id === undefined ? "" : `id:${id}\n`;
+  return joinBytes(
+    retryLine(retryMs),
+    encoder.encode(`${idLine}event: control\ndata:${data}\n\n`),
+  );
+}
+
+/** Creates a `data` event. Text must be UTF-8. @param id of the position after the bytes */
+export function dataEvent(stored: Uint8Array, form: DataForm, id: string): Uint8Array {
+  return new DataEvent(form, id).write(stored, true);
+}
+
+/** Writes a `data` event in parts. */
+export class DataEvent {
+  readonly #form: DataForm;
+  /** Bytes to write before the next part. */
+  #before: Uint8Array;
+  /** Whether the next byte begins a line of text. */
+  #isLineStart = true;
+  /** Bytes that wait until there are three, because base64 encodes three at a time. */
+  #rest: Uint8Array = EMPTY;
+  /** Number of bytes that still fit into the current line of base64. */
+  #lineLeft = LINE_BYTES;
+  readonly #json = new JsonLines(LINE_BYTES);
+
+  /** @param id of the position after the data; undefined if there is none */
+  constructor(form: DataForm, id: string | undefined, name = "data") {
+    this.#form = form;
+    const idLine = id === undefined ? "" : `id:${id}\n`;
+    this.#before = encoder.encode(`${idLine}event: ${name}\ndata:${form === "json" ? "[" : ""}`);
+  }
+
+  write(stored: Uint8Array, isLast: boolean): Uint8Array {
+    if (this.#form === "text") return this.#join(this.#lines(stored), isLast ? END : EMPTY);
+    if (this.#form === "base64") return this.#base64(stored, isLast);
+    const end = isLast && stored[stored.length - 1] === COMMA ? stored.length - 1 : stored.length;
+    const json = stored.subarray(0, end);
+    // Stored JSON has no line breaks, except for escaped ones in strings.
+    const breaks = this.#json.breaks(json, isLast);
+    return this.#join(split(json, breaks), isLast ? ARRAY_END : EMPTY);
+  }
+
+  #base64(stored: Uint8Array, isLast: boolean): Uint8Array {
+    const bytes = joinBytes(this.#rest, stored);
+    const whole = isLast ? bytes.length : bytes.length - bytes.length % 3;
+    this.#rest = bytes.subarray(whole);
+    let text = "";
+    for (let at = 0; at < whole;) {
+      if (this.#lineLeft === 0) {
+        text += "\ndata:";
+        this.#lineLeft = LINE_BYTES;
+      }
+      const end = Math.min(whole, at + this.#lineLeft);
+      text += encodeBase64(bytes.subarray(at, end));
+      this.#lineLeft -= end - at;
+      at = end;
+    }
+    return this.#join(encoder.encode(text), isLast ? END : EMPTY);
+  }
+
+  /** Splits text at the three line breaks of events: CR LF, LF and CR. */
+  #lines(text: Uint8Array): Uint8Array {
+    let breaks = 0;
+    for (const byte of text) if (byte === LF || byte === CR) breaks++;
+    const lines = new Uint8Array(text.length + breaks * (DATA_LINE.length + 1) + 1);
+    let from = 0, to = 0;
+    const copy = (end: number) => {
+      if (end === from) return;
+      // Readers remove one space after the colon. If the line begins with a space, it needs another
+      // one.
+      if (this.#isLineStart && text[from] === SPACE) lines[to++] = SPACE;
+      lines.set(text.subarray(from, end), to);
+      to += end - from;
+      this.#isLineStart = false;
+    };
+    for (let at = 0; at < text.length; at++) {
+      const byte = text[at];
+      if (byte !== LF && byte !== CR) continue;
+      copy(at);
+      if (byte === CR && text[at + 1] === LF) at++;
+      from = at + 1;
+      lines.set(DATA_LINE, to);
+      to += DATA_LINE.length;
+      this.#isLineStart = true;
+    }
+    copy(text.length);
+    return lines.subarray(0, to);
+  }
+
+  #join(bytes: Uint8Array, after: Uint8Array): Uint8Array {
+    const before = this.#before;
+    this.#before = EMPTY;
+    const joined = new Uint8Array(before.length + bytes.length + after.length);
+    joined.set(before);
+    joined.set(bytes, before.length);
+    joined.set(after, before.length + bytes.length);
+    return joined;
+  }
+}
+
+/** Adds a line break at each position. */
+function split(bytes: Uint8Array, breaks: readonly number[]): Uint8Array {
+  if (breaks.length === 0) return bytes;
+  const lines = new Uint8Array(bytes.length + breaks.length * DATA_LINE.length);
+  let from = 0, to = 0;
+  for (const at of breaks) {
+    lines.set(bytes.subarray(from, at), to);
+    to += at - from;
+    lines.set(DATA_LINE, to);
+    to += DATA_LINE.length;
+    from = at;
+  }
+  lines.set(bytes.subarray(from), to);
+  return lines;
+}
+
+/** Joins two arrays, so that they can be written at once. */
+export function joinBytes(first: Uint8Array, second: Uint8Array): Uint8Array {
+  const both = new Uint8Array(first.length + second.length);
+  both.set(first);
+  both.set(second, first.length);
+  return both;
+}
+
+/** Joins events, so that they can be written at once. */
+export function joinAll(events: readonly Uint8Array[]): Uint8Array {
+  return events.length === 1 ? events[0] as Uint8Array : Buffer.concat(events);
+}
+
+/** Encodes standard base64 with padding (RFC 4648 section 4). */
+function encodeBase64(bytes: Uint8Array): string {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString("base64");
+}

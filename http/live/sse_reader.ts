@@ -1,0 +1,476 @@
+import { joinSlices } from "../../group/mod.ts";
+import { formatEventId, STREAM_TRUNCATED_OFFSET } from "../../protocol/mod.ts";
+import type { Feed, FeedBatch, FeedReader, Slot } from "../../shard/mod.ts";
+import type { ReadPlan, StreamFacts, StreamKey } from "../../stream/mod.ts";
+import type { HttpContext } from "../context.ts";
+import type { LiveReader } from "./live_readers.ts";
+import { offsetText, truncationHeaders } from "../offsets.ts";
+import {
+  type Cursor,
+  cursorAfter,
+  isRevoked,
+  msUntilTokenExpires,
+  type ReadParams,
+} from "../streams/read_request.ts";
+import {
+  ALIVE,
+  controlEvent,
+  DataEvent,
+  dataEvent,
+  type DataForm,
+  joinBytes,
+  KEEP_ALIVE,
+  LINE_BYTES,
+  opening,
+  retryLine,
+} from "./sse_events.ts";
+import {
+  canFollow,
+  endOf,
+  hasLongLine,
+  LOOK_BACK_BYTES,
+  textAfter,
+  type TextEnd,
+  TextReader,
+  WHOLE,
+} from "./sse_text.ts";
+import { readOn } from "../transport/client_bytes.ts";
+
+/** If more bytes than this wait for a reader, it gets no new ones until it has read them. */
+const QUEUE_BYTES_MAX = 256 * 1024;
+/** Number of bytes to read at once when a reader catches up. */
+export const CATCH_UP_BYTES = 256 * 1024;
+/** A reader that reads nothing for this long is disconnected, if data waits for it. */
+const STALL_MS = 30_000;
+/** After this time without an event, a comment line is sent. */
+const KEEP_ALIVE_MS = 15_000;
+
+/** The start of an SSE read. */
+export interface SseStart {
+  readonly context: HttpContext;
+  readonly key: StreamKey;
+  readonly params: ReadParams;
+  readonly plan: ReadPlan;
+  readonly form: DataForm;
+  /** Character set of a text stream, see `charsetOf`. */
+  readonly charset?: string | undefined;
+  /** undefined if the plan reaches the end of a closed stream. */
+  readonly feed: Feed | undefined;
+}
+
+/**
+ * A reader of a stream over SSE. Readers at the tail share the rendered events. A reader that is
+ * behind reads the stream itself, at its own speed. So only a limited amount of data waits for each
+ * reader.
+ */
+export class SseReader implements FeedReader, LiveReader {
+  /** The events, as the body of the response. */
+  readonly body: ReadableStream<Uint8Array<ArrayBuffer>>;
+  readonly usage: ReadParams["usage"];
+  readonly #context: HttpContext;
+  readonly #key: StreamKey;
+  readonly #params: ReadParams;
+  readonly #form: DataForm;
+  readonly #charset: string | undefined;
+  readonly #feed: Feed | undefined;
+  /** The state of the stream when the read started. */
+  readonly #facts: StreamFacts;
+  readonly #endsAtMs: number;
+  readonly #liveSlot: Slot<LiveReader>;
+  readonly #feedSlot: Slot<FeedReader> | undefined;
+  #controller!: ReadableStreamDefaultController<Uint8Array>;
+  #cursor: Cursor | undefined;
+  #offset: number;
+  /** Maximum size of an event, except for longer messages. */
+  #maxBytes: number;
+  /** Sent before the first event. */
+  #opening: Uint8Array | undefined;
+  #lastSentMs: number;
+  /** The end of the text before `#offset`, or undefined if it isn't known yet. */
+  #textEnd: TextEnd | undefined;
+  #fetching = false;
+  /** Whether a part of an event was sent, but not its end. */
+  #isWithin = false;
+  /** Whether the reader already knows if a recovery has cut off data that it has read. */
+  #isTruncationReported = false;
+  /** Called when there is space again. */
+  #goOn: (() => void) | undefined;
+  #done = false;
+
+  constructor(start: SseStart) {
+    const { context, plan } = start;
+    this.#context = context;
+    this.usage = start.params.usage;
+    this.#key = start.key;
+    this.#params = start.params;
+    this.#form = start.form;
+    this.#charset = start.charset;
+    this.#feed = start.feed;
+    this.#facts = plan.facts;
+    this.#offset = plan.from;
+    this.#maxBytes = Math.min(CATCH_UP_BYTES, start.params.maxBytes);
+    this.#lastSentMs = context.clock.monotonicMs();
+    const ageMs = Math.min(
+      context.settings.sseMaxAgeMs,
+      msUntilTokenExpires(start.params, context.clock),
+    );
+    this.#endsAtMs = this.#lastSentMs + ageMs;
+    this.body = new ReadableStream<Uint8Array<ArrayBuffer>>(
+      {
+        start: (controller) => {
+          this.#controller = controller;
+        },
+        cancel: () => this.#leave(),
+      },
+      { highWaterMark: QUEUE_BYTES_MAX, size: byteLength },
+    );
+    this.#liveSlot = context.liveReaders.add(this);
+    this.#feedSlot = start.feed?.add(this);
+    this.#opening = this.#open(plan);
+    if (plan.from === 0 || start.form !== "text") this.#textEnd = WHOLE;
+    if (this.#isTooLong(plan)) {
+      this.#follow();
+    } else if (this.#isSimple(plan)) {
+      this.#sendPlan(plan, true);
+      this.#follow();
+    } else {
+      this.#fetching = true;
+      this.#sendLater(plan, true).then(() => {
+        this.#fetching = false;
+        this.#follow();
+      }, (reason) => this.#break(reason));
+    }
+  }
+
+  /**
+   * Returns how long an `EventSource` should wait before it reconnects, and whether the stream was
+   * created again since the last connection.
+   */
+  #open({ from, facts }: ReadPlan): Uint8Array {
+    const { liveReaders, random } = this.#context;
+    const start = opening(liveReaders.retryMs(random.next()));
+    if (!this.#params.isRenewed) return start;
+    const nextOffset = offsetText(facts, from);
+    const { incarnation } = facts;
+    const cursor = this.#nextCursor();
+    const control = { nextOffset, incarnation, cursor, upToDate: false, closed: false };
+    return joinBytes(start, controlEvent({ ...control, recreated: true }));
+  }
+
+  /** Whether to read fewer messages at once, see {@linkcode hasLongLine}. */
+  #isTooLong(plan: ReadPlan): boolean {
+    if (this.#form !== "text" || this.#maxBytes <= LINE_BYTES || !hasLongLine(plan)) return false;
+    this.#maxBytes = LINE_BYTES;
+    return true;
+  }
+
+  #follow(): void {
+    if (this.#feed?.ended) this.onEnd();
+    else this.#catchUp();
+  }
+
+  onBatch(batch: FeedBatch): void {
+    if (this.#done || (batch.to < this.#offset && !batch.closed)) return;
+    const { bytes } = batch;
+    const fits = this.#offset === batch.from && bytes !== undefined &&
+      bytes.length <= this.#params.maxBytes && this.#hasRoom && !this.#fetching;
+    // A reader that can't use the batch now catches up itself, as soon as there is space.
+    if (!fits || !this.#canShare(batch, bytes)) return this.#catchUp();
+    this.#send(this.#render(batch, bytes), batch.to);
+    if (batch.closed) this.#close();
+  }
+
+  onRoom(): void {
+    if (this.#goOn === undefined) return this.#catchUp();
+    if (!this.#hasRoom) return this.#context.liveReaders.whenRoom(this);
+    this.#goOn();
+  }
+
+  onEnd(): void {
+    this.#close();
+  }
+
+  onShutdown(): void {
+    this.#close();
+  }
+
+  onTime(nowMs: number): void {
+    // Don't interrupt an event. Otherwise, a client that needs longer for it would never get it.
+    const isOver = nowMs >= this.#endsAtMs || isRevoked(this.#params, nowMs);
+    if (isOver && !this.#isWithin) return this.#retire();
+    const silenceMs = nowMs - this.#lastSentMs;
+    // This is the only step for most readers, and there can be many.
+    if (silenceMs < KEEP_ALIVE_MS) return;
+    if (this.#hasRoom) {
+      if (this.#isWithin) return;
+      this.#send(this.#params.isEventSource ? ALIVE : KEEP_ALIVE, this.#offset);
+    } else if (silenceMs >= STALL_MS) {
+      this.#cutOff();
+    }
+  }
+
+  get #hasRoom(): boolean {
+    const isOverLimit = this.usage?.isOverLimit(this.#context.liveReaders.nowMs);
+    return (this.#controller.desiredSize ?? 0) > 0 && (this.#isWithin || !isOverLimit);
+  }
+
+  /**
+   * Whether the reader can share the rendered batch. This isn't possible if a character or a line
+   * break is split at the start or the end.
+   */
+  #canShare(batch: FeedBatch, bytes: Uint8Array): boolean {
+    if (this.#form !== "text" || bytes.length === 0) return true;
+    const text = this.#textOf(batch, bytes);
+    if (!canFollow(this.#textEnd, text[0])) return false;
+    const end = batch.rendering("end", () => endOf(text));
+    if (end.half.length > 0 && !batch.closed) return false;
+    this.#textEnd = end;
+    return true;
+  }
+
+  #textOf(batch: FeedBatch, bytes: Uint8Array): Uint8Array {
+    if (this.#form !== "text" || this.#charset === undefined) return bytes;
+    return batch.rendering("utf-8", () => new TextReader(this.#charset).read(bytes, true));
+  }
+
+  #render(batch: FeedBatch, bytes: Uint8Array): Uint8Array {
+    const cursor = this.#nextCursor();
+    return batch.rendering(cursor, () => {
+      const nextOffset = offsetText(this.#facts, batch.to);
+      const { incarnation } = this.#facts;
+      const control = controlEvent({
+        nextOffset,
+        incarnation,
+        cursor,
+        upToDate: true,
+        closed: batch.closed,
+      });
+      if (bytes.length === 0) return control;
+      const data = batch.rendering(
+        this.#form,
+        () => {
+          const id = formatEventId(nextOffset, incarnation);
+          return dataEvent(this.#textOf(batch, bytes), this.#form, id);
+        },
+      );
+      return joinBytes(data, control);
+    });
+  }
+
+  #catchUp(): void {
+    const feed = this.#feed;
+    if (this.#done || this.#fetching || feed === undefined || !this.#lags(feed)) return;
+    if (!this.#hasRoom) return this.#context.liveReaders.whenRoom(this);
+    this.#fetch(feed).catch((reason) => this.#break(reason));
+  }
+
+  /** Whether there is data that the reader doesn't have. */
+  #lags(feed: Feed): boolean {
+    return this.#offset < feed.position || feed.closed;
+  }
+
+  /**
+   * The last check and the end of `#fetching` must be synchronous. Otherwise, a batch in between
+   * would be missed.
+   */
+  async #fetch(feed: Feed): Promise<void> {
+    this.#fetching = true;
+    try {
+      do {
+        const result = await this.#context.streams.read({
+          key: this.#key,
+          from: this.#offset,
+          maxBytes: this.#maxBytes,
+          incarnation: this.#facts.incarnation,
+          touch: false,
+        });
+        if (this.#done) return;
+        if (!("plan" in result)) return this.#close();
+        const { plan } = result;
+        if (this.#isTooLong(plan)) continue;
+        const isSent = this.#isSimple(plan) ? this.#sendPlan(plan) : await this.#sendLater(plan);
+        if (!isSent && feed.position <= plan.next) return;
+      } while (!this.#done && this.#lags(feed) && this.#hasRoom);
+    } finally {
+      this.#fetching = false;
+    }
+    this.#catchUp();
+  }
+
+  /** Whether the plan can be sent without reading more. */
+  #isSimple(plan: ReadPlan): boolean {
+    if (plan.messageEnd !== undefined) return false;
+    if (this.#textEnd !== undefined || plan.next === plan.from) return true;
+    return canFollow(undefined, this.#textIn(plan)[0]);
+  }
+
+  /** Returns the data of a read, with text as UTF-8. */
+  #textIn({ slices }: ReadPlan): Uint8Array {
+    const bytes = joinSlices(slices);
+    return this.#form === "text" ? new TextReader(this.#charset).read(bytes, true) : bytes;
+  }
+
+  /** Sends the data of a read. Returns false if there is none. */
+  #sendPlan(plan: ReadPlan, isFirst = false): boolean {
+    const { next } = plan;
+    const closed = plan.upToDate && plan.facts.closed;
+    const isEmpty = next === plan.from;
+    if (isEmpty && !isFirst && !closed) return false;
+    const bytes = isEmpty ? EMPTY : this.#continued(this.#textIn(plan), closed);
+    const control = this.#controlOf(plan, next, closed);
+    const data = bytes.length === 0 ? EMPTY : dataEvent(bytes, this.#form, this.#idAt(next));
+    this.#send(data.length === 0 ? control : joinBytes(data, control), next);
+    if (closed) this.#close();
+    return true;
+  }
+
+  /** Like `#sendPlan`, if more has to be read first or the message is too long for one read. */
+  async #sendLater(plan: ReadPlan, isFirst = false): Promise<boolean> {
+    this.#textEnd ??= await this.#lookBack(plan);
+    if (this.#done) return false;
+    const end = plan.messageEnd;
+    if (end === undefined) return this.#sendPlan(plan, isFirst);
+    const { facts } = plan;
+    const closed = facts.closed && end === facts.tail;
+    const event = new DataEvent(this.#form, this.#idAt(end));
+    const text = new TextReader(this.#form === "text" ? this.#charset : undefined);
+    let bytes: Uint8Array = joinSlices(plan.slices);
+    this.#isWithin = true;
+    for (let at = plan.next;; at += bytes.length) {
+      const isLast = at === end;
+      const piece = this.#continued(text.read(bytes, isLast), closed && isLast);
+      this.#send(event.write(piece, isLast), isLast ? end : plan.from);
+      if (isLast) break;
+      await this.#room();
+      if (this.#done) return false;
+      try {
+        bytes = await readOn(this.#context, this.#key, plan, at, end);
+      } catch {
+        // The stream is gone, or its group has no leader.
+        this.#close();
+      }
+      if (this.#done) return false;
+    }
+    this.#isWithin = false;
+    this.#send(this.#controlOf({ facts, upToDate: end === facts.tail }, end, closed), end);
+    if (closed) this.#close();
+    return true;
+  }
+
+  /** Returns the end of the text before a plan. */
+  async #lookBack(plan: ReadPlan): Promise<TextEnd> {
+    const from = Math.max(plan.facts.earliest, plan.from - LOOK_BACK_BYTES);
+    if (from >= plan.from) return WHOLE;
+    const bytes = await readOn(this.#context, this.#key, plan, from, plan.from);
+    return endOf(new TextReader(this.#charset).read(bytes, true));
+  }
+
+  /** Returns text that continues what was sent before. Other data isn't changed. */
+  #continued(bytes: Uint8Array, isFinal: boolean): Uint8Array {
+    if (this.#form !== "text") return bytes;
+    const { text, end } = textAfter(this.#textEnd ?? WHOLE, bytes, isFinal);
+    this.#textEnd = end;
+    return text;
+  }
+
+  #idAt(position: number): string {
+    return formatEventId(offsetText(this.#facts, position), this.#facts.incarnation);
+  }
+
+  #controlOf(
+    { facts, upToDate }: Pick<ReadPlan, "facts" | "upToDate">,
+    next: number,
+    closed: boolean,
+  ): Uint8Array {
+    return controlEvent({
+      nextOffset: offsetText(facts, next),
+      incarnation: facts.incarnation,
+      cursor: this.#nextCursor(),
+      upToDate,
+      closed,
+      truncated: this.#truncated(),
+    });
+  }
+
+  /** Only in the first control event. */
+  #truncated(): string | undefined {
+    const { from } = this.#params;
+    if (this.#isTruncationReported) return undefined;
+    this.#isTruncationReported = true;
+    return truncationHeaders(this.#facts, from)[STREAM_TRUNCATED_OFFSET];
+  }
+
+  #room(): Promise<void> {
+    if (this.#hasRoom) return Promise.resolve();
+    return new Promise((resolve) => {
+      this.#goOn = () => {
+        this.#goOn = undefined;
+        resolve();
+      };
+      this.#context.liveReaders.whenRoom(this);
+    });
+  }
+
+  #send(events: Uint8Array, offset: number): void {
+    this.#lastSentMs = this.#context.liveReaders.nowMs;
+    this.usage?.addBytes(events.length, this.#lastSentMs);
+    this.#offset = offset;
+    const opening = this.#opening;
+    this.#opening = undefined;
+    this.#controller.enqueue(opening === undefined ? events : joinBytes(opening, events));
+  }
+
+  /**
+   * The cursor never decreases. It starts with the client's, and continues with the current
+   * interval (protocol §10.1).
+   */
+  #nextCursor(): Cursor {
+    const { clock, random, liveReaders } = this.#context;
+    const cursor = this.#cursor;
+    if (cursor === undefined) {
+      return this.#cursor = cursorAfter(this.#params.cursor, clock.wallMs(), random.next());
+    }
+    return liveReaders.cursor > cursor ? this.#cursor = liveReaders.cursor : cursor;
+  }
+
+  /** Ends an old response. The client reconnects soon. */
+  #retire(): void {
+    const { liveReaders, random } = this.#context;
+    this.#controller.enqueue(retryLine(liveReaders.soonMs(random.next())));
+    this.#close();
+  }
+
+  #leave(): void {
+    this.#done = true;
+    if (this.#feedSlot !== undefined) this.#feed?.remove(this.#feedSlot);
+    this.#context.liveReaders.remove(this.#liveSlot);
+  }
+
+  #close(): void {
+    if (this.#done) return;
+    // After a normal end, some clients would use an incomplete event.
+    if (this.#isWithin) return this.#cutOff();
+    this.#leave();
+    this.#controller.close();
+  }
+
+  #cutOff(): void {
+    this.#leave();
+    // Deno would log the reason of a body that has failed.
+    const fail = () =>
+      this.#controller.error(new Error("the client stopped reading, or an event broke off"));
+    this.#context.stalled.cutOff(this.body, fail);
+  }
+
+  #break(reason: unknown): void {
+    if (this.#done) return;
+    this.#leave();
+    this.#controller.error(reason);
+  }
+}
+
+const EMPTY = new Uint8Array(0);
+
+function byteLength(chunk: Uint8Array | undefined): number {
+  return chunk === undefined ? 0 : chunk.byteLength;
+}

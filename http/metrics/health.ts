@@ -1,0 +1,142 @@
+import { BackgroundTask, type Clock, type LogLine } from "../../io/mod.ts";
+import type { ShardRuntime } from "../../node/runtime.ts";
+import {
+  type ClusterState,
+  type Health,
+  type HealthMetrics,
+  healthOf,
+  type NodeState,
+} from "../../protocol/mod.ts";
+import { type Reply, respondJson } from "../reply.ts";
+import { decodeReply } from "../admin/nodes.ts";
+import type { NodeFacts } from "../context.ts";
+import { reportOf } from "./report.ts";
+
+const CHECK_MS = 2_000;
+/**
+ * Pause between two checks for each group that a node reports, up to a maximum. Otherwise, large clusters
+ * would do little else while nobody uses them.
+ */
+const REST_MS_PER_GROUP = 5;
+const REST_MS_MAX = 15_000;
+/** Maximum time for responses of other nodes. */
+const RESPONSE_MS_MAX = 1_000;
+const REQUEST = new TextEncoder().encode("GET /metrics");
+
+/** Options of {@linkcode HealthMonitor}. */
+export interface HealthMonitorOptions {
+  readonly clock: Clock;
+  readonly runtime: Pick<ShardRuntime, "peers" | "operate" | "stopping">;
+  readonly facts: () => Promise<NodeFacts>;
+  /** Returns the hosts of all nodes, by their ids. */
+  readonly hosts: () => ReadonlyMap<number, string>;
+  readonly log: LogLine;
+  /** Receives unexpected errors. */
+  readonly onError: (reason: unknown) => void;
+}
+
+/**
+ * Checks the health of the cluster, using this node and those that it can reach: every 2 seconds, or
+ * less often if there are many groups and all is well. Logs changes. Requests get the last result, so they never wait for other nodes.
+ */
+export class HealthMonitor {
+  readonly #options: HealthMonitorOptions;
+  #latest: Health | undefined;
+  #logged: Health["code"] = "ok";
+  /** Which nodes were connected at the last check. */
+  #connections = "";
+  /** When the next check is due, if nothing happens before. */
+  #dueMs = 0;
+
+  constructor(options: HealthMonitorOptions) {
+    this.#options = options;
+    new BackgroundTask({
+      step: () => this.#checkIfDue(),
+      onError: options.onError,
+      repeat: { clock: options.clock, everyMs: CHECK_MS },
+    }).hurry();
+  }
+
+  /** Undefined until the first check is complete. */
+  get latest(): Health | undefined {
+    return this.#latest;
+  }
+
+  async #checkIfDue(): Promise<void> {
+    const { clock, runtime } = this.#options;
+    const nowMs = clock.monotonicMs();
+    const connections = runtime.peers.map(({ nodeId, connected }) => `${nodeId} ${connected}`)
+      .join();
+    const isQuiet = this.#latest?.code === "ok" && this.#logged === "ok" &&
+      connections === this.#connections && nowMs < this.#dueMs;
+    this.#connections = connections;
+    if (!isQuiet) await this.#check();
+  }
+
+  async #check(): Promise<void> {
+    const { facts, runtime, log } = this.#options;
+    const hosts = this.#options.hosts();
+    const own = await facts();
+    const { nodeId } = own;
+    const others = runtime.peers.filter((peer) => peer.nodeId !== nodeId);
+    const nodes: NodeState[] = await Promise.all(others.map(async ({ nodeId: id, connected }) => {
+      const metrics = connected ? await this.#ask(id) : undefined;
+      return { id, host: hosts.get(id), metrics, absence: connected ? undefined : "down" };
+    }));
+    // The report contains all of these fields.
+    const metrics = reportOf(own) as unknown as HealthMetrics;
+    nodes.push({ id: nodeId, host: hosts.get(nodeId), metrics, absence: undefined });
+    nodes.sort((one, other) => one.id - other.id);
+    const groups = nodes.reduce((sum, node) => sum + (node.metrics?.raft_groups.length ?? 0), 0);
+    const restMs = Math.min(REST_MS_MAX, REST_MS_PER_GROUP * groups);
+    this.#dueMs = this.#options.clock.monotonicMs() + restMs;
+    const before = this.#latest;
+    const health = this.#latest = healthOf({ nodes, seenFrom: nodeId } satisfies ClusterState);
+    // Wait for the next check, because elections and restarts are often over by then.
+    const lasts = before?.code === health.code;
+    if (!lasts || health.code === this.#logged || runtime.stopping) return;
+    this.#logged = health.code;
+    log(textOf(health), health.severity === "page" ? "warn" : "info");
+  }
+
+  /** Gets the metrics of another node; undefined if it doesn't respond in time. */
+  async #ask(nodeId: number): Promise<HealthMetrics | undefined> {
+    const { clock, runtime } = this.#options;
+    const late = Promise.withResolvers<undefined>();
+    const timer = clock.setTimer(RESPONSE_MS_MAX, () => late.resolve(undefined));
+    const result = await Promise.race([runtime.operate(nodeId, REQUEST), late.promise]);
+    timer.cancel();
+    if (!(result instanceof Uint8Array)) return undefined;
+    const { status, body } = decodeReply(result);
+    return status === 200 ? JSON.parse(new TextDecoder().decode(body as Uint8Array)) : undefined;
+  }
+}
+
+/** Health of a node whose cluster hasn't formed. @param reason if it is known */
+export function unformedHealth(id: number, reason: string | undefined): Health {
+  return healthOf({
+    nodes: [{ id, host: undefined, metrics: undefined, absence: "forming", reason }],
+  });
+}
+
+/** `GET /__ursula/health` for operators. */
+export function respondHealth(health: Health | undefined): Reply {
+  return respondJson(200, health ?? STARTING);
+}
+
+/** The same for everybody who can read. Leaves out commands, which contain addresses and paths. */
+export function respondPublicHealth(health: Health | undefined): Reply {
+  return respondHealth({ ...health ?? STARTING, commands: [] });
+}
+
+const STARTING: Health = {
+  code: "catching_up",
+  severity: "ticket",
+  sentence: "The node is starting.",
+  commands: [],
+  nodes: [],
+};
+
+function textOf({ sentence, commands: [first] }: Health): string {
+  return first === undefined ? sentence : `${sentence} Run: ${first.replaceAll("\n", "; ")}`;
+}

@@ -1,0 +1,84 @@
+import { isOtherVersion } from "../../peer/mod.ts";
+import { nodeOf } from "../../storage/member.ts";
+import { type Reply, respond, respondError } from "../reply.ts";
+import type { NodeFacts } from "../context.ts";
+import { peersOf } from "./peers.ts";
+
+/**
+ * `GET /readyz`: 200 if this node votes in every group that it should have, has caught up with each
+ * leader since its start, reaches a majority, and isn't shutting down. Otherwise 503 with a reason.
+ *
+ * If a group has no leader, the response only mentions it, because no other node would be better.
+ * The same applies to a disk that is almost full, as long as the node can answer reads.
+ */
+export function readiness(facts: NodeFacts): Reply {
+  const message = whyNotReady(facts);
+  if (message !== undefined) return respondError("not_ready", {}, { message });
+  const leaderless = facts.groups.filter(({ leader }) => leader === undefined);
+  const remarks = ["ok"];
+  const ids = leaderless.map(({ id }) => id).join(", ");
+  if (ids !== "") remarks.push(`groups without a leader: ${ids}`);
+  if (facts.shards.some(({ disk }) => disk.low)) remarks.push(DISK_LOW);
+  const text = `${remarks.join("; ")}\n`;
+  return respond(200, { "content-type": "text/plain", "cache-control": "no-store" }, text);
+}
+
+const DISK_LOW = "the disk is almost full, and writes that add data are refused";
+
+/** Whether groups are only on some of the nodes. */
+export function isPlaced({ shards }: Pick<NodeFacts, "shards">): boolean {
+  return shards.some(({ groupsElsewhere }) => groupsElsewhere !== undefined);
+}
+
+/** The reason if the node isn't ready. */
+export function whyNotReady(facts: NodeFacts): string | undefined {
+  const { stopping, groups, nodeId, isConnected, shards } = facts;
+  if (stopping) return "this node is shutting down";
+  if (isPlaced(facts)) {
+    if (!peersOf(facts).some(({ connected }) => connected)) {
+      return "this node has no connection to another node";
+    }
+  } else {
+    for (const { id, votes } of groups) {
+      if (!votes) return `this node is not a voter of group ${id} yet`;
+    }
+  }
+  for (const { id, voters } of groups) {
+    let reached = 0;
+    for (const voter of voters) {
+      if (nodeOf(voter) === nodeId || isConnected(voter)) reached++;
+    }
+    if (2 * reached <= voters.length) {
+      const why = peersOf(facts).find(isOtherVersion);
+      const reason = why === undefined ? "" : `: node ${why.nodeId} ${why.problem?.problem}`;
+      return `this node cannot reach a majority of the voters of group ${id}${reason}`;
+    }
+  }
+  // It can't store new entries and falls behind, so its reads would never end.
+  if (shards.some(({ disk }) => disk.full) && groups.some(({ voters }) => voters.length > 1)) {
+    return "the disk of this node is full";
+  }
+  for (const { id, caughtUp, ready, leader, coldLacking, halted } of groups) {
+    if (leader === undefined ? caughtUp : ready) continue;
+    if (halted !== undefined) {
+      return `this node has stopped its replica of group ${id}, because confirmed data was lost`;
+    }
+    if (coldLacking > 0) {
+      return `this node is still fetching ${coldLacking} cold objects of group ${id}`;
+    }
+    return leader === undefined
+      ? `group ${id} has no leader yet`
+      : `this node is still catching up with group ${id}`;
+  }
+}
+
+/** `GET /healthz`: the process is running. */
+export function health(): Reply {
+  return respond(200, { "content-type": "text/plain", "cache-control": "no-store" }, "ok\n");
+}
+
+/** Response of a node whose cluster hasn't formed. @param problem why, if it is known */
+export function respondUnformed(problem: string | undefined): Reply {
+  const why = problem === undefined ? "" : `: ${problem}`;
+  return respondError("not_ready", {}, { message: `the cluster has not formed yet${why}` });
+}

@@ -1,0 +1,69 @@
+import { type Clock, pause } from "../../io/mod.ts";
+import type { Streams } from "../../node/streams/streams.ts";
+import type { StreamKey } from "../../stream/mod.ts";
+import { BEAT_MS } from "./copy.ts";
+import { change } from "./writer.ts";
+
+/** So many times in a row, there must be no sign of the writer. A leader can change meanwhile. */
+const SILENT_CHECKS = 4;
+
+/** Closes answers whose writer has failed, because their readers would wait forever. */
+export class WriterMonitor {
+  readonly #streams: Pick<Streams, "append" | "read">;
+  readonly #clock: Clock;
+  readonly #signal: AbortSignal;
+  readonly #onError: (reason: unknown) => void;
+  /** By stream: until when somebody could read it. */
+  readonly #untilMs = new Map<string, number>();
+
+  constructor(
+    streams: Pick<Streams, "append" | "read">,
+    clock: Clock,
+    signal: AbortSignal,
+    onError: (reason: unknown) => void,
+  ) {
+    this.#onError = onError;
+    this.#streams = streams;
+    this.#clock = clock;
+    this.#signal = signal;
+  }
+
+  /** Monitors the writer of an answer for this time, or until it ends. */
+  add(key: StreamKey, incarnation: string, ms: number): void {
+    const name = `${key} ${incarnation}`;
+    const isMonitored = this.#untilMs.has(name);
+    this.#untilMs.set(name, this.#clock.monotonicMs() + ms);
+    if (isMonitored) return;
+    this.#monitor(key, incarnation, name).catch(this.#onError)
+      .finally(() => this.#untilMs.delete(name));
+  }
+
+  async #monitor(key: StreamKey, incarnation: string, name: string): Promise<void> {
+    const request = { key, incarnation, from: "now", maxBytes: 0, touch: false } as const;
+    let silentChecks = 0;
+    let lastMs: number | undefined;
+    while (this.#clock.monotonicMs() < (this.#untilMs.get(name) ?? 0) && !this.#signal.aborted) {
+      const found = await this.#streams.read(request);
+      if ("refused" in found) return;
+      if ("unavailable" in found) {
+        // The writer can't change the stream either.
+        silentChecks = 0;
+      } else {
+        const { closed, lastWriteAtMs } = found.plan.facts;
+        if (closed) return;
+        // Doesn't compare times with this node's clock, which can differ.
+        silentChecks = lastWriteAtMs === lastMs ? silentChecks + 1 : 0;
+        lastMs = lastWriteAtMs;
+      }
+      if (silentChecks === SILENT_CHECKS) {
+        const end = { closed: true, streamSeq: "interrupted" };
+        const result = await this.#streams.append(change(key, incarnation, end));
+        // Somebody has asked the writer to stop.
+        const isMarked = "refused" in result && result.refused === "stream_seq_conflict";
+        if (isMarked) await this.#streams.append(change(key, incarnation, { closed: true }));
+        silentChecks = 0;
+      }
+      await pause(this.#clock, BEAT_MS, this.#signal);
+    }
+  }
+}

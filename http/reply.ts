@@ -1,0 +1,243 @@
+import type { CommandResult, Unavailable } from "../group/mod.ts";
+import {
+  type ErrorCode,
+  ERRORS,
+  formatOffset,
+  outcomeUnknownStatus,
+  PRODUCER_EPOCH,
+  PRODUCER_EXPECTED_SEQ,
+  PRODUCER_RECEIVED_SEQ,
+  renderError,
+  RETRY_AFTER,
+  STREAM_CLOSED,
+  STREAM_EARLIEST_OFFSET,
+  STREAM_INCARNATION,
+  STREAM_INPUT,
+  STREAM_NEXT_OFFSET,
+  STREAM_TRUNCATED_OFFSET,
+} from "../protocol/mod.ts";
+import {
+  lastCut,
+  mediaType,
+  type ProducerStamp,
+  type Refusal,
+  type StreamFacts,
+} from "../stream/mod.ts";
+import { offsetText, truncationHeaders } from "./offsets.ts";
+import type { SharedBody } from "./transport/shared_body.ts";
+
+/** Header names, in lower case, and values. */
+export type HeaderMap = Record<string, string>;
+
+/** Seconds after which clients should repeat a request that was refused temporarily. */
+export const RETRY_AFTER_SECONDS = "1";
+
+/**
+ * `Content-Security-Policy` for all data from clients. If a browser displays HTML or SVG from a
+ * stream, it can't run scripts or access the server like the server's own pages.
+ */
+export const CLIENT_DATA_CSP = "sandbox";
+
+/**
+ * `Cache-Control` directive for live responses. Without it, proxies such as development servers
+ * compress them, and delay events until a block is full.
+ */
+export const NO_TRANSFORM = "no-transform";
+
+/** A response without the headers that all responses have. */
+export interface Reply {
+  readonly status: number;
+  /** Callers can add headers. */
+  readonly headers: HeaderMap;
+  readonly body: Uint8Array | SharedBody | ReadableStream<Uint8Array> | string | null;
+}
+
+export function respond(status: number, headers: HeaderMap, body: Reply["body"] = null): Reply {
+  return { status, headers, body };
+}
+
+/** Adds a request header to `Vary`. */
+export function varyBy(headers: HeaderMap, name: string): void {
+  headers["vary"] = headers["vary"] ? `${headers["vary"]}, ${name}` : name;
+}
+
+/** Creates a JSON response. */
+export function respondJson(status: number, value: unknown): Reply {
+  const headers: HeaderMap = { "content-type": "application/json", "cache-control": "no-store" };
+  return respond(status, headers, JSON.stringify(value));
+}
+
+/** What is wrong with a request or an item of a batch, independently of the stream. */
+export interface RequestProblem {
+  readonly error: ErrorCode;
+  /** Replaces the default message. */
+  readonly message?: string;
+}
+
+/** Creates the response for an error code. */
+export function respondError(
+  code: ErrorCode,
+  headers: HeaderMap = {},
+  options: { message?: string; status?: number } = {},
+): Reply {
+  const { status, retryable } = ERRORS[code];
+  headers["content-type"] = "application/json";
+  headers["cache-control"] = "no-store";
+  if (retryable && status >= 429) headers[RETRY_AFTER] = RETRY_AFTER_SECONDS;
+  return respond(options.status ?? status, headers, renderError(code, options.message));
+}
+
+/** Why a command or read failed: the state machine has refused it, or there is no result. */
+export type Failure =
+  | (Omit<Extract<CommandResult, { refused: unknown }>, "refused"> & {
+    readonly refused: Refusal | "bucket_not_empty";
+  })
+  | Unavailable;
+
+/** Creates the response for a {@linkcode Failure}. @param requested values for the message */
+export function respondFailure(failure: Failure, requested: RequestValues = {}): Reply {
+  const { producer } = requested;
+  if ("unavailable" in failure) return respondUnavailable(failure, producer !== undefined);
+  const headers = failure.facts === undefined ? {} : tailHeaders(failure.facts);
+  if (failure.refused === "offset_trimmed" && failure.facts !== undefined) {
+    headers[STREAM_EARLIEST_OFFSET] = offsetText(failure.facts, failure.facts.earliest);
+  }
+  if (failure.producerEpoch !== undefined) {
+    headers[PRODUCER_EPOCH] = String(failure.producerEpoch);
+  }
+  if (failure.expectedSeq !== undefined) {
+    headers[PRODUCER_EXPECTED_SEQ] = String(failure.expectedSeq);
+    headers[PRODUCER_RECEIVED_SEQ] = String(producer?.seq);
+  }
+  if (failure.facts !== undefined) {
+    const { gaps } = failure.facts;
+    const cut = failure.recovered === true ? lastCut(gaps) : undefined;
+    if (cut !== undefined) headers[STREAM_TRUNCATED_OFFSET] = formatOffset(cut);
+    else Object.assign(headers, truncationHeaders(failure.facts, requested.ifMatch));
+    if (failure.facts.input !== undefined) headers[STREAM_INPUT] = failure.facts.input;
+  }
+  if (failure.lastStreamSeq !== undefined) {
+    headers["stream-seq"] = headerSafe(failure.lastStreamSeq);
+  }
+  return respondError(failure.refused, headers, { message: refusalMessage(failure, requested) });
+}
+
+const APPENDS_LOST_HINT =
+  "the cluster was recovered from a backup, so appends may be lost: send them again from that number on";
+
+const REPEAT_APPEND_HINT =
+  "the server does not know whether the append was applied; repeat it with the same producer headers";
+
+function respondUnavailable(
+  { unavailable: reason, object, isDiskFull }: Unavailable,
+  hasProducer: boolean,
+): Reply {
+  if (isDiskFull) return respondError("disk_full");
+  if (reason === "stopping") return respondError("shutting_down");
+  if (reason === "not_leader") return respondError("no_leader");
+  if (reason === "cold_damaged" && object !== undefined) {
+    return respondError(reason, {}, { message: `${ERRORS[reason].message}: ${object}` });
+  }
+  if (reason !== "outcome_unknown") return respondError(reason);
+  const status = outcomeUnknownStatus(hasProducer);
+  if (!hasProducer) return respondError(reason, {}, { status });
+  const headers: HeaderMap = { [RETRY_AFTER]: RETRY_AFTER_SECONDS };
+  return respondError(reason, headers, { status, message: REPEAT_APPEND_HINT });
+}
+
+/** Headers for end, closure and incarnation, which all responses for an existing stream have. */
+export function tailHeaders(facts: StreamFacts): HeaderMap {
+  const headers: HeaderMap = {
+    [STREAM_NEXT_OFFSET]: offsetText(facts, facts.tail),
+    [STREAM_INCARNATION]: facts.incarnation,
+  };
+  if (facts.closed) headers[STREAM_CLOSED] = "true";
+  return headers;
+}
+
+/**
+ * Response for a read after the end. Reads are always current, so this proves that the server has lost
+ * data that the client knows.
+ */
+export function respondBeyondTail(facts: StreamFacts): Reply {
+  return respondError("offset_beyond_tail", tailHeaders(facts));
+}
+
+/** Replaces characters that are not in Latin-1, which is what headers can contain. */
+export function headerSafe(value: string): string {
+  return value.replace(/[^\x20-\x7e\x80-\xff]/g, "?");
+}
+
+/** Values of a request that can occur in messages. */
+export interface RequestValues {
+  readonly contentType?: string | undefined;
+  readonly closed?: boolean;
+  readonly producer?: ProducerStamp | undefined;
+  readonly ifMatch?: number | undefined;
+}
+
+/** Reasons for a refusal that can occur in messages. */
+export interface RefusalDetails {
+  readonly refused: ErrorCode;
+  readonly facts?: StreamFacts;
+  readonly producerEpoch?: number | undefined;
+  readonly expectedSeq?: number | undefined;
+  readonly recovered?: boolean | undefined;
+}
+
+/**
+ * Returns a message with the values that differ, because many people only see the body of a
+ * response and not its headers. It contains offsets, numbers and content types, but never stored
+ * data. Undefined if the default message is enough.
+ */
+export function refusalMessage(why: RefusalDetails, requested: RequestValues): string | undefined {
+  const { facts } = why;
+  switch (why.refused) {
+    case "producer_gap":
+    case "producer_epoch_stale":
+      return producerMessage(why, requested.producer);
+    case "stream_exists":
+      return facts === undefined
+        ? "a deleted stream holds this path until its last fork is deleted"
+        : existingStreamMessage(facts, requested);
+    case "content_type_mismatch":
+      if (facts === undefined) {
+        return "a fork has the content type of its source: leave Content-Type out, or send that one";
+      }
+      return `Content-Type is ${requested.contentType}, but the stream has ${facts.contentType}`;
+  }
+  if (facts === undefined) return undefined;
+  const tail = offsetText(facts, facts.tail);
+  switch (why.refused) {
+    case "offset_mismatch":
+      return `the stream ends at offset ${tail}, which If-Match does not match`;
+    case "offset_trimmed":
+      return `data before offset ${offsetText(facts, facts.earliest)} is no longer available`;
+    case "snapshot_beyond_tail":
+      return `the stream ends at ${tail}, before the offset of the snapshot`;
+  }
+}
+
+function producerMessage(
+  { refused, producerEpoch, expectedSeq, recovered }: RefusalDetails,
+  producer: ProducerStamp | undefined,
+): string | undefined {
+  if (producer === undefined) return undefined;
+  if (refused === "producer_gap") {
+    const next =
+      `Producer-Seq is ${producer.seq}, but this producer's next number is ${expectedSeq}`;
+    return recovered === true ? `${next}; ${APPENDS_LOST_HINT}` : next;
+  }
+  return `Producer-Epoch is ${producer.epoch}, but this producer already uses ${producerEpoch}`;
+}
+
+function existingStreamMessage(
+  facts: StreamFacts,
+  { contentType, closed }: RequestValues,
+): string | undefined {
+  if (contentType !== undefined && mediaType(contentType) !== mediaType(facts.contentType)) {
+    return `a stream already exists at this path, with content type ${facts.contentType} ` +
+      `instead of ${contentType}`;
+  }
+  if (facts.closed && closed === false) return "a closed stream already exists at this path";
+}

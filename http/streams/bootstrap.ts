@@ -1,0 +1,269 @@
+import { Buffer } from "node:buffer";
+import type { PublishedSnapshot } from "../../group/mod.ts";
+import type { Clock, Timer } from "../../io/mod.ts";
+import { Bootstrap } from "../../node/streams/streams.ts";
+import {
+  CACHE_CONTROL,
+  CONTENT_SECURITY_POLICY,
+  CONTENT_TYPE,
+  type Query,
+  type Route,
+  STREAM_SNAPSHOT_OFFSET,
+  STREAM_UP_TO_DATE,
+} from "../../protocol/mod.ts";
+import { DEFAULT_CONTENT_TYPE, type ReadPlan, type StreamKey } from "../../stream/mod.ts";
+import {
+  CLIENT_DATA_CSP,
+  type HeaderMap,
+  type Reply,
+  respond,
+  respondError,
+  respondFailure,
+  tailHeaders,
+} from "../reply.ts";
+import type { HttpContext } from "../context.ts";
+import type { Exchange } from "../exchange.ts";
+import { CHUNK_BYTES, MultipartMessages } from "./multipart.ts";
+import { offsetText } from "../offsets.ts";
+import { parseRead } from "./read_request.ts";
+import type { StalledClients } from "../transport/stalled_clients.ts";
+
+/** Length of the line break before each boundary. The first one has none. */
+const LINE_BREAK_BYTES = 2;
+/** Random bytes of a boundary. If it could be guessed, a stream could contain it. */
+const BOUNDARY_BYTES = 16;
+
+const NOT_LIVE = "a bootstrap cannot be live: leave live out, then read on from Stream-Next-Offset";
+
+/** `GET …/bootstrap`: returns the StreamSnapshot and the messages after it, each as a part. */
+export async function bootstrap(
+  context: HttpContext,
+  { request }: Exchange,
+  { key }: Route,
+  query: Query,
+): Promise<Reply> {
+  if (query.live !== undefined) return respondError("invalid_live", {}, { message: NOT_LIVE });
+  const params = parseRead(query, request.headers);
+  if (typeof params === "string") return respondError(params);
+  const { incarnation } = params;
+  const isHead = request.method === "HEAD";
+  const begun = await context.streams.bootstrap({ key, incarnation, touch: !isHead });
+  if (!(begun instanceof Bootstrap)) return respondFailure(begun);
+  const boundary = Buffer.from(context.random.bytes(BOUNDARY_BYTES)).toString("hex");
+  const headers = bootstrapHeaders(begun, boundary);
+  if (isHead) {
+    begun.end();
+    return respond(200, headers);
+  }
+  // Errors can only have a status before the body begins.
+  const beginning = await snapshotBeginning(begun);
+  if (beginning !== undefined && "unavailable" in beginning) {
+    begun.end();
+    return respondFailure(beginning);
+  }
+  const chunks = chunksOf(begun, boundary, beginning);
+  return respond(200, headers, new BootstrapBody(begun, chunks, context).stream);
+}
+
+/** Content type of a response with a part for each message. */
+export const PARTS_TYPE = "multipart/mixed";
+
+/** Returns the messages of a plan, each in a part of its own. Undefined if they no longer exist. */
+export async function respondParts(
+  context: HttpContext,
+  key: StreamKey,
+  { facts: { incarnation }, from, next: to }: ReadPlan,
+  headers: HeaderMap,
+): Promise<Reply | undefined> {
+  const part = { from, to };
+  const begun = await context.streams.bootstrap({ key, incarnation, part, touch: false });
+  if (!(begun instanceof Bootstrap)) {
+    return "unavailable" in begun ? respondFailure(begun) : undefined;
+  }
+  const boundary = Buffer.from(context.random.bytes(BOUNDARY_BYTES)).toString("hex");
+  headers[CONTENT_TYPE] = `${PARTS_TYPE}; boundary=${boundary}`;
+  headers[CACHE_CONTROL] = "no-store";
+  const { facts } = begun;
+  const { contentType, json } = facts;
+  const offsets = { from, textOf: (position: number) => offsetText(facts, position) };
+  const parts = new MultipartMessages(boundary, contentType, json, offsets);
+  const chunks = messagesOf(begun, parts, to > from);
+  return respond(200, headers, new BootstrapBody(begun, asBody(chunks), context).stream);
+}
+
+/** Removes the line break before the first boundary. */
+async function* asBody(
+  chunks: AsyncGenerator<Uint8Array, void, void>,
+): AsyncGenerator<Uint8Array, void, void> {
+  const { done, value } = await chunks.next();
+  if (!done) yield value.subarray(LINE_BREAK_BYTES);
+  yield* chunks;
+}
+
+function snapshotBeginning(bootstrap: Bootstrap): ReturnType<Bootstrap["fetch"]> | undefined {
+  const { snapshot } = bootstrap;
+  if (snapshot === undefined || snapshot.object.length === 0) return undefined;
+  return bootstrap.fetch(snapshot, 0, pieceBytes(snapshot, 0));
+}
+
+function bootstrapHeaders({ facts, snapshot }: Bootstrap, boundary: string): HeaderMap {
+  const headers = tailHeaders(facts);
+  headers[CONTENT_TYPE] = `${PARTS_TYPE}; boundary=${boundary}`;
+  headers[CONTENT_SECURITY_POLICY] = CLIENT_DATA_CSP;
+  headers[STREAM_SNAPSHOT_OFFSET] = snapshot === undefined
+    ? "-1"
+    : offsetText(facts, snapshot.offset);
+  headers[STREAM_UP_TO_DATE] = "true";
+  headers[CACHE_CONTROL] = "no-store";
+  return headers;
+}
+
+/** Size of the pieces in which a snapshot is fetched. */
+const PIECE_BYTES = 1024 * 1024;
+/** A client that reads nothing for this long is disconnected. */
+const STALL_MS = 30_000;
+/** How often the bootstrap learns that its client still reads. */
+const KEEP_ALIVE_MS = 10_000;
+
+/** Body of a bootstrap. Only a few chunks of it are in memory. */
+class BootstrapBody {
+  /** Body of the response. */
+  readonly stream: ReadableStream<Uint8Array<ArrayBuffer>>;
+  readonly #bootstrap: Bootstrap;
+  readonly #clock: Clock;
+  readonly #stalled: StalledClients;
+  readonly #chunks: AsyncGenerator<Uint8Array, void, void>;
+  #controller!: ReadableStreamDefaultController<Uint8Array>;
+  #stall: Timer | undefined;
+  #isFetching = false;
+  #takenMs: number;
+  #keptAliveMs: number;
+
+  constructor(
+    bootstrap: Bootstrap,
+    chunks: AsyncGenerator<Uint8Array, void, void>,
+    { clock, stalled }: Pick<HttpContext, "clock" | "stalled">,
+  ) {
+    this.#bootstrap = bootstrap;
+    this.#clock = clock;
+    this.#stalled = stalled;
+    this.#chunks = chunks;
+    this.#takenMs = this.#keptAliveMs = clock.monotonicMs();
+    // Has room for one chunk. When the client has taken it, the next one is requested.
+    this.stream = new ReadableStream<Uint8Array<ArrayBuffer>>({
+      start: (controller) => {
+        this.#controller = controller;
+      },
+      pull: () => this.#pull(),
+      cancel: () => this.#end(),
+    });
+    this.#checkStallAfter(STALL_MS);
+  }
+
+  /** Called when the client has taken a part of the data. */
+  async #pull(): Promise<void> {
+    const nowMs = this.#clock.monotonicMs();
+    if (nowMs - this.#keptAliveMs >= KEEP_ALIVE_MS) {
+      this.#keptAliveMs = nowMs;
+      this.#bootstrap.renew();
+    }
+    this.#isFetching = true;
+    try {
+      const { done, value } = await this.#chunks.next();
+      if (!done) return this.#controller.enqueue(value);
+      this.#end();
+      this.#controller.close();
+      this.#stalled.handedOver(this.stream);
+    } catch (reason) {
+      // Without the last boundary, clients notice that the body isn't complete.
+      this.#end();
+      this.#controller.error(reason);
+    } finally {
+      this.#isFetching = false;
+      this.#takenMs = this.#clock.monotonicMs();
+    }
+  }
+
+  #checkStallAfter(delayMs: number): void {
+    this.#stall = this.#clock.setTimer(delayMs, () => {
+      const silentMs = this.#clock.monotonicMs() - this.#takenMs;
+      if (this.#isFetching) return this.#checkStallAfter(STALL_MS);
+      if (silentMs < STALL_MS) return this.#checkStallAfter(STALL_MS - silentMs);
+      this.#end();
+      const fail = () => this.#controller.error(new Error("the client stopped reading"));
+      this.#stalled.cutOff(this.stream, fail);
+    });
+  }
+
+  #end(): void {
+    this.#stall?.cancel();
+    this.#bootstrap.end();
+  }
+}
+
+/** @param beginning of the snapshot, if there is one */
+async function* chunksOf(
+  bootstrap: Bootstrap,
+  boundary: string,
+  beginning: Uint8Array | undefined,
+): AsyncGenerator<Uint8Array, void, void> {
+  const { snapshot, facts } = bootstrap;
+  const parts = new MultipartMessages(boundary, facts.contentType, facts.json);
+  yield parts.first(snapshot?.contentType ?? DEFAULT_CONTENT_TYPE);
+  if (snapshot !== undefined) yield* snapshotOf(bootstrap, snapshot, beginning);
+  yield* messagesOf(bootstrap, parts, facts.tail > facts.earliest);
+}
+
+async function* snapshotOf(
+  bootstrap: Bootstrap,
+  snapshot: PublishedSnapshot,
+  beginning: Uint8Array | undefined,
+): AsyncGenerator<Uint8Array, void, void> {
+  const { length } = snapshot.object;
+  let piece = beginning;
+  for (let at = 0; at < length;) {
+    piece ??= await piecedFrom(bootstrap, snapshot, at);
+    for (let sent = 0; sent < piece.length; sent += CHUNK_BYTES) {
+      yield piece.subarray(sent, sent + CHUNK_BYTES);
+    }
+    at += piece.length;
+    piece = undefined;
+  }
+}
+
+async function piecedFrom(
+  bootstrap: Bootstrap,
+  snapshot: PublishedSnapshot,
+  at: number,
+): Promise<Uint8Array> {
+  const found = await bootstrap.fetch(snapshot, at, pieceBytes(snapshot, at));
+  if ("unavailable" in found) throw new Error(`cannot read the snapshot: ${found.unavailable}`);
+  return found;
+}
+
+/** Length of the piece that begins at an offset. */
+function pieceBytes({ object }: PublishedSnapshot, at: number): number {
+  return Math.min(PIECE_BYTES, object.length - at);
+}
+
+/** Returns a part for each message, and the end of the body. */
+async function* messagesOf(
+  bootstrap: Bootstrap,
+  parts: MultipartMessages,
+  hasMessages: boolean,
+): AsyncGenerator<Uint8Array, void, void> {
+  let next = hasMessages ? await bootstrap.next() : undefined;
+  while (next !== undefined) {
+    if (!("bytes" in next)) {
+      throw new Error(
+        "broken" in next ? next.broken : `cannot read the messages: ${next.unavailable}`,
+      );
+    }
+    parts.setStretch(next);
+    // Fetch the next messages while the client takes these.
+    const ahead = next.isLast ? undefined : bootstrap.next();
+    for (let chunk = parts.render(); chunk !== undefined; chunk = parts.render()) yield chunk;
+    next = await ahead;
+  }
+  yield parts.last();
+}

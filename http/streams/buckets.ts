@@ -1,0 +1,211 @@
+import {
+  bucketOf,
+  type ErrorCode,
+  isRegularBucketId,
+  LIST_LIMIT_MAX,
+  parseLimit,
+  type Query,
+  type Route,
+} from "../../protocol/mod.ts";
+import type { Unavailable } from "../../group/mod.ts";
+import type { Clock } from "../../io/mod.ts";
+import type { Listing } from "../../node/streams/listing.ts";
+import { type ListRange, TimeSlices } from "../../shard/mod.ts";
+import { type ListedStream, offsetAt } from "../../stream/mod.ts";
+import { coversBucket, type Credentials, respondForbidden } from "../auth/mod.ts";
+import { type Reply, respond, respondError, respondFailure, respondJson } from "../reply.ts";
+import { changeOf } from "../audit_log.ts";
+import type { HttpContext } from "../context.ts";
+import type { Exchange } from "../exchange.ts";
+import { pathOf } from "../request_log.ts";
+import { parseRetention } from "./retention.ts";
+
+/** Browsers and crawlers request these automatically. They aren't buckets. */
+const ASKED_FOR_BY_BROWSERS = /^(?:favicon\.ico|robots\.txt|apple-touch-icon.*\.png)$/;
+
+/**
+ * `PUT /{bucket}`: 201 if the bucket is new, 200 if it exists. Changes the limits of its streams if
+ * the request has any.
+ */
+export async function createBucket(
+  context: HttpContext,
+  { request }: Exchange,
+  { bucket }: Route,
+): Promise<Reply> {
+  if (!isRegularBucketId(bucket)) return respondError("invalid_bucket_id");
+  const retention = parseRetention(request.headers);
+  if (retention !== undefined && "error" in retention) {
+    return respondError(retention.error, {}, retention);
+  }
+  const result = await context.buckets.create(bucket);
+  if ("refused" in result || "unavailable" in result) return respondFailure(result);
+  const retained = retention && await context.buckets.retain(bucket, retention);
+  if (retained !== undefined && !("ok" in retained)) return respondFailure(retained);
+  return respond(result.ok === "created" ? 201 : 200, {});
+}
+
+/** `GET /{bucket}` */
+export async function describeBucket(
+  context: HttpContext,
+  _exchange: Exchange,
+  { bucket }: Route,
+): Promise<Reply> {
+  const found = await context.listings.describe(bucket);
+  if (found === undefined) {
+    return respondError(ASKED_FOR_BY_BROWSERS.test(bucket) ? "not_found" : "bucket_not_found");
+  }
+  if ("unavailable" in found) return respondFailure(found);
+  const { streams, bytes, retention } = found;
+  return respondJson(200, {
+    bucket_id: bucket,
+    streams,
+    bytes,
+    max_age: retention?.maxAgeSeconds,
+    max_bytes: retention?.maxBytes,
+    erased_within_ms: context.settings.erasedWithinMs,
+  });
+}
+
+/** `DELETE /{bucket}`: only works for empty buckets. */
+export async function deleteBucket(
+  context: HttpContext,
+  { method, request, who }: Exchange,
+  { bucket }: Route,
+): Promise<Reply> {
+  const result = await context.buckets.delete(bucket);
+  const failed = "refused" in result || "unavailable" in result;
+  const reply = failed ? respondFailure(result) : respond(204, {});
+  await context.audit?.add(changeOf(method, pathOf(request.url), reply, who));
+  return reply;
+}
+
+/** `GET /{bucket}/streams`: returns the streams that the token covers. */
+export async function listStreams(
+  context: HttpContext,
+  { credentials }: Exchange,
+  { bucket }: Route,
+  query: Query,
+): Promise<Reply> {
+  const page = parsePage(query);
+  if (typeof page === "string") return respondError(page);
+  const streams = credentials?.streams;
+  const prefix = streams === undefined ? "" : streams.prefixIn(bucket);
+  if (prefix === undefined) return respondForbidden("names no streams of this bucket");
+  const exists = await context.listings.exists(bucket);
+  if (typeof exists === "object") return respondFailure(exists);
+  if (!exists) return respondError("bucket_not_found");
+  const listing = streams === undefined
+    ? await context.listings.streams(bucket, page)
+    : await covered(
+      context.clock,
+      page,
+      prefix,
+      (page) => context.listings.streams(bucket, page),
+      ({ streamId }) => streamId,
+      (streamId) => streams.allow("read", `${bucket}/${streamId}`),
+    );
+  if ("unavailable" in listing) return respondFailure(listing);
+  const { items, hasMore } = listing;
+  return respondJson(200, {
+    bucket_id: bucket,
+    prefix: page.prefix,
+    stream_count: items.length,
+    streams: items.map((item) => renderStream(item, credentials)),
+    next_cursor: hasMore ? items[items.length - 1]?.streamId : null,
+    has_more: hasMore,
+  });
+}
+
+/** `GET /`: returns the buckets that the token covers. */
+export async function listBuckets(
+  context: HttpContext,
+  { credentials }: Exchange,
+  _route: Route,
+  query: Query,
+): Promise<Reply> {
+  const page = parsePage(query);
+  if (typeof page === "string") return respondError(page);
+  const list = (page: ListRange) => context.listings.buckets(page);
+  const listing = credentials === undefined
+    ? await list(page)
+    : await covered(context.clock, page, "", list, (bucket) =>
+      bucket, (bucket) =>
+      sees(credentials, bucket));
+  if ("unavailable" in listing) return respondFailure(listing);
+  const { items, hasMore } = listing;
+  const reply = respondJson(200, {
+    prefix: page.prefix,
+    bucket_count: items.length,
+    buckets: items.map((bucket) => ({ bucket_id: bucket })),
+    next_cursor: hasMore ? items[items.length - 1] : null,
+    has_more: hasMore,
+  });
+  // Browsers get the console at the same path.
+  reply.headers["vary"] = "accept";
+  return reply;
+}
+
+/** Whether a token can know that a bucket exists. */
+function sees(credentials: Credentials, bucket: string): boolean {
+  const { streams } = credentials;
+  return coversBucket(credentials, bucket) &&
+    (streams === undefined || streams.prefixIn(bucket) !== undefined);
+}
+
+/**
+ * Returns a page of names that a token covers. Reads as many pages of all names as needed.
+ *
+ * @param prefix common start of all names that the token covers
+ */
+export async function covered<T>(
+  clock: Clock,
+  page: ListRange,
+  prefix: string,
+  list: (page: ListRange) => Promise<Listing<T> | Unavailable>,
+  nameOf: (item: T) => string,
+  covers: (name: string) => boolean,
+): Promise<Listing<T> | Unavailable> {
+  const found: T[] = [];
+  const longer = prefix.length > page.prefix.length ? prefix : page.prefix;
+  if (!longer.startsWith(prefix) || !longer.startsWith(page.prefix)) {
+    return { items: found, hasMore: false };
+  }
+  const slices = new TimeSlices(clock);
+  for (let { after } = page;;) {
+    const listing = await list({ prefix: longer, after, limit: LIST_LIMIT_MAX });
+    if ("unavailable" in listing) return listing;
+    for (const item of listing.items) {
+      if (slices.isOver) await slices.rest();
+      if (!covers(nameOf(item))) continue;
+      if (found.length === page.limit) return { items: found, hasMore: true };
+      found.push(item);
+    }
+    const last = listing.items.at(-1);
+    if (!listing.hasMore || last === undefined) return { items: found, hasMore: false };
+    after = nameOf(last);
+  }
+}
+
+function renderStream({ streamId, facts }: ListedStream, credentials: Credentials | undefined) {
+  const { origin } = facts;
+  // The name of a fork's source is only for those who can read that.
+  const showsOrigin = origin !== undefined && (credentials === undefined ||
+    coversBucket(credentials, bucketOf(origin.key)) &&
+      credentials.streams?.allow("read", origin.key) !== false);
+  return {
+    stream_id: streamId,
+    status: facts.closed ? "Closed" : "Open",
+    content_type: facts.contentType,
+    tail_offset: offsetAt(facts.gaps, facts.tail),
+    bytes: facts.tail - Math.min(facts.tail, facts.earliest),
+    created_at_ms: facts.createdAtMs,
+    last_write_at_ms: facts.lastWriteAtMs,
+    ...showsOrigin && { forked_from: origin.key, fork_offset: offsetAt(facts.gaps, origin.anchor) },
+  };
+}
+
+function parsePage(query: Query): ListRange | ErrorCode {
+  const limit = query.limit === undefined ? LIST_LIMIT_MAX : parseLimit(query.limit);
+  if (limit === undefined) return "invalid_limit";
+  return { prefix: query.prefix ?? "", after: query.after ?? "", limit };
+}

@@ -1,0 +1,282 @@
+import {
+  bucketOf,
+  CONTENT_TYPE,
+  isRegularBucketId,
+  parseDecimal,
+  parseEventId,
+  parseOffset,
+  parseStreamReference,
+  parseTimestamp,
+  PRODUCER_EPOCH,
+  PRODUCER_SEQ,
+  type Query,
+  type Route,
+  STREAM_EXPIRES_AT,
+  STREAM_FORK_OFFSET,
+  STREAM_FORK_SUB_OFFSET,
+  STREAM_FORKED_FROM,
+  STREAM_INCARNATION,
+  STREAM_REPLACE,
+  STREAM_TTL,
+} from "../../protocol/mod.ts";
+import type { CommandResult } from "../../group/mod.ts";
+import {
+  type CreateStream,
+  DEFAULT_CONTENT_TYPE,
+  type StreamFacts,
+  type StreamKey,
+} from "../../stream/mod.ts";
+import {
+  type Reply,
+  type RequestProblem,
+  respond,
+  respondError,
+  respondFailure,
+  tailHeaders,
+} from "../reply.ts";
+import { respondBodyError, unexpected } from "./append.ts";
+import { missingWritePermission, respondForbidden } from "../auth/mod.ts";
+import type { HttpContext } from "../context.ts";
+import type { Exchange } from "../exchange.ts";
+import { refuseFork } from "../limits/new_streams.ts";
+import { locationOf } from "../location.ts";
+import { incarnationOf } from "./read_request.ts";
+import type { HttpHeaders, HttpRequest } from "../request.ts";
+import { parseRetention, retentionHeaders } from "./retention.ts";
+import {
+  contentTypeProblem,
+  headerProblem,
+  isMediaType,
+  isTrue,
+  parseProducer,
+  storedBody,
+  type WriteFields,
+  type WriteLimits,
+} from "./write_request.ts";
+
+type CreateParams = Omit<CreateStream, "type" | "key" | "body" | "reservation">;
+
+/** `PUT`: creates a stream or a fork (protocol §5.1, §4.2). */
+export async function create(
+  context: HttpContext,
+  exchange: Exchange,
+  route: Route,
+  query: Query,
+): Promise<Reply> {
+  const { credentials, fields, request } = exchange;
+  const params = parseCreate(request, fields, context.settings);
+  if ("error" in params) return respondError(params.error, {}, params);
+  if (!context.admission.admits()) return respondError("overloaded");
+  const bytes = await context.bodies.read(request, context.settings.appendBytesMax);
+  if (typeof bytes === "string") return respondBodyError(bytes, context.settings.appendBytesMax);
+  if (params.replaces && bytes.length > 0) return respondError("invalid_header", {}, NOT_REPLACING);
+  const { closed, replaces = false } = params;
+  // What is replaced may be from others.
+  const appends = bytes.length > 0 || replaces;
+  const missing = missingWritePermission(credentials, route.key, appends, closed, replaces);
+  if (missing !== undefined) return respondForbidden(missing);
+  const { admission, bodies } = context;
+  bodies.bytesInFlight += bytes.length;
+  const entered = admission.enter();
+  let decided = false;
+  try {
+    const reply = await createWith(context, exchange, route, query, params, bytes);
+    decided = reply.status < 500;
+    return reply;
+  } finally {
+    bodies.bytesInFlight -= bytes.length;
+    admission.leave(entered, decided);
+  }
+}
+
+async function createWith(
+  context: HttpContext,
+  exchange: Exchange,
+  route: Route,
+  query: Query,
+  params: CreateParams,
+  bytes: Uint8Array,
+): Promise<Reply> {
+  const { fields, request } = exchange;
+  const incarnation = incarnationOf(query, request.headers);
+  const { incarnation: forked } = parseEventId(request.headers.get(STREAM_FORK_OFFSET) ?? "");
+  const mismatch = await checkIncarnation(context, route.key, incarnation) ??
+    (params.fork && await checkIncarnation(context, params.fork.source, forked));
+  if (mismatch !== undefined) return mismatch;
+  const full = params.fork && await refuseFork(context, exchange, route.key, params.fork);
+  if (full !== undefined) return full;
+  let contentType = params.contentType;
+  if (contentType === undefined && bytes.length > 0) {
+    // The content type of the source decides how data in a new fork is stored.
+    contentType = params.fork && await contentTypeOf(context, params.fork.source);
+  }
+  const body = storedBody(bytes, contentType ?? DEFAULT_CONTENT_TYPE);
+  if (body !== undefined && "error" in body) return respondError(body.error, {}, body);
+  const command: CreateStream = { type: "create", key: route.key, ...params, contentType, body };
+  const result = await context.streams.create(command, route.flat ? "make" : "refuse");
+  // A create without a producer changes nothing if the stream exists.
+  const existing = fields.ifNoneMatch === undefined ? undefined : existingOf(result);
+  if (existing !== undefined) return respondError("precondition_failed", tailHeaders(existing));
+  if (!("ok" in result)) {
+    const isMissing = "refused" in result && result.refused === "bucket_not_found";
+    if (isMissing && !isRegularBucketId(bucketOf(route.key))) {
+      // No bucket can have this name.
+      return respondError("invalid_bucket_id");
+    }
+    const asksForType = params.contentType ?? (params.fork ? undefined : DEFAULT_CONTENT_TYPE);
+    const { closed, producer } = params;
+    return respondFailure(result, { contentType: asksForType, closed, producer });
+  }
+  if (result.ok !== "created" && result.ok !== "existed") throw unexpected(result.ok);
+  const headers = { ...tailHeaders(result.facts), ...retentionHeaders(result.facts.retention) };
+  headers[CONTENT_TYPE] = result.facts.contentType;
+  if (result.producer !== undefined) {
+    headers[PRODUCER_EPOCH] = String(result.producer.epoch);
+    headers[PRODUCER_SEQ] = String(result.producer.seq);
+  }
+  if (result.ok === "existed") return respond(200, headers);
+  headers["location"] = locationOf(request, context.settings.publicUrl);
+  return respond(201, headers);
+}
+
+/** The stream that was at the path before the request. */
+function existingOf(result: CommandResult): StreamFacts | undefined {
+  if ("ok" in result) return result.ok === "existed" ? result.facts : undefined;
+  return "refused" in result && result.refused === "stream_exists" ? result.facts : undefined;
+}
+
+function parseCreate(
+  { headers, url }: HttpRequest,
+  fields: WriteFields,
+  limits: WriteLimits,
+): CreateParams | RequestProblem {
+  const { contentType, streamSeq } = fields;
+  if (contentType !== undefined && !isMediaType(contentType)) {
+    return contentTypeProblem(contentType);
+  }
+  if (fields.input !== undefined) {
+    return { error: "invalid_input", message: "Stream-Input is only for appends" };
+  }
+  const ttl = headers.get(STREAM_TTL);
+  const expiresAt = headers.get(STREAM_EXPIRES_AT);
+  if (ttl !== null && expiresAt !== null) return { error: "ttl_and_expires_at" };
+  const ttlSeconds = ttl === null ? undefined : parseDecimal(ttl);
+  if (ttl !== null && (ttlSeconds === undefined || ttlSeconds > TTL_SECONDS_MAX)) {
+    // It can have more digits than a number can store exactly.
+    if (!/^[1-9]\d{0,63}$/.test(ttl)) return { error: "invalid_ttl" };
+    const message = `Stream-TTL is ${ttl} seconds; the most is ${TTL_SECONDS_MAX}`;
+    return { error: "invalid_ttl", message };
+  }
+  const expiresAtMs = expiresAt === null ? undefined : parseTimestamp(expiresAt);
+  if (expiresAt !== null && expiresAtMs === undefined) {
+    return { error: "invalid_expires_at" };
+  }
+  const retention = parseRetention(headers);
+  if (retention !== undefined && "error" in retention) return retention;
+  const fork = parseFork(headers, url);
+  if (fork !== undefined && "error" in fork) return fork;
+  const producer = parseProducer(fields, limits);
+  if (typeof producer === "string") return headerProblem(producer, fields, limits);
+  const { ifNoneMatch = "*" } = fields;
+  if (ifNoneMatch !== "*") return invalidCondition("can only be *, to create a new stream");
+  // If the stream exists, it could remember the producer.
+  if (producer !== undefined && fields.ifNoneMatch !== undefined) {
+    return invalidCondition("does not work with a producer: leave out one of them");
+  }
+  const closed = isTrue(fields.closed);
+  const replaces = isTrue(headers.get(STREAM_REPLACE) ?? undefined) || undefined;
+  if (replaces && (closed || fork || !producer)) return NOT_REPLACING;
+  const lifetime = { ttlSeconds, expiresAtMs, retention };
+  return { contentType, ...lifetime, closed, fork, producer, streamSeq, replaces };
+}
+
+const NOT_REPLACING: RequestProblem = {
+  error: "invalid_header",
+  message: "Stream-Replace needs a producer, and doesn't work with a body, Stream-Closed or a fork",
+};
+
+function invalidCondition(why: string): RequestProblem {
+  return { error: "invalid_header", message: `with PUT, If-None-Match ${why}` };
+}
+
+/** 100 years. With higher values, sums of times could become inexact. */
+const TTL_SECONDS_MAX = 3_155_760_000;
+
+function parseFork(headers: HttpHeaders, url: string): CreateStream["fork"] | RequestProblem {
+  const from = headers.get(STREAM_FORKED_FROM);
+  const offsetText = headers.get(STREAM_FORK_OFFSET);
+  const subOffsetText = headers.get(STREAM_FORK_SUB_OFFSET);
+  if (from === null) {
+    return offsetText ?? subOffsetText !== null
+      ? invalidFork("Stream-Fork-Offset and Stream-Fork-Sub-Offset need Stream-Forked-From")
+      : undefined;
+  }
+  const source = parseStreamReference(from, new URL(url).host);
+  if (source === undefined) {
+    return invalidFork(
+      "Stream-Forked-From is not valid: send the path of a stream on this server, such as /demo/hello",
+    );
+  }
+  const offset = offsetText === null ? undefined : parseOffset(parseEventId(offsetText).offset);
+  if (offsetText !== null && (offset === undefined || offset === "now")) {
+    const message = "Stream-Fork-Offset is not valid: send a value from a Stream-Next-Offset " +
+      "header, or leave it out to fork at the end";
+    return { error: "invalid_offset", message };
+  }
+  const subOffset = subOffsetText === null ? 0 : parseDecimal(subOffsetText);
+  if (subOffset === undefined) {
+    return invalidFork("Stream-Fork-Sub-Offset is not valid: send a whole number");
+  }
+  if (subOffset > 0 && offset === undefined) {
+    return invalidFork("Stream-Fork-Sub-Offset needs Stream-Fork-Offset");
+  }
+  return {
+    source,
+    offset: offset === "start" ? 0 : offset as number | undefined,
+    subOffset,
+  };
+}
+
+function invalidFork(message: string): RequestProblem {
+  return { error: "invalid_fork", message };
+}
+
+/** Checks the incarnation that a request expects at a path. */
+async function checkIncarnation(
+  context: HttpContext,
+  key: StreamKey,
+  incarnation: string | undefined,
+): Promise<Reply | undefined> {
+  if (incarnation === undefined) return undefined;
+  const found = await context.streams.read({
+    key,
+    from: "now",
+    maxBytes: 0,
+    incarnation,
+    touch: false,
+  });
+  if ("plan" in found) return undefined;
+  if ("refused" in found && found.refused === "stream_not_found") {
+    return respondError("incarnation_mismatch");
+  }
+  return respondFailure(found);
+}
+
+async function contentTypeOf(context: HttpContext, key: string): Promise<string | undefined> {
+  const found = await context.streams.read({ key, from: "now", maxBytes: 0, touch: false });
+  return "plan" in found ? found.plan.facts.contentType : undefined;
+}
+
+/** `DELETE` (protocol §5.4) */
+export async function remove(
+  context: HttpContext,
+  { fields }: Exchange,
+  route: Route,
+  query: Query,
+): Promise<Reply> {
+  const incarnation = query.incarnation ?? fields.incarnation;
+  const result = await context.streams.delete({ type: "delete", key: route.key, incarnation });
+  if (!("ok" in result)) return respondFailure(result);
+  if (result.ok !== "deleted") throw unexpected(result.ok);
+  return respond(204, { [STREAM_INCARNATION]: result.incarnation });
+}

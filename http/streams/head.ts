@@ -1,0 +1,151 @@
+import {
+  CACHE_CONTROL,
+  CONTENT_TYPE,
+  ETAG,
+  IF_NONE_MATCH,
+  type Query,
+  type Route,
+  STREAM_EARLIEST_OFFSET,
+  STREAM_EXPIRES_AT,
+  STREAM_FIRST_OFFSET,
+  STREAM_INPUT,
+  STREAM_SEQ,
+  STREAM_SNAPSHOT_OFFSET,
+  STREAM_TRUNCATED_OFFSET,
+  STREAM_TTL,
+} from "../../protocol/mod.ts";
+import { positionAt, type ReadPlan } from "../../stream/mod.ts";
+import {
+  type HeaderMap,
+  headerSafe,
+  type Reply,
+  respond,
+  respondError,
+  respondFailure,
+  tailHeaders,
+} from "../reply.ts";
+import { mayCompress } from "../transport/compress.ts";
+import type { HttpContext } from "../context.ts";
+import type { Exchange } from "../exchange.ts";
+import { isBeyondTail, offsetText, truncationHeaders } from "../offsets.ts";
+import { incarnationOf, mustReportStart, parseRead, type ReadParams } from "./read_request.ts";
+import { retentionHeaders } from "./retention.ts";
+import { parseInputPath } from "./stream_input.ts";
+import { bodyBytes } from "../transport/client_bytes.ts";
+import type { HttpRequest } from "../request.ts";
+
+import {
+  etagOf,
+  isCompactable,
+  lastOf,
+  matches,
+  needsFirstOffset,
+  replyPlanOf,
+  wantsParts,
+} from "./read.ts";
+
+/** Length of `[]`, the response without messages. */
+const EMPTY_ARRAY_BYTES = 2;
+
+/**
+ * `HEAD`: returns metadata, which must not be cached (protocol §5.5), and the entity tag that `GET`
+ * would have.
+ */
+export async function head(
+  context: HttpContext,
+  { request }: Exchange,
+  route: Route,
+  query: Query,
+): Promise<Reply> {
+  const incarnation = incarnationOf(query, request.headers);
+  const input = query.input === undefined ? undefined : parseInputPath(query.input);
+  if (query.input !== undefined && input === undefined) return respondError("invalid_input");
+  const result = await context.streams.read({
+    key: route.key,
+    from: "now",
+    maxBytes: 0,
+    incarnation,
+    input,
+    touch: false,
+  });
+  if (!("plan" in result)) return respondFailure(result);
+  const headers = headHeaders(result.plan);
+  const params = parseRead(query, request.headers);
+  if (typeof params === "string") return respond(200, headers);
+  const { facts: current } = result.plan;
+  Object.assign(headers, truncationHeaders(current, params.from));
+  // Without the incarnation, the offset can be that of an earlier stream.
+  if (incarnation !== undefined && isBeyondTail(current, params.from)) {
+    headers[STREAM_TRUNCATED_OFFSET] = offsetText(current, current.tail);
+  }
+  const found = await measure(context, request, route, params, result.plan);
+  if (found === undefined) return respond(200, headers);
+  if (params.since === undefined) {
+    const etag = headers[ETAG] = etagOf(found);
+    if (matches(request.headers.get(IF_NONE_MATCH), etag)) return respond(304, headers);
+  }
+  const { facts, from, next } = found;
+  if (needsFirstOffset(params, from)) {
+    headers[STREAM_FIRST_OFFSET] = offsetText(facts, from);
+  }
+  const length = next > from ? bodyBytes(found, next) : facts.json ? EMPTY_ARRAY_BYTES : 0;
+  // The length of a compressed response is unknown.
+  if (!mayCompress(facts.contentType, length)) headers["content-length"] = String(length);
+  return respond(200, headers);
+}
+
+/**
+ * Finds out what `GET` would return now. Undefined if there is no such data, or if it only applies
+ * at this moment.
+ */
+async function measure(
+  { streams, outgoing }: HttpContext,
+  { headers }: HttpRequest,
+  { key }: Route,
+  params: ReadParams,
+  { facts, snapshot }: ReadPlan,
+): Promise<ReadPlan | undefined> {
+  if (params.live !== undefined || wantsParts(params, headers)) return undefined;
+  const maxBytes = Math.min(params.maxBytes, outgoing.replyBytesMax);
+  const { incarnation } = facts;
+  const asked = { key, incarnation, maxBytes, omitBytes: true, touch: false };
+  if (mustReportStart(params)) {
+    const { from, since } = params, last = lastOf(params, maxBytes);
+    const found = await streams.read({ ...asked, from, isOffset: true, last, since });
+    return "plan" in found ? replyPlanOf(found.plan, params) : undefined;
+  }
+  if (params.from === "now") return undefined;
+  if (isCompactable(params)) {
+    const found = await streams.read({
+      ...asked,
+      from: "now",
+      maxBytes: 0,
+      refuseIfCompacted: true,
+    });
+    if (!("plan" in found)) return undefined;
+  }
+  const beginning = snapshot === undefined ? facts.earliest : 0;
+  const from = params.from === "start" ? beginning : positionAt(facts.gaps, params.from);
+  if (from < facts.earliest || from > facts.tail) return undefined;
+  if (params.all || facts.tail - from <= maxBytes) {
+    return { facts, from, next: facts.tail, upToDate: true, snapshot, slices: [] };
+  }
+  const found = await streams.read({ ...asked, from });
+  return "plan" in found ? replyPlanOf(found.plan, params) : undefined;
+}
+
+function headHeaders({ facts, snapshot }: ReadPlan): HeaderMap {
+  const headers = tailHeaders(facts);
+  headers[CONTENT_TYPE] = facts.contentType;
+  headers[CACHE_CONTROL] = "no-store";
+  if (facts.ttlSeconds !== undefined) headers[STREAM_TTL] = String(facts.ttlSeconds);
+  if (facts.expiresAtMs !== undefined) {
+    headers[STREAM_EXPIRES_AT] = new Date(facts.expiresAtMs).toISOString();
+  }
+  Object.assign(headers, retentionHeaders(facts.retention));
+  if (facts.earliest > 0) headers[STREAM_EARLIEST_OFFSET] = offsetText(facts, facts.earliest);
+  if (snapshot !== undefined) headers[STREAM_SNAPSHOT_OFFSET] = offsetText(facts, snapshot.offset);
+  if (facts.streamSeq !== undefined) headers[STREAM_SEQ] = headerSafe(facts.streamSeq);
+  if (facts.input !== undefined) headers[STREAM_INPUT] = facts.input;
+  return headers;
+}

@@ -1,0 +1,153 @@
+import type { BootstrapStretch } from "../../group/mod.ts";
+import { OFFSET_DIGITS } from "../../protocol/mod.ts";
+
+/** Size of sent chunks. A client that takes none of one for too long is disconnected. */
+export const CHUNK_BYTES = 64 * 1024;
+
+/** The header with the position of a part, including the digits of its offset. */
+const PLACE = `Stream-First-Offset: ${"0".repeat(OFFSET_DIGITS)}`;
+/** The header with the time of a part, in RFC 3339. */
+const TIME = new Date(0).toISOString();
+const TIME_HEADER = `Stream-Appended-At: ${TIME}`;
+const BLANK_LINE = "\r\n\r\n";
+
+/** Adds the position of each message to its part. */
+export interface PartOffsets {
+  /** Position of the first message. */
+  readonly from: number;
+  /** Formats an offset for clients. */
+  readonly textOf: (position: number) => string;
+}
+
+const NOTHING: BootstrapStretch = {
+  bytes: new Uint8Array(0),
+  ends: new Uint32Array(0),
+  times: [],
+  isLast: false,
+};
+
+/**
+ * Writes a `multipart/mixed` body (RFC 2046 section 5.1) with a part for each message. Parts have
+ * no length. Messages can't contain the boundary, because it is random.
+ */
+export class MultipartMessages {
+  readonly #boundary: string;
+  /** Text before each message with a time, including the end of the previous part. */
+  readonly #timed: Uint8Array;
+  /** The same for other messages. */
+  readonly #opening: Uint8Array;
+  /** Where the offset ends in both. */
+  readonly #placeEnd: number;
+  /** There is a comma after each stored JSON message. */
+  readonly #commaBytes: number;
+  readonly #chunkBytes: number;
+  readonly #offsets: PartOffsets | undefined;
+  /** Position of the stretch in the stream. */
+  #from: number;
+  #stretch = NOTHING;
+  /** Position up to which the stretch is written, and index of the next end of a message. */
+  #at = 0;
+  #next = 0;
+  #isOpen = false;
+  /** Index of the next time, and the last minute that was formatted. */
+  #time = 0;
+  #minuteMs = 0;
+
+  /** @param contentType of the messages */
+  constructor(boundary: string, contentType: string, isJson: boolean, offsets?: PartOffsets) {
+    this.#boundary = boundary;
+    this.#offsets = offsets;
+    this.#from = offsets?.from ?? 0;
+    const place = offsets === undefined ? "" : `\r\n${PLACE}`;
+    const headers = `\r\n--${boundary}\r\nContent-Type: ${contentType}${place}`;
+    this.#placeEnd = headers.length;
+    this.#opening = latin1(headers + BLANK_LINE);
+    this.#timed = latin1(`${headers}\r\n${TIME_HEADER}${BLANK_LINE}`);
+    this.#commaBytes = isJson ? 1 : 0;
+    this.#chunkBytes = Math.max(CHUNK_BYTES, 2 * this.#timed.length);
+  }
+
+  /** Returns the start of the first part. */
+  first(contentType: string): Uint8Array {
+    return latin1(`--${this.#boundary}\r\nContent-Type: ${contentType}\r\n\r\n`);
+  }
+
+  /** Returns the end of the last part and of the body. */
+  last(): Uint8Array {
+    return latin1(`\r\n--${this.#boundary}--\r\n`);
+  }
+
+  /** Sets the next stretch. The previous one must be completely written. */
+  setStretch(stretch: BootstrapStretch): void {
+    this.#from += this.#stretch.bytes.length;
+    this.#stretch = stretch;
+    this.#at = this.#next = this.#time = 0;
+  }
+
+  /** Returns the next chunk of the stretch; undefined if all of it is written. */
+  render(): Uint8Array | undefined {
+    const { bytes, ends } = this.#stretch;
+    if (this.#at === bytes.length) return undefined;
+    const chunk = new Uint8Array(Math.min(this.#chunkBytes, this.#bytesLeft));
+    let filled = 0;
+    while (this.#at < bytes.length) {
+      if (!this.#isOpen) {
+        const opening = this.#openingAt(this.#at);
+        if (filled + opening.length > chunk.length) break;
+        chunk.set(opening, filled);
+        filled += opening.length;
+        if (this.#offsets !== undefined) {
+          const offset = this.#offsets.textOf(this.#from + this.#at);
+          chunk.set(latin1(offset), filled - opening.length + this.#placeEnd - OFFSET_DIGITS);
+        }
+        this.#isOpen = true;
+      }
+      const end = ends[this.#next];
+      const limit = end === undefined ? bytes.length : end - this.#commaBytes;
+      const length = Math.min(limit - this.#at, chunk.length - filled);
+      chunk.set(bytes.subarray(this.#at, this.#at + length), filled);
+      filled += length;
+      this.#at += length;
+      if (this.#at < limit) break;
+      if (end === undefined) continue;
+      this.#at = end;
+      this.#next++;
+      this.#isOpen = false;
+    }
+    return filled === 0 ? undefined : chunk.subarray(0, filled);
+  }
+
+  /** Returns the text before the message at a position of the stretch. */
+  #openingAt(position: number): Uint8Array {
+    const { times } = this.#stretch;
+    while ((times[this.#time] ?? Infinity) <= position) this.#time += 2;
+    const timeMs = times[this.#time + 1] ?? 0;
+    if (timeMs === 0) return this.#opening;
+    const timed = this.#timed;
+    const end = timed.length - BLANK_LINE.length;
+    const ms = timeMs % 60_000;
+    // Formatting takes as long as all the rest, and most messages follow within a minute.
+    if (timeMs - ms !== this.#minuteMs) {
+      this.#minuteMs = timeMs - ms;
+      timed.set(latin1(new Date(timeMs).toISOString()), end - TIME.length);
+    }
+    // The end is `SS.mmmZ`.
+    for (let at = end - 2, left = ms; at >= end - 7; at--) {
+      if (at === end - 5) continue;
+      timed[at] = 0x30 + left % 10;
+      left = Math.floor(left / 10);
+    }
+    return timed;
+  }
+
+  /** Maximum length of the rest. */
+  get #bytesLeft(): number {
+    const { bytes, ends } = this.#stretch;
+    return bytes.length - this.#at + (ends.length - this.#next + 1) * this.#timed.length;
+  }
+}
+
+/** Headers contain Latin-1. */
+function latin1(text: string): Uint8Array {
+  return Uint8Array.from(text, (letter) => letter.charCodeAt(0));
+}

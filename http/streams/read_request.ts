@@ -1,0 +1,239 @@
+import type { Clock } from "../../io/mod.ts";
+import {
+  agreedIncarnation,
+  type ErrorCode,
+  LAST_EVENT_ID,
+  parseEventId,
+  parseLast,
+  parseLive,
+  parseMaxBytes,
+  parseOffset,
+  parseSince,
+  parseTimeoutMs,
+  type Query,
+  type SinceTime,
+  STREAM_INCARNATION,
+} from "../../protocol/mod.ts";
+import type { LastMessages, ReadFrom } from "../../stream/mod.ts";
+import type { Credentials } from "../auth/mod.ts";
+import { isEventSource } from "../live/event_source.ts";
+import type { HttpHeaders } from "../request.ts";
+import type { Usage } from "../limits/usage.ts";
+
+/** Maximum length of a response, except for longer messages and `max_bytes=all`. */
+export const RESPONSE_BYTES_MAX = 4 * 1024 * 1024;
+
+/** Parameters of a read. */
+export interface ReadParams {
+  /** An offset of a client, not a position. */
+  readonly from: ReadFrom;
+  readonly live: "long-poll" | "sse" | undefined;
+  readonly maxBytes: number;
+  /** Read only the newest messages before `from`. With `live`, also read all that follow. */
+  readonly last?: LastMessages | undefined;
+  /** Begin at this time, instead of `from`. */
+  readonly since?: SinceTime | undefined;
+  /** Read everything up to the current end, without a limit. */
+  readonly all?: boolean;
+  readonly cursor: Cursor | undefined;
+  readonly timeoutMs: number | undefined;
+  readonly incarnation: string | undefined;
+  /** Whether the URL contains the incarnation, so that caches can distinguish the responses. */
+  readonly isNamed?: boolean;
+  /**
+   * Whether to continue with the next stream at this path, from its start, if the incarnation has
+   * ended. Only for events.
+   */
+  readonly follows?: boolean;
+  /** Whether a compacted stream has turned out to begin with its messages. */
+  readonly wantsMessages?: boolean;
+  /** Whether `follows` has led to another incarnation. */
+  readonly isRenewed?: boolean;
+  /** Whether the client knows that there is nothing more. */
+  readonly hasEnded?: boolean;
+  /** Whether the client only sees events, and no comments. */
+  readonly isEventSource?: boolean;
+  /** Credentials of the client. A live read ends when they expire. */
+  readonly credentials?: Credentials | undefined;
+  /** Counts for the sender. A live read ends when it has got too many bytes. */
+  readonly usage?: Usage | undefined;
+}
+
+/** The incarnation in a request, except for writes. */
+export function incarnationOf(
+  { incarnation, offsetIncarnation }: Pick<Query, "incarnation" | "offsetIncarnation">,
+  headers: HttpHeaders,
+): string | undefined {
+  const named = incarnation ?? headers.get(STREAM_INCARNATION) ?? undefined;
+  return agreedIncarnation(named, offsetIncarnation);
+}
+
+export function parseRead(
+  query: Query,
+  headers: HttpHeaders,
+  { credentials, usage }: Pick<ReadParams, "credentials" | "usage"> = {},
+): ReadParams | ErrorCode {
+  const live = query.live === undefined ? undefined : parseLive(query.live);
+  if (query.live !== undefined && live === undefined) return "invalid_live";
+  // A browser reconnects with the original URL, so the header with its position has priority (HTML,
+  // 9.2.4).
+  const last = parseEventId((live === "sse" && headers.get(LAST_EVENT_ID)) || "");
+  const isReturning = last.offset !== "";
+  const offset = isReturning ? last.offset : query.offset;
+  const offsetIncarnation = isReturning ? last.incarnation : query.offsetIncarnation;
+  const incarnation = incarnationOf({ incarnation: query.incarnation, offsetIncarnation }, headers);
+  const since = query.since === undefined ? undefined : parseSince(query.since);
+  const isPlaced = offset !== undefined || (query.last ?? since) !== undefined;
+  if (query.since !== undefined && (since === undefined || query.last !== undefined)) {
+    return "invalid_since";
+  }
+  if (!isPlaced && live !== undefined) return "offset_required";
+  const from = offset === undefined ? "start" : parseOffset(offset);
+  if (from === undefined) return "invalid_offset";
+  const maxBytes = query.maxBytes === undefined
+    ? RESPONSE_BYTES_MAX
+    : parseMaxBytes(query.maxBytes);
+  if (maxBytes === undefined) return "invalid_max_bytes";
+  const timeoutMs = query.timeoutMs === undefined ? undefined : parseTimeoutMs(query.timeoutMs);
+  if (query.timeoutMs !== undefined && timeoutMs === undefined) return "invalid_timeout";
+  const cursor = query.cursor === undefined ? undefined : parseCursor(query.cursor);
+  if (query.cursor !== undefined && cursor === undefined) return "invalid_cursor";
+  const newest = parseNewest(query, from, live !== undefined, maxBytes);
+  if (typeof newest === "string") return newest;
+  const isSource = live === "sse" && isEventSource(headers);
+  return {
+    from,
+    live,
+    maxBytes: Math.min(maxBytes, RESPONSE_BYTES_MAX),
+    all: maxBytes === Infinity,
+    cursor,
+    timeoutMs,
+    incarnation,
+    isNamed: (query.incarnation ?? query.offsetIncarnation) !== undefined,
+    follows: live === "sse" && offsetIncarnation !== undefined &&
+      offsetIncarnation === incarnation && query.incarnation === undefined &&
+      (isReturning || isSource),
+    isEventSource: isSource,
+    // In older releases, the last id was the same as the others.
+    hasEnded: last.isLast || (isReturning && last.incarnation === undefined),
+    credentials,
+    usage,
+    // As with `last`, an offset from a response has priority.
+    since: from === "start" ? since : undefined,
+    ...newest,
+  };
+}
+
+/**
+ * Parameters for the newest messages. Clients that read on may keep `last` in the URL, so an offset
+ * from a response has priority.
+ */
+function parseNewest(
+  { last, until }: Query,
+  from: ReadFrom,
+  isLive: boolean,
+  maxBytes: number,
+): Pick<ReadParams, "from" | "last" | "all"> | undefined | ErrorCode {
+  if (last === undefined) return until === undefined ? undefined : "invalid_until";
+  const messages = parseLast(last);
+  if (messages === undefined) return "invalid_last";
+  const goesOn = typeof from === "number";
+  if (until === undefined) {
+    if (goesOn) return undefined;
+    if (isLive) return { from: "now", last: { messages, goesOn: true } };
+  }
+  const end = until === undefined ? "now" : parseOffset(until);
+  if (end === undefined || goesOn || isLive) return "invalid_until";
+  const bytesMax = maxBytes === Infinity ? undefined : Math.min(maxBytes, RESPONSE_BYTES_MAX);
+  return { from: end, last: { messages, bytesMax }, all: false };
+}
+
+/** Whether the client doesn't know where the response begins, so that it must say so. */
+export function mustReportStart({ last, since }: Pick<ReadParams, "last" | "since">): boolean {
+  return last !== undefined || since !== undefined;
+}
+
+/** Time until the token of a live read expires. */
+export function msUntilTokenExpires(
+  { credentials }: Pick<ReadParams, "credentials">,
+  clock: Clock,
+): number {
+  const { expiresAtMs } = credentials ?? {};
+  return expiresAtMs === undefined ? Infinity : Math.max(0, expiresAtMs - clock.wallMs());
+}
+
+/** Whether a live read has to end: its token was removed, or its sender has got too many bytes. */
+export function isRevoked(
+  { credentials, usage }: Pick<ReadParams, "credentials" | "usage">,
+  nowMs: number,
+): boolean {
+  return credentials?.source.isRemoved === true || usage?.isOverLimit(nowMs) === true;
+}
+
+/** Length of an interval (protocol §10.1). */
+const INTERVAL_MS = 20_000;
+/** 2024-10-09T00:00:00Z, the start of the first interval (protocol §10.1). */
+const EPOCH_MS = 1_728_432_000_000;
+/** Maximum of the random step, for a client whose cursor isn't behind (protocol §10.1). */
+const JITTER_SECONDS_MAX = 3_600;
+
+/** Maximum number of digits. Other servers send 20. */
+const CURSOR_DIGITS_MAX = 64;
+/** Sums of smaller numbers are exact. */
+const EXACT_MAX = 2 ** 52;
+
+/** A cursor. Those of this server are numbers, but other servers may have larger ones. */
+export type Cursor = number | bigint;
+
+/** Parses a cursor from a client. Returns undefined if it isn't valid. */
+export function parseCursor(text: string): Cursor | undefined {
+  if (text.length > CURSOR_DIGITS_MAX || !/^\d+$/.test(text)) return undefined;
+  const cursor = Number(text);
+  return cursor < EXACT_MAX ? cursor : BigInt(text);
+}
+
+/**
+ * Cursor of a live response (protocol §10.1): the number of the current interval. If the client's
+ * cursor isn't lower, the result is higher than that, so that cursors always increase.
+ */
+export function cursorAfter(client: Cursor | undefined, wallMs: number, random: number): Cursor {
+  const interval = Math.floor((wallMs - EPOCH_MS) / INTERVAL_MS);
+  if (client === undefined || client < interval) return interval;
+  const jitterMs = (1 + Math.floor(random * JITTER_SECONDS_MAX)) * 1_000;
+  const step = Math.max(1, Math.floor(jitterMs / INTERVAL_MS));
+  return typeof client === "bigint" ? client + BigInt(step) : client + step;
+}
+
+/** The last eight digits of a long-poll's cursor depend on the incarnation. */
+const MARKS = 10 ** 8;
+
+/** The digits for an incarnation. */
+export function markOf(incarnation: string): number {
+  let mark = 0;
+  for (let at = 0; at < incarnation.length; at++) {
+    mark = (mark * 31 + incarnation.charCodeAt(at)) % MARKS;
+  }
+  return mark;
+}
+
+/** Whether the incarnation with this mark has sent the client's cursor. */
+export function isMarked(client: Cursor | undefined, mark: number): boolean {
+  return client !== undefined && Number(BigInt(client) % BigInt(MARKS)) === mark;
+}
+
+/**
+ * The same for long-polls. Most clients only send the offset and the cursor. Because of the mark,
+ * their URLs differ from those for an earlier stream at the same path, so caches can keep the
+ * responses.
+ */
+export function markedCursorAfter(
+  client: Cursor | undefined,
+  mark: number,
+  wallMs: number,
+  random: number,
+): Cursor {
+  const marks = BigInt(MARKS);
+  const before = client === undefined ? undefined : BigInt(client) / marks;
+  const interval = cursorAfter(before, wallMs, random);
+  return BigInt(interval) * marks + BigInt(mark);
+}

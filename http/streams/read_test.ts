@@ -1,0 +1,107 @@
+import assert from "node:assert/strict";
+import { givenPlane } from "../../tests/fixtures/plane.ts";
+
+const MIB = 1024 * 1024;
+
+Deno.test("max_bytes=all returns everything, with its length", async () => {
+  const { ask, begin, clock, plane, close } = await givenPlane({ outgoingBytesMax: MIB });
+  for (const type of ["application/octet-stream", "application/json"]) {
+    const headers = { "content-type": type };
+    const path = `/v1/stream/${type.slice(-4)}`;
+    await ask("PUT", path, undefined, headers);
+    const message = `"${"x".repeat(300_000)}"`;
+    for (let n = 0; n < 20; n++) await ask("POST", path, message, headers);
+    const all = type.endsWith("json") ? `[${Array(20).fill(message)}]` : message.repeat(20);
+    const response = await ask("GET", `${path}?max_bytes=all`);
+    assert.equal(response.headers.get("stream-up-to-date"), "true");
+    assert.equal(response.headers.get("content-length"), String(all.length));
+    await ask("POST", path, message, headers);
+    assert.ok(plane.context.outgoing.bytes <= MIB, "it is read as it is taken");
+    assert.equal(await clock.until(response.text()), all, "up to the tail of that moment");
+    const cut = await clock.until(begin("GET", `${path}?max_bytes=all`));
+    await ask("DELETE", path);
+    await assert.rejects(clock.until(cut.text()), /cannot continue reading/);
+  }
+  await close();
+});
+
+Deno.test("a message is always returned completely", async () => {
+  const { ask, clock, close } = await givenPlane({ outgoingBytesMax: MIB });
+  const message = "x".repeat(3 * MIB);
+  await ask("PUT", "/v1/stream/a");
+  for (const body of [message, "end"]) await ask("POST", "/v1/stream/a", body);
+  for (const live of ["", "&live=long-poll"]) {
+    const response = await ask("GET", `/v1/stream/a?offset=-1&max_bytes=10${live}`);
+    assert.equal(Number(response.headers.get("stream-next-offset")), message.length);
+    assert.equal(await clock.until(response.text()), message);
+    // Older releases have returned such offsets.
+    const rest = await ask("GET", `/v1/stream/a?offset=1000&max_bytes=10${live}`);
+    assert.equal(Number(rest.headers.get("stream-next-offset")), message.length);
+    assert.equal((await clock.until(rest.text())).length, message.length - 1000);
+  }
+  await close();
+});
+
+Deno.test("many long responses at the same time are all complete", async () => {
+  const { begin, ask, clock, plane, close } = await givenPlane();
+  const urls = Array.from({ length: 24 }, (_, n) => `/v1/stream/s${n}`);
+  for (const [n, url] of urls.entries()) {
+    await ask("PUT", url);
+    for (const part of "abcd") await ask("POST", url, `${n}${part}`.padEnd(MIB / 4, "."));
+  }
+  const responses = await clock.until(Promise.all(urls.map((url) => begin("GET", url))));
+  const held = plane.context.outgoing.bytes;
+  assert.ok(held < 12 * MIB, `${held} bytes are held for 24 answers of 1 MiB`);
+  for (const [n, response] of responses.entries()) {
+    assert.equal(response.headers.get("stream-up-to-date"), "true");
+    assert.equal(response.headers.get("content-length"), String(MIB));
+    const text = await clock.until(response.text());
+    assert.ok(text === [..."abcd"].map((part) => `${n}${part}`.padEnd(MIB / 4, ".")).join(""));
+  }
+  assert.equal(plane.context.outgoing.bytes, 0);
+  await close();
+});
+
+Deno.test("responses get shorter while clients haven't taken the previous ones", async () => {
+  const { begin, ask, clock, close } = await givenPlane({ outgoingBytesMax: 4 * MIB });
+  const url = "/v1/stream/a";
+  await ask("PUT", url);
+  for (let n = 0; n < 64; n++) await ask("POST", url, new Uint8Array(MIB / 16));
+  const lengthOf = ({ headers }: Response) => Number(headers.get("content-length"));
+  const first = await clock.until(begin("GET", `${url}?offset=-1`));
+  assert.equal(lengthOf(first), MIB / 2);
+  const stalled = [first];
+  for (let n = 1; n < 60; n++) {
+    const response = await clock.until(begin("GET", `${url}?offset=${n}`));
+    if (response.body !== null && lengthOf(response) > 0) stalled.push(response);
+  }
+  const next = await clock.until(begin("GET", `${url}?offset=${5 * MIB / 16}`));
+  assert.equal((await next.bytes()).length, 64 * 1024);
+  for (const response of stalled) await response.body?.cancel();
+  const last = await clock.until(begin("GET", `${url}?offset=${6 * MIB / 16}`));
+  assert.equal((await last.bytes()).length, MIB / 2);
+  await close();
+});
+
+Deno.test("a cached response doesn't stay valid when the stream is closed", async () => {
+  const { ask, close } = await givenPlane();
+  const url = "/v1/stream/a";
+  await ask("PUT", url);
+  await ask("POST", url, "all");
+  for (const query of ["?offset=-1", "?offset=0&max_bytes=3", "?offset=3"]) {
+    const get = async (known = "") => {
+      const response = await ask("GET", url + query, undefined, { "if-none-match": known });
+      const { status, headers } = response;
+      await response.text();
+      return { status, etag: headers.get("etag") ?? "", closed: headers.get("stream-closed") };
+    };
+    const open = await get();
+    assert.deepEqual(await get(open.etag), { ...open, status: 304 });
+    await ask("POST", url, undefined, { "stream-closed": "true" });
+    const { status, closed } = await get(open.etag);
+    assert.deepEqual([open.closed, status, closed], [null, 200, "true"], query);
+    await ask("DELETE", url);
+    await ask("PUT", url, "all");
+  }
+  await close();
+});

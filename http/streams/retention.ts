@@ -1,0 +1,88 @@
+/**
+ * The limits of streams and buckets: `Stream-Max-Age` and `Stream-Max-Bytes`.
+ *
+ * @module
+ */
+
+import {
+  parseDecimal,
+  type Query,
+  type Route,
+  STREAM_MAX_AGE,
+  STREAM_MAX_BYTES,
+} from "../../protocol/mod.ts";
+import type { Retention } from "../../stream/mod.ts";
+import {
+  type Reply,
+  type RequestProblem,
+  respond,
+  respondError,
+  respondFailure,
+} from "../reply.ts";
+import { unexpected } from "./append.ts";
+import type { HttpContext } from "../context.ts";
+import type { Exchange } from "../exchange.ts";
+import { incarnationOf } from "./read_request.ts";
+import type { HttpHeaders } from "../request.ts";
+
+/** Removes a limit. */
+const NONE = "none";
+
+/** 100 years, as for `Stream-TTL`. */
+const AGE_SECONDS_MAX = 3_155_760_000;
+
+/** `PATCH`: changes the limits of a stream. */
+export async function changeStream(
+  context: HttpContext,
+  { request: { headers } }: Exchange,
+  { key }: Route,
+  query: Query,
+): Promise<Reply> {
+  const retention = parseRetention(headers);
+  if (retention === undefined) {
+    return respondError("invalid_retention", {}, {
+      message: "send Stream-Max-Age or Stream-Max-Bytes to change it",
+    });
+  }
+  if ("error" in retention) return respondError(retention.error, {}, retention);
+  const incarnation = incarnationOf(query, headers);
+  const result = await context.streams.retain({ type: "retain", key, incarnation, retention });
+  if (!("ok" in result)) return respondFailure(result);
+  if (result.ok !== "retained") throw unexpected(result.ok);
+  return respond(204, retentionHeaders(result.facts.retention));
+}
+
+/** Returns the limits in a request, or undefined without any. 0 removes a limit. */
+export function parseRetention(headers: HttpHeaders): Retention | undefined | RequestProblem {
+  const age = headers.get(STREAM_MAX_AGE), bytes = headers.get(STREAM_MAX_BYTES);
+  if (age === null && bytes === null) return undefined;
+  const maxAgeSeconds = parseLimit(age, AGE_SECONDS_MAX);
+  const maxBytes = parseLimit(bytes, Number.MAX_SAFE_INTEGER);
+  if (Number.isNaN(maxAgeSeconds)) {
+    const message = `Stream-Max-Age must be ${NONE}, or 1 to ${AGE_SECONDS_MAX} seconds`;
+    return { error: "invalid_retention", message };
+  }
+  if (Number.isNaN(maxBytes)) {
+    const message = `Stream-Max-Bytes must be ${NONE}, or a number of bytes, at least 1`;
+    return { error: "invalid_retention", message };
+  }
+  return { maxAgeSeconds, maxBytes };
+}
+
+/** Returns NaN if the limit isn't valid. */
+function parseLimit(text: string | null, max: number): number | undefined {
+  if (text === null) return undefined;
+  if (text === NONE) return 0;
+  const limit = parseDecimal(text) ?? 0;
+  return limit > 0 && limit <= max ? limit : NaN;
+}
+
+/** Returns the headers with the limits of a stream. */
+export function retentionHeaders(
+  { maxAgeSeconds, maxBytes }: Retention = {},
+): Record<string, string> {
+  return {
+    ...maxAgeSeconds === undefined ? {} : { [STREAM_MAX_AGE]: String(maxAgeSeconds) },
+    ...maxBytes === undefined ? {} : { [STREAM_MAX_BYTES]: String(maxBytes) },
+  };
+}

@@ -1,0 +1,328 @@
+import { createHash } from "node:crypto";
+import type { Unavailable } from "../../group/mod.ts";
+import type { FoundSnapshot } from "../../node/streams/stream_snapshots.ts";
+import {
+  ACCEPT_RANGES,
+  agreedIncarnation,
+  CACHE_CONTROL,
+  CONTENT_RANGE,
+  CONTENT_SECURITY_POLICY,
+  CONTENT_TYPE,
+  type ErrorCode,
+  ETAG,
+  IF_NONE_MATCH,
+  IF_RANGE,
+  LOCATION,
+  parseEventId,
+  parseOffset,
+  type Query,
+  RANGE,
+  type Route,
+  STREAM_CLOSED,
+  STREAM_INCARNATION,
+  STREAM_NEXT_OFFSET,
+  STREAM_SNAPSHOT_OFFSET,
+  STREAM_UP_TO_DATE,
+} from "../../protocol/mod.ts";
+import {
+  DEFAULT_CONTENT_TYPE,
+  offsetAt,
+  positionAt,
+  type StreamFacts,
+  type StreamSnapshot,
+} from "../../stream/mod.ts";
+import {
+  CLIENT_DATA_CSP,
+  type HeaderMap,
+  type Reply,
+  respond,
+  respondError,
+  respondFailure,
+  tailHeaders,
+} from "../reply.ts";
+import { respondBodyError, unexpected } from "./append.ts";
+import type { HttpContext } from "../context.ts";
+import type { Exchange } from "../exchange.ts";
+import { childOf } from "../location.ts";
+import { offsetText } from "../offsets.ts";
+import type { Outgoing } from "../transport/outgoing.ts";
+import { matches } from "./read.ts";
+import { incarnationOf } from "./read_request.ts";
+import type { HttpHeaders, HttpRequest } from "../request.ts";
+import { contentTypeProblem, isMediaType } from "./write_request.ts";
+
+/** Part of a digest in the entity tag, which is 96 bits. */
+const DIGEST_LETTERS = 16;
+
+type Found = FoundSnapshot & { readonly snapshot: StreamSnapshot };
+
+/** `GET` and `HEAD …/snapshot`: redirects to the current snapshot. */
+export async function locateSnapshot(
+  context: HttpContext,
+  { request }: Exchange,
+  route: Route,
+  query: Query,
+): Promise<Reply> {
+  const found = await find(context, request, route, query);
+  if ("status" in found) return found;
+  const { facts, snapshot } = found;
+  const offset = offsetText(facts, snapshot.offset);
+  return respond(307, {
+    [LOCATION]: childOf(request, offset),
+    [STREAM_SNAPSHOT_OFFSET]: offset,
+    [STREAM_INCARNATION]: facts.incarnation,
+    // Each new snapshot has another location.
+    [CACHE_CONTROL]: "no-store",
+  });
+}
+
+/** `GET` and `HEAD …/snapshot/{offset}`: returns all or a part of it (RFC 9110 section 14). */
+export async function readSnapshot(
+  context: HttpContext,
+  { request }: Exchange,
+  route: Route,
+  query: Query,
+): Promise<Reply> {
+  const offset = parseSnapshotOffset(route.offset);
+  if (offset === undefined) return respondSnapshotError("invalid_offset");
+  const found = await find(context, request, route, query, route.offset);
+  if ("status" in found) return found;
+  const { facts, snapshot } = found;
+  if (snapshot.offset !== positionAt(facts.gaps, offset)) {
+    return respondError("snapshot_not_found", tailHeaders(facts));
+  }
+  const headers = snapshotHeaders(facts, snapshot);
+  // As for reads, a response with other headers needs another tag, because caches keep the old
+  // headers after 304.
+  const end = snapshot.offset < facts.tail ? "p" : facts.closed ? "c" : "u";
+  const at = offsetAt(facts.gaps, snapshot.offset);
+  // After a recovery, there can be another snapshot at the same offset.
+  const digest = snapshot.digest.slice(0, DIGEST_LETTERS);
+  const etag = headers[ETAG] = `"${facts.incarnation}:s${at}.${digest}:${end}"`;
+  if (matches(request.headers.get(IF_NONE_MATCH), etag)) return respond(304, headers);
+  const { length } = snapshot;
+  const range = request.method === "GET" ? rangeOf(request.headers, etag, length) : undefined;
+  if (range === "not_satisfiable") {
+    return respondError("range_not_satisfiable", {
+      ...tailHeaders(facts),
+      [CONTENT_RANGE]: `bytes */${length}`,
+    });
+  }
+  headers[CONTENT_TYPE] = snapshot.contentType;
+  headers[CONTENT_SECURITY_POLICY] = CLIENT_DATA_CSP;
+  const { from, to } = range ?? { from: 0, to: length };
+  headers["content-length"] = String(to - from);
+  if (range !== undefined) headers[CONTENT_RANGE] = `bytes ${from}-${to - 1}/${length}`;
+  if (request.method === "HEAD") return respond(200, headers);
+  const body = await snapshotBytes(
+    context.outgoing,
+    (at, bytes) => context.snapshots.read(found, snapshot, at, bytes),
+    from,
+    to,
+  );
+  if ("unavailable" in body) return respondFailure(body);
+  return respond(range === undefined ? 200 : 206, headers, body);
+}
+
+/** `DELETE …/snapshot/{offset}`: fails, because the current snapshot can't be deleted. */
+export async function deleteSnapshot(
+  context: HttpContext,
+  { request }: Exchange,
+  route: Route,
+  query: Query,
+): Promise<Reply> {
+  const offset = parseSnapshotOffset(route.offset);
+  if (offset === undefined) return respondSnapshotError("invalid_offset");
+  const found = await find(context, request, route, query, route.offset);
+  if ("status" in found) return found;
+  const isPublished = found.snapshot.offset === positionAt(found.facts.gaps, offset);
+  const code = isPublished ? "snapshot_published" : "snapshot_not_found";
+  return respondError(code, tailHeaders(found.facts));
+}
+
+/** Returns the snapshot of a stream, or an error response. */
+async function find(
+  { snapshots }: HttpContext,
+  request: HttpRequest,
+  { key }: Route,
+  query: Query,
+  offset = "",
+): Promise<Found | Reply> {
+  const named = incarnationOf(query, request.headers);
+  const incarnation = agreedIncarnation(named, parseEventId(offset).incarnation);
+  const found = await snapshots.find(key, incarnation, request.method === "GET");
+  if (!("group" in found)) return respondFailure(found);
+  const { snapshot, facts } = found;
+  if (snapshot === undefined) {
+    const message = "the stream has no snapshot";
+    return respondError("snapshot_not_found", tailHeaders(facts), { message });
+  }
+  return { ...found, snapshot };
+}
+
+function snapshotHeaders(facts: StreamFacts, { offset }: StreamSnapshot): HeaderMap {
+  const headers: HeaderMap = {
+    [ACCEPT_RANGES]: "bytes",
+    // The data never changes, but the snapshot can be deleted, and the headers change with the
+    // stream.
+    [CACHE_CONTROL]: "no-cache",
+    [STREAM_SNAPSHOT_OFFSET]: offsetText(facts, offset),
+    [STREAM_NEXT_OFFSET]: offsetText(facts, offset),
+    [STREAM_INCARNATION]: facts.incarnation,
+  };
+  if (offset < facts.tail) return headers;
+  headers[STREAM_UP_TO_DATE] = "true";
+  if (facts.closed) headers[STREAM_CLOSED] = "true";
+  return headers;
+}
+
+/**
+ * Returns the requested range. Undefined if the client has a part of another version, so that it
+ * needs everything.
+ */
+function rangeOf(
+  headers: HttpHeaders,
+  etag: string,
+  length: number,
+): ByteRange | "not_satisfiable" | undefined {
+  const ifRange = headers.get(IF_RANGE);
+  if (ifRange !== null && bytesIn(ifRange.trim()) !== bytesIn(etag)) return undefined;
+  return parseRange(headers.get(RANGE), length);
+}
+
+/** The part of a tag that identifies the data. The rest changes while the stream continues. */
+function bytesIn(etag: string): string {
+  return etag.replace(/:[cpu]"$/, '"');
+}
+
+/** `PUT …/snapshot/{offset}`: publishes a StreamSnapshot. */
+export async function publishSnapshot(
+  context: HttpContext,
+  { fields, request }: Exchange,
+  route: Route,
+  query: Query,
+): Promise<Reply> {
+  const offset = parseSnapshotOffset(route.offset);
+  if (offset === undefined) return respondSnapshotError("invalid_offset");
+  const contentType = fields.contentType ?? DEFAULT_CONTENT_TYPE;
+  if (!isMediaType(contentType)) {
+    return respondError("invalid_content_type", {}, contentTypeProblem(contentType));
+  }
+  const { bodies, settings } = context;
+  // Hash each block when it arrives. Hashing everything at once would delay other requests.
+  const hash = createHash("sha256");
+  let length = 0;
+  const blocks = await bodies.readBlocks(request, settings.snapshotBytesMax, (block) => {
+    hash.update(block);
+    length += block.length;
+  });
+  if (typeof blocks === "string") {
+    return respondBodyError(blocks, settings.snapshotBytesMax, "snapshot");
+  }
+  bodies.bytesInFlight += length;
+  try {
+    const result = await context.snapshots.publish({
+      key: route.key,
+      incarnation: agreedIncarnation(
+        query.incarnation ?? fields.incarnation,
+        parseEventId(route.offset).incarnation,
+      ),
+      offset,
+      contentType,
+      pieces: blocks,
+      length,
+      digest: hash.digest("base64"),
+    });
+    if ("ok" in result) {
+      if (result.ok !== "published") throw unexpected(result.ok);
+      const { facts } = result;
+      const headers = tailHeaders(facts);
+      headers[STREAM_SNAPSHOT_OFFSET] = offsetText(facts, positionAt(facts.gaps, offset));
+      return respond(204, headers);
+    }
+    return respondFailure(result);
+  } finally {
+    bodies.bytesInFlight -= length;
+  }
+}
+
+/** Parses the offset in a path. Returns undefined if it isn't a position. */
+function parseSnapshotOffset(text: string): number | undefined {
+  const offset = parseOffset(parseEventId(text).offset);
+  return typeof offset === "number" ? offset : undefined;
+}
+
+const MESSAGES: Partial<Record<ErrorCode, string>> = {
+  invalid_offset:
+    "the offset in the path is not valid: use a value from a Stream-Next-Offset header",
+};
+
+/** An error with a message that fits the path of a snapshot. */
+function respondSnapshotError(code: ErrorCode): Reply {
+  return respondError(code, {}, { message: MESSAGES[code] });
+}
+
+/** A range of bytes. `to` is exclusive. */
+export interface ByteRange {
+  readonly from: number;
+  readonly to: number;
+}
+
+const BYTE_RANGE = /^bytes=[ \t]*(\d*)-(\d*)[ \t]*$/i;
+
+/**
+ * Parses a `Range` header for a body of `length` bytes (RFC 9110 section 14.2). Returns undefined
+ * if the whole body should be sent. This includes invalid headers and several ranges.
+ */
+export function parseRange(
+  header: string | null,
+  length: number,
+): ByteRange | "not_satisfiable" | undefined {
+  const [, first = "", last = ""] = BYTE_RANGE.exec(header ?? "") ?? [];
+  if (first === "") return suffix(last, length);
+  const from = Number(first);
+  const to = last === "" ? Infinity : Number(last) + 1;
+  if (to <= from) return undefined;
+  return from < length ? { from, to: Math.min(to, length) } : "not_satisfiable";
+}
+
+/** A range with the last bytes. */
+function suffix(digits: string, length: number): ByteRange | "not_satisfiable" | undefined {
+  if (digits === "") return undefined;
+  const bytes = Number(digits);
+  if (bytes === 0) return "not_satisfiable";
+  // `Content-Range` can't describe an empty range.
+  if (length === 0) return undefined;
+  return { from: Math.max(0, length - bytes), to: length };
+}
+
+/** Size of the pieces that are fetched. */
+const PIECE_BYTES = 1024 * 1024;
+
+/** Returns `length` bytes, beginning at `offset`. */
+export type FetchBytes = (offset: number, length: number) => Promise<Uint8Array | Unavailable>;
+
+/**
+ * Returns the bytes from `from` to `to`. If they are more than one piece, the result is a stream,
+ * which fetches each piece when the client has taken the last one. If that fails, the connection is
+ * closed, because the response has already begun.
+ */
+export async function snapshotBytes(
+  outgoing: Outgoing,
+  fetch: FetchBytes,
+  from: number,
+  to: number,
+): Promise<Uint8Array | ReadableStream<Uint8Array> | Unavailable> {
+  if (from === to) return new Uint8Array(0);
+  const first = await fetch(from, Math.min(PIECE_BYTES, to - from));
+  if ("unavailable" in first || from + first.length === to) return first;
+  let at = from;
+  let ahead: Uint8Array | undefined = first;
+  return outgoing.stream(PIECE_BYTES, async () => {
+    const piece = ahead ?? await fetch(at, Math.min(PIECE_BYTES, to - at));
+    ahead = undefined;
+    if ("unavailable" in piece) throw new Error(`cannot read the snapshot: ${piece.unavailable}`);
+    at += piece.length;
+    return { piece, isLast: at === to };
+  });
+}

@@ -1,0 +1,41 @@
+import {
+  formatEventId,
+  formatOffset,
+  parseEventId,
+  parseOffset,
+  parseStreamReference,
+} from "../../protocol/mod.ts";
+import type { AppendStream, StreamKey } from "../../stream/mod.ts";
+
+/** Incarnations of this or another server. */
+const INCARNATION = /^[\w.-]{1,128}$/;
+const NONE = "-1";
+
+/** A position, normalized so that equal ones are the same text. */
+function parsePosition(text: string): string | undefined {
+  const { offset, incarnation } = parseEventId(text);
+  const position = parseOffset(offset);
+  const isValid = typeof position === "number" && INCARNATION.test(incarnation ?? "");
+  return isValid ? formatEventId(formatOffset(position), incarnation ?? "") : undefined;
+}
+
+/**
+ * Returns the key of an input: a path below `/v1/stream/`, or one with a slash at its start.
+ * Undefined if it isn't valid.
+ */
+export function parseInputPath(text: string): StreamKey | undefined {
+  return parseStreamReference(text.startsWith("/") ? text : `/v1/stream/${text}`);
+}
+
+/** Parses `Stream-Input`: a path and two positions. Returns undefined if it isn't valid. */
+export function parseInput(text: string): AppendStream["input"] {
+  const [path = "", old = "", next = "", ...others] = text.split(" ");
+  const input = parseInputPath(path);
+  const from = old === NONE ? old : parsePosition(old);
+  const to = parsePosition(next);
+  if (input === undefined || from === undefined || to === undefined) return undefined;
+  // Offsets of one incarnation never decrease, and sort as text.
+  const [, incarnation] = to.split("~");
+  const isBack = from.endsWith(`~${incarnation}`) && to <= from;
+  return others.length > 0 || isBack ? undefined : { input, from, to };
+}

@@ -1,0 +1,274 @@
+import {
+  agreedIncarnation,
+  CONTENT_TYPE,
+  type ErrorCode,
+  IF_MATCH,
+  IF_NONE_MATCH,
+  IF_UNMODIFIED_SINCE,
+  parseDecimal,
+  parseEventId,
+  parseOffset,
+  PRODUCER_EPOCH,
+  PRODUCER_ID,
+  PRODUCER_SEQ,
+  STREAM_CLOSED,
+  STREAM_INCARNATION,
+  STREAM_INPUT,
+  STREAM_SEQ,
+} from "../../protocol/mod.ts";
+import {
+  type AppendStream,
+  type Body,
+  isJson,
+  type JsonFault,
+  normalizedBytesMax,
+  type NormalizedJson,
+  normalizeJson,
+  type NormalizeOptions,
+  type ProducerStamp,
+  sliceOf,
+} from "../../stream/mod.ts";
+import { type Reply, type RequestProblem, respondError } from "../reply.ts";
+import { explainJson, markLength } from "./json_cause.ts";
+import type { HttpHeaders } from "../request.ts";
+import { parseInput } from "./stream_input.ts";
+
+/** Maximum length of `Content-Type` in bytes. It is stored and sent with every response. */
+const CONTENT_TYPE_BYTES_MAX = 512;
+
+/** Maximum lengths of headers, in bytes. */
+export interface WriteLimits {
+  readonly producerIdBytesMax: number;
+  readonly streamSeqBytesMax: number;
+}
+
+/** Headers of a write. Undefined if they are missing. */
+export interface WriteFields {
+  contentType: string | undefined;
+  closed: string | undefined;
+  producerId: string | undefined;
+  producerEpoch: string | undefined;
+  producerSeq: string | undefined;
+  streamSeq: string | undefined;
+  ifMatch: string | undefined;
+  ifNoneMatch: string | undefined;
+  incarnation: string | undefined;
+  input: string | undefined;
+  /** Origin of the web page that has sent the request. */
+  origin: string | undefined;
+  /** Name of a precondition that no write supports. */
+  unsupported: string | undefined;
+}
+
+/** A precondition of another server. */
+const RECORD_MATCH = "stream-record-match";
+
+/** Reads the headers that writes can have. */
+export function readFields(headers: HttpHeaders): WriteFields {
+  let unsupported: string | undefined;
+  if (headers.get(IF_UNMODIFIED_SINCE) !== null) unsupported = IF_UNMODIFIED_SINCE;
+  if (headers.get(RECORD_MATCH) !== null) unsupported = RECORD_MATCH;
+  return {
+    contentType: headers.get(CONTENT_TYPE) || undefined,
+    closed: headers.get(STREAM_CLOSED) ?? undefined,
+    producerId: headers.get(PRODUCER_ID) ?? undefined,
+    producerEpoch: headers.get(PRODUCER_EPOCH) ?? undefined,
+    producerSeq: headers.get(PRODUCER_SEQ) ?? undefined,
+    streamSeq: headers.get(STREAM_SEQ) ?? undefined,
+    ifMatch: headers.get(IF_MATCH) ?? undefined,
+    ifNoneMatch: headers.get(IF_NONE_MATCH) ?? undefined,
+    incarnation: headers.get(STREAM_INCARNATION) ?? undefined,
+    input: headers.get(STREAM_INPUT) ?? undefined,
+    origin: headers.get("origin") ?? undefined,
+    unsupported,
+  };
+}
+
+/** No header at all. */
+export const NO_FIELDS: Readonly<WriteFields> = readFields(new Headers());
+
+/** Maximum length of a name in a message. */
+const NAME_LENGTH_MAX = 64;
+
+/** A precondition that some writes support. */
+export type Precondition = typeof IF_MATCH | typeof IF_NONE_MATCH;
+
+/**
+ * Refuses a write with a precondition that it doesn't check. If it were ignored, two writers could
+ * both believe that they were first.
+ *
+ * @param checks the precondition that the handler of the request checks
+ */
+export function refusePrecondition(
+  { ifMatch, ifNoneMatch, unsupported }: WriteFields,
+  checks?: Precondition,
+): Reply | undefined {
+  let refused = unsupported;
+  if (ifMatch !== undefined && checks !== IF_MATCH) refused = IF_MATCH;
+  if (ifNoneMatch !== undefined && checks !== IF_NONE_MATCH) refused = IF_NONE_MATCH;
+  if (refused === undefined) return undefined;
+  const name = refused.slice(0, NAME_LENGTH_MAX).replace(
+    /(^|-)[a-z]/g,
+    (start) => start.toUpperCase(),
+  );
+  const message = `${name} is not supported here, so nothing was changed: to append to a stream ` +
+    "or close it only if it ends at a known offset, send If-Match; to create only a new one, " +
+    "send If-None-Match: *";
+  return respondError("invalid_header", {}, { message });
+}
+
+/** Headers of an append. */
+export interface AppendParams {
+  readonly contentType: string | undefined;
+  readonly closed: boolean;
+  readonly producer: ProducerStamp | undefined;
+  readonly streamSeq: string | undefined;
+  readonly ifMatch: number | undefined;
+  readonly incarnation: string | undefined;
+  readonly input: AppendStream["input"];
+}
+
+export function parseAppend(fields: WriteFields, limits: WriteLimits): AppendParams | ErrorCode {
+  const { contentType, streamSeq, incarnation } = fields;
+  const closed = isTrue(fields.closed);
+  // If the request closes the stream, there may be no body. Then the type doesn't matter.
+  if (contentType !== undefined && !closed && !isMediaType(contentType)) {
+    return "invalid_content_type";
+  }
+  const producer = parseProducer(fields, limits);
+  if (typeof producer === "string") return producer;
+  const input = fields.input === undefined ? undefined : parseInput(fields.input);
+  // The position of the input already makes retries safe.
+  if (fields.input !== undefined && (!input || producer)) return "invalid_input";
+  if (fields.ifMatch === undefined) {
+    return { contentType, closed, producer, streamSeq, ifMatch: undefined, incarnation, input };
+  }
+  const end = parseEventId(fields.ifMatch.replace(/^"(.*)"$/, "$1"));
+  const ifMatch = parseOffset(end.offset);
+  if (typeof ifMatch !== "number") return "invalid_if_match";
+  const agreed = agreedIncarnation(incarnation, end.incarnation);
+  return { contentType, closed, producer, streamSeq, ifMatch, incarnation: agreed, input };
+}
+
+/** Explains an error code for the headers. */
+export function headerProblem(
+  error: ErrorCode,
+  fields: WriteFields,
+  limits: WriteLimits,
+): RequestProblem {
+  if (error === "invalid_content_type") return contentTypeProblem(fields.contentType ?? "");
+  if (error !== "header_too_long") return { error };
+  const { length = 0 } = fields.producerId ?? "";
+  const message = length > limits.producerIdBytesMax
+    ? `Producer-Id has ${length} bytes; the most is ${limits.producerIdBytesMax} ` +
+      "(--max-producer-id-bytes)"
+    : `Stream-Seq has ${fields.streamSeq?.length} bytes; the most is ` +
+      `${limits.streamSeqBytesMax} (--max-stream-seq-bytes)`;
+  return { error, message };
+}
+
+/** Explains why a `Content-Type` isn't valid. */
+export function contentTypeProblem({ length }: string): RequestProblem {
+  const error = "invalid_content_type";
+  if (length <= CONTENT_TYPE_BYTES_MAX) return { error };
+  return {
+    error,
+    message: `Content-Type has ${length} bytes; the most is ${CONTENT_TYPE_BYTES_MAX}`,
+  };
+}
+
+/** Whether a text is a media type, with or without parameters, and not too long. */
+export function isMediaType(text: string): boolean {
+  if (knownTypes.has(text)) return true;
+  if (!looksLikeMediaType(text)) return false;
+  if (knownTypes.size < KNOWN_TYPES_MAX) knownTypes.add(text);
+  return true;
+}
+
+function looksLikeMediaType(text: string): boolean {
+  if (text.length > CONTENT_TYPE_BYTES_MAX) return false;
+  const slash = text.indexOf("/");
+  const end = text.indexOf(";");
+  const essence = end < 0 ? text : text.slice(0, end).trimEnd();
+  return slash > 0 && slash < essence.length - 1 && MEDIA_TYPE.test(essence);
+}
+
+/** Caches valid content types. */
+const knownTypes = new Set<string>();
+const KNOWN_TYPES_MAX = 256;
+const MEDIA_TYPE = /^[!#$%&'*+.^_`|~0-9A-Za-z-]+\/[!#$%&'*+.^_`|~0-9A-Za-z-]+$/;
+
+/** Only `true` counts, in upper or lower case (protocol §4.1). */
+export function isTrue(value: string | undefined): boolean {
+  return value !== undefined && (value === "true" || value.toLowerCase() === "true");
+}
+
+/** Parses the producer of a write. Also checks `Stream-Seq`. */
+export function parseProducer(
+  { producerId: id, producerEpoch, producerSeq, streamSeq }: WriteFields,
+  { producerIdBytesMax, streamSeqBytesMax }: WriteLimits,
+): ProducerStamp | ErrorCode | undefined {
+  let producer: ProducerStamp | undefined;
+  if (id !== undefined || producerEpoch !== undefined || producerSeq !== undefined) {
+    if (!id || producerEpoch === undefined || producerSeq === undefined) return "invalid_producer";
+    if (id.length > producerIdBytesMax) return "header_too_long";
+    const epoch = parseDecimal(producerEpoch);
+    const seq = parseDecimal(producerSeq);
+    if (epoch === undefined || seq === undefined) return "invalid_producer";
+    producer = { id, epoch, seq };
+  }
+  if (streamSeq === "") return "invalid_stream_seq";
+  if (streamSeq !== undefined && streamSeq.length > streamSeqBytesMax) return "header_too_long";
+  return producer;
+}
+
+/**
+ * Maximum number of messages in a request. Each takes about 50 ns in several places on every node,
+ * all in one turn of the event loop. With 15 million messages, a leader sent no heartbeats for a
+ * second and lost its groups.
+ */
+export const MESSAGES_MAX: number = 2 ** 22;
+/** Arrays become several messages, but only on the top level (protocol §9.1.2). */
+const FLATTEN: NormalizeOptions = { flatten: true, messagesMax: MESSAGES_MAX };
+
+/**
+ * Converts a body to the stored form for its content type. JSON is checked, white space is removed,
+ * and arrays are split into messages. Returns undefined if there is nothing to store.
+ */
+export function storedBody(
+  bytes: Uint8Array,
+  contentType: string,
+): Body | RequestProblem | undefined {
+  if (bytes.length === 0) return undefined;
+  if (!isJson(contentType)) return { data: sliceOf(bytes) };
+  const text = bytes.subarray(markLength(bytes));
+  const output = new Uint8Array(normalizedBytesMax(text.length));
+  const normalized = normalizeJson(text, output, 0, FLATTEN);
+  if ("fault" in normalized) return invalidJson("body", text, normalized);
+  return messagesBody(output.subarray(0, normalized.written), normalized.lengths);
+}
+
+/** Creates a body from messages with these lengths; undefined if there are none. */
+export function messagesBody(
+  bytes: Uint8Array,
+  lengths: NormalizedJson["lengths"],
+): Body | undefined {
+  if (lengths.length === 0) return undefined;
+  const data = sliceOf(bytes);
+  return lengths.length === 1 ? { data } : { data, lengths };
+}
+
+/** Explains why a text isn't valid JSON. */
+export function invalidJson(
+  what: "body" | "item",
+  text: Uint8Array,
+  problem: JsonFault,
+): RequestProblem {
+  if (problem.tooMany) {
+    const message =
+      `the ${what} has more than ${MESSAGES_MAX} JSON messages, the most for one request`;
+    return { error: "too_many_messages", message };
+  }
+  const message = `the ${what} is not valid JSON: ${explainJson(text, problem)}`;
+  return { error: "invalid_json", message };
+}

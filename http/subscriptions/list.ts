@@ -1,0 +1,50 @@
+import { type Route, streamIdOf } from "../../protocol/mod.ts";
+import { TimeSlices } from "../../shard/mod.ts";
+import { pathIn, type SubscriptionView } from "../../stream/mod.ts";
+import { type Reply, respondFailure, respondJson } from "../reply.ts";
+import type { HttpContext } from "../context.ts";
+import type { Exchange } from "../exchange.ts";
+import { parallelOf } from "./requests.ts";
+import { missingPermissionFor } from "./rights.ts";
+
+/** `GET …/__ds/subscriptions`: returns the subscriptions whose streams the token covers. */
+export async function listSubscriptions(
+  { clock, subscriptions }: HttpContext,
+  { credentials }: Exchange,
+  { bucket }: Route,
+): Promise<Reply> {
+  const all = await subscriptions.all(bucket);
+  if ("unavailable" in all) return respondFailure(all);
+  const covered: SubscriptionView[] = [];
+  const slices = new TimeSlices(clock);
+  for (const view of all) {
+    if (slices.isOver) await slices.rest();
+    if (credentials !== undefined) {
+      // Most can be excluded without asking their group for the links.
+      if (missingPermissionFor(credentials, bucket, view.settings, []) !== undefined) continue;
+      const found = await subscriptions.find(view.id);
+      if ("unavailable" in found) return respondFailure(found);
+      if (missingPermissionFor(credentials, bucket, view.settings, found.links) !== undefined) {
+        continue;
+      }
+    }
+    covered.push(view);
+  }
+  return respondJson(200, { subscriptions: covered.map((view) => render(bucket, view)) });
+}
+
+function render(bucket: string, { id, settings, createdAtMs, failures }: SubscriptionView) {
+  const { delivery, pattern, url, wakeStream, description, creator } = settings;
+  return {
+    id: streamIdOf(id),
+    type: delivery,
+    pattern: pattern ?? null,
+    webhook: url === undefined ? null : { url },
+    wake_stream: wakeStream === undefined ? null : pathIn(bucket, wakeStream) ?? wakeStream,
+    ...parallelOf(bucket, settings),
+    created_at: new Date(createdAtMs).toISOString(),
+    creator: creator ?? null,
+    status: failures > 0 ? "failed" : "active",
+    description: description ?? null,
+  };
+}

@@ -1,0 +1,272 @@
+/**
+ * Subscriptions: `/v1/stream/__ds/…`, and `/{bucket}/__ds/…` for subscriptions of one bucket
+ * (protocol §6, §7).
+ *
+ * @module
+ */
+
+import { DEFAULT_BUCKET, type Query, type Route, streamKeyOf } from "../../protocol/mod.ts";
+import { callbackRoot, describeStream } from "../../node/subscriptions/delivery.ts";
+import { STREAMS_PER_WAKE_MAX } from "../../node/subscriptions/subscriptions.ts";
+import { isJson, LINKS_MAX, type StreamKey } from "../../stream/mod.ts";
+import { type Reply, respond, respondFailure, respondJson } from "../reply.ts";
+import { type Credentials, missingWritePermission, respondForbidden } from "../auth/mod.ts";
+import type { HttpContext } from "../context.ts";
+import type { Exchange } from "../exchange.ts";
+import { refuseNewStream } from "../limits/new_streams.ts";
+import { locationOf } from "../location.ts";
+import type { HttpRequest } from "../request.ts";
+import {
+  NOT_VALID,
+  parallelOf,
+  parseStreams,
+  readJson,
+  refuse,
+  respondRefusal,
+  streamsOf,
+  trimmed,
+} from "./requests.ts";
+import { covered, creatorOf, missingPermissionFor, refusalFor } from "./rights.ts";
+import { parseChange, parseSubscription } from "./settings.ts";
+
+/** PUT: creates a subscription, or confirms that it already exists with the same settings. */
+export async function putSubscription(
+  context: HttpContext,
+  exchange: Exchange,
+  route: Route,
+): Promise<Reply> {
+  const { request, credentials } = exchange;
+  const body = await readJson(context, request);
+  if ("status" in body) return body;
+  const { bucket, key: id } = route;
+  const root = rootOf(context, request, route);
+  const nowMs = context.clock.wallMs();
+  const command = parseSubscription(id, bucket, body.values, root, nowMs);
+  if ("status" in command) return command;
+  const failures = command.parallel?.deadLetters;
+  const missing = missingPermissionFor(credentials, bucket, command, command.links) ??
+    (command.wakeStream && missingWritePermission(credentials, command.wakeStream, true, false)) ??
+    (failures && missingWritePermission(credentials, failures, true, false));
+  if (missing !== undefined) return respondForbidden(missing);
+  if (command.url !== undefined) {
+    const problem = await context.webhooks.check(command.url);
+    if (problem?.failure === "refused") return refuse("webhook_url_rejected", problem.detail);
+  }
+  const unready = failures && await createForFailures(context, exchange, bucket, failures);
+  if (unready) return unready;
+  const creator = credentials && creatorOf(credentials);
+  let result = await context.subscriptions.change({ ...command, creator });
+  if ("refused" in result && result.refused === "subscription_exists" && !command.parallel) {
+    const known = await context.subscriptions.find(id, true);
+    const settings = "subscription" in known ? known.subscription?.settings : undefined;
+    if (settings?.parallel) {
+      // Clients that don't know `concurrency` leave it out.
+      const values = { ...body.values, ...parallelOf(bucket, settings) };
+      const whole = parseSubscription(id, bucket, values, root, nowMs);
+      if (!("status" in whole)) result = await context.subscriptions.change({ ...whole, creator });
+    }
+  }
+  if (!("created" in result)) return respondRefusal(result);
+  // Others may have added streams to one that exists.
+  return await describe(context, bucket, id, result.created ? 201 : 200, credentials);
+}
+
+/** PATCH: changes settings. Events that wait stay. */
+export async function changeSubscription(
+  context: HttpContext,
+  exchange: Exchange,
+  { bucket, key: id }: Route,
+): Promise<Reply> {
+  const { request, credentials } = exchange;
+  const body = await readJson(context, request);
+  if ("status" in body) return body;
+  const refusal = await refusalFor(context, credentials, bucket, id);
+  if (refusal !== undefined) return refusal;
+  const { values } = body;
+  const url = (values["webhook"] as { url?: unknown } | null | undefined)?.url;
+  if (typeof url === "string") {
+    const problem = await context.webhooks.check(url);
+    if (problem?.failure === "refused") return refuse("webhook_url_rejected", problem.detail);
+  }
+  const path = values["dead_letter_stream"];
+  const failures = typeof path === "string" ? streamKeyOf(bucket, trimmed(path)) : undefined;
+  if (failures !== undefined) {
+    const missing =
+      missingPermissionFor(credentials, bucket, { parallel: { deadLetters: failures } }, []) ??
+        missingWritePermission(credentials, failures, true, false);
+    if (missing !== undefined) return respondForbidden(missing);
+    const unready = await createForFailures(context, exchange, bucket, failures);
+    if (unready !== undefined) return unready;
+  }
+  const result = await context.subscriptions.configure<Reply>(
+    id,
+    (subscription, links) => parseChange(bucket, subscription, links, values),
+  );
+  if ("status" in result) return result;
+  if (!("created" in result)) return respondRefusal(result);
+  return await describe(context, bucket, id, 200);
+}
+
+/** Creates the stream for events that are given up, unless it exists. Returns why it can't be used. */
+async function createForFailures(
+  context: HttpContext,
+  exchange: Exchange,
+  bucket: string,
+  key: StreamKey,
+): Promise<Reply | undefined> {
+  const full = await refuseNewStream(context, exchange, key);
+  if (full !== undefined) return full;
+  const contentType = "application/json";
+  const command = { type: "create", key, contentType, closed: false, body: undefined } as const;
+  const result = await context.streams.create(command, bucket === "" ? "make" : "refuse");
+  if ("unavailable" in result) return respondFailure(result);
+  if ("ok" in result) return undefined;
+  const { refused, facts } = result;
+  if (refused !== "stream_exists") return refuse(refused);
+  return facts === undefined || !isJson(facts.contentType)
+    ? NOT_VALID("dead_letter_stream must have the type application/json")
+    : undefined;
+}
+
+/** GET: returns a subscription and its streams. */
+export async function getSubscription(
+  context: HttpContext,
+  { credentials }: Exchange,
+  { bucket, key: id }: Route,
+  { prefix }: Query,
+): Promise<Reply> {
+  const start = prefix &&
+    (bucket !== "" ? `${bucket}/` : prefix.includes("/") ? "" : `${DEFAULT_BUCKET}/`) + prefix;
+  return await describe(context, bucket, id, 200, credentials, start);
+}
+
+/** DELETE: deletes a subscription. */
+export async function deleteSubscription(
+  context: HttpContext,
+  { credentials }: Exchange,
+  { bucket, key: id }: Route,
+): Promise<Reply> {
+  const refusal = await refusalFor(context, credentials, bucket, id);
+  if (refusal !== undefined) return refusal;
+  const result = await context.subscriptions.change({ type: "unsubscribe", id });
+  const isGone = "refused" in result && result.refused === "subscription_not_found";
+  return "created" in result || isGone ? respond(204, {}) : respondRefusal(result);
+}
+
+/** POST …/streams: adds streams by name. */
+export async function linkStreams(
+  context: HttpContext,
+  { request, credentials }: Exchange,
+  { bucket, key: id }: Route,
+): Promise<Reply> {
+  const body = await readJson(context, request);
+  if ("status" in body) return body;
+  const keys = parseStreams(bucket, body.values["streams"]);
+  if (typeof keys === "string") return NOT_VALID(keys);
+  return await relink(context, credentials, bucket, id, keys, true);
+}
+
+/** DELETE …/streams/{path}: removes a stream that was added by name. */
+export async function unlinkStream(
+  context: HttpContext,
+  { credentials }: Exchange,
+  { bucket, key: id, offset: path }: Route,
+): Promise<Reply> {
+  const key = streamKeyOf(bucket, path);
+  if (key === undefined) return NOT_VALID("the path is not that of a stream");
+  return await relink(context, credentials, bucket, id, [key], false);
+}
+
+/** GET …/jwks.json: returns the public keys for verifying webhooks. */
+export async function webhookKeys({ keys, clock }: HttpContext): Promise<Reply> {
+  const ring = await keys.get(true);
+  if ("unavailable" in ring) return respondFailure(ring);
+  const headers = {
+    "content-type": "application/jwk-set+json",
+    "cache-control": "public, max-age=300",
+  };
+  return respond(200, headers, JSON.stringify(ring.publicKeys(clock.wallMs())));
+}
+
+/** Returns the URL of the server or bucket, without `/__ds/…`. */
+function rootOf(context: HttpContext, request: HttpRequest, { bucket }: Route): string {
+  const url = locationOf(request, context.settings.publicUrl);
+  const root = bucket === "" ? "/v1/stream" : `/${encodeURIComponent(bucket)}`;
+  return url.slice(0, url.indexOf(`${root}/__ds/`)) + root;
+}
+
+async function relink(
+  context: HttpContext,
+  credentials: Credentials | undefined,
+  bucket: string,
+  id: string,
+  keys: readonly StreamKey[],
+  linked: boolean,
+): Promise<Reply> {
+  const refusal = await refusalFor(context, credentials, bucket, id, keys);
+  if (refusal !== undefined) return refusal;
+  const links = keys.map((key) => ({ key, linked }));
+  const result = await context.subscriptions.change({ type: "relink", id, links });
+  if ("created" in result) {
+    // If nobody else has changed it meanwhile, the next request only has to check its own streams.
+    const known = credentials && covered.get(credentials);
+    if (known?.get(id) === result.since) known?.set(id, result.subscription.revision);
+    return respond(204, {});
+  }
+  if ("refused" in result && result.refused === "subscription_limit") {
+    return refuse("subscription_limit", `a subscription can name up to ${LINKS_MAX} streams`);
+  }
+  return respondRefusal(result);
+}
+
+async function describe(
+  context: HttpContext,
+  bucket: string,
+  id: string,
+  status: number,
+  credentials?: Credentials,
+  prefix?: string,
+): Promise<Reply> {
+  const found = await context.subscriptions.get(id, STREAMS_PER_WAKE_MAX, prefix);
+  if (!("streams" in found)) return respondRefusal(found);
+  const { subscription } = found;
+  const { settings } = subscription;
+  const missing = missingPermissionFor(credentials, bucket, settings, [
+    ...found.links,
+    ...found.streams.map(({ key }) => key),
+  ]);
+  if (missing !== undefined) return respondForbidden(missing);
+  const { url, origin } = settings;
+  const root = callbackRoot(origin, context.settings.publicUrl);
+  const ring = url === undefined ? undefined : await context.keys.get();
+  if (ring !== undefined && "unavailable" in ring) return respondFailure(ring);
+  const name = id.slice(bucket.length + 1);
+  return respondJson(status, {
+    id: name,
+    subscription_id: name,
+    type: settings.delivery,
+    pattern: settings.pattern ?? null,
+    ...streamsOf(bucket, found),
+    webhook: ring === undefined ? null : {
+      url,
+      signing: { alg: "ed25519", kid: ring.kid, jwks_url: `${root}/__ds/jwks.json` },
+    },
+    wake_stream: settings.wakeStream === undefined
+      ? null
+      : describeStream(bucket, { key: settings.wakeStream, explicit: true, acked: 0, tail: 0 })
+        .path,
+    lease_ttl_ms: settings.leaseMs,
+    ...parallelOf(bucket, settings),
+    streams_pending: found.open,
+    messages_waiting: found.messages?.waiting,
+    messages_running: found.messages?.running,
+    workers: subscription.workers ?? Number(subscription.phase === "held"),
+    streams_failing: found.failing,
+    given_up: found.givenUp,
+    last_error: found.error ?? null,
+    failing_since: found.failingMs === undefined ? null : new Date(found.failingMs).toISOString(),
+    created_at: new Date(subscription.createdAtMs).toISOString(),
+    status: subscription.failures > 0 ? "failed" : "active",
+    description: settings.description ?? null,
+  });
+}

@@ -1,0 +1,82 @@
+import { bucketOf, DEFAULT_BUCKET } from "../../protocol/mod.ts";
+import type { StreamKey } from "../../stream/mod.ts";
+import { type Reply, respondFailure } from "../reply.ts";
+import { coversBucket, type Credentials, respondForbidden } from "../auth/mod.ts";
+import type { HttpContext } from "../context.ts";
+
+/** The token that has created a subscription, as it is stored. */
+export function creatorOf({ source: { type, name, id } }: Credentials): string {
+  return type === "token" ? `${name} ${id}` : name;
+}
+
+/** What a token lacks for a subscription. It must cover all streams that can ever be in it. */
+export function missingPermissionFor(
+  credentials: Credentials | undefined,
+  bucket: string,
+  { pattern, wakeStream, parallel }: {
+    readonly pattern?: string | undefined;
+    readonly wakeStream?: StreamKey | undefined;
+    readonly parallel?: { readonly deadLetters?: StreamKey | undefined } | undefined;
+  },
+  links: readonly StreamKey[],
+): string | undefined {
+  if (credentials === undefined) return undefined;
+  const { streams } = credentials;
+  const isAllowed = streams === undefined ||
+    (links.every((key) => streams.allow("subscribe", key)) &&
+      (pattern === undefined || streams.allowAllIn(bucket, "subscribe", pattern)));
+  if (!isAllowed) return "lacks the right subscribe for all streams of the subscription";
+  if (bucket !== "") return undefined;
+  const keys = [wakeStream, parallel?.deadLetters, ...links].filter((key) => key !== undefined);
+  const buckets = keys.map(bucketOf);
+  if (pattern !== undefined) buckets.push(...bucketsOf(pattern));
+  return buckets.every((bucket) => coversBucket(credentials, bucket))
+    ? undefined
+    : "does not cover the buckets of all streams of the subscription";
+}
+
+/** Buckets of the streams that a pattern can match. For all, the name is empty: `*` covers it. */
+function bucketsOf(pattern: string): string[] {
+  const segments = pattern.split("/");
+  const [first = ""] = segments;
+  const fixed = segments.filter((segment) => segment !== "**").length;
+  const buckets: string[] = [];
+  // Paths with one segment are streams of the default bucket.
+  if (fixed <= 1) buckets.push(DEFAULT_BUCKET);
+  if (segments.length > 1 || first === "**") buckets.push(first.includes("*") ? "" : first);
+  return buckets;
+}
+
+/** Returns why a token doesn't allow using a subscription, if there is a reason. */
+export async function refusalFor(
+  { subscriptions }: HttpContext,
+  credentials: Credentials | undefined,
+  bucket: string,
+  id: string,
+  links: readonly StreamKey[] = [],
+): Promise<Reply | undefined> {
+  if (credentials === undefined) return undefined;
+  let found = await subscriptions.find(id, true);
+  if ("unavailable" in found) return respondFailure(found);
+  if (found.subscription === undefined) return undefined;
+  // A subscription can name thousands of streams. Only read them if the token may not cover them.
+  const coversAll = missingPermissionFor(credentials, bucket, { pattern: "**" }, []) === undefined;
+  if (!coversAll && covered.get(credentials)?.get(id) !== found.subscription.revision) {
+    found = await subscriptions.find(id);
+    if ("unavailable" in found) return respondFailure(found);
+    if (found.subscription === undefined) return undefined;
+  }
+  const { settings, revision } = found.subscription;
+  const missing = missingPermissionFor(credentials, bucket, settings, [...found.links, ...links]);
+  if (missing !== undefined) return respondForbidden(missing);
+  if (coversAll) return undefined;
+  const known = covered.get(credentials) ?? new Map<string, number>();
+  if (known.size >= COVERED_MAX) known.clear();
+  covered.set(credentials, known.set(id, revision));
+  return undefined;
+}
+
+/** By token, the subscriptions that it covers, with the last revision whose streams were checked. */
+export const covered: WeakMap<Credentials, Map<string, number>> = new WeakMap();
+/** Maximum number of subscriptions in {@linkcode covered} for each token. */
+const COVERED_MAX = 1_000;

@@ -1,0 +1,184 @@
+import { createHash } from "node:crypto";
+import type { Settings } from "../../node/subscriptions/changes.ts";
+import {
+  type Command,
+  isPattern,
+  type ParallelSettings,
+  pathIn,
+  PATTERN_LENGTH_MAX,
+  type StreamKey,
+  type SubscriptionView,
+} from "../../stream/mod.ts";
+import { parseSince, streamKeyOf } from "../../protocol/mod.ts";
+import type { Reply } from "../reply.ts";
+import {
+  NOT_VALID,
+  parallelOf,
+  parseStreams,
+  TEXT_LENGTH_MAX,
+  trimmed,
+  type Values,
+} from "./requests.ts";
+
+const LEASE_MS = { min: 1_000, max: 600_000, fallback: 30_000 };
+
+/** Maximum number of workers of a subscription. */
+export const CONCURRENCY_MAX = 1_000;
+const ATTEMPTS = 5;
+const ATTEMPTS_MAX = 1_000;
+
+type Subscribe = Extract<Command, { type: "subscribe" }>;
+
+/** Returns the command for a new subscription, or an error. */
+export function parseSubscription(
+  id: string,
+  bucket: string,
+  values: Values,
+  origin: string,
+  nowMs: number,
+): Subscribe | Reply {
+  const { type, lease_ttl_ms: leaseMs = LEASE_MS.fallback, description } = values;
+  if (type !== "webhook" && type !== "pull-wake") {
+    return NOT_VALID("type must be webhook or pull-wake");
+  }
+  const pattern = typeof values["pattern"] === "string" ? trimmed(values["pattern"]) : undefined;
+  const hasPattern = (values["pattern"] ?? undefined) !== undefined;
+  const isValid = pattern !== undefined && pattern.length <= PATTERN_LENGTH_MAX &&
+    isPattern(pattern);
+  if (hasPattern && !isValid) {
+    const path = `a path of up to ${PATTERN_LENGTH_MAX} characters`;
+    return NOT_VALID(`pattern must be ${path} whose segments can be * or **`);
+  }
+  if (origin.length > TEXT_LENGTH_MAX || !URL.canParse(origin)) {
+    return NOT_VALID("workers can't call back to the host of this request");
+  }
+  const links = values["streams"] === undefined ? [] : parseStreams(bucket, values["streams"]);
+  if (typeof links === "string") return NOT_VALID(links);
+  if (pattern === undefined && values["streams"] === undefined) {
+    return NOT_VALID("pattern or streams is required");
+  }
+  const { min, max } = LEASE_MS;
+  if (typeof leaseMs !== "number" || !Number.isInteger(leaseMs) || leaseMs < min || leaseMs > max) {
+    return NOT_VALID(`lease_ttl_ms must be a whole number from ${min} to ${max}`);
+  }
+  const isText = typeof description === "string" && description.length <= TEXT_LENGTH_MAX;
+  if ((description ?? undefined) !== undefined && !isText) {
+    return NOT_VALID(`description must be a text of up to ${TEXT_LENGTH_MAX} characters`);
+  }
+  const url = (values["webhook"] as Values | null | undefined)?.["url"];
+  if (type === "webhook" && typeof url !== "string") return NOT_VALID("webhook.url is required");
+  const path = values["wake_stream"];
+  const wakeStream = typeof path === "string" ? streamKeyOf(bucket, trimmed(path)) : undefined;
+  if (type === "pull-wake" && wakeStream === undefined) {
+    return NOT_VALID("wake_stream must be the path of a stream");
+  }
+  if (wakeStream !== undefined && links.includes(wakeStream)) {
+    return NOT_VALID("the wake stream can't be one of the streams");
+  }
+  const parallel = parseParallel(bucket, values);
+  if (typeof parallel === "string") return NOT_VALID(parallel);
+  const failures = parallel?.deadLetters;
+  if (failures !== undefined && (failures === wakeStream || links.includes(failures))) {
+    return NOT_VALID(FAILURES_LINKED);
+  }
+  const described: Omit<Subscribe, "type" | "id" | "digest" | "origin" | "links"> = {
+    delivery: type,
+    pattern,
+    url: type === "webhook" ? url as string : undefined, // checked above
+    wakeStream: type === "pull-wake" ? wakeStream : undefined,
+    leaseMs,
+    description: isText ? description : undefined,
+    parallel,
+  };
+  const past = parsePast(values["since"] ?? undefined, nowMs);
+  if (typeof past === "string") return NOT_VALID(past);
+  const digest = digestOf(described, links);
+  return { type: "subscribe", id, digest, ...described, origin, past, links };
+}
+
+/** Returns the time from which on existing messages count, or what is wrong with it. */
+function parsePast(since: unknown, nowMs: number): number | undefined | string {
+  if (since === undefined) return undefined;
+  if (since === "beginning") return 0;
+  const time = typeof since === "string" ? parseSince(since) : undefined;
+  if (time === undefined) return "since must be beginning, a time or a duration such as 10m";
+  return time.isAgo ? Math.max(0, nowMs - time.ms) : time.ms;
+}
+
+/** To recognize a request that is repeated. `since` only says where a new subscription begins. */
+function digestOf(described: object, links: readonly StreamKey[]): string {
+  return createHash("sha256").update(JSON.stringify([described, links])).digest("hex");
+}
+
+const CHANGEABLE = new Set([
+  ...["webhook", "lease_ttl_ms", "description"],
+  ...["concurrency", "max_attempts", "dead_letter_stream"],
+]);
+
+/** Returns the settings of a subscription after a change, or an error. */
+export function parseChange(
+  bucket: string,
+  { id, settings }: SubscriptionView,
+  links: readonly StreamKey[],
+  changes: Values,
+): Settings | Reply {
+  const unknown = Object.keys(changes).find((name) => !CHANGEABLE.has(name));
+  if (unknown !== undefined) return NOT_VALID(`${unknown} can't change`);
+  const { delivery, pattern, url, wakeStream, leaseMs, description, origin } = settings;
+  const values = {
+    type: delivery,
+    pattern,
+    streams: [],
+    webhook: { url },
+    wake_stream: wakeStream && pathIn(bucket, wakeStream),
+    lease_ttl_ms: leaseMs,
+    description,
+    ...parallelOf(bucket, settings),
+    ...changes,
+  };
+  const command = parseSubscription(id, bucket, values, origin, 0);
+  if ("status" in command) return command;
+  const { parallel } = command;
+  const failures = parallel?.deadLetters;
+  if (failures !== undefined && links.includes(failures)) return NOT_VALID(FAILURES_LINKED);
+  const changed = {
+    delivery,
+    pattern,
+    url: command.url,
+    wakeStream,
+    leaseMs: command.leaseMs,
+    description: command.description,
+    parallel,
+  };
+  const { delivery: _, pattern: _pattern, wakeStream: _wakeStream, ...rest } = changed;
+  return { ...rest, digest: digestOf(changed, [...links].sort()) };
+}
+
+const FAILURES_LINKED = "the stream for failures can't be the wake stream or one of the streams";
+
+/** Returns the settings of a subscription with several leases, or what is wrong with them. */
+function parseParallel(bucket: string, values: Values): ParallelSettings | undefined | string {
+  const { concurrency, max_attempts: attempts, dead_letter_stream: path } = values;
+  const hasFailures = (path ?? undefined) !== undefined;
+  if ((attempts ?? undefined) !== undefined && !hasFailures) {
+    return "max_attempts needs a dead_letter_stream";
+  }
+  if ((concurrency ?? undefined) === undefined) {
+    return hasFailures ? "dead_letter_stream needs concurrency" : undefined;
+  }
+  if (!isWithin(concurrency, CONCURRENCY_MAX)) {
+    return `concurrency must be a whole number from 1 to ${CONCURRENCY_MAX}`;
+  }
+  if (!hasFailures) return { concurrency };
+  const deadLetters = typeof path === "string" ? streamKeyOf(bucket, trimmed(path)) : undefined;
+  if (deadLetters === undefined) return "dead_letter_stream must be the path of a stream";
+  const maxAttempts = attempts ?? ATTEMPTS;
+  if (!isWithin(maxAttempts, ATTEMPTS_MAX)) {
+    return `max_attempts must be a whole number from 1 to ${ATTEMPTS_MAX}`;
+  }
+  return { concurrency, maxAttempts, deadLetters };
+}
+
+function isWithin(value: unknown, max: number): value is number {
+  return typeof value === "number" && Number.isInteger(value) && value >= 1 && value <= max;
+}

@@ -1,0 +1,260 @@
+/**
+ * What workers of subscriptions send: claims and acknowledgements (protocol §7); and what lets them have
+ * events again.
+ *
+ * @module
+ */
+
+import {
+  type EventsRetried,
+  parseEventId,
+  parseOffset,
+  type Route,
+  streamKeyOf,
+} from "../../protocol/mod.ts";
+import type { Unavailable } from "../../group/mod.ts";
+import type { KeyRing } from "../../node/subscriptions/keys.ts";
+import { leaseOf, type LeaseReference } from "../../node/subscriptions/leases.ts";
+import { retryEvents } from "../../node/subscriptions/retry.ts";
+import {
+  type Acknowledged,
+  STREAMS_PER_WAKE_MAX,
+  type Wake,
+  type Work,
+} from "../../node/subscriptions/subscriptions.ts";
+import {
+  readToken,
+  type SubscriptionToken,
+  type TokenPurpose,
+  writeToken,
+} from "../../node/subscriptions/tokens.ts";
+import type { StreamReturn } from "../../stream/mod.ts";
+import { type Reply, respond, respondFailure, respondJson } from "../reply.ts";
+import type { HttpContext } from "../context.ts";
+import type { Exchange } from "../exchange.ts";
+import type { HttpRequest } from "../request.ts";
+import {
+  NOT_VALID,
+  readJson,
+  refuse,
+  respondRefusal,
+  streamsOf,
+  TEXT_LENGTH_MAX,
+  trimmed,
+  type Values,
+} from "./requests.ts";
+import { refusalFor } from "./rights.ts";
+
+/** POST …/claim: gives the streams with new events to a worker. */
+export async function claim(
+  context: HttpContext,
+  { request, credentials }: Exchange,
+  { bucket, key: id }: Route,
+): Promise<Reply> {
+  const body = await readJson(context, request);
+  if ("status" in body) return body;
+  const { worker } = body.values;
+  if (typeof worker !== "string" || worker === "" || worker.length > TEXT_LENGTH_MAX) {
+    return NOT_VALID("worker must be the name of the worker");
+  }
+  const refusal = await refusalFor(context, credentials, bucket, id);
+  if (refusal !== undefined) return refusal;
+  const ring = await context.keys.get();
+  if ("unavailable" in ring) return respondFailure(ring);
+  const work = await context.subscriptions.claim(id, worker);
+  if ("refused" in work && work.refused === "invalid_subscription") {
+    return NOT_VALID("workers of this subscription get webhooks and can't claim it");
+  }
+  if (!("streams" in work)) return respondRefusal(work);
+  return respondJson(200, claimOf(ring, "claim", bucket, work));
+}
+
+/** What a worker needs to know about its work. */
+function claimOf(ring: KeyRing, purpose: TokenPurpose, bucket: string, work: Work) {
+  const { subscription, turn } = work;
+  const { id, version, generation, wakeId, settings } = subscription;
+  const lease = leaseOf(subscription);
+  const token = { purpose, subscription: id, incarnation: String(version), generation };
+  return {
+    wake_id: wakeId,
+    generation,
+    token: writeToken(ring, { ...token, lease: lease && { ...lease, turn } }),
+    ...streamsOf(bucket, work),
+    lease_ttl_ms: settings.leaseMs,
+  };
+}
+
+/** POST …/ack and …/callback: saves what was processed, and ends the lease if all is done. */
+export function acknowledge(purpose: TokenPurpose) {
+  return async (
+    context: HttpContext,
+    { request }: Exchange,
+    { bucket, key: id }: Route,
+  ): Promise<Reply> => {
+    const found = await readWake(context, request, id, purpose);
+    if ("status" in found) return found;
+    const acks = parseAcks(bucket, found.values["acks"]);
+    if (typeof acks === "string") return NOT_VALID(acks);
+    const isDone = found.values["done"] ?? false;
+    if (typeof isDone !== "boolean") return NOT_VALID("done must be true or false");
+    const { wake, lease, values } = found;
+    if (lease !== undefined) {
+      return await acknowledgeOne(context, purpose, bucket, id, lease, acks, isDone, values);
+    }
+    const result = await context.subscriptions.acknowledge(id, wake, acks, isDone);
+    if (!("hasMore" in result)) return respondRefusal(result);
+    return respondJson(200, { ok: true, next_wake: result.hasMore });
+  };
+}
+
+/** The same for a worker that has one of several leases. It can get its next stream at once. */
+async function acknowledgeOne(
+  { subscriptions, keys }: HttpContext,
+  purpose: TokenPurpose,
+  bucket: string,
+  id: string,
+  lease: LeaseReference,
+  acks: readonly Acknowledged[],
+  isDone: boolean,
+  values: Values,
+): Promise<Reply> {
+  const { next: wantsNext = false, begun = false } = values;
+  if (typeof wantsNext !== "boolean") return NOT_VALID("next must be true or false");
+  if (typeof begun !== "boolean") return NOT_VALID("begun must be true or false");
+  const failed = parseFailure(values["failed"]);
+  if (typeof failed === "string") return NOT_VALID(failed);
+  if (!isDone && (wantsNext || failed !== undefined)) {
+    return NOT_VALID("next and failed need done");
+  }
+  const ring = wantsNext ? await keys.get() : undefined;
+  if (ring !== undefined && "unavailable" in ring) return respondFailure(ring);
+  const end = isDone ? failed ?? { as: "done" } as const : undefined;
+  const result = await subscriptions.leases.acknowledge(id, lease, acks, end, wantsNext, begun);
+  if (!("hasMore" in result)) return respondRefusal(result);
+  const { hasMore, next, isLost } = result;
+  return respondJson(200, {
+    ok: true,
+    next_wake: hasMore,
+    ...(isLost && { given_up: true }),
+    ...(ring && next && { next: claimOf(ring, purpose, bucket, next) }),
+  });
+}
+
+/** Returns what a worker says about an event that it can't process, or what is wrong with that. */
+function parseFailure(value: unknown): StreamReturn | undefined | string {
+  if (value === undefined) return undefined;
+  const { error = "", end_offset: end } = (value ?? {}) as Values;
+  if (typeof error !== "string") return "failed.error must be a text";
+  const until = typeof end === "string" ? parseOffset(parseEventId(end).offset) : undefined;
+  if (end !== undefined && typeof until !== "number") return "failed.end_offset must be an offset";
+  return {
+    as: "failed",
+    error: error.slice(0, TEXT_LENGTH_MAX).toWellFormed(),
+    ...(typeof until === "number" && { until }),
+  };
+}
+
+/** POST …/release: ends the lease. */
+export async function release(
+  context: HttpContext,
+  { request }: Exchange,
+  { key: id }: Route,
+): Promise<Reply> {
+  const found = await readWake(context, request, id, "claim");
+  if ("status" in found) return found;
+  const { wake, lease } = found;
+  const result = lease === undefined
+    ? await context.subscriptions.acknowledge(id, wake, [], true)
+    : await context.subscriptions.leases.acknowledge(id, lease, [], { as: "done" });
+  return "hasMore" in result ? respond(204, {}) : respondRefusal(result);
+}
+
+/** POST …/retry: lets workers have events again that were given up. */
+export async function retry(
+  context: HttpContext,
+  { request, credentials }: Exchange,
+  { bucket, key: id }: Route,
+): Promise<Reply> {
+  const body = await readJson(context, request);
+  if ("status" in body) return body;
+  const { from = "-1" } = body.values;
+  const start = typeof from === "string" ? parseOffset(from) : undefined;
+  if (start === undefined || start === "now") {
+    return NOT_VALID("from must be an offset in the dead_letter_stream");
+  }
+  const refusal = await refusalFor(context, credentials, bucket, id);
+  if (refusal !== undefined) return refusal;
+  const retried = await retryEvents(context, id, start);
+  if ("unavailable" in retried) return respondFailure(retried);
+  if ("refused" in retried) {
+    return retried.refused === "invalid_subscription"
+      ? NOT_VALID("the subscription has no dead_letter_stream")
+      : refuse(retried.refused);
+  }
+  return respondJson(200, retried satisfies EventsRetried);
+}
+
+function parseAcks(bucket: string, value: unknown): Acknowledged[] | string {
+  if (value === undefined) return [];
+  if (!Array.isArray(value) || value.length > STREAMS_PER_WAKE_MAX) {
+    return `acks must be a list of up to ${STREAMS_PER_WAKE_MAX} streams and offsets`;
+  }
+  const acks: Acknowledged[] = [];
+  for (const ack of value as (Values | null)[]) {
+    const { stream, offset } = ack ?? {};
+    const key = typeof stream === "string" ? streamKeyOf(bucket, trimmed(stream)) : undefined;
+    const position = typeof offset === "string"
+      ? parseOffset(parseEventId(offset).offset)
+      : undefined;
+    if (key === undefined || position === undefined || position === "now") {
+      return "each of the acks needs a stream and an offset";
+    }
+    if (position !== "start") acks.push({ key, offset: position });
+  }
+  return acks;
+}
+
+/** Returns the wake and the body of a request if its token is valid. */
+async function readWake(
+  context: HttpContext,
+  request: HttpRequest,
+  id: string,
+  purpose: TokenPurpose,
+): Promise<
+  | { readonly wake: Wake; readonly lease?: LeaseReference | undefined; readonly values: Values }
+  | Reply
+> {
+  const body = await readJson(context, request);
+  if ("status" in body) return body;
+  const token = await tokenOf(context, request);
+  if (token !== undefined && "unavailable" in token) return respondFailure(token);
+  if (token === undefined || token.purpose !== purpose || token.subscription !== id) {
+    return refuse("unauthorized", `send the ${purpose} token as Authorization: Bearer TOKEN`);
+  }
+  const { wake_id: wakeId, generation } = body.values;
+  if (typeof wakeId !== "string" || typeof generation !== "number") {
+    return NOT_VALID("wake_id and generation are required");
+  }
+  const { lease, incarnation } = token;
+  const isOther = generation !== token.generation || wakeId.length > TEXT_LENGTH_MAX ||
+    (lease !== undefined && lease.wakeId !== wakeId);
+  if (isOther) return refuse("subscription_fenced");
+  const wake = { wakeId, generation };
+  const whole = lease && { ...wake, ...lease, version: Number(incarnation) };
+  return { wake, lease: whole, values: body.values };
+}
+
+async function tokenOf(
+  { keys, clock }: HttpContext,
+  { headers }: HttpRequest,
+): Promise<SubscriptionToken | Unavailable | undefined> {
+  const [, text] = /^Bearer +(\S+)$/i.exec(headers.get("authorization") ?? "") ?? [];
+  if (text === undefined) return undefined;
+  const ring = await keys.get();
+  if ("unavailable" in ring) return ring;
+  const token = readToken(ring, text, clock.wallMs());
+  if (token !== undefined) return token;
+  // Another node may have signed it with a new key.
+  const whole = await keys.get(true);
+  return "unavailable" in whole ? whole : readToken(whole, text, clock.wallMs());
+}

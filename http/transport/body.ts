@@ -1,0 +1,270 @@
+import { type Clock, pause, type Timer } from "../../io/mod.ts";
+import { type ErrorCode, parseDecimal } from "../../protocol/mod.ts";
+import { Blocks, copiedPieces, type Gathered, Joined, type PieceReader } from "./body_pieces.ts";
+import type { HttpRequest } from "../request.ts";
+
+/** Maximum announced length of bodies that are read at once. */
+const WHOLE_BODY_BYTES_MAX = 64 * 1024;
+/** Bodies up to this length get this part of the limit in addition, so that large ones leave room. */
+const SMALL_BODY_BYTES_MAX = 16 * 1024;
+const SMALL_RESERVE = 1 / 64;
+/** Timeout if no more of a body arrives. */
+const STALL_MS = 30_000;
+/** How often bodies are checked in this time. */
+const CHECKS_PER_STALL = 10;
+
+/**
+ * Pause after each block of a large body. Without it, a fast client could occupy the event loop,
+ * because its next data has always arrived already.
+ */
+const BLOCK_PAUSE_MS = 12;
+
+/**
+ * Before the server closes connections, bodies have this long to arrive completely. If one breaks
+ * off within `BREAK_OFF_MS` afterwards, it isn't the client's fault.
+ */
+const SETTLE_MS_MAX = 3_000;
+const SETTLE_POLL_MS = 10;
+const BREAK_OFF_MS = 5_000;
+
+/** Gets a body, or why there is none. */
+export type OnBody = (body: Uint8Array | ErrorCode) => void;
+
+/** Counts a body whose length wasn't announced. */
+export interface BodyCounter {
+  /** Called for each piece. */
+  onBytes(bytes: number): void;
+  /** Called when the body is complete. Resolves with an error code to refuse it. */
+  onEnd(length: number): Promise<ErrorCode | undefined>;
+}
+
+const EMPTY = new Uint8Array(0);
+
+/** A body that hasn't arrived completely. */
+interface Arriving {
+  /** Number of the last check before more of the body arrived. */
+  progressAtCheck: number;
+  /** Called after the timeout. */
+  readonly giveUp: () => void;
+}
+
+/** Reads request bodies, with limits for their length, time and total size. */
+export class BodyReader {
+  /**
+   * Bytes of bodies that have arrived and whose requests have no response yet. Callers add the
+   * length of each body that they get, and subtract it after the response. Announced data doesn't
+   * count, so that slow clients can't use up the limit. Short bodies count once they are complete.
+   */
+  bytesInFlight = 0;
+  /** Number of bodies that were refused because of the total size. */
+  refused = 0;
+  readonly #clock: Clock;
+  readonly #bytesMax: number;
+  /** Maximum total size for bodies in blocks. */
+  readonly #blocksMax: number;
+  readonly #hasRoom: (bytes: number) => boolean;
+  readonly #arriving = new Set<Arriving>();
+  readonly #counters = new WeakMap<HttpRequest, BodyCounter>();
+  #checks = 0;
+  #breaksOffUntilMs = -Infinity;
+  #sweep: Timer | undefined;
+
+  /**
+   * @param reserved part of `bytesMax` that bodies in blocks can't use
+   * @param hasRoom whether there is memory for more bytes
+   */
+  constructor(clock: Clock, bytesMax: number, reserved = 0, hasRoom = (_bytes: number) => true) {
+    this.#clock = clock;
+    this.#bytesMax = bytesMax;
+    this.#blocksMax = bytesMax - reserved;
+    this.#hasRoom = hasRoom;
+  }
+
+  /** Cancels all bodies and the timer. */
+  close(): void {
+    this.#sweep?.cancel();
+    for (const body of this.#arriving) body.giveUp();
+    this.#arriving.clear();
+  }
+
+  /**
+   * Wait for this before you close connections. Resolves when all current bodies have arrived, or
+   * after a timeout.
+   */
+  async settle(): Promise<void> {
+    const bodies = [...this.#arriving];
+    const untilMs = this.#clock.monotonicMs() + SETTLE_MS_MAX;
+    while (bodies.some((body) => this.#arriving.has(body)) && this.#clock.monotonicMs() < untilMs) {
+      await pause(this.#clock, SETTLE_POLL_MS);
+    }
+    this.#breaksOffUntilMs = this.#clock.monotonicMs() + BREAK_OFF_MS;
+  }
+
+  /** Has the pieces of a body counted while they arrive. */
+  count(request: HttpRequest, counter: BodyCounter): void {
+    this.#counters.set(request, counter);
+  }
+
+  /** Reads a whole body. Returns an error code if that isn't possible. */
+  read(request: HttpRequest, limit: number): Promise<Uint8Array | ErrorCode> {
+    return new Promise((resolve) => this.readThen(request, limit, resolve));
+  }
+
+  /**
+   * Like {@linkcode BodyReader.read}, but without a promise. Errors that the headers already show
+   * are reported before anything is read, so `done` may be called immediately. It must not throw.
+   */
+  readThen(request: HttpRequest, limit: number, done: OnBody): void {
+    const announced = request.headers.get("content-length");
+    const length = announced === null ? undefined : parseDecimal(announced);
+    if (length === undefined) {
+      if (request.body === null) return done(EMPTY);
+      if (isEncoded(request)) return done("body_encoded");
+      return this.#readPieces(request, request.body, limit, 0, done);
+    }
+    if (length === 0) return done(EMPTY);
+    if (isEncoded(request)) return done("body_encoded");
+    if (length > limit) return done("payload_too_large");
+    if (!this.#fits(length)) return done(this.#refuse());
+    if (length > WHOLE_BODY_BYTES_MAX && request.body !== null) {
+      return this.#readPieces(request, request.body, limit, length, done);
+    }
+    this.#readWhole(request, limit, done);
+  }
+
+  /**
+   * Reads a large body as blocks, which are not joined. Returns an error code if that isn't
+   * possible.
+   *
+   * @param onBlock called with each complete block
+   */
+  readBlocks(
+    request: HttpRequest,
+    limit: number,
+    onBlock: (block: Uint8Array) => void,
+  ): Promise<readonly Uint8Array[] | ErrorCode> {
+    const announced = request.headers.get("content-length");
+    const length = announced === null ? undefined : parseDecimal(announced);
+    if (request.body === null) return Promise.resolve([]);
+    if (isEncoded(request)) return Promise.resolve("body_encoded");
+    if (length !== undefined && length > limit) return Promise.resolve("payload_too_large");
+    const inFlight = this.bytesInFlight + (length ?? 0);
+    if (inFlight > this.#blocksMax) return Promise.resolve(this.#refuse());
+    return this.#gather(
+      request,
+      copiedPieces(request.body),
+      limit,
+      new Blocks(length, onBlock, () => pause(this.#clock, BLOCK_PAUSE_MS)),
+      this.#blocksMax,
+    );
+  }
+
+  /** Maximum total size of bodies. */
+  get bytesMax(): number {
+    return this.#bytesMax;
+  }
+
+  #fits(length: number): boolean {
+    const reserve = length <= SMALL_BODY_BYTES_MAX ? this.#bytesMax * SMALL_RESERVE : 0;
+    return this.bytesInFlight + length <= this.#bytesMax + reserve;
+  }
+
+  #brokenOff(): ErrorCode {
+    const byServer = this.#clock.monotonicMs() < this.#breaksOffUntilMs;
+    return byServer ? "shutting_down" : "body_broken_off";
+  }
+
+  #refuse(): ErrorCode {
+    this.refused++;
+    return "overloaded";
+  }
+
+  #readWhole(request: HttpRequest, limit: number, done: OnBody): void {
+    const end = (result: Uint8Array | ErrorCode) => {
+      if (this.#arriving.delete(body)) done(result);
+    };
+    const body = this.#trackProgress(() => end("request_timeout"));
+    request.bytes().then(
+      (bytes) => {
+        // The announced length may be wrong if the request didn't arrive over HTTP.
+        if (bytes.length > limit) end("payload_too_large");
+        else if (!this.#fits(bytes.length)) end(this.#refuse());
+        else end(bytes);
+      },
+      () => end(this.#brokenOff()),
+    );
+  }
+
+  #readPieces(
+    request: HttpRequest,
+    stream: ReadableStream<Uint8Array>,
+    limit: number,
+    announced: number,
+    done: OnBody,
+  ): void {
+    if (!this.#hasRoom(2 * announced)) return done(this.#refuse());
+    this.#gather(request, copiedPieces(stream), limit, new Joined(announced)).then(done);
+  }
+
+  async #gather<T>(
+    request: HttpRequest,
+    reader: PieceReader,
+    limit: number,
+    into: Gathered<T>,
+    inFlightMax = this.#bytesMax,
+  ): Promise<T | ErrorCode> {
+    let isStalled = false;
+    const body = this.#trackProgress(() => {
+      isStalled = true;
+      reader.cancel().catch(() => {});
+    });
+    const counter = this.#counters.get(request);
+    let length = 0;
+    try {
+      for (;;) {
+        const { done, value } = await reader.read();
+        if (isStalled) return "request_timeout";
+        if (done) return (counter && await counter.onEnd(length)) ?? into.end();
+        body.progressAtCheck = this.#checks;
+        length += value.length;
+        counter?.onBytes(value.length);
+        this.bytesInFlight += value.length;
+        if (length > limit) return "payload_too_large";
+        // The log needs a copy.
+        if (this.bytesInFlight > inFlightMax || !this.#hasRoom(length)) return this.#refuse();
+        const pause = into.add(value);
+        if (pause !== undefined) await pause;
+      }
+    } catch {
+      return isStalled ? "request_timeout" : this.#brokenOff();
+    } finally {
+      this.bytesInFlight -= length;
+      this.#arriving.delete(body);
+      reader.cancel().catch(() => {});
+    }
+  }
+
+  #trackProgress(giveUp: () => void): Arriving {
+    const body = { progressAtCheck: this.#checks, giveUp };
+    this.#arriving.add(body);
+    if (this.#sweep === undefined) this.#schedule();
+    return body;
+  }
+
+  #schedule(): void {
+    this.#sweep = this.#clock.setTimer(STALL_MS / CHECKS_PER_STALL, () => {
+      this.#sweep = undefined;
+      this.#checks++;
+      for (const body of this.#arriving) {
+        if (this.#checks - body.progressAtCheck > CHECKS_PER_STALL) body.giveUp();
+      }
+      if (this.#arriving.size > 0) this.#schedule();
+    });
+  }
+}
+
+/** Encoded bodies are refused: streams don't store the encoding, so readers can't decode them. */
+function isEncoded({ headers }: HttpRequest): boolean {
+  const encoding = headers.get("content-encoding");
+  return encoding !== null && encoding.toLowerCase() !== "identity";
+}

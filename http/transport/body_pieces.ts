@@ -1,0 +1,167 @@
+import { STAGED_BYTES_MAX } from "../../shard/mod.ts";
+
+/** Length of the blocks of a large body. Each is staged without changes. */
+export const BLOCK_BYTES: number = STAGED_BYTES_MAX;
+
+const EMPTY: Uint8Array = new Uint8Array(0);
+
+/** Collects the parts of a body. */
+export interface Gathered<T> {
+  /** Copies the next part. Returns what to wait for before the next one. */
+  add(piece: Uint8Array): Promise<void> | undefined;
+  end(): T;
+}
+
+export type PieceReader = Pick<ReadableStreamDefaultReader<Uint8Array>, "read" | "cancel">;
+
+/** Reads into the same memory each time. The result is only valid until the next read. */
+class ReusingReader implements PieceReader {
+  readonly reader: ReadableStreamBYOBReader;
+  #memory: ArrayBufferLike = new ArrayBuffer(BLOCK_BYTES);
+
+  constructor(reader: ReadableStreamBYOBReader) {
+    this.reader = reader;
+  }
+
+  async read(): Promise<ReadableStreamReadResult<Uint8Array>> {
+    const { done, value } = await this.reader.read(new Uint8Array(this.#memory));
+    if (done) return { done, value: undefined };
+    this.#memory = value.buffer;
+    return { done, value };
+  }
+
+  cancel(): Promise<void> {
+    return this.reader.cancel();
+  }
+}
+
+/** Reads parts that the caller copies immediately. Bodies in Deno then reuse their memory. */
+export function copiedPieces(body: ReadableStream<Uint8Array>): PieceReader {
+  try {
+    return new ReusingReader(body.getReader({ mode: "byob" }));
+  } catch {
+    // Only byte streams support this mode.
+    return body.getReader();
+  }
+}
+
+/** Memory for a body of which nothing has arrived yet. */
+const TRUSTED_BYTES = 256 * 1024;
+
+/** Joins all parts. Allocates memory for the announced length when the first bytes arrive. */
+export class Joined implements Gathered<Uint8Array> {
+  readonly #announced: number;
+  #bytes: Uint8Array;
+  #length = 0;
+  /** Further parts, which are all of them if the length is unknown. */
+  readonly #more: Uint8Array[] = [];
+  #moreLength = 0;
+
+  /** @param announced length of the body, or 0 if it is unknown */
+  constructor(announced: number) {
+    this.#announced = announced;
+    this.#bytes = new Uint8Array(Math.min(announced, TRUSTED_BYTES));
+  }
+
+  add(piece: Uint8Array): undefined {
+    if (this.#length + piece.length > this.#bytes.length && this.#bytes.length < this.#announced) {
+      const bytes = new Uint8Array(this.#announced);
+      bytes.set(this.#bytes.subarray(0, this.#length));
+      this.#bytes = bytes;
+    }
+    const fitting = piece.subarray(0, this.#bytes.length - this.#length);
+    this.#bytes.set(fitting, this.#length);
+    this.#length += fitting.length;
+    if (fitting.length === piece.length) return;
+    this.#more.push(piece.slice(fitting.length));
+    this.#moreLength += piece.length - fitting.length;
+  }
+
+  end(): Uint8Array {
+    const begun = this.#bytes.subarray(0, this.#length);
+    if (this.#more.length === 0) return begun;
+    const bytes = new Uint8Array(this.#length + this.#moreLength);
+    bytes.set(begun);
+    let at = begun.length;
+    for (const piece of this.#more) {
+      bytes.set(piece, at);
+      at += piece.length;
+    }
+    return bytes;
+  }
+}
+
+/**
+ * Collects a body in blocks of the same length. The last one can be shorter. The blocks take no
+ * more memory than the body, even if it arrives in tiny parts.
+ *
+ * If the length is known, all blocks but the first are in one allocation. The system provides its
+ * memory as it is filled, and it triggers only one garbage collection.
+ */
+export class Blocks implements Gathered<Uint8Array[]> {
+  readonly #blocks: Uint8Array[] = [];
+  readonly #onBlock: (block: Uint8Array) => void;
+  readonly #pause: () => Promise<void>;
+  /** Bytes that were announced and have no memory yet. */
+  #announced: number;
+  #room: Uint8Array = EMPTY;
+  #block: Uint8Array = EMPTY;
+  #filled = 0;
+
+  /**
+   * @param announced length of the body; undefined if it is unknown
+   * @param onBlock called with each complete block
+   * @param pause lets other requests continue
+   */
+  constructor(
+    announced: number | undefined,
+    onBlock: (block: Uint8Array) => void,
+    pause: () => Promise<void>,
+  ) {
+    this.#announced = announced ?? 0;
+    this.#onBlock = onBlock;
+    this.#pause = pause;
+  }
+
+  add(piece: Uint8Array): Promise<void> | undefined {
+    const blocks = this.#blocks.length;
+    for (let at = 0; at < piece.length;) {
+      if (this.#filled === this.#block.length) this.#next();
+      const taken = piece.subarray(at, at + this.#block.length - this.#filled);
+      this.#block.set(taken, this.#filled);
+      this.#filled += taken.length;
+      at += taken.length;
+    }
+    return this.#blocks.length === blocks ? undefined : this.#pause();
+  }
+
+  end(): Uint8Array[] {
+    this.#keep();
+    return this.#blocks;
+  }
+
+  #next(): void {
+    this.#keep();
+    if (this.#room.length === 0 && this.#announced > 0) {
+      // If a body never arrives, it only takes one block.
+      const isFirst = this.#blocks.length === 0;
+      const length = isFirst ? Math.min(this.#announced, BLOCK_BYTES) : this.#announced;
+      this.#room = new Uint8Array(length);
+      this.#announced -= length;
+    }
+    // A body can be longer than announced.
+    const isAnnounced = this.#room.length > 0;
+    this.#block = isAnnounced ? this.#room.subarray(0, BLOCK_BYTES) : new Uint8Array(BLOCK_BYTES);
+    this.#room = this.#room.subarray(BLOCK_BYTES);
+    this.#filled = 0;
+  }
+
+  #keep(): void {
+    if (this.#filled === 0) return;
+    const block = this.#block.subarray(0, this.#filled);
+    this.#blocks.push(block);
+    this.#onBlock(block);
+    this.#block = EMPTY;
+    this.#filled = 0;
+  }
+}

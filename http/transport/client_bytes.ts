@@ -1,0 +1,109 @@
+/**
+ * Reads long parts of a stream while the client takes them, because they would need too much memory
+ * for each client.
+ *
+ * @module
+ */
+
+import { joinSlices } from "../../group/mod.ts";
+import { pause } from "../../io/mod.ts";
+import type { ReadPlan, StreamKey } from "../../stream/mod.ts";
+import type { HttpContext } from "../context.ts";
+import { offsetText } from "../offsets.ts";
+
+/** Size of the parts that are read at a time. */
+const PIECE_BYTES = 256 * 1024;
+/** How often a read is repeated if nobody can answer it at the moment, and the pause in between. */
+const TRIES_MAX = 30;
+const PAUSE_MS = 1_000;
+
+/** The part of a response's plan that is needed to read more. */
+export type PlanFacts = Pick<ReadPlan, "facts">;
+
+/**
+ * Reads stored bytes from `from` up to `to` at most. The result can end within a message.
+ *
+ * @throws if they no longer exist, for example because a snapshot has replaced them
+ */
+export async function readOn(
+  { streams, clock }: HttpContext,
+  key: StreamKey,
+  { facts }: PlanFacts,
+  from: number,
+  to: number,
+): Promise<Uint8Array> {
+  const maxBytes = Math.min(PIECE_BYTES, to - from);
+  const { incarnation } = facts;
+  const request = { key, from, maxBytes, incarnation, midMessage: true, touch: false };
+  for (let tries = 1;; tries++) {
+    const result = await streams.read(request);
+    if ("plan" in result) return joinSlices(result.plan.slices);
+    const passes = "unavailable" in result && result.unavailable !== "stopping" &&
+      result.unavailable !== "cold_damaged";
+    if (!passes || tries === TRIES_MAX) {
+      const reason = "unavailable" in result ? result.unavailable : result.refused;
+      throw new Error(`cannot continue reading at ${offsetText(facts, from)}: ${reason}`);
+    }
+    await pause(clock, PAUSE_MS);
+  }
+}
+
+/** Length of the response body for a part of a stream that isn't empty. */
+export function bodyBytes({ facts: { json }, from }: ReadPlan, to: number): number {
+  return to - from + (json ? 1 : 0);
+}
+
+/**
+ * Response body with everything from the beginning of a plan to `to`, which is the end of a
+ * message. The response has a `Content-Length`, so clients notice if the body breaks off.
+ */
+export function stretchBody(
+  context: HttpContext,
+  key: StreamKey,
+  plan: ReadPlan,
+  to: number,
+): ReadableStream<Uint8Array> {
+  const { json } = plan.facts;
+  let at = plan.from;
+  let ahead = joinSlices(plan.slices) as Uint8Array;
+  return context.outgoing.stream(Math.max(PIECE_BYTES, ahead.length), async () => {
+    if (ahead.length === 0) ahead = await readOn(context, key, plan, at, to);
+    const piece = ahead.subarray(0, PIECE_BYTES);
+    ahead = ahead.subarray(piece.length);
+    const isFirst = at === plan.from;
+    at += piece.length;
+    const isLast = at === to;
+    return { piece: json ? partOfArray(piece, isFirst, isLast) : piece, isLast };
+  });
+}
+
+/**
+ * Converts a part of the stored JSON messages to the same part of the array. There is a comma after
+ * each stored message.
+ */
+function partOfArray(stored: Uint8Array, isFirst: boolean, isLast: boolean): Uint8Array {
+  if (!isFirst && !isLast) return stored;
+  const array = jsonArray(stored);
+  if (!isLast) array[stored.length] = stored[stored.length - 1] as number;
+  return isFirst ? array : array.subarray(1);
+}
+
+const EMPTY_ARRAY = new Uint8Array([0x5b, 0x5d]);
+const OPEN = 0x5b;
+const CLOSE = 0x5d;
+
+/** Converts a plan's data for the client: JSON messages become an array (protocol §9.1.5). */
+export function clientBytes(plan: ReadPlan): Uint8Array {
+  const stored = joinSlices(plan.slices);
+  return plan.facts.json ? jsonArray(stored) : stored;
+}
+
+/** Converts stored JSON messages to an array. `]` replaces the comma after the last one. */
+export function jsonArray(stored: Uint8Array): Uint8Array {
+  if (stored.length === 0) return EMPTY_ARRAY;
+  const array = new Uint8Array(stored.length + 1);
+  array[0] = OPEN;
+  array.set(stored, 1);
+  array[stored.length] = CLOSE;
+  return array;
+}

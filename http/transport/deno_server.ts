@@ -1,0 +1,18 @@
+import type { Handler } from "../handler.ts";
+import { responseOf } from "./response.ts";
+import type { HttpServer, ServerOptions } from "./server.ts";
+
+/** Starts a server of Deno. */
+export function serveOnDeno(handle: Handler, options: ServerOptions): HttpServer {
+  const { hostname, port, reusePort, tls } = options;
+  const server = Deno.serve({
+    hostname,
+    port,
+    ...(reusePort ? { reusePort } : {}),
+    ...(tls === undefined ? {} : { cert: tls.certificate, key: tls.key }),
+    onListen() {},
+  }, (request, arrival) => handle(request, arrival).then(responseOf));
+  const { addr, finished } = server;
+  const { hostname: host, port: own } = addr;
+  return { hostname: host, port: own, finished, shutdown: () => server.shutdown() };
+}

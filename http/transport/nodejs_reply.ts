@@ -1,0 +1,103 @@
+/**
+ * Sends replies over connections of Node.
+ *
+ * @module
+ */
+
+import { Buffer } from "node:buffer";
+import type { ServerResponse } from "node:http";
+import type { Http2ServerResponse } from "node:http2";
+import { setImmediate } from "node:timers";
+import type { Reply } from "../reply.ts";
+import { SharedBody } from "./shared_body.ts";
+
+/** A client that takes nothing of a finished response for this long is disconnected. */
+const LAST_BYTES_MS = 60_000;
+/** How long a client can continue to send a body that was refused. */
+const REFUSED_MS = 30_000;
+
+/** Sends a reply. Never throws. */
+export function send({ status, headers, body }: Reply, to: ServerResponse): void {
+  if (isGone(to)) {
+    if (body instanceof ReadableStream) body.cancel().catch(() => {});
+    return;
+  }
+  // HTTP/2 doesn't have this header.
+  if (to.req.httpVersionMajor === 2) delete headers.connection;
+  try {
+    if (body instanceof ReadableStream) {
+      to.writeHead(status, headers);
+      return void pump(body, to);
+    }
+    const bytes = bytesOf(body);
+    if (status !== 204 && status !== 304) headers["content-length"] ??= String(bytes?.length ?? 0);
+    to.writeHead(status, headers);
+    finish(to, bytes);
+  } catch {
+    // For example, a header contains a character that isn't allowed.
+    if (!to.headersSent) to.writeHead(500);
+    to.end();
+  }
+}
+
+function bytesOf(body: Exclude<Reply["body"], ReadableStream>): Uint8Array | undefined {
+  if (body instanceof SharedBody) return body.bytes;
+  // Node would encode the headers like a text, as UTF-8.
+  return typeof body === "string" ? Buffer.from(body) : body ?? undefined;
+}
+
+/** Sends a body as fast as the client takes it. */
+async function pump(body: ReadableStream<Uint8Array>, to: ServerResponse): Promise<void> {
+  const reader = body.getReader();
+  let wake: (() => void) | undefined;
+  to.on("drain", () => wake?.());
+  to.once("close", () => {
+    wake?.();
+    reader.cancel().catch(() => {});
+  });
+  // Also ends the connection while the client reads nothing.
+  reader.closed.catch(() => to.destroy());
+  // The client needs the headers before the first event.
+  const flush = setImmediate(() => to.flushHeaders());
+  try {
+    for (;;) {
+      const { done, value } = await reader.read();
+      clearImmediate(flush);
+      if (isGone(to)) return;
+      if (done) return finish(to);
+      if (!to.write(value)) await new Promise<void>((resolve) => wake = resolve);
+    }
+  } catch {
+    to.destroy();
+  }
+}
+
+function finish(to: ServerResponse, bytes?: Uint8Array): void {
+  const { req } = to;
+  if (req.complete || req.httpVersionMajor === 2) {
+    to.end(bytes);
+    if (!to.writableFinished) to.setTimeout(LAST_BYTES_MS, () => to.destroy());
+    // The client can stop sending its body.
+    if (!req.complete) streamOf(to)?.close();
+    return;
+  }
+  // Many clients only look for a response when they have sent the whole body. If the connection
+  // closed before, they would never see it.
+  if (bytes !== undefined) to.write(bytes);
+  else to.flushHeaders();
+  const timer = setTimeout(() => to.destroy(), REFUSED_MS);
+  req.once("close", () => {
+    clearTimeout(timer);
+    to.end();
+  });
+  req.resume();
+}
+
+function isGone(to: ServerResponse): boolean {
+  return to.destroyed || streamOf(to)?.destroyed === true;
+}
+
+/** The stream of HTTP/2. Its responses have nearly the same functions as others. */
+function streamOf(to: ServerResponse): Http2ServerResponse["stream"] | undefined {
+  return (to as unknown as Partial<Http2ServerResponse>).stream;
+}

@@ -1,0 +1,153 @@
+import { Buffer } from "node:buffer";
+import type { IncomingMessage, ServerResponse } from "node:http";
+import type { HttpHeaders, HttpRequest } from "../request.ts";
+
+/**
+ * A request that has arrived at a server of Node. Creating a `Request` would take longer than an
+ * append.
+ */
+export class NodejsRequest implements HttpRequest {
+  readonly method: string;
+  readonly headers: HttpHeaders;
+  readonly #message: IncomingMessage;
+  readonly #scheme: string;
+  readonly #to: ServerResponse;
+  #isAwaited: boolean;
+  #failBody: ((reason: Error) => void) | undefined;
+  #leaving: AbortController | undefined;
+  #url: string | undefined;
+  #body: ReadableStream<Uint8Array<ArrayBuffer>> | null | undefined;
+
+  /** @param isAwaited whether the client sends the body only if it is asked to continue */
+  constructor(message: IncomingMessage, scheme: string, to: ServerResponse, isAwaited: boolean) {
+    this.#message = message;
+    this.#scheme = scheme;
+    this.#to = to;
+    this.#isAwaited = isAwaited;
+    this.method = message.method ?? "GET";
+    this.headers = new NodejsHeaders(message.headers);
+  }
+
+  /** Aborts when the client disconnects before it has the whole response. */
+  get signal(): AbortSignal {
+    if (this.#leaving === undefined) {
+      const leaving = this.#leaving = new AbortController();
+      const abortIfUnfinished = () => this.#to.writableFinished || leaving.abort();
+      if (this.#to.destroyed) abortIfUnfinished();
+      else this.#to.once("close", abortIfUnfinished);
+    }
+    return this.#leaving.signal;
+  }
+
+  /** Whether the response was sent completely. */
+  get isFinished(): boolean {
+    return this.#to.writableFinished;
+  }
+
+  /** Ends a body that hasn't arrived completely with an error, so that there can be a response. */
+  breakOff(): void {
+    if (!this.#message.complete) this.#failBody?.(new Error("the server stops"));
+  }
+
+  get url(): string {
+    return this.#url ??= this.#findUrl();
+  }
+
+  get body(): ReadableStream<Uint8Array<ArrayBuffer>> | null {
+    if (this.#body !== undefined) return this.#body;
+    const { headers, httpVersionMajor } = this.#message;
+    const isSent = headers["content-length"] !== undefined ||
+      headers["transfer-encoding"] !== undefined ||
+      (httpVersionMajor === 2 && this.method !== "GET" && this.method !== "HEAD");
+    if (!isSent) return this.#body = null;
+    this.#askForBody();
+    return this.#body = this.#stream();
+  }
+
+  bytes(): Promise<Uint8Array<ArrayBuffer>> {
+    const message = this.#message;
+    this.#askForBody();
+    return new Promise((resolve, reject) => {
+      const pieces: Buffer<ArrayBuffer>[] = [];
+      message.on("data", (piece: Buffer<ArrayBuffer>) => pieces.push(piece));
+      this.#onEnd(() => {
+        const all = pieces.length === 1 ? pieces[0] as Buffer<ArrayBuffer> : Buffer.concat(pieces);
+        resolve(new Uint8Array(all.buffer, all.byteOffset, all.length));
+      }, reject);
+    });
+  }
+
+  #askForBody(): void {
+    if (this.#isAwaited) this.#to.writeContinue();
+    this.#isAwaited = false;
+  }
+
+  #stream(): ReadableStream<Uint8Array<ArrayBuffer>> {
+    const message = this.#message;
+    let isOver = false;
+    return new ReadableStream({
+      start: (controller) => {
+        message.on("data", (piece: Buffer<ArrayBuffer>) => {
+          if (isOver) return;
+          controller.enqueue(new Uint8Array(piece.buffer, piece.byteOffset, piece.length));
+          message.pause();
+        });
+        const end = (finish: () => void) => {
+          if (!isOver) finish();
+          isOver = true;
+        };
+        this.#onEnd(
+          () => end(() => controller.close()),
+          (reason) => end(() => controller.error(reason)),
+        );
+        message.pause();
+      },
+      pull: () => void message.resume(),
+      cancel: () => {
+        // Destroying the message would end the connection before the response is sent.
+        isOver = true;
+        message.resume();
+      },
+    }, { highWaterMark: 0 });
+  }
+
+  /** Calls one of these functions when the body has ended. */
+  #onEnd(done: () => void, fail: (reason: Error) => void): void {
+    const message = this.#message;
+    const broken = () => fail(new Error("the client has disconnected"));
+    this.#failBody = fail;
+    // With HTTP/2, a body that breaks off ends like any other.
+    message.once("end", () => message.aborted ? broken() : done());
+    message.once("error", fail);
+    message.once("close", () => message.complete || broken());
+  }
+
+  #findUrl(): string {
+    const { url = "/", headers } = this.#message;
+    // With a proxy in mind, clients can send the whole URL.
+    if (!url.startsWith("/")) return url;
+    return `${this.#scheme}://${headers.host ?? headers[":authority"] ?? "localhost"}${url}`;
+  }
+}
+
+class NodejsHeaders implements HttpHeaders {
+  readonly #fields: IncomingMessage["headers"];
+
+  constructor(fields: IncomingMessage["headers"]) {
+    this.#fields = fields;
+  }
+
+  get(name: string): string | null {
+    const value = this.#fields[name];
+    return Array.isArray(value) ? value.join(", ") : value ?? null;
+  }
+
+  has(name: string): boolean {
+    return this.#fields[name] !== undefined;
+  }
+
+  /** Leaves out the pseudo-headers of HTTP/2. */
+  keys(): ReturnType<HttpHeaders["keys"]> {
+    return Object.keys(this.#fields).values().filter((name) => !name.startsWith(":"));
+  }
+}

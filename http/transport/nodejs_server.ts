@@ -1,0 +1,167 @@
+/**
+ * The HTTP server on Node.
+ *
+ * @module
+ */
+
+import { type Backoff, backoffMs } from "../../io/mod.ts";
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
+import { createSecureServer, type Http2SecureServer, type ServerHttp2Session } from "node:http2";
+import type { AddressInfo, Socket } from "node:net";
+import type { Handler } from "../handler.ts";
+import { send } from "./nodejs_reply.ts";
+import { NodejsRequest } from "./nodejs_request.ts";
+import type { HttpServer, ServerOptions } from "./server.ts";
+
+/** Idle connections stay open this long. Proxies reuse theirs for up to a minute. */
+const IDLE_MS = 75_000;
+/** Maximum length of all headers of a request. */
+const HEADER_BYTES_MAX = 256 * 1024;
+/** How much of a body clients can send over HTTP/2 before the server has read the previous data. */
+const WINDOW_BYTES = 1024 * 1024;
+/** Maximum number of requests at a time on a connection with HTTP/2. */
+const STREAMS_MAX = 200;
+/** How often a server that stops looks for connections without a request. */
+const CLOSE_BACKOFF: Backoff = { minMs: 20, maxMs: 1_000 };
+/** How long a connection without a request stays open after it was opened, or the server stops. */
+const NEXT_REQUEST_MS = 300;
+
+const LIMITS = {
+  maxHeaderSize: HEADER_BYTES_MAX,
+  keepAliveTimeout: IDLE_MS,
+  headersTimeout: IDLE_MS,
+  // `BodyReader` ends requests whose bodies have stopped arriving.
+  requestTimeout: 0,
+  requireHostHeader: false,
+  joinDuplicateHeaders: true,
+};
+
+/** Starts a server of Node. */
+export async function serveOnNodejs(handle: Handler, options: ServerOptions): Promise<HttpServer> {
+  const served = new NodejsServer(handle, options);
+  await served.listen(options);
+  return served;
+}
+
+class NodejsServer implements HttpServer {
+  hostname = "";
+  port = 0;
+  readonly finished: Promise<void>;
+  readonly #handle: Handler;
+  readonly #scheme: string;
+  readonly #server: Server | Http2SecureServer;
+  /** The last request of each connection with HTTP/1; before the first, when it was opened. */
+  readonly #connections = new Map<Socket, NodejsRequest | number>();
+  readonly #sessions = new Set<ServerHttp2Session>();
+  readonly #isFull: () => boolean;
+  /** Closes more connections while file handles are scarce. */
+  #relief: ReturnType<typeof setTimeout> | undefined;
+  #isLeaving = false;
+
+  constructor(handle: Handler, { tls, isFull }: ServerOptions) {
+    this.#isFull = isFull;
+    this.#handle = handle;
+    this.#scheme = tls === undefined ? "http" : "https";
+    const server = this.#server = tls === undefined ? createServer(LIMITS) : createSecureServer({
+      ...LIMITS,
+      allowHTTP1: true,
+      cert: tls.certificate,
+      key: tls.key,
+      settings: { initialWindowSize: WINDOW_BYTES, maxConcurrentStreams: STREAMS_MAX },
+    });
+    // The types of both versions of HTTP differ, but not the functions that are used here.
+    const on = server.on.bind(server) as (
+      name: string,
+      listener: (message: IncomingMessage, to: ServerResponse) => void,
+    ) => void;
+    on("request", (message, to) => this.#accept(message, to, false));
+    on("checkContinue", (message, to) => this.#accept(message, to, true));
+    on("checkExpectation", (message, to) => this.#accept(message, to, false));
+    server.on(tls === undefined ? "connection" : "secureConnection", (socket: Socket) => {
+      if (this.#relief === undefined && this.#isFull()) this.#relieve();
+      if ("alpnProtocol" in socket && socket.alpnProtocol === "h2") return;
+      this.#connections.set(socket, performance.now());
+      socket.once("close", () => this.#connections.delete(socket));
+    });
+    server.on("session", (session: ServerHttp2Session) => {
+      session.setLocalWindowSize(WINDOW_BYTES);
+      this.#sessions.add(session);
+      session.once("close", () => this.#sessions.delete(session));
+    });
+    this.finished = new Promise((_, reject) => server.on("error", reject));
+  }
+
+  async listen({ hostname, port, reusePort }: ServerOptions): Promise<void> {
+    const listening = new Promise<void>((resolve) => {
+      this.#server.listen({ host: hostname, port, ...(reusePort ? { reusePort } : {}) }, resolve);
+    });
+    await Promise.race([listening, this.finished]);
+    const address = this.#server.address() as AddressInfo;
+    this.hostname = address.address;
+    this.port = address.port;
+  }
+
+  shutdown(): Promise<void> {
+    this.#isLeaving = true;
+    const sinceMs = performance.now();
+    return new Promise((resolve) => {
+      let timer: ReturnType<typeof setTimeout>;
+      const closeUnused = (round: number) => {
+        this.#closeUnused(sinceMs);
+        timer = setTimeout(closeUnused, backoffMs(CLOSE_BACKOFF, round), round + 1);
+      };
+      closeUnused(1);
+      this.#server.close(() => {
+        clearTimeout(timer);
+        resolve();
+      });
+      for (const session of this.#sessions) session.close();
+      for (const last of this.#connections.values()) {
+        if (typeof last !== "number") last.breakOff();
+      }
+    });
+  }
+
+  #accept(message: IncomingMessage, to: ServerResponse, isAwaited: boolean): void {
+    const { socket } = message;
+    if (to.socket === null) {
+      // The client hasn't waited for the previous response. This request could depend on it.
+      socket.pause();
+      to.once("socket", () => {
+        socket.resume();
+        this.#exchange(message, to, isAwaited);
+      });
+    } else this.#exchange(message, to, isAwaited);
+  }
+
+  #exchange(message: IncomingMessage, to: ServerResponse, isAwaited: boolean): void {
+    const { socket } = message;
+    const request = new NodejsRequest(message, this.#scheme, to, isAwaited);
+    if (message.httpVersionMajor === 1) this.#connections.set(socket, request);
+    const arrival = { remoteAddr: { hostname: socket.remoteAddress, port: socket.remotePort } };
+    this.#handle(request, arrival).then((reply) => {
+      if (this.#isLeaving) to.shouldKeepAlive = false;
+      send(reply, to);
+    }, () => to.destroy());
+  }
+
+  #relieve(): void {
+    this.#closeUnused(Infinity);
+    this.#relief = setTimeout(() => {
+      this.#relief = undefined;
+      if (this.#isFull()) this.#relieve();
+    }, NEXT_REQUEST_MS);
+  }
+
+  /** @param sinceMs when the server began to stop */
+  #closeUnused(sinceMs: number): void {
+    // Its type lacks this function for HTTP/2.
+    (this.#server as Server).closeIdleConnections();
+    const dueMs = performance.now() - NEXT_REQUEST_MS;
+    for (const [socket, last] of this.#connections) {
+      // The next request may have arrived in part.
+      const isUnused = typeof last === "number" ? last < dueMs : last.isFinished && sinceMs < dueMs;
+      if (isUnused) socket.destroy();
+    }
+  }
+}

@@ -1,0 +1,235 @@
+import type { Clock, Timer } from "../../io/mod.ts";
+import type { MaybePromise } from "../../shard/mod.ts";
+import { StalledClients } from "./stalled_clients.ts";
+
+/** Size of the parts of a large response. */
+const PIECE_BYTES = 256 * 1024;
+/**
+ * Responses can always have this length, whatever the other clients do. Most of it fits into the
+ * system's buffers.
+ */
+export const REPLY_BYTES_MIN: number = 64 * 1024;
+/** Part of the remaining memory for a response. The less remains, the shorter they are. */
+const REPLY_PART = 1 / 8;
+/** Time for a client to take a part, or it is disconnected. 2 KiB per second are enough. */
+const STALL_MS = 120_000;
+/** How often responses are checked in this time. */
+const CHECKS_PER_STALL = 10;
+
+/**
+ * Large responses that clients haven't taken completely. Limits their total size, and the time
+ * without progress.
+ */
+export class Outgoing {
+  /** Bytes in memory for clients. */
+  bytes = 0;
+  readonly #clock: Clock;
+  readonly #bytesMax: number;
+  readonly #stalled: StalledClients;
+  /** Spreads the copies of parts over several turns, so that other requests run in between. */
+  readonly #turns: LargeReplies;
+  readonly #underWay = new Set<OutgoingBody>();
+  /** Number of responses that use the same bytes. They only count once. */
+  readonly #holders = new Map<Uint8Array, number>();
+  #timer: Timer | undefined;
+
+  constructor(
+    clock: Clock,
+    bytesMax: number,
+    stalled: StalledClients = new StalledClients(clock),
+  ) {
+    this.#stalled = stalled;
+    this.#clock = clock;
+    this.#turns = new LargeReplies(clock);
+    this.#bytesMax = bytesMax;
+  }
+
+  /**
+   * Current maximum length of a response. This is a power of two, so that many clients get the same
+   * part of a stream and share its memory.
+   */
+  get replyBytesMax(): number {
+    const bytes = (this.#bytesMax - this.bytes) * REPLY_PART;
+    return bytes <= REPLY_BYTES_MIN ? REPLY_BYTES_MIN : 2 ** Math.floor(Math.log2(bytes));
+  }
+
+  /** Counts bytes in memory for a client. Call the returned function to release them. */
+  hold(bytes: Uint8Array): () => void {
+    const holders = this.#holders.get(bytes) ?? 0;
+    this.#holders.set(bytes, holders + 1);
+    if (holders === 0) this.bytes += bytes.length;
+    return () => {
+      const left = (this.#holders.get(bytes) ?? 0) - 1;
+      if (left > 0) return void this.#holders.set(bytes, left);
+      this.#holders.delete(bytes);
+      this.bytes -= bytes.length;
+    };
+  }
+
+  /** Creates a body from these bytes. They count until the client has taken them. */
+  body(bytes: Uint8Array): ReadableStream<Uint8Array> {
+    let at = 0;
+    return this.#stream(this.hold(bytes), () => {
+      const piece = bytes.subarray(at, at + PIECE_BYTES);
+      at += piece.length;
+      return { piece, isLast: at === bytes.length };
+    });
+  }
+
+  /**
+   * Creates a body whose parts are generated while the client takes them.
+   *
+   * @param held bytes in memory for the body
+   * @param next returns the next part; if it throws, the connection is closed
+   */
+  stream(held: number, next: () => MaybePromise<Piece>): ReadableStream<Uint8Array> {
+    this.bytes += held;
+    return this.#stream(() => this.bytes -= held, next);
+  }
+
+  #stream(letGo: () => void, next: () => MaybePromise<Piece>): ReadableStream<Uint8Array> {
+    const inTurn = () => {
+      const turn = this.#turns.turn(PIECE_BYTES);
+      return turn === undefined ? next() : turn.then(next);
+    };
+    const body = new OutgoingBody(inTurn, this.#stalled, () => {
+      if (this.#underWay.delete(body)) letGo();
+    });
+    this.#underWay.add(body);
+    if (this.#timer === undefined) this.#schedule();
+    return body.stream;
+  }
+
+  close(): void {
+    this.#timer?.cancel();
+  }
+
+  #schedule(): void {
+    this.#timer = this.#clock.setTimer(STALL_MS / CHECKS_PER_STALL, () => {
+      this.#timer = undefined;
+      for (const body of this.#underWay) body.checkStall();
+      if (this.#underWay.size > 0) this.#schedule();
+    });
+  }
+}
+
+/** A part of a body. */
+export interface Piece {
+  readonly piece: Uint8Array;
+  readonly isLast: boolean;
+}
+
+class OutgoingBody {
+  readonly stream: ReadableStream<Uint8Array>;
+  readonly #next: () => MaybePromise<Piece>;
+  readonly #stalled: StalledClients;
+  readonly #onEnd: () => void;
+  #controller!: ReadableStreamDefaultController<Uint8Array>;
+  /**
+   * Number of checks since the client has taken something. Doesn't count while the next part is
+   * being fetched.
+   */
+  #idleChecks = 0;
+  #isFetching = false;
+
+  constructor(next: () => MaybePromise<Piece>, stalled: StalledClients, onEnd: () => void) {
+    this.#next = next;
+    this.#stalled = stalled;
+    this.#onEnd = onEnd;
+    // Don't generate anything before the client asks for it.
+    this.stream = new ReadableStream({
+      start: (controller) => {
+        this.#controller = controller;
+      },
+      pull: () => this.#pull(),
+      cancel: () => this.#onEnd(),
+    }, { highWaterMark: 0 });
+  }
+
+  checkStall(): void {
+    if (this.#isFetching || ++this.#idleChecks <= CHECKS_PER_STALL) return;
+    this.#onEnd();
+    this.#stalled.cutOff(
+      this.stream,
+      () => this.#controller.error(new Error("the client stopped reading")),
+    );
+  }
+
+  #pull(): Promise<void> | void {
+    this.#idleChecks = 0;
+    const next = this.#next();
+    if (!(next instanceof Promise)) return this.#give(next);
+    this.#isFetching = true;
+    return next.then((piece) => this.#give(piece), (reason) => this.#break(reason));
+  }
+
+  #give({ piece, isLast }: Piece): void {
+    this.#isFetching = false;
+    this.#controller.enqueue(piece);
+    if (!isLast) return;
+    this.#onEnd();
+    this.#controller.close();
+    this.#stalled.handedOver(this.stream);
+  }
+
+  #break(reason: unknown): void {
+    this.#onEnd();
+    this.#controller.error(reason);
+  }
+}
+
+/** Shorter responses don't wait. */
+const LARGE_BYTES_MIN = 64 * 1024;
+/** Bytes of large responses that can start in one turn of the event loop. */
+const TURN_BYTES_MAX = 3 * 1024 * 1024;
+
+/**
+ * Distributes large responses over several turns of the event loop. If hundreds of clients request
+ * the same data, all responses would otherwise start before the first byte is sent. Copies of their
+ * bodies would also need a lot of new memory at once.
+ */
+export class LargeReplies {
+  readonly #clock: Clock;
+  readonly #waiting: { readonly bytes: number; readonly go: () => void }[] = [];
+  #bytesLeft = TURN_BYTES_MAX;
+  #scheduled = false;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Whether no more responses can start in this turn. */
+  get isFull(): boolean {
+    return this.#scheduled && (this.#bytesLeft <= 0 || this.#waiting.length > 0);
+  }
+
+  /** Returns undefined if a response of this length can start. Otherwise, resolves when it can. */
+  turn(bytes: number): Promise<void> | undefined {
+    if (bytes < LARGE_BYTES_MIN) return undefined;
+    if (!this.#scheduled) this.#schedule();
+    if (this.#bytesLeft > 0 && this.#waiting.length === 0) {
+      this.#bytesLeft -= bytes;
+      return undefined;
+    }
+    return new Promise((go) => this.#waiting.push({ bytes, go }));
+  }
+
+  #schedule(): void {
+    this.#scheduled = true;
+    this.#clock.defer(() => this.#next());
+  }
+
+  #next(): void {
+    this.#scheduled = false;
+    this.#bytesLeft = TURN_BYTES_MAX;
+    let going = 0;
+    for (const { bytes } of this.#waiting) {
+      if (this.#bytesLeft <= 0) break;
+      this.#bytesLeft -= bytes;
+      going++;
+    }
+    if (going === 0) return;
+    this.#schedule();
+    for (const { go } of this.#waiting.splice(0, going)) go();
+  }
+}

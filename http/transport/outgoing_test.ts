@@ -1,0 +1,151 @@
+import assert from "node:assert/strict";
+import { patterned } from "../../tests/cold/expectations.ts";
+import { SimClock } from "../../tests/sim/clock.ts";
+import { LargeReplies, Outgoing, REPLY_BYTES_MIN } from "./outgoing.ts";
+
+const MIB = 1024 * 1024;
+
+function given(bytesMax = 64 * MIB) {
+  const clock = new SimClock();
+  return { clock, outgoing: new Outgoing(clock, bytesMax) };
+}
+
+Deno.test("body() sends pieces, and counts its bytes until the last one is taken", async () => {
+  const { clock, outgoing } = given();
+  const bytes = patterned(MIB + 7);
+  const reader = outgoing.body(bytes).getReader();
+  let taken = 0;
+  for (;;) {
+    assert.equal(outgoing.bytes, taken === bytes.length ? 0 : bytes.length);
+    const { done, value } = await reader.read();
+    if (done) break;
+    assert.ok(value.length <= MIB / 4);
+    assert.deepEqual(value, bytes.subarray(taken, taken + value.length));
+    taken += value.length;
+  }
+  assert.equal(taken, bytes.length);
+  await clock.run(200_000);
+  assert.equal(await clock.step(), false, "nobody looks after answers that are over");
+});
+
+Deno.test("replyBytesMax depends on the data that clients haven't taken yet", async () => {
+  const { clock, outgoing } = given();
+  assert.equal(outgoing.replyBytesMax, 8 * MIB);
+  const streams = Array.from({ length: 15 }, () => outgoing.body(new Uint8Array(4 * MIB)));
+  assert.equal(outgoing.replyBytesMax, MIB / 2);
+  streams.push(outgoing.body(new Uint8Array(4 * MIB)), outgoing.body(new Uint8Array(4 * MIB)));
+  assert.equal(outgoing.replyBytesMax, REPLY_BYTES_MIN);
+  for (const stream of streams.slice(0, 9)) await stream.cancel();
+  for (const stream of streams.slice(9)) await clock.until(new Response(stream).bytes());
+  assert.equal(outgoing.replyBytesMax, 8 * MIB);
+});
+
+Deno.test("shared bytes count once, until the last response has ended", async () => {
+  const { outgoing } = given();
+  const bytes = new Uint8Array(MIB);
+  const streams = [outgoing.body(bytes), outgoing.body(bytes)];
+  const letGo = outgoing.hold(bytes);
+  assert.equal(outgoing.bytes, MIB);
+  for (const stream of streams) await stream.cancel();
+  assert.equal(outgoing.bytes, MIB);
+  letGo();
+  assert.equal(outgoing.bytes, 0);
+});
+
+Deno.test("pieces for many clients are sent over several turns, in order", async () => {
+  const { clock, outgoing } = given();
+  let taken = 0;
+  const readers = Array.from({ length: 30 }, () => outgoing.body(new Uint8Array(MIB)).getReader());
+  const reading = Promise.all(readers.map((reader) => reader.read().then(() => taken++)));
+  await new Promise((resolve) => setTimeout(resolve, 0));
+  assert.equal(taken, 12, "3 MiB");
+  await clock.step();
+  assert.equal(taken, 24);
+  await clock.until(reading);
+  for (const reader of readers) await reader.cancel();
+});
+
+Deno.test("a client is disconnected after two minutes without progress, but not if it is only slow", async () => {
+  const { clock, outgoing } = given();
+  const slow = outgoing.body(new Uint8Array(MIB)).getReader();
+  const silent = outgoing.body(new Uint8Array(MIB)).getReader();
+  await silent.read();
+  for (let piece = 0; piece < 4; piece++) {
+    await slow.read();
+    await clock.run(115_000);
+  }
+  assert.equal((await slow.read()).done, true);
+  await assert.rejects(silent.read(), /client stopped reading/);
+  assert.equal(outgoing.bytes, 0);
+});
+
+Deno.test("stream() doesn't disconnect a client while the next piece is being read", async () => {
+  const { clock, outgoing } = given();
+  const bytes = Promise.withResolvers<Uint8Array>();
+  const stream = outgoing.stream(1, () => bytes.promise.then((piece) => ({ piece, isLast: true })));
+  const whole = new Response(stream).bytes();
+  await clock.run(300_000);
+  bytes.resolve(new Uint8Array(3));
+  assert.equal((await whole).length, 3);
+  assert.equal(outgoing.bytes, 0);
+});
+
+Deno.test("stream() ends if a piece can't be read, and releases its bytes once", async () => {
+  const { outgoing } = given();
+  const broken = outgoing.stream(5, () => Promise.reject(new Error("gone")));
+  await assert.rejects(new Response(broken).bytes(), /gone/);
+  assert.equal(outgoing.bytes, 0);
+  const piece = Promise.withResolvers<Uint8Array>();
+  const left = outgoing.stream(5, () => piece.promise.then((piece) => ({ piece, isLast: true })));
+  const reader = left.getReader();
+  const reading = reader.read();
+  await reader.cancel();
+  piece.resolve(new Uint8Array(1));
+  assert.equal((await reading).done, true);
+  assert.equal(outgoing.bytes, 0);
+});
+
+const KIB = 1024;
+
+function givenTurns() {
+  const clock = new SimClock();
+  const replies = new LargeReplies(clock);
+  let gone = 0;
+  const ask = (bytes: number, times = 1) => {
+    for (let i = 0; i < times; i++) {
+      const turn = replies.turn(bytes);
+      if (turn === undefined) gone++;
+      else turn.then(() => gone++);
+    }
+    return gone;
+  };
+  const step = async () => {
+    await clock.step();
+    return gone;
+  };
+  return { clock, ask, step };
+}
+
+Deno.test("turn() limits the large responses per turn, and keeps the order", async () => {
+  const { ask, step } = givenTurns();
+  assert.equal(ask(1024 * KIB, 10), 3);
+  assert.equal(await step(), 6);
+  assert.equal(ask(64 * KIB), 6, "whoever comes later waits behind them");
+  assert.equal(await step(), 9);
+  assert.equal(await step(), 11);
+});
+
+Deno.test("turn() allows a response that is larger than the limit", async () => {
+  const { ask, step } = givenTurns();
+  assert.equal(ask(4096 * KIB, 2), 1);
+  assert.equal(await step(), 2);
+});
+
+Deno.test("turn() never delays short responses", async () => {
+  const { clock, ask, step } = givenTurns();
+  ask(1024 * KIB, 4);
+  assert.equal(ask(63 * KIB, 1000), 1003);
+  assert.equal(await step(), 1004);
+  while (await clock.step());
+  assert.equal(ask(1024 * KIB, 4), 1007);
+});

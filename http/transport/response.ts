@@ -1,0 +1,8 @@
+import type { Reply } from "../reply.ts";
+import { SharedBody } from "./shared_body.ts";
+
+/** The same response for `Deno.serve` and programs that contain a node. */
+export function responseOf({ status, headers, body }: Reply): Response {
+  if (body instanceof SharedBody) return body.response(status, headers);
+  return new Response(body as BodyInit | null, { status, headers });
+}

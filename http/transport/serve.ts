@@ -1,0 +1,231 @@
+import { type Backoff, backoffMs, type CertifiedKey, type LogLine } from "../../io/mod.ts";
+import { canSharePort } from "../../io/socket.ts";
+import { tcpNetwork } from "../../io/tcp.ts";
+import { isSameKey } from "./certificates.ts";
+import type { FileHandleMonitor } from "./handle_monitor.ts";
+import type { Handler } from "../handler.ts";
+import { type HttpServer, serve } from "./server.ts";
+
+/** How to listen. */
+export interface ListenOptions {
+  readonly hostname: string;
+  /** 0 selects a free port. */
+  readonly port: number;
+  /** Whether other shards listen on the same port (`reusePort`). */
+  readonly shared: boolean;
+  /** Whether another shard already listens, so that the port belongs to this process. */
+  readonly joins?: boolean;
+  /** Certificate for HTTPS. By default, HTTP is used. */
+  readonly tls?: CertifiedKey | undefined;
+  readonly log: LogLine;
+  /** Called before connections are closed, so that request bodies can still arrive. */
+  readonly settle?: () => Promise<void> | undefined;
+  /** If file handles are scarce, idle connections are closed. */
+  readonly handles?: FileHandleMonitor | undefined;
+}
+
+/** A server for HTTP requests. */
+export interface Listener {
+  readonly hostname: string;
+  readonly port: number;
+  /** Whether other shards can listen on the same port. */
+  readonly shared: boolean;
+  /** Uses this certificate for new connections. The others finish their requests. */
+  renew(tls: CertifiedKey): Promise<void>;
+  /** Stops accepting connections. Resolves when all current requests are finished. */
+  stop(): Promise<void>;
+}
+
+/** Maximum time for this. */
+const GRACE_MS = 5_000;
+/** Pause before listening again on a port. */
+const BACKOFF: Backoff = { minMs: 2, maxMs: 100 };
+/** A server that worked for this number of pauses doesn't count as a failure. */
+const LIFE_PAUSES = 10;
+/** How long the old and the new listener share a port. */
+const TAKE_OVER_MS = 50;
+/** How often to check file handles, and minimum time between two log lines. */
+const CHECK_MS = 1_000;
+const LINE_MS = 60_000;
+/** Maximum number of checks before connections are closed again. Doubles if that doesn't help. */
+const CHECKS_MAX = 32;
+
+/** Listens and handles requests. @throws if the address is in use or doesn't exist */
+export async function listen(handle: Handler, options: ListenOptions): Promise<Listener> {
+  const plane = new ServedPlane(handle, options);
+  await plane.begin(options);
+  return plane;
+}
+
+/**
+ * Runs a server, and replaces it for a new certificate, or after it has ended. Deno's ends if
+ * the system can't accept a single connection, for example without a free file handle. In both
+ * cases, the old server finishes its current requests.
+ */
+class ServedPlane implements Listener {
+  hostname: string;
+  port = 0;
+  readonly shared: boolean;
+  readonly #handle: Handler;
+  readonly #log: LogLine;
+  readonly #settle: ListenOptions["settle"];
+  readonly #handles: FileHandleMonitor | undefined;
+  #tls: CertifiedKey | undefined;
+  /** The current server. Undefined for moments while it is being replaced. */
+  #server: HttpServer | undefined;
+  /** Earlier servers that finish their requests. */
+  readonly #leaving = new Set<Promise<void>>();
+  #handleChecks: ReturnType<typeof setInterval> | undefined;
+  #checks = 0;
+  #checksDue = 1;
+  #saidMs = -Infinity;
+  #failures = 1;
+  #stopped = false;
+
+  constructor(handle: Handler, options: ListenOptions) {
+    this.#handle = handle;
+    this.#log = options.log;
+    this.#settle = options.settle;
+    this.#handles = options.handles;
+    this.#tls = options.tls;
+    this.shared = options.shared;
+    this.hostname = options.hostname;
+  }
+
+  async begin(options: ListenOptions): Promise<void> {
+    if (this.#reusesPort && options.joins !== true) await requireFree(options);
+    const server = this.#server = await this.#serve(options.port);
+    this.hostname = server.hostname;
+    this.port = server.port;
+    if (this.#handles !== undefined) {
+      this.#handleChecks = setInterval(() => this.#checkHandles(), CHECK_MS);
+    }
+  }
+
+  async renew(tls: CertifiedKey): Promise<void> {
+    const before = this.#tls;
+    if (before !== undefined && isSameKey(before, tls)) return;
+    this.#tls = tls;
+    await this.#replace().catch((reason) => {
+      this.#tls = before;
+      throw reason;
+    });
+  }
+
+  async stop(): Promise<void> {
+    this.#stopped = true;
+    clearInterval(this.#handleChecks);
+    let timer: ReturnType<typeof setTimeout> | undefined;
+    const grace = new Promise<void>((resolve) => timer = setTimeout(resolve, GRACE_MS));
+    if (this.#server !== undefined) this.#leave(this.#server);
+    await Promise.race([Promise.all(this.#leaving), grace]);
+    clearTimeout(timer);
+  }
+
+  async #replace(): Promise<void> {
+    if (this.#stopped || this.#server === undefined) return;
+    if (this.#reusesPort) {
+      // The new server listens before the old one stops, so that there is always one.
+      const before = this.#server;
+      this.#server = await this.#serve(this.port);
+      // Meanwhile, the old one accepts connections that were made before the new one listened.
+      await passed(TAKE_OVER_MS);
+      this.#leave(before);
+    } else {
+      await this.#listenAgain();
+    }
+  }
+
+  /** Closes idle connections, and listens again as soon as possible. */
+  async #listenAgain(): Promise<void> {
+    if (this.#server !== undefined) this.#leave(this.#server);
+    this.#server = undefined;
+    while (this.#server === undefined) {
+      await passed(this.#pauseMs);
+      if (this.#stopped) return;
+      try {
+        this.#server = await this.#serve(this.port);
+      } catch (reason) {
+        if (this.#pauseMs === BACKOFF.maxMs) {
+          this.#say(`cannot listen on port ${this.port}`, reason);
+        }
+        this.#failures++;
+      }
+    }
+  }
+
+  get #pauseMs(): number {
+    return backoffMs(BACKOFF, this.#failures);
+  }
+
+  #leave(server: HttpServer): void {
+    const left = this.#shutDown(server).finally(() => this.#leaving.delete(left));
+    this.#leaving.add(left);
+  }
+
+  async #shutDown(server: HttpServer): Promise<void> {
+    await this.#settle?.();
+    await server.shutdown();
+  }
+
+  get #reusesPort(): boolean {
+    return this.shared || (this.#tls !== undefined && canSharePort());
+  }
+
+  async #serve(port: number): Promise<HttpServer> {
+    const { hostname } = this;
+    const isFull = () => this.#isFull;
+    const options = { hostname, port, reusePort: this.#reusesPort, tls: this.#tls, isFull };
+    const sinceMs = performance.now();
+    const server = await serve(this.#handle, options);
+    server.finished.catch((reason) => {
+      this.#say(`cannot accept connections on port ${this.port}`, reason);
+      if (performance.now() - sinceMs < LIFE_PAUSES * this.#pauseMs) this.#failures++;
+      else this.#failures = 1;
+      if (server === this.#server && !this.#stopped) void this.#listenAgain();
+    });
+    return server;
+  }
+
+  get #isFull(): boolean {
+    if (!this.#handles?.scarce) return false;
+    this.#say(
+      `closing idle connections to port ${this.port}`,
+      "the process is running out of file handles",
+    );
+    return true;
+  }
+
+  #checkHandles(): void {
+    if (!this.#isFull) {
+      this.#checks = 0;
+      this.#checksDue = 1;
+      return;
+    }
+    if (++this.#checks < this.#checksDue) return;
+    this.#checks = 0;
+    this.#checksDue = Math.min(2 * this.#checksDue, CHECKS_MAX);
+    this.#replace().catch((reason) =>
+      this.#say(`cannot close idle connections to port ${this.port}`, reason)
+    );
+  }
+
+  #say(line: string, reason: unknown): void {
+    if (performance.now() - this.#saidMs < LINE_MS) return;
+    this.#saidMs = performance.now();
+    this.#log(`${line}: ${reason instanceof Error ? reason.message : reason}`, "warn");
+  }
+}
+
+/**
+ * With `SO_REUSEPORT`, two processes of the same user can listen on the same port, and would each
+ * get some of the connections. So check first without this option.
+ */
+async function requireFree({ hostname, port }: ListenOptions): Promise<void> {
+  if (port === 0) return;
+  await (await tcpNetwork.listen({ hostname, port }, false, () => {})).close();
+}
+
+function passed(ms: number): Promise<void> {
+  return new Promise((resolve) => setTimeout(resolve, ms));
+}

@@ -1,0 +1,110 @@
+import type { HeaderMap } from "../reply.ts";
+
+/** A response that can be cloned for the same status and headers. */
+interface Template {
+  readonly response: Response;
+  readonly status: number;
+  readonly headers: HeaderMap;
+}
+
+/**
+ * A body for many clients, mostly with the same headers. For each new `Response`, Deno copies the
+ * bytes, checks the headers and registers an object for garbage collection. Clones share all of
+ * this.
+ */
+export class SharedBody {
+  readonly bytes: Uint8Array;
+  #asked: boolean;
+  #template: Template | undefined;
+  #packed: Promise<SharedBody> | undefined;
+
+  /** @param isForMany whether it is certain that several clients will request it */
+  constructor(bytes: Uint8Array, isForMany = false) {
+    this.bytes = bytes;
+    this.#asked = isForMany;
+  }
+
+  get length(): number {
+    return this.bytes.length;
+  }
+
+  /**
+   * Notes a request for this body. Returns whether there are several. If there is only one, a new
+   * `Response` is faster.
+   */
+  ask(): boolean {
+    const asked = this.#asked;
+    this.#asked = true;
+    return asked;
+  }
+
+  /** The same bytes, compressed with `pack`. This is done only once. */
+  packed(pack: (bytes: Uint8Array) => Promise<Uint8Array>): Promise<SharedBody> {
+    return this.#packed ??= pack(this.bytes).then((bytes) => new SharedBody(bytes), (reason) => {
+      // Try again for the next request.
+      this.#packed = undefined;
+      throw reason;
+    });
+  }
+
+  response(status: number, headers: HeaderMap): Response {
+    let template = this.#template;
+    if (template?.status !== status || !areSame(template.headers, headers)) {
+      const response = new Response(this.bytes as BodyInit, { status, headers });
+      this.#template = template = { response, status, headers };
+    }
+    // A clone takes a tenth of the time of a new response, and a third of the memory.
+    return template.response.clone();
+  }
+}
+
+function areSame(one: HeaderMap, other: HeaderMap): boolean {
+  if (one === other) return true;
+  let left = 0;
+  for (const name in one) {
+    if (one[name] !== other[name]) return false;
+    left++;
+  }
+  for (const _ in other) left--;
+  return left === 0;
+}
+
+/** Smaller responses are faster to create than to find. */
+const KEPT_BYTES_MIN = 16 * 1024;
+/** Maximum size of all bodies in the cache. */
+const KEPT_BYTES_MAX = 16 * 1024 * 1024;
+
+/**
+ * Caches the bodies of large catch-up reads, because many clients often read the same part of a
+ * stream at the same time. Data at an offset of an incarnation never changes, so the name of the
+ * range is enough to find it.
+ */
+export class RecentReads {
+  readonly #bodies = new Map<string, SharedBody>();
+  #bytes = 0;
+
+  get(name: string): SharedBody | undefined {
+    return this.#bodies.get(name);
+  }
+
+  /**
+   * Returns the body with this name. If it isn't cached, `make` creates it.
+   *
+   * @param bytesMin shorter bodies aren't kept
+   */
+  body(name: string, make: () => Uint8Array, bytesMin = KEPT_BYTES_MIN): Uint8Array | SharedBody {
+    const kept = this.#bodies.get(name);
+    if (kept !== undefined) return kept;
+    const bytes = make();
+    if (bytes.length < bytesMin || bytes.length > KEPT_BYTES_MAX) return bytes;
+    const body = new SharedBody(bytes);
+    this.#bodies.set(name, body);
+    this.#bytes += Math.max(KEPT_BYTES_MIN, body.length);
+    for (const [oldest, { length }] of this.#bodies) {
+      if (this.#bytes <= KEPT_BYTES_MAX) break;
+      this.#bodies.delete(oldest);
+      this.#bytes -= Math.max(KEPT_BYTES_MIN, length);
+    }
+    return body;
+  }
+}

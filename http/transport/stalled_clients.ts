@@ -1,0 +1,116 @@
+import type { Connections, RemoteAddress } from "../../io/connections.ts";
+import type { Clock, Timer } from "../../io/mod.ts";
+import type { HttpRequest } from "../request.ts";
+
+/** How long to collect stalled clients, because closing them has to check all connections. */
+const GATHER_MS = 1_000;
+/** A client that takes none of the last bytes of its response for this long is disconnected. */
+const LAST_BYTES_MS = 60_000;
+/** Maximum number of finished responses to watch. Others are not watched. */
+const ENDING_MAX = 10_000;
+
+/** The client of a request, as `Deno.serve` passes it. */
+export interface Arrival {
+  readonly remoteAddr?: { readonly hostname?: string; readonly port?: number };
+}
+
+/** A response that was passed on completely. */
+interface Ending {
+  readonly remote: RemoteAddress;
+  sinceMs: number;
+  /** Bytes that the client hadn't received at the last check; undefined before the first. */
+  untaken: number | undefined;
+}
+
+/**
+ * Disconnects clients that have stopped reading. Ending their response isn't enough, because Deno
+ * only continues with the body after the client has taken the previous data.
+ */
+export class StalledClients {
+  readonly #clock: Clock;
+  readonly #connections: Connections | undefined;
+  readonly #remotes = new WeakMap<ReadableStream, RemoteAddress>();
+  /** By port and address. Each connection has one response at a time. */
+  readonly #ending = new Map<string, Ending>();
+  #stalled: { readonly remote: RemoteAddress; readonly fail: () => void }[] = [];
+  #timer: Timer | undefined;
+  #endingTimer: Timer | undefined;
+
+  /** @param connections undefined if the process can't close connections */
+  constructor(clock: Clock, connections?: Connections) {
+    this.#clock = clock;
+    this.#connections = connections;
+  }
+
+  /** Remembers the client of a body. */
+  note(body: ReadableStream, { headers }: HttpRequest, arrival: Arrival | undefined): void {
+    const { hostname, port } = arrival?.remoteAddr ?? {};
+    if (this.#connections === undefined || hostname === undefined || port === undefined) return;
+    // Without this header, the client uses HTTP/2, where other requests share the connection.
+    if (headers.get("host") === null) return;
+    this.#remotes.set(body, { hostname, port });
+    this.#ending.delete(`${port} ${hostname}`);
+  }
+
+  /** Disconnects the client of a body. Calls `fail` to end the body if this isn't possible. */
+  cutOff(body: ReadableStream, fail: () => void): void {
+    const remote = this.#remotes.get(body);
+    if (remote === undefined) return fail();
+    this.#stalled.push({ remote, fail });
+    this.#timer ??= this.#clock.setTimer(GATHER_MS, () => this.#close());
+  }
+
+  /** The whole body was passed on, but the client may still stop reading. */
+  handedOver(body: ReadableStream): void {
+    const remote = this.#remotes.get(body);
+    if (remote === undefined || this.#ending.size >= ENDING_MAX) return;
+    const ending = { remote, sinceMs: this.#clock.monotonicMs(), untaken: undefined };
+    this.#ending.set(`${remote.port} ${remote.hostname}`, ending);
+    this.#endingTimer ??= this.#clock.setTimer(LAST_BYTES_MS, () => this.#checkEndings());
+  }
+
+  close(): void {
+    this.#timer?.cancel();
+    this.#endingTimer?.cancel();
+  }
+
+  #close(): void {
+    this.#timer = undefined;
+    const stalled = this.#stalled;
+    this.#stalled = [];
+    try {
+      this.#connections?.close(stalled.map(({ remote }) => remote));
+    } catch {
+      // Systems with another C library. Only the bodies end.
+    }
+    // By then, Deno has ended the bodies of closed connections.
+    this.#clock.setTimer(GATHER_MS, () => stalled.forEach(({ fail }) => fail()));
+  }
+
+  #untaken(remotes: readonly RemoteAddress[]): Map<RemoteAddress, number> | undefined {
+    try {
+      return this.#connections?.untaken(remotes);
+    } catch {
+      return undefined;
+    }
+  }
+
+  #checkEndings(): void {
+    this.#endingTimer = undefined;
+    const nowMs = this.#clock.monotonicMs();
+    const due = [...this.#ending].filter(([, { sinceMs }]) => nowMs - sinceMs >= LAST_BYTES_MS);
+    const untaken = this.#untaken(due.map(([, { remote }]) => remote));
+    const stalled: RemoteAddress[] = [];
+    for (const [name, ending] of due) {
+      const bytes = untaken?.get(ending.remote) ?? 0;
+      const isStalled = bytes > 0 && bytes === ending.untaken;
+      if (isStalled) stalled.push(ending.remote);
+      if (isStalled || bytes === 0) this.#ending.delete(name);
+      ending.sinceMs = nowMs;
+      ending.untaken = bytes;
+    }
+    if (stalled.length > 0) this.#connections?.close(stalled);
+    if (this.#ending.size === 0) return;
+    this.#endingTimer = this.#clock.setTimer(LAST_BYTES_MS, () => this.#checkEndings());
+  }
+}

@@ -1,0 +1,180 @@
+/**
+ * Connections for webhooks. All go to addresses that were checked, and none is used twice: the next
+ * request needs a check of its own.
+ *
+ * @module
+ */
+
+import { Buffer } from "node:buffer";
+import { type ClientRequest, request } from "node:http";
+import { connect, type Socket } from "node:net";
+import { connect as connectTls } from "node:tls";
+import type { Clock } from "../mod.ts";
+import { type Environment, proxyFor } from "./proxies.ts";
+import { type IpAddress, parseAddress } from "./addresses.ts";
+import { withoutDot } from "./allow_list.ts";
+import { WebhookError } from "./destinations.ts";
+
+/** After this time, the next address is tried. */
+const CONNECT_MS_MAX = 5_000;
+
+/** How to connect. */
+export interface ConnectionOptions {
+  readonly clock: Pick<Clock, "setTimer">;
+  /** Environment variables, which can name proxies. */
+  readonly env: Environment;
+  /** Certificates of authorities, as PEM. Default: those of the runtime. */
+  readonly authorities?: string | undefined;
+}
+
+/** The sockets of a request. They are all closed together. */
+export class Sockets {
+  readonly #all: (Socket | ClientRequest)[] = [];
+  #isOver = false;
+
+  /** Adds the socket that `open` creates. Throws after the end. */
+  add<T extends Socket | ClientRequest>(open: () => T): T {
+    if (this.#isOver) throw new WebhookError("aborted", "the request is over");
+    const socket = open();
+    // Errors can occur when nobody listens any more, and would end the process.
+    socket.on("error", () => {});
+    this.#all.push(socket);
+    return socket;
+  }
+
+  /** Closes all of them. */
+  end(): void {
+    this.#isOver = true;
+    for (const socket of this.#all) socket.destroy();
+  }
+}
+
+/** Connects to one of the addresses of a URL's host, with TLS if the URL says so. @throws WebhookError */
+export async function connectTo(
+  url: URL,
+  addresses: readonly IpAddress[],
+  sockets: Sockets,
+  options: ConnectionOptions,
+): Promise<Socket> {
+  const port = Number(url.port) || (url.protocol === "https:" ? 443 : 80);
+  let failure: unknown;
+  for (const address of addresses) {
+    try {
+      const socket = await reach(url, address, port, sockets, options);
+      return url.protocol === "https:" ? await secure(url, socket, sockets, options) : socket;
+    } catch (reason) {
+      failure = reason;
+      if (!(reason instanceof WebhookError) || reason.kind !== "unreachable") throw reason;
+    }
+  }
+  throw failure;
+}
+
+/**
+ * Connects to an address, through the proxy of the environment if there is one. The proxy gets the
+ * address, not the name: it would resolve the name itself, and it can often reach what webhooks must
+ * not. A proxy that only lets names through can be left out with `NO_PROXY`.
+ */
+async function reach(
+  url: URL,
+  address: IpAddress,
+  port: number,
+  sockets: Sockets,
+  options: ConnectionOptions,
+): Promise<Socket> {
+  const target = `${address.length === 128 ? `[${address.text}]` : address.text}:${port}`;
+  const proxy = proxyFor(url.href, options.env);
+  // `NO_PROXY` can also list the address. This machine is always an exception.
+  if (proxy === undefined || proxyFor(`https://${target}`, options.env) === undefined) {
+    return await connectTcp(address.text, port, sockets, options);
+  }
+  return await tunnel(URL.parse(proxy), target, sockets, options);
+}
+
+/** Asks a proxy for a connection (RFC 9110 section 9.3.6). */
+async function tunnel(
+  proxy: URL | null,
+  target: string,
+  sockets: Sockets,
+  options: ConnectionOptions,
+): Promise<Socket> {
+  if (proxy === null || !/^https?:$/.test(proxy.protocol)) {
+    throw new WebhookError("unreachable", "the proxy's URL must begin with http:// or https://");
+  }
+  const isSecure = proxy.protocol === "https:";
+  const host = proxy.hostname.replace(/^\[|\]$/g, "");
+  const tcp = await connectTcp(host, Number(proxy.port) || (isSecure ? 443 : 80), sockets, options);
+  const socket = isSecure ? await secure(proxy, tcp, sockets, options) : tcp;
+  const user = [proxy.username, proxy.password].map(decodeURIComponent).join(":");
+  return await new Promise((resolve, reject) => {
+    const asked = sockets.add(() =>
+      request({
+        method: "CONNECT",
+        path: target,
+        headers: {
+          host: target,
+          ...(user !== ":" &&
+            { "proxy-authorization": `Basic ${Buffer.from(user).toString("base64")}` }),
+        },
+        createConnection: () => socket,
+      })
+    );
+    const fail = (detail: string) => reject(new WebhookError("unreachable", detail));
+    asked.on("connect", ({ statusCode = 0 }, connected: Socket) => {
+      if (statusCode >= 200 && statusCode < 300) resolve(sockets.add(() => connected));
+      else fail(`the proxy responds with ${statusCode}`);
+    });
+    asked.on("error", ({ message }) => fail(`the proxy fails: ${message}`));
+    asked.on("close", () => fail("the proxy closes the connection"));
+    asked.end();
+  });
+}
+
+function connectTcp(
+  host: string,
+  port: number,
+  sockets: Sockets,
+  { clock }: ConnectionOptions,
+): Promise<Socket> {
+  return new Promise((resolve, reject) => {
+    const socket = sockets.add(() => connect({ host, port, noDelay: true }));
+    const fail = (detail: string) => {
+      timer.cancel();
+      socket.destroy();
+      reject(new WebhookError("unreachable", `cannot connect: ${detail}`));
+    };
+    const timer = clock.setTimer(CONNECT_MS_MAX, () => fail("no response"));
+    socket.once("connect", () => {
+      timer.cancel();
+      resolve(socket);
+    });
+    socket.once("error", ({ code, message }: Error & { code?: string }) => fail(code ?? message));
+    socket.once("close", () => fail("the connection is closed"));
+  });
+}
+
+/** Starts TLS. The certificate must be valid for the host of the URL, whatever the address. */
+function secure(
+  url: URL,
+  socket: Socket,
+  sockets: Sockets,
+  { authorities }: ConnectionOptions,
+): Promise<Socket> {
+  const name = withoutDot(url.hostname.replace(/^\[|\]$/g, ""));
+  return new Promise((resolve, reject) => {
+    const secured = sockets.add(() =>
+      connectTls({
+        socket,
+        host: name,
+        // Addresses have no place in the handshake (RFC 6066 section 3).
+        ...(parseAddress(name) === undefined && { servername: name }),
+        ...(authorities !== undefined && { ca: authorities }),
+      })
+    );
+    const fail = (detail: string) =>
+      reject(new WebhookError("untrusted", `TLS with ${name} failed: ${detail}`));
+    secured.once("secureConnect", () => resolve(secured));
+    secured.once("error", ({ message }) => fail(message));
+    secured.once("close", () => fail("the connection is closed"));
+  });
+}

@@ -1,0 +1,154 @@
+/**
+ * Proxies and several addresses. The address that a proxy gets is `0.0.0.0`: proxies are never asked
+ * for loopback, and a direct connection to it would still end on this machine.
+ */
+
+import assert from "node:assert/strict";
+import { certify, makeAuthority } from "../../tests/fixtures/certificates.ts";
+import { SystemClock } from "../clock.ts";
+import { HttpWebhookClient, type HttpWebhookClientOptions } from "./client.ts";
+import { Destinations } from "./destinations.ts";
+import type { WebhookResult } from "./mod.ts";
+
+const LOCAL = { hostname: "127.0.0.1", port: 0 };
+const encoder = new TextEncoder();
+const decoder = new TextDecoder();
+
+const authority = await makeAuthority();
+const key = await certify(authority, { hosts: ["worker.example", "127.0.0.1"] });
+const cert = { cert: key.certificate, key: key.key };
+
+async function send(
+  url: string,
+  addresses: readonly string[],
+  options: Partial<HttpWebhookClientOptions> = {},
+): Promise<WebhookResult> {
+  const clock = options.clock ?? new SystemClock();
+  const destinations = new Destinations({
+    allow: ["0.0.0.0"],
+    isDevelopment: true,
+    resolve: () => Promise.resolve(addresses),
+    clock,
+  });
+  const client = new HttpWebhookClient({
+    destinations,
+    clock,
+    env: {},
+    authorities: authority.pem,
+    ...options,
+  });
+  return await client.send({ url, body: encoder.encode("body"), headers: () => ({}) });
+}
+
+const told = (result: WebhookResult) =>
+  "failure" in result
+    ? `${result.failure}: ${result.detail}`
+    : `${result.status} ${decoder.decode(result.body)}`;
+
+/** A server that responds with what it has received. */
+async function serving(work: (port: number) => Promise<void>): Promise<void> {
+  const response = async (request: Request) =>
+    new Response(`${request.headers.get("host")} ${await request.text()}`);
+  const server = Deno.serve({ ...LOCAL, ...cert, onListen() {} }, response);
+  try {
+    await work(server.addr.port);
+  } finally {
+    await server.shutdown();
+  }
+}
+
+interface Proxy {
+  readonly port: number;
+  /** The heads of the requests. */
+  readonly asked: string[];
+}
+
+/** A proxy that always connects to the same port of this machine. */
+async function proxying(
+  options: { readonly to: number; readonly status?: string; readonly isSecure?: boolean },
+  work: (proxy: Proxy) => Promise<void>,
+): Promise<void> {
+  const listener = options.isSecure ? Deno.listenTls({ ...LOCAL, ...cert }) : Deno.listen(LOCAL);
+  const asked: string[] = [];
+  const serve = async (from: Deno.Conn) => {
+    const bytes = new Uint8Array(4096);
+    const count = await from.read(bytes) ?? 0;
+    asked.push(decoder.decode(bytes.subarray(0, count)));
+    await from.write(encoder.encode(`HTTP/1.1 ${options.status ?? "200 OK"}\r\n\r\n`));
+    if (options.status !== undefined) return from.close();
+    const to = await Deno.connect({ ...LOCAL, port: options.to });
+    const carry = (one: Deno.Conn, other: Deno.Conn) =>
+      one.readable.pipeTo(other.writable).catch(() => {});
+    await Promise.all([carry(from, to), carry(to, from)]);
+  };
+  const all: Promise<void>[] = [];
+  const accepting = (async () => {
+    for await (const connection of listener) all.push(serve(connection));
+  })();
+  try {
+    await work({ port: (listener.addr as Deno.NetAddr).port, asked });
+  } finally {
+    listener.close();
+    await accepting;
+    await Promise.all(all);
+  }
+}
+
+Deno.test("webhooks ask a proxy for the checked address, and use TLS with the host", async () => {
+  await serving(async (to) => {
+    for (const isSecure of [false, true]) {
+      await proxying({ to, isSecure }, async ({ port, asked }) => {
+        const proxy = `${isSecure ? "https" : "http"}://me:p%40ss@127.0.0.1:${port}`;
+        const env = { HTTPS_PROXY: proxy };
+        const result = await send(`https://worker.example:${to}/`, ["0.0.0.0"], { env });
+        assert.equal(told(result), `200 worker.example:${to} body`);
+        const head = asked.join("").toLowerCase();
+        assert.ok(head.startsWith(`connect 0.0.0.0:${to} http/1.1\r\n`), head);
+        assert.match(head, new RegExp(`authorization: basic ${btoa("me:p@ss").toLowerCase()}\r\n`));
+      });
+    }
+  });
+});
+
+Deno.test("webhooks use no proxy for this machine and the exceptions in NO_PROXY", async () => {
+  await serving(async (to) => {
+    await proxying({ to }, async ({ port, asked }) => {
+      const HTTPS_PROXY = `127.0.0.1:${port}`;
+      const url = `https://worker.example:${to}/`;
+      const expected = `200 worker.example:${to} body`;
+      assert.equal(told(await send(url, ["127.0.0.1"], { env: { HTTPS_PROXY } })), expected);
+      for (const NO_PROXY of ["worker.example", "0.0.0.0/8"]) {
+        const env = { HTTPS_PROXY, NO_PROXY };
+        assert.equal(told(await send(url, ["0.0.0.0"], { env })), expected);
+      }
+      assert.deepEqual(asked, []);
+    });
+  });
+});
+
+Deno.test("webhooks fail if the proxy refuses", async () => {
+  await proxying({ to: 0, status: "403 Forbidden" }, async ({ port, asked }) => {
+    const url = `https://worker.example:${port}/`;
+    const result = async (scheme: string) =>
+      told(await send(url, ["0.0.0.0"], { env: { HTTPS_PROXY: `${scheme}://127.0.0.1:${port}` } }));
+    assert.equal(await result("http"), "unreachable: the proxy responds with 403");
+    assert.match(await result("socks5"), /^unreachable: the proxy's URL must begin with http/);
+    assert.equal(asked.length, 1);
+  });
+});
+
+Deno.test("webhooks try the next address if one accepts no connection", {
+  ignore: Deno.build.os !== "linux",
+}, async () => {
+  await serving(async (to) => {
+    // No other process uses the port at this moment.
+    Deno.listen({ hostname: "127.0.0.2", port: to }).close();
+    const url = `https://worker.example:${to}/`;
+    const expected = `200 worker.example:${to} body`;
+    assert.equal(told(await send(url, ["127.0.0.2", "127.0.0.1"])), expected);
+    assert.match(
+      told(await send(url, ["127.0.0.2"])),
+      /^unreachable: cannot connect: ECONNREFUSED/,
+    );
+  });
+});

@@ -1,0 +1,322 @@
+import { BackgroundTask, logFailure, type LogLine } from "../../io/mod.ts";
+import {
+  type BackupManifest,
+  type BackupSummary,
+  backupSummary,
+  isBackupId,
+  type Operation,
+} from "../../protocol/mod.ts";
+import type { BackupRounds, GroupAccess, OpenShard, ShardSetup } from "../../shard/mod.ts";
+import {
+  BackupPruner,
+  listBackups,
+  manifestKey,
+  readManifest,
+  timeOfBackup,
+  verifyBackup,
+} from "../../storage/backups/mod.ts";
+import { ColdError, type Life } from "../../storage/cold/mod.ts";
+import { type BackupParts, makeBackup, type NewBackup } from "./backup_round.ts";
+import { Operations } from "../operations.ts";
+import { StoredFiles } from "./stored_files.ts";
+
+/** How often a node checks at most whether a backup is due, and whether it has to make it. */
+const CHECK_MS = 5_000;
+/** Time until the first backup of a new cluster. */
+const FIRST_MS = 60_000;
+/** Longest time for a backup without a common store. */
+const OWN_BACKUP_MS_MAX = 3_600_000;
+
+/** The other users of the store, as far as backups concern them. */
+export interface BackupUsers {
+  refresh(signal: AbortSignal): Promise<void>;
+  readonly older: Life | undefined;
+  readonly backupMs: number;
+}
+
+/** How far this node's clock may be ahead of the store's. */
+const SKEW_MS_MAX = 15 * 60_000;
+
+/** Options of {@linkcode Backups}. */
+export interface BackupsOptions extends BackupParts {
+  /** The groups on this node, without forwarding. */
+  readonly local: GroupAccess;
+  /** Undefined if each node has its own store. */
+  readonly users: BackupUsers | undefined;
+  readonly log: LogLine;
+}
+
+/**
+ * Makes backups: regularly if all nodes share a store, and when an operator asks for one.
+ *
+ * The node that leads group 0 makes the regular ones. While the leader changes, two nodes may do
+ * this at the same time, which only costs a few requests.
+ */
+export class Backups {
+  readonly #options: BackupsOptions;
+  readonly #operations: Operations;
+  readonly #pruner: BackupPruner | undefined;
+  /** Backups that were deleted here: a client may ask again after a lost response. */
+  readonly #removed = new Set<string>();
+  readonly #task: BackgroundTask;
+  /** Whether this node leads group 0, and so makes the regular backups. */
+  #leads = false;
+  /** When the cluster's next backup is due. */
+  #dueMs: number;
+  /** When this node looks for backups of others, and when it may try again to make one. */
+  #readMs = -Infinity;
+  #tryMs = -Infinity;
+  /** This node only makes one backup at a time. */
+  #tail: Promise<unknown> = Promise.resolve();
+  /** When the last backup was complete, in wall time; undefined if there is none, or it is unknown. */
+  #lastMs: number | undefined;
+  /** Why the last regular backup failed, and why old ones can't be removed. */
+  #problems: { made?: string | undefined; pruned?: string | undefined } = {};
+  #completed = 0;
+  #failed = 0;
+  #hasLoggedOlder = false;
+
+  constructor(options: BackupsOptions) {
+    this.#options = options;
+    const { clock, random, store, setup, users } = options;
+    this.#operations = new Operations(clock, random);
+    this.#dueMs = clock.monotonicMs() + Math.min(FIRST_MS, setup.intervalMs);
+    this.files = new StoredFiles(options.local, setup.formation);
+    this.#pruner = store &&
+      new BackupPruner(store, setup.formation, users?.backupMs ?? OWN_BACKUP_MS_MAX);
+    this.#task = new BackgroundTask({
+      step: () => this.#backUpIfDue(),
+      onError: logFailure(options.log, "cannot make backups", "error"),
+      repeat: { clock: options.clock, everyMs: Math.min(CHECK_MS, setup.intervalMs / 4) },
+    });
+    if (store !== undefined && setup.intervalMs > 0) this.#task.start();
+  }
+
+  /** What this node has done, and what it knows about the last backup. */
+  facts(): BackupRounds {
+    const { store, setup: { intervalMs }, clock } = this.#options;
+    const isRegular = store !== undefined && intervalMs > 0;
+    return {
+      intervalMs: isRegular ? intervalMs : 0,
+      lastMs: this.#leads ? this.#lastMs : undefined,
+      dueMs: this.#leads ? clock.wallMs() + this.#dueMs - clock.monotonicMs() : undefined,
+      problem: this.#problems.made ?? this.#problems.pruned,
+      completed: this.#completed,
+      failed: this.#failed,
+    };
+  }
+
+  /** The files of backups in this node's store. */
+  readonly files: StoredFiles;
+
+  /** How far an operation is; undefined if there is none with this id. */
+  operation(id: string): Operation | undefined {
+    return this.#operations.get(id);
+  }
+
+  /** Begins a backup that stays until somebody deletes it. */
+  begin(): Operation {
+    return this.#operations.begin("backup", async (onProgress) => {
+      const total = this.#options.access.groupCount;
+      onProgress({ done: 0, total });
+      return { backup: await this.#make(true, (done) => onProgress({ done, total })) };
+    });
+  }
+
+  /** Backups in the store, the newest first. @throws ColdError */
+  async list(): Promise<BackupSummary[]> {
+    const { store, setup: { formation } } = this.#options;
+    const { signal } = this.#task;
+    if (store === undefined) return [];
+    const found: BackupSummary[] = [];
+    for (const id of await listBackups(store, formation, signal)) {
+      const manifest = await this.#read(id);
+      if (manifest !== undefined) found.push(backupSummary({ id, manifest }));
+    }
+    return found;
+  }
+
+  /**
+   * Deletes a backup, and soon what only it needed. Returns whether there was one. Can be repeated.
+   *
+   * @throws ColdError
+   */
+  async remove(id: string): Promise<boolean> {
+    const { store, setup: { formation } } = this.#options;
+    if (store === undefined || !isBackupId(id)) return false;
+    if (this.#removed.has(id)) return true;
+    const { signal } = this.#task;
+    if (await store.stat(manifestKey(formation, id), signal) === undefined) return false;
+    await store.delete(manifestKey(formation, id), signal);
+    this.#removed.add(id);
+    // Its states may be in use by a backup that is being made.
+    this.#tail = this.#tail.then(() => {
+      return this.#prune(this.#options.clock.wallMs() - SKEW_MS_MAX, signal);
+    });
+    return true;
+  }
+
+  /** Begins to read all files of a backup; undefined if there is none with this id. @throws ColdError */
+  async verify(id: string): Promise<Operation | undefined> {
+    const { store, clock } = this.#options;
+    const manifest = store && isBackupId(id) ? await this.#read(id) : undefined;
+    if (store === undefined || manifest === undefined) return undefined;
+    const { signal } = this.#task;
+    return this.#operations.begin(`verify ${id}`, async (report) => {
+      const onProgress = (done: number, total: number) => report({ done, total });
+      const problems = await verifyBackup(manifest, { store, clock, signal, onProgress });
+      if (problems.length > 0 && await this.#read(id) === undefined) {
+        throw new Error("the backup was deleted or replaced in the meantime");
+      }
+      return { problems };
+    });
+  }
+
+  /** Stops everything in progress. */
+  stop(): void {
+    void this.#task.stop();
+  }
+
+  /** The manifest of a backup; undefined if there is none. @throws ColdError */
+  async #read(id: string): Promise<BackupManifest | undefined> {
+    const { store, setup: { formation } } = this.#options;
+    try {
+      return store && await readManifest(store, formation, id, this.#task.signal);
+    } catch (reason) {
+      if (reason instanceof ColdError && reason.kind === "not_found") return undefined;
+      throw reason;
+    }
+  }
+
+  /** Makes a backup if one is due and this node has to make it. Never throws. */
+  async #backUpIfDue(): Promise<void> {
+    const { clock, local, setup: { intervalMs }, log } = this.#options;
+    this.#leads = !("unavailable" in await local.ask(0, "time", {}));
+    const nowMs = clock.monotonicMs();
+    const isDue = () => this.#leads && nowMs >= Math.max(this.#dueMs, this.#tryMs);
+    try {
+      if (isDue() || nowMs >= this.#readMs) await this.#readLast();
+      if (!isDue()) return;
+      this.#tryMs = nowMs + intervalMs;
+      if (await this.#isFirstUser()) await this.#make(false);
+    } catch (reason) {
+      if (this.#task.signal.aborted) return;
+      this.#problems.made = `the backup failed: ${messageOf(reason)}`;
+      log(`${this.#problems.made}; the next one is due in ${intervalMs / 1_000} s`, "warn");
+    }
+  }
+
+  /** Finds out when the last backup was made, perhaps by another node. Never throws. */
+  async #readLast(): Promise<void> {
+    const { store, setup: { formation, intervalMs }, clock } = this.#options;
+    if (store === undefined) return;
+    this.#readMs = clock.monotonicMs() + intervalMs;
+    try {
+      const [newest] = await listBackups(store, formation, this.#task.signal);
+      if (newest !== undefined) this.#madeAt(timeOfBackup(newest));
+    } catch {
+      // If a backup is due, it fails, too, and says why.
+    }
+  }
+
+  /** Takes note of a complete backup. */
+  #madeAt(lastMs: number): void {
+    if (this.#lastMs !== undefined && lastMs <= this.#lastMs) return;
+    const { clock, setup: { intervalMs } } = this.#options;
+    this.#lastMs = lastMs;
+    this.#problems.made = undefined;
+    // Another node's clock may be wrong.
+    const leftMs = Math.min(lastMs + intervalMs - clock.wallMs(), intervalMs);
+    this.#dueMs = clock.monotonicMs() + leftMs;
+  }
+
+  /**
+   * Whether no other copy of the cluster makes backups in this store. Otherwise, a recovery could take
+   * the backup of a copy for the newest one.
+   */
+  async #isFirstUser(): Promise<boolean> {
+    const { users, log } = this.#options;
+    await users?.refresh(this.#task.signal);
+    const older = users?.older;
+    if (older === undefined) {
+      this.#hasLoggedOlder = false;
+      return true;
+    }
+    if (!this.#hasLoggedOlder) {
+      log(
+        `a copy of this cluster that began earlier (${older.id}) uses the same cold storage; while it ` +
+          "runs, this cluster only makes backups when asked to",
+        "warn",
+      );
+    }
+    this.#hasLoggedOlder = true;
+    return false;
+  }
+
+  /** Makes a backup after the one in progress, and removes old ones. */
+  async #make(kept: boolean, onGroup?: (count: number) => void): Promise<NewBackup> {
+    const before = this.#tail;
+    const made = before.then(() => this.#makeNow(kept, onGroup));
+    this.#tail = made.catch(() => {});
+    return await made;
+  }
+
+  async #makeNow(kept: boolean, onGroup?: (count: number) => void): Promise<NewBackup> {
+    const { clock, users } = this.#options;
+    const late = new AbortController();
+    const timer = clock.setTimer(users?.backupMs ?? OWN_BACKUP_MS_MAX, () => {
+      late.abort(new Error("it took too long"));
+    });
+    const signal = AbortSignal.any([this.#task.signal, late.signal]);
+    try {
+      const made = await makeBackup(this.#options, kept, signal, onGroup);
+      this.#completed++;
+      this.#madeAt(timeOfBackup(made.id));
+      const { store, setup: { formation } } = this.#options;
+      const stat = await store?.stat(manifestKey(formation, made.id), signal);
+      await this.#prune(stat?.modifiedMs ?? 0, signal);
+      return made;
+    } catch (reason) {
+      this.#failed++;
+      // Otherwise, the states of failed backups would pile up until one works. If the store fails,
+      // nothing can be removed either.
+      if (!(reason instanceof ColdError)) {
+        await this.#prune(clock.wallMs() - SKEW_MS_MAX, this.#task.signal);
+      }
+      throw reason;
+    } finally {
+      timer.cancel();
+    }
+  }
+
+  /** Removes old backups. Never throws: this is repeated after the next backup. */
+  async #prune(nowMs: number, signal: AbortSignal): Promise<void> {
+    try {
+      await this.#pruner?.prune(nowMs, signal);
+      this.#problems.pruned = undefined;
+    } catch (reason) {
+      if (signal.aborted) return;
+      this.#problems.pruned = `cannot remove old backups: ${messageOf(reason)}`;
+      this.#options.log(`${this.#problems.pruned}; will try again after the next backup`, "warn");
+    }
+  }
+}
+
+function messageOf(reason: unknown): string {
+  return reason instanceof Error ? reason.message : String(reason);
+}
+
+/** The first shard leads group 0, if its node does, and answers operators. */
+export function backupsOf(
+  { index, backups: setup }: ShardSetup,
+  { clock, random }: Pick<BackupsOptions, "clock" | "random">,
+  { tier }: OpenShard,
+  access: GroupAccess,
+  local: GroupAccess,
+  log: LogLine,
+): Backups | undefined {
+  if (index !== 0 || setup === undefined) return undefined;
+  const store = tier?.store.isShared === true ? tier.store : undefined;
+  const users = tier?.users;
+  return new Backups({ access, local, store, users, setup, clock, random, log });
+}

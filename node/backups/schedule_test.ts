@@ -1,0 +1,88 @@
+import assert from "node:assert/strict";
+import type { GroupAccess } from "../../shard/mod.ts";
+import { listBackups, statePartKey } from "../../storage/backups/mod.ts";
+import { SimClock } from "../../tests/sim/clock.ts";
+import { SimBucket } from "../../tests/sim/cold_store.ts";
+import { SimRandom } from "../../tests/sim/random.ts";
+import { Backups } from "./backups.ts";
+
+const MINUTE = 60_000;
+const FORMATION = "9b1d4c07";
+
+/** Three nodes of a cluster without data. Only one of them leads group 0. */
+function givenNodes() {
+  const clock = new SimClock();
+  const random = new SimRandom(5);
+  const bucket = new SimBucket({ clock, random, latencyMsMax: 10 });
+  const lines: string[] = [];
+  const given = { leader: 0 };
+  const setup = {
+    formation: FORMATION,
+    clusterId: "ursula",
+    version: "0.0.0",
+    intervalMs: 5 * MINUTE,
+  };
+  const name = { formation: FORMATION, group: 0, index: 0, life: "", random: "ab", part: 0 };
+  const state = { key: statePartKey(name), size: 1, sha256: "0".repeat(64) };
+  bucket.put(state.key, new Uint8Array(1));
+  const step = {
+    progress: "done",
+    atMs: 0,
+    keepsMs: 60 * MINUTE,
+    index: 0,
+    streams: 0,
+    files: [state],
+  };
+  // Only these two members are used.
+  const access = { groupCount: 1, ask: () => ({ step }) } as unknown as GroupAccess;
+  const nodes = [0, 1, 2].map((id) => {
+    const ask = () => given.leader === id ? {} : { unavailable: "not_leader" };
+    const local = { groupCount: 1, ask } as unknown as GroupAccess;
+    const store = bucket.open(id, clock);
+    const log = (line: string) => void lines.push(line);
+    return new Backups({ access, local, store, users: undefined, setup, clock, random, log });
+  });
+  return {
+    clock,
+    bucket,
+    given,
+    lines,
+    ids: () => clock.until(listBackups(bucket.open(9, clock), FORMATION)),
+    facts: () => nodes[given.leader]?.facts(),
+    [Symbol.dispose]: () => nodes.forEach((node) => node.stop()),
+  };
+}
+
+Deno.test("backups are made on time while the leader changes once a minute", async () => {
+  using nodes = givenNodes();
+  const counts: number[] = [];
+  await nodes.clock.run(MINUTE / 2);
+  for (let minute = 1; minute <= 12; minute++) {
+    nodes.given.leader = minute % 3;
+    await nodes.clock.run(MINUTE);
+    counts.push((await nodes.ids()).length);
+  }
+  assert.deepEqual(counts, [1, 1, 1, 1, 1, 2, 2, 2, 2, 2, 3, 3]);
+  assert.deepEqual(nodes.lines, []);
+});
+
+Deno.test("facts() names no last backup while the store refuses everything", async () => {
+  using nodes = givenNodes();
+  nodes.bucket.faults.isDown = true;
+  const beganMs = nodes.clock.wallMs();
+  for (let minute = 1; minute <= 20; minute++) {
+    nodes.given.leader = minute % 3;
+    await nodes.clock.run(MINUTE);
+    const { lastMs, dueMs, completed } = nodes.facts() ?? {};
+    assert.deepEqual([lastMs, dueMs, completed], [undefined, beganMs + MINUTE, 0]);
+  }
+  assert.match(
+    nodes.facts()?.problem ?? "",
+    /^the backup failed: s3:\/\/simulated.*nobody answers/,
+  );
+  nodes.bucket.heal();
+  await nodes.clock.run(6 * MINUTE);
+  const { lastMs = 0, dueMs = 0, problem } = nodes.facts() ?? {};
+  assert.ok(lastMs > beganMs + 20 * MINUTE && dueMs > nodes.clock.wallMs());
+  assert.equal(problem, undefined);
+});

@@ -1,0 +1,73 @@
+import type { Unavailable } from "../../group/mod.ts";
+import type { BackupObjects } from "../../protocol/mod.ts";
+import { FETCH_BYTES_MAX, type GroupAccess } from "../../shard/mod.ts";
+import { statePartOf } from "../../storage/backups/mod.ts";
+import { type ColdErrorKind, objectNameOf } from "../../storage/cold/mod.ts";
+import { isUnavailable } from "../routing/cluster.ts";
+
+/** Why a file can't be read. */
+export interface FileFailure {
+  readonly failed: ColdErrorKind;
+  readonly message: string;
+}
+
+/** A file in this node's store. */
+export interface StoredFile {
+  readonly size: number;
+  /** All bytes. Throws if the file can't be read to its end. */
+  readonly bytes: AsyncGenerator<Uint8Array>;
+}
+
+/** Reads the files of backups from this node's store. The shard that has the group reads them. */
+export class StoredFiles {
+  private readonly local: GroupAccess;
+  private readonly formation: string;
+
+  /**
+   * @param local the groups on this node, without forwarding
+   * @param formation the only formation whose files can be read
+   */
+  constructor(local: GroupAccess, formation: string) {
+    this.local = local;
+    this.formation = formation;
+  }
+
+  /** Opens an object or a part of a state. */
+  async open(key: string): Promise<StoredFile | FileFailure | Unavailable> {
+    const group = this.#groupOf(key);
+    if (group === undefined) return noFile(key);
+    const read = (offset: number) =>
+      this.local.ask(group, "stored_file", { key, offset, length: FETCH_BYTES_MAX });
+    const first = await read(0);
+    if (isUnavailable(first) || "failed" in first) return first;
+    const { size } = first;
+    const bytes = async function* () {
+      yield first.bytes;
+      for (let at = first.bytes.length; at < size;) {
+        const next = await read(at);
+        if (isUnavailable(next)) throw new Error(`${key}: the node is stopping`);
+        if ("failed" in next) throw new Error(next.message);
+        yield next.bytes;
+        at += next.bytes.length;
+      }
+    };
+    return { size, bytes: bytes() };
+  }
+
+  /** Objects that a group's state refers to. @param key of the state's first file */
+  async objects(key: string): Promise<BackupObjects | FileFailure | Unavailable> {
+    const group = this.#groupOf(key);
+    if (group === undefined || statePartOf(key) === undefined) return noFile(key);
+    return await this.local.ask(group, "stored_objects", { key });
+  }
+
+  #groupOf(key: string): number | undefined {
+    const name = objectNameOf(key) ?? statePartOf(key);
+    if (name?.formation !== this.formation) return undefined;
+    return name.group < this.local.groupCount ? name.group : undefined;
+  }
+}
+
+function noFile(key: string): FileFailure {
+  return { failed: "not_found", message: `${key} is not a file of a backup of this cluster` };
+}

@@ -1,0 +1,302 @@
+/**
+ * The cold tier of a node: what its configuration means for the shards, and what has to be prepared
+ * before they open.
+ *
+ * @module
+ */
+
+import { createHash } from "node:crypto";
+import type { Clock, Disk, DiskLock, Random } from "../../io/mod.ts";
+import { MOVES_TO } from "../../peer/mod.ts";
+import { S3_URL } from "../../protocol/mod.ts";
+import { type BackupSetup, type ColdSetup, ownersOf } from "../../shard/mod.ts";
+import {
+  type ColdBackend,
+  ColdError,
+  ColdMove,
+  formationPrefix,
+  LIVES_TIMING,
+  openColdStore,
+  prepareColdFolder,
+  within,
+} from "../../storage/cold/mod.ts";
+import { COLD_FOLDER, lockDirectory } from "../../storage/identity.ts";
+import type { Config } from "../config/mod.ts";
+import type { Log } from "../log.ts";
+import type { Store } from "../formation/store.ts";
+
+/** The options of the cold tier. */
+export type NodeColdConfig =
+  & Partial<
+    Pick<Config, Extract<keyof Config, `coldMove${string}`> | "raftGroupCount" | "eraseIntervalMs">
+  >
+  & Pick<
+    Config,
+    | "cores"
+    | "coldBackend"
+    | "coldRoot"
+    | "coldS3Bucket"
+    | "coldS3Region"
+    | "coldS3Endpoint"
+    | "coldS3AddressingStyle"
+    | "coldS3Encryption"
+    | "coldS3EncryptionKey"
+    | "coldS3AccessKeyId"
+    | "coldS3SecretAccessKey"
+    | "coldS3SessionToken"
+    | "coldFlushIntervalMs"
+    | "coldFlushMinHotBytes"
+    | "coldFlushMaxBytes"
+    | "coldFlushMaxConcurrency"
+    | "coldMaxHotBytesPerGroup"
+    | "coldCacheBytes"
+    | "bootstrapMaxAgeMs"
+  >;
+
+/** I/O for preparing the cold tier. */
+export interface NodeColdIo {
+  readonly clock: Clock;
+  readonly disk: Disk;
+  readonly random: Random;
+}
+
+/** How long a starting node waits for a store that doesn't respond. */
+const RESPONSE_MS_MAX = 5_000;
+/**
+ * How long a starting node repeats a failed request, so that a store that is busy for a moment
+ * causes no warning.
+ */
+const REPEAT_MS_MAX = 1_000;
+/** How long it may take to prepare the target of a move. */
+const MOVE_MS_MAX = 30_000;
+/** Time for rewriting objects, and for the pauses between the steps that delete one. */
+const ERASING_MS = 60 * 60_000;
+
+/** Where objects are stored; undefined for `none`. */
+export function coldBackendOf(config: NodeColdConfig): ColdBackend | undefined {
+  const { coldBackend, coldRoot } = config;
+  switch (coldBackend) {
+    case "none":
+      return undefined;
+    case "memory":
+      return { kind: "memory" };
+    case "fs":
+      if (coldRoot === undefined) throw new Error("the cold backend fs needs a folder");
+      return { kind: "fs", root: coldRoot };
+    case "s3":
+      if (config.coldS3Bucket === undefined) throw new Error("the cold backend s3 needs a bucket");
+      return {
+        kind: "s3",
+        bucket: config.coldS3Bucket,
+        root: coldRoot,
+        region: config.coldS3Region,
+        endpoint: config.coldS3Endpoint,
+        addressingStyle: config.coldS3AddressingStyle,
+        encryption: config.coldS3Encryption,
+        encryptionKey: config.coldS3EncryptionKey,
+        accessKeyId: config.coldS3AccessKeyId,
+        secretAccessKey: config.coldS3SecretAccessKey,
+        sessionToken: config.coldS3SessionToken,
+      };
+  }
+}
+
+/** The options that a node has after its objects have moved; undefined if they stay. */
+function afterMove(config: NodeColdConfig): NodeColdConfig | undefined {
+  const [, coldS3Bucket, coldRoot] = S3_URL.exec(config.coldMoveTo ?? "") ?? [];
+  if (coldS3Bucket === undefined) return undefined;
+  const { coldMoveAccessKeyId, coldMoveSecretAccessKey } = config;
+  const after: NodeColdConfig = {
+    ...config,
+    coldBackend: "s3",
+    coldS3Bucket,
+    coldRoot,
+    coldS3Region: config.coldMoveRegion ?? config.coldS3Region,
+    coldS3Endpoint: config.coldMoveEndpoint ?? config.coldS3Endpoint,
+    ...coldMoveAccessKeyId !== undefined && {
+      coldS3AccessKeyId: coldMoveAccessKeyId,
+      coldS3SecretAccessKey: coldMoveSecretAccessKey,
+      coldS3SessionToken: undefined,
+    },
+    coldMoveTo: undefined,
+  };
+  const isThere = idOf(after) === idOf(config) && after.coldS3Endpoint === config.coldS3Endpoint;
+  return isThere ? undefined : after;
+}
+
+function targetOf(config: NodeColdConfig): ColdBackend | undefined {
+  const after = afterMove(config);
+  return after && coldBackendOf(after);
+}
+
+/**
+ * Checks the target of a move at the first start with it. Until then, this node has stored objects
+ * only in the old place, so all groups have to be compared again.
+ *
+ * @throws ColdError if the target can't be used
+ */
+export async function prepareMove(
+  config: NodeColdConfig,
+  { record, hasStarted, isMoving }: Pick<Store, "record" | "hasStarted" | "isMoving">,
+  io: NodeColdIo,
+): Promise<void> {
+  const target = targetOf(config);
+  if (target === undefined || record === undefined || !hasStarted || isMoving) return;
+  const move = new ColdMove(await openColdStore(target, io), record.id);
+  try {
+    await within(move.target, io.clock, MOVE_MS_MAX, (signal) => move.begin(signal));
+  } finally {
+    move.target.close();
+  }
+}
+
+/**
+ * What each shard needs to know about the cold tier; undefined for `none`. Limits for the whole
+ * node are divided among the shards that have groups.
+ *
+ * @param store must belong to a formation
+ * @param process id of this process for the other users of a shared store
+ */
+export function coldSetupOf(
+  config: NodeColdConfig,
+  store: Pick<Store, "record" | "journalCount" | "lives" | "isMarked">,
+  process?: string,
+): ColdSetup | undefined {
+  const backend = coldBackendOf(config);
+  if (backend === undefined) return undefined;
+  if (store.record === undefined) {
+    throw new Error("invariant: a node without a formation has no cold objects");
+  }
+  const shards = Math.min(ownersOf(config.cores), store.journalCount);
+  const to = targetOf(config);
+  return {
+    backend,
+    ...to && { move: { to, id: coldStoreOf(config), groupCount: config.raftGroupCount ?? 1 } },
+    formation: store.record.id,
+    flushIntervalMs: config.coldFlushIntervalMs,
+    flushMinHotBytes: config.coldFlushMinHotBytes,
+    flushMaxBytes: config.coldFlushMaxBytes,
+    flushesMax: Math.max(1, Math.floor(config.coldFlushMaxConcurrency / shards)),
+    hotBytesPerGroupMax: config.coldMaxHotBytesPerGroup,
+    keepsMs: config.bootstrapMaxAgeMs,
+    ...config.eraseIntervalMs && { eraseMs: config.eraseIntervalMs },
+    cacheBytesMax: Math.floor(config.coldCacheBytes / shards),
+    ...(backend.kind === "s3" && process !== undefined &&
+      { presence: { process, past: store.lives, isMarked: store.isMarked } }),
+  };
+}
+
+/** How long deleted data stays on disks, in objects and in backups; undefined if there is no limit. */
+export function erasedWithinMs(config: Config): number | undefined {
+  const { eraseIntervalMs, bootstrapMaxAgeMs, backupIntervalMs, coldBackend } = config;
+  if (eraseIntervalMs === 0 || afterMove(config) !== undefined) return undefined;
+  const hasBackups = coldBackend === "s3" && backupIntervalMs > 0;
+  const backupsMs = hasBackups ? 2 * LIVES_TIMING.backupMs + 4 * backupIntervalMs : 0;
+  return eraseIntervalMs + ERASING_MS + bootstrapMaxAgeMs + backupsMs;
+}
+
+/** What each shard needs to know about backups. @param store must belong to a formation */
+export function backupSetupOf(
+  { clusterId, backupIntervalMs }: Pick<Config, "clusterId" | "backupIntervalMs">,
+  { record }: Pick<Store, "record">,
+  version: string,
+): BackupSetup | undefined {
+  return record && { formation: record.id, clusterId, version, intervalMs: backupIntervalMs };
+}
+
+/**
+ * Prepares the store before the shards open. A folder is locked for this node, and incomplete files
+ * are removed from it. A bucket must exist and allow access.
+ *
+ * A node that has data starts even if its bucket doesn't work, because it can serve hot data like a
+ * running node. A new node fails if the bucket is missing or refuses it, because then its
+ * configuration is wrong.
+ *
+ * @returns the lock of the folder
+ * @throws ColdError if the bucket is missing or refuses a new node; DiskError
+ */
+export async function prepareCold(
+  config: NodeColdConfig,
+  store: Pick<Store, "record" | "storeId" | "directory" | "hasStarted">,
+  io: NodeColdIo,
+  log: Log,
+): Promise<DiskLock | undefined> {
+  const backend = coldBackendOf(config);
+  if (backend?.kind === "fs") return await prepareFolder(backend.root, store.directory, io, log);
+  if (backend?.kind === "s3") {
+    const cold = await openColdStore({ ...backend, repeatMsMax: REPEAT_MS_MAX }, io);
+    try {
+      const prefix = formationPrefix(store.record?.id ?? store.storeId);
+      await within(cold, io.clock, RESPONSE_MS_MAX, async (signal) => {
+        for await (const _key of cold.list(prefix, signal)) break;
+      });
+    } catch (reason) {
+      if (!(reason instanceof ColdError)) throw reason;
+      if (reason.kind !== "unavailable" && !store.hasStarted) throw reason;
+      log(
+        "warn",
+        `${reason.message}; starting anyway, but data in cold storage is not available yet`,
+      );
+    } finally {
+      cold.close();
+    }
+  }
+  return undefined;
+}
+
+async function prepareFolder(
+  root: string,
+  directory: string | undefined,
+  { disk }: NodeColdIo,
+  log: Log,
+): Promise<DiskLock> {
+  if (directory !== undefined && `${directory}/`.startsWith(`${root}/`)) {
+    throw new Error(
+      `${root}: the folder for cold objects cannot contain the data directory; choose another one`,
+    );
+  }
+  const lock = await lockDirectory(disk, root, COLD_FOLDER);
+  try {
+    const leftovers = await prepareColdFolder(disk, root);
+    if (leftovers > 0) {
+      log("info", `${root}: removed ${leftovers} incomplete files that a crash left`);
+    }
+    return lock;
+  } catch (reason) {
+    lock.release();
+    throw reason;
+  }
+}
+
+/**
+ * Identifies the place where objects are stored, so that nodes can check that they use the same
+ * one. For a bucket, this is a hash, because it is sent before the other node has authenticated
+ * itself. It doesn't include the endpoint, because nodes can reach one store at different
+ * addresses. During a move, it names both places.
+ */
+export function coldStoreOf(config: NodeColdConfig): string {
+  const after = afterMove(config);
+  return after === undefined ? idOf(config) : `${idOf(config)}${MOVES_TO}${idOf(after)}`;
+}
+
+function idOf({ coldBackend, coldRoot, coldS3Bucket }: NodeColdConfig): string {
+  if (coldBackend === "none") return "none";
+  if (coldBackend !== "s3") return "own";
+  const place = JSON.stringify([coldS3Bucket, foldersOf(coldRoot)]);
+  return `shared-${createHash("sha256").update(place).digest("hex").slice(0, 16)}`;
+}
+
+/** The place where objects are stored, for people; undefined if objects don't outlive the node. */
+export function coldPlaceOf(
+  { coldBackend, coldRoot, coldS3Bucket }: NodeColdConfig,
+  { record }: Pick<Store, "record">,
+): string | undefined {
+  if (record === undefined || coldBackend === "none" || coldBackend === "memory") return undefined;
+  const folders = [...foldersOf(coldRoot), record.id];
+  return `${coldBackend === "s3" ? `s3://${coldS3Bucket}` : ""}/${folders.join("/")}/`;
+}
+
+/** The folders of `--cold-root`. */
+export function foldersOf(root: string | undefined): string[] {
+  return (root ?? "").split("/").filter((folder) => folder !== "");
+}

@@ -1,0 +1,207 @@
+import { BackgroundTask, backoffMs, type Clock, logFailure, type LogLine } from "../../io/mod.ts";
+import {
+  beginLife,
+  type ColdStore,
+  continueLife,
+  forgetLife,
+  hideLife,
+  type Life,
+  LIVES_TIMING,
+  type LivesTiming,
+  readLives,
+  showLife,
+} from "../../storage/cold/mod.ts";
+
+/** Attempts per `showMs` while they fail, or while connected processes don't agree. */
+const RETRIES_PER_SHOW = 60;
+/**
+ * Pause before the first of them, which doubles each time. A process that dies before they agree looks
+ * like another cluster's.
+ */
+const RETRY_MS = 500;
+
+/**
+ * How long a process waits for connections before it begins a life. Other nodes may have one already,
+ * or begin another one at the same time.
+ */
+const ALONE_MS_MAX = 30_000;
+/** How long the connected nodes wait for the first of them. */
+const FIRST_MS_MAX = 5_000;
+/** How often to look for connections. */
+const CONNECT_POLL_MS = 100;
+
+/** Most lives that the data directory records. A node that crashes at every start begins many. */
+const PAST_MAX = 100;
+
+/** The connected nodes of a cluster. */
+export interface ConnectedNodes {
+  /** Whether this is at least half of the others. */
+  readonly isMost: boolean;
+  /** Whether this node has the lowest id of all. */
+  readonly isFirst: boolean;
+}
+
+/** Options of {@linkcode Presence}. */
+export interface PresenceOptions {
+  /** A store that all nodes share. */
+  readonly store: ColdStore;
+  readonly formation: string;
+  /** Id of this process. */
+  readonly process: string;
+  /** Ids of the connected processes, which belong to the same cluster. */
+  readonly peers: () => readonly string[];
+  /** The connections to the other nodes; undefined without any. */
+  readonly company?: (() => ConnectedNodes) | undefined;
+  /** Stores durably which lives the data has belonged to, the current one last. */
+  readonly belongsTo: (lives: readonly string[]) => Promise<void>;
+  /** Called after each announcement. */
+  readonly onShown?: () => Promise<void>;
+  readonly timing?: LivesTiming | undefined;
+}
+
+/**
+ * Announces this process and its life to the other users of a store; see `storage/cold/lives.ts`.
+ * Connected processes agree on the oldest of their lives.
+ */
+export class Presence {
+  readonly #options: PresenceOptions;
+  #task: BackgroundTask | undefined;
+  /** Ids of the lives that the data has belonged to. */
+  #past: readonly string[];
+  /** Those that this process has continued, or belonged to. */
+  readonly #left = new Set<string>();
+
+  constructor(options: PresenceOptions, past: readonly string[]) {
+    this.#options = options;
+    this.#past = past;
+  }
+
+  /**
+   * Announces this process once. Has to be repeated before `showMs` has passed.
+   *
+   * @param mayBegin whether to begin a life if the connected processes have none
+   * @returns whether all connected processes are in the same life
+   * @throws ColdError
+   */
+  async show(signal?: AbortSignal, mayBegin = true): Promise<boolean> {
+    const { store, formation, process } = this.#options;
+    const lives = await readLives(store, formation, signal);
+    const peers = this.#options.peers();
+    const isIn = ({ processes }: Life, ids: readonly string[]) =>
+      ids.some((id) => processes.has(id));
+    const mine = lives.find((life) => isIn(life, [process]));
+    const found = lives.find((life) => isIn(life, [process, ...peers]));
+    if (found === undefined && !mayBegin) return false;
+    const life = found?.id ?? process;
+    await this.#join(life, lives, signal);
+    if (found === undefined) await beginLife(store, formation, life, signal);
+    await showLife(store, formation, life, process, signal);
+    if (mine !== undefined && mine !== found) {
+      // Processes that have joined the life of this process will leave it, too.
+      if (mine.id === process) await forgetLife(store, formation, mine.id, signal);
+      else await hideLife(store, formation, mine.id, process, signal);
+    }
+    await this.#forgetOld(lives, signal);
+    return peers.every((peer) => found?.processes.has(peer));
+  }
+
+  /**
+   * Announces this process regularly until it is stopped. Resolves after the first time, or after
+   * `waitMsMax`, so that an unreachable store doesn't block the start.
+   */
+  async start(clock: Clock, log: LogLine, waitMsMax: number): Promise<void> {
+    const first = Promise.withResolvers<void>();
+    this.#task = this.#announcer(clock, log, first.resolve);
+    this.#task.signal.addEventListener("abort", () => first.resolve());
+    this.#task.hurry();
+    const timer = clock.setTimer(waitMsMax, first.resolve);
+    await first.promise;
+    timer.cancel();
+  }
+
+  /** Stops announcing this process. */
+  async stop(): Promise<void> {
+    await this.#task?.stop();
+  }
+
+  /** The same, and takes the last announcement back. @throws ColdError */
+  async end(): Promise<void> {
+    await this.stop();
+    const { store, formation, process } = this.#options;
+    const lives = await readLives(store, formation);
+    const mine = lives.find(({ processes }) => processes.has(process));
+    if (mine !== undefined) await hideLife(store, formation, mine.id, process);
+  }
+
+  /** @param shown is called when the start of the node no longer has to wait */
+  #announcer(clock: Clock, log: LogLine, shown: () => void): BackgroundTask {
+    const { showMs } = this.#options.timing ?? LIVES_TIMING;
+    const { company, peers, onShown } = this.#options;
+    const backoff = { minMs: RETRY_MS, maxMs: showMs / RETRIES_PER_SHOW };
+    const startedMs = clock.monotonicMs();
+    let aloneMs = startedMs;
+    /** Announcements in a row that have failed, or that other processes didn't agree with. */
+    let unsettled = 0;
+    const step = async (signal: AbortSignal): Promise<number | undefined> => {
+      // If every process began a life of its own, one that dies early would look like a copy.
+      const { isMost, isFirst } = company?.() ?? { isMost: true, isFirst: true };
+      const nowMs = clock.monotonicMs();
+      if (!isMost) aloneMs = nowMs;
+      const mayBegin = (isMost && (isFirst || nowMs - aloneMs >= FIRST_MS_MAX)) ||
+        nowMs - startedMs >= ALONE_MS_MAX;
+      if (!mayBegin && peers().length === 0) {
+        shown();
+        return CONNECT_POLL_MS;
+      }
+      unsettled++;
+      if (await this.show(signal, mayBegin) && isMost) unsettled = 0;
+      await onShown?.();
+      shown();
+      return unsettled === 0 ? undefined : backoffMs(backoff, unsettled);
+    };
+    return new BackgroundTask({
+      step,
+      onError: logFailure(log, "cannot tell other users of the cold storage about this node"),
+      repeat: { clock, everyMs: showMs, retryMs: () => backoffMs(backoff, Math.max(1, unsettled)) },
+    });
+  }
+
+  /**
+   * Stores the life before it is announced. Otherwise, this node would take it for another user's
+   * after a restart.
+   */
+  async #join(life: string, lives: readonly Life[], signal?: AbortSignal): Promise<void> {
+    const before = this.#past.at(-1);
+    if (before === life) return;
+    if (before !== undefined) this.#left.add(before);
+    const { store, formation } = this.#options;
+    for (const { id, seenMs, next } of lives) {
+      const isKnown = (next.get(life) ?? -Infinity) > seenMs;
+      if (id !== life && this.#left.has(id) && !isKnown) {
+        await continueLife(store, formation, id, life, signal);
+      }
+    }
+    const known = this.#past.filter((id) => id !== life && lives.some((other) => other.id === id));
+    const past = [...known.slice(-PAST_MAX), life];
+    await this.#options.belongsTo(past);
+    this.#past = past;
+  }
+
+  /** Removes lives and processes that have not been seen for a long time. */
+  async #forgetOld(lives: readonly Life[], signal: AbortSignal | undefined): Promise<void> {
+    const { store, formation, process, timing = LIVES_TIMING } = this.#options;
+    const isOld = (ms: number) => latestMs - ms > 2 * timing.rememberedMs;
+    const latestMs =
+      lives.find(({ processes }) => processes.has(process))?.processes.get(process) ??
+        -Infinity;
+    for (const { id, seenMs, processes } of lives) {
+      if (isOld(seenMs)) {
+        await forgetLife(store, formation, id, signal);
+        continue;
+      }
+      for (const [other, seenMs] of processes) {
+        if (isOld(seenMs)) await hideLife(store, formation, id, other, signal);
+      }
+    }
+  }
+}

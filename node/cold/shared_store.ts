@@ -1,0 +1,377 @@
+import { type Clock, type LogLine, pause } from "../../io/mod.ts";
+import type { ColdSetup } from "../../shard/mod.ts";
+import { clustersIn, dateOfBackup } from "../../storage/backups/mod.ts";
+import {
+  ColdError,
+  ColdMove,
+  type ColdStore,
+  hasObjectsOf,
+  markedFor,
+  olderFormations,
+  openColdStore,
+  readLives,
+  within,
+  writeMark,
+} from "../../storage/cold/mod.ts";
+import { coldBackendOf } from "./cold.ts";
+import { type Config, isAlone } from "../config/mod.ts";
+import { type ConnectedNodes, Presence } from "./presence.ts";
+import { Recovery } from "../recovery/recovery.ts";
+import type { Io } from "../runtime.ts";
+import type { Store } from "../formation/store.ts";
+
+/** How long a request to the store can take. */
+const RESPONSE_MS_MAX = 5_000;
+
+/**
+ * A node's use of a cold store that all nodes share: whether it is this cluster's, and who else
+ * uses it.
+ */
+export class SharedStore {
+  /** Checks that the store is this cluster's. */
+  readonly claim: StoreClaim;
+  readonly recovery: Recovery | undefined;
+  readonly cold: ColdStore;
+  readonly #store: Store;
+  readonly #clock: Clock;
+  readonly #log: LogLine;
+  #presence: Presence | undefined;
+  /** The presence in older formations, while their objects are needed. */
+  readonly #older = new Map<string, Presence>();
+
+  private constructor(
+    config: Config,
+    store: Store,
+    cold: ColdStore,
+    clock: Clock,
+    log: LogLine,
+    recovery: Recovery | undefined,
+  ) {
+    this.recovery = recovery;
+    this.claim = new StoreClaim({ config, store, cold, clock, log, recovery });
+    this.cold = cold;
+    this.#store = store;
+    this.#clock = clock;
+    this.#log = log;
+  }
+
+  /** Opens the store; undefined if each node has its own, or there is none. */
+  static async open(
+    config: Config,
+    store: Store,
+    io: Io,
+    log: LogLine,
+  ): Promise<SharedStore | undefined> {
+    const backend = coldBackendOf(config);
+    if (backend?.kind !== "s3") return undefined;
+    const cold = await openColdStore(backend, io);
+    const recovery = Recovery.of({ config, store, shared: cold, io, log });
+    return new SharedStore(config, store, cold, io.clock, log, recovery);
+  }
+
+  /**
+   * Starts to announce this process to the other users of the store.
+   *
+   * @param peers ids of the connected processes
+   * @param company tells which nodes are connected, if there are others
+   */
+  async show(
+    { formation, presence }: ColdSetup,
+    peers: () => readonly string[],
+    company?: () => ConnectedNodes,
+  ): Promise<void> {
+    if (presence === undefined) return;
+    const { process, past, timing } = presence;
+    const belongsTo = (lives: readonly string[]) => this.#store.livedIn(lives);
+    const onShown = async () => {
+      await this.claim.adopt();
+      await this.showIn(await olderFormations(this.cold, formation), process, peers);
+    };
+    const options = {
+      store: this.cold,
+      formation,
+      process,
+      peers,
+      company,
+      belongsTo,
+      onShown,
+      timing,
+    };
+    this.#presence = new Presence(options, past);
+    await this.#presence.start(this.#clock, this.#log, RESPONSE_MS_MAX);
+  }
+
+  /**
+   * Announces this process to clusters whose objects it needs, and only to these.
+   *
+   * @throws ColdError if the store can't be reached
+   */
+  async showIn(
+    formations: readonly string[],
+    process: string,
+    peers: () => readonly string[],
+  ): Promise<void> {
+    for (const [formation, presence] of this.#older) {
+      if (formations.includes(formation)) continue;
+      this.#older.delete(formation);
+      await presence.end();
+    }
+    for (const formation of formations) {
+      if (this.#older.has(formation)) continue;
+      const belongsTo = () => Promise.resolve();
+      const presence = new Presence({ store: this.cold, formation, process, peers, belongsTo }, []);
+      this.#older.set(formation, presence);
+      await presence.show();
+      await presence.start(this.#clock, this.#log, 0);
+    }
+  }
+
+  /** Stops announcing this process and closes the store. */
+  async close(): Promise<void> {
+    this.claim.stop();
+    await this.#presence?.stop();
+    for (const presence of this.#older.values()) await presence.stop();
+    this.cold.close();
+  }
+}
+
+/** Options of {@linkcode StoreClaim}. */
+export interface StoreClaimOptions {
+  readonly config: Pick<
+    Config,
+    | "clusterId"
+    | "raftGroupCount"
+    | "raftMemory"
+    | "newCluster"
+    | "nodeId"
+    | "cluster"
+    | "coldMoveTo"
+  >;
+  readonly store: Pick<
+    Store,
+    "record" | "founders" | "hasStarted" | "isMarked" | "marked" | "isMoving"
+  >;
+  /** A store that all nodes share. */
+  readonly cold: ColdStore;
+  readonly clock: Clock;
+  readonly log: LogLine;
+  /** Set if the new cluster begins with the data of a lost one. */
+  readonly recovery?: Pick<Recovery, "whyNot" | "formation"> | undefined;
+}
+
+const ASK_MS = 500;
+/** Pause after {@linkcode LATE_MS}. It can take days until somebody mounts a disk. */
+const ASK_LATE_MS = 5_000;
+/**
+ * Other nodes have usually started after this time. A node that still has to wait then logs the
+ * reason.
+ */
+const LATE_MS = 3_000;
+
+/**
+ * Checks that a store has this cluster's objects, and that no cluster starts with empty disks by
+ * mistake while the store has its data; see `storage/cold/marker.ts`.
+ */
+class StoreClaim {
+  readonly #options: StoreClaimOptions;
+  readonly #stopping = new AbortController();
+  #problem: string | undefined;
+  #lastLogged: string | undefined;
+  /** Result of the last search for older data in the store. */
+  #older: { readonly askedMs: number; readonly result: Promise<string | undefined> } | undefined;
+
+  constructor(options: StoreClaimOptions) {
+    this.#options = options;
+  }
+
+  /** Why this node has to wait; undefined if it doesn't, or if this is unknown. */
+  get problem(): string | undefined {
+    return this.#problem;
+  }
+
+  /**
+   * Checks once whether this node's formation can use the store. A node that has data also starts
+   * if the store is unreachable: its shards write nothing there before they have seen the mark.
+   *
+   * @param peers ids of the connected processes
+   * @throws Error if the store is not this cluster's
+   */
+  async check(peers: readonly string[] = []): Promise<void> {
+    try {
+      this.#problem = await this.#within((signal) => this.#claim(peers, signal));
+    } catch (reason) {
+      if (!(reason instanceof ColdError)) throw reason;
+      const { config: { raftMemory, coldMoveTo }, store: { hasStarted, isMoving } } = this.#options;
+      // Only the store can tell whether a move is complete.
+      if (isMoving && coldMoveTo === undefined) throw reason;
+      // A node that has data can start without the store.
+      this.#problem = hasStarted || raftMemory ? undefined : reason.message;
+    }
+  }
+
+  /**
+   * Waits until the formation can use the store. If the node has data, the first check was enough.
+   *
+   * @throws Error like {@linkcode StoreClaim.check}
+   */
+  async settle(peers: () => readonly string[]): Promise<void> {
+    const { clock, log, store } = this.#options;
+    if (store.hasStarted) return;
+    const beganMs = clock.monotonicMs();
+    for (;;) {
+      await this.check(peers());
+      if (this.#problem === undefined) return;
+      const isLate = clock.monotonicMs() - beganMs >= LATE_MS;
+      if (isLate && this.#problem !== this.#lastLogged) {
+        log(this.#problem, "warn");
+        this.#lastLogged = this.#problem;
+      }
+      await pause(clock, isLate ? ASK_LATE_MS : ASK_MS, this.#stopping.signal);
+      if (this.#stopping.signal.aborted) throw new Error("the node stopped before it could start");
+    }
+  }
+
+  /**
+   * Why no new cluster can be formed here: the store has data of one with this name, or can't tell.
+   * Can be called often, because the store is only asked from time to time.
+   */
+  whyNotForm(): Promise<string | undefined> {
+    const { clock, config: { raftMemory } } = this.#options;
+    if (raftMemory) return Promise.resolve(undefined);
+    const nowMs = clock.monotonicMs();
+    if (this.#older === undefined || nowMs - this.#older.askedMs >= ASK_LATE_MS) {
+      this.#older = { askedMs: nowMs, result: this.#olderData() };
+    }
+    return this.#older.result;
+  }
+
+  async #olderData(): Promise<string | undefined> {
+    const { config: { clusterId, newCluster = "" }, cold, store, recovery } = this.#options;
+    const replaced = newCluster.split(",");
+    try {
+      const problem = await recovery?.whyNot();
+      if (problem !== undefined) return problem;
+      const found = await this.#within((signal) => clustersIn(cold, clusterId, signal));
+      const older = found.filter(({ formation: id }) =>
+        id !== store.record?.id && id !== recovery?.formation && !replaced.includes(id)
+      );
+      if (older.length === 0) return undefined;
+      const ids = older.map(({ formation }) => formation).join(",");
+      const newest = older[0]?.newest;
+      const last = newest === undefined
+        ? "without a backup"
+        : `last backup ${dateOfBackup(newest)}`;
+      if (recovery !== undefined) {
+        return `${cold.name} also has data of another cluster ${clusterId} (${last}): mount its disks, ` +
+          `or add --new-cluster ${ids} to leave it behind`;
+      }
+      const recover = newest &&
+        `start with --recover latest to begin with the backup of ${dateOfBackup(newest)}`;
+      const begin = `start with --new-cluster ${ids} to begin an empty cluster`;
+      const ways = ["mount its disks", recover, begin].filter((way) => way).join(", or ");
+      return `${cold.name} has data of the cluster ${clusterId}, but this node has none: ${ways}`;
+    } catch (reason) {
+      if (reason instanceof ColdError) return reason.message;
+      throw reason;
+    }
+  }
+
+  /**
+   * Marks the store if this is still necessary and it is the right one. Call this after all shards
+   * have started.
+   */
+  async adopt(): Promise<void> {
+    const { cold, config: { cluster }, store: { isMarked, record } } = this.#options;
+    if (isMarked || record === undefined) return;
+    try {
+      await this.#within(async (signal) => {
+        // A single node has found the objects that it refers to, or refers to none.
+        const isOurs = isAlone(cluster) || this.#mayBegin ||
+          await hasObjectsOf(cold, record.id, signal);
+        if (isOurs) await this.#write();
+      });
+    } catch (reason) {
+      // This is tried again.
+      if (!(reason instanceof ColdError)) throw reason;
+    }
+  }
+
+  /** Stops waiting. */
+  stop(): void {
+    this.#stopping.abort();
+  }
+
+  /** Returns why the node has to wait. */
+  async #claim(peers: readonly string[], signal: AbortSignal): Promise<string | undefined> {
+    const { config, cold, store } = this.#options;
+    const { clusterId, cluster } = config;
+    const { record, hasStarted, isMarked, isMoving } = store;
+    if (record === undefined) return undefined;
+    const owner = await markedFor(cold, record.id, signal);
+    if (owner === clusterId) return void await store.marked();
+    const place = `${cold.name}/${record.id}`;
+    if (owner !== undefined) {
+      throw new Error(`${place} belongs to the cluster ${owner}, not to ${clusterId}`);
+    }
+    const move = new ColdMove(cold, record.id);
+    if (await move.hasBegun(signal)) {
+      const { size } = await move.groupsDone(signal);
+      if (size === config.raftGroupCount && (isMoving || !hasStarted)) {
+        return void await this.#write();
+      }
+      throw new Error(
+        `${cold.name} doesn't have all objects yet: start this node with the old cold storage and ` +
+          "--cold-move-to, until ursulactl change cold-storage says that they are copied",
+      );
+    }
+    // An older release wrote no mark, or somebody has removed it.
+    if (await hasObjectsOf(cold, record.id, signal)) return void await this.#write();
+    if (isMarked || isMoving) {
+      throw new Error(
+        `${cold.name} is not the cold storage of this cluster: ${record.id}/cluster.json is missing; ` +
+          "check the bucket, the root and the endpoint",
+      );
+    }
+    // The shards check whether its objects exist.
+    if (hasStarted) return undefined;
+    if (isAlone(cluster)) {
+      const reason = await this.whyNotForm();
+      if (reason !== undefined) return reason;
+    } else if (!this.#mayBegin) {
+      if (await this.#showsPeers(peers, signal)) return undefined;
+      return `${cold.name} shows no other node of this cluster; all nodes need the same bucket, root ` +
+        "and endpoint";
+    }
+    await this.#write();
+  }
+
+  /** Whether this node has to mark the store of a new cluster. */
+  get #mayBegin(): boolean {
+    const { config: { cluster, nodeId }, store: { founders, hasStarted } } = this.#options;
+    const ids = cluster.peers.map((peer) => peer.nodeId);
+    return !hasStarted && founders.length > 0 && Math.min(nodeId, ...ids) === nodeId;
+  }
+
+  /**
+   * Whether other nodes of the cluster use this store. Older releases don't announce themselves.
+   */
+  async #showsPeers(processes: readonly string[], signal: AbortSignal): Promise<boolean> {
+    const { cold, store: { record } } = this.#options;
+    if (record === undefined || processes.length === 0) return true;
+    const lives = await readLives(cold, record.id, signal);
+    return lives.some((life) => processes.some((process) => life.processes.has(process)));
+  }
+
+  async #write(): Promise<void> {
+    const { config, cold, store } = this.#options;
+    const { clusterId, raftGroupCount: groupCount, raftMemory } = config;
+    if (store.record === undefined) return;
+    await writeMark(cold, store.record.id, { clusterId, groupCount }, !raftMemory);
+    await store.marked();
+  }
+
+  #within<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    const { clock, cold } = this.#options;
+    return within(cold, clock, RESPONSE_MS_MAX, work);
+  }
+}

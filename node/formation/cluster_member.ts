@@ -1,0 +1,307 @@
+import type { Clock, LogLine, Network, NetworkAddress, Random } from "../../io/mod.ts";
+import {
+  GUEST,
+  isOtherVersion,
+  type PeerInfo,
+  type PeerMessage,
+  PeerPlane,
+} from "../../peer/mod.ts";
+import { encodeResult } from "../../shard/rpc/call_codec.ts";
+import {
+  type ClusterSetup,
+  commandVersionOf,
+  PEER_KINDS,
+  UNORDERED_KINDS,
+} from "../../shard/mod.ts";
+import { memberOf, nodeOf } from "../../storage/member.ts";
+import { COMMAND_VERSION, COMMAND_VERSION_FIRST } from "../../stream/mod.ts";
+import { coldStoreOf, type NodeColdConfig } from "../cold/cold.ts";
+import { type ClusterConfig, type Config, type HostPort, isAlone } from "../config/mod.ts";
+import { encodeReport, Formation } from "./formation.ts";
+import type { ConnectedNodes } from "../cold/presence.ts";
+import { rememberNodes } from "../placement/known_nodes.ts";
+import { ProcessRuns } from "./runs.ts";
+import type { Io } from "../runtime.ts";
+import { newId, type Store } from "./store.ts";
+
+/** Options of {@linkcode ClusterMember}. */
+export interface ClusterMemberOptions {
+  readonly config: Pick<Config, "clusterId" | "raftGroupCount" | "readLease"> & NodeColdConfig;
+  readonly cluster: ClusterConfig;
+  readonly store: Store;
+  readonly io: Io;
+  /** Why no new cluster can be formed; undefined if it can. */
+  readonly whyNotForm?: () => Promise<string | undefined> | undefined;
+  /** Whether this node brings the data of a lost cluster. */
+  readonly recovers?: boolean;
+  /** Whether every shard of the node listens on the port for other nodes. */
+  readonly shared: boolean;
+  /**
+   * The newest command version that the node says it supports. For tests; default: this release's.
+   */
+  readonly commandVersion?: number | undefined;
+  readonly log: LogLine;
+  readonly onFatal: (reason: Error) => void;
+}
+
+/**
+ * This node as a member of its cluster. Connects to the other nodes and forms the cluster with
+ * them.
+ */
+export class ClusterMember {
+  readonly connections: PeerConnections;
+  readonly runs: ProcessRuns;
+  readonly #options: ClusterMemberOptions;
+  readonly #formation: Formation;
+  readonly #processId: string;
+  /** Undefined if no other node can join this one. */
+  #listen: HostPort | undefined;
+
+  constructor(options: ClusterMemberOptions) {
+    this.#options = options;
+    const { cluster, store, io, log, onFatal } = options;
+    const self = cluster.peers.filter(({ nodeId }) => nodeId === store.nodeId);
+    this.#processId = newId(io);
+    this.#listen = cluster.listen;
+    this.connections = new PeerConnections(
+      this.setup,
+      io,
+      log,
+      {
+        [PEER_KINDS.FORMATION]: (from, bytes) => this.#formation.handleCall(from, bytes),
+        [PEER_KINDS.RUNS]: (from, bytes) =>
+          Promise.resolve(this.runs.handleCall(memberOf(from), bytes)),
+      },
+      (node) => void this.runs.met(node),
+    );
+    const { plane } = this.connections;
+    this.runs = new ProcessRuns({
+      store,
+      plane,
+      process: this.#processId,
+      nodes: () => [...self, ...plane.addresses],
+      meet: async (nodes) => {
+        plane.setPeers(nodes);
+        if (store.directory !== undefined) await rememberNodes(io.disk, store.directory, nodes);
+      },
+      clock: io.clock,
+      onFatal,
+    });
+    this.#formation = new Formation({
+      store,
+      cluster,
+      call: (nodeId, kind, parts) => this.connections.plane.call(nodeId, kind, parts),
+      kind: PEER_KINDS.FORMATION,
+      whyNotForm: options.whyNotForm,
+      recovers: options.recovers,
+      commandVersion: (members) => Math.min(...members.map((member) => this.#versionOf(member))),
+      io,
+      log,
+      onFatal,
+    });
+  }
+
+  /** What shards need to know about the cluster, as of now. */
+  get setup(): ClusterSetup {
+    const { config, cluster, store, shared, commandVersion = COMMAND_VERSION } = this.#options;
+    const { peers, secret, otherSecret, initMembership } = cluster;
+    const bytesOf = (text?: string) =>
+      text === undefined ? undefined : new TextEncoder().encode(text);
+    return {
+      self: {
+        nodeId: store.nodeId,
+        storeId: store.storeId,
+        formationId: store.record?.id ?? "",
+        clusterId: config.clusterId,
+        groupCount: config.raftGroupCount,
+        commandVersions: { min: COMMAND_VERSION_FIRST, max: commandVersion },
+        coldStore: coldStoreOf(config),
+      },
+      peers,
+      listen: this.#listen,
+      shared,
+      secret: bytesOf(secret),
+      otherSecret: bytesOf(otherSecret),
+      processId: this.#processId,
+      formationReport: encodeReport({
+        member: store.member,
+        formation: store.record,
+        listed: peers.map(({ nodeId }) => nodeId).sort((a, b) => a - b),
+        mayForm: initMembership,
+      }),
+      readLease: config.readLease,
+    };
+  }
+
+  /**
+   * Listens for the other nodes. A single node also works without.
+   *
+   * @throws Error if the address is in use, and there are others
+   */
+  async listen(): Promise<void> {
+    const { cluster, shared, io, log } = this.#options;
+    if (this.#listen === undefined) return;
+    try {
+      if (shared) await requireFree(io.network, this.#listen);
+      await this.connections.listen();
+    } catch (reason) {
+      const detail = reason instanceof Error ? reason.message : String(reason);
+      const problem = `cannot listen for other nodes (--cluster-listen): ${detail}`;
+      if (!isAlone(cluster)) throw new Error(problem);
+      log(`${problem}; no node can join this one`, "warn");
+      this.#listen = undefined;
+    }
+  }
+
+  /** See {@linkcode ProcessRuns.isOldCopy}. Closes the connections if this is one. */
+  async isOldCopy(): Promise<boolean> {
+    const isOld = await this.runs.isOldCopy();
+    if (isOld) await this.close();
+    return isOld;
+  }
+
+  /** Resolves once the cluster has formed and this node has stored that durably. */
+  async formed(): Promise<void> {
+    const { id } = await this.#formation.form();
+    this.connections.plane.formed(id);
+  }
+
+  /** Why the cluster has not formed yet. Anyone can read it, so it contains no addresses. */
+  get problem(): string | undefined {
+    const peers = this.connections.plane.report();
+    const peer = peers.find(isOtherVersion);
+    if (peer !== undefined) return `node ${peer.nodeId} ${peer.problem?.problem}`;
+    const by = peers.find(({ connected, problem }) => !connected && problem?.kind === "refused");
+    // Only the log of the other node says which, because anyone could ask.
+    return by === undefined
+      ? this.#formation.problem
+      : `node ${by.nodeId} rejects this node: it isn't in the list of that node (--raft-peer), or ` +
+        `its settings differ; the log of node ${by.nodeId} says which`;
+  }
+
+  /** The connected nodes. */
+  get company(): ConnectedNodes {
+    const { plane } = this.connections;
+    const connected = plane.nodes.filter((node) => plane.peer(node) !== undefined);
+    const { nodeId } = this.#options.store;
+    return {
+      isMost: 2 * connected.length >= plane.nodes.length,
+      isFirst: connected.every((other) => nodeId < other),
+    };
+  }
+
+  /** The newest command version that a member supports. */
+  #versionOf(member: string): number {
+    return member === this.#options.store.member
+      ? this.setup.self.commandVersions.max
+      : commandVersionOf(this.connections.plane, nodeOf(member));
+  }
+
+  /** Closes all connections and stops waiting for the cluster to form. */
+  async close(): Promise<void> {
+    this.runs.close();
+    this.#formation.close();
+    await this.connections.close();
+  }
+}
+
+/**
+ * Checks that the address is free. Listening on a shared port would succeed even if another process
+ * shares it, too.
+ */
+async function requireFree(network: Network, address: NetworkAddress): Promise<void> {
+  const listener = await network.listen(address, false, (connection) => connection.close());
+  await listener.close();
+}
+
+/** Receives the messages and calls of other nodes. */
+export interface PeerReceiver {
+  /** Receives a message. @throws Error if it is malformed, which closes the connection */
+  handleMessage(message: PeerMessage): void;
+  /** Receives a call. Calls `respond` once. */
+  handleCall(call: PeerMessage, respond: (bytes: Uint8Array) => void): void;
+}
+
+/** Handles calls about the node as a whole, by their kinds. */
+export type NodeCallHandlers = Readonly<
+  Record<number, ((from: PeerInfo, bytes: Uint8Array) => Promise<Uint8Array>) | undefined>
+>;
+
+const NOTHING = new Uint8Array(0);
+const NOT_LEADER = encodeResult({ unavailable: "not_leader" });
+
+/**
+ * The connections of one thread to the other nodes. They open before its shard does, because the
+ * cluster has to form first. Until there is a receiver, messages are dropped, which Raft tolerates,
+ * and commands are answered `not_leader`.
+ */
+export class PeerConnections {
+  readonly plane: PeerPlane;
+  readonly #setup: ClusterSetup;
+  readonly #nodeHandlers: NodeCallHandlers;
+  readonly #log: LogLine;
+  #receiver: PeerReceiver | undefined;
+
+  constructor(
+    setup: ClusterSetup,
+    io: { readonly network: Network; readonly clock: Clock; readonly random: Random },
+    log: LogLine,
+    nodeHandlers: NodeCallHandlers,
+    onPeer?: (nodeId: number) => void,
+  ) {
+    this.#setup = setup;
+    this.#nodeHandlers = nodeHandlers;
+    this.#log = log;
+    this.plane = new PeerPlane({
+      self: setup.self,
+      peers: setup.peers,
+      io,
+      secret: setup.secret,
+      otherSecret: setup.otherSecret,
+      processId: setup.processId,
+      log,
+      onMessage: (message) => {
+        if (this.plane.knows(message.from.nodeId)) this.#receiver?.handleMessage(message);
+      },
+      onCall: (call, respond) => this.#handleCall(call, respond),
+      onPeer,
+      unordered: UNORDERED_KINDS,
+    });
+  }
+
+  /** Listens for the other nodes. @throws NetworkError if the address is in use */
+  async listen(): Promise<void> {
+    const { listen, shared } = this.#setup;
+    if (listen !== undefined) await this.plane.listen(listen, shared);
+  }
+
+  /** Sets the receiver for all messages and calls from now on. */
+  setReceiver(receiver: PeerReceiver): void {
+    this.#receiver = receiver;
+  }
+
+  /** Closes all connections. */
+  close(): Promise<void> {
+    return this.plane.close();
+  }
+
+  #handleCall(call: PeerMessage, respond: (bytes: Uint8Array) => void): void {
+    const { from, kind, bytes } = call;
+    const nodeHandler = this.#nodeHandlers[kind];
+    const isAllowed = this.plane.knows(from.nodeId) ||
+      kind === (from.nodeId === GUEST ? PEER_KINDS.JOIN : PEER_KINDS.RUNS);
+    if (!isAllowed) {
+      respond(NOTHING);
+    } else if (nodeHandler !== undefined) {
+      nodeHandler(from, bytes).then(respond, (reason) => {
+        this.#log(`cannot answer a request of node ${from.nodeId}: ${reason}`, "warn");
+        respond(NOTHING);
+      });
+    } else if (this.#receiver !== undefined) {
+      this.#receiver.handleCall(call, respond);
+    } else {
+      const isForGroup = kind === PEER_KINDS.SUBMIT || kind === PEER_KINDS.QUESTION;
+      respond(isForGroup ? NOT_LEADER : NOTHING);
+    }
+  }
+}

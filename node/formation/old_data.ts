@@ -1,0 +1,111 @@
+/**
+ * Data that a node must not continue with. It is moved to a folder inside the data directory.
+ *
+ * @module
+ */
+
+import type { Disk, LogLine } from "../../io/mod.ts";
+import {
+  type Identity,
+  IDENTITY_FILE,
+  mayHaveLostWrites,
+  readIdentity,
+  setAside,
+} from "../../storage/identity.ts";
+import { type Config, isAlone } from "../config/mod.ts";
+
+/** Folder for data that lacks something that other nodes have. */
+const LOST = "lost-";
+/** Folder for the data of a restored disk, which the node recovers. */
+const RESTORED = "restored-";
+
+/** Why a node can't continue with its data. */
+interface Reason {
+  /** Where the data goes. */
+  readonly folder: string;
+  /** The reason, and what the node does. */
+  readonly detail: string;
+}
+
+/** Why the node must not continue with this data; undefined if it can. */
+export function whyNotUse(
+  found: Identity,
+  { cluster, restored, dataDir }: Pick<Config, "cluster" | "dataDir"> & Partial<Config>,
+  bootId: string,
+): Reason | undefined {
+  if (restored !== undefined && found.hasStarted && found.restored !== restored) {
+    return {
+      folder: RESTORED + restored,
+      detail: `the disk was restored (--restored ${restored}); this node recovers its data`,
+    };
+  }
+  const isSingle = isAlone(cluster);
+  // A single node acknowledges nothing before its first start is complete. Other nodes acknowledge
+  // nothing before they belong to a cluster.
+  const isNew = isSingle ? !found.hasStarted : found.formation === undefined;
+  const isUsable = found.originalWroteMs === undefined &&
+    (isNew || !mayHaveLostWrites(found, bootId));
+  if (isUsable) return undefined;
+  const problem = problemOf(found);
+  if (isSingle) {
+    throw new Error(`${dataDir}: ${problem}; move the directory away to start without data`);
+  }
+  return { folder: LOST + found.storeId, detail: `${problem}; this node starts without data` };
+}
+
+/** Moves the data away, so that the node starts without it. */
+export async function moveAway(
+  directory: string,
+  { journalCount }: Identity,
+  { folder, detail }: Reason,
+  disk: Disk,
+  log: LogLine,
+): Promise<void> {
+  const snapshots = Array.from({ length: journalCount }, (_, at) => `snapshots/${at}`);
+  await setAside(disk, directory, ["journal", ...snapshots], IDENTITY_FILE, folder);
+  log(`${directory}: ${detail}, and its old files are in ${folder}`, "warn");
+}
+
+/** The folder with restored data that this node has to recover; undefined without any. */
+export async function restoredIn(
+  { dataDir, restored, raftMemory }: Pick<Config, "dataDir" | "restored" | "raftMemory">,
+  disk: Disk,
+): Promise<string | undefined> {
+  if (restored === undefined || raftMemory) return undefined;
+  const folder = `${dataDir}/${RESTORED}${restored}`;
+  return await readIdentity(disk, folder) === undefined ? undefined : folder;
+}
+
+/** Why there is old data that nobody has deleted yet; undefined without any. */
+export async function oldDataIn(directory: string, disk: Disk): Promise<string | undefined> {
+  const names = await disk.list(directory);
+  const name = names.find((name) => name.startsWith(LOST) || name.startsWith(RESTORED));
+  const identity = name && await readIdentity(disk, `${directory}/${name}`);
+  if (name === undefined || !identity) return undefined;
+  if (name.startsWith(LOST)) {
+    const problem = problemOf(identity);
+    return `started without its data: ${problem}; delete the old files in ${name} once everything works`;
+  }
+  const { formation, objectsIn } = identity;
+  const cold = objectsIn === "fs" ? ` and the cold objects in ${formation?.id}` : "";
+  return `has recovered its restored data: delete the old files in ${name}${cold} once everything works`;
+}
+
+/** What is wrong with data that others have confirmed more of. */
+function problemOf({ originalWroteMs, runs = [] }: Identity): string {
+  if (originalWroteMs === undefined) {
+    return "the machine went down while the node ran with --fsync never, so acknowledged writes may be " +
+      "missing";
+  }
+  // The last run has only found out that this is a copy.
+  const run = runs.at(-2);
+  const copy = run === undefined
+    ? "an old copy of the node's data"
+    : `a copy of the node's data from ${timeOf(run.wroteMs)}`;
+  const until = originalWroteMs === 0 ? "later, too" : `until ${timeOf(originalWroteMs)}`;
+  return `the disk had ${copy}, but the node has written ${until}`;
+}
+
+function timeOf(ms: number): string {
+  return new Date(ms).toISOString();
+}

@@ -1,0 +1,303 @@
+import { type Clock, DiskError, pause, type Timer } from "../../io/mod.ts";
+import type { PeerAddress, PeerPlane } from "../../peer/mod.ts";
+import { PEER_KINDS, RUNS_PROTOCOL } from "../../shard/mod.ts";
+import { memberOf, nodeOf, storeOf } from "../../storage/member.ts";
+import { isOldCopy, type ProcessRun, withRun } from "../../storage/runs.ts";
+import type { Store } from "./store.ts";
+
+/** How often a busy node notes that it has written. A copy that is newer than this isn't noticed. */
+const NOTE_MS = 1_000;
+/** How long a starting node waits for connections to a majority, and to the others. */
+const MAJORITY_MS_MAX = 1_000;
+const OTHERS_MS_MAX = 150;
+const POLL_MS = 20;
+/** How long others may take a process that has ended for one that still runs. */
+const OTHER_PROCESS_MS = 4_000;
+/** Number of members whose runs a node remembers. */
+const HEARD_MAX = 100;
+
+/** What another node says about the data of this one. */
+interface Verdict {
+  /** Set if this is an old copy: when the original wrote last. */
+  readonly originalWroteMs: number | undefined;
+  /** Address of another process that uses the same data. */
+  readonly usedAt: string | undefined;
+}
+
+/** Options of {@linkcode ProcessRuns}. */
+export interface ProcessRunsOptions {
+  readonly store: Pick<
+    Store,
+    "member" | "directory" | "hasStarted" | "runs" | "heard" | "keepRuns" | "becomeOldCopy"
+  >;
+  readonly plane: Pick<PeerPlane, "nodes" | "peer" | "call" | "processAt">;
+  /** Id of this process. */
+  readonly process: string;
+  /** Returns where the nodes of the cluster are, including this one. */
+  readonly nodes: () => readonly PeerAddress[];
+  /** Connects to these nodes, and remembers them for the next start. */
+  readonly meet: (nodes: readonly PeerAddress[]) => Promise<void>;
+  readonly clock: Clock;
+  /** Called if the node can't continue with this data, or its disk has failed. */
+  readonly onFatal: (reason: Error) => void;
+}
+
+/**
+ * Finds out whether this node's data is an old copy, such as a disk that was put back to an earlier
+ * state. It would lack entries and votes that the node has confirmed. The nodes remember each other's
+ * runs for this; see `storage/runs.ts`.
+ */
+export class ProcessRuns {
+  readonly #options: ProcessRunsOptions;
+  #runs: readonly ProcessRun[];
+  #heard: Map<string, ProcessRun>;
+  /** Runs for {@linkcode NOTE_MS} after each note. */
+  #timer: Timer | undefined;
+  /** Notes that are due because of writes: one at once, and one for what follows until then. */
+  #notesDue = 0;
+  /** Whether there was news of others since the last note. */
+  #hasHeard = false;
+  /** Whether the node has begun to vote. */
+  #votes = false;
+  #isClosed = false;
+
+  constructor(options: ProcessRunsOptions) {
+    const { store: { runs, heard } } = this.#options = options;
+    this.#runs = runs;
+    this.#heard = new Map(Object.entries(heard));
+  }
+
+  /**
+   * Whether the node must not start with this data, because another node knows that it is an old
+   * copy. The next start sets the data aside.
+   *
+   * @throws Error if another process uses the same data
+   */
+  async isOldCopy(): Promise<boolean> {
+    const { store, plane, clock, process } = this.#options;
+    if (store.directory === undefined) return false;
+    // Nobody can know. The run is noted as soon as there is another node.
+    if (plane.nodes.length === 0) {
+      this.#votes = true;
+      return false;
+    }
+    this.#runs = withRun(this.#runs, process, clock.wallMs());
+    await this.#keep();
+    if (!store.hasStarted) {
+      this.#votes = true;
+      return false;
+    }
+    const beganMs = clock.monotonicMs();
+    const verdicts = new Map<number, Verdict>();
+    for (const node of plane.nodes) void this.#inquire(node, verdicts);
+    while (!this.#isClosed) {
+      await pause(clock, POLL_MS);
+      const passedMs = clock.monotonicMs() - beganMs;
+      const all = [...verdicts.values()];
+      const usedAt = all.find((verdict) => verdict.usedAt !== undefined)?.usedAt;
+      const originalWroteMs = all.find((verdict) => verdict.originalWroteMs !== undefined)
+        ?.originalWroteMs;
+      if (usedAt !== undefined) {
+        if (passedMs >= OTHER_PROCESS_MS) throw usedTwice(usedAt);
+      } else if (originalWroteMs !== undefined) {
+        await store.becomeOldCopy(originalWroteMs);
+        return true;
+      } else {
+        const { nodes: { length } } = plane;
+        const waitMs = 2 * all.length >= length ? OTHERS_MS_MAX : MAJORITY_MS_MAX;
+        if (all.length === length || passedMs >= waitMs) break;
+      }
+    }
+    this.#votes = true;
+    return false;
+  }
+
+  /** Notes that this node has written something. Can be called often. */
+  wrote(): void {
+    this.#notesDue = 2;
+    this.#note();
+  }
+
+  /** A node has connected, and may know something that no other one knew. */
+  async met(node: number): Promise<void> {
+    const peer = this.#options.plane.peer(node);
+    // An older release removes the runs from the data.
+    if (peer !== undefined && peer.protocol < RUNS_PROTOCOL) this.#heard.delete(memberOf(peer));
+    if (!this.#votes) return;
+    // It is the first one, so this run isn't noted yet.
+    if (this.#runs.at(-1)?.id !== this.#options.process) this.wrote();
+    else await this.#judge(node, await this.#ask(node));
+  }
+
+  /** Ends the process, because its data is an old copy. @param originalWroteMs if it is known */
+  async giveUpData(originalWroteMs = 0): Promise<void> {
+    if (this.#isClosed) return;
+    await this.#options.store.becomeOldCopy(originalWroteMs);
+    this.#options.onFatal(
+      new Error("its data is an old copy; start it again, and it gets the data of the others"),
+    );
+  }
+
+  /** Answers a peer that has sent its runs, and what it knows of this node. */
+  handleCall(member: string, bytes: Uint8Array): Uint8Array {
+    const question = decodeQuestion(bytes);
+    const last = question?.runs.at(-1);
+    if (question === undefined || last === undefined) return new Uint8Array(0);
+    this.#learn(question).catch(this.#options.onFatal);
+    const heard = this.#heard.get(member);
+    const isOld = heard !== undefined && isOldCopy(question.runs, heard);
+    const other = this.#options.plane.processAt(nodeOf(member));
+    const isTwice = other !== undefined && other.storeId === storeOf(member) &&
+      other.id !== question.process;
+    if (!isOld && !isTwice && heard?.wroteMs !== last.wroteMs) this.#hear(member, last);
+    return encode(
+      {
+        originalWroteMs: isOld ? heard.wroteMs : undefined,
+        usedAt: isTwice ? other.remote : undefined,
+      } satisfies Verdict,
+    );
+  }
+
+  /** Stops comparing and taking notes. */
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+  }
+
+  /**
+   * A node that knows no others may still have some: its data can be from before they joined. Then it
+   * leads its groups alone, and can't ask anybody.
+   */
+  async #learn({ heard, nodes = [] }: Question): Promise<void> {
+    const { plane, meet } = this.#options;
+    if (!this.#votes || plane.nodes.length > 0 || nodes.length === 0) return;
+    await meet(nodes);
+    if (heard !== undefined && isOldCopy(this.#runs, heard)) await this.giveUpData(heard.wroteMs);
+  }
+
+  /** Asks a node once it is connected, and again while another process seems to use the data. */
+  async #inquire(node: number, verdicts: Map<number, Verdict>): Promise<void> {
+    const { clock } = this.#options;
+    while (!this.#votes && !this.#isClosed) {
+      const verdict = await this.#ask(node);
+      if (this.#votes) return await this.#judge(node, verdict);
+      if (verdict !== undefined) verdicts.set(node, verdict);
+      if (verdict !== undefined && verdict.usedAt === undefined) return;
+      await pause(clock, POLL_MS);
+    }
+  }
+
+  /** Ends the process if it must not vote any more. */
+  async #judge(node: number, verdict: Verdict | undefined): Promise<void> {
+    const { clock, onFatal } = this.#options;
+    if (verdict?.usedAt !== undefined) {
+      await pause(clock, OTHER_PROCESS_MS);
+      const { usedAt } = this.#isClosed ? {} : await this.#ask(node) ?? {};
+      if (usedAt !== undefined && !this.#isClosed) onFatal(usedTwice(usedAt));
+    } else if (verdict?.originalWroteMs !== undefined) {
+      await this.giveUpData(verdict.originalWroteMs);
+    }
+  }
+
+  #hear(member: string, run: ProcessRun): void {
+    const newest = [...this.#heard].filter(([other]) => other !== member)
+      .sort(([, one], [, other]) => other.wroteMs - one.wroteMs).slice(0, HEARD_MAX - 1);
+    this.#heard = new Map([[member, run], ...newest]);
+    this.#hasHeard = true;
+    this.#note();
+  }
+
+  /** Stores what has happened, at most once in {@linkcode NOTE_MS}. */
+  #note(): void {
+    const { clock, onFatal } = this.#options;
+    if (this.#timer !== undefined || this.#isClosed) return;
+    this.#timer = clock.setTimer(NOTE_MS, () => {
+      this.#timer = undefined;
+      if (this.#notesDue > 0 || this.#hasHeard) this.#note();
+    });
+    this.#keepNews().catch((reason) => {
+      // Notes are less important than reads and deletes on a full disk.
+      const isFull = reason instanceof DiskError && reason.code === "full";
+      if (!this.#isClosed && !isFull) onFatal(reason);
+    });
+  }
+
+  async #keepNews(): Promise<void> {
+    const { plane, clock, process } = this.#options;
+    const hasWritten = this.#notesDue > 0;
+    if (hasWritten) this.#notesDue--;
+    this.#hasHeard = false;
+    if (hasWritten) this.#runs = withRun(this.#runs, process, clock.wallMs());
+    await this.#keep();
+    if (!hasWritten) return;
+    for (const node of plane.nodes) void this.met(node);
+  }
+
+  #keep(): Promise<void> {
+    return this.#options.store.keepRuns(this.#runs, Object.fromEntries(this.#heard));
+  }
+
+  /** Returns undefined if the node isn't connected or knows nothing. */
+  async #ask(node: number): Promise<Verdict | undefined> {
+    const { store, plane, process, nodes } = this.#options;
+    const peer = plane.peer(node);
+    if (peer === undefined) return undefined;
+    if (peer.protocol < RUNS_PROTOCOL) return NOTHING_KNOWN;
+    const heard = this.#heard.get(memberOf(peer));
+    const question = encode(
+      { process, runs: store.runs, heard, nodes: nodes() } satisfies Question,
+    );
+    const response = await plane.call(node, PEER_KINDS.RUNS, [question]);
+    if (!(response instanceof Uint8Array)) return undefined;
+    return decode(response) as Verdict | undefined ?? NOTHING_KNOWN;
+  }
+}
+
+const NOTHING_KNOWN: Verdict = { originalWroteMs: undefined, usedAt: undefined };
+
+function usedTwice(address: string): Error {
+  return new Error(
+    `another process, at ${address}, uses a copy of this node's data; stop it, or start this node ` +
+      "with an empty data directory",
+  );
+}
+
+/** What a node asks about its own data. */
+interface Question {
+  readonly process: string;
+  readonly runs: readonly ProcessRun[];
+  /** The last run of the other node that this one has heard of. Older releases don't send the rest. */
+  readonly heard?: ProcessRun | undefined;
+  /** Where the nodes of the cluster are. */
+  readonly nodes?: readonly PeerAddress[] | undefined;
+}
+
+function encode(value: unknown): Uint8Array {
+  return new TextEncoder().encode(JSON.stringify(value));
+}
+
+/** Returns undefined for malformed bytes, and for an empty answer. */
+function decode(bytes: Uint8Array): unknown {
+  try {
+    return JSON.parse(new TextDecoder().decode(bytes));
+  } catch {
+    return undefined;
+  }
+}
+
+function decodeQuestion(bytes: Uint8Array): Question | undefined {
+  const question = (decode(bytes) ?? {}) as Partial<Question>;
+  const { process, runs, heard, nodes = [] } = question;
+  const isWhole = typeof process === "string" && Array.isArray(runs) && runs.every(isRun) &&
+    (heard === undefined || isRun(heard)) && Array.isArray(nodes) && nodes.every(isAddress);
+  return isWhole ? { process, runs, heard, nodes } : undefined;
+}
+
+function isRun(run: Partial<ProcessRun> | undefined): boolean {
+  return typeof run?.id === "string" && Number.isFinite(run.wroteMs);
+}
+
+function isAddress(address: Partial<PeerAddress> | undefined): boolean {
+  const { nodeId, hostname, port } = address ?? {};
+  return Number.isSafeInteger(nodeId) && typeof hostname === "string" && Number.isSafeInteger(port);
+}

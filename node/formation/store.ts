@@ -1,0 +1,405 @@
+import { Buffer } from "node:buffer";
+import type { Disk, LogLine, Random } from "../../io/mod.ts";
+import {
+  checkIdentity,
+  type FormationRecord,
+  type Identity,
+  IDENTITY_FILE,
+  IdentityMismatch,
+  lockDirectory,
+  type ObjectsIn,
+  readIdentity,
+  writeIdentity,
+} from "../../storage/identity.ts";
+import { newFormationId } from "../../storage/formation_id.ts";
+import { memberOf, replacementOf } from "../../storage/member.ts";
+import type { ProcessRun } from "../../storage/runs.ts";
+import { COMMAND_VERSION } from "../../stream/mod.ts";
+import { ownersOf } from "../../shard/mod.ts";
+import { type Config, isAlone } from "../config/mod.ts";
+import { moveAway, whyNotUse } from "./old_data.ts";
+
+/** The data directory of a node, or what replaces it in memory mode. */
+export interface Store {
+  /** Absolute path of the data directory; undefined in memory mode. */
+  readonly directory: string | undefined;
+  readonly journalCount: number;
+  readonly nodeId: number;
+  /** Random id of the directory, or of this run in memory mode. */
+  readonly storeId: string;
+  /** Id of this node and its store as a member of its groups. */
+  readonly member: string;
+  /** How the cluster formed; undefined before that. */
+  readonly record: FormationRecord | undefined;
+  /**
+   * Short id of the formation, which is part of every incarnation; empty before the cluster has
+   * formed.
+   */
+  readonly formation: string;
+  /**
+   * The first members of the groups; empty on a node that joined later, and before the cluster has
+   * formed.
+   */
+  readonly founders: readonly string[];
+  /** Whether the directory was in use before. */
+  readonly hasStarted: boolean;
+  /**
+   * Stores the formation durably: the first one, or a change of the current one.
+   *
+   * @throws Error if there is another one, or the directory was released; DiskError
+   */
+  adopt(record: FormationRecord): Promise<void>;
+  /**
+   * Records durably that the data can refer to objects of this cold backend. Later starts must use
+   * the same one, unless the objects are moving.
+   */
+  refersTo(objectsIn: ObjectsIn, isMoving?: boolean): Promise<void>;
+  /** Whether the last start was with a target for the objects. */
+  readonly isMoving: boolean;
+  /**
+   * Lives of the cluster that the data has belonged to, the latest one last; see
+   * `storage/cold/lives.ts`.
+   */
+  readonly lives: readonly string[];
+  /** Stores these lives durably. */
+  livedIn(lives: readonly string[]): Promise<void>;
+  /** Whether the shared store has been seen with this cluster's mark. */
+  readonly isMarked: boolean;
+  /** Records this durably. */
+  marked(): Promise<void>;
+  /**
+   * Records durably that groups can move to other nodes. From then on, older releases refuse the
+   * directory.
+   */
+  becomePartial(): Promise<void>;
+  /** The processes that have used the data, and what was heard of other members' data. */
+  readonly runs: readonly ProcessRun[];
+  readonly heard: Readonly<Record<string, ProcessRun>>;
+  /** Stores both durably. */
+  keepRuns(runs: readonly ProcessRun[], heard: Readonly<Record<string, ProcessRun>>): Promise<void>;
+  /** Records durably that this is an old copy. The next start sets its data aside. */
+  becomeOldCopy(originalWroteMs: number): Promise<void>;
+  /** Records that the directory is complete. */
+  started(): Promise<void>;
+  /**
+   * Records that this start has failed before it wrote any data, so that the next one judges the
+   * data by the run before it.
+   */
+  undoStart(): Promise<void>;
+  /** Records that all data is durable, and releases the directory. */
+  close(): Promise<void>;
+  /** Releases the directory without a change. */
+  release(): void;
+}
+
+/** Options that a store depends on. Without `coldBackend`, the backend isn't checked. */
+export type StoreConfig =
+  & Partial<Pick<Config, "coldBackend" | "restored">>
+  & Pick<
+    Config,
+    | "raftMemory"
+    | "dataDir"
+    | "cores"
+    | "raftGroupCount"
+    | "clusterId"
+    | "fsync"
+    | "nodeId"
+    | "cluster"
+  >;
+
+/** I/O that a store needs. */
+export interface StoreIo {
+  readonly disk: Disk;
+  readonly random: Random;
+}
+
+/** Length of the random ids of formations and stores, in bytes. */
+const ID_BYTES = 8;
+/** Length of the formation id in an incarnation. */
+const FORMATION_LETTERS = 8;
+
+/**
+ * Opens or creates the data directory. In memory mode, creates an identity without one. A single
+ * node is its own cluster immediately; other nodes are empty until they adopt a formation.
+ *
+ * @param log logs a line for the operator
+ * @throws Error if the directory is in use, belongs to another cluster, or can't be trusted any
+ * more
+ */
+export async function openStore(
+  config: StoreConfig,
+  io: StoreIo,
+  bootId: string,
+  log: LogLine = () => {},
+): Promise<Store> {
+  if (config.raftMemory) return memoryStore(config, io);
+  const directory = config.dataDir;
+  const lock = await lockDirectory(io.disk, directory);
+  try {
+    let found = await readIdentity(io.disk, directory);
+    let { storeId } = config.cluster;
+    // A first start may have failed because of these options.
+    if (found !== undefined && isUnused(found)) found = { ...found, ...fixedBy(config) };
+    if (found !== undefined) check(directory, found, config);
+    const reason = found && whyNotUse(found, config, bootId);
+    if (found !== undefined && reason !== undefined) {
+      await moveAway(directory, found, reason, io.disk, log);
+      // It must not be taken for its old self.
+      storeId = replacementOf(found.storeId, newId(io));
+      found = undefined;
+    }
+    const identity = {
+      ...withOwnFormation(found ?? newIdentity(config, io, storeId), config, io),
+      // Only a clean shutdown syncs the data of a run with `never`.
+      fsync: found !== undefined && found.fsync === "never" && !found.clean
+        ? "never"
+        : config.fsync,
+      clean: false,
+      bootId,
+      ...config.restored !== undefined && { restored: config.restored },
+    };
+    await writeIdentity(io.disk, directory, identity);
+    return new OpenStore({
+      directory,
+      identity,
+      previous: found,
+      write: (identity) => writeIdentity(io.disk, directory, identity),
+      release: () => lock.release(),
+    });
+  } catch (reason) {
+    lock.release();
+    throw reason;
+  }
+}
+
+/** A random id for a store, a formation or a process. */
+export function newId(io: Pick<StoreIo, "random">): string {
+  return Buffer.from(io.random.bytes(ID_BYTES)).toString("hex");
+}
+
+/** Options of {@linkcode OpenStore}. */
+interface StoreParts {
+  readonly directory: string | undefined;
+  readonly identity: Identity;
+  /** The identity as the previous run has left it. */
+  readonly previous?: Identity | undefined;
+  /** Stores an identity durably. */
+  readonly write: (identity: Identity) => Promise<void>;
+  /** Releases the directory. */
+  readonly release: () => void;
+}
+
+class OpenStore implements Store {
+  readonly directory: string | undefined;
+  readonly hasStarted: boolean;
+  readonly #parts: StoreParts;
+  /** The identity that was stored last. */
+  #identity: Identity;
+  /** Writes of the identity run one after the other. */
+  #writing: Promise<void> = Promise.resolve();
+  #isReleased = false;
+
+  constructor(parts: StoreParts) {
+    this.directory = parts.directory;
+    this.hasStarted = parts.identity.hasStarted;
+    this.#parts = parts;
+    this.#identity = parts.identity;
+  }
+
+  get journalCount(): number {
+    return this.#identity.journalCount;
+  }
+
+  get nodeId(): number {
+    return this.#identity.nodeId;
+  }
+
+  get storeId(): string {
+    return this.#identity.storeId;
+  }
+
+  get member(): string {
+    return memberOf(this.#identity);
+  }
+
+  get record(): FormationRecord | undefined {
+    return this.#identity.formation;
+  }
+
+  get formation(): string {
+    return this.record?.id.slice(0, FORMATION_LETTERS) ?? "";
+  }
+
+  get founders(): readonly string[] {
+    return this.record?.members.includes(this.member) ? this.record.members : [];
+  }
+
+  adopt(formation: FormationRecord): Promise<void> {
+    return this.#change((identity) => {
+      if (identity.formation !== undefined && identity.formation.id !== formation.id) {
+        throw new Error(
+          `this node belongs to formation ${identity.formation.id} and cannot join ${formation.id}`,
+        );
+      }
+      return { ...identity, formation };
+    });
+  }
+
+  refersTo(objectsIn: ObjectsIn, isMoving: boolean = false): Promise<void> {
+    if (this.#identity.objectsIn === objectsIn && this.isMoving === isMoving) {
+      return Promise.resolve();
+    }
+    return this.#change(({ isMoving: _, ...identity }) => ({
+      ...identity,
+      objectsIn,
+      ...isMoving && { isMoving },
+    }));
+  }
+
+  get isMoving(): boolean {
+    return this.#identity.isMoving === true;
+  }
+
+  get lives(): readonly string[] {
+    return this.#identity.lives ?? [];
+  }
+
+  livedIn(lives: readonly string[]): Promise<void> {
+    return this.#change((identity) => ({ ...identity, lives }));
+  }
+
+  get isMarked(): boolean {
+    return this.#identity.isMarked === true;
+  }
+
+  marked(): Promise<void> {
+    if (this.isMarked) return Promise.resolve();
+    return this.#change((identity) => ({ ...identity, isMarked: true }));
+  }
+
+  becomePartial(): Promise<void> {
+    if (this.#identity.isPartial) return Promise.resolve();
+    return this.#change((identity) => ({ ...identity, isPartial: true }));
+  }
+
+  get runs(): readonly ProcessRun[] {
+    return this.#identity.runs ?? [];
+  }
+
+  get heard(): Readonly<Record<string, ProcessRun>> {
+    return this.#identity.heard ?? {};
+  }
+
+  keepRuns(
+    runs: readonly ProcessRun[],
+    heard: Readonly<Record<string, ProcessRun>>,
+  ): Promise<void> {
+    return this.#change((identity) => ({ ...identity, runs, heard }));
+  }
+
+  becomeOldCopy(originalWroteMs: number): Promise<void> {
+    return this.#change((identity) => ({ ...identity, originalWroteMs }));
+  }
+
+  started(): Promise<void> {
+    if (this.hasStarted) return Promise.resolve();
+    return this.#change((identity) => ({ ...identity, hasStarted: true }));
+  }
+
+  undoStart(): Promise<void> {
+    if (this.#parts.previous === undefined) return Promise.resolve();
+    const { fsync, clean, bootId } = this.#parts.previous;
+    return this.#change((identity) => ({ ...identity, fsync, clean, bootId }));
+  }
+
+  async close(): Promise<void> {
+    try {
+      await this.#change((identity) => ({ ...identity, clean: true }));
+    } finally {
+      this.release();
+    }
+  }
+
+  release(): void {
+    if (this.#isReleased) return;
+    this.#isReleased = true;
+    this.#parts.release();
+  }
+
+  #change(make: (identity: Identity) => Identity): Promise<void> {
+    const before = this.#writing;
+    const change = async () => {
+      // If the previous write failed, its caller knows.
+      await before.catch(() => {});
+      if (this.#isReleased) throw new Error("the node has already released its data directory");
+      const identity = make(this.#identity);
+      await this.#parts.write(identity);
+      this.#identity = identity;
+    };
+    return this.#writing = change();
+  }
+}
+
+function memoryStore(config: StoreConfig, io: StoreIo): Store {
+  return new OpenStore({
+    directory: undefined,
+    identity: withOwnFormation(newIdentity(config, io, config.cluster.storeId), config, io),
+    write: () => Promise.resolve(),
+    release: () => {},
+  });
+}
+
+/** Options that can't change once there is data. */
+function fixedBy(config: StoreConfig) {
+  return {
+    clusterId: config.clusterId,
+    groupCount: config.raftGroupCount,
+    journalCount: Math.min(ownersOf(config.cores), config.raftGroupCount),
+  };
+}
+
+/** Whether no data can be in the directory yet. */
+function isUnused(found: Identity): boolean {
+  return !found.hasStarted && (found.formation === undefined || wasAlone(found));
+}
+
+/** Whether it belongs to a single node. */
+function wasAlone(found: Identity): boolean {
+  const { members = [], voters = members } = found.formation ?? {};
+  return voters.length === 1 && voters[0] === memberOf(found);
+}
+
+function newIdentity(config: StoreConfig, io: StoreIo, storeId = newId(io)): Identity {
+  return {
+    storeId,
+    ...fixedBy(config),
+    nodeId: config.nodeId,
+    fsync: config.fsync,
+    clean: false,
+    bootId: "",
+    hasStarted: false,
+  };
+}
+
+/** Forms the cluster of a node that knows no others. Other nodes form theirs together. */
+function withOwnFormation(identity: Identity, config: StoreConfig, io: StoreIo): Identity {
+  if (!isAlone(config.cluster) || identity.formation !== undefined) return identity;
+  const id = newFormationId(io.random, COMMAND_VERSION);
+  const formation = { id, members: [memberOf(identity)], unconfirmed: [] };
+  return { ...identity, formation };
+}
+
+function check(directory: string, found: Identity, config: StoreConfig): void {
+  checkIdentity(directory, found, {
+    clusterId: config.clusterId,
+    nodeId: config.nodeId,
+    groupCount: config.raftGroupCount,
+    objectsIn: config.coldBackend,
+  });
+  if (found.formation === undefined || wasAlone(found) || !isAlone(config.cluster)) return;
+  throw new IdentityMismatch(
+    `${directory}/${IDENTITY_FILE}`,
+    "belongs to a node of a cluster, but this node was started without peers; add --raft-peer, or " +
+      "choose another data directory",
+  );
+}

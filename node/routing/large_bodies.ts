@@ -1,0 +1,198 @@
+import type { CommandResult } from "../../group/mod.ts";
+import type { Clock, Random, Timer } from "../../io/mod.ts";
+import { type MemberId, tally } from "../../raft/mod.ts";
+import {
+  BODY_ACCEPTED,
+  BODY_PROTOCOL,
+  bodyMessage,
+  type EarlyCommand,
+  type GroupAccess,
+  noCommandMessage,
+  PEER_KINDS,
+} from "../../shard/mod.ts";
+import { nodeOf } from "../../storage/member.ts";
+import { bodyOf, type Command } from "../../stream/mod.ts";
+import type { PeerCalls } from "./forwarder.ts";
+
+/** Larger bodies are sent before their commands. */
+export const LARGE_BODY_BYTES: number = 256 << 10;
+/** Others get at least this long after a majority has a body, in ms. */
+const GRACE_MS_MIN = 50;
+/** How often a body is sent if its leader disappears meanwhile. */
+const TRIES_MAX = 5;
+
+/** Where a body is that has been sent before its command. */
+export type SentBody = Omit<EarlyCommand, "head">;
+
+/** Options of {@linkcode LargeBodies}. */
+export interface LargeBodiesOptions {
+  readonly nodeId: number;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly peers: PeerCalls;
+  /** The groups on this node. */
+  readonly local: Pick<GroupAccess, "ask">;
+  /** Asks the leader of a group. */
+  readonly ask: GroupAccess["ask"];
+  /** Proposes a command to its group, wherever its leader is. */
+  readonly forward: (
+    group: number,
+    command: Command,
+    done: (result: CommandResult) => void,
+    body?: SentBody,
+  ) => void;
+  /** See `ShardSetup.largeBodyBytes`. */
+  readonly largeBytes?: number | undefined;
+}
+
+/**
+ * Sends large bodies to the members of a group before their commands, see `EarlyBodies`. This has no
+ * time limit: it ends once a majority has the body, or no member can get it.
+ */
+export class LargeBodies {
+  readonly #options: LargeBodiesOptions;
+  /** Starts at a random number, because others may still have bodies from before a restart. */
+  #nextId: number;
+  /**
+   * Appends that wait for a large one of the same producer. Otherwise, they would overtake it, and be
+   * refused because of the gap.
+   */
+  readonly #behind = new Map<string, (() => void)[]>();
+
+  constructor(options: LargeBodiesOptions) {
+    this.#options = options;
+    this.#nextId = Math.floor(options.random.next() * 2 ** 52);
+  }
+
+  /** See `GroupAccess.propose()`. */
+  propose(group: number, command: Command, done: (result: CommandResult) => void): void {
+    const isLarge = this.#isLarge(command);
+    if (!isLarge && this.#behind.size === 0) return this.#options.forward(group, command, done);
+    const sequence = sequenceOf(command);
+    const others = sequence === undefined ? undefined : this.#behind.get(sequence);
+    if (others !== undefined) {
+      others.push(() => this.propose(group, command, done));
+    } else if (!isLarge) {
+      this.#options.forward(group, command, done);
+    } else {
+      if (sequence !== undefined) this.#behind.set(sequence, []);
+      this.#proposeLarge(group, command, (result) => {
+        const next = this.#behind.get(sequence ?? "") ?? [];
+        this.#behind.delete(sequence ?? "");
+        done(result);
+        for (const propose of next) propose();
+      });
+    }
+  }
+
+  #isLarge(command: Command): boolean {
+    const { data } = bodyOf(command) ?? {};
+    const { largeBytes = LARGE_BODY_BYTES } = this.#options;
+    return data !== undefined && data.end - data.start > largeBytes;
+  }
+
+  async #proposeLarge(
+    group: number,
+    command: Command,
+    done: (result: CommandResult) => void,
+  ): Promise<void> {
+    const { ask, forward } = this.#options;
+    if (!this.#isSupported) return forward(group, command, done);
+    const append = command.type === "append" ? idOf(command) : undefined;
+    for (let tries = 0; tries < TRIES_MAX; tries++) {
+      const found = await ask(group, "large_body", { append });
+      if ("unavailable" in found) return done(found);
+      const { voters, leader, facts, producer } = found;
+      if (facts !== undefined) return done({ ok: "repeated", facts, producer });
+      const sent = await this.#send(group, command, voters, leader);
+      if (sent === "refused") break;
+      if (sent === undefined) continue;
+      return forward(group, command, (result) => {
+        if ("unavailable" in result && result.unavailable !== "outcome_unknown") {
+          this.#drop(group, sent.id, sent.heldBy);
+        }
+        done(result);
+      }, sent);
+    }
+    done({ unavailable: "overloaded" });
+  }
+
+  /** Whether all nodes speak a protocol with early bodies. */
+  get #isSupported(): boolean {
+    const { peers } = this.#options;
+    return (peers.nodes ?? []).every((node) =>
+      (peers.peer?.(node)?.protocol ?? BODY_PROTOCOL) >= BODY_PROTOCOL
+    );
+  }
+
+  /**
+   * Resolves once the leader and a majority have the body, and the others had as much time again.
+   * Undefined if the leader can't be reached.
+   */
+  async #send(
+    group: number,
+    command: Command,
+    voters: readonly MemberId[],
+    leader: MemberId,
+  ): Promise<SentBody | "refused" | undefined> {
+    const { clock, nodeId } = this.#options;
+    const data = bodyOf(command)?.data;
+    if (data === undefined) return undefined;
+    const id = this.#nextId++;
+    const message = await bodyMessage(clock, group, id, data);
+    const beganMs = clock.monotonicMs();
+    const { promise: isOver, resolve } = Promise.withResolvers<void>();
+    let timer: Timer | undefined;
+    const has = new Map<MemberId, boolean>();
+    let isRefused = false, isDecided = false;
+    for (const member of voters) {
+      this.#sendTo(member, group, message).then((result) => {
+        const isTaken = result?.[0] === BODY_ACCEPTED[0];
+        if (isDecided && isTaken) this.#drop(group, id, [member]);
+        has.set(member, isTaken);
+        if (member === leader) isRefused = result !== undefined && !has.get(member);
+        if (has.size === voters.length) return resolve();
+        const isEnough = has.get(leader) &&
+          tally({ voters, outgoing: [], learners: [] }, has) === "won";
+        if (!isEnough || timer !== undefined) return;
+        timer = clock.setTimer(Math.max(GRACE_MS_MIN, clock.monotonicMs() - beganMs), resolve);
+      });
+    }
+    await isOver;
+    isDecided = true;
+    timer?.cancel();
+    const heldBy = voters.filter((member) => has.get(member));
+    if (heldBy.includes(leader)) return { node: nodeId, id, heldBy };
+    this.#drop(group, id, heldBy);
+    return isRefused ? "refused" : undefined;
+  }
+
+  /** Frees the memory of a body that these members don't need. */
+  #drop(group: number, id: number, members: readonly MemberId[]): void {
+    for (const member of members) void this.#sendTo(member, group, noCommandMessage(group, id));
+  }
+
+  async #sendTo(
+    member: MemberId,
+    group: number,
+    message: Uint8Array,
+  ): Promise<Uint8Array | undefined> {
+    const { peers, local, nodeId } = this.#options;
+    const node = nodeOf(member);
+    const result = node === nodeId
+      ? await local.ask(group, "body", { from: member, bytes: message })
+      : await peers.call(node, PEER_KINDS.BODY, [message], { lasts: true });
+    return result instanceof Uint8Array ? result : undefined;
+  }
+}
+
+/** What identifies an append, without its body. */
+function idOf({ key, closed, producer, incarnation, input }: Extract<Command, { type: "append" }>) {
+  return { key, closed, producer, incarnation, input };
+}
+
+/** What the appends of a producer to a stream have in common. */
+function sequenceOf(command: Command): string | undefined {
+  if (command.type !== "append" || command.producer === undefined) return undefined;
+  return `${command.key} ${command.producer.id}`;
+}

@@ -1,0 +1,83 @@
+import type { CommandResult, MaybePromise, Unavailable } from "../../group/mod.ts";
+import { type Clock, pause } from "../../io/mod.ts";
+import type { GroupAccess } from "../../shard/mod.ts";
+import type { Command } from "../../stream/mod.ts";
+
+/** How long a request can wait for a leader, or for the steps of another request. */
+export const RETRY_TIMEOUT_MS = 5_000;
+/** Pause between two attempts. */
+export const RETRY_PAUSE_MS = 10;
+
+/**
+ * Calls `attempt` again while `shouldRetry` returns true for its result, for up to
+ * {@linkcode RETRY_TIMEOUT_MS}. Returns the last result.
+ */
+export async function retryWhile<T>(
+  clock: Clock,
+  attempt: () => Promise<T>,
+  shouldRetry: (result: T) => boolean,
+): Promise<T> {
+  const deadline = clock.monotonicMs() + RETRY_TIMEOUT_MS;
+  let result = await attempt();
+  while (shouldRetry(result) && clock.monotonicMs() < deadline) {
+    await pause(clock, RETRY_PAUSE_MS);
+    result = await attempt();
+  }
+  return result;
+}
+
+/**
+ * Submits a command, and repeats it if its outcome is unknown. Only for commands that a version or
+ * token protects: applying them late or several times has the effect of once.
+ */
+export function submitUntilKnown(
+  access: Pick<GroupAccess, "submit">,
+  clock: Clock,
+  group: number,
+  command: Command,
+): Promise<CommandResult> {
+  return retryWhile(
+    clock,
+    () => access.submit(group, command),
+    (result) => "unavailable" in result && result.unavailable === "outcome_unknown",
+  );
+}
+
+/**
+ * {@linkcode submitUntilKnown} for several groups at once. Returns their results, or why one is missing.
+ *
+ * @param accepted groups that have accepted their command before, and don't get it again
+ */
+export async function submitToGroups(
+  access: Pick<GroupAccess, "submit">,
+  clock: Clock,
+  commands: Iterable<readonly [group: number, command: Command]>,
+  accepted: Set<number> = new Set(),
+): Promise<CommandResult[] | Unavailable> {
+  const missing = Array.from(commands).filter(([group]) => !accepted.has(group));
+  const results = await Promise.all(missing.map(async ([group, command]) => {
+    const result = await submitUntilKnown(access, clock, group, command);
+    if ("ok" in result) accepted.add(group);
+    return result;
+  }));
+  return results.find((result) => "unavailable" in result) ?? results;
+}
+
+/** Resolves like `outcome`, or to undefined at `deadlineMs` of the monotonic clock. */
+export function withDeadline<T>(
+  clock: Clock,
+  deadlineMs: number,
+  outcome: MaybePromise<T>,
+): MaybePromise<T | undefined> {
+  if (!(outcome instanceof Promise)) return outcome;
+  return new Promise((resolve, reject) => {
+    const timer = clock.setTimer(deadlineMs - clock.monotonicMs(), () => resolve(undefined));
+    outcome.then((value) => {
+      timer.cancel();
+      resolve(value);
+    }, (reason) => {
+      timer.cancel();
+      reject(reason);
+    });
+  });
+}

@@ -1,0 +1,359 @@
+import type {
+  CommandResult,
+  MaybePromise,
+  ReadRequest,
+  ReadResult,
+  Unavailable,
+} from "../../group/mod.ts";
+import type { Clock } from "../../io/mod.ts";
+import { retryWhile, submitUntilKnown } from "../routing/retry.ts";
+import { SubscriptionChanges } from "../subscriptions/changes.ts";
+import { type GroupAccess, groupOf } from "../../shard/mod.ts";
+import type {
+  AppendStream,
+  Command,
+  CreateStream,
+  DeleteStream,
+  Outcome,
+  PathEntry,
+  Reservation,
+  RetainStream,
+  StreamKey,
+  UnlinkErrand,
+} from "../../stream/mod.ts";
+
+/** Longest time between reserving a fork's path and creating the fork, in group time. */
+const RESERVATION_MS = 10_000;
+
+const NOT_FOUND: { readonly refused: "stream_not_found" } = { refused: "stream_not_found" };
+const RESERVED: CommandResult = { refused: "path_reserved" };
+
+/** A source that never exists, because its bucket has an empty name. */
+const MISSING_SOURCE: StreamKey = "/";
+const UNKNOWN: CommandResult = { unavailable: "outcome_unknown" };
+
+/**
+ * Forks whose path hashes to another group than their source's.
+ *
+ * A fork lives in the group of its source, whose bytes it shares. The home group of its path has a
+ * link to that group. To create a fork: reserve the path in the home group, create the fork in the
+ * source's group, then link the path. To delete it: end it in the source's group, then unlink the
+ * path. If a crash interrupts this, the sweep finishes it.
+ *
+ * Linking, unlinking and forgetting are protected by the reservation's token: they can be repeated,
+ * by several at once, and can arrive late. Reserving and creating are sent only once. A second copy
+ * of a create could bring back a fork that was deleted in the meantime, with no path that leads to
+ * it. If a create gets no result, its outcome is looked up.
+ */
+export class Forks {
+  readonly #access: GroupAccess;
+  readonly #clock: Clock;
+  readonly #subscriptions: SubscriptionChanges;
+
+  constructor(access: GroupAccess, clock: Clock) {
+    this.#access = access;
+    this.#clock = clock;
+    this.#subscriptions = new SubscriptionChanges(access, clock);
+  }
+
+  /** Creates a fork: PUT with `Stream-Forked-From`. */
+  async create(command: CreateStream): Promise<CommandResult> {
+    const source = command.fork?.source;
+    if (source === undefined) throw new Error("invariant: a fork has a source");
+    return await retryWhile(this.#clock, () => this.#attempt(command, source), isReserved);
+  }
+
+  /** PUT on a path with a link. The fork there decides the result, unless it has ended. */
+  async createAtLink(moved: Moved, command: CreateStream): Promise<CommandResult> {
+    // This creates nothing, so it can be sent again.
+    const result = await this.#submit(moved.target, {
+      ...command,
+      reservation: { home: this.#home(command.key), token: moved.token, deadlineMs: 0 },
+    });
+    // The deadline of this reservation is long over, so this result means that the fork has ended
+    // and only its link is left.
+    if (!("refused" in result) || result.refused !== "fork_too_late") return result;
+    await this.#unlink(command.key, moved.token, moved.target);
+    return RESERVED;
+  }
+
+  /** Sends a command on if its path has a link. `result` is what the home group said. */
+  async submit(
+    result: CommandResult,
+    command: AppendStream | RetainStream,
+  ): Promise<CommandResult> {
+    const moved = await this.#linked(result, command.key);
+    return isMoved(moved) ? await this.#access.submit(moved.target, command) : moved;
+  }
+
+  /** Sends a delete on if its path has a link. `met` is what the home group said. */
+  async delete(met: CommandResult, command: DeleteStream): Promise<CommandResult> {
+    const moved = await this.#linked(met, command.key);
+    if (!isMoved(moved)) return moved;
+    const { target } = moved;
+    const result = await this.#access.submit(target, command);
+    if (!("ok" in result) || result.ok !== "deleted") return result;
+    const errands = await this.#access.ask(target, "errands", { onlyUnlinks: true });
+    if (!("unavailable" in errands)) await this.removeLinks(target, errands.unlinks);
+    return result;
+  }
+
+  /** Sends a read on. `met` is what the home group said. */
+  async read(met: Moved, request: ReadRequest): Promise<Exclude<ReadResult, Moved>> {
+    const moved = await completeLink(this.#access, this.#clock, request.key, met);
+    if ("unavailable" in moved) return moved;
+    if (!moved.linked) return NOT_FOUND;
+    const result = await this.#access.read(moved.target, request);
+    return "ok" in result ? NOT_FOUND : result;
+  }
+
+  /** The group that has a stream; undefined if the stream doesn't exist. */
+  async findGroup(key: StreamKey): Promise<number | undefined | Unavailable> {
+    const home = this.#home(key);
+    const result = await this.#readFacts(home, key);
+    if ("unavailable" in result) return result;
+    if (!("ok" in result)) return "plan" in result ? home : undefined;
+    const moved = await completeLink(this.#access, this.#clock, key, result);
+    if ("unavailable" in moved) return moved;
+    return moved.linked ? moved.target : undefined;
+  }
+
+  /**
+   * Links the fork at a reserved path if it was created, so that requests for the path can
+   * continue.
+   */
+  async linkIfCreated(key: StreamKey): Promise<void> {
+    await findLink(this.#access, this.#clock, key);
+  }
+
+  /**
+   * Finishes an abandoned reservation: links the path if the fork exists, and frees it otherwise.
+   */
+  async finishReservation(reservation: PathEntry): Promise<void> {
+    const { key, target, token } = reservation;
+    const home = this.#home(key);
+    const exists = await this.#existsFinally(reservation, home);
+    if (exists === undefined) return;
+    if (!exists) return void await this.#submit(home, { type: "unlink", key, token });
+    const found = await this.#access.ask(target, "link", { key });
+    if ("unavailable" in found) return;
+    const type = found.link?.token === token ? "link" : "unlink";
+    await this.#submit(home, { type, key, token });
+  }
+
+  /** Removes the links of forks that have ended in a group. One delete can end several forks. */
+  async removeLinks(group: number, errands: readonly UnlinkErrand[]): Promise<void> {
+    for (const { key, token } of errands) await this.#unlink(key, token, group);
+  }
+
+  /**
+   * Whether the reserved fork exists, once it can no longer be created; undefined while it can.
+   *
+   * Leaders' clocks differ, so only an entry of the target's log can tell that the deadline has
+   * passed. To get one, this sends a create with the same reservation and a missing source. After
+   * the deadline, it fails because it is too late; before that, because it has no source.
+   */
+  async #existsFinally(
+    { key, target, token, deadlineMs }: PathEntry,
+    home: number,
+  ): Promise<boolean | undefined> {
+    const result = await this.#access.submit(target, {
+      type: "create",
+      key,
+      closed: false,
+      fork: { source: MISSING_SOURCE, subOffset: 0 },
+      reservation: { home, token, deadlineMs },
+    });
+    if ("ok" in result) return true;
+    if (!("refused" in result)) return undefined;
+    if (result.refused === "stream_exists") return true;
+    return result.refused === "fork_too_late" ? false : undefined;
+  }
+
+  /** Removes the link of a fork that has ended in `target`. */
+  async #unlink(key: StreamKey, token: number, target: number): Promise<void> {
+    const cleared = await this.#submit(this.#home(key), { type: "unlink", key, token });
+    if ("ok" in cleared) await this.#submit(target, { type: "forget_unlink", key, token });
+  }
+
+  async #attempt(command: CreateStream, source: StreamKey): Promise<CommandResult> {
+    const home = this.#home(command.key);
+    const there = await this.#readFacts(home, command.key);
+    if ("unavailable" in there) return there;
+    if ("ok" in there) {
+      const moved = await completeLink(this.#access, this.#clock, command.key, there);
+      if ("unavailable" in moved) return moved;
+      return moved.linked ? await this.createAtLink(moved, command) : RESERVED;
+    }
+    const found = await this.findGroup(source);
+    if (typeof found === "object") return found;
+    const target = found ?? groupOf(source, this.#access.groupCount);
+    if (target !== home && isFree(there)) return await this.#reserve(command, home, target);
+    const result = await this.#access.submit(home, command);
+    // Another fork has taken the path in the meantime.
+    if (isMoved(result)) return RESERVED;
+    // The stream at the path has ended in the meantime, and the source was never in this group.
+    return target !== home && isSourceMissing(result) ? RESERVED : result;
+  }
+
+  async #reserve(command: CreateStream, home: number, target: number): Promise<CommandResult> {
+    const { key } = command;
+    const time = await this.#access.ask(target, "time", {});
+    if ("unavailable" in time) return time;
+    const deadlineMs = time.nowMs + RESERVATION_MS;
+    const reserved = await this.#access.submit(home, { type: "reserve", key, target, deadlineMs });
+    if ("ok" in reserved) {
+      if (reserved.ok !== "reserved") return RESERVED;
+      const { token, isNamed } = reserved;
+      // Before command version 6, all groups know what subscriptions name.
+      const failure = isNamed === undefined
+        ? undefined
+        : await this.#relinkSubscriptions(key, isNamed ? [home, target] : [target]);
+      return failure ?? await this.#createReserved(command, target, { home, token, deadlineMs });
+    }
+    // No fork is created in either case. If the path was reserved, the reservation expires.
+    return isUnknown(reserved) ? RESERVED : reserved;
+  }
+
+  /**
+   * Has subscriptions tell the fork's group whether they name its path. From now on, its path leads them
+   * there.
+   *
+   * @param groups some may know of links that are gone
+   */
+  async #relinkSubscriptions(
+    key: StreamKey,
+    groups: readonly number[],
+  ): Promise<Unavailable | undefined> {
+    const results = await Promise.all(
+      groups.map((group) => this.#access.ask(group, "naming", { key })),
+    );
+    const ids = new Set<string>();
+    for (const result of results) {
+      if ("unavailable" in result) return result;
+      result.ids.forEach((id) => ids.add(id));
+    }
+    for (const id of ids) {
+      const links = [{ key, linked: false }];
+      const relinked = await this.#subscriptions.change({ type: "relink", id, links, again: true });
+      if ("unavailable" in relinked) return relinked;
+    }
+    return undefined;
+  }
+
+  async #createReserved(
+    command: CreateStream,
+    target: number,
+    reservation: Reservation,
+  ): Promise<CommandResult> {
+    const { key } = command;
+    const { home, token } = reservation;
+    const created = await this.#create({ ...command, reservation }, target, token);
+    if (isUnknown(created)) return created;
+    const type = "ok" in created ? "link" : "unlink";
+    const settled = await this.#submit(home, { type, key, token });
+    // The next request for the fork links it, or else the sweep does.
+    if (type === "link" && "unavailable" in settled) return UNKNOWN;
+    return created;
+  }
+
+  /**
+   * Creates the fork in its source's group. If there is no result, the token tells whether the fork
+   * exists.
+   */
+  async #create(command: CreateStream, target: number, token: number): Promise<CommandResult> {
+    const created = await this.#access.submit(target, command);
+    if (!isUnknown(created)) return created;
+    const found = await this.#access.ask(target, "link", { key: command.key });
+    if ("unavailable" in found || found.link?.token !== token) return created;
+    const there = await this.#readFacts(target, command.key);
+    return "plan" in there ? { ok: "created", facts: there.plan.facts } : created;
+  }
+
+  /** The link that a write has to follow, or the result of the write. */
+  async #linked(result: CommandResult, key: StreamKey): Promise<CommandResult> {
+    return isStreamMissing(result)
+      ? await findLink(this.#access, this.#clock, key) ?? result
+      : result;
+  }
+
+  #submit(group: number, command: Command): Promise<CommandResult> {
+    return submitUntilKnown(this.#access, this.#clock, group, command);
+  }
+
+  #readFacts(group: number, key: StreamKey): MaybePromise<ReadResult> {
+    return this.#access.read(group, { key, from: "now", maxBytes: 0, touch: false });
+  }
+
+  #home(key: StreamKey): number {
+    return groupOf(key, this.#access.groupCount);
+  }
+}
+
+function isReserved(result: CommandResult): boolean {
+  return "refused" in result && result.refused === "path_reserved";
+}
+
+function isUnknown(result: CommandResult): boolean {
+  return "unavailable" in result && result.unavailable === "outcome_unknown";
+}
+
+function isSourceMissing(result: CommandResult): boolean {
+  return "refused" in result && result.refused === "fork_source_not_found";
+}
+
+function isFree(result: ReadResult): boolean {
+  return "refused" in result && result.refused === "stream_not_found";
+}
+
+/** The result of a path's home group if the stream is, or will be, in another group. */
+export type Moved = Extract<Outcome, { ok: "moved" }>;
+
+/** Whether the request has to be sent to another group. */
+export function isMoved(result: CommandResult): result is Moved {
+  return "ok" in result && result.ok === "moved";
+}
+
+/**
+ * Whether a write found no stream at its path. There can still be a fork; see {@linkcode findLink}.
+ */
+export function isStreamMissing(result: CommandResult): boolean {
+  return "refused" in result && result.refused === "stream_not_found";
+}
+
+/**
+ * Links a fork that exists, if it isn't linked yet. The node that created it may have stopped just
+ * before that, and the sweep would only link it seconds later. Without this, the path could look
+ * free first, and then have a stream that is older than that result.
+ */
+export async function completeLink(
+  access: GroupAccess,
+  clock: Clock,
+  key: StreamKey,
+  moved: Moved,
+): Promise<Moved | Unavailable> {
+  const { linked, target, token } = moved;
+  if (linked) return moved;
+  const found = await access.ask(target, "link", { key });
+  if ("unavailable" in found) return found;
+  if (found.link?.token !== token) return moved;
+  const home = groupOf(key, access.groupCount);
+  const result = await submitUntilKnown(access, clock, home, { type: "link", key, token });
+  return "unavailable" in result ? result : { ...moved, linked: true };
+}
+
+/**
+ * {@linkcode completeLink} for a path where a write found no stream; undefined if there is no fork.
+ */
+export async function findLink(
+  access: GroupAccess,
+  clock: Clock,
+  key: StreamKey,
+): Promise<Moved | Unavailable | undefined> {
+  const home = groupOf(key, access.groupCount);
+  const there = await access.read(home, { key, from: "now", maxBytes: 0, touch: false });
+  if ("unavailable" in there) return there;
+  if (!("ok" in there)) return undefined;
+  const moved = await completeLink(access, clock, key, there);
+  return "unavailable" in moved || moved.linked ? moved : undefined;
+}

@@ -1,0 +1,128 @@
+import type { MaybePromise, Unavailable } from "../../group/mod.ts";
+import type { GroupAccess, ListRange } from "../../shard/mod.ts";
+import { compareUtf8, type ListedStream, type Retention } from "../../stream/mod.ts";
+import { findBucket } from "./buckets.ts";
+import { allGroups, isUnavailable } from "../routing/cluster.ts";
+
+/** One page of a listing. */
+export interface Listing<T> {
+  readonly items: readonly T[];
+  readonly hasMore: boolean;
+}
+
+/** Description of a bucket. */
+export interface BucketDescription {
+  readonly bucket: string;
+  /** Number of streams in a listing. */
+  readonly streams: number;
+  /** Their size: what can be read, including snapshots. */
+  readonly bytes: number;
+  /** The limits of its streams, unless they have their own. */
+  readonly retention: Retention | undefined;
+}
+
+/** Lists streams and buckets, which many groups have to be asked for. */
+export class Listings {
+  readonly #access: GroupAccess;
+
+  constructor(access: GroupAccess) {
+    this.#access = access;
+  }
+
+  /** Whether the bucket exists, according to its home group. */
+  async exists(bucket: string): Promise<boolean | Unavailable> {
+    const found = await findBucket(this.#access, bucket);
+    return isUnavailable(found) ? found : found.isOpen;
+  }
+
+  /** Describes a bucket; undefined if it doesn't exist. */
+  async describe(bucket: string): Promise<BucketDescription | undefined | Unavailable> {
+    const found = await findBucket(this.#access, bucket);
+    if (isUnavailable(found)) return found;
+    if (!found.isOpen) return undefined;
+    const results = await Promise.all(
+      found.groups.map((group) => this.#access.ask(group, "bucket", { bucket })),
+    );
+    let streams = 0, bytes = 0;
+    for (const result of results) {
+      if (isUnavailable(result)) return result;
+      streams += result.view?.listed ?? 0;
+      bytes += result.view?.bytes ?? 0;
+    }
+    return { bucket, streams, bytes, retention: found.retention };
+  }
+
+  /** Streams of a bucket, in byte order of their ids. */
+  async streams(bucket: string, page: ListRange): Promise<Listing<ListedStream> | Unavailable> {
+    const found = await findBucket(this.#access, bucket);
+    if (isUnavailable(found)) return found;
+    return await this.#merge(
+      found.groups,
+      page,
+      (group, page) => this.#access.ask(group, "streams", { bucket, page }),
+      ({ streamId }) => streamId,
+      (one, other) => other.facts.createdAtMs - one.facts.createdAtMs,
+    );
+  }
+
+  /** Bucket ids in byte order. */
+  async buckets(page: ListRange): Promise<Listing<string> | Unavailable> {
+    const all = allGroups(this.#access);
+    const found = await this.#merge(
+      all,
+      page,
+      (group, page) => this.#access.ask(group, "buckets", { page }),
+      ({ bucket }) => bucket,
+    );
+    if (isUnavailable(found)) return found;
+    return { ...found, items: found.items.map(({ bucket }) => bucket) };
+  }
+
+  /**
+   * One page of what several groups have. Of items with the same name, it takes the first in the given
+   * order: groups answer at different times, and a stream can end in one and be created again in another
+   * in the meantime.
+   */
+  async #merge<T>(
+    groups: readonly number[],
+    page: ListRange,
+    ask: (group: number, page: ListRange) => MaybePromise<readonly T[] | Unavailable>,
+    nameOf: (item: T) => string,
+    order: (one: T, other: T) => number = () => 0,
+  ): Promise<Listing<T> | Unavailable> {
+    const wanted = page.limit + 1;
+    // Names are distributed evenly, so few groups have more of a page than this. Those are asked again.
+    const share = wanted / groups.length;
+    let limit = Math.min(wanted, Math.ceil(share + Math.sqrt(share)) + 1);
+    let pending = groups.map((group) => ({ group, after: page.after }));
+    const merged: T[] = [];
+    for (;;) {
+      const results = await Promise.all(
+        pending.map(({ group, after }) => ask(group, { ...page, after, limit })),
+      );
+      const more: typeof pending = [];
+      for (const [at, result] of results.entries()) {
+        if (isUnavailable(result)) return result;
+        for (const item of result) merged.push(item);
+        const last = result.at(-1);
+        const group = pending[at]?.group;
+        if (last === undefined || group === undefined || result.length < limit) continue;
+        more.push({ group, after: nameOf(last) });
+      }
+      merged.sort((one, other) => compareUtf8(nameOf(one), nameOf(other)) || order(one, other));
+      const found = merged.filter((item, at) => {
+        const before = merged[at - 1];
+        return before === undefined || nameOf(item) !== nameOf(before);
+      });
+      const last = found[page.limit];
+      pending = more.filter(({ after }) =>
+        last === undefined || compareUtf8(after, nameOf(last)) < 0
+      );
+      if (pending.length === 0) {
+        return { items: found.slice(0, page.limit), hasMore: found.length > page.limit };
+      }
+      // Forks are in the group of their source, so one group may have most of a bucket.
+      limit = Math.min(wanted, limit * 4);
+    }
+  }
+}

@@ -1,0 +1,105 @@
+import assert from "node:assert/strict";
+import type { Watcher } from "../../group/mod.ts";
+import { Feeds, groupOf } from "../../shard/mod.ts";
+import { LossyAccess } from "../../tests/fixtures/access.ts";
+import { createOf, openBucketOf } from "../../tests/fixtures/commands.ts";
+import { givenShard } from "../../tests/fixtures/shard.ts";
+import { NewStreams } from "./new_streams.ts";
+
+const GROUPS = 3;
+
+/** Knows who watches the groups. */
+class WatchedAccess extends LossyAccess {
+  readonly watchers = new Set<Watcher>();
+  /** A group without a leader. */
+  leaderless: number | undefined;
+
+  override watch(...[group, key, incarnation, watcher]: Parameters<LossyAccess["watch"]>) {
+    if (group === this.leaderless) return undefined;
+    this.watchers.add(watcher);
+    return super.watch(group, key, incarnation, watcher);
+  }
+
+  override unwatch(...[group, key, watcher]: Parameters<LossyAccess["unwatch"]>): void {
+    this.watchers.delete(watcher);
+    super.unwatch(group, key, watcher);
+  }
+}
+
+/** Notes what a reader of new streams hears. */
+async function given() {
+  const { clock, shard } = await givenShard({ groupCount: GROUPS });
+  const access = new WatchedAccess(shard);
+  for (const group of shard.groups) {
+    for (const bucket of ["demo", "other"]) {
+      await clock.until(access.submit(group, openBucketOf(bucket)));
+    }
+  }
+  const newStreams = new NewStreams(new Feeds(access), GROUPS);
+  const follow = async (bucket: string) => {
+    const heard: string[] = [];
+    const leave = await clock.until(newStreams.follow(bucket, {
+      onCreated: (key) => heard.push(key),
+      onLost: () => heard.push("lost"),
+    }));
+    return { heard, leave };
+  };
+  const create = async (...keys: string[]) => {
+    for (const key of keys) {
+      const result = await clock.until(access.submit(groupOf(key, GROUPS), createOf(key)));
+      assert.ok("ok" in result, JSON.stringify(result));
+    }
+    await clock.run(10);
+  };
+  /** What happens if this node's replicas no longer hear from a leader. */
+  const lose = () => {
+    for (const group of shard.groups) shard.group(group).endWatches();
+  };
+  return { clock, follow, create, lose, access };
+}
+
+const KEYS = ["demo/a", "demo/b", "demo/c", "demo/d"];
+
+Deno.test("readers hear of each new stream of their bucket, in all groups", async () => {
+  const { follow, create, access } = await given();
+  const readers = [await follow("demo"), await follow("demo")];
+  await create(...KEYS, "other/a");
+  for (const { heard, leave } of readers) {
+    assert.deepEqual(heard, KEYS);
+    leave();
+  }
+  await create("demo/later");
+  assert.deepEqual(readers.map(({ heard }) => heard.length), [4, 4]);
+  assert.equal(access.watchers.size, 0, "nothing is watched without readers");
+});
+
+Deno.test("readers that come back after a loss hear of new streams again", async () => {
+  const { clock, follow, create, lose } = await given();
+  const first = await follow("demo");
+  await create("demo/a");
+  lose();
+  await clock.run(10);
+  assert.deepEqual(first.heard, ["demo/a", "lost"]);
+  const second = await follow("demo");
+  await create("demo/b", "demo/c", "demo/d");
+  assert.deepEqual(second.heard, ["demo/b", "demo/c", "demo/d"]);
+  assert.equal(first.heard.length, 2);
+  second.leave();
+});
+
+Deno.test("readers hear of new streams in a group that had no leader before they came", async () => {
+  const { follow, create, access } = await given();
+  access.leaderless = groupOf("demo/a", GROUPS);
+  const early = await follow("demo");
+  access.leaderless = undefined;
+  const later = await follow("demo");
+  await create(...KEYS);
+  assert.deepEqual(later.heard, KEYS);
+  assert.ok(!early.heard.includes("demo/a"), "it finds the stream when it connects again");
+  early.leave();
+  const last = await follow("demo");
+  await create("demo/e");
+  assert.deepEqual([later.heard.at(-1), last.heard.at(-1)], ["demo/e", "demo/e"]);
+  for (const { leave } of [later, last]) leave();
+  assert.equal(access.watchers.size, 0);
+});

@@ -1,0 +1,189 @@
+import type { CommandResult, MaybePromise, ReadResult, Unavailable } from "../../group/mod.ts";
+import type { Clock } from "../../io/mod.ts";
+import {
+  type ColdTier,
+  createObject,
+  type GroupAccess,
+  groupOf,
+  type NewObjectName,
+  type ObjectGroup,
+} from "../../shard/mod.ts";
+import { ColdError } from "../../storage/cold/mod.ts";
+import type {
+  Command,
+  ObjectName,
+  PublishSnapshot,
+  Refusal,
+  StreamFacts,
+  StreamKey,
+  StreamSnapshot,
+} from "../../stream/mod.ts";
+import { completeLink, findLink, isMoved, isStreamMissing, type Moved } from "./forks.ts";
+import { retryWhile, submitUntilKnown } from "../routing/retry.ts";
+
+/** No object has this name. A publish with it is checked like any other, but can't succeed. */
+const NO_OBJECT: ObjectName = { number: 0, term: 0, length: 0 };
+
+const NOT_FOUND = { refused: "stream_not_found" } as const;
+const NO_LEADER: Unavailable = { unavailable: "no_leader" };
+const STORE_UNAVAILABLE: Unavailable = { unavailable: "cold_unavailable" };
+
+/** A StreamSnapshot to publish. */
+export interface Publication {
+  readonly key: StreamKey;
+  readonly incarnation: string | undefined;
+  readonly offset: number;
+  readonly contentType: string;
+  /** All bytes, in order. They must not change. */
+  readonly pieces: readonly Uint8Array[];
+  readonly length: number;
+  /** Digest of the bytes, to recognize the same snapshot. */
+  readonly digest: string;
+}
+
+/** A stream and the StreamSnapshot at its beginning. */
+export interface FoundSnapshot {
+  readonly facts: StreamFacts;
+  readonly snapshot: StreamSnapshot | undefined;
+  /** The group that has both. */
+  readonly group: number;
+}
+
+type SnapshotRefusal = { readonly refused: Refusal; readonly facts?: StreamFacts };
+
+/** Publishes and finds StreamSnapshots. */
+export class StreamSnapshots {
+  readonly #access: GroupAccess;
+  readonly #clock: Clock;
+  readonly #tier: ColdTier | undefined;
+
+  /** @param tier this shard's cold store; undefined if there is none */
+  constructor(access: GroupAccess, clock: Clock, tier: ColdTier | undefined) {
+    this.#access = access;
+    this.#clock = clock;
+    this.#tier = tier;
+  }
+
+  /** The StreamSnapshot at the beginning of a stream. As consistent as any read. */
+  async find(
+    key: StreamKey,
+    incarnation: string | undefined,
+    touch: boolean,
+  ): Promise<FoundSnapshot | SnapshotRefusal | Unavailable> {
+    const request = { key, from: "now", maxBytes: 0, incarnation, touch } as const;
+    let group = groupOf(key, this.#access.groupCount);
+    let result: ReadResult = await this.#access.read(group, request);
+    if ("ok" in result) {
+      const moved = await completeLink(this.#access, this.#clock, key, result);
+      if ("unavailable" in moved) return moved;
+      if (!moved.linked) return NOT_FOUND;
+      group = moved.target;
+      result = await this.#access.read(group, request);
+      if ("ok" in result) return NOT_FOUND;
+    }
+    if (!("plan" in result)) return result;
+    const { facts, snapshot } = result.plan;
+    return { facts, snapshot, group };
+  }
+
+  /** Bytes of a snapshot that was found, at most 1 MiB. */
+  async read(
+    { group }: FoundSnapshot,
+    { number, term, length }: StreamSnapshot,
+    offset: number,
+    bytes: number,
+  ): Promise<Uint8Array | Unavailable> {
+    const object = { number, term, length };
+    return await this.#access.ask(group, "fetch", { object, offset, length: bytes });
+  }
+
+  /** PUT of a snapshot. */
+  async publish(publication: Publication): Promise<Exclude<CommandResult, Moved>> {
+    // Check it before anything is replicated. The log checks it again.
+    const { group, result } = await this.#rehearse(publication);
+    if (!isCondemned(result)) return result;
+    try {
+      const made = await createObject(
+        { tier: this.#tier, clock: this.#clock },
+        new SnapshotGroup(group, this.#access, this.#clock),
+        {
+          length: publication.length,
+          heldBy: "sender",
+          bytes: () => ({ parts: () => publication.pieces }),
+          command: (object) => publishOf(publication, object),
+        },
+      );
+      return isMoved(made) ? NOT_FOUND : made;
+    } catch (error) {
+      if (error instanceof ColdError) return STORE_UNAVAILABLE;
+      throw error;
+    }
+  }
+
+  /**
+   * Submits the command without an object. The result is `condemned` if everything else is right.
+   */
+  async #rehearse(
+    publication: Publication,
+  ): Promise<{ readonly group: number; readonly result: Exclude<CommandResult, Moved> }> {
+    const command = publishOf(publication, NO_OBJECT);
+    let group = groupOf(publication.key, this.#access.groupCount);
+    let result = await submitUntilKnown(this.#access, this.#clock, group, command);
+    if (isStreamMissing(result)) {
+      result = await findLink(this.#access, this.#clock, publication.key) ?? result;
+    }
+    if (isMoved(result)) {
+      group = result.target;
+      result = await submitUntilKnown(this.#access, this.#clock, group, command);
+    }
+    if (isMoved(result)) return { group, result: NOT_FOUND };
+    // This can't have had an effect, so its outcome is not unknown.
+    return { group, result: isUnavailable(result, "outcome_unknown") ? NO_LEADER : result };
+  }
+}
+
+/** A group that gets an object from this node. Any node can lead it. */
+export class SnapshotGroup implements ObjectGroup {
+  readonly id: number;
+  private readonly access: GroupAccess;
+  private readonly clock: Clock;
+
+  constructor(
+    id: number,
+    access: GroupAccess,
+    clock: Clock,
+  ) {
+    this.id = id;
+    this.access = access;
+    this.clock = clock;
+  }
+
+  name(): MaybePromise<NewObjectName | Unavailable> {
+    return this.access.ask(this.id, "object", {});
+  }
+
+  /** Repeats a command if its outcome is unknown. A piece also waits until there is room. */
+  submit(command: Command): Promise<CommandResult> {
+    const isPiece = command.type === "stage";
+    return retryWhile(
+      this.clock,
+      () => this.access.submit(this.id, command),
+      (result) =>
+        isUnavailable(result, "outcome_unknown") ||
+        (isPiece && isUnavailable(result, "overloaded")),
+    );
+  }
+}
+
+function publishOf(publication: Publication, object: ObjectName): PublishSnapshot {
+  const { key, incarnation, offset, contentType, digest } = publication;
+  return { type: "publish", key, incarnation, offset, contentType, object, digest };
+}
+
+function isCondemned(result: CommandResult): boolean {
+  return "ok" in result && result.ok === "condemned";
+}
+
+function isUnavailable(result: CommandResult, reason: Unavailable["unavailable"]): boolean {
+  return "unavailable" in result && result.unavailable === reason;
+}

@@ -1,0 +1,312 @@
+import type {
+  BootstrapBroken,
+  BootstrapRequest,
+  BootstrapResult,
+  BootstrapStart,
+  BootstrapStretch,
+  CommandResult,
+  PublishedSnapshot,
+  ReadRequest,
+  ReadResult,
+  Unavailable,
+} from "../../group/mod.ts";
+import type { Clock } from "../../io/mod.ts";
+import { bucketOf } from "../../protocol/mod.ts";
+import {
+  BusyStreams,
+  type Feed,
+  Feeds,
+  type GroupAccess,
+  groupOf,
+  type MaybePromise,
+} from "../../shard/mod.ts";
+import type {
+  AppendStream,
+  CreateStream,
+  DeleteStream,
+  RetainStream,
+  StreamFacts,
+  StreamKey,
+} from "../../stream/mod.ts";
+import type { Buckets, MissingBucket } from "./buckets.ts";
+import { completeLink, type Forks, isMoved, type Moved } from "./forks.ts";
+import { NewStreams } from "./new_streams.ts";
+import { retryWhile } from "../routing/retry.ts";
+
+/** The leader can change while a watch begins, but rarely more often than this. */
+const WATCH_TRIES_MAX = 3;
+
+/**
+ * Streams by path. Finds the group that has a stream, also for forks in another group than their
+ * path's. Only this class decides which group serves a request.
+ */
+export class Streams {
+  readonly #access: GroupAccess;
+  readonly #clock: Clock;
+  readonly #buckets: Buckets;
+  readonly #forks: Forks;
+  readonly #feeds: Feeds;
+  readonly newStreams: NewStreams;
+  readonly busy: BusyStreams;
+
+  constructor(access: GroupAccess, clock: Clock, buckets: Buckets, forks: Forks) {
+    this.#access = access;
+    this.#clock = clock;
+    this.#buckets = buckets;
+    this.#forks = forks;
+    this.#feeds = new Feeds(access);
+    this.newStreams = new NewStreams(this.#feeds, access.groupCount);
+    this.busy = new BusyStreams(clock, this.#feeds);
+  }
+
+  /** Home group of a path. A fork at the path can be in another group. */
+  homeOf(key: StreamKey): number {
+    return groupOf(key, this.#access.groupCount);
+  }
+
+  /** The group that has a stream; undefined if the stream doesn't exist. */
+  findGroup(key: StreamKey): Promise<number | undefined | Unavailable> {
+    return this.#forks.findGroup(key);
+  }
+
+  /** PUT (protocol §5.1). */
+  async create(command: CreateStream, missingBucket: MissingBucket): Promise<CommandResult> {
+    const found = await retryWhile(this.#clock, async () => {
+      const isKnown = command.fork !== undefined ||
+        await this.#buckets.isKnown(bucketOf(command.key), this.homeOf(command.key));
+      const result = isKnown ? await this.#create(command) : BUCKET_MISSING;
+      return isBucketMissing(result) ? await this.#createFirst(command, missingBucket) : result;
+    }, isBucketBusy);
+    // Somebody is deleting the bucket, or others keep doing so. This says nothing about the stream.
+    return isBucketBusy(found) ? NO_LEADER : found;
+  }
+
+  #create(command: CreateStream): Promise<CommandResult> {
+    return command.fork === undefined ? this.#createPlain(command) : this.#forks.create(command);
+  }
+
+  /** Creates a stream in a group that may not know its bucket yet. */
+  async #createFirst(command: CreateStream, missingBucket: MissingBucket): Promise<CommandResult> {
+    const bucket = bucketOf(command.key), home = this.homeOf(command.key);
+    // A fork is in the group of its source.
+    const source = command.fork?.source ?? command.key;
+    const group = command.fork === undefined
+      ? home
+      : await this.findGroup(source) ?? this.homeOf(source);
+    if (typeof group === "object") return group;
+    const admitted = await this.#buckets.admit(bucket, group, missingBucket);
+    if (!("version" in admitted)) return inTime(admitted);
+    const admission = { group, bucketVersion: admitted.version };
+    const result = await this.#create({ ...command, admission });
+    if (!isBucketMissing(result)) return result;
+    // Before command version 6, groups only learn of buckets in this way, also that of a fork's path.
+    for (const one of new Set([group, home])) {
+      const admitted = await this.#buckets.admit(bucket, one, missingBucket);
+      if (!("version" in admitted)) return inTime(admitted);
+      const failure = await this.#buckets.open(bucket, one, admitted.version);
+      if (failure !== undefined) return inTime(failure);
+    }
+    const last = await this.#create(command);
+    return isBucketMissing(last) ? BUCKET_BUSY : last;
+  }
+
+  /** POST (protocol §5.2). */
+  append(command: AppendStream): Promise<CommandResult> {
+    if (this.busy.isCounting) {
+      const { start = 0, end = 0 } = command.body?.data ?? {};
+      this.busy.add(command.key, end - start);
+    }
+    return new Promise((resolve) => {
+      this.#access.propose(this.homeOf(command.key), command, (result) => {
+        resolve(isElsewhere(result) ? this.#forks.submit(result, command) : result);
+      });
+    });
+  }
+
+  /** Changes the limits of a stream. */
+  async retain(command: RetainStream): Promise<CommandResult> {
+    const result = await this.#access.submit(this.homeOf(command.key), command);
+    return isElsewhere(result) ? await this.#forks.submit(result, command) : result;
+  }
+
+  /** DELETE (protocol §5.4). */
+  async delete(command: DeleteStream): Promise<CommandResult> {
+    const result = await this.#access.submit(this.homeOf(command.key), command);
+    return isElsewhere(result) ? await this.#forks.delete(result, command) : result;
+  }
+
+  /** GET and HEAD. */
+  read(request: ReadRequest): MaybePromise<Exclude<ReadResult, Moved>> {
+    const result = this.#access.read(this.homeOf(request.key), request);
+    if (result instanceof Promise) return result.then((value) => this.#followRead(value, request));
+    return this.#followRead(result, request);
+  }
+
+  /** Begins a bootstrap. The caller must end it. */
+  bootstrap(request: BootstrapRequest): Promise<Bootstrap | BootstrapRefusal> {
+    return Bootstrap.begin(this.#access, this.#clock, request);
+  }
+
+  /**
+   * The feed of a stream for a live read; undefined if the incarnation has ended, or nobody could
+   * tell in time. Its readers extend the stream's TTL, unless `touch` is false.
+   */
+  watch(key: StreamKey, incarnation: string, touch = true): MaybePromise<Feed | undefined> {
+    const feed = this.#feeds.open(this.homeOf(key), key, incarnation, touch);
+    return feed instanceof Promise || feed === undefined
+      ? this.#watch(key, incarnation, touch, feed)
+      : feed;
+  }
+
+  async #watch(
+    key: StreamKey,
+    incarnation: string,
+    touch: boolean,
+    first: MaybePromise<Feed | undefined>,
+  ): Promise<Feed | undefined> {
+    const home = this.homeOf(key);
+    let opening = first;
+    for (let tries = 1;; tries++) {
+      const feed = await opening ?? await this.#watchFork(key, incarnation, touch, home);
+      if (feed !== undefined || tries === WATCH_TRIES_MAX) return feed;
+      // The leader may have just changed. A watch doesn't wait for the next one, but a read does.
+      const request = { key, from: "now", maxBytes: 0, incarnation, touch: false } as const;
+      if (!("plan" in await this.read(request))) return undefined;
+      opening = this.#feeds.open(home, key, incarnation, touch);
+    }
+  }
+
+  /** The feed of a fork that is in another group than its path's. */
+  async #watchFork(
+    key: StreamKey,
+    incarnation: string,
+    touch: boolean,
+    home: number,
+  ): Promise<Feed | undefined> {
+    const group = await this.#forks.findGroup(key);
+    return typeof group === "number" && group !== home
+      ? await this.#feeds.open(group, key, incarnation, touch)
+      : undefined;
+  }
+
+  async #createPlain(command: CreateStream): Promise<CommandResult> {
+    return await retryWhile(this.#clock, async () => {
+      const result = await this.#access.submit(this.homeOf(command.key), command);
+      if (isMoved(result)) return await this.#forks.createAtLink(result, command);
+      if (isReserved(result)) await this.#forks.linkIfCreated(command.key);
+      return result;
+    }, isReserved);
+  }
+
+  #followRead(
+    result: ReadResult,
+    request: ReadRequest,
+  ): MaybePromise<Exclude<ReadResult, Moved>> {
+    if (!("ok" in result)) return result;
+    return this.#forks.read(result, request);
+  }
+}
+
+const NO_LEADER: CommandResult = { unavailable: "no_leader" };
+const BUCKET_MISSING: CommandResult = { refused: "bucket_not_found" };
+const BUCKET_BUSY: CommandResult = { refused: "bucket_busy" };
+
+/** Whether the stream is, or could be, in another group than its path's. */
+function isElsewhere(result: CommandResult): boolean {
+  if ("ok" in result) return result.ok === "moved";
+  return "refused" in result && result.refused === "stream_not_found";
+}
+
+function isReserved(result: CommandResult): boolean {
+  return "refused" in result && result.refused === "path_reserved";
+}
+
+/** The stream doesn't exist, whatever happened to its bucket. */
+function inTime(result: CommandResult): CommandResult {
+  return "unavailable" in result && result.unavailable === "outcome_unknown" ? NO_LEADER : result;
+}
+
+function isBucketBusy(result: CommandResult): boolean {
+  return "refused" in result && result.refused === "bucket_busy";
+}
+
+function isBucketMissing(result: CommandResult): boolean {
+  return "refused" in result && result.refused === "bucket_not_found";
+}
+
+/** The reason why a bootstrap can't begin. */
+export type BootstrapRefusal = Exclude<
+  BootstrapResult,
+  { bootstrap: unknown } | Moved
+>;
+
+const NOT_FOUND: BootstrapRefusal = { refused: "stream_not_found" };
+
+/** A bootstrap in progress, in the group that has the stream. */
+export class Bootstrap {
+  readonly #access: GroupAccess;
+  readonly #group: number;
+  readonly #start: BootstrapStart;
+
+  private constructor(access: GroupAccess, group: number, start: BootstrapStart) {
+    this.#access = access;
+    this.#group = group;
+    this.#start = start;
+  }
+
+  /** Begins a bootstrap in the path's home group, or in the group of the fork at the path. */
+  static async begin(
+    access: GroupAccess,
+    clock: Clock,
+    request: BootstrapRequest,
+  ): Promise<Bootstrap | BootstrapRefusal> {
+    const home = groupOf(request.key, access.groupCount);
+    const there = await access.ask(home, "begin_bootstrap", request);
+    if ("bootstrap" in there) return new Bootstrap(access, home, there.bootstrap);
+    if (!("ok" in there)) return there;
+    const link = await completeLink(access, clock, request.key, there);
+    if ("unavailable" in link) return link;
+    if (!link.linked) return NOT_FOUND;
+    const moved = await access.ask(link.target, "begin_bootstrap", request);
+    if ("bootstrap" in moved) return new Bootstrap(access, link.target, moved.bootstrap);
+    return "ok" in moved ? NOT_FOUND : moved;
+  }
+
+  /** The stream when the bootstrap began. Its messages follow, from `earliest` to `tail`. */
+  get facts(): StreamFacts {
+    return this.#start.facts;
+  }
+
+  /** The StreamSnapshot before the messages. */
+  get snapshot(): PublishedSnapshot | undefined {
+    return this.#start.snapshot;
+  }
+
+  /** The next messages. Wait for them before you call this again. */
+  next(): MaybePromise<BootstrapStretch | BootstrapBroken | Unavailable> {
+    return this.#ask("next_stretch");
+  }
+
+  /** Bytes of the snapshot, at most 1 MiB. */
+  async fetch(
+    { object }: PublishedSnapshot,
+    offset: number,
+    length: number,
+  ): Promise<Uint8Array | Unavailable> {
+    return await this.#access.ask(this.#group, "fetch", { object, offset, length });
+  }
+
+  /** Tells the group that the client is still reading. */
+  renew(): void {
+    void this.#ask("renew_bootstrap");
+  }
+
+  /** Ends the bootstrap. Can be called more than once. */
+  end(): void {
+    void this.#ask("end_bootstrap");
+  }
+
+  #ask<Q extends "next_stretch" | "renew_bootstrap" | "end_bootstrap">(question: Q) {
+    return this.#access.ask(this.#group, question, { session: this.#start.session });
+  }
+}

@@ -1,0 +1,119 @@
+import type { Group } from "../../group/mod.ts";
+import { BackgroundTask, type Clock, logFailure, type LogLine } from "../../io/mod.ts";
+import type { GroupAccess } from "../../shard/mod.ts";
+import { type BucketView, type GroupState, viewOf } from "../../stream/mod.ts";
+import type { Buckets } from "./buckets.ts";
+import type { Folds } from "../folds/folds.ts";
+import type { Forks } from "./forks.ts";
+import type { SubscriptionChanges } from "../subscriptions/changes.ts";
+
+/** Pause between two sweeps. */
+const SWEEP_MS = 1_000;
+/** Changes of a group that are finished at the same time: one may have to wait for another group. */
+const CHANGES_AT_ONCE = 10;
+
+/** Options of {@linkcode Sweep}. */
+export interface SweepOptions {
+  /** The groups on this node, without forwarding, so that it only sweeps those that it leads. */
+  readonly access: Pick<GroupAccess, "ask">;
+  readonly clock: Clock;
+  readonly log: LogLine;
+  readonly buckets: Pick<Buckets, "finish" | "removeLeftovers">;
+  readonly folds: Pick<Folds, "finish">;
+  readonly forks: Pick<Forks, "finishReservation" | "removeLinks">;
+  readonly subscriptions: Pick<SubscriptionChanges, "propagate">;
+  /** This node's replicas of the groups to sweep. */
+  readonly groups: readonly SweptGroup[];
+}
+
+type SweptGroup = Pick<Group, "id" | "leads" | "state">;
+
+/**
+ * Finishes operations on several groups that a crash has interrupted: changes of buckets, their folds
+ * and subscriptions that not all groups know of, linking new forks, and removing the links of ended
+ * ones.
+ *
+ * Each group is swept by the node that leads it. While the leader changes, two nodes may do this at
+ * the same time, which is harmless because all steps can be repeated.
+ */
+export class Sweep {
+  readonly #options: SweepOptions;
+  /** By group, its last entry when there was nothing to do. */
+  readonly #doneAt = new Map<number, number>();
+  /** By group, the unfinished changes that the last sweep found. */
+  readonly #changesSeen = new Map<number, ReadonlySet<string>>();
+  readonly #task: BackgroundTask;
+
+  constructor(options: SweepOptions) {
+    this.#options = options;
+    this.#task = new BackgroundTask({
+      step: () => this.#sweep(),
+      onError: logFailure(options.log, "cannot finish interrupted changes", "error"),
+      repeat: { clock: options.clock, everyMs: SWEEP_MS },
+    }).start();
+  }
+
+  /** Stops sweeping. */
+  stop(): void {
+    void this.#task.stop();
+  }
+
+  /** Sweeps all groups at the same time, so that a slow one doesn't delay the others. */
+  async #sweep(): Promise<void> {
+    const groups = this.#options.groups.filter(({ id, leads, state }) =>
+      leads && state.index !== this.#doneAt.get(id)
+    );
+    await Promise.all(groups.map((group) => this.#sweepGroup(group)));
+  }
+
+  async #sweepGroup(group: SweptGroup): Promise<void> {
+    const { access, buckets, forks } = this.#options;
+    const { id, state: { index } } = group;
+    const errands = await access.ask(id, "errands", {});
+    if ("unavailable" in errands) return;
+    const { intents, reservations, unlinks, leftovers = [] } = errands;
+    const changes = this.#changesIn(group.state, intents);
+    // Reservations end without an entry.
+    const isDone = changes.size + unlinks.length + leftovers.length === 0 &&
+      group.state.pendingReservations(Infinity).length === 0;
+    if (isDone) this.#doneAt.set(id, index);
+    const before = this.#changesSeen.get(id);
+    this.#changesSeen.set(id, new Set(changes.keys()));
+    // The request that began a new change is still working on it. If the sweep finished it first, the
+    // request might find the next change, and couldn't report the outcome of its own.
+    const abandoned = [...changes].filter(([name]) => before?.has(name));
+    while (abandoned.length > 0) {
+      await Promise.all(abandoned.splice(0, CHANGES_AT_ONCE).map(([, finish]) => finish()));
+    }
+    for (const reservation of reservations) await forks.finishReservation(reservation);
+    await forks.removeLinks(id, unlinks);
+    await buckets.removeLeftovers(leftovers);
+  }
+
+  /** By name and version: what tells other groups of a change that they may not know yet. */
+  #changesIn(
+    { folds, subscriptions }: GroupState,
+    intents: readonly BucketView[],
+  ): Map<string, () => Promise<unknown>> {
+    const options = this.#options;
+    const changes = new Map<string, () => Promise<unknown>>();
+    for (const { bucket, intent } of intents) {
+      if (intent === undefined) continue;
+      const { action, version } = intent;
+      const finish = () => options.buckets.finish(bucket, action, version);
+      changes.set(`${bucket} ${version}`, finish);
+    }
+    for (const change of folds.unsettled()) {
+      const module = folds.modules.get(change.settings?.fold ?? "")?.bytes;
+      const finish = () => options.folds.finish(change, module);
+      changes.set(`fold of ${change.bucket} ${change.version}`, finish);
+    }
+    for (const subscription of subscriptions.all()) {
+      const { id, revision, isSettled, isDeleted } = subscription;
+      if (isSettled) continue;
+      const view = viewOf(subscription);
+      changes.set(`${id} ${revision}`, () => options.subscriptions.propagate(view, isDeleted));
+    }
+    return changes;
+  }
+}

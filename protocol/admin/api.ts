@@ -1,0 +1,418 @@
+/**
+ * Paths and JSON of the admin API. Nodes have their ids, and groups their numbers.
+ *
+ * @module
+ */
+
+import type { ErrorCode } from "../errors.ts";
+
+export type * from "./node_metrics.ts";
+
+/** All paths of the admin API begin like this. */
+export const ADMIN_PREFIX = "/__ursula";
+
+/** Paths of the admin API, with their methods and responses. */
+export const ADMIN_PATHS = {
+  /** `GET`: `NodeMetrics`. Also available to clients. */
+  metrics: `${ADMIN_PREFIX}/metrics`,
+  /** `POST`: {@linkcode RaftSnapshotTaken}. */
+  snapshot: (group: number): string => `${ADMIN_PREFIX}/raft/${group}/snapshot`,
+  /** `POST`: {@linkcode LogPurged}. */
+  purge: (group: number): string => `${ADMIN_PREFIX}/raft/${group}/purge`,
+  /** `POST`: {@linkcode LeaderTransferred}. */
+  transfer: (group: number, node: number): string =>
+    `${ADMIN_PREFIX}/raft/${group}/leader/transfer/${node}`,
+  /** `POST`: {@linkcode GroupMembers}. */
+  learner: (group: number, node: number): string =>
+    `${ADMIN_PREFIX}/raft/${group}/learners/${node}`,
+  /** `POST`: {@linkcode GroupMembers}. */
+  membership: (group: number, voters: readonly number[]): string =>
+    `${ADMIN_PREFIX}/raft/${group}/membership?voters=${voters.join(",")}`,
+  /** `POST` drains the node, `DELETE` ends this: {@linkcode Maintenance}. */
+  maintenance: `${ADMIN_PREFIX}/leadership-shed/maintenance`,
+  /** `POST`: {@linkcode ColdFlushed}. Pass both names unencoded. */
+  flushCold: (bucket: string, stream: string): string =>
+    `${ADMIN_PREFIX}/flush-cold/${encodeURIComponent(bucket)}/${encodeURIComponent(stream)}`,
+  /** `DELETE`: {@linkcode LifeForgotten}. */
+  life: (id: string): string => `${ADMIN_PREFIX}/cold/lives/${encodeURIComponent(id)}`,
+  /** `GET`: {@linkcode BackupList}. `POST` starts a backup: {@linkcode Operation}. */
+  backups: `${ADMIN_PREFIX}/backups`,
+  /** `DELETE`: {@linkcode BackupDeleted}. */
+  backup: (id: string): string => `${ADMIN_PREFIX}/backups/${encodeURIComponent(id)}`,
+  /** `POST` checks all bytes of a backup: {@linkcode Operation}. */
+  verifyBackup: (id: string): string => `${ADMIN_PREFIX}/backups/${encodeURIComponent(id)}/verify`,
+  /** `GET`: {@linkcode Operation}. */
+  operation: (id: string): string => `${ADMIN_PREFIX}/operations/${encodeURIComponent(id)}`,
+  /** `GET`: a file in this node's cold store. */
+  file: (key: string): string => `${ADMIN_PREFIX}/files/${key}`,
+  /** `GET`: {@linkcode BackupObjects}. The key is that of a group's state in a backup. */
+  fileObjects: (key: string): string => `${ADMIN_PREFIX}/files/${key}?objects`,
+  /** `POST`: {@linkcode UpgradeFinished}. */
+  upgrade: `${ADMIN_PREFIX}/upgrade`,
+  /** `GET`: {@linkcode SubscriptionList}. */
+  subscriptions: `${ADMIN_PREFIX}/subscriptions`,
+  /** `POST`: {@linkcode WebhooksResumed}. */
+  resumeWebhooks: `${ADMIN_PREFIX}/subscriptions/resume`,
+  /** `POST`: {@linkcode EventsRetried}. */
+  retryEvents: (bucket: string | null, id: string, from: string): string => {
+    const query = new URLSearchParams({ id, from, ...(bucket !== null && { bucket }) });
+    return `${ADMIN_PREFIX}/subscriptions/retry?${query}`;
+  },
+  /** `POST`: {@linkcode WebhookKeyRotated}. */
+  webhookKey: `${ADMIN_PREFIX}/webhook-key`,
+  /** `GET`: {@linkcode FoldList}. */
+  folds: `${ADMIN_PREFIX}/folds`,
+  /** `GET`: {@linkcode NodeList}. */
+  nodes: `${ADMIN_PREFIX}/nodes`,
+  /** `DELETE`, to move its groups away, and `POST`, to keep it: {@linkcode PlacementReport}. */
+  node: (node: number): string => `${ADMIN_PREFIX}/nodes/${node}`,
+  /** `GET`: {@linkcode PlacementReport}. */
+  placement: `${ADMIN_PREFIX}/placement`,
+  /** `POST`, to set how many nodes have each group: {@linkcode PlacementReport}. */
+  replicas: (replicas: number): string => `${ADMIN_PREFIX}/placement?replicas=${replicas}`,
+  /** `GET`: `Health`. */
+  health: `${ADMIN_PREFIX}/health`,
+  /** `GET`: {@linkcode NodeSamples}. */
+  samples: `${ADMIN_PREFIX}/samples`,
+  /** `GET`: `BusyStreamList`. */
+  busyStreams: `${ADMIN_PREFIX}/busy-streams`,
+  /** `GET`: {@linkcode TokenList}. */
+  tokens: `${ADMIN_PREFIX}/tokens`,
+  /**
+   * Asks any node for the response of another one.
+   *
+   * @param path `/readyz`, or one of the paths above: `metrics`, `samples`, `tokens`, `maintenance`
+   * or `transfer()`
+   */
+  onNode: (node: number, path: string): string =>
+    `${ADMIN_PREFIX}/nodes/${node}${
+      path === "/readyz" ? "/readiness" : path.slice(ADMIN_PREFIX.length)
+    }`,
+} as const;
+
+/** The nodes of the cluster. */
+export interface NodeList {
+  /** The node that responds. */
+  readonly node_id: number;
+  readonly nodes: readonly {
+    readonly node_id: number;
+    /** Whether the responding node has a connection to it. */
+    readonly reachable: boolean;
+    /** If there is none: why, if known. Continues a sentence that begins with the node. */
+    readonly problem: string | null;
+  }[];
+}
+
+/** Access tokens in the auth file of a node. */
+export interface TokenList {
+  readonly tokens: readonly TokenStatus[];
+}
+
+/** A token or an issuer of tokens. Days look like `2030-01-31` and are in UTC. */
+export interface TokenStatus {
+  readonly name: string;
+  /** The first digits of the token's hash, or the `iss` of an issuer. */
+  readonly id: string;
+  readonly type: "token" | "issuer";
+  /** Day on which the node first had it in its auth file. */
+  readonly since: string;
+  /** Day on which a client last used it on this node; null for never. */
+  readonly last_used: string | null;
+}
+
+/** What a node has done lately. Lost when the node restarts. */
+export interface NodeSamples {
+  /** Time between two samples. A late one covers more time. */
+  readonly every_ms: number;
+  /** Samples of the last 15 minutes, oldest first. */
+  readonly samples: readonly NodeSample[];
+}
+
+/** What a node has done since the last sample. */
+export interface NodeSample {
+  /** Time of the sample, in ms since the Unix epoch. */
+  readonly at_ms: number;
+  /** Successful appends. A batch counts once. */
+  readonly appends: number;
+  /** Appends that failed. Older nodes leave this out and count them in `appends`. */
+  readonly append_errors?: number;
+  /** Successful reads. */
+  readonly reads: number;
+  /** Reads that failed. Older nodes leave this out and count them in `reads`. */
+  readonly read_errors?: number;
+  /** Median duration of appends, including failed ones; null if there were none. */
+  readonly append_ms_p50: number | null;
+  /** 99th percentile of the same. */
+  readonly append_ms_p99: number | null;
+  /** Open long-polls and SSE responses. */
+  readonly live_readers: number;
+  /** Memory of the process. */
+  readonly memory_bytes: number;
+  /** CPU cores in use: 1.5 is one and a half. */
+  readonly cpu: number;
+}
+
+/** A file of a backup. */
+export interface BackupFile {
+  /** Its key in the store, or its path in a folder. */
+  readonly key: string;
+  readonly size: number;
+  /** As hex. */
+  readonly sha256: string;
+}
+
+/** The state of one group in a backup. */
+export interface BackupGroup {
+  readonly group: number;
+  /** Time of the state, as an ISO timestamp. The backup doesn't contain later changes. */
+  readonly at: string;
+  /** Index of the last log entry in the state. */
+  readonly index: number;
+  readonly streams: number;
+  /** The state, cut into files. */
+  readonly files: readonly BackupFile[];
+  /** The node whose own store has the files and all objects; missing if all nodes share a store. */
+  readonly node_id?: number;
+}
+
+/** Describes a backup. This is also the content of its file, `FORMATION/backups/ID.json`. */
+export interface BackupManifest {
+  readonly format: 1;
+  readonly cluster_id: string;
+  /** Prefix of the keys of all objects, except for those of `older_formations`. */
+  readonly formation: string;
+  /** Clusters that this one was recovered from. It may still refer to their objects. */
+  readonly older_formations: readonly string[];
+  readonly group_count: number;
+  /** Version of the node that wrote the backup. */
+  readonly version: string;
+  readonly began_at: string;
+  readonly ended_at: string;
+  /** Whether only an operator deletes it. Others are replaced by later ones. */
+  readonly kept: boolean;
+  readonly groups: readonly BackupGroup[];
+  /** Files of all objects, if the backup is in a folder of its own. */
+  readonly objects?: readonly BackupFile[];
+}
+
+/** A backup in a list. */
+export interface BackupSummary {
+  /** Name of its manifest, without `.json`. */
+  readonly id: string;
+  readonly formation: string;
+  /** Time of the oldest state in the backup. */
+  readonly at: string;
+  readonly kept: boolean;
+  readonly streams: number;
+  /** Size of the states. Objects don't count, because the cluster and other backups share them. */
+  readonly bytes: number;
+}
+
+/** Backups of this cluster in its store, newest first. */
+export interface BackupList {
+  readonly backups: readonly BackupSummary[];
+}
+
+/** The backup was deleted. */
+export interface BackupDeleted {
+  readonly id: string;
+}
+
+/** Objects that a group's state refers to. */
+export interface BackupObjects {
+  readonly objects: readonly { readonly key: string; readonly size: number }[];
+}
+
+/** A task that takes longer than a request. The node forgets it an hour after its end. */
+export interface Operation {
+  readonly id: string;
+  readonly state: "running" | "done" | "failed";
+  /** Progress, in groups or bytes. */
+  readonly done: number;
+  readonly total: number;
+  /** The reason if it failed, in one line. */
+  readonly error?: string;
+  readonly backup?: { readonly id: string; readonly manifest: BackupManifest };
+  /** Problems of a verified backup. Each line names a file. */
+  readonly problems?: readonly string[];
+}
+
+/** All groups now use the newest formats. */
+export interface UpgradeFinished {
+  /** The newest version of log entries. */
+  readonly command_version: number;
+  /** Number of groups that used an older version before. */
+  readonly groups: number;
+}
+
+/** A subscription, and what its workers do. */
+export interface SubscriptionStatus {
+  /** Its bucket; null if it can contain streams of all buckets. */
+  readonly bucket: string | null;
+  readonly id: string;
+  readonly type: "webhook" | "pull-wake";
+  /**
+   * - `idle`: there is nothing to do
+   * - `waking`: the workers were woken
+   * - `working`: a worker has it; with `pull-wake`, that is `holder`
+   * - `failing`: the last wake failed, and is repeated at `next_attempt_at`; or workers can't process
+   *   the next events of `streams_failing`
+   * - `paused`: its webhooks wait until an operator allows them
+   */
+  readonly state: "idle" | "waking" | "working" | "failing" | "paused";
+  /** Streams with new events. */
+  readonly streams_pending: number;
+  /**
+   * Messages that workers haven't begun, and those that they have now. Estimated if they were moved to
+   * objects. Older releases leave them out.
+   */
+  readonly messages_waiting?: number | undefined;
+  readonly messages_running?: number | undefined;
+  /** How long the oldest of them has been waiting. */
+  readonly oldest_event_ms: number;
+  readonly holder: string | null;
+  /** When the worker's lease ends, unless the worker extends it. */
+  readonly lease_until: string | null;
+  readonly next_attempt_at: string | null;
+  /** Why the last wake or event failed, in one line. */
+  readonly last_error: string | null;
+  /** Since when wakes or events have been failing. Older releases leave it out. */
+  readonly failing_since?: string | null;
+  /** URL of the webhook; null with `pull-wake`. Older releases leave it out. */
+  readonly url?: string | null;
+  /** Name of the token that created it, if known. Older releases leave it out. */
+  readonly creator?: string | null;
+  /** With `concurrency`; `workers` is how many of them have a stream. */
+  readonly concurrency?: number;
+  readonly workers?: number;
+  readonly streams_failing?: number;
+  /** Events that are given up now. */
+  readonly given_up?: number;
+}
+
+/** All subscriptions of the cluster. */
+export interface SubscriptionList {
+  readonly subscriptions: readonly SubscriptionStatus[];
+}
+
+/** Workers get `events` again that were given up. Those that are `gone` don't exist any more. */
+export interface EventsRetried {
+  readonly events: number;
+  readonly gone: number;
+  /** Where to continue in the stream for failures. */
+  readonly next_offset: string;
+  /** Whether it has more events. */
+  readonly more: boolean;
+}
+
+/** Webhooks are being sent again. */
+export interface WebhooksResumed {
+  /** Number of subscriptions that waited for this. */
+  readonly subscriptions: number;
+  /** Whether they waited because the cluster was recovered from a backup. */
+  readonly recovered: boolean;
+  /** If they waited for another cluster with the same data, its id in the store (see `life()`). */
+  readonly beside: string | null;
+}
+
+/** The node signs webhooks with a new key. */
+export interface WebhookKeyRotated {
+  /** Id of the new key. */
+  readonly kid: string;
+}
+
+/** The fold of a stream or bucket, and its progress. */
+export interface FoldStatus {
+  readonly bucket: string;
+  /** Id of the stream; null for the fold of the whole bucket. */
+  readonly stream: string | null;
+  /** Whether it was set for the stream itself or for its bucket. */
+  readonly of: "stream" | "bucket";
+  /** Name of a built-in fold; null for a module. */
+  readonly builtin: string | null;
+  /** Digest of a module; null for a built-in fold. */
+  readonly module: string | null;
+  readonly snapshot_every: number;
+  readonly trim: boolean;
+  /** Set if readers from the beginning get the rows. */
+  readonly compact?: true;
+  /**
+   * - `ok`: fewer than `snapshot_every` bytes of messages are missing in the stored state
+   * - `behind`: a new state has to be stored
+   * - `failed`: a message can't be folded
+   *
+   * Null for the fold of a bucket.
+   */
+  readonly state: "ok" | "behind" | "failed" | null;
+  /** Bytes of messages after the stored state; null for the fold of a bucket. */
+  readonly lag_bytes: number | null;
+  readonly error: {
+    /** Offset of the message that can't be folded. */
+    readonly offset: string;
+    readonly reason: string;
+    readonly message: string;
+  } | null;
+}
+
+/** Folds of the cluster. Those that failed or are behind come first. */
+export interface FoldList {
+  readonly folds: readonly FoldStatus[];
+  readonly has_more: boolean;
+}
+
+/** The cold store no longer keeps data for another cluster that used it. */
+export interface LifeForgotten {
+  readonly life: string;
+}
+
+/** This node has written a RaftSnapshot of the group. */
+export interface RaftSnapshotTaken {
+  readonly group: number;
+  /** Index of the last log entry in it. */
+  readonly index: number;
+}
+
+/** This node has removed the log entries that its RaftSnapshot covers. */
+export interface LogPurged {
+  readonly group: number;
+  /** Index of the first remaining entry, or of the next one. */
+  readonly first_index: number;
+}
+
+/** The requested node leads the group now. */
+export interface LeaderTransferred {
+  readonly group: number;
+  readonly leader_id: number;
+}
+
+/** Members of a group after a completed change. */
+export interface GroupMembers {
+  readonly group: number;
+  readonly voters: readonly number[];
+  readonly learners: readonly number[];
+}
+
+/** Whether this node is being drained, and how far this is. */
+export interface Maintenance {
+  readonly node_id: number;
+  readonly draining: boolean;
+  /** Groups that it still leads. */
+  readonly leaderships: number;
+}
+
+/** Everything of the stream that could be moved to the cold store is there now. */
+export interface ColdFlushed {
+  readonly group: number;
+  readonly flushed_bytes: number;
+}
+
+/** JSON body of an error. */
+export interface AdminError {
+  readonly error: {
+    readonly code: ErrorCode;
+    /** A message for people, in one line. */
+    readonly message: string;
+    /** For `not_leader`: the leader, if it is known. */
+    readonly leader_id?: number | null;
+  };
+}

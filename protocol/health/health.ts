@@ -1,0 +1,432 @@
+/**
+ * Describes a cluster in one sentence for the person on call: what works, what doesn't, and what to
+ * do.
+ *
+ * `ursulactl status`, the console, the log and the metrics use {@linkcode healthOf}. It looks at
+ * the voters of each group, because a group needs a majority of its own voters, and not of all
+ * nodes.
+ *
+ * @module
+ */
+
+import type { GroupMetrics, NodeMetrics } from "../admin/node_metrics.ts";
+import { type Failing, stateOfWork } from "./failing.ts";
+import { HEALTH_CODES, type HealthCode, type Severity } from "./codes.ts";
+import { recoverCommands, replaceCommands, restoreCommands, startCommands } from "./commands.ts";
+import { count, groupsOf, type GroupState, type VoterState } from "./groups.ts";
+import { growthOf } from "./growth.ts";
+import { areSpare, brokenLinks, haveQuorums, unstableLinks } from "./links.ts";
+import { disks, has, is, named, utc, writes } from "./words.ts";
+
+/** Health of a cluster. */
+export interface Health {
+  readonly code: HealthCode;
+  readonly severity: Severity;
+  /** For people. Contains no addresses, paths or names of streams. */
+  readonly sentence: string;
+  /**
+   * What to run if the cluster was set up as in `docs/deploy.md`. Each command works by itself. Run
+   * the first one and check the health again. Only run the next one if the sentence is still the
+   * same.
+   */
+  readonly commands: readonly string[];
+  /** Ids of the nodes that the sentence is about. */
+  readonly nodes: readonly number[];
+  /** What fails although the cluster works. Left out if nothing does. */
+  readonly failing?: readonly Failing[];
+}
+
+/**
+ * Why there are no metrics of a node: it doesn't respond, it refuses the token, its certificate
+ * couldn't be verified, or it waits for its cluster to form.
+ */
+export type Absence = "down" | "no access" | "untrusted" | "forming";
+
+/** What is known about a node. */
+export interface NodeState {
+  readonly id: number;
+  /** Host name for `ssh`; undefined if it is unknown. */
+  readonly host: string | undefined;
+  /** Its metrics; undefined if there are none. */
+  readonly metrics: HealthMetrics | undefined;
+  /** Why there are no metrics. */
+  readonly absence: Absence | undefined;
+  /** Why its cluster hasn't formed yet. */
+  readonly reason?: string | undefined;
+}
+
+/** The part of a node's metrics that its health depends on. */
+export type HealthMetrics = Pick<
+  NodeMetrics,
+  | "node_id"
+  | "raft_groups"
+  | "groups_elsewhere"
+  | "disk_low"
+  | "cores"
+  | "peers"
+  | "subscriptions"
+  | "folds"
+>;
+
+/** What is known about a cluster. */
+export interface ClusterState {
+  readonly nodes: readonly NodeState[];
+  /**
+   * The node that has collected this. Other nodes may reach more than it can. Undefined if somebody
+   * has asked all nodes directly.
+   */
+  readonly seenFrom?: number;
+  /** Options for `ursulactl` that say where the nodes are. @default "--config nodes.json" */
+  readonly manifest?: string;
+}
+
+/** A node without data reports a backup in the bucket like this; see `node/cold/shared_store.ts`. */
+const BACKUP = /--recover latest to begin with the backup of (.*?)(?:, or |$)/;
+
+/** Describes a cluster in one sentence. */
+export function healthOf(cluster: ClusterState): Health {
+  const groups = groupsOf(cluster);
+  if (groups.length === 0) return withoutGroups(cluster);
+  return confirmedLost(cluster) ?? unstable(cluster, groups) ?? stopped(cluster, groups) ??
+    weakened(cluster, groups) ??
+    working(cluster);
+}
+
+/** All groups accept writes, and no node lacks anything. */
+function working({ nodes }: ClusterState): Health {
+  const reports = nodes.flatMap(({ metrics }) => metrics ?? []);
+  const work = stateOfWork(reports);
+  const groups = reports.flatMap(({ raft_groups }) => raft_groups);
+  const growth = growthOf(groups, nodes.map(({ id }) => id));
+  if (growth === undefined || work.failing !== undefined) return { ...say("ok", ""), ...work };
+  return say(growth.isCopying ? "catching_up" : "ok", growth.sentence, growth.needed);
+}
+
+/** No node has reported a group. */
+function withoutGroups(cluster: ClusterState): Health {
+  const { nodes, seenFrom } = cluster;
+  const forming = nodes.filter(({ absence }) => absence === "forming");
+  const [first] = forming;
+  if (first !== undefined) {
+    const ids = forming.map(({ id }) => id);
+    const [, backup] = forming.map(({ reason }) => BACKUP.exec(reason ?? "")).find(Boolean) ?? [];
+    if (backup !== undefined) {
+      const sentence = "Nothing works, and waiting doesn't help: all nodes have lost their data. " +
+        `Recover the cluster from the backup of ${backup}.`;
+      return say("majority_lost", sentence, ids, restoreCommands(cluster));
+    }
+    // The first node forms the cluster, and the others only wait for it.
+    const { reason = "it is starting" } = first;
+    const down = nodes.filter(({ absence }) => absence === "down");
+    const sentence =
+      `Nothing works yet: ${named(ids)} ${has(ids)} no data, and the cluster has not ` +
+      `formed: ${reason}.`;
+    return say("not_formed", sentence, ids, startCommands(down, seenFrom));
+  }
+  const down = nodes.filter(({ absence }) => absence === "down");
+  const ids = down.map(({ id }) => id);
+  // These nodes have joined a cluster, but nobody can tell them about its groups any more.
+  const empty = nodes.filter(({ metrics }) =>
+    metrics && typeof metrics.groups_elsewhere !== "number"
+  )
+    .map(({ id }) => id);
+  const silent = nodes.filter(({ metrics, absence }) => !metrics && absence !== "down");
+  if (empty.length > 0 && silent.length > 0) {
+    const others = silent.map(({ id }) => id);
+    const sentence = `Nothing works yet: ${named(empty)} ${has(empty)} no data, and ` +
+      `${named(others)} ${is(others)} busy. Wait, for example until a backup has been read.`;
+    return say("not_formed", sentence, others);
+  }
+  if (empty.length > 0) {
+    const lost = `Nothing works, and waiting doesn't help: ${named(empty)} ${has(empty)} lost ` +
+      `${empty.length === 1 ? "its" : "their"} data.`;
+    return down.length > 0
+      ? say(
+        "majority_lost",
+        `${lost} Start ${named(ids)}, which may still have everything.`,
+        empty,
+        startCommands(down, seenFrom),
+      )
+      : say(
+        "majority_lost",
+        `${lost} Recover the cluster from a backup.`,
+        empty,
+        restoreCommands(cluster),
+      );
+  }
+  if (down.length < nodes.length) {
+    const others = silent.map(({ id }) => id);
+    const sentence = `It is unknown what works: ${named(others)} ${
+      others.length === 1 ? "doesn't" : "don't"
+    } give information. Check the token and the certificates.`;
+    return say("unknown", sentence, others);
+  }
+  const what = nodes.length === 1 ? "the node doesn't respond" : "no node responds";
+  const sentence = `Nothing works: ${what}. Start ${nodes.length === 1 ? "it" : "them"}.`;
+  return say("majority_down", sentence, ids, startCommands(down, seenFrom));
+}
+
+/** Nodes whose replicas have halted for this reason, those with the longest logs first. */
+function haltedFor(
+  reason: NonNullable<GroupMetrics["halted"]>,
+  nodes: readonly NodeState[],
+): { readonly halted: NodeState[]; readonly ids: number[]; readonly groups: number[] } {
+  const groupsOn = ({ metrics }: NodeState) =>
+    metrics?.raft_groups.filter(({ halted }) => halted === reason) ?? [];
+  const halted = nodes.filter((node) => groupsOn(node).length > 0).sort(longestFirst);
+  const groups = new Set(halted.flatMap(groupsOn).map(({ id }) => id));
+  return { halted, ids: halted.map(({ id }) => id), groups: [...groups] };
+}
+
+/** Which node still has confirmed data that others have lost; undefined if all is well. */
+function confirmedLost(cluster: ClusterState): Health | undefined {
+  const { halted: [source], ids, groups } = haltedFor("lost_elsewhere", cluster.nodes);
+  if (source === undefined) return undefined;
+  const sentence = `Other nodes have lost confirmed data of ${named(groups, "group")}, and ` +
+    `${named(ids)} still ${
+      has(ids)
+    } it. Stop the cluster, and recover it from the data directory ` +
+    `of node ${source.id}. Later writes to ${
+      groups.length === 1 ? "this group" : "these groups"
+    } ` +
+    "will be missing.";
+  return say("confirmed_lost", sentence, ids, recoverCommands(cluster, [], source));
+}
+
+/** Which connections break again and again. Their nodes would seem to be down every few seconds. */
+function unstable({ nodes }: ClusterState, groups: readonly GroupState[]): Health | undefined {
+  const pairs = unstableLinks(nodes);
+  if (pairs.length === 0) return undefined;
+  const ids = [...new Set(pairs.flat())].sort((one, other) => one - other);
+  const running = groups.map(({ voters, quorum }) => ({
+    quorum,
+    voters: voters.map(({ id, state }) => ({ id, state: ids.includes(id) ? "up" : state })),
+  }));
+  // A node that gets no long answers from any other one can't know more about them.
+  const isBlind = nodes.filter(({ metrics }) => metrics).length === 1;
+  const goesOn = !isBlind && haveQuorums(pairs, running);
+  const effect = !goesOn
+    ? "Writes stop again and again"
+    : areSpare(pairs, running)
+    ? "Writes go on, but not all is well"
+    : "Writes go on, but another failure stops them";
+  const sentence = `${effect}: connections between ${named(ids)} break soon after they are made. ` +
+    "Check the MTU of the network, which may lose large packets.";
+  return say(goesOn ? "node_down" : "majority_down", sentence, ids);
+}
+
+/** Why some or all groups accept no writes; undefined if all do. */
+function stopped(cluster: ClusterState, groups: readonly GroupState[]): Health | undefined {
+  const { nodes, seenFrom } = cluster;
+  const lost = groups.filter(({ voters, quorum }) =>
+    count(voters, "empty") > voters.length - quorum
+  );
+  if (lost.length > 0) {
+    const ids = idsOf(lost, "empty");
+    const source = newestOf(nodes, lost);
+    const down = idsOf(lost, "down");
+    const rest = source !== undefined
+      ? `Node ${source.id} still has everything${upTo(source)}: recover the cluster from there.`
+      : down.length > 0
+      ? `Start ${named(down)}, which may still have everything.`
+      : "Recover the cluster from a backup.";
+    const sentence = `${writes(lost, groups)} stopped, and waiting doesn't help: ${named(ids)} ` +
+      `${has(ids)} lost ${ids.length === 1 ? "its" : "their"} data. ${rest}`;
+    const without = nodes.filter(({ id }) => ids.includes(id));
+    const stopped = nodes.filter(({ id }) => down.includes(id));
+    return say("majority_lost", sentence, ids, [
+      ...(source === undefined ? startCommands(stopped, seenFrom) : []),
+      ...recoverCommands(cluster, without, source),
+    ]);
+  }
+  const short = groups.filter(({ voters, quorum }) =>
+    count(voters, "up") < quorum && count(voters, "down", "cut off", "empty") > 0
+  );
+  if (short.length > 0) {
+    const ids = idsOf(short, "down", "cut off", "empty");
+    const missing = short.map(({ voters, quorum }) => quorum - count(voters, "up"));
+    const all = new Set(short.flatMap(({ voters }) => voters.map(({ id }) => id))).size;
+    const isSame = all === nodes.length;
+    const what = isSame && ids.length > 1
+      ? `${ids.length} of ${all} nodes are down (${ids.join(", ")})`
+      : `${named(ids)} ${is(ids)} down`;
+    const enough = Math.max(...missing);
+    const start = ids.length === 1
+      ? "Start it."
+      : isSame && enough < ids.length
+      ? `Start ${enough === 1 ? "one" : enough} of them.`
+      : "Start them.";
+    // If this node reaches nobody, that is likelier than that all others are down.
+    const isCutOff = ids.length > 1 && ids.length === nodes.length - 1 &&
+      !ids.includes(seenFrom ?? 0);
+    const sentence = seenFrom === undefined
+      ? `${writes(short, groups)} stopped: ${what}. ${start}`
+      : isCutOff
+      ? `${
+        writes(short, groups)
+      } stopped on node ${seenFrom}, which is cut off: it can't reach any ` +
+        "other node. Repair its network, or start the others if they are down."
+      : `${writes(short, groups)} stopped on node ${seenFrom}, which can't reach ${named(ids)}. ` +
+        `${start.slice(0, -1)}, or repair the network.`;
+    const down = nodes.filter(({ id }) => ids.includes(id));
+    return say("majority_down", sentence, ids, startCommands(down, seenFrom));
+  }
+  const unled = groups.filter(({ isLed }) => !isLed);
+  if (unled.length > 0) {
+    const ids = idsOf(unled, "up");
+    const sentence =
+      `${writes(unled, groups)} stopped: enough nodes run, but they elect no leader. If ` +
+      "this lasts longer than 10 seconds, check their disks and the network between them.";
+    return say("no_leader", sentence, ids);
+  }
+  const full = nodes.filter(({ metrics }) => metrics?.disk_low === true).map(({ id }) => id);
+  const blocked = groups.filter(({ voters, quorum }) =>
+    voters.filter(({ id, state }) => state === "up" && !full.includes(id)).length < quorum
+  );
+  if (blocked.length === 0) return undefined;
+  if (full.length === 0) return stalled(groups, `${writes(blocked, groups)} stopped`);
+  const sentence =
+    `${writes(blocked, groups)} stopped: ${disks(full)} almost full. Reads and deletes ` +
+    "still work. Grow the disks, or delete streams or other files.";
+  return say("disks_full", sentence, full);
+}
+
+/** Which nodes don't catch up; undefined if all do. @param effect what this means for writes */
+function stalled(groups: readonly GroupState[], effect: string): Health | undefined {
+  const behind = groups.filter(({ stalled }) => stalled.length > 0);
+  if (behind.length === 0) return undefined;
+  const found = behind.flatMap(({ stalled }) => stalled);
+  const ids = Array.from(new Set(found.map(({ id }) => id))).sort((one, other) => one - other);
+  const entries = found.reduce((sum, { entries }) => sum + entries, 0);
+  const since = utc(Math.min(...found.map(({ since_ms }) => since_ms)));
+  const [lacks, its] = ids.length === 1 ? ["lacks", "its disk"] : ["lack", "their disks"];
+  const sentence = `${effect}: ${named(ids)} ${lacks} ${entries} log ` +
+    `${entries === 1 ? "entry" : "entries"} in ${behind.length} ` +
+    `${behind.length === 1 ? "group" : "groups"}, and ${has(ids)} made no progress since ` +
+    `${since}. Check ${its}, CPU and network.`;
+  return say("stalled", sentence, ids);
+}
+
+/** What makes another failure more dangerous although all groups accept writes. */
+function weakened(cluster: ClusterState, groups: readonly GroupState[]): Health | undefined {
+  const { nodes, manifest } = cluster;
+  const spare = Math.min(...groups.map(({ voters, quorum }) => count(voters, "up") - quorum));
+  const goOn = spare === 0
+    ? "Writes go on, but another failure stops them"
+    : "Writes go on, but not all is well";
+  const { halted, ids, groups: short } = haltedFor("lost_here", nodes);
+  if (halted.length > 0) {
+    const [lacks, it] = ids.length === 1 ? ["lacks", "it"] : ["lack", "they"];
+    const sentence = `${goOn}: ${named(ids)} ${lacks} data of ${named(short, "group")} that ` +
+      `${it} had confirmed. Was an old copy of a disk put back? Replace the node.`;
+    return say("data_lost", sentence, ids, replaceCommands(halted, manifest));
+  }
+  const empty = idsOf(groups, "empty");
+  if (empty.length > 0) {
+    const [its, it] = empty.length === 1 ? ["its", "the node"] : ["their", "the nodes"];
+    const sentence =
+      `${goOn}: ${named(empty)} ${empty.length === 1 ? "runs" : "run"} without ${its} ` +
+      `data. Mount ${its} disk, or replace ${it} if the data is lost.`;
+    const lost = nodes.filter(({ id }) => empty.includes(id));
+    return say("data_lost", sentence, empty, replaceCommands(lost, manifest));
+  }
+  const cutOff = idsOf(groups, "cut off");
+  const down = idsOf(groups, "down");
+  if (down.length > 0) {
+    const sentence = `${goOn}: ${named(down)} ${is(down)} down. Start ${
+      down.length === 1 ? "it" : "them"
+    }.`;
+    const stopped = nodes.filter(({ id }) => down.includes(id));
+    return say("node_down", sentence, down, startCommands(stopped, cluster.seenFrom));
+  }
+  if (cutOff.length > 0) {
+    const sentence = `${goOn}: ${
+      named(cutOff)
+    } can't reach the others. Repair the network between them.`;
+    return say("node_down", sentence, cutOff);
+  }
+  const broken = brokenLinks(nodes, groups);
+  if (broken.length > 0) {
+    const ids = [...new Set(broken.flat())].sort((one, other) => one - other);
+    const which = broken.length === 1
+      ? `${named(ids)} can't reach each other`
+      : `some nodes can't reach each other (${
+        broken.map((pair) => pair.join(" and ")).join(", ")
+      })`;
+    const effect = areSpare(broken, groups)
+      ? "Writes go on, but not all is well"
+      : "Writes go on, but another failure stops them";
+    return say("node_down", `${effect}: ${which}. Repair the network between them.`, ids);
+  }
+  const full = nodes.filter(({ metrics }) => metrics?.disk_low === true).map(({ id }) => id);
+  if (full.length > 0) {
+    const sentence = `Writes go on, but ${
+      disks(full)
+    } almost full. Grow it, or delete streams or other files.`;
+    return say("disk_full", sentence, full);
+  }
+  const slow = nodes.filter(({ metrics }) => metrics?.cores?.some(({ disk_slow }) => disk_slow));
+  if (slow.length > 0) {
+    const ids = slow.map(({ id }) => id);
+    const sentence =
+      `${goOn}: on ${named(ids)}, writes to the disk take more than a second. Check ` +
+      "the disk, and what else uses it.";
+    return say("stalled", sentence, ids);
+  }
+  const behind = stalled(groups, goOn);
+  if (behind !== undefined) return behind;
+  const late = nodes.filter(({ metrics }) =>
+    metrics?.raft_groups.some(({ caught_up, votes }) => votes && !caught_up)
+  ).map(({ id }) => id);
+  const [outsider] = nodes.filter(({ absence }) => absence === "forming");
+  if (late.length === 0 && outsider !== undefined) {
+    const sentence =
+      `Writes go on, but node ${outsider.id} can't join the cluster: ${outsider.reason}.`;
+    return say("not_joined", sentence, [outsider.id]);
+  }
+  if (late.length === 0) return undefined;
+  const sentence = `Writes go on, and ${named(late)} still ${
+    late.length === 1 ? "copies" : "copy"
+  } what the others have. Wait before you stop another node.`;
+  return say("catching_up", sentence, late);
+}
+
+/** The node with the most data; undefined if no responding node has all of these groups. */
+function newestOf(
+  nodes: readonly NodeState[],
+  groups: readonly GroupState[],
+): NodeState | undefined {
+  return nodes.filter(({ id }) =>
+    groups.every(({ voters }) => voters.some((voter) => voter.id === id && voter.state === "up"))
+  ).sort(longestFirst)[0];
+}
+
+function longestFirst(one: NodeState, other: NodeState): number {
+  const lengthOf = ({ metrics }: NodeState) =>
+    metrics?.raft_groups.reduce((sum, group) => sum + group.last_log_index, 0) ?? 0;
+  return lengthOf(other) - lengthOf(one);
+}
+
+/** `, up to …`: when the newest data of the node was written. Empty if this is unknown. */
+function upTo({ metrics }: NodeState): string {
+  const times = metrics?.raft_groups.map(({ newest_entry_ms = 0 }) => newest_entry_ms) ?? [];
+  const newestMs = Math.max(0, ...times);
+  return newestMs === 0 ? "" : ` up to ${utc(newestMs)}`;
+}
+
+function say(
+  code: HealthCode,
+  sentence: string,
+  nodes: readonly number[] = [],
+  commands: readonly string[] = [],
+): Health {
+  return { code, severity: HEALTH_CODES[code].severity, sentence, commands, nodes };
+}
+
+/** Voters of these groups in these states, in order. */
+function idsOf(groups: readonly GroupState[], ...states: VoterState[]): number[] {
+  const found = groups.flatMap(({ voters }) =>
+    voters.filter(({ state }) => states.includes(state))
+  );
+  return Array.from(new Set(found.map(({ id }) => id))).sort((one, other) => one - other);
+}

@@ -1,0 +1,354 @@
+import assert from "node:assert/strict";
+import type { GroupMetrics, StalledMetrics } from "../admin/node_metrics.ts";
+import { type ClusterState, type HealthMetrics, healthOf, type NodeState } from "./health.ts";
+
+/** By node id: the stores of all nodes that respond. */
+type Stores = Readonly<Record<number, string>>;
+
+/** The voters of a group with the stores that they had when they joined, and its leader. */
+interface Given {
+  readonly voters: Stores;
+  readonly leader?: number;
+  /** By node id: voters and learners that don't catch up. */
+  readonly stalled?: Readonly<Record<number, StalledMetrics>>;
+  /** By node id: why its replica has halted. */
+  readonly halted?: Readonly<Record<number, GroupMetrics["halted"]>>;
+}
+
+const THREE: Stores = { 1: "a", 2: "b", 3: "c" };
+
+/** A cluster in which only nodes with these stores respond. */
+function given(
+  stores: Stores,
+  groups: readonly Given[] = [{ voters: THREE, leader: 3 }],
+  ids: readonly number[] = [1, 2, 3],
+): ClusterState {
+  const nodes = ids.map((id): NodeState => {
+    const store = stores[id];
+    const host = `10.0.0.${id}`;
+    if (store === undefined) return { id, host, metrics: undefined, absence: "down" };
+    const raft_groups = groups.flatMap((group, at) => {
+      const has = group.voters[id] !== undefined;
+      return has ? [groupOn(id, store, at, group, stores)] : [];
+    });
+    return { id, host, metrics: { node_id: id, raft_groups }, absence: undefined };
+  });
+  return { nodes };
+}
+
+function groupOn(
+  node: number,
+  store: string,
+  id: number,
+  { voters, leader, stalled = {}, halted = {} }: Given,
+  stores: Stores,
+): GroupMetrics {
+  const isVoter = voters[node] === store;
+  const ids = Object.keys(voters).map(Number);
+  return {
+    id,
+    core_id: 0,
+    leader_id: leader ?? null,
+    leads: node === leader,
+    current_term: 1,
+    last_log_index: isVoter ? 9 : 0,
+    committed_index: 9,
+    last_applied_index: 9,
+    newest_entry_ms: Date.UTC(2030, 0, 31, 14, 5),
+    voters: isVoter ? ids : [],
+    learners: [],
+    voter_stores: isVoter ? voters : {},
+    store_id: store,
+    lag: 0,
+    votes: isVoter,
+    caught_up: true,
+    halted: halted[node] ?? null,
+    hot_bytes: 0,
+    cold_bytes: 0,
+    streams: 0,
+    cold_objects_lacking: 0,
+    followers: [...new Set([...ids, ...Object.keys(stalled).map(Number)])].map((id) => ({
+      node_id: id,
+      store_id: voters[id] ?? "",
+      match_index: 9,
+      silent_ms: stores[id] === voters[id] && !halted[id] ? 10 : 60_000,
+      stalled: stalled[id] ?? null,
+    })),
+  };
+}
+
+Deno.test("healthOf() says that everything works", () => {
+  const { code, severity, sentence, commands } = healthOf(given(THREE));
+  assert.deepEqual([code, severity, commands], ["ok", "ok", []]);
+  assert.equal(sentence, "Everything works.");
+  assert.equal(healthOf(given({ 1: "a" }, [{ voters: { 1: "a" }, leader: 1 }], [1])).code, "ok");
+});
+
+Deno.test("healthOf() doesn't say that everything works while subscriptions or folds fail", () => {
+  const rows: [Partial<HealthMetrics>, string][] = [
+    [{ subscriptions: { failing: { webhook: 1 } } }, "Streams work, but subscriptions fail."],
+    [
+      { subscriptions: { failing: {}, streams_failing: 1 } },
+      "Streams work, but subscriptions fail.",
+    ],
+    [{ folds: { failed: 1 } }, "Streams work, but folds fail."],
+    [
+      { subscriptions: { failing: { "pull-wake": 1 } }, folds: { failed: 1 } },
+      "Streams work, but subscriptions and folds fail.",
+    ],
+    [
+      { subscriptions: { failing: { webhook: 0 }, streams_failing: 0 }, folds: null },
+      "Everything works.",
+    ],
+  ];
+  for (const [metrics, expected] of rows) {
+    const { nodes: [first, ...others] } = given(THREE);
+    assert.ok(first?.metrics);
+    const nodes = [{ ...first, metrics: { ...first.metrics, ...metrics } }, ...others];
+    const { severity, sentence, failing } = healthOf({ nodes });
+    assert.deepEqual([severity, sentence], ["ok", expected]);
+    assert.equal(failing !== undefined, expected !== "Everything works.");
+  }
+});
+
+Deno.test("healthOf() says which node still has confirmed data that others have lost", () => {
+  const group = { voters: THREE, leader: 3 };
+  const kept = { ...group, halted: { 2: "lost_elsewhere" } } as const;
+  const { code, sentence, commands, nodes } = healthOf(given(THREE, [group, kept]));
+  assert.deepEqual([code, nodes], ["confirmed_lost", [2]]);
+  assert.equal(
+    sentence,
+    "Other nodes have lost confirmed data of group 1, and node 2 still has it. Stop the cluster, " +
+      "and recover it from the data directory of node 2. Later writes to this group will be missing.",
+  );
+  assert.match(commands.join("\n"), /systemctl stop.*ssh 10\.0\.0\.2 tar.*URSULA_RECOVER/s);
+  assert.match(
+    healthOf(given(THREE, [kept, kept])).sentence,
+    /^Other nodes .* groups 0 and 1, and/,
+  );
+});
+
+Deno.test("healthOf() says which node lacks data that it had confirmed", () => {
+  const group = { voters: THREE, leader: 3, halted: { 2: "lost_here" } } as const;
+  const { code, sentence, commands } = healthOf(given(THREE, [group]));
+  assert.equal(code, "data_lost");
+  assert.equal(
+    sentence,
+    "Writes go on, but another failure stops them: node 2 lacks data of group 0 that it had " +
+      "confirmed. Was an old copy of a disk put back? Replace the node.",
+  );
+  assert.match(commands.join("\n"), /replace-node --node 2/);
+});
+
+Deno.test("healthOf() says which nodes to start when a majority is down", () => {
+  const { code, severity, sentence, commands } = healthOf(given({ 3: "c" }, [{ voters: THREE }]));
+  assert.deepEqual([code, severity], ["majority_down", "page"]);
+  assert.equal(
+    sentence,
+    "Writes are stopped: 2 of 3 nodes are down (1, 2). Start one of them.",
+  );
+  assert.deepEqual(commands, [
+    "ssh 10.0.0.1 systemctl restart ursula",
+    "ssh 10.0.0.2 systemctl restart ursula",
+  ]);
+  const none = healthOf(given({}));
+  assert.deepEqual([none.code, none.commands.length], ["majority_down", 3]);
+});
+
+Deno.test("healthOf() doesn't restart nodes that a single node can't reach", () => {
+  const { sentence, commands } = healthOf({
+    ...given({ 3: "c" }, [{ voters: THREE }]),
+    seenFrom: 3,
+  });
+  assert.match(sentence, /^Writes are stopped on node 3, which is cut off: it can't reach any/);
+  assert.match(sentence, /Repair its network/);
+  assert.equal(commands[0], "ssh 10.0.0.1 systemctl start ursula", "which may run");
+});
+
+Deno.test("healthOf() says which disk is slow", () => {
+  const { nodes } = given(THREE);
+  const withDisk = (node: NodeState, disk_slow: boolean): NodeState => ({
+    ...node,
+    metrics: node.metrics && { ...node.metrics, cores: [{ disk_slow: false }, { disk_slow }] },
+  });
+  const { code, sentence } = healthOf({ nodes: nodes.map((one) => withDisk(one, one.id === 2)) });
+  assert.equal(code, "stalled");
+  assert.match(
+    sentence,
+    /^Writes go on, .*: on node 2, writes to the disk take more than a second\./,
+  );
+  assert.equal(healthOf({ nodes: nodes.map((one) => withDisk(one, false)) }).code, "ok");
+});
+
+Deno.test("healthOf() says that waiting doesn't help when a majority has lost its data", () => {
+  const { code, sentence, commands } = healthOf(
+    given({ 1: "x", 2: "y", 3: "c" }, [{ voters: THREE }]),
+  );
+  assert.equal(code, "majority_lost");
+  assert.match(sentence, /^Writes are stopped, and waiting doesn't help: nodes 1 and 2 have lost/);
+  assert.match(sentence, /Node 3 still has everything up to 2030-01-31 14:05:00 UTC: recover/);
+  assert.match(commands[0] ?? "", /^ssh 10.0.0.1 .*mount -a/, "it may be a failed mount");
+  assert.match(commands.at(-1) ?? "", /URSULA_RECOVER=/);
+});
+
+Deno.test("healthOf() says how to replace a node that has lost its data", () => {
+  const { code, sentence, commands } = healthOf(given({ ...THREE, 3: "x" }, [
+    { voters: THREE, leader: 1 },
+  ]));
+  assert.equal(code, "data_lost");
+  assert.match(sentence, /^Writes go on, but another failure stops them: node 3 runs without its/);
+  assert.equal(commands.at(-1), "ursulactl replace-node --node 3 --config nodes.json");
+});
+
+Deno.test("healthOf() knows that a node without any group has lost its data", () => {
+  const { nodes, ...rest } = given({ ...THREE, 3: "x" }, [{ voters: THREE, leader: 1 }]);
+  const emptied = nodes.map((node): NodeState => {
+    return node.id === 3 ? { ...node, metrics: { node_id: 3, raft_groups: [] } } : node;
+  });
+  const { code, commands } = healthOf({ ...rest, nodes: emptied });
+  assert.equal(code, "data_lost");
+  assert.equal(commands.at(-1), "ursulactl replace-node --node 3 --config nodes.json");
+});
+
+Deno.test("healthOf() says which nodes can't reach each other, and what that means", () => {
+  const cut = (state: ClusterState, pairs: readonly (readonly [number, number])[]) => {
+    const nodes = state.nodes.map((node): NodeState => {
+      const others = pairs.filter(([from]) => from === node.id)
+        .map(([, to]) => [to, { connected: false }]);
+      const peers = { nodes: Object.fromEntries(others) };
+      return node.metrics ? { ...node, metrics: { ...node.metrics, peers } } : node;
+    });
+    return healthOf({ ...state, nodes }).sentence;
+  };
+  assert.equal(
+    cut(given(THREE), [[2, 1]]),
+    "Writes go on, but another failure stops them: nodes 1 and 2 can't reach each other. Repair " +
+      "the network between them.",
+  );
+  const five = { ...THREE, 4: "d", 5: "e" };
+  const large = given(five, [{ voters: five, leader: 3 }], [1, 2, 3, 4, 5]);
+  assert.match(
+    cut(large, [[1, 2], [2, 1]]),
+    /^Writes go on, but not all is well: nodes 1 and 2 can't/,
+  );
+  assert.match(
+    cut(large, [[1, 2], [4, 1]]),
+    /some nodes can't reach each other \(1 and 2, 1 and 4\)/,
+  );
+  assert.match(cut(given({ 1: "a", 3: "c" }), [[1, 2]]), /node 2 is down/);
+});
+
+const SINCE_MS = Date.UTC(2030, 0, 31, 14, 5);
+
+Deno.test("healthOf() says which nodes don't catch up, how much they lack, and what this means", () => {
+  const stalled = { 3: { entries: 5, since_ms: SINCE_MS } };
+  const two = [{ voters: THREE, leader: 1, stalled }, { voters: THREE, leader: 2, stalled }];
+  const { code, severity, sentence, nodes } = healthOf(given(THREE, two));
+  assert.deepEqual([code, severity, nodes], ["stalled", "page", [3]]);
+  assert.equal(
+    sentence,
+    "Writes go on, but another failure stops them: node 3 lacks 10 log entries in 2 groups, and " +
+      "has made no progress since 2030-01-31 14:05:00 UTC. Check its disk, CPU and network.",
+  );
+  const learner = { voters: THREE, leader: 1, stalled: { 4: { entries: 1, since_ms: SINCE_MS } } };
+  assert.match(
+    healthOf(given({ ...THREE, 4: "d" }, [learner], [1, 2, 3, 4])).sentence,
+    /^Writes go on, but not all is well: node 4 lacks 1 log entry in 1 group, and has made/,
+  );
+});
+
+Deno.test("healthOf() knows that a node that doesn't catch up is no part of a majority", () => {
+  const behind = { entries: 5, since_ms: SINCE_MS };
+  const one = healthOf(given({ 1: "a", 3: "c" }, [
+    { voters: THREE, leader: 1, stalled: { 3: behind } },
+  ]));
+  assert.equal(one.code, "majority_down");
+  assert.equal(one.sentence, "Writes are stopped: node 2 is down. Start it.");
+  const both = healthOf(given(THREE, [
+    {
+      voters: THREE,
+      leader: 1,
+      stalled: { 2: behind, 3: { ...behind, since_ms: SINCE_MS + 1e6 } },
+    },
+  ]));
+  assert.equal(both.code, "stalled");
+  assert.match(
+    both.sentence,
+    /^Writes are stopped: nodes 2 and 3 lack 10 log entries in 1 group, and have made no progress since 2030-01-31 14:05:00 UTC\. Check their disks, /,
+  );
+});
+
+Deno.test("healthOf() looks at the voters of each group, and not at all nodes", () => {
+  const ids = [1, 2, 3, 4, 5, 6];
+  const all = { 1: "a", 2: "b", 3: "c", 4: "d", 5: "e", 6: "f" };
+  const groups = (leader?: number) => [
+    { voters: THREE, ...(leader === undefined ? {} : { leader }) },
+    { voters: { 4: "d", 5: "e", 6: "f" }, leader: 5 },
+  ];
+  // Two of six nodes are down, which is too many for one group.
+  const { 1: _, 2: __, ...some } = all;
+  const half = healthOf(given(some, groups(), ids));
+  assert.equal(half.code, "majority_down");
+  assert.match(half.sentence, /^Writes to 1 of 2 groups are stopped: nodes 1 and 2 are down/);
+  // Two of six nodes are down, but in different groups.
+  const { 1: ___, 6: ____, ...others } = all;
+  const weak = healthOf(given(others, groups(2), ids));
+  assert.equal(weak.code, "node_down");
+  assert.match(weak.sentence, /another failure stops them: nodes 1 and 6 are down/);
+});
+
+Deno.test("healthOf() reports no lost data while a node that may have it is busy", () => {
+  // Nodes 2 and 3 have joined a cluster that node 1 is recovering.
+  const { nodes } = given({ 2: "b", 3: "c" }, []);
+  const busy = nodes.map((node) => node.id === 1 ? { ...node, absence: undefined } : node);
+  const { code, sentence } = healthOf({ nodes: busy, seenFrom: 2 });
+  assert.equal(code, "not_formed");
+  assert.match(sentence, /^Nothing works yet: nodes 2 and 3 have no data, and node 1 is busy\./);
+});
+
+Deno.test("healthOf() knows of groups that are only on nodes that are down", () => {
+  const six = [1, 2, 3, 4, 5, 6];
+  const groups = [{ voters: THREE, leader: 3 }, { voters: { 3: "c", 4: "d", 5: "e" }, leader: 4 }];
+  const placed = (stores: Stores, ids = six) => {
+    const { nodes } = given(stores, groups, ids);
+    return healthOf({
+      nodes: nodes.map((node) => {
+        const { metrics } = node;
+        const elsewhere = groups.length - (metrics?.raft_groups.length ?? 0);
+        return metrics ? { ...node, metrics: { ...metrics, groups_elsewhere: elsewhere } } : node;
+      }),
+    });
+  };
+  const all = { 1: "a", 2: "b", 3: "c", 4: "d", 5: "e", 6: "f" };
+  assert.equal(placed(all).code, "ok");
+  const some = placed({ 4: "d", 5: "e", 6: "f" });
+  assert.equal(some.code, "majority_down");
+  assert.equal(
+    some.sentence,
+    "Writes to 1 of 2 groups are stopped: nodes 1, 2 and 3 are down. Start them.",
+  );
+  const none = placed({ 6: "f" });
+  assert.equal(
+    none.sentence,
+    "Writes are stopped: nodes 1, 2, 3, 4 and 5 are down. Start them.",
+  );
+});
+
+Deno.test("healthOf() says to check the MTU if connections break again and again", () => {
+  const sentenceOf = (...pairs: (readonly [number, number])[]) => {
+    const state = given(THREE);
+    const nodes = state.nodes.map((node): NodeState => {
+      const others = pairs.filter(([from]) => from === node.id)
+        .map(([, to]) => [to, { connected: true, unstable: true }]);
+      const peers = { nodes: Object.fromEntries(others) };
+      return node.metrics ? { ...node, metrics: { ...node.metrics, peers } } : node;
+    });
+    return healthOf({ ...state, nodes }).sentence;
+  };
+  assert.equal(
+    sentenceOf([2, 1]),
+    "Writes go on, but another failure stops them: connections between nodes 1 and 2 break soon " +
+      "after they are made. Check the MTU of the network, which may lose large packets.",
+  );
+  assert.match(sentenceOf([1, 2], [1, 3], [2, 3]), /^Writes stop again and again: .* 1, 2 and 3 /);
+});

@@ -1,0 +1,73 @@
+/**
+ * Connections between nodes that all run. While one is broken, groups are led by nodes that reach the
+ * others, so that nobody notices until such a node fails.
+ *
+ * @module
+ */
+
+import type { NodeMetrics } from "../admin/node_metrics.ts";
+
+/** What a node reports; undefined if it hasn't answered. */
+interface Reporter {
+  readonly id: number;
+  readonly metrics: Pick<NodeMetrics, "peers"> | undefined;
+}
+
+type Peer = NonNullable<NonNullable<NodeMetrics["peers"]>["nodes"]>[string];
+
+/** The voters of a group, and how many it needs. */
+interface Voters {
+  readonly voters: readonly { readonly id: number; readonly state: string }[];
+  readonly quorum: number;
+}
+
+/** Two nodes of which at least one can't reach the other. */
+type Pair = readonly [number, number];
+
+/** All broken connections between voters that work. */
+export function brokenLinks(nodes: readonly Reporter[], groups: readonly Voters[]): Pair[] {
+  const running = new Set(groups.flatMap(({ voters }) => workingIn(voters)));
+  return links(nodes, ({ connected }) => !connected)
+    .filter((pair) => pair.every((one) => running.has(one)));
+}
+
+/** Connections that break again and again. */
+export function unstableLinks(nodes: readonly Reporter[]): Pair[] {
+  return links(nodes, ({ unstable }) => unstable === true);
+}
+
+function links(nodes: readonly Reporter[], isWanted: (peer: Peer) => boolean): Pair[] {
+  const pairs = new Map<string, Pair>();
+  for (const { id, metrics } of nodes) {
+    for (const [other, peer] of Object.entries(metrics?.peers?.nodes ?? {})) {
+      const pair: Pair = [Math.min(id, Number(other)), Math.max(id, Number(other))];
+      if (isWanted(peer)) pairs.set(pair.join(), pair);
+    }
+  }
+  return [...pairs.values()].sort(([a, b], [c, d]) => a - c || b - d);
+}
+
+/** Whether each group has a voter that reaches enough others. */
+export function haveQuorums(broken: readonly Pair[], groups: readonly Voters[]): boolean {
+  return groups.every(({ voters, quorum }) => hasQuorum(workingIn(voters), quorum, broken));
+}
+
+function hasQuorum(working: readonly number[], quorum: number, broken: readonly Pair[]): boolean {
+  const isBroken = (one: number, other: number) =>
+    broken.some((pair) => pair.includes(one) && pair.includes(other));
+  return working.some((leader) =>
+    working.filter((id) => id === leader || !isBroken(id, leader)).length >= quorum
+  );
+}
+
+/** Whether each group could go on without any one of its voters. */
+export function areSpare(broken: readonly Pair[], groups: readonly Voters[]): boolean {
+  return groups.every(({ voters, quorum }) => {
+    const working = workingIn(voters);
+    return working.every((lost) => hasQuorum(working.filter((id) => id !== lost), quorum, broken));
+  });
+}
+
+function workingIn(voters: Voters["voters"]): number[] {
+  return voters.flatMap(({ id, state }) => state === "up" ? id : []);
+}

@@ -1,0 +1,466 @@
+import config from "../deno.json" with { type: "json" };
+import { resolve } from "node:path";
+import { Worker } from "node:worker_threads";
+import { SystemClock } from "../io/clock.ts";
+import { findCommit } from "../io/commit.ts";
+import { ownConnections } from "../io/connections.ts";
+import { systemDisk } from "../io/disk.ts";
+import { systemRandom } from "../io/random.ts";
+import { canSharePort } from "../io/socket.ts";
+import {
+  availableCores,
+  availableMemoryBytes,
+  bootId,
+  handleUse,
+  processUsage,
+} from "../io/machine.ts";
+import { type CertifiedKey, formatHostPort, type LogLine } from "../io/mod.ts";
+import { exportMetrics, openTracer } from "../io/telemetry.ts";
+import {
+  adminProblem,
+  asksForTokens,
+  type Config,
+  configFromInput,
+  type ConfigInput,
+  isAlone,
+  memoryWarning,
+} from "../node/config/mod.ts";
+import { createLog, type Log, type LogFields } from "../node/log.ts";
+import { withNodes } from "../node/placement/join.ts";
+import { peersOf } from "../node/placement/table.ts";
+import { Node } from "../node/node.ts";
+import { isInStore } from "../node/recovery/recovery.ts";
+import type { ShardRuntime } from "../node/runtime.ts";
+import { ADMIN_PATHS, type Health } from "../protocol/mod.ts";
+import { type AdminOptions, createAdminHandler } from "../http/admin/plane.ts";
+import type { Reply } from "../http/reply.ts";
+import { auditLogOf } from "../http/audit_log.ts";
+import { Gate, refusalOf, TokenDays } from "../http/auth/mod.ts";
+import { handleConsole } from "../http/console/mod.ts";
+import { FileHandleMonitor } from "../http/transport/handle_monitor.ts";
+import type { Handler } from "../http/handler.ts";
+import { respondPublicHealth, unformedHealth } from "../http/metrics/health.ts";
+import { passOn } from "../http/location.ts";
+import { needsOf, routeOf } from "../http/routes.ts";
+import { INSTRUMENTS } from "../http/metrics/mod.ts";
+import { ClientPlane } from "../http/plane.ts";
+import { health, respondUnformed } from "../http/metrics/readiness.ts";
+import type { HttpHeaders, HttpRequest } from "../http/request.ts";
+import { responseOf } from "../http/transport/response.ts";
+import { Samples } from "../http/metrics/history.ts";
+import { networkOf, renewNetwork, Security } from "./security.ts";
+import { type PlaneSetup, settingsOf } from "./settings.ts";
+import { webhooksOf } from "./webhooks.ts";
+import { listen, type Listener, type ListenOptions } from "../http/transport/serve.ts";
+import { stagesOf } from "../node/stages.ts";
+
+/** The version of this package. */
+export const VERSION: string = config.version;
+
+/** How long a restarted node waits for its groups' leaders before it accepts requests. */
+const LEADERS_MS_MAX = 500;
+/** The same for a new node, whose groups must first elect leaders or add it. */
+const FIRST_LEADERS_MS_MAX = 5_000;
+
+/** Address of a node. */
+export interface ListenAddress {
+  /** URL with the scheme, host and port. */
+  readonly url: string;
+  /** IP address. */
+  readonly hostname: string;
+  /** Port. */
+  readonly port: number;
+}
+
+/** A node in this process. */
+export interface UrsulaNode {
+  /**
+   * Handles a request of the Durable Streams Protocol. Pass it to `Deno.serve`, or call it from a
+   * router. Don't change the bytes of response bodies, because they can be the node's own memory.
+   */
+  readonly fetch: (request: Request) => Promise<Response>;
+  /** Resolves when the node has stopped. If it couldn't continue, the value is the reason. */
+  readonly closed: Promise<Error | undefined>;
+  /** Listens at the configured or another address. @throws if it is in use */
+  listen(address?: { readonly hostname?: string; readonly port?: number }): Promise<ListenAddress>;
+  /**
+   * Starts the admin API, which can change the cluster, at the configured or another address.
+   *
+   * @throws if it is in use, or not on loopback and without an auth file
+   */
+  listenAdmin(address?: { readonly hostname?: string; readonly port?: number }): Promise<
+    ListenAddress
+  >;
+  /**
+   * Reads the auth file and the certificates again, like the program after `SIGHUP`. If they are
+   * wrong, this logs an error, and the node keeps using the previous ones. Never rejects.
+   */
+  reload(): Promise<void>;
+  /** Finishes all requests, makes their data durable and stops. Can be called repeatedly. */
+  close(): Promise<void>;
+}
+
+/** See `createNode()` of `mod.ts`. */
+export async function createNode(input: ConfigInput = {}): Promise<UrsulaNode> {
+  const config = configFromInput(input, { cores: availableCores() });
+  const log = createLog(
+    { level: config.logLevel, format: config.logFormat },
+    (line) => console.error(line.trimEnd()),
+    Date.now,
+  );
+  return await startNode(config, log);
+}
+
+/** Like {@linkcode createNode}, with a complete configuration. */
+export async function startNode(given: Config, log: Log): Promise<UrsulaNode> {
+  const clock = new SystemClock();
+  const security = await Security.open(given, clock, log);
+  const { auth } = security.setup;
+  const gate = auth && new Gate(auth, clock, (line) => log("warn", line));
+  const network = networkOf(security.setup);
+  const joinIo = { clock, random: systemRandom, disk: systemDisk, network };
+  const config = await withNodes(given, joinIo, (line, level = "info") => log(level, line));
+  const tracer = await openTracer(VERSION);
+  const memoryBytes = availableMemoryBytes();
+  const warning = memoryWarning(config.profile, memoryBytes);
+  if (warning !== undefined) log("warn", warning);
+  const settings = settingsOf(config, memoryBytes);
+  const logLine: LogLine = (line, level = "info") => log(level, line);
+  const audit = auditLogOf(settings, config.nodeId, clock, logLine);
+  await audit?.check();
+  const webhooks = webhooksOf(settings, clock);
+  const io = { clock, random: systemRandom, disk: systemDisk, network, tracer, webhooks };
+  const handles = new FileHandleMonitor(clock, handleUse);
+  const { nodeId, clusterId } = config;
+  const identity = {
+    nodeId,
+    clusterId,
+    version: VERSION,
+    commit: findCommit(),
+    stages: stagesOf(config),
+  };
+  const extra: PlaneSetup = {
+    settings,
+    identity,
+    // The current state, because shards can start much later if the cluster has to form first.
+    get security() {
+      return security.setup;
+    },
+  };
+  const onFatal = (reason: Error) => embedded.fail(reason);
+  const opening = Node.open(withAbsolutePaths(config), {
+    version: VERSION,
+    io,
+    log,
+    memoryBytes,
+    bootId: bootId(),
+    sharesPorts: canSharePort(),
+    spawn: () => new Worker(new URL("./worker.ts", import.meta.url)),
+    extra,
+    onFatal,
+  });
+  const node = await opening.catch((reason) => {
+    clock.close();
+    throw reason;
+  });
+  const logRequest = (fields: LogFields) => log("info", "request", { ...fields, shard: 0 });
+  const embedded: EmbeddedNode = new EmbeddedNode({
+    audit,
+    requestLog: config.logRequests ? { clock, write: logRequest } : undefined,
+    config,
+    log,
+    clock,
+    node,
+    security,
+    gate,
+    handles,
+  });
+  security.onRenew = async (setup) => {
+    renewNetwork(network, setup);
+    if (setup.auth !== undefined) gate?.renew(setup.auth);
+    if (setup.tls !== undefined) await embedded.renew(setup.tls);
+    await node.renew(setup);
+  };
+  const onError = (reason: unknown) => log("error", describe(reason));
+  const hasFormed = node.formed;
+  const begun = node.begin().then(async (runtime) => {
+    await node.hearOfLeaders(hasFormed ? LEADERS_MS_MAX : FIRST_LEADERS_MS_MAX);
+    const samples = new Samples({
+      clock,
+      planes: () => runtime.planes(),
+      usage: processUsage,
+      onError,
+    });
+    const tokenDays = gate && await TokenDays.open({
+      gate,
+      clock,
+      disk: systemDisk,
+      directory: config.raftMemory ? undefined : resolve(config.dataDir),
+      planes: () => runtime.planes(),
+      onError,
+    });
+    const plane = new ClientPlane({
+      runtime,
+      io,
+      settings,
+      identity,
+      gate,
+      certificates: () => security.certificates,
+      fileProblems: () => security.problems,
+      oldData: () => node.oldData,
+      usage: processUsage,
+      samples,
+      tokenDays,
+      hosts: () => hostsOf(config, runtime),
+      log: logLine,
+      handles,
+      connections: ownConnections(),
+      onError,
+      audit,
+      logRequest,
+    });
+    await embedded.begin(runtime, plane);
+    await exportMetrics(VERSION, INSTRUMENTS, () => plane.metrics());
+  });
+  // If the cluster has to form first, the node already responds that it isn't ready.
+  if (hasFormed) await begun;
+  else begun.catch(onFatal);
+  return embedded;
+}
+
+class EmbeddedNode implements UrsulaNode {
+  readonly closed: Promise<Error | undefined>;
+  readonly #config: Config;
+  readonly #log: Log;
+  readonly #clock: SystemClock;
+  readonly #node: Node;
+  readonly #security: Security;
+  readonly #gate: Gate | undefined;
+  readonly #handles: FileHandleMonitor;
+  readonly #logs: Pick<AdminOptions, "audit" | "requestLog">;
+  #resolveClosed!: (reason: Error | undefined) => void;
+  #plane: ClientPlane | undefined;
+  #runtime: ShardRuntime | undefined;
+  #listener: Listener | undefined;
+  #adminListener: Listener | undefined;
+  #ending: Promise<void> | undefined;
+
+  constructor(
+    parts: {
+      readonly config: Config;
+      readonly log: Log;
+      readonly clock: SystemClock;
+      readonly node: Node;
+      readonly security: Security;
+      readonly gate: Gate | undefined;
+      readonly handles: FileHandleMonitor;
+    } & Pick<AdminOptions, "audit" | "requestLog">,
+  ) {
+    this.#logs = { audit: parts.audit, requestLog: parts.requestLog };
+    this.#config = parts.config;
+    this.#log = parts.log;
+    this.#clock = parts.clock;
+    this.#node = parts.node;
+    this.#security = parts.security;
+    this.#gate = parts.gate;
+    this.#handles = parts.handles;
+    this.closed = new Promise((resolve) => this.#resolveClosed = resolve);
+  }
+
+  readonly fetch = async (request: Request): Promise<Response> =>
+    responseOf(await this.#handle(passOn(request)));
+
+  /** Connections may start before there is a plane. */
+  readonly #handle: Handler = (request, arrival) =>
+    this.#plane === undefined
+      ? this.#handleUnformed(request)
+      : this.#plane.handle(request, arrival);
+
+  async listen(
+    address: { readonly hostname?: string; readonly port?: number } = {},
+  ): Promise<ListenAddress> {
+    if (this.#listener !== undefined) throw new Error("the node is already listening");
+    const { hostname, port } = { ...this.#config.listen, ...address };
+    const shared = this.#config.cores > 1 && canSharePort();
+    if (this.#config.cores > 1 && !shared) {
+      this.#log(
+        "warn",
+        "only the first shard accepts connections; run deno with --unstable-net to use all of them",
+      );
+    }
+    const listener = this.#listener = await this.#listenOn(
+      this.#plane?.handle ?? this.#handle,
+      { hostname, port, shared, flag: "--listen" },
+    );
+    if (this.#plane !== undefined) await this.#listenEverywhere();
+    return this.#addressOf(listener);
+  }
+
+  reload(): Promise<void> {
+    return this.#security.reload();
+  }
+
+  async listenAdmin(
+    address: { readonly hostname?: string; readonly port?: number } = {},
+  ): Promise<ListenAddress> {
+    if (this.#adminListener !== undefined) {
+      throw new Error("the node is already listening on its admin address");
+    }
+    const { hostname, port } = { ...this.#config.adminListen, ...address };
+    const problem = adminProblem({ hostname, port }, asksForTokens(this.#config));
+    if (problem !== undefined) throw new Error(problem);
+    const handle = createAdminHandler({
+      serving: () => {
+        const [node, plane] = [this.#runtime, this.#plane];
+        if (node === undefined || plane === undefined) return undefined;
+        const streams: Handler = (request, arrival) => plane.handleAdmin(request, arrival);
+        return { nodeId: this.#config.nodeId, node, context: plane.context, streams };
+      },
+      problem: () => this.#node.formationProblem,
+      health: () => this.#unformedHealth,
+      console: this.#config.console,
+      clients: (asked) => {
+        // With a tunnel or a proxy, the port for clients can be different.
+        const isDirect = asked === String(this.#adminListener?.port);
+        return this.#config.publicUrl ?? (isDirect ? String(this.#listener?.port ?? "") : "");
+      },
+      hostNames: this.#config.adminHosts,
+      gate: this.#gate,
+      ...this.#logs,
+      onError: (reason) => this.#log("error", describe(reason)),
+    });
+    const options = { hostname, port, shared: false, flag: "--admin-listen" };
+    const listener = this.#adminListener = await this.#listenOn(handle, options);
+    return this.#addressOf(listener);
+  }
+
+  close(): Promise<void> {
+    return this.#ending ??= this.#close();
+  }
+
+  /** The node can handle requests now. */
+  async begin(runtime: ShardRuntime, plane: ClientPlane): Promise<void> {
+    // It was stopped while it waited for the cluster.
+    if (this.#ending !== undefined) return;
+    this.#runtime = runtime;
+    this.#plane = plane;
+    await this.#listenEverywhere();
+  }
+
+  /** Uses another certificate for new connections. */
+  async renew(tls: CertifiedKey): Promise<void> {
+    await Promise.all([this.#listener?.renew(tls), this.#adminListener?.renew(tls)]);
+  }
+
+  /** The node can't continue. */
+  fail(reason: Error): void {
+    // It was stopped while it waited for the cluster.
+    if (this.#ending !== undefined) return;
+    this.#log("error", `the node cannot continue: ${reason.message}`);
+    this.#ending = this.#abandon(reason);
+  }
+
+  async #listenEverywhere(): Promise<void> {
+    if (this.#listener?.shared !== true) return;
+    const { hostname, port } = this.#listener;
+    await this.#node.listenEverywhere(hostname, port, this.#security.setup.tls);
+  }
+
+  async #listenOn(
+    handle: Handler,
+    { flag, ...options }: Pick<ListenOptions, "hostname" | "port" | "shared"> & { flag: string },
+  ): Promise<Listener> {
+    try {
+      return await listen(handle, {
+        ...options,
+        tls: this.#security.setup.tls,
+        log: (line, level = "info") => this.#log(level, line),
+        settle: () => this.#plane?.settle(),
+        handles: this.#handles,
+      });
+    } catch (reason) {
+      const detail = reason instanceof Error ? reason.message : String(reason);
+      throw new Error(`cannot listen on ${options.hostname}:${options.port} (${flag}): ${detail}`);
+    }
+  }
+
+  get #unformedHealth(): Health {
+    return unformedHealth(this.#config.nodeId, this.#node.formationProblem);
+  }
+
+  /** Responses to clients before the cluster has formed. */
+  async #handleUnformed(request: HttpRequest): Promise<Reply> {
+    const { pathname } = new URL(request.url);
+    const file = this.#config.console ? await handleConsole(pathname, request) : undefined;
+    const reply = file ?? await this.#replyUnformed(pathname, request.headers);
+    return request.method === "HEAD" ? { ...reply, body: null } : reply;
+  }
+
+  async #replyUnformed(pathname: string, headers: HttpHeaders): Promise<Reply> {
+    if (pathname === "/healthz") return health();
+    if (pathname !== ADMIN_PATHS.health) return respondUnformed(this.#node.formationProblem);
+    const route = routeOf(pathname);
+    const needs = typeof route === "string" ? [] : needsOf(route, "GET", headers);
+    const refusal = this.#gate && refusalOf(await this.#gate.identify(headers), needs);
+    return refusal ?? respondPublicHealth(this.#unformedHealth);
+  }
+
+  #addressOf({ hostname, port }: Listener): ListenAddress {
+    const scheme = this.#security.setup.tls === undefined ? "http" : "https";
+    return { hostname, port, url: `${scheme}://${formatHostPort(hostname, port)}` };
+  }
+
+  async #close(): Promise<void> {
+    this.#log("info", "stopping: handing over leaderships and finishing requests");
+    this.#security.close();
+    // Do this first, because the groups would have no leader between the stop of this node and an
+    // election.
+    await this.#node.handOver();
+    await Promise.all([
+      this.#plane?.endLiveReads(),
+      this.#listener?.stop(),
+      this.#adminListener?.stop(),
+      this.#node.quiet(),
+    ]);
+    this.#plane?.close();
+    await this.#node.stop();
+    const { raftMemory } = this.#config;
+    this.#log("info", raftMemory ? "stopped" : "stopped: all acknowledged writes are on disk");
+    this.#clock.close();
+    this.#resolveClosed(undefined);
+  }
+
+  async #abandon(reason: Error): Promise<void> {
+    this.#security.close();
+    this.#plane?.close();
+    this.#node.abandon();
+    this.#clock.close();
+    this.#resolveClosed(reason);
+    await Promise.all([this.#listener?.stop(), this.#adminListener?.stop()]);
+  }
+}
+
+function describe(reason: unknown): string {
+  return reason instanceof Error ? reason.stack ?? reason.message : String(reason);
+}
+
+function withAbsolutePaths(config: Config): Config {
+  const { coldBackend, coldRoot, recover } = config;
+  const isFolder = coldBackend === "fs" && coldRoot !== undefined;
+  return {
+    ...config,
+    dataDir: resolve(config.dataDir),
+    coldRoot: isFolder ? resolve(coldRoot) : coldRoot,
+    recover: recover === undefined || isInStore(recover) ? recover : resolve(recover),
+  };
+}
+
+/** Host names for commands, by node id. */
+function hostsOf(
+  { cluster }: Config,
+  { placements }: Pick<ShardRuntime, "placements">,
+): ReadonlyMap<number, string> {
+  const configured = isAlone(cluster) ? [] : cluster.peers;
+  const peers = placements?.table === undefined ? configured : peersOf(placements.table);
+  return new Map(peers.map(({ nodeId, url }) => [nodeId, new URL(url).hostname]));
+}

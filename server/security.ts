@@ -1,0 +1,260 @@
+import { resolve } from "node:path";
+import { tcpNetwork } from "../io/tcp.ts";
+import {
+  BackgroundTask,
+  type CertifiedKey,
+  type Clock,
+  logFailure,
+  type Network,
+} from "../io/mod.ts";
+import { type TlsMode, TlsNetwork } from "../io/tls.ts";
+import { type Config, isAlone } from "../node/config/mod.ts";
+import type { Log } from "../node/log.ts";
+import {
+  authFileWarnings,
+  authPaths,
+  type AuthTexts,
+  isSameAuth,
+  parseAuthFile,
+  readAuthTexts,
+} from "../http/auth/mod.ts";
+import {
+  type CertificateFacts,
+  type ClusterKey,
+  type ClusterKeyFiles,
+  expiriesOf,
+  expiryProblem,
+  isSameKey,
+  type KeyFiles,
+  nameProblem,
+  readCertifiedKey,
+  readClusterKey,
+} from "../http/transport/certificates.ts";
+import { FileWatch, type WatchedFiles } from "./file_watch.ts";
+
+const DAY_MS = 86_400_000;
+
+/** Tokens and certificates of a node. All shards get a structured clone. */
+export interface SecuritySetup {
+  /** Undefined allows everything. */
+  readonly auth: AuthTexts | undefined;
+  /** Undefined means HTTP without TLS. */
+  readonly tls: CertifiedKey | undefined;
+  /** Undefined means connections to other nodes without TLS. */
+  readonly cluster: ClusterKey | undefined;
+  readonly clusterMode?: TlsMode;
+}
+
+/** Paths of the files for each part of {@linkcode SecuritySetup}. */
+interface Files {
+  readonly auth: string | undefined;
+  readonly tls: KeyFiles | undefined;
+  readonly cluster: ClusterKeyFiles | undefined;
+}
+
+/** Host names of this node for clients and for other nodes. */
+interface Hosts {
+  readonly clients: string | undefined;
+  readonly nodes: string | undefined;
+}
+
+type AnyFileWatch = Pick<FileWatch<unknown>, "problem" | "reload" | "close">;
+
+/** Reads the files of {@linkcode SecuritySetup} at the start, and again when they change. */
+export class Security {
+  readonly #clock: Clock;
+  readonly #log: Log;
+  readonly #hosts: Hosts;
+  readonly #fileWatches: readonly AnyFileWatch[];
+  #setup: SecuritySetup;
+  #certificates: readonly CertificateFacts[] = [];
+  readonly #certificateCheck: BackgroundTask;
+  #onRenew: (setup: SecuritySetup) => Promise<void> = () => Promise.resolve();
+  #renewing: Promise<void> = Promise.resolve();
+
+  private constructor(
+    files: Files,
+    hosts: Hosts,
+    setup: SecuritySetup,
+    clock: Clock,
+    log: Log,
+  ) {
+    this.#hosts = hosts;
+    this.#setup = setup;
+    this.#clock = clock;
+    this.#log = log;
+    this.#fileWatches = this.#watchFiles(files);
+    this.#certificateCheck = new BackgroundTask({
+      step: () => this.#checkCertificates(),
+      onError: logFailure((line) => log("error", line), "cannot check the certificates"),
+      repeat: { clock, everyMs: DAY_MS },
+    });
+    this.#certificateCheck.hurry();
+    this.#checkAuth();
+  }
+
+  /** Reads the files. @throws Error with the path and the problem */
+  static async open(config: Config, clock: Clock, log: Log): Promise<Security> {
+    const files = filesOf(config);
+    const { auth, tls, cluster } = files;
+    const setup = {
+      auth: auth === undefined ? undefined : await readAuthTexts(auth),
+      tls: tls && await readCertifiedKey(tls),
+      cluster: cluster && await readClusterKey(cluster),
+      clusterMode: config.clusterTlsMode,
+    };
+    return new Security(files, hostsOf(config), setup, clock, log);
+  }
+
+  /** Current content of the files. */
+  get setup(): SecuritySetup {
+    return this.#setup;
+  }
+
+  /** When the certificates expire. */
+  get certificates(): readonly CertificateFacts[] {
+    return this.#certificates;
+  }
+
+  /** Problems with new versions of files, instead of which the previous ones are in use. */
+  get problems(): readonly string[] {
+    return this.#fileWatches.flatMap(({ problem }) => problem ?? []);
+  }
+
+  /** Called with changes. Before the node handles requests, nobody needs them. */
+  set onRenew(onRenew: (setup: SecuritySetup) => Promise<void>) {
+    this.#onRenew = onRenew;
+  }
+
+  /** Reads all files again. Logs errors, and keeps the previous version then. Never rejects. */
+  async reload(): Promise<void> {
+    await Promise.all(this.#fileWatches.map((watch) => watch.reload()));
+    if (this.#fileWatches.length > 0) return;
+    this.#log("info", "nothing to reload: the node has no auth file and no certificates");
+  }
+
+  close(): void {
+    void this.#certificateCheck.stop();
+    for (const watch of this.#fileWatches) watch.close();
+    this.#onRenew = () => Promise.resolve();
+  }
+
+  #watchFiles({ auth, tls, cluster }: Files): AnyFileWatch[] {
+    const { setup } = this;
+    const watches: AnyFileWatch[] = [];
+    const watch = <T>(files: WatchedFiles<T>) =>
+      watches.push(new FileWatch(files, this.#clock, this.#log));
+    if (auth !== undefined && setup.auth !== undefined) {
+      watch({
+        loaded: `auth file ${auth}: changes are loaded`,
+        content: setup.auth,
+        read: () => readAuthTexts(auth),
+        paths: (texts) => authPaths(auth, texts),
+        isSame: isSameAuth,
+        use: (texts) => this.#renew({ auth: texts }),
+      });
+    }
+    if (tls !== undefined && setup.tls !== undefined) {
+      watch({
+        loaded: "certificates are reloaded; new connections of clients use them",
+        content: setup.tls,
+        read: () => readCertifiedKey(tls),
+        paths: () => Object.values(tls),
+        isSame: isSameKey,
+        use: (key) => this.#renew({ tls: key }),
+      });
+    }
+    if (cluster !== undefined && setup.cluster !== undefined) {
+      watch({
+        loaded: "certificates are reloaded; new connections between nodes use them",
+        content: setup.cluster,
+        read: () => readClusterKey(cluster),
+        paths: () => Object.values(cluster),
+        isSame: (one, other) => isSameKey(one, other) && one.authorities === other.authorities,
+        use: (key) => this.#renew({ cluster: key }),
+      });
+    }
+    return watches;
+  }
+
+  /** Warns about certificates that expire soon, now and every day. */
+  #checkCertificates(): number | undefined {
+    this.#certificates = expiriesOf(this.#setup);
+    if (this.#certificates.length === 0) return Infinity;
+    const { clients, nodes } = this.#hosts;
+    const { tls, cluster } = this.#setup;
+    const names = [
+      clients && tls && nameProblem("clients", tls, clients),
+      nodes && cluster && nameProblem("nodes", cluster, nodes),
+    ];
+    for (const problem of names) if (problem !== undefined) this.#log("warn", problem);
+    for (const certificate of this.#certificates) {
+      const problem = expiryProblem(certificate, this.#clock.wallMs());
+      const isOver = certificate.expiresMs <= this.#clock.wallMs();
+      if (problem !== undefined) this.#log(isOver ? "error" : "warn", problem);
+    }
+  }
+
+  /** Warns about probable mistakes in the auth file. */
+  #checkAuth(): void {
+    const { auth } = this.#setup;
+    if (auth === undefined) return;
+    for (const oddity of authFileWarnings(parseAuthFile(auth.text))) {
+      this.#log("warn", `auth file: ${oddity}`);
+    }
+  }
+
+  /** Makes one change after the other, because files can change during the previous one. */
+  #renew(news: Partial<SecuritySetup>): Promise<void> {
+    const renewed = this.#renewing.then(async () => {
+      const before = this.#setup;
+      // Set it first, so that shards that start now get the new content.
+      const setup = this.#setup = { ...before, ...news };
+      try {
+        await this.#onRenew(setup);
+      } catch (reason) {
+        this.#setup = before;
+        throw reason;
+      }
+      if (news.auth === undefined) this.#certificateCheck.hurry();
+      else this.#checkAuth();
+    });
+    this.#renewing = renewed.catch(() => {});
+    return renewed;
+  }
+}
+
+function hostsOf({ cluster }: Config): Hosts {
+  const own = isAlone(cluster)
+    ? undefined
+    : cluster.peers.find(({ nodeId }) => nodeId === cluster.nodeId);
+  const clients = own && new URL(own.url).hostname.replace(/^\[|\]$/g, "");
+  return { clients, nodes: own?.hostname };
+}
+
+/** Returns absolute paths, because the working directory can change later. */
+function filesOf(config: Config): Files {
+  const { authFile, tlsCert, tlsKey, clusterTlsCert, clusterTlsKey, clusterTlsCa } = config;
+  const tls = tlsCert !== undefined && tlsKey !== undefined
+    ? { certificate: resolve(tlsCert), key: resolve(tlsKey) }
+    : undefined;
+  const cluster = clusterTlsCert !== undefined && clusterTlsKey !== undefined &&
+      clusterTlsCa !== undefined
+    ? {
+      certificate: resolve(clusterTlsCert),
+      key: resolve(clusterTlsKey),
+      authorities: resolve(clusterTlsCa),
+    }
+    : undefined;
+  return { auth: authFile === undefined ? undefined : resolve(authFile), tls, cluster };
+}
+
+/** The network for connections to other nodes: TCP, or TLS if the node has a certificate for it. */
+export function networkOf({ cluster, clusterMode }: SecuritySetup): Network {
+  return cluster === undefined ? tcpNetwork : new TlsNetwork(cluster, clusterMode);
+}
+
+/** Uses the new certificate for new connections. */
+export function renewNetwork(network: Network, { cluster }: SecuritySetup): void {
+  if (network instanceof TlsNetwork && cluster !== undefined) network.renew(cluster);
+}

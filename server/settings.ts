@@ -1,0 +1,67 @@
+import { totalmem } from "node:os";
+import { resolve } from "node:path";
+import { asksForTokens, type Config, isLoopback } from "../node/config/mod.ts";
+import { ownersOf } from "../shard/mod.ts";
+import type { HttpSettings, NodeIdentity } from "../http/context.ts";
+import type { SecuritySetup } from "./security.ts";
+import { liveReadersMax } from "../http/live/live_readers.ts";
+import { erasedWithinMs } from "../node/cold/cold.ts";
+
+/** Maximum number of webhooks that a node sends at the same time. One host gets a quarter of them. */
+const WEBHOOKS_MAX = 512;
+
+/** Maximum part of the memory for large responses that clients haven't taken yet. */
+const OUTGOING_PART_OF_MEMORY = 1 / 16;
+/** Absolute maximum for the same. If all clients take their data at once, it is copied again. */
+const OUTGOING_BYTES_MAX = 256 << 20;
+
+/** The settings of each shard. */
+export function settingsOf(config: Config, memoryBytes: number): HttpSettings {
+  const shards = config.cores;
+  return {
+    longPollTimeoutMs: config.longPollTimeoutMs,
+    sseMaxAgeMs: config.sseMaxAgeMs,
+    corsOrigins: config.corsOrigin,
+    refusesForeignPages: isLoopback(config.listen.hostname) && !asksForTokens(config),
+    console: config.console,
+    erasedWithinMs: erasedWithinMs(config),
+    publicUrl: config.publicUrl,
+    appendBytesMax: config.maxAppendBytes,
+    batchBytesMax: config.maxBatchBytes,
+    batchItemsMax: config.maxBatchItems,
+    snapshotBytesMax: config.maxSnapshotBytes,
+    producerIdBytesMax: config.maxProducerIdBytes,
+    streamSeqBytesMax: config.maxStreamSeqBytes,
+    bodyBytesInFlightMax: Math.max(
+      config.maxAppendBytes,
+      config.maxBatchBytes,
+      config.maxSnapshotBytes + config.maxAppendBytes,
+      config.maxBodyBytesInFlight / shards,
+    ),
+    memoryBytesMax: memoryBytes < totalmem() ? memoryBytes : undefined,
+    outgoingBytesMax: Math.min(OUTGOING_BYTES_MAX, memoryBytes * OUTGOING_PART_OF_MEMORY) / shards,
+    auditLog: config.auditLog && resolve(config.auditLog),
+    logRequests: config.logRequests,
+    webhooks: {
+      allow: config.webhookAllow,
+      isDevelopment: isLoopback(config.listen.hostname),
+      requestsMax: Math.ceil(WEBHOOKS_MAX / ownersOf(shards)),
+    },
+    limits: {
+      connections: config.limitConnections,
+      requests: config.limitRequests,
+      bytes: config.limitBytes,
+      bucketBytes: config.limitBucketBytes,
+    },
+    trustedProxies: config.trustedProxies,
+    proxyAllow: config.proxyAllow,
+    liveReadersMax: Math.ceil(liveReadersMax(config.maxLiveReaders, memoryBytes) / shards),
+  };
+}
+
+/** What the first shard passes to the other ones. */
+export interface PlaneSetup {
+  readonly settings: HttpSettings;
+  readonly identity: NodeIdentity;
+  readonly security: SecuritySetup;
+}

@@ -1,0 +1,16 @@
+import type { Clock } from "../io/mod.ts";
+import process from "node:process";
+import { Destinations, HttpWebhookClient, resolveHost } from "../io/egress/mod.ts";
+import type { Webhooks } from "../node/subscriptions/delivery.ts";
+import type { HttpSettings } from "../http/context.ts";
+
+/** Creates the client for webhooks from the settings. */
+export function webhooksOf(
+  { webhooks, publicUrl }: Pick<HttpSettings, "webhooks" | "publicUrl">,
+  clock: Clock,
+): Webhooks {
+  const destinations = new Destinations({ ...webhooks, resolve: resolveHost, clock });
+  const { requestsMax } = webhooks;
+  const client = new HttpWebhookClient({ destinations, clock, env: process.env, requestsMax });
+  return { client, check: (url) => destinations.check(url), publicUrl };
+}

@@ -1,0 +1,277 @@
+/**
+ * Saves the states of a shard's groups for backups.
+ *
+ * `node/backups/backups.ts` asks the leader of each group to save its state, again and again until it is
+ * done. So no answer takes long, and a new leader simply begins again.
+ *
+ * A group can only be exported for one purpose at a time, and others wait: a RaftSnapshot for the
+ * disk, or one for another node. So the whole export is read into memory first if it isn't larger
+ * than `AHEAD_BYTES_MAX`, and a slow store doesn't keep the others waiting.
+ *
+ * @module
+ */
+
+import { Buffer } from "node:buffer";
+import type { Group } from "../../group/mod.ts";
+import type { Clock, Random } from "../../io/mod.ts";
+import type { BackupFile, BackupObjects } from "../../protocol/mod.ts";
+import { lifeInKey, objectsIn, statePartKey, statePartOf } from "../../storage/backups/mod.ts";
+import {
+  ColdError,
+  type ColdErrorKind,
+  type ColdStore,
+  objectKey,
+  objectNameOf,
+  storedBytes,
+  unlessAborted,
+} from "../../storage/cold/mod.ts";
+import { decodeHeader, HEADER_BYTES } from "../../storage/cold/object.ts";
+import { nodeOf } from "../../storage/member.ts";
+import { integer, list, oneOf, optional, record, text, uint } from "../../stream/codec/fields.ts";
+import type { Field, ObjectOf } from "../../stream/codec/fields.ts";
+import { TimeSlices } from "../cold/jobs.ts";
+import { leadsNow } from "../cold/new_object.ts";
+import type { OtherUsers } from "../cold/other_users.ts";
+import type { OwnBackups } from "./own_backups.ts";
+import { StateFiles } from "./state_files.ts";
+
+/** Bytes of a file that are read at a time. */
+const READ_BYTES = 1 << 20;
+/** How long results are remembered. */
+const REMEMBERED_MS = 3_600_000;
+
+const stateFile = { key: text, size: uint, sha256: text };
+
+/** What a leader is asked to do. */
+export const backupFields = {
+  /** Identifies the backup. */
+  backup: text,
+  /** A file of the group's last saved state, which is used again if the group hasn't changed. */
+  last: optional(text),
+};
+
+/** Fields of a {@linkcode BackupStep}. */
+export const backupStep: Field<BackupStep> = record({
+  /** With `unchanged`, the last saved state has everything. */
+  progress: oneOf("running", "unchanged", "done", "failed"),
+  /** The state has everything that was acknowledged before this time. */
+  atMs: integer,
+  /** Objects that the state refers to stay for at least so long. */
+  keepsMs: uint,
+  index: uint,
+  streams: uint,
+  files: list(record(stateFile)),
+  /** The node whose own store has the files; undefined if all nodes share one. */
+  nodeId: optional(uint),
+  error: optional(text),
+});
+
+/** How far a leader is with a group's state. */
+export type BackupStep = ObjectOf<{
+  progress: Field<"running" | "unchanged" | "done" | "failed">;
+  atMs: Field<number>;
+  keepsMs: Field<number>;
+  index: Field<number>;
+  streams: Field<number>;
+  files: Field<readonly BackupFile[]>;
+  nodeId: Field<number | undefined>;
+  error: Field<string | undefined>;
+}>;
+
+/** Options of {@linkcode GroupBackups}. */
+export interface GroupBackupsOptions {
+  readonly store: ColdStore;
+  /** Full id of the formation. */
+  readonly formation: string;
+  /** The other users of a store that all nodes share. */
+  readonly users: OtherUsers | undefined;
+  /** Set if the store is this node's own. */
+  readonly own: OwnBackups | undefined;
+  /** How long objects stay after their last reference is gone. */
+  readonly keepsMs: number;
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
+/** Why a file can't be read. */
+export interface StoredFailure {
+  readonly failed: ColdErrorKind;
+  readonly message: string;
+}
+
+/** A part of a file in this node's store. */
+export type StoredBytes = { readonly size: number; readonly bytes: Uint8Array } | StoredFailure;
+
+/** Objects that a state refers to. */
+export type StoredObjectList = BackupObjects | StoredFailure;
+
+/** A state that is being saved, or was. */
+interface Saving {
+  step: BackupStep;
+  readonly beganMs: number;
+}
+
+/** See the top of this file. */
+export class GroupBackups {
+  readonly #options: GroupBackupsOptions;
+  /** By backup and group. */
+  readonly #savings = new Map<string, Saving>();
+  readonly #stopping = new AbortController();
+  #storedBytes = 0;
+  /** Saves one group after the other. */
+  #tail: Promise<void> = Promise.resolve();
+
+  constructor(options: GroupBackupsOptions) {
+    this.#options = options;
+  }
+
+  /** Bytes of states that were stored since the start. */
+  get storedBytes(): number {
+    return this.#storedBytes;
+  }
+
+  /** Begins to save the state of a group that this node leads, or says how far that is. */
+  step(group: Group, { backup, last }: { backup: string; last?: string | undefined }): BackupStep {
+    const nowMs = this.#options.clock.monotonicMs();
+    const name = `${backup}/${group.id}`;
+    const known = this.#savings.get(name);
+    if (known !== undefined) return known.step;
+    for (const [other, { beganMs, step }] of this.#savings) {
+      const isOld = nowMs - beganMs > REMEMBERED_MS && step.progress !== "running";
+      if (isOld) this.#savings.delete(other);
+    }
+    const saving: Saving = { beganMs: nowMs, step: this.#stepOf(group, { progress: "running" }) };
+    if (this.#isUnchanged(group, last)) return { ...saving.step, progress: "unchanged" };
+    this.#savings.set(name, saving);
+    this.#tail = this.#tail.then(async () => {
+      try {
+        saving.step = await this.#save(group);
+      } catch (reason) {
+        const error = reason instanceof Error ? reason.message : String(reason);
+        saving.step = this.#stepOf(group, { progress: "failed", error });
+      }
+    });
+    return saving.step;
+  }
+
+  /**
+   * Bytes of a file, fewer at its end, and its size.
+   *
+   * @param length at most `FETCH_BYTES_MAX`
+   */
+  async read(
+    group: number,
+    { key, offset, length }: { key: string; offset: number; length: number },
+  ): Promise<StoredBytes> {
+    const { store, own } = this.#options;
+    own?.use(group);
+    try {
+      const size = await storedSize(store, key);
+      const bytes = await store.get(key, offset, Math.max(0, Math.min(length, size - offset)));
+      return { size, bytes };
+    } catch (reason) {
+      if (reason instanceof ColdError) return { failed: reason.kind, message: reason.message };
+      throw reason;
+    }
+  }
+
+  /** Objects in the store that a state refers to. @param key of its first file */
+  async objects(key: string): Promise<StoredObjectList> {
+    const { store, own, formation } = this.#options;
+    const name = statePartOf(key);
+    if (name === undefined) return { failed: "not_found", message: `${key} is not a state` };
+    own?.use(name.group);
+    const parts = async function* () {
+      for (let part = name.part;; part++) {
+        const next = statePartKey({ ...name, part });
+        const size = await storedSize(store, next);
+        for (let at = 0; at < size; at += READ_BYTES) {
+          yield await store.get(next, at, Math.min(READ_BYTES, size - at));
+        }
+      }
+    };
+    try {
+      const objects = (await objectsIn(parts()))
+        .filter(({ number }) => own?.isPinned(name, number) !== true)
+        .map(({ number, term, length }) => ({
+          key: objectKey({ formation, group: name.group, number, term }),
+          size: storedBytes({ bytes: length }),
+        }));
+      return { objects };
+    } catch (reason) {
+      if (reason instanceof ColdError) return { failed: reason.kind, message: reason.message };
+      throw reason;
+    }
+  }
+
+  /** Ends what is in progress. */
+  async stop(): Promise<void> {
+    this.#stopping.abort(new Error("the node is stopping"));
+    await Promise.all([this.#tail, this.#options.own?.stop()]);
+  }
+
+  #stepOf(group: Group, step: Pick<BackupStep, "progress"> & Partial<BackupStep>): BackupStep {
+    const { clock, keepsMs, store } = this.#options;
+    const isOwn = !store.isShared;
+    return {
+      atMs: Math.floor(clock.wallMs()),
+      keepsMs,
+      index: group.status().appliedIndex,
+      streams: group.state.streamCount,
+      files: [],
+      ...isOwn && { nodeId: nodeOf(group.member) },
+      ...step,
+    };
+  }
+
+  /** Whether the last saved state is the current one. Only this life's indices can be compared. */
+  #isUnchanged(group: Group, last: string | undefined): boolean {
+    const name = last === undefined ? undefined : statePartOf(last);
+    const { users, formation } = this.#options;
+    return name !== undefined && users?.life !== undefined &&
+      name.formation === formation && name.group === group.id &&
+      name.life === lifeInKey(users.life) && name.index === group.status().appliedIndex;
+  }
+
+  async #save(group: Group): Promise<BackupStep> {
+    const { clock, users, own, formation, random } = this.#options;
+    const { signal } = this.#stopping;
+    // Without its life, nobody could tell later whose state this is.
+    await users?.refresh(signal);
+    if (users !== undefined && users.life === undefined) {
+      throw new Error("the store doesn't know this node yet");
+    }
+    while (group.exports.underWay !== undefined) {
+      await unlessAborted(group.exports.underWay, signal);
+    }
+    if (!leadsNow(group)) throw new Error("the leader of the group has changed");
+    const step = this.#stepOf(group, { progress: "done" });
+    const name = {
+      formation,
+      group: group.id,
+      index: step.index,
+      life: users?.life ?? "",
+      random: Buffer.from(random.bytes(8)).toString("hex"),
+    };
+    own?.hold(group, name);
+    const files = new StateFiles(this.#options, name, signal, (bytes) => {
+      this.#storedBytes += bytes;
+    });
+    const slices = new TimeSlices(clock);
+    for (const chunk of group.snapshot().chunks) {
+      await files.add(chunk);
+      if (slices.isOver) await slices.rest();
+      signal.throwIfAborted();
+    }
+    return { ...step, files: await files.end() };
+  }
+}
+
+/** Size of a file. A recovered cluster may still have an object in an older folder. */
+async function storedSize(store: ColdStore, key: string): Promise<number> {
+  const stat = await store.stat(key);
+  if (stat !== undefined) return stat.size;
+  const header = objectNameOf(key) && decodeHeader(await store.get(key, 0, HEADER_BYTES));
+  if (header !== undefined) return storedBytes(header);
+  throw new ColdError("not_found", store.name, key, "the file is missing");
+}

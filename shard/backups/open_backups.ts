@@ -1,0 +1,40 @@
+import type { LogLine } from "../../io/mod.ts";
+import { FsColdStore, MemoryColdStore } from "../../storage/cold/mod.ts";
+import type { ShardIo, ShardSetup } from "../setup.ts";
+import { GroupBackups } from "./group_backups.ts";
+import { HeldStore } from "../cold/held_store.ts";
+import { OwnBackups } from "./own_backups.ts";
+import type { ColdTier } from "../cold/tier.ts";
+
+/** Folder in the data directory for backups of a node without cold storage. */
+const FOLDER = "backups";
+/** Longest time for a backup without a common store. */
+const OWN_MS = 3_600_000;
+
+/**
+ * Prepares backups of a shard's groups; undefined if the node makes none. Without cold storage, states
+ * lie in the data directory or, with `--raft-memory`, in memory until somebody has copied them.
+ */
+export function openGroupBackups(
+  { backups, cold, directory }: ShardSetup,
+  { clock, random, disk }: ShardIo,
+  groups: readonly number[],
+  tier: ColdTier | undefined,
+  log: LogLine,
+): GroupBackups | undefined {
+  if (backups === undefined) return undefined;
+  const { formation } = backups;
+  const common = { formation, clock, random };
+  if (tier?.store.isShared && cold !== undefined) {
+    const { store, users } = tier;
+    return new GroupBackups({ ...common, store, users, own: undefined, keepsMs: cold.keepsMs });
+  }
+  const held = tier?.held ?? new HeldStore(
+    directory === undefined
+      ? new MemoryColdStore()
+      : new FsColdStore({ disk, random, root: `${directory}/${FOLDER}` }),
+  );
+  const own = new OwnBackups(held, formation, groups, clock, log);
+  // Objects are held until they are copied.
+  return new GroupBackups({ ...common, store: held, users: undefined, own, keepsMs: OWN_MS });
+}

@@ -1,0 +1,95 @@
+import type { Group } from "../../group/mod.ts";
+import { BackgroundTask, type Clock, logFailure, type LogLine } from "../../io/mod.ts";
+import { backupsPrefix, type StateName, statePartOf } from "../../storage/backups/mod.ts";
+import { objectKey } from "../../storage/cold/mod.ts";
+import type { HeldStore } from "../cold/held_store.ts";
+
+/** How long somebody can take until he copies the next file of a group. */
+const HELD_MS = 24 * 3_600_000;
+/** The same if there is a newer backup. */
+const REPLACED_MS = 3_600_000;
+/** A node that starts has more urgent things to do than to remove old files. */
+const FIRST_MS = 60_000;
+const EVERY_MS = 3_600_000;
+
+interface Held {
+  readonly group: number;
+  /** Objects that the state itself contains. The store may not have them yet. */
+  readonly pinned: ReadonlySet<number>;
+  usedMs: number;
+}
+
+/**
+ * States in a node's own store. They are only there to be copied: afterwards, and after a restart,
+ * they are removed.
+ */
+export class OwnBackups {
+  readonly #store: HeldStore;
+  readonly #formation: string;
+  readonly #clock: Clock;
+  /** By the random part of the states' names. */
+  readonly #held = new Map<string, Held>();
+  readonly #task: BackgroundTask;
+
+  constructor(
+    store: HeldStore,
+    formation: string,
+    groups: readonly number[],
+    clock: Clock,
+    log: LogLine,
+  ) {
+    this.#store = store;
+    this.#formation = formation;
+    this.#clock = clock;
+    this.#task = new BackgroundTask({
+      step: async (signal) => {
+        for (const group of groups) await this.#clean(group, signal);
+      },
+      onError: logFailure(log, "cannot remove old backups"),
+      repeat: { clock, everyMs: EVERY_MS },
+    }).start(FIRST_MS);
+  }
+
+  /** Keeps what the current state of a group needs. */
+  hold({ id, state: { cold } }: Group, { formation, random }: StateName): void {
+    const nowMs = this.#clock.monotonicMs();
+    const keys = new Set<string>();
+    for (const { number, term, references } of cold.objects.all()) {
+      if (references > 0) keys.add(objectKey({ formation, group: id, number, term }));
+    }
+    this.#store.hold(random, keys);
+    this.#held.set(random, { group: id, pinned: new Set(cold.pinnedObjects()), usedMs: nowMs });
+  }
+
+  /** Records that somebody copies a backup of a group. */
+  use(group: number): void {
+    const nowMs = this.#clock.monotonicMs();
+    for (const held of this.#held.values()) if (held.group === group) held.usedMs = nowMs;
+  }
+
+  /** Whether a state contains an object's bytes itself. */
+  isPinned({ random }: StateName, object: number): boolean {
+    return this.#held.get(random)?.pinned.has(object) ?? false;
+  }
+
+  /** Stops removing old files. */
+  stop(): Promise<void> {
+    return this.#task.stop();
+  }
+
+  async #clean(group: number, signal: AbortSignal): Promise<void> {
+    const nowMs = this.#clock.monotonicMs();
+    const ofGroup = [...this.#held].filter(([, held]) => held.group === group);
+    for (const [at, [random, { usedMs }]] of ofGroup.entries()) {
+      const isLast = at === ofGroup.length - 1;
+      if (nowMs - usedMs < (isLast ? HELD_MS : REPLACED_MS)) continue;
+      this.#held.delete(random);
+      await this.#store.release(random, signal);
+    }
+    const prefix = `${backupsPrefix(this.#formation)}${group}/`;
+    for (const key of await Array.fromAsync(this.#store.list(prefix, signal))) {
+      const { random = "" } = statePartOf(key) ?? {};
+      if (!this.#held.has(random)) await this.#store.delete(key, signal);
+    }
+  }
+}

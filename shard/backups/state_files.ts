@@ -1,0 +1,129 @@
+import { backoffMs, type Clock, pause, type Random } from "../../io/mod.ts";
+import { createHash } from "node:crypto";
+import type { BackupFile } from "../../protocol/mod.ts";
+import { type StateName, statePartKey } from "../../storage/backups/mod.ts";
+import { ColdError, type ColdStore } from "../../storage/cold/mod.ts";
+import { UPLOAD_BACKOFF } from "../cold/new_object.ts";
+
+/** Largest file of a state. The S3 client blocks the event loop longer for a larger one. */
+const PART_BYTES_MAX = 2 << 20;
+/** Bytes of a state in memory that are not stored yet. */
+const AHEAD_BYTES_MAX = 64 << 20;
+/** Bytes that are hashed without a pause: this takes a millisecond or less. */
+const HASH_BYTES = 64 << 10;
+/** CPU time for storing a byte, including what the S3 client does. */
+const STORE_MS_PER_BYTE = 15 / (1 << 20);
+/** Most attempts to store a file. */
+const TRIES_MAX = 5;
+/** If it takes longer to let other work run, the shard is busy. */
+const BUSY_MS = 1;
+/** On a busy shard, pauses are this many times as long as the work: it takes a twentieth of a core. */
+const PAUSES = 19;
+
+/** What {@linkcode StateFiles} need. */
+export interface StateFilesParts {
+  readonly store: ColdStore;
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
+/** Stores the bytes of one state as files, one after the other. */
+export class StateFiles {
+  private readonly parts: StateFilesParts;
+  private readonly name: StateName;
+  private readonly signal: AbortSignal;
+  private readonly onStored: (bytes: number) => void;
+  readonly #files: BackupFile[] = [];
+  #pieces: Uint8Array[] = [];
+  #size = 0;
+  #part = 0;
+  /** Bytes in memory that wait for the store. */
+  #waiting = 0;
+  #tail: Promise<void> = Promise.resolve();
+  #failure: { readonly reason: unknown } | undefined;
+
+  constructor(
+    parts: StateFilesParts,
+    name: StateName,
+    signal: AbortSignal,
+    onStored: (bytes: number) => void,
+  ) {
+    this.parts = parts;
+    this.name = name;
+    this.signal = signal;
+    this.onStored = onStored;
+  }
+
+  /** Takes the next bytes. Waits if there are too many in memory. */
+  async add(piece: Uint8Array): Promise<void> {
+    if (this.#size + piece.length > PART_BYTES_MAX) this.#cut();
+    this.#pieces.push(piece);
+    this.#size += piece.length;
+    if (this.#waiting > AHEAD_BYTES_MAX) await this.#tail;
+    if (this.#failure !== undefined) throw this.#failure.reason;
+  }
+
+  /** Resolves when everything is stored. */
+  async end(): Promise<readonly BackupFile[]> {
+    this.#cut();
+    await this.#tail;
+    if (this.#failure !== undefined) throw this.#failure.reason;
+    return this.#files;
+  }
+
+  #cut(): void {
+    const [pieces, size] = [this.#pieces, this.#size];
+    const key = statePartKey({ ...this.name, part: this.#part++ });
+    this.#pieces = [];
+    this.#size = 0;
+    this.#waiting += size;
+    this.#tail = this.#tail.then(async () => {
+      try {
+        if (this.#failure === undefined) this.#files.push(await this.#store(key, size, pieces));
+      } catch (reason) {
+        this.#failure = { reason };
+      }
+      this.#waiting -= size;
+    });
+  }
+
+  async #store(key: string, size: number, pieces: readonly Uint8Array[]): Promise<BackupFile> {
+    const { store, clock, random } = this.parts;
+    const sha256 = await this.#sumOf(pieces);
+    for (let failures = 1;; failures++) {
+      this.signal.throwIfAborted();
+      try {
+        await store.put(key, size, pieces, this.signal);
+        this.onStored(size);
+        await this.#giveWay(size * STORE_MS_PER_BYTE);
+        return { key, size, sha256 };
+      } catch (reason) {
+        const mayPass = reason instanceof ColdError && reason.kind === "unavailable";
+        if (!mayPass || failures >= TRIES_MAX) throw reason;
+      }
+      await pause(clock, backoffMs(UPLOAD_BACKOFF, failures, random), this.signal);
+    }
+  }
+
+  async #sumOf(pieces: readonly Uint8Array[]): Promise<string> {
+    const { clock } = this.parts;
+    const hash = createHash("sha256");
+    for (const piece of pieces) {
+      for (let at = 0; at < piece.length; at += HASH_BYTES) {
+        const beganMs = clock.monotonicMs();
+        hash.update(piece.subarray(at, at + HASH_BYTES));
+        await this.#giveWay(clock.monotonicMs() - beganMs);
+      }
+    }
+    return hash.digest("hex");
+  }
+
+  /** Lets other work run. If there is any, it gets most of the time. */
+  async #giveWay(workedMs: number): Promise<void> {
+    const { clock } = this.parts;
+    const askedMs = clock.monotonicMs();
+    await pause(clock, 0);
+    const isBusy = clock.monotonicMs() - askedMs > BUSY_MS;
+    if (isBusy) await pause(clock, PAUSES * workedMs, this.signal);
+  }
+}

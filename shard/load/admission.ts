@@ -1,0 +1,242 @@
+import type { CommandResult } from "../../group/mod.ts";
+import type { Clock, LogLine } from "../../io/mod.ts";
+import type { BoundFacts } from "../facts.ts";
+import type { Command } from "../../stream/mod.ts";
+import { addsBytes } from "./hot_bytes.ts";
+
+/** Writes are refused if all of them wait longer than this. Default of `--max-append-wait`. */
+export const APPEND_WAIT_MS_MAX = 300;
+/** A queue that has lasted this long is a standing queue. */
+const STANDING_MS = 150;
+/** Checks that must agree, because a process that was suspended once is not overloaded. */
+const STANDING_CHECKS = 2;
+/** How often the queue is checked. */
+const CHECK_MS = 50;
+/** After this time without refusals, all writes are accepted again. */
+const RELEASE_MS = 1_000;
+/** Weight of the latest interval in the average rate of answers. */
+const RATE_SHARE = 1 / 4;
+/**
+ * Most writes in progress, whatever they wait for. Each takes about 10 KiB in addition to its body.
+ */
+const IN_FLIGHT_MAX = 16_384;
+/**
+ * This many writes are accepted as long as the event loop is on time. Disks and other nodes take
+ * their time even if few writes wait for them. A limit below the number of writes in progress would
+ * lower the rate, which would lower the limit again. If the event loop is late, this doesn't apply,
+ * and the minimum is lower.
+ */
+const IN_FLIGHT_MIN = 512;
+
+/** If a tick is this late, requests wait for the event loop. */
+const BUSY_LATE_MS = 4;
+
+/** Time of a write that isn't measured. */
+const UNTIMED = -1;
+
+/**
+ * Accepts writes, or refuses them before any work is done, so that accepted writes are answered in
+ * time.
+ *
+ * This depends on how long writes wait, not on their number: a thousand clients that get answers
+ * within milliseconds are fine. The shortest wait in an interval distinguishes a standing queue
+ * from a burst, as in CoDel (RFC 8289). If even the fastest writes have waited too long for several
+ * intervals, more writes arrive than are answered. From then on, only as many are accepted as can
+ * be answered within the allowed time (Little's law), until no write had to be refused for a while.
+ *
+ * The wait is measured from the arrival of a write's body to its answer, for one write per tick.
+ * The others are only counted. Writes also wait before that, while the event loop is busy; this
+ * shows in how late ticks are.
+ */
+export class Admission {
+  /** How many writes were refused. */
+  refused = 0;
+  /** Whether requests had to wait at the last tick, for the event loop or for many other writes. */
+  isBusy = false;
+  readonly #clock: Clock;
+  readonly #log: LogLine;
+  readonly #waitMsMax: number;
+  #inFlight = 0;
+  #inFlightMax = IN_FLIGHT_MAX;
+  /**
+   * How many more writes can be accepted before the next tick calculates this again. Writes whose
+   * body is still arriving don't count.
+   */
+  #room = IN_FLIGHT_MAX;
+  /** Set by each tick: the next write is timed. */
+  #wantsTime = true;
+  #leastMs = Infinity;
+  #completed = 0;
+  #perMs = 0;
+  #ticks = 0;
+  #lateMs = 0;
+  #checkedMs: number;
+  /** When the standing queue began, and how many checks have seen it. */
+  #standingSinceMs = 0;
+  #standingChecks = 0;
+  #isLimiting = false;
+  #refusedAtCheck = 0;
+  #refusedLastMs = 0;
+
+  constructor(clock: Clock, log: LogLine, waitMsMax: number = APPEND_WAIT_MS_MAX) {
+    this.#clock = clock;
+    this.#log = log;
+    this.#waitMsMax = waitMsMax;
+    this.#checkedMs = clock.monotonicMs();
+  }
+
+  /**
+   * Whether {@linkcode Admission.admits} would refuse a write. Check this first, because it is
+   * cheap.
+   */
+  get full(): boolean {
+    return this.#room <= 0;
+  }
+
+  /**
+   * Accepts another write, or counts it as refused.
+   *
+   * @param more how many writes above the limit are accepted
+   */
+  admits(more = 0): boolean {
+    if (this.#room + more > 0) {
+      this.#room--;
+      return true;
+    }
+    this.refused++;
+    return false;
+  }
+
+  /**
+   * The same for a write that another shard or node has accepted and forwarded. Refusing it here
+   * costs more than refusing it there, so twice as many are accepted.
+   */
+  admitsForwarded(): boolean {
+    return this.admits(Math.min(this.#inFlightMax, IN_FLIGHT_MAX - this.#inFlightMax));
+  }
+
+  /** Counts a write whose body has arrived. Pass the result to {@linkcode Admission.leave}. */
+  enter(): number {
+    this.#inFlight++;
+    if (!this.#wantsTime) return UNTIMED;
+    this.#wantsTime = false;
+    return this.#clock.monotonicMs();
+  }
+
+  /** @param decided whether the group has decided it; other writes say nothing about the queue */
+  leave(enteredMs: number, decided: boolean): void {
+    this.#inFlight--;
+    this.#room++;
+    if (!decided) return;
+    this.#completed++;
+    if (enteredMs === UNTIMED) return;
+    const waitedMs = this.#clock.monotonicMs() - enteredMs;
+    if (waitedMs < this.#leastMs) this.#leastMs = waitedMs;
+  }
+
+  /** Figures for operators. */
+  facts(): BoundFacts {
+    return { now: this.#inFlight, max: this.#inFlightMax, refused: this.refused };
+  }
+
+  /** Call this on each tick. @param lateMs how late the tick is */
+  tick(nowMs: number, lateMs: number): void {
+    this.#wantsTime = true;
+    this.#ticks++;
+    this.isBusy = lateMs >= BUSY_LATE_MS || this.#isLimiting || this.#inFlight >= IN_FLIGHT_MIN;
+    this.#lateMs += Math.max(0, lateMs);
+    if (nowMs - this.#checkedMs >= CHECK_MS) this.#check(nowMs);
+    this.#room = this.#inFlightMax - this.#inFlight;
+  }
+
+  #check(nowMs: number): void {
+    const elapsedMs = nowMs - this.#checkedMs;
+    const meanLateMs = this.#lateMs / this.#ticks;
+    this.#perMs += RATE_SHARE * (this.#completed / elapsedMs - this.#perMs);
+    const inTime = this.#completedInTime(meanLateMs);
+    if (this.#hasStandingQueue(meanLateMs) && !this.#isLimiting) {
+      const standing = nowMs - this.#standingSinceMs >= STANDING_MS;
+      // After a single interruption, all writes that waited for it have been answered by now.
+      const isOverloaded = standing && this.#standingChecks >= STANDING_CHECKS;
+      if (isOverloaded && this.#inFlight > inTime) this.#startLimiting(nowMs);
+    }
+    if (this.#isLimiting) this.#adjust(nowMs, inTime);
+    this.#refusedAtCheck = this.refused;
+    this.#checkedMs = nowMs;
+    this.#leastMs = Infinity;
+    this.#completed = this.#ticks = this.#lateMs = 0;
+  }
+
+  /** Whether all writes have waited too long. */
+  #hasStandingQueue(lateMs: number): boolean {
+    // Without answers there is no new information, so the last result remains.
+    if (this.#leastMs === Infinity && this.#inFlight > 0) {
+      if (this.#standingChecks > 0) this.#standingChecks++;
+      return this.#standingChecks > 0;
+    }
+    if (this.#leastMs === Infinity || this.#leastMs + lateMs <= this.#waitMsMax) {
+      this.#standingChecks = 0;
+      return false;
+    }
+    if (this.#standingChecks === 0) this.#standingSinceMs = this.#checkedMs;
+    this.#standingChecks++;
+    return true;
+  }
+
+  #startLimiting(nowMs: number): void {
+    this.#isLimiting = true;
+    this.#refusedLastMs = nowMs;
+    const perSecond = Math.round(this.#perMs * 1000);
+    this.#log(
+      `overloaded: at ${perSecond} writes per second, writes wait longer than ${this.#waitMsMax} ms; ` +
+        "the node refuses some of them",
+      "warn",
+    );
+  }
+
+  /** How many writes are answered within the allowed time. This many are always accepted. */
+  #completedInTime(lateMs: number): number {
+    const answered = this.#perMs * (this.#waitMsMax - lateMs);
+    const least = IN_FLIGHT_MIN * Math.min(1, this.#waitMsMax / lateMs);
+    return Math.floor(Math.min(IN_FLIGHT_MAX, Math.max(least, answered)));
+  }
+
+  #adjust(nowMs: number, inTime: number): void {
+    if (this.refused > this.#refusedAtCheck) this.#refusedLastMs = nowMs;
+    if (nowMs - this.#refusedLastMs >= RELEASE_MS) {
+      this.#isLimiting = false;
+      this.#standingChecks = 0;
+      this.#inFlightMax = IN_FLIGHT_MAX;
+      this.#log(
+        `no longer overloaded: the node has refused ${this.refused} writes since it started`,
+      );
+      return;
+    }
+    this.#inFlightMax = inTime;
+  }
+}
+
+/** Something that proposes commands to groups, such as a `GroupAccess`. */
+export interface Proposer {
+  propose(group: number, command: Command, done: (result: CommandResult) => void): void;
+}
+
+/**
+ * Proposes a command from another shard or node if there is room. Commands that add no data are
+ * always accepted, because they may free memory.
+ */
+export function proposeAdmitted(
+  groups: Proposer,
+  admission: Admission,
+  group: number,
+  command: Command,
+  done: (result: CommandResult) => void,
+): void {
+  if (!addsBytes(command)) return groups.propose(group, command, done);
+  if (!admission.admitsForwarded()) return done({ unavailable: "overloaded" });
+  const entered = admission.enter();
+  groups.propose(group, command, (result) => {
+    admission.leave(entered, !("unavailable" in result));
+    done(result);
+  });
+}

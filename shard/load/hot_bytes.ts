@@ -1,0 +1,63 @@
+import type { LogLine } from "../../io/mod.ts";
+import type { Command } from "../../stream/mod.ts";
+
+/**
+ * Followers accept this much more than leaders. With the same limit for all, no majority could
+ * accept the entries that free memory.
+ */
+const RESERVE = 1 / 4;
+/** Below this part of the limit, the log says that there is room again. */
+const ROOM_AGAIN = 7 / 8;
+
+/** Bytes of streams in a shard's memory, and their limit. */
+export class HotBytes {
+  readonly bytesMax: number;
+  /** Bytes at the last check. */
+  bytes = 0;
+  /** How many requests were refused because of the limit. */
+  refused = 0;
+  readonly #log: LogLine;
+  #warned = false;
+
+  constructor(bytesMax: number, log: LogLine) {
+    this.bytesMax = bytesMax;
+    this.#log = log;
+  }
+
+  /** Whether this node refuses commands that add data to the groups that it leads. */
+  get overloaded(): boolean {
+    return this.bytes > this.bytesMax;
+  }
+
+  /** Whether this node accepts no more entries from other leaders. */
+  get full(): boolean {
+    return this.bytes > this.bytesMax * (1 + RESERVE);
+  }
+
+  /** Sets the current number of bytes. */
+  observe(bytes: number): void {
+    this.bytes = bytes;
+    if (this.#warned ? bytes > this.bytesMax * ROOM_AGAIN : bytes <= this.bytesMax) return;
+    this.#warned = !this.#warned;
+    this.#log(
+      this.#warned
+        ? `memory almost full: ${bytes} bytes of stream data, the limit is ${this.bytesMax}; this ` +
+          "node refuses writes"
+        : `memory has room again: ${bytes} bytes of stream data; this node accepts writes`,
+      this.#warned ? "warn" : "info",
+    );
+  }
+}
+
+/** Whether the command adds data to a group's streams. */
+export function addsBytes(command: Command): boolean {
+  switch (command.type) {
+    case "create":
+      return true;
+    case "append":
+    case "stage":
+      return command.body !== undefined;
+    default:
+      return false;
+  }
+}

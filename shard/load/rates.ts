@@ -1,0 +1,87 @@
+import type { Clock, Timer } from "../../io/mod.ts";
+
+/** Counting stops when nobody has asked for this long. */
+const ASKED_MS = 60_000;
+/** The rates are those of the last one or two windows. */
+const WINDOW_MS = 5_000;
+/** A rate needs some time. */
+const COUNTED_MS_MIN = 1_000;
+/** The largest counts that are kept in any case. There is room for twice as many. */
+const COUNTED_MAX = 1_000;
+
+interface Window {
+  readonly counts: Map<string, number>;
+  readonly startMs: number;
+}
+
+/** Finds the names with the highest rates, in limited memory. Costs nothing while nobody asks. */
+export class Rates {
+  readonly #clock: Clock;
+  #now: Window | undefined;
+  #before: Window | undefined;
+  #timer: Timer | undefined;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Whether somebody has asked lately. */
+  get isCounting(): boolean {
+    return this.#now !== undefined;
+  }
+
+  add(name: string, amount: number): void {
+    if (this.#now !== undefined) count(this.#now.counts, name, amount);
+  }
+
+  /** Returns the amounts per second, or undefined until they have been counted for a second. */
+  report(): Map<string, number> | undefined {
+    const nowMs = this.#clock.monotonicMs();
+    this.#timer?.cancel();
+    this.#timer = this.#clock.setTimer(ASKED_MS, () => {
+      this.#now = this.#before = undefined;
+    });
+    const now = this.#now ??= { counts: new Map(), startMs: nowMs };
+    const windows = this.#before === undefined ? [now] : [this.#before, now];
+    const countedMs = nowMs - (windows[0] ?? now).startMs;
+    if (countedMs < COUNTED_MS_MIN) return undefined;
+    if (nowMs - now.startMs >= WINDOW_MS) {
+      this.#before = now;
+      this.#now = { counts: new Map(), startMs: nowMs };
+    }
+    const rates = new Map<string, number>();
+    for (const [name, amount] of windows.flatMap(({ counts }) => [...counts])) {
+      rates.set(name, (rates.get(name) ?? 0) + amount);
+    }
+    for (const [name, amount] of rates) rates.set(name, amount * 1_000 / countedMs);
+    return rates;
+  }
+}
+
+/**
+ * Counts with limited memory: if there are too many names, all lose the median count, and those
+ * without any are forgotten (after Misra and Gries, "Finding repeated elements", 1982).
+ */
+export function count(counts: Map<string, number>, name: string, amount: number): void {
+  counts.set(name, (counts.get(name) ?? 0) + amount);
+  if (counts.size <= 2 * COUNTED_MAX) return;
+  const median = Float64Array.from(counts.values()).sort()[COUNTED_MAX] ?? 0;
+  for (const [other, sum] of counts) {
+    if (sum <= median) counts.delete(other);
+    else counts.set(other, sum - median);
+  }
+}
+
+/** Most names in a report, for each figure. */
+const LISTED_MAX = 100;
+
+/** Returns the names that are among the highest in any of the figures. */
+export function mostOf(...figures: readonly ReadonlyMap<string, number>[]): Set<string> {
+  return new Set(
+    figures.flatMap((figure) =>
+      [...figure].sort(([, one], [, other]) => other - one).slice(0, LISTED_MAX).map(([name]) =>
+        name
+      )
+    ),
+  );
+}

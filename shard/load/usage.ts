@@ -1,0 +1,158 @@
+/**
+ * What senders with limits have used in the whole cluster. Each shard reports what its own clients
+ * have used to the leader of group 0, which adds it up in memory, and answers with the totals.
+ *
+ * Use of a rate is a _debt_, in the time that the rate needs to pay it off: with 10 requests per
+ * second, each one costs 100 ms (the generic cell rate algorithm). So debts can be added up without
+ * knowing the limits.
+ *
+ * @module
+ */
+
+import type { Clock } from "../../io/mod.ts";
+import { type Field, flag, list, record, text, uint } from "../../stream/codec/fields.ts";
+
+/** What a sender has used on one shard. */
+export interface Use {
+  readonly id: string;
+  /** New debts since the last report, in microseconds. */
+  readonly requestsUs: number;
+  readonly bytesUs: number;
+  /** How long ago the first of them was made. */
+  readonly ageMs: number;
+  /** Its live connections there. */
+  readonly connections: number;
+  /** How many more it wants to open. */
+  readonly wanted: number;
+  /** How many it can have in the whole cluster. */
+  readonly most: number;
+}
+
+/** What a shard reports. */
+export interface Report {
+  /** Identifies the shard, until it stops. */
+  readonly from: string;
+  readonly uses: readonly Use[];
+}
+
+/** What a sender has used everywhere. */
+export interface Total {
+  readonly requestsUs: number;
+  readonly bytesUs: number;
+  /** Its live connections on other shards. */
+  readonly elsewhere: number;
+  /** How many of the wanted connections it can open. They count from now on. */
+  readonly granted: number;
+}
+
+/** The result of a report. */
+export interface Totals {
+  /** Whether the leader hasn't heard from this shard before, so that it lacks its connections. */
+  readonly isFirst: boolean;
+  /** In the order of the report. */
+  readonly totals: readonly Total[];
+}
+
+/** Checks {@linkcode Use}. */
+export const use: Field<Use> = record({
+  id: text,
+  requestsUs: uint,
+  bytesUs: uint,
+  ageMs: uint,
+  connections: uint,
+  wanted: uint,
+  most: uint,
+});
+
+/** Checks {@linkcode Totals}. */
+export const totals: Field<Totals> = record({
+  isFirst: flag,
+  totals: list(record({ requestsUs: uint, bytesUs: uint, elsewhere: uint, granted: uint })),
+});
+
+/** The connections of a shard no longer count if it hasn't reported for this long. */
+const SILENT_MS_MAX = 3_000;
+/** Most senders. Further ones are only limited by each shard for itself. */
+const SENDERS_MAX = 500_000;
+/** Senders to check for each report, and for each sender in it, whether they can be forgotten. */
+const SCANNED_PER_REPORT = 256;
+const SCANNED_PER_USE = 2;
+
+interface Account {
+  /** When the debts are paid off. */
+  requestsUntilMs: number;
+  bytesUntilMs: number;
+  connections: number;
+}
+
+interface Reporter {
+  heardMs: number;
+  readonly connections: Map<Account, number>;
+}
+
+/** Adds up the reports of all shards. */
+export class UsageLedger {
+  readonly #accounts = new Map<string, Account>();
+  readonly #reporters = new Map<string, Reporter>();
+  #scan = this.#accounts.entries();
+  #term = 0;
+  readonly #clock: Pick<Clock, "monotonicMs">;
+
+  constructor(clock: Pick<Clock, "monotonicMs">) {
+    this.#clock = clock;
+  }
+
+  /** @param term of the leader. Between two terms, reports went to other nodes */
+  add({ from, uses }: Report, term: number): Totals {
+    const nowMs = this.#clock.monotonicMs();
+    for (const [name, { heardMs, connections }] of this.#reporters) {
+      if (term === this.#term && nowMs - heardMs <= SILENT_MS_MAX) continue;
+      for (const [account, count] of connections) account.connections -= count;
+      this.#reporters.delete(name);
+    }
+    this.#term = term;
+    this.#forget(SCANNED_PER_REPORT + SCANNED_PER_USE * uses.length, nowMs);
+    const known = this.#reporters.get(from);
+    const reporter = known ?? { heardMs: nowMs, connections: new Map() };
+    reporter.heardMs = nowMs;
+    this.#reporters.set(from, reporter);
+    const totals = uses.map((use) => this.#count(reporter, use, nowMs));
+    return { isFirst: known === undefined, totals };
+  }
+
+  #count({ connections }: Reporter, use: Use, nowMs: number): Total {
+    let account = this.#accounts.get(use.id);
+    if (account === undefined) {
+      account = { requestsUntilMs: -Infinity, bytesUntilMs: -Infinity, connections: 0 };
+      if (this.#accounts.size < SENDERS_MAX) this.#accounts.set(use.id, account);
+    }
+    const madeMs = nowMs - use.ageMs;
+    account.requestsUntilMs = Math.max(account.requestsUntilMs, madeMs) + use.requestsUs / 1000;
+    account.bytesUntilMs = Math.max(account.bytesUntilMs, madeMs) + use.bytesUs / 1000;
+    const elsewhere = account.connections - (connections.get(account) ?? 0);
+    const granted = Math.max(0, Math.min(use.wanted, use.most - elsewhere - use.connections));
+    const here = use.connections + granted;
+    account.connections = elsewhere + here;
+    if (here > 0 && this.#accounts.has(use.id)) connections.set(account, here);
+    else connections.delete(account);
+    const debtUs = (untilMs: number) => Math.max(0, Math.floor((untilMs - nowMs) * 1000));
+    const { requestsUntilMs, bytesUntilMs } = account;
+    return {
+      requestsUs: debtUs(requestsUntilMs),
+      bytesUs: debtUs(bytesUntilMs),
+      elsewhere,
+      granted,
+    };
+  }
+
+  /** Checks the next few senders, and forgets those without debts and connections. */
+  #forget(count: number, nowMs: number): void {
+    for (; count > 0; count--) {
+      const { done, value } = this.#scan.next();
+      if (done) return void (this.#scan = this.#accounts.entries());
+      const [id, { connections, requestsUntilMs, bytesUntilMs }] = value;
+      const isPaid = Math.max(requestsUntilMs, bytesUntilMs) <= nowMs;
+      if (isPaid && connections === 0) this.#accounts.delete(id);
+    }
+  }
+}

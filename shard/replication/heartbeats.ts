@@ -1,0 +1,136 @@
+import { decode, encode } from "cbor-x";
+import { type Group, RAFT_TIMING } from "../../group/mod.ts";
+import type { MemberId } from "../../raft/mod.ts";
+import { nodeOf } from "../../storage/member.ts";
+import { connectedMember, PEER_KINDS, type Peers, REPLICA_PROTOCOL } from "../rpc/peers.ts";
+
+/** Numbers for each group in {@linkcode PEER_KINDS.HEARTBEATS}, and in the reply. */
+const HEARTBEAT_NUMBERS = 3, CONFIRMED_NUMBERS = 2;
+
+/**
+ * Sends the heartbeats of all idle groups that this shard leads as one message to each node, see
+ * {@linkcode CoalescedHeartbeats}.
+ *
+ * A message is a list of numbers: the leader's clock when it was sent, and for each group in ascending
+ * order its distance from the one before, its term, and the commit index. The reply has the groups
+ * that the follower confirms, without a commit index.
+ */
+export class Heartbeats {
+  readonly #peers: Peers;
+  readonly #groups: ReadonlyMap<number, Group>;
+  #sentMs = -Infinity;
+
+  constructor(peers: Peers, groups: readonly Group[]) {
+    this.#peers = peers;
+    const ascending = groups.toSorted((one, other) => one.id - other.id);
+    this.#groups = new Map(ascending.map((group) => [group.id, group]));
+  }
+
+  /** Sends what is due. Call this before the groups' own ticks. */
+  tick(nowMs: number): void {
+    if (nowMs - this.#sentMs < RAFT_TIMING.heartbeatIntervalMs) return;
+    this.#sentMs = nowMs;
+    const lists = new Map<MemberId, GroupList>();
+    const listOf = (member: MemberId): GroupList => {
+      const known = lists.get(member);
+      if (known !== undefined) return known;
+      // Rounded down, so that a lease can only end too early.
+      const list = new GroupList(Math.floor(nowMs), this.#accepts(member));
+      lists.set(member, list);
+      return list;
+    };
+    const accepts = (member: MemberId) => listOf(member).isAccepted;
+    for (const group of this.#groups.values()) {
+      if (!group.leads) continue;
+      const { core } = group;
+      const receivers = core.coalesced.begin(nowMs, accepts);
+      // Its own heartbeats may be due sooner than it knew.
+      if (receivers.length === 0) group.tickDueMs = Math.min(group.tickDueMs, core.nextTickMs);
+      const { term, commitIndex } = core;
+      for (const { id, match } of receivers) {
+        listOf(id).add(group.id, term, Math.min(commitIndex, match));
+      }
+    }
+    for (const [member, list] of lists) this.#send(member, PEER_KINDS.HEARTBEATS, list);
+  }
+
+  /** Handles a message that arrived before `nowMs`. @throws Error if it is malformed */
+  receive(kind: number, from: MemberId, bytes: Uint8Array, nowMs: number): void {
+    if (kind === PEER_KINDS.HEARTBEATS) this.#hear(from, bytes, nowMs);
+    else if (kind === PEER_KINDS.HEARTBEATS_CONFIRMED) this.#confirmed(from, bytes, nowMs);
+    else throw new Error(`invariant: unexpected message of kind ${kind}`);
+  }
+
+  #hear(from: MemberId, bytes: Uint8Array, nowMs: number): void {
+    const numbers = numbersOf(bytes, HEARTBEAT_NUMBERS);
+    const confirmed = new GroupList(numbers[0] as number);
+    for (let at = 1, id = 0; at < numbers.length; at += HEARTBEAT_NUMBERS) {
+      id += numbers[at] as number;
+      const [term, commit] = [numbers[at + 1] as number, numbers[at + 2] as number];
+      // Other shards have the others.
+      const group = this.#groups.get(id);
+      if (group === undefined) continue;
+      if (group.core.coalesced.hear(from, term, commit, nowMs)) confirmed.add(id, term);
+      else {
+        const to = group.member;
+        group.step({ type: "heartbeat", from, to, term, round: 0, sentMs: 0, commit }, nowMs);
+      }
+    }
+    this.#send(from, PEER_KINDS.HEARTBEATS_CONFIRMED, confirmed);
+  }
+
+  #confirmed(from: MemberId, bytes: Uint8Array, nowMs: number): void {
+    const numbers = numbersOf(bytes, CONFIRMED_NUMBERS);
+    for (let at = 1, id = 0; at < numbers.length; at += CONFIRMED_NUMBERS) {
+      id += numbers[at] as number;
+      const [term, sentMs] = [numbers[at + 1] as number, numbers[0] as number];
+      this.#groups.get(id)?.core.coalesced.confirmed(from, term, sentMs, nowMs);
+    }
+  }
+
+  /** A node that isn't connected gets nothing, whatever it accepts. */
+  #accepts(member: MemberId): boolean {
+    const peer = this.#peers.peer(nodeOf(member));
+    return peer === undefined || peer.protocol >= REPLICA_PROTOCOL;
+  }
+
+  #send(member: MemberId, kind: number, { numbers, isEmpty }: GroupList): void {
+    const nodeId = nodeOf(member);
+    if (isEmpty || connectedMember(this.#peers, nodeId) !== member) return;
+    this.#peers.send(nodeId, "control", kind, [encode(numbers)]);
+  }
+}
+
+/** What is said about several groups, which have to be added in ascending order. */
+class GroupList {
+  readonly isAccepted: boolean;
+  readonly numbers: number[];
+  #last = 0;
+
+  /** @param isAccepted whether the receiver understands the list */
+  constructor(sentMs: number, isAccepted: boolean = true) {
+    this.isAccepted = isAccepted;
+    this.numbers = [sentMs];
+  }
+
+  get isEmpty(): boolean {
+    return this.numbers.length === 1;
+  }
+
+  add(group: number, ...about: readonly number[]): void {
+    this.numbers.push(group - this.#last, ...about);
+    this.#last = group;
+  }
+}
+
+/** @param count numbers for each group */
+function numbersOf(bytes: Uint8Array, count: number): number[] {
+  const numbers: unknown = decode(bytes);
+  if (
+    !Array.isArray(numbers) || numbers.length % count !== 1 ||
+    !numbers.every((one) => Number.isSafeInteger(one) && one >= 0)
+  ) {
+    throw new Error("malformed heartbeats");
+  }
+  return numbers;
+}

@@ -1,0 +1,231 @@
+import assert from "node:assert/strict";
+import type { PeerInfo } from "../../peer/mod.ts";
+import { appendOf, createOf, openBucketOf } from "../../tests/fixtures/commands.ts";
+import { GivenShards } from "../../tests/fixtures/shards.ts";
+import { DROP_VERSION } from "../../group/mod.ts";
+import { Moves } from "./moves.ts";
+import type { Peers } from "../rpc/peers.ts";
+
+const KEY = "demo/a";
+/** Longest time without an answer to an append, in ms. */
+const PAUSE_MS_MAX = 100;
+const STEP_MS = 1_000;
+const APPEND_MS = 10;
+
+/** Nodes with disks, of which the first three have the group. */
+class MovingGroup {
+  readonly nodes: readonly number[];
+  readonly shards: GivenShards;
+  /** The longest time between two answers to appends so far. */
+  pauseMs = 0;
+  #moves = new Map<number, Moves>();
+
+  constructor(nodes: readonly number[]) {
+    this.nodes = nodes;
+    this.shards = new GivenShards(nodes);
+  }
+
+  async start(): Promise<void> {
+    for (const id of this.nodes) await this.shards.startOnDisk(id);
+    await this.shards.elected();
+    const { group } = this.shards.leader;
+    await this.shards.clock.until(group.versions.use(DROP_VERSION, true, group));
+    await this.shards.submit(openBucketOf("demo"));
+    await this.shards.submit(createOf(KEY));
+    await this.until([1, 2, 3]);
+    this.pauseMs = 0;
+  }
+
+  get voters(): string[] {
+    return [...this.shards.leader.group.status().membership.voters].sort();
+  }
+
+  /** Takes a step on the leader, as the driver does every second. */
+  step(nodes: readonly number[], learners: readonly number[] = []) {
+    const { id, group } = this.shards.leader;
+    let moves = this.#moves.get(id);
+    if (moves === undefined) this.#moves.set(id, moves = new Moves(this.#peers, undefined));
+    return moves.step(
+      group,
+      { voters: nodes.map((node) => `${node}.a`), learners: learners.map((node) => `${node}.a`) },
+      this.shards.clock.monotonicMs(),
+    );
+  }
+
+  get learners(): string[] {
+    return [...this.shards.leader.group.status().membership.learners].sort();
+  }
+
+  /** Takes steps for longer than a silent learner is waited for. */
+  async keepTrying(nodes: readonly number[], learners: readonly number[] = []): Promise<void> {
+    for (let step = 0; step < 20; step++) {
+      this.step(nodes, learners);
+      await this.shards.clock.run(STEP_MS);
+    }
+  }
+
+  get obstacle() {
+    const { id, group } = this.shards.leader;
+    return this.#moves.get(id)?.obstacleOf(group.id);
+  }
+
+  /** Moves the group while there are appends. */
+  async until(nodes: readonly number[], stepsMax = 20): Promise<void> {
+    for (let step = 0; step < stepsMax; step++) {
+      if (this.step(nodes) === "arrived") return;
+      await this.append(STEP_MS);
+    }
+    throw new Error(`the group has the voters ${this.voters}`);
+  }
+
+  /** Appends every few milliseconds, and measures how long none was answered. */
+  async append(forMs: number): Promise<void> {
+    const { clock } = this.shards;
+    let answeredMs = clock.monotonicMs();
+    const endMs = answeredMs + forMs;
+    while (clock.monotonicMs() < endMs) {
+      for (const id of this.nodes) {
+        const node = this.#running(id);
+        if (node === undefined || !node.group.leads) continue;
+        node.open.shard.propose(0, appendOf(KEY, "x"), (result) => {
+          if (!("ok" in result)) return;
+          this.pauseMs = Math.max(this.pauseMs, clock.monotonicMs() - answeredMs);
+          answeredMs = clock.monotonicMs();
+        });
+      }
+      await clock.run(APPEND_MS);
+    }
+    this.pauseMs = Math.max(this.pauseMs, clock.monotonicMs() - answeredMs);
+  }
+
+  #running(id: number) {
+    try {
+      return this.shards.at(id);
+    } catch {
+      return undefined;
+    }
+  }
+
+  get #peers(): Peers {
+    const peer = (nodeId: number) =>
+      this.#running(nodeId) && { nodeId, storeId: "a" } as unknown as PeerInfo;
+    return { peer } as unknown as Peers; // the part that Moves use
+  }
+}
+
+Deno.test("step() moves a group to other nodes with a pause of at most 100 ms", async () => {
+  const moving = new MovingGroup([1, 2, 3, 4, 5, 6]);
+  await moving.start();
+  for (const nodes of [[2, 3, 4], [4, 5, 6], [1, 2, 3], [1, 5, 6], [1, 2, 3, 4, 5], [3, 4, 6]]) {
+    await moving.until(nodes);
+    assert.deepEqual(moving.voters, nodes.map((node) => `${node}.a`));
+    const { membership } = moving.shards.leader.group.status();
+    assert.deepEqual(membership.learners, []);
+  }
+  assert.ok(moving.pauseMs <= PAUSE_MS_MAX, `there was a pause of ${moving.pauseMs} ms`);
+  await moving.shards.stop();
+});
+
+Deno.test("step() gives up a target that died, and follows other wishes at any point", async () => {
+  const moving = new MovingGroup([1, 2, 3, 4, 5]);
+  const { shards } = moving;
+  await moving.start();
+  const learners = () => `${shards.leader.group.status().membership.learners}`;
+  moving.step([1, 2, 4]);
+  shards.cut = (from, to) => from === 4 || to === 4;
+  await moving.append(STEP_MS);
+  assert.equal(learners(), "4.a");
+  assert.equal(moving.step([1, 2, 4]), "copying");
+  shards.kill(4);
+  for (let second = 0; second < 20 && learners() !== ""; second++) {
+    moving.step([1, 2, 4]);
+    await shards.clock.run(STEP_MS);
+  }
+  assert.equal(learners(), "");
+  assert.equal(moving.step([1, 2, 4]), "waiting");
+  const { reason = "", ms = 0 } = moving.obstacle ?? {};
+  assert.match(reason, /^node \d doesn't reach node 4$/);
+  assert.ok(ms >= 9_000);
+  await moving.until([1, 2, 5]);
+  assert.equal(moving.obstacle, undefined);
+  assert.deepEqual(moving.voters, ["1.a", "2.a", "5.a"]);
+  await shards.stop();
+});
+
+Deno.test("step() doesn't replace voters while that would make the group weaker", async () => {
+  const moving = new MovingGroup([1, 2, 3, 4, 5]);
+  const { shards } = moving;
+  await moving.start();
+  await moving.until([1, 2, 3, 4, 5]);
+  shards.kill(3);
+  await shards.clock.run(5 * STEP_MS);
+  for (let second = 0; second < 3; second++) {
+    assert.equal(moving.step([1, 2, 3]), "waiting", "it could lose no other node");
+    await shards.clock.run(STEP_MS);
+  }
+  await moving.until([1, 2, 4]);
+  await shards.stop();
+});
+
+/** Node 1 votes, and node 2 keeps a copy. */
+async function givenPair(): Promise<MovingGroup> {
+  const moving = new MovingGroup([1, 2, 3, 4]);
+  await moving.start();
+  await moving.until([1]);
+  await moving.keepTrying([1], [2]);
+  assert.deepEqual([moving.voters, moving.learners], [["1.a"], ["2.a"]]);
+  return moving;
+}
+
+for (
+  const [what, voters, learners] of [
+    ["is still wanted", [1, 2, 3], []],
+    ["is removed", [1], [2]],
+    ["should vote in its place", [1, 3, 4], []],
+    ["should keep the copy in its place", [1], [3]],
+  ] as const
+) {
+  Deno.test(`step() keeps the second node's copy if a third one fails and ${what}`, async () => {
+    const moving = await givenPair();
+    const { shards } = moving;
+    moving.step([1, 2, 3]);
+    shards.kill(3);
+    await shards.clock.run(STEP_MS);
+    assert.deepEqual(moving.learners, ["2.a", "3.a"]);
+    for (let step = 0; step < 20; step++) {
+      moving.step(voters, learners);
+      assert.ok(moving.learners.includes("2.a"));
+      await shards.clock.run(STEP_MS);
+    }
+    await moving.until([1, 2, 4]);
+    assert.deepEqual([moving.voters, moving.learners], [["1.a", "2.a", "4.a"], []]);
+    await shards.stop();
+  });
+}
+
+Deno.test("step() keeps the second node's copy if it is down while a third one joins", async () => {
+  const moving = await givenPair();
+  const { shards } = moving;
+  moving.step([1, 2, 3]);
+  const disk = shards.kill(2);
+  shards.kill(3);
+  await shards.clock.run(STEP_MS);
+  await shards.submit(appendOf(KEY, "x"));
+  await moving.keepTrying([1, 2, 3]);
+  assert.deepEqual(moving.learners, ["2.a"]);
+  await shards.startOnDisk(2, "a", disk);
+  await moving.until([1, 2, 4]);
+  await shards.stop();
+});
+
+Deno.test("step() removes the second node once others have its copy, or none is wanted", async () => {
+  const moving = await givenPair();
+  await moving.keepTrying([1], [3]);
+  assert.deepEqual(moving.learners, ["3.a"]);
+  await moving.keepTrying([1]);
+  assert.deepEqual(moving.learners, []);
+  await moving.keepTrying([1], [2]);
+  await moving.until([1, 3, 4]);
+  assert.deepEqual([moving.voters, moving.learners], [["1.a", "3.a", "4.a"], []]);
+  await moving.shards.stop();
+});

@@ -1,0 +1,102 @@
+import { DROP_VERSION, type RaftMessage, WireWriter } from "../../group/mod.ts";
+import type { MemberId } from "../../raft/mod.ts";
+import { nodeOf } from "../../storage/member.ts";
+import { commandVersionOf, connectedMember, PEER_KINDS, type Peers } from "../rpc/peers.ts";
+
+/** A bulk message is sent immediately when it reaches this size, in bytes. */
+const BATCH_BYTES_MAX = 128 * 1024;
+/** Larger appends are sent alone, so that those of other groups can overtake them. */
+const SHARED_BYTES_MAX = 64 * 1024;
+/** Numbers below are those of kinds, see `PeerPlane.send()`. */
+const GROUP_FLOWS = 256;
+
+interface Batches {
+  readonly nodeId: number;
+  readonly control: WireWriter;
+  readonly bulk: WireWriter;
+  /** Groups whose large appends may still be on their way. */
+  readonly large: Set<number>;
+}
+
+/**
+ * Collects the Raft messages of a shard's groups. Each turn sends one message per node and lane.
+ * Only appends are sent as bulk, so that a large one can't delay a heartbeat. Appends without
+ * entries are, too, because they ask whether everything before them has arrived. So is `timeout_now`,
+ * because it must not overtake the appends before it.
+ */
+export class RaftOutbox {
+  readonly #peers: Peers;
+  readonly #batches = new Map<MemberId, Batches>();
+  #waiting = false;
+
+  constructor(peers: Peers) {
+    this.#peers = peers;
+  }
+
+  /** Adds a message of a group. */
+  add(group: number, message: RaftMessage): void {
+    if (message.type === "membership_request" && !this.#canReply(message.to)) return;
+    const batches = this.#batches.get(message.to) ?? this.#newBatches(message.to);
+    this.#waiting = true;
+    if (message.type !== "append" && message.type !== "timeout_now") {
+      batches.control.add(group, message);
+      return;
+    }
+    const isLarge = message.type === "append" && bytesOf(message) > SHARED_BYTES_MAX;
+    if (isLarge || this.#isBehindLarge(batches, group)) {
+      this.#send(message.to, batches, "bulk");
+      batches.large.add(group);
+      batches.bulk.add(group, message);
+      this.#send(message.to, batches, "bulk", GROUP_FLOWS + group);
+      return;
+    }
+    batches.bulk.add(group, message);
+    if (batches.bulk.length >= BATCH_BYTES_MAX) this.#send(message.to, batches, "bulk");
+  }
+
+  /** Whether a message must wait for a large append of its group. */
+  #isBehindLarge({ nodeId, large }: Batches, group: number): boolean {
+    if (large.size === 0 || !large.has(group)) return false;
+    const isBehind = this.#peers.isBusy?.(nodeId, GROUP_FLOWS + group) ?? false;
+    if (!isBehind) large.delete(group);
+    return isBehind;
+  }
+
+  /** Sends all collected messages. */
+  flush(): void {
+    if (!this.#waiting) return;
+    this.#waiting = false;
+    for (const [member, batches] of this.#batches) {
+      this.#send(member, batches, "control");
+      this.#send(member, batches, "bulk");
+    }
+  }
+
+  /** Older releases don't know the message, and keep the state of removed replicas. */
+  #canReply(member: MemberId): boolean {
+    return commandVersionOf(this.#peers, nodeOf(member)) >= DROP_VERSION;
+  }
+
+  #send(member: MemberId, batches: Batches, lane: "control" | "bulk", flow?: number): void {
+    if (batches[lane].length === 0) return;
+    const parts = batches[lane].take();
+    // If the node has another store now, it must not get messages for the old one. Raft tolerates
+    // the loss.
+    if (connectedMember(this.#peers, batches.nodeId) !== member) return;
+    this.#peers.send(batches.nodeId, lane, PEER_KINDS.RAFT, parts, flow);
+  }
+
+  #newBatches(member: MemberId): Batches {
+    const nodeId = nodeOf(member);
+    const writers = { control: new WireWriter(), bulk: new WireWriter() };
+    const batches = { nodeId, ...writers, large: new Set<number>() };
+    this.#batches.set(member, batches);
+    return batches;
+  }
+}
+
+function bytesOf({ entries }: Extract<RaftMessage, { type: "append" }>): number {
+  let bytes = 0;
+  for (const entry of entries) if (entry.kind === "command") bytes += entry.payload.length;
+  return bytes;
+}

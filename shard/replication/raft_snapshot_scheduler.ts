@@ -1,0 +1,214 @@
+import type { Group } from "../../group/mod.ts";
+import { type Clock, DiskError } from "../../io/mod.ts";
+import type { Journal } from "../../storage/journal/mod.ts";
+import type { RaftSnapshots } from "../../storage/raft_snapshots/mod.ts";
+import type { GroupState } from "../../stream/mod.ts";
+import type { Lane } from "../lane.ts";
+import { storedMark } from "../replica.ts";
+
+/** A group's log can grow to this many bytes before a RaftSnapshot is taken. */
+export const SNAPSHOT_LOG_BYTES_MIN = 16 * 1024 * 1024;
+/** It can also grow to this many times the size of the last RaftSnapshot, if that is more. */
+const LOG_TO_SNAPSHOT_MAX = 2;
+/** On a disk that is almost full, this much is enough. */
+const SHORT_LOG_BYTES_MIN = 1024 * 1024;
+/** After the disk was full, so many calls of {@linkcode RaftSnapshotScheduler.consider} do nothing. */
+const FULL_CALLS = 50;
+/** After a start, it isn't known when deleted data was last erased. So that is done after this time. */
+const FIRST_ERASE_MS = 60_000;
+
+/** How often to replace all files, so that they have no deleted data. */
+interface Erasing {
+  readonly everyMs: number;
+  readonly clock: Clock;
+}
+
+/**
+ * Takes RaftSnapshots of a lane's groups, one at a time. This limits the size of the journal, and
+ * how much has to be replayed at a start.
+ */
+export class RaftSnapshotScheduler {
+  readonly #store: RaftSnapshots;
+  readonly #lane: Lane;
+  readonly #journal: Journal;
+  readonly #journalBytesMax: number;
+  readonly #logBytesMin: number;
+  readonly #onFatal: (reason: Error) => void;
+  readonly #sizes = new Map<number, number>();
+  readonly #erasing: Erasing | undefined;
+  #erasesMs: number | undefined;
+  /** Groups that need a RaftSnapshot, because the last one or the journal may have deleted data. */
+  readonly #unerased = new Set<Group>();
+  #running: Promise<void> | undefined;
+  #stopped = false;
+  #callsToSkip = 0;
+
+  constructor(options: {
+    store: RaftSnapshots;
+    lane: Lane;
+    journal: Journal;
+    /** If the journal is larger, it is shortened, however short its groups' logs are. */
+    journalBytesMax: number;
+    logBytesMin: number;
+    erasing?: Erasing | undefined;
+    onFatal: (reason: Error) => void;
+  }) {
+    this.#store = options.store;
+    this.#lane = options.lane;
+    this.#journal = options.journal;
+    this.#journalBytesMax = options.journalBytesMax;
+    this.#logBytesMin = options.logBytesMin;
+    this.#erasing = options.erasing;
+    this.#onFatal = options.onFatal;
+    this.#measure();
+  }
+
+  /** Takes a RaftSnapshot if a log or the journal is too long. @param freeBytes on the disk */
+  consider(freeBytes: number = Infinity): void {
+    this.#journal.fit(freeBytes);
+    if (this.#running !== undefined || this.#stopped) return;
+    if (this.#callsToSkip > 0) return void this.#callsToSkip--;
+    if (this.#erasing !== undefined && this.#erase(this.#erasing)) return;
+    for (const group of this.#lane.groups) {
+      // Pinned data would have to be written again. Usually, it is soon unpinned, and then doesn't
+      // count any more.
+      const bytes = group.logBytes - group.state.cold.pinnedBytes;
+      if (bytes <= this.#logBytesMax(group) || isBusy(group)) continue;
+      return this.#start(group);
+    }
+    if (this.#journal.usage().diskBytes > this.#journalBytesMax) this.#start(this.#longest());
+  }
+
+  /**
+   * Takes a RaftSnapshot of a group as soon as no other one is in progress. Returns the last index
+   * that it covers; undefined if the node is about to stop.
+   */
+  async takeNow(group: Group): Promise<number | undefined> {
+    const done = await this.#beginWhenFree(group, async () => {
+      const { appliedIndex, snapshotIndex } = group.status();
+      const { installing, halted } = group.core;
+      if (appliedIndex > snapshotIndex && !installing && !halted) await this.#takeSnapshot(group);
+    });
+    return done ? group.status().snapshotIndex : undefined;
+  }
+
+  /**
+   * Replaces the state of a removed replica with its mark, as soon as no RaftSnapshot is in progress.
+   *
+   * @param state an empty state
+   */
+  async drop(group: Group, state: GroupState): Promise<void> {
+    await this.#beginWhenFree(group, async () => {
+      const mark = group.core.leaving;
+      if (mark === undefined) return;
+      if (!await this.#store.write(group.id, storedMark(mark), [])) return;
+      group.drop(state);
+      this.#measure();
+    });
+  }
+
+  /** Takes no more, and waits for the one in progress. */
+  async stop(): Promise<void> {
+    this.#stopped = true;
+    await this.#running;
+  }
+
+  /** Begins the next step of erasing, if one is due. Returns whether it has. */
+  #erase({ everyMs, clock }: Erasing): boolean {
+    // New files would need room before the old ones are gone.
+    if (this.#journal.isShort) return false;
+    const nowMs = clock.monotonicMs();
+    this.#erasesMs ??= nowMs + Math.min(everyMs, FIRST_ERASE_MS);
+    if (nowMs >= this.#erasesMs) {
+      this.#erasesMs = nowMs + everyMs;
+      for (const group of this.#lane.groups) this.#unerased.add(group);
+      // The journal deletes the segment when RaftSnapshots cover all its entries.
+      this.#begin(() => this.#journal.endSegment());
+      return true;
+    }
+    for (const group of this.#unerased) {
+      if (isBusy(group)) continue;
+      this.#unerased.delete(group);
+      const { appliedIndex, snapshotIndex } = group.status();
+      if (appliedIndex <= snapshotIndex) continue;
+      this.#begin(() => this.#takeSnapshot(group));
+      return true;
+    }
+    return false;
+  }
+
+  #logBytesMax({ id, state }: Group): number {
+    // It frees more than it takes, for example after streams were deleted.
+    if (this.#journal.isShort) return SHORT_LOG_BYTES_MIN + LOG_TO_SNAPSHOT_MAX * state.hotBytes;
+    return Math.max(this.#logBytesMin, LOG_TO_SNAPSHOT_MAX * (this.#sizes.get(id) ?? 0));
+  }
+
+  /** The group with the longest log that isn't busy. */
+  #longest(): Group | undefined {
+    let longest: Group | undefined;
+    for (const group of this.#lane.groups) {
+      if (isBusy(group)) continue;
+      if (longest === undefined || group.logBytes > longest.logBytes) longest = group;
+    }
+    return longest;
+  }
+
+  #start(group: Group | undefined): void {
+    if (group !== undefined && group.logBytes > 0) this.#begin(() => this.#takeSnapshot(group));
+  }
+
+  /** Waits until no RaftSnapshot is in progress. Returns false if the node is about to stop. */
+  async #beginWhenFree(group: Group, work: () => Promise<void>): Promise<boolean> {
+    while (this.#running !== undefined || group.exports.underWay !== undefined) {
+      await (this.#running ?? group.exports.underWay);
+    }
+    if (this.#stopped) return false;
+    // Without a pause since the check: others may wait, too.
+    this.#begin(work);
+    await this.#running;
+    return true;
+  }
+
+  #begin(work: () => Promise<void>): void {
+    this.#running = work()
+      .catch((reason) => {
+        // The journal still has everything, and there may be room later.
+        if (reason instanceof DiskError && reason.code === "full") {
+          this.#callsToSkip = FULL_CALLS;
+          return;
+        }
+        this.#stopped = true;
+        this.#onFatal(reason);
+      })
+      .finally(() => {
+        this.#running = undefined;
+        // Other groups may have reached their limit in the meantime and write nothing more.
+        this.consider();
+      });
+  }
+
+  async #takeSnapshot(group: Group): Promise<void> {
+    const covered = group.logBytes;
+    const { mark, chunks } = group.snapshot();
+    await this.#store.write(group.id, storedMark(mark), chunks);
+    this.#measure();
+    this.#journal.putSnapshotMark(group.id, mark.index, mark.term);
+    group.compact(mark, covered);
+    this.#lane.nudge();
+  }
+
+  #measure(): void {
+    for (const { group, bytes } of this.#store.list()) this.#sizes.set(group, bytes);
+  }
+}
+
+/**
+ * Whether the group's log has to wait: a RaftSnapshot is being sent to a member, which can take
+ * long, one is being installed, which covers more than what is applied, the state is about to go, or
+ * the log has to stay as it is for a recovery.
+ */
+function isBusy(group: Group): boolean {
+  const { installing, leaving, halted } = group.core;
+  return group.exports.underWay !== undefined || installing || leaving !== undefined ||
+    halted !== undefined;
+}

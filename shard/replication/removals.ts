@@ -1,0 +1,89 @@
+import type { Group } from "../../group/mod.ts";
+import type { Clock, LogLine } from "../../io/mod.ts";
+import type { MemberId } from "../../raft/mod.ts";
+import type { RaftSnapshotScheduler } from "./raft_snapshot_scheduler.ts";
+import { emptyState } from "../replica.ts";
+import type { ShardSetup } from "../setup.ts";
+
+/** How long a replica hears from no leader until others are asked for the members, and how often. */
+const SILENT_MS = 15_000;
+
+/** Options of {@linkcode Removals}. */
+export interface RemovalsOptions {
+  /** Options for the empty states. */
+  readonly setup: Pick<ShardSetup, "formation" | "cold">;
+  /** The scheduler of a group's RaftSnapshots; undefined in memory mode. */
+  readonly schedulerOf: (group: number) => RaftSnapshotScheduler | undefined;
+  /**
+   * Resolves once older releases refuse the data directory. They would take a replica without its state
+   * for a new group.
+   */
+  readonly prepare: () => Promise<void>;
+  /** Asks a group's leader for its voters; undefined if there is no answer. */
+  readonly votersOf: (group: number) => Promise<readonly MemberId[] | undefined>;
+  readonly clock: Clock;
+  readonly log: LogLine;
+}
+
+/**
+ * Drops the data of replicas that were removed from their groups, once no voter needs it. What remains
+ * is a RaftSnapshot without a state; see `raft/removal.ts`.
+ */
+export class Removals {
+  readonly #options: RemovalsOptions;
+  readonly #dropping = new Set<Group>();
+  #isAsking = false;
+  #askedMs = -Infinity;
+  /** Groups that were dropped since the last log line. */
+  #dropped = 0;
+
+  constructor(options: RemovalsOptions) {
+    this.#options = options;
+  }
+
+  /** Starts to drop what can go. Call this about every second. */
+  poll(groups: readonly Group[]): void {
+    const nowMs = this.#options.clock.monotonicMs();
+    if (!this.#isAsking && nowMs - this.#askedMs >= SILENT_MS) {
+      this.#askedMs = nowMs;
+      void this.#tellMembers(groups.filter(({ core }) => mayBeRemoved(core, nowMs)));
+    }
+    for (const group of groups) {
+      if (group.core.leaving === undefined || this.#dropping.has(group)) continue;
+      this.#dropping.add(group);
+      this.#drop(group)
+        .catch((reason) => this.#options.log(`cannot drop group ${group.id}: ${reason}`, "warn"))
+        .finally(() => this.#dropping.delete(group));
+    }
+    if (this.#dropped === 0 || this.#dropping.size > 0) return;
+    const moved = this.#dropped === 1 ? "1 group" : `${this.#dropped} groups`;
+    this.#options.log(`${moved} moved to other nodes; removed the data from this one`);
+    this.#dropped = 0;
+  }
+
+  /** Helps replicas that know no member that still exists. */
+  async #tellMembers(groups: readonly Group[]): Promise<void> {
+    this.#isAsking = true;
+    try {
+      for (const { id, core } of groups) {
+        core.tellMembers(await this.#options.votersOf(id) ?? []);
+      }
+    } finally {
+      this.#isAsking = false;
+    }
+  }
+
+  async #drop(group: Group): Promise<void> {
+    const { setup, schedulerOf, prepare } = this.#options;
+    await prepare();
+    const state = emptyState(group.id, setup);
+    const scheduler = schedulerOf(group.id);
+    if (scheduler === undefined) group.drop(state);
+    else await scheduler.drop(group, state);
+    if (group.core.dropped) this.#dropped++;
+  }
+}
+
+function mayBeRemoved(core: Group["core"], nowMs: number): boolean {
+  return !core.dropped && core.leaving === undefined && core.silentMs(nowMs) >= SILENT_MS;
+}

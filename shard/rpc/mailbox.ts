@@ -1,0 +1,479 @@
+import { Encoder } from "cbor-x";
+import {
+  type CommandResult,
+  cutSlices,
+  type LiveEvent,
+  type ReadRequest,
+  type ReadResult,
+  type Unavailable,
+  type Watcher,
+  wholeItem,
+  type WireItem,
+} from "../../group/mod.ts";
+import type { MemberId } from "../../raft/mod.ts";
+import {
+  bodyOf,
+  type Command,
+  decode,
+  encodeHeader,
+  type Slice,
+  sliceOf,
+  type StreamFacts,
+  type StreamKey,
+} from "../../stream/mod.ts";
+import { proposeAdmitted } from "../load/admission.ts";
+import { decodeResult, encodeResult } from "./call_codec.ts";
+import type { GroupAccess } from "../group_access.ts";
+import type { Line } from "./line.ts";
+import { type FieldsOf, type QuestionName, questionOf, type ResultOf } from "./questions.ts";
+import type { OwnReplicas } from "../remote/watches.ts";
+import type { Shard } from "../shard.ts";
+
+/**
+ * Most bytes of reads in one parcel, without the beginnings of others, because both shards copy
+ * them.
+ */
+const READ_BYTES_MAX = 4 << 20;
+/** Bytes of each further read, if its beginning is enough. */
+const BEGINNING_BYTES = 64 << 10;
+/** Larger reads are sent by themselves, which saves two copies. */
+const LARGE_READ_BYTES = 8 << 10;
+
+/** Kinds of items. */
+const SUBMIT = 1, READ = 2, ASK = 3, WATCH = 4, UNWATCH = 5, RAFT = 6;
+const SUBMITTED = 7, DONE = 8, FAILED = 9, EVENT = 10, HEARTBEATS = 11;
+
+/** Values that only the shards of a node send each other, such as errors and histograms. */
+const values = new Encoder({ structuredClone: true, useRecords: false });
+/** The reply to a call that was never sent, or that changes nothing. */
+const STOPPING: Unavailable = { unavailable: "stopping" };
+/** The reply to a call that was sent, and may have changed something. */
+const UNKNOWN: Unavailable = { unavailable: "outcome_unknown" };
+
+/** A call without a reply. */
+interface Pending {
+  readonly resolve: (value: unknown) => void;
+  readonly reject?: (reason: unknown) => void;
+  /** The reply if the connection closes before there is one. */
+  readonly atClose: Unavailable;
+}
+
+/** A stream to watch. */
+interface WatchedStream {
+  readonly key: StreamKey;
+  readonly incarnation: string;
+  /** Whether only this node's replica may be watched. */
+  readonly here: boolean;
+  readonly touch: boolean;
+}
+
+/** The groups of a shard, as the other shards ask for them. */
+export interface ServedGroups extends GroupAccess, OwnReplicas {
+  /** Like `ask`, but never passes the question on to another shard, whatever the group. */
+  readonly handle: GroupAccess["ask"];
+}
+
+/** One end of the connection between two shards of a node. */
+export class Mailbox {
+  readonly #line: Line;
+  readonly #shard: Shard;
+  readonly #groups: ServedGroups;
+  readonly #defer: (callback: () => void) => void;
+  readonly #pending = new Map<number, Pending>();
+  /** This side's watches, by the id of the call that started them. */
+  readonly #watchers = new Map<number, Watcher>();
+  readonly #watchIds = new WeakMap<Watcher, number>();
+  /** The other side's watches, by the same ids. */
+  readonly #held = new Map<number, Watcher>();
+  /** Content of the next parcel. Calls are separate, because they are not sent when this closes. */
+  readonly #calls = new Parcel();
+  readonly #replies = new Parcel();
+  /** Bytes of reads in the next parcel. */
+  #readBytes = 0;
+  #scheduled = false;
+  #nextId = 1;
+  /** The first call that has not been sent. */
+  #unsentId = 1;
+  #closed = false;
+
+  constructor(
+    line: Line,
+    shard: Shard,
+    groups: ServedGroups,
+    defer: (callback: () => void) => void,
+  ) {
+    this.#line = line;
+    this.#shard = shard;
+    this.#groups = groups;
+    this.#defer = defer;
+    line.receive((parcel) => this.#open(parcel));
+  }
+
+  /** Number of calls that the other side has not answered. */
+  get waiting(): number {
+    return this.#pending.size;
+  }
+
+  /** See {@linkcode GroupAccess.propose}. */
+  propose(group: number, command: Command, done: (result: CommandResult) => void): void {
+    if (this.#closed) return done(STOPPING);
+    const data = bodyOf(command)?.data;
+    const id = this.#send(SUBMIT, group, encodeHeader(command, 0), data && [data]);
+    this.#pending.set(id, { resolve: done as Pending["resolve"], atClose: UNKNOWN });
+  }
+
+  /** See {@linkcode GroupAccess.read}. */
+  read(group: number, request: ReadRequest): Promise<ReadResult> {
+    return this.#call(READ, group, request) as Promise<ReadResult>;
+  }
+
+  /** See {@linkcode GroupAccess.ask}. */
+  ask<Q extends QuestionName>(
+    group: number,
+    question: Q,
+    fields: FieldsOf<Q>,
+  ): Promise<ResultOf<Q> | Unavailable> {
+    const atClose = questionOf(question)?.changes ? UNKNOWN : STOPPING;
+    const result = this.#call(ASK, group, { question, fields }, atClose);
+    return result as Promise<ResultOf<Q> | Unavailable>;
+  }
+
+  /** See {@linkcode GroupAccess.watch}. */
+  watch(
+    group: number,
+    key: StreamKey,
+    incarnation: string,
+    watcher: Watcher,
+    touch = true,
+  ): Promise<StreamFacts | undefined> {
+    return this.#watch(group, { key, incarnation, here: false, touch }, watcher);
+  }
+
+  /** See {@linkcode OwnReplicas.watchHere}. */
+  watchHere(
+    group: number,
+    key: StreamKey,
+    incarnation: string,
+    watcher: Watcher,
+    touch = true,
+  ): Promise<StreamFacts | undefined> {
+    return this.#watch(group, { key, incarnation, here: true, touch }, watcher);
+  }
+
+  async #watch(
+    group: number,
+    stream: WatchedStream,
+    watcher: Watcher,
+  ): Promise<StreamFacts | undefined> {
+    const id = this.#nextId;
+    this.#watchers.set(id, watcher);
+    const facts = await this.#call(WATCH, group, stream);
+    if (facts !== undefined && facts !== STOPPING) {
+      this.#watchIds.set(watcher, id);
+      return facts as StreamFacts;
+    }
+    this.#watchers.delete(id);
+    return undefined;
+  }
+
+  /** See {@linkcode GroupAccess.unwatch}. */
+  unwatch(group: number, key: StreamKey, watcher: Watcher): void {
+    const watch = this.#watchIds.get(watcher);
+    if (watch === undefined || this.#closed) return;
+    this.#watchIds.delete(watcher);
+    this.#watchers.delete(watch);
+    this.#send(UNWATCH, group, values.encode({ key, watch }));
+  }
+
+  /** Forwards a Raft message from another node to the group's shard. */
+  passRaft(from: MemberId, item: WireItem): void {
+    if (!this.#closed) this.#send(RAFT, item.group, values.encode(from), [item]);
+  }
+
+  /** Forwards heartbeats of many groups, or the reply to them, from another node. */
+  passHeartbeats(kind: number, from: MemberId, bytes: Uint8Array): void {
+    if (!this.#closed) this.#send(HEARTBEATS, kind, values.encode(from), [sliceOf(bytes)]);
+  }
+
+  /** Closes the connection. Replies that are ready are still sent, calls are not. */
+  close(): void {
+    if (this.#closed) return;
+    this.#closed = true;
+    if (this.#replies.length > 0) this.#line.send([this.#replies.take()]);
+    this.#line.close();
+    const pending = [...this.#pending];
+    this.#pending.clear();
+    for (const [id, { resolve, atClose }] of pending) {
+      resolve(id >= this.#unsentId ? STOPPING : atClose);
+    }
+  }
+
+  #call(kind: number, group: number, value: unknown, atClose = STOPPING): Promise<unknown> {
+    if (this.#closed) return Promise.resolve(STOPPING);
+    const id = this.#send(kind, group, values.encode(value));
+    return new Promise((resolve, reject) => this.#pending.set(id, { resolve, reject, atClose }));
+  }
+
+  #send(kind: number, group: number, head: Uint8Array, body?: readonly Slice[]): number {
+    const id = this.#nextId++;
+    this.#calls.add(kind, id, group, head, body);
+    this.#schedule();
+    return id;
+  }
+
+  #schedule(): void {
+    if (this.#scheduled) return;
+    this.#scheduled = true;
+    this.#defer(this.#flush);
+  }
+
+  readonly #flush = (): void => {
+    this.#scheduled = false;
+    if (this.#closed) return;
+    if (this.#replies.length + this.#calls.length > 0) {
+      this.#line.send([this.#replies.take(), this.#calls.take()]);
+    }
+    this.#readBytes = 0;
+    this.#unsentId = this.#nextId;
+  };
+
+  #open(parcel: Uint8Array): void {
+    const view = new DataView(parcel.buffer);
+    for (let at = 0; at < parcel.length;) {
+      const headAt = at + ITEM_BYTES;
+      const bodyAt = headAt + view.getUint32(at + 12, true);
+      const bodyBytes = view.getUint32(at + 16, true);
+      const end = bodyAt + (bodyBytes === NO_BODY ? 0 : bodyBytes);
+      this.#receive({
+        kind: view.getUint32(at, true),
+        id: view.getUint32(at + 4, true),
+        group: view.getUint32(at + 8, true),
+        parcel,
+        headAt,
+        bodyAt,
+        end,
+        hasBody: bodyBytes !== NO_BODY,
+      });
+      at = end;
+    }
+  }
+
+  #receive(item: Item): void {
+    const { kind, id, group, parcel, headAt, bodyAt, end } = item;
+    const shard = this.#shard;
+    const groups = this.#groups;
+    switch (kind) {
+      case SUBMIT: {
+        const { command } = decode({ bytes: parcel }, headAt, end);
+        const done = (result: CommandResult) => this.#reply(SUBMITTED, id, encodeResult(result));
+        return proposeAdmitted(groups, shard.admission, group, command, done);
+      }
+      case SUBMITTED:
+        return this.#settle(id)?.resolve(decodeResult(parcel.subarray(headAt, bodyAt)));
+      case READ: {
+        const request = valueOf(item) as ReadRequest;
+        const result = groups.read(group, request);
+        if (!(result instanceof Promise)) return this.#replyToRead(id, result, request);
+        return this.#catch(id, result.then((value) => this.#replyToRead(id, value, request)));
+      }
+      case ASK: {
+        const { question, fields } = valueOf(item) as { question: QuestionName; fields: unknown };
+        const result = groups.handle(group, question, fields as FieldsOf<QuestionName>);
+        if (!(result instanceof Promise)) return this.#reply(DONE, id, values.encode(result));
+        return this.#catch(
+          id,
+          result.then((value) => this.#reply(DONE, id, values.encode(value))),
+        );
+      }
+      case DONE: {
+        const value = valueOf(item);
+        // A copy, unless the parcel has little else: it would be kept as long as this.
+        const isMost = 2 * (end - bodyAt) > parcel.length;
+        const bytes = isMost ? parcel.subarray(bodyAt, end) : parcel.slice(bodyAt, end);
+        const slices = item.hasBody ? slicesOf(bytes) : undefined;
+        return this.#settle(id)?.resolve(slices ? { plan: { ...value as object, slices } } : value);
+      }
+      case FAILED:
+        return this.#settle(id)?.reject?.(valueOf(item));
+      case WATCH:
+        return this.#hold(id, group, valueOf(item) as WatchedStream);
+      case UNWATCH: {
+        const { key, watch } = valueOf(item) as { key: StreamKey; watch: number };
+        const watcher = this.#held.get(watch);
+        this.#held.delete(watch);
+        if (watcher !== undefined) groups.unwatch(group, key, watcher);
+        return;
+      }
+      case EVENT: {
+        const event = valueOf(item) as Omit<LiveEvent, "slices">;
+        const watcher = this.#watchers.get(id);
+        if (event.ended) this.#watchers.delete(id);
+        const slices = item.hasBody ? slicesOf(parcel.slice(bodyAt, end)) : undefined;
+        return watcher?.({ ...event, slices });
+      }
+      case RAFT:
+        return shard.step(wholeItem(group, parcel.slice(bodyAt, end)), valueOf(item) as MemberId);
+      case HEARTBEATS:
+        return shard.receiveHeartbeats(
+          group,
+          valueOf(item) as MemberId,
+          parcel.subarray(bodyAt, end),
+        );
+    }
+  }
+
+  #settle(id: number): Pending | undefined {
+    const pending = this.#pending.get(id);
+    this.#pending.delete(id);
+    return pending;
+  }
+
+  #replyToRead(id: number, result: ReadResult, { allowPartial }: ReadRequest): void {
+    if (!("plan" in result)) return this.#reply(DONE, id, values.encode(result));
+    // Some plans inherit these fields, and inherited fields are not sent.
+    const { slices, facts, from, next, messageEnd, upToDate, snapshot } = result.plan;
+    const isCut = allowPartial === true && this.#readBytes >= READ_BYTES_MAX;
+    const body = isCut ? cutSlices(slices, BEGINNING_BYTES) : slices;
+    const bodyBytes = bytesOf(body);
+    this.#readBytes += bodyBytes;
+    const plan = values.encode({ facts, from, next, messageEnd, upToDate, snapshot });
+    if (bodyBytes < LARGE_READ_BYTES || this.#closed) return this.#reply(DONE, id, plan, body);
+    const header = new Uint8Array(ITEM_BYTES);
+    writeHeader(new DataView(header.buffer), 0, DONE, id, 0, plan.length, bodyBytes);
+    const parts = body.map(({ slab, start, end }) => slab.bytes.subarray(start, end));
+    this.#line.send([header, plan, ...parts]);
+    this.#schedule();
+  }
+
+  #hold(id: number, group: number, { key, incarnation, here, touch }: WatchedStream): void {
+    const watcher: Watcher = ({ slices, ...event }) => {
+      if (event.ended) this.#held.delete(id);
+      this.#reply(EVENT, id, values.encode(event), slices);
+    };
+    this.#held.set(id, watcher);
+    const groups = this.#groups;
+    const watched = here
+      ? groups.watchHere(group, key, incarnation, watcher, touch)
+      : groups.watch(group, key, incarnation, watcher, touch);
+    this.#catch(
+      id,
+      Promise.resolve(watched).then((facts) => {
+        if (facts === undefined) this.#held.delete(id);
+        this.#reply(DONE, id, values.encode(facts));
+      }),
+    );
+  }
+
+  /** Sends an error to the caller. */
+  #catch(id: number, result: Promise<void>): void {
+    result.catch((reason) => this.#reply(FAILED, id, values.encode(reason)));
+  }
+
+  #reply(kind: number, id: number, head: Uint8Array, body?: readonly Slice[]): void {
+    if (this.#closed) return;
+    this.#replies.add(kind, id, 0, head, body);
+    this.#schedule();
+  }
+}
+
+/**
+ * Length of an item's header: kind, id, group, length of the head, length of the body, 4 bytes
+ * each.
+ */
+const ITEM_BYTES = 20;
+/** The length if there is no body. */
+const NO_BODY = 0xffffffff;
+
+function writeHeader(
+  view: DataView,
+  at: number,
+  kind: number,
+  id: number,
+  group: number,
+  headBytes: number,
+  bodyBytes: number,
+): void {
+  view.setUint32(at, kind, true);
+  view.setUint32(at + 4, id, true);
+  view.setUint32(at + 8, group, true);
+  view.setUint32(at + 12, headBytes, true);
+  view.setUint32(at + 16, bodyBytes, true);
+}
+
+/** Where an item is in its parcel. */
+interface Item {
+  readonly kind: number;
+  readonly id: number;
+  readonly group: number;
+  readonly parcel: Uint8Array;
+  readonly headAt: number;
+  readonly bodyAt: number;
+  readonly end: number;
+  readonly hasBody: boolean;
+}
+
+function valueOf({ parcel, headAt, bodyAt }: Item): unknown {
+  return values.decode(parcel.subarray(headAt, bodyAt));
+}
+
+const PARCEL_BYTES_MIN = 16 * 1024;
+/** Larger buffers are not kept. */
+const PARCEL_BYTES_KEPT = 1024 * 1024;
+
+/** Items that are sent together, because waking the other thread costs more than most of them. */
+class Parcel {
+  #bytes = new Uint8Array(PARCEL_BYTES_MIN);
+  #view = new DataView(this.#bytes.buffer);
+  length = 0;
+
+  add(
+    kind: number,
+    id: number,
+    group: number,
+    head: Uint8Array,
+    body: readonly Slice[] | undefined,
+  ): void {
+    const bodyBytes = body === undefined ? 0 : bytesOf(body);
+    let at = this.length;
+    this.length += ITEM_BYTES + head.length + bodyBytes;
+    if (this.length > this.#bytes.length) this.#grow(at);
+    const sentBytes = body === undefined ? NO_BODY : bodyBytes;
+    writeHeader(this.#view, at, kind, id, group, head.length, sentBytes);
+    at += ITEM_BYTES;
+    this.#bytes.set(head, at);
+    at += head.length;
+    for (const { slab, start, end } of body ?? []) {
+      this.#bytes.set(slab.bytes.subarray(start, end), at);
+      at += end - start;
+    }
+  }
+
+  /**
+   * Returns the items, which are valid until the next call of any method. Starts again without any.
+   */
+  take(): Uint8Array {
+    const taken = this.#bytes.subarray(0, this.length);
+    this.length = 0;
+    if (this.#bytes.length > PARCEL_BYTES_KEPT) this.#allocate(PARCEL_BYTES_MIN);
+    return taken;
+  }
+
+  #grow(used: number): void {
+    const before = this.#bytes;
+    this.#allocate(Math.max(this.length, 2 * before.length));
+    this.#bytes.set(before.subarray(0, used));
+  }
+
+  #allocate(length: number): void {
+    this.#bytes = new Uint8Array(length);
+    this.#view = new DataView(this.#bytes.buffer);
+  }
+}
+
+function bytesOf(slices: readonly Slice[]): number {
+  return slices.reduce((sum, { start, end }) => sum + end - start, 0);
+}
+
+function slicesOf(bytes: Uint8Array): Slice[] {
+  return bytes.length === 0 ? [] : [sliceOf(bytes)];
+}

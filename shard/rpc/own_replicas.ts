@@ -1,0 +1,45 @@
+/**
+ * Which groups have a replica on this node that leads, follows a leader, or can answer reads.
+ *
+ * @module
+ */
+
+import { type Group, SILENT_MS_MAX } from "../../group/mod.ts";
+import type { MemberId } from "../../raft/mod.ts";
+import type { Shard } from "../shard.ts";
+
+/** What a node says of its replica of a group. */
+export interface ReplicaFacts {
+  /** Whether it can answer reads. */
+  readonly serves: boolean;
+  readonly leads: boolean;
+  readonly leader?: MemberId | undefined;
+  /** Zone of the node. */
+  readonly zone?: string | undefined;
+}
+
+/** The replica of a group, if it leads or has a leader. */
+export function hearing(shard: Shard, group: number): Group | undefined {
+  if (!shard.owns(group)) return undefined;
+  const replica = shard.group(group);
+  // A leader without a majority resigns by itself.
+  const hears = replica.leads || replica.core.silentMs(shard.nowMs) <= SILENT_MS_MAX;
+  return hears ? replica : undefined;
+}
+
+/** Whether there is a replica of the group that can answer reads. */
+export function serves(shard: Shard, group: number): boolean {
+  const replica = hearing(shard, group);
+  if (replica?.caughtUp !== true) return false;
+  // Without a working disk, only a leader knows what is committed.
+  return replica.leads || !shard.hangs;
+}
+
+/** What other nodes need to know to choose a replica. @param zone that of this node */
+export function placeOf(shard: Shard, group: number, zone: string | undefined): ReplicaFacts {
+  const replica = hearing(shard, group);
+  if (replica === undefined) return { serves: false, leads: false };
+  const isServing = serves(shard, group);
+  const { leads, core: { leader } } = replica;
+  return { serves: isServing, leads: isServing && leads, leader, zone };
+}

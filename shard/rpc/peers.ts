@@ -1,0 +1,93 @@
+import type { PeerPlane } from "../../peer/mod.ts";
+import type { MemberId } from "../../raft/mod.ts";
+import { memberOf } from "../../storage/member.ts";
+import { COMMAND_VERSION_FIRST } from "../../stream/mod.ts";
+
+/** The part of a {@linkcode PeerPlane} that a shard needs. */
+export type Peers =
+  & Pick<PeerPlane, "send" | "call" | "peer">
+  & Partial<
+    Pick<
+      PeerPlane,
+      "nodes" | "isAlone" | "draining" | "diskLow" | "versionUsed" | "commandVersions" | "isBusy"
+    >
+  >;
+
+/** The newest command version that a node is known to support; the first one if it never said. */
+export function commandVersionOf(peers: Peers, nodeId: number): number {
+  const versions = peers.commandVersions?.(nodeId) ?? peers.peer(nodeId)?.commandVersions;
+  return versions?.max ?? COMMAND_VERSION_FIRST;
+}
+
+/** The member that a node is now; undefined while it isn't connected. */
+export function connectedMember(peers: Peers, nodeId: number): MemberId | undefined {
+  const peer = peers.peer(nodeId);
+  return peer === undefined ? undefined : memberOf(peer);
+}
+
+/** Nodes that speak an older version of the peer protocol don't answer for other nodes. */
+export const OPERATE_PROTOCOL = 4;
+
+/**
+ * Nodes that speak an older version only answer questions to a leader, and need a heartbeat for each
+ * group.
+ */
+export const REPLICA_PROTOCOL = 5;
+
+/** Nodes that speak an older version only get large bodies as a part of log entries. */
+export const BODY_PROTOCOL = 6;
+
+/** Nodes that speak an older version don't remember which data others had. */
+export const RUNS_PROTOCOL = 7;
+
+/** Nodes that speak an older version have no signals. */
+export const SIGNALS_PROTOCOL = 8;
+
+/** Nodes that speak an older version don't add up what senders use, or the sizes of streams. */
+export const USAGE_PROTOCOL = 9;
+
+/** Kinds of messages between nodes. They are part of the protocol and never reused. */
+export const PEER_KINDS = {
+  /** Raft messages of many groups. */
+  RAFT: 1,
+  /** Call: a piece of a RaftSnapshot. */
+  SNAPSHOT: 2,
+  /** Call: a command for a group that the receiver leads. */
+  SUBMIT: 3,
+  /**
+   * Call: a question for a group that the receiver leads. Since {@linkcode REPLICA_PROTOCOL}, also one
+   * that any replica can answer.
+   */
+  QUESTION: 4,
+  /** Call: how the cluster forms. */
+  FORMATION: 5,
+  /** Call: a part of an object, or a question about objects. */
+  COLD: 6,
+  /** Call: a request of an operator, who asked another node. Since {@linkcode OPERATE_PROTOCOL}. */
+  OPERATE: 7,
+  /** Call: begins to watch a stream of the receiver's replica. Since {@linkcode REPLICA_PROTOCOL}. */
+  WATCH: 8,
+  /** Call: asks for the next events of watched streams. Since {@linkcode REPLICA_PROTOCOL}. */
+  FOLLOW: 9,
+  /** Call: a node without an id wants to join the cluster. */
+  JOIN: 10,
+  /** Heartbeats of many groups. Since {@linkcode REPLICA_PROTOCOL}. */
+  HEARTBEATS: 11,
+  /** The groups whose heartbeats a follower confirms. Since {@linkcode REPLICA_PROTOCOL}. */
+  HEARTBEATS_CONFIRMED: 12,
+  /** Call: the body of a command that is about to follow. Since {@linkcode BODY_PROTOCOL}. */
+  BODY: 13,
+  /** Call: whether the caller's data is an old copy. Since {@linkcode RUNS_PROTOCOL}. */
+  RUNS: 14,
+  /** Call: signals for clients of the receiver. Since {@linkcode SIGNALS_PROTOCOL}. */
+  SIGNALS: 15,
+} as const;
+
+/** Kinds of calls that can be answered in any order. */
+export const UNORDERED_KINDS = [
+  PEER_KINDS.SUBMIT,
+  PEER_KINDS.QUESTION,
+  PEER_KINDS.COLD,
+  PEER_KINDS.OPERATE,
+  PEER_KINDS.BODY,
+];

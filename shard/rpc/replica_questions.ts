@@ -1,0 +1,233 @@
+import {
+  type BootstrapBroken,
+  type BootstrapRequest,
+  type BootstrapResult,
+  type BootstrapStretch,
+  type Group,
+  joinSlices,
+  type MaybePromise,
+  type ReadRequest,
+  type ReadResult,
+  type Unavailable,
+} from "../../group/mod.ts";
+import {
+  byteString,
+  type Field,
+  type Fields,
+  flag,
+  key,
+  type ObjectOf,
+  optional,
+  record,
+  text,
+  uint,
+} from "../../stream/codec/fields.ts";
+import { type ReadFrom, type ReadPlan, sliceOf } from "../../stream/mod.ts";
+import type { PlannedStretch } from "../cold/bootstrap_reads.ts";
+import {
+  bytesOfNumbers,
+  coldReadField,
+  countField,
+  numbersIn,
+  packColdRead,
+  packStretch,
+  packTimes,
+  type SentColdRead,
+  type SentStretch,
+  soughtField,
+  stretchField,
+  unpackColdRead,
+  unpackStretch,
+  unpackTimes,
+} from "../cold/plan_codec.ts";
+import type { Question, Validator } from "./question.ts";
+import type { Shard } from "../shard.ts";
+import { streamFacts } from "./stream_facts.ts";
+
+/** Most bytes of a stream that another node gets at once. It reads the rest later. */
+export const SENT_BYTES_MAX = 8 << 20;
+
+function toAnyReplica<F extends Fields, A>(
+  fields: F,
+  result: Validator,
+  reply: (group: Group, fields: ObjectOf<F>, shard: Shard) => MaybePromise<A | Unavailable>,
+): Question<ObjectOf<F>, A> {
+  return {
+    by: "replica",
+    sent: { fields: record(fields), result },
+    handle: ({ shard }, group, fields) => reply(shard.group(group), fields, shard),
+  };
+}
+
+function either(...checks: readonly Validator[]): Validator {
+  return { accepts: (value) => checks.some((check) => check.accepts(value)) };
+}
+
+const nothing: Validator = { accepts: (value) => value === undefined };
+const refused = record({ refused: text, facts: optional(streamFacts) });
+const moved = record({ ok: text, target: uint, token: uint, linked: flag });
+const object = record({ number: uint, term: uint, length: uint });
+const snapshot = { offset: uint, contentType: text };
+
+const from: Field<ReadFrom> = {
+  ...uint as Field<never>,
+  accepts: (value) => value === "start" || value === "now" || uint.accepts(value),
+};
+
+const readRequest = {
+  key,
+  from,
+  isOffset: optional(flag),
+  last: optional(record({
+    messages: uint,
+    bytesMax: optional(uint),
+    goesOn: optional(flag),
+    counted: optional(countField),
+  })),
+  since: optional(record({ ms: uint, isAgo: optional(flag), sought: optional(soughtField) })),
+  maxBytes: uint,
+  incarnation: optional(text),
+  input: optional(key),
+  midMessage: optional(flag),
+  omitBytes: optional(flag),
+  allowPartial: optional(flag),
+  refuseIfCompacted: optional(flag),
+  touch: flag,
+  skipColdFetch: optional(flag),
+};
+
+const plan = record({
+  facts: streamFacts,
+  from: uint,
+  next: uint,
+  messageEnd: optional(uint),
+  upToDate: flag,
+  snapshot: optional(
+    record({ ...snapshot, number: uint, term: uint, length: uint, digest: text }),
+  ),
+  bytes: byteString,
+  cold: optional(coldReadField),
+});
+
+/** A plan with its bytes, as nodes send it to each other. */
+type SentPlan =
+  & { readonly bytes: Uint8Array; readonly cold?: SentColdRead }
+  & Omit<ReadPlan, "slices" | "cold">;
+/**
+ * Questions that every replica can answer. If this node has none, the question goes to another node.
+ */
+export const REPLICA_QUESTIONS = {
+  /** `GroupAccess.read()`, as other nodes ask for it. */
+  read: {
+    by: "replica",
+    sent: {
+      fields: record(readRequest),
+      wireNames: [
+        ["midMessage", "within"],
+        ["omitBytes", "measures"],
+        ["allowPartial", "beginning"],
+        ["refuseIfCompacted", "compacts"],
+        ["skipColdFetch", "refers"],
+      ],
+      result: either(record({ plan }), refused, moved),
+      pack(result: ReadResult): unknown {
+        if (!("plan" in result)) return result;
+        // Some plans inherit these fields, and inherited fields are not sent.
+        const { slices, facts, from, next, messageEnd, upToDate, snapshot, cold } = result.plan;
+        const bytes = joinSlices(slices);
+        const same = { facts, from, next, messageEnd, upToDate, snapshot };
+        return { plan: { ...same, bytes, cold: cold && packColdRead(cold) } };
+      },
+      unpack(sent: unknown): ReadResult {
+        if (!("plan" in (sent as object))) return sent as ReadResult;
+        const { bytes, cold, ...plan } = (sent as { plan: SentPlan }).plan;
+        const slices = bytes.length === 0 ? [] : [sliceOf(bytes)];
+        return { plan: { ...plan, slices, ...cold && { cold: unpackColdRead(cold) } } };
+      },
+    },
+    handle: ({ shard }, group, request) => {
+      const maxBytes = Math.min(request.maxBytes, SENT_BYTES_MAX);
+      return shard.read(group, { ...request, maxBytes });
+    },
+  } satisfies Question<ReadRequest, ReadResult>,
+  /** Bytes of an object, at most `FETCH_BYTES_MAX`, from memory or the store. */
+  fetch: toAnyReplica(
+    { object, offset: uint, length: uint },
+    byteString,
+    (group, { object, offset, length }, shard): Promise<Uint8Array | Unavailable> =>
+      shard.fetch(group, object, offset, length),
+  ),
+  /** Begins a bootstrap. The caller must end it. */
+  begin_bootstrap: toAnyReplica(
+    {
+      key,
+      incarnation: optional(text),
+      part: optional(record({ from: uint, to: uint })),
+      touch: flag,
+    },
+    either(
+      record({
+        bootstrap: record({
+          session: uint,
+          facts: streamFacts,
+          snapshot: optional(record({ ...snapshot, object })),
+        }),
+      }),
+      refused,
+      moved,
+    ),
+    (group, request: BootstrapRequest): MaybePromise<BootstrapResult> => group.bootstrap(request),
+  ),
+  /** The next part of a bootstrap. Wait for it before you ask again. */
+  next_stretch: {
+    by: "replica",
+    sent: {
+      fields: record({ session: uint }),
+      result: either(
+        record({ bytes: byteString, ends: byteString, times: byteString, isLast: flag }),
+        record({ broken: text }),
+      ),
+      pack(result: BootstrapStretch | BootstrapBroken): unknown {
+        if (!("ends" in result)) return result;
+        const { ends, times } = result;
+        return { ...result, ends: bytesOfNumbers(ends), times: packTimes(times) };
+      },
+      unpack(sent: unknown): BootstrapStretch | BootstrapBroken {
+        const result = sent as BootstrapBroken | {
+          ends: Uint8Array;
+          times: Uint8Array;
+          bytes: Uint8Array;
+          isLast: boolean;
+        };
+        if (!("ends" in result)) return result;
+        const { ends, times } = result;
+        return { ...result, ends: numbersIn(ends), times: unpackTimes(times) };
+      },
+    },
+    handle: ({ shard }, group, { session }) => shard.bootstraps.next(shard.group(group), session),
+  } satisfies Question<{ session: number }, BootstrapStretch | BootstrapBroken>,
+  /** Like `next_stretch`, for a node that reads the objects itself. */
+  plan_stretch: {
+    by: "replica",
+    sent: {
+      fields: record({ session: uint }),
+      result: either(stretchField, record({ broken: text })),
+      pack: (result: PlannedStretch | BootstrapBroken): unknown =>
+        "broken" in result ? result : packStretch(result),
+      unpack: (sent: unknown): PlannedStretch | BootstrapBroken =>
+        "broken" in (sent as object) ? sent as BootstrapBroken : unpackStretch(sent as SentStretch),
+    },
+    handle: ({ shard }, group, { session }) => shard.bootstraps.plan(shard.group(group), session),
+  } satisfies Question<{ session: number }, PlannedStretch | BootstrapBroken>,
+  /** Says that the client is still reading its bootstrap. */
+  renew_bootstrap: toAnyReplica(
+    { session: uint },
+    nothing,
+    ({ bootstraps }, { session }, shard) => bootstraps.renew(session, shard.nowMs),
+  ),
+  end_bootstrap: toAnyReplica(
+    { session: uint },
+    nothing,
+    ({ bootstraps }, { session }) => bootstraps.end(session),
+  ),
+} as const;

@@ -1,0 +1,42 @@
+import type { ReadRequest, ReadResult } from "../../group/mod.ts";
+
+/** Reads with the same name that arrived while another one was in progress. */
+interface UnderWay {
+  readonly result: Promise<ReadResult>;
+  /** Starts after that one, for all reads that arrived in the meantime. */
+  next: Promise<ReadResult> | undefined;
+}
+
+/**
+ * Combines equal reads that go to another shard at the same time, because each result has a copy of
+ * its bytes. Without this, 300 clients that open a long document at the same time would copy it 300
+ * times.
+ *
+ * A read that arrives while another one is in progress doesn't get its result. That result may be
+ * older than a write that the client knows to be acknowledged. Instead, all reads that arrive in
+ * the meantime share the next one.
+ */
+export class SharedReads {
+  readonly #underWay = new Map<string, UnderWay>();
+
+  /** @param ask sends the read; reads with the same name must be equal */
+  read(name: string, ask: () => Promise<ReadResult>): Promise<ReadResult> {
+    const current = this.#underWay.get(name);
+    if (current === undefined) return this.#ask(name, ask);
+    return current.next ??= current.result.then((result) =>
+      // This read has already waited as long as the other one.
+      "unavailable" in result ? result : this.#ask(name, ask)
+    );
+  }
+
+  #ask(name: string, ask: () => Promise<ReadResult>): Promise<ReadResult> {
+    const result = ask().finally(() => this.#underWay.delete(name));
+    this.#underWay.set(name, { result, next: undefined });
+    return result;
+  }
+}
+
+/** The name of a read. The same stream can be asked for in two groups, for example that of a fork. */
+export function nameOf(group: number, request: ReadRequest): string {
+  return `${group} ${JSON.stringify(request)}`;
+}

@@ -1,0 +1,89 @@
+/**
+ * What shards and nodes tell each other about subscriptions.
+ *
+ * @module
+ */
+
+import {
+  type Field,
+  flag,
+  integer,
+  key,
+  list,
+  oneOf,
+  optional,
+  record,
+  text,
+  uint,
+} from "../../stream/codec/fields.ts";
+import type { OfferedStream, PendingEvents, SubscriptionView } from "../../stream/mod.ts";
+
+const settings: Field<SubscriptionView["settings"]> = record({
+  digest: text,
+  delivery: oneOf("webhook", "pull-wake"),
+  pattern: optional(text),
+  url: optional(text),
+  wakeStream: optional(key),
+  leaseMs: uint,
+  description: optional(text),
+  origin: text,
+  parallel: optional(record({
+    concurrency: uint,
+    maxAttempts: optional(uint),
+    deadLetters: optional(key),
+  })),
+  past: optional(uint),
+});
+
+/** A subscription, as others learn of it. */
+export const subscription: Field<SubscriptionView> = record({
+  id: key,
+  version: uint,
+  revision: uint,
+  settings,
+  createdAtMs: uint,
+  generation: uint,
+  wakeId: text,
+  phase: oneOf("idle", "waking", "held"),
+  worker: text,
+  untilMs: uint,
+  failures: uint,
+  retryMs: uint,
+  problem: text,
+  work: list(uint),
+  groups: optional(list(uint)),
+  workers: optional(uint),
+  group: optional(uint),
+  failingMs: optional(integer),
+});
+
+/** A stream that a subscription is linked to. */
+export const offeredStream: Field<OfferedStream> = record({
+  key,
+  explicit: flag,
+  acked: uint,
+  tail: uint,
+  incarnation: optional(text),
+  attempt: optional(uint),
+  lost: optional(uint),
+  retry: optional(flag),
+  error: optional(text),
+});
+
+/** How the events of a subscription in a group are. Older releases leave out the last three. */
+export const progress = {
+  failing: optional(uint),
+  givenUp: optional(uint),
+  error: optional(text),
+  messages: optional(uint),
+  claimed: optional(uint),
+  failingMs: optional(integer),
+};
+
+/** What a group knows of the new events of a subscription, and of those that were given up. */
+export const pendingEvents: Field<PendingEvents> = record({
+  id: key,
+  streams: uint,
+  waitedMs: uint,
+  ...progress,
+});

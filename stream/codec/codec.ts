@@ -1,0 +1,311 @@
+/**
+ * Encodes commands as the payload of a log entry.
+ *
+ * A payload is `[header length, 2 bytes, big-endian][header][message lengths][body]`. The header is
+ * a CBOR array: version, number of the command, timestamp, then the command's fields in a fixed
+ * order. Missing fields are `null`, or left out at the end. The message lengths aren't part of the
+ * header because there can be millions. Each is a base-128 number that starts with the low bits.
+ * The header contains the size of all lengths, or 0 if the body is one message. The body comes
+ * last, so that it is copied only once, into the slab where it stays. Some commands have rows
+ * instead of a body, as a CBOR array. All fields are listed in `stream/commands.ts`.
+ *
+ * ## Versions
+ *
+ * An entry must do the same on every replica and at every replay, so a new release can't just
+ * change the rules. A group follows those of version 1 until its log has a `use_version`. Only that
+ * command carries the newer version, which stops releases that don't know it.
+ *
+ * | version | rules |
+ * | --- | --- |
+ * | 1 | A stream remembers 4,096 producers and refuses new ones until one has been idle for 7 days. A create ignores `Producer-*` and `Stream-Seq`. |
+ * | 2 | A stream remembers the last 100,000 producers. `Producer-*` and `Stream-Seq` count on a create as they do on an append. |
+ * | 3 | There are subscriptions. |
+ * | 4 | There are folds. |
+ * | 5 | A subscription that is confirmed at another address calls back to that. It remembers who created it. Groups learn which names were added to it, instead of all. |
+ * | 6 | Group 0 has a table of the cluster's nodes, and of those that have each group. Groups learn of a bucket with its first stream there, and not when it is created. They only know those streams that a subscription names whose paths belong to them. Streams remember their inputs. A subscription can have several leases, and give up events. Old messages of a stream are deleted at a limit. |
+ * | 7 | Workers can say that they begin to process events. From then on, other leases only count once for an event. A producer can replace an open stream. |
+ * | 8 | Subscriptions count the events that are given up now, instead of all that ever were, and remember since when something fails. A lease can go on to the next stream of its group. |
+ * | 9 | A fold can compact a stream. |
+ * | 10 | A stored state that may be the only copy of deleted messages outlasts the binding of its fold, and forks inherit it. A snapshot can skip the message at which a fold that trims has failed. An event isn't processed once more after it was deleted. |
+ *
+ * @module
+ */
+
+import { CborWriter } from "./cbor.ts";
+import { type AppendStream, type Command, type CommandKind, COMMANDS } from "../commands.ts";
+import { HeaderReader, malformed } from "./fields.ts";
+import { COMPACTING_FOLD } from "../folds/folds.ts";
+import { rowBytesOf, writeLengths } from "../hot/message_ends.ts";
+import type { Body, Slab } from "../types.ts";
+
+/** Newest command version that this release supports. */
+export const COMMAND_VERSION = 10;
+
+/** Oldest supported command version. All commands except `use_version` are encoded with it. */
+export const COMMAND_VERSION_FIRST = 1;
+
+/** Commands that do something else since command version 6. */
+const CHANGED_IN_6 = new Set<Command["type"]>([
+  ...["intend_bucket", "reserve"] as const,
+  ...["subscribe", "relink", "unsubscribe", "open_cursors", "relink_cursors"] as const,
+]);
+
+function isNewIn7(command: Command): boolean | undefined {
+  return (command.type === "ack" && command.begun) ||
+    (command.type === "create" && command.replaces);
+}
+
+function isNewIn8(command: Command): boolean {
+  return command.type === "ack" && (command.turn !== undefined || command.next === true);
+}
+
+function isNewIn9(command: Command): boolean {
+  return (command.type === "fold" || command.type === "fold_bucket") &&
+    command.settings?.fold === COMPACTING_FOLD;
+}
+
+/** Commands about streams that workers get, and events that fail. They do something else since then. */
+function changedIn8(command: Command): boolean {
+  return ["offer_streams", "give_up", "retry"].includes(command.type) || isNewIn8(command) ||
+    (command.type === "lease" && command.action === "fail") ||
+    (command.type === "ack" && command.end !== undefined && command.end.as !== "done");
+}
+
+/** Commands that do something else since command version 10, or prepare what does. */
+const CHANGED_IN_10 = new Set<Command["type"]>([
+  "fold",
+  "fold_bucket",
+  "store_state",
+  "fail_fold",
+  "retry",
+]);
+
+/** Returns the lowest command version whose rules support everything in a command. */
+export function versionFor(command: Command): number {
+  if (CHANGED_IN_10.has(command.type)) return 10;
+  if (changedIn8(command)) return 8;
+  if (isNewIn7(command)) return 7;
+  if (command.type === "append") {
+    return command.input !== undefined ? 6 : command.producer === undefined ? 1 : 2;
+  }
+  if (CHANGED_IN_6.has(command.type)) return 6;
+  if (command.type !== "create") return sinceOf(command);
+  if (command.retention !== undefined || command.admission !== undefined) return 6;
+  return command.producer === undefined && command.streamSeq === undefined ? 1 : 2;
+}
+
+/** Returns the command version before which a log must not contain a command. */
+export function sinceOf(command: Command): number {
+  if (isNewIn9(command)) return 9;
+  if (isNewIn8(command)) return 8;
+  if (isNewIn7(command)) return 7;
+  const isNew = (command.type === "append" && command.input !== undefined) ||
+    ("parallel" in command && command.parallel !== undefined) ||
+    ("retention" in command && command.retention !== undefined) ||
+    ("past" in command && command.past !== undefined);
+  return isNew ? 6 : COMMANDS[command.type].since;
+}
+
+/** Maximum size of a header. */
+export const HEADER_BYTES_MAX = 0xffff;
+
+/** A decoded log entry. */
+export interface DecodedCommand {
+  readonly command: Command;
+  readonly stampMs: number;
+}
+
+const PREFIX_BYTES = 2;
+/** Number of items before the fields: version, number and timestamp. */
+const HEADING = 3;
+
+/** If the texts of an append have fewer characters than this, its header fits into the buffer. */
+const SHORT_TEXTS = 16 * 1024;
+
+const CLOSED = 1;
+const INPUT_FIELDS = 3;
+
+const TYPES: ReadonlyMap<number, Command["type"]> = new Map(
+  Object.entries(COMMANDS).map(([type, { number }]) => [number, type as Command["type"]]),
+);
+
+/** Buffer for headers. It grows if rows or message lengths need more. */
+const out = new CborWriter(PREFIX_BYTES + HEADER_BYTES_MAX);
+const reader = new HeaderReader();
+
+/**
+ * Encodes everything before the body. The result is valid until the next call.
+ *
+ * @throws RangeError if the header is too long
+ */
+export function encodeHeader(command: Command, stampMs: number): Uint8Array {
+  const lengths = bodyOf(command)?.lengths;
+  const extra = lengths === undefined ? 0 : rowBytesOf(lengths);
+  out.restart(PREFIX_BYTES);
+  if (command.type === "append" && isShort(command)) writeAppend(command, stampMs, extra);
+  else writeAny(command, stampMs);
+  const headerBytes = out.at - PREFIX_BYTES;
+  if (headerBytes > HEADER_BYTES_MAX) {
+    throw new RangeError(`command header of ${headerBytes} bytes; at most ${HEADER_BYTES_MAX}`);
+  }
+  out.bytes[0] = headerBytes >>> 8;
+  out.bytes[1] = headerBytes;
+  if (lengths !== undefined && extra > 0) {
+    out.reserve(extra);
+    writeLengths(lengths, out.bytes, out.at);
+    out.at += extra;
+  }
+  const { rows }: CommandKind = COMMANDS[command.type];
+  if (rows !== undefined) {
+    out.array(rows.count(command));
+    rows.write(command, out);
+  }
+  return out.bytes.subarray(0, out.at);
+}
+
+/** Returns the body of a command, or undefined if it is empty. */
+export function bodyOf(command: Command): Body | undefined {
+  const { body } = command as { readonly body?: Body };
+  return body === undefined || body.data.start === body.data.end ? undefined : body;
+}
+
+/**
+ * Decodes the payload in `slab` from `start` to `end`. The body is a slice of this slab.
+ *
+ * @throws Error if the payload isn't valid or from a newer version
+ */
+export function decode(slab: Slab, start: number, end: number): DecodedCommand {
+  const { bytes } = slab;
+  const from = start + PREFIX_BYTES;
+  const to = from + (bytes[start] ?? 0) * 256 + (bytes[start + 1] ?? 0);
+  if (from > end || to > end) throw malformed("header");
+  reader.open(slab, from, to, end);
+  const fields = reader.array();
+  const version = reader.number();
+  if (!(fields >= 3) || !(version >= COMMAND_VERSION_FIRST && version <= COMMAND_VERSION)) {
+    const readable = `${COMMAND_VERSION_FIRST} to ${COMMAND_VERSION}`;
+    throw new Error(`command version ${version}, but this version of Ursula reads ${readable}`);
+  }
+  const number = reader.number();
+  return number === COMMANDS.append.number
+    ? readAppend(fields, to)
+    : readAny(fields, number, to, end);
+}
+
+/** Returns the number of items in the header of an append, without missing ones at the end. */
+function fieldCount(command: AppendStream, extra: number): number {
+  if (command.input !== undefined) return 14;
+  if (command.incarnation !== undefined) return 13;
+  if (command.ifMatch !== undefined) return 12;
+  if (command.streamSeq !== undefined) return 11;
+  if (command.producer !== undefined) return 10;
+  return extra > 0 ? 7 : 6;
+}
+
+function writeAppend(command: AppendStream, stampMs: number, extra: number): void {
+  const { producer, streamSeq, ifMatch, incarnation, input } = command;
+  const count = fieldCount(command, extra);
+  out.array(count);
+  out.number(COMMAND_VERSION_FIRST);
+  out.number(COMMANDS.append.number);
+  out.number(stampMs);
+  out.text(command.key);
+  out.text(command.contentType);
+  out.number(command.closed ? CLOSED : 0);
+  if (count > 6) out.number(extra);
+  if (count > 7) {
+    out.text(producer?.id);
+    out.number(producer === undefined ? 0 : producer.epoch);
+    out.number(producer === undefined ? 0 : producer.seq);
+  }
+  if (count > 10) out.text(streamSeq);
+  if (count > 11) {
+    if (ifMatch === undefined) out.none();
+    else out.number(ifMatch);
+  }
+  if (count > 12) out.text(incarnation);
+  if (input !== undefined) {
+    out.array(INPUT_FIELDS);
+    out.text(input.input);
+    out.text(input.from);
+    out.text(input.to);
+  }
+}
+
+function readAppend(fields: number, to: number): DecodedCommand {
+  const stampMs = reader.number();
+  const key = reader.text();
+  const contentType = reader.text();
+  const flags = reader.number();
+  const extra = fields > 6 ? reader.number() : 0;
+  const id = fields > 7 ? reader.text() : undefined;
+  const epoch = fields > 7 ? reader.number() : 0;
+  const seq = fields > 7 ? reader.number() : 0;
+  const streamSeq = fields > 10 ? reader.text() : undefined;
+  const ifMatch = fields > 11 ? reader.optionalNumber() : undefined;
+  const incarnation = fields > 12 ? reader.text() : undefined;
+  const input = fields > 13 ? readInput() : undefined;
+  const whole = reader.at === to && key !== undefined &&
+    !Number.isNaN(stampMs + flags + extra + epoch + seq + (ifMatch ?? 0));
+  if (!whole) throw malformed("append");
+  const command: AppendStream = {
+    type: "append",
+    key,
+    contentType,
+    body: reader.body(extra),
+    closed: (flags & CLOSED) !== 0,
+    producer: id === undefined ? undefined : { id, epoch, seq },
+    streamSeq,
+    ifMatch,
+    incarnation,
+    input,
+  };
+  return { command, stampMs };
+}
+
+function readInput(): AppendStream["input"] {
+  const isWhole = reader.array() === INPUT_FIELDS;
+  const [input, from, to] = [reader.text(), reader.text(), reader.text()];
+  if (!isWhole || input === undefined || from === undefined || to === undefined) {
+    throw malformed("input");
+  }
+  return { input, from, to };
+}
+
+/** Writes the header of any command according to {@linkcode COMMANDS}. */
+function writeAny(command: Command, stampMs: number): void {
+  const { type } = command;
+  const { number, header }: CommandKind = COMMANDS[type];
+  const head = out.at;
+  out.array(HEADING + header.width);
+  out.number(type === "use_version" ? command.version : COMMAND_VERSION_FIRST);
+  out.number(number);
+  out.number(stampMs);
+  header.write(command, out);
+  out.leaveOutAbsent(head);
+}
+
+function readAny(fields: number, number: number, to: number, end: number): DecodedCommand {
+  const stampMs = reader.number();
+  if (Number.isNaN(stampMs)) throw malformed("header");
+  const type = TYPES.get(number);
+  if (type === undefined) throw new Error(`command of unknown kind ${number}`);
+  const { header, rows }: CommandKind = COMMANDS[type];
+  const command = { type } as Command;
+  header.read(reader, fields - HEADING, command);
+  if (!(reader.at <= to)) throw malformed("header");
+  if (rows !== undefined) {
+    reader.at = to;
+    reader.joinTexts(end);
+    rows.read(reader, reader.arrayLength(), command);
+  }
+  return { command, stampMs };
+}
+
+function isShort(command: AppendStream): boolean {
+  const { key, contentType, producer, streamSeq, incarnation, input } = command;
+  const texts = key.length + (contentType?.length ?? 0) + (producer?.id.length ?? 0) +
+    (streamSeq?.length ?? 0) + (incarnation?.length ?? 0) +
+    (input === undefined ? 0 : input.input.length + input.from.length + input.to.length);
+  return texts < SHORT_TEXTS;
+}

@@ -1,0 +1,142 @@
+/**
+ * Applies the commands for cold objects: flush, repack, condemn and forget.
+ *
+ * @module
+ */
+
+import { type ColdRange, type ColdRanges, packedBytes } from "./ranges.ts";
+import type { ColdState } from "./state.ts";
+import type { CommandOf, FlushedRange, ObjectName, RepackedRange } from "../commands.ts";
+import type { GroupData } from "../group_data.ts";
+import type { StreamLog } from "../hot/log.ts";
+import type { Outcome } from "../outcomes.ts";
+import { bytesOfRow, rowOf } from "./packed.ts";
+import type { Stream } from "../stream.ts";
+
+/** Replaces hot data with references to an object. */
+export function applyFlush(state: GroupData, command: CommandOf<"flush">): Outcome {
+  return addObject(state, command, (range) => flushRange(state, command.object, range));
+}
+
+/** Replaces references to objects with references to another one. */
+export function applyRepack(state: GroupData, command: CommandOf<"repack">): Outcome {
+  const sources = new Set(command.sources);
+  return addObject(state, command, (range) => {
+    return repackRange(state, command.object, sources, range);
+  });
+}
+
+/** Prevents new objects with these numbers. */
+export function applyCondemn(state: GroupData, { below, numbers }: CommandOf<"condemn">): Outcome {
+  const { cold } = state;
+  cold.objects.condemn(below, numbers);
+  for (const number of cold.pinnedObjects()) {
+    if (isUseless(cold, number, numbers)) cold.unpin(number);
+  }
+  return { ok: "done" };
+}
+
+/**
+ * Whether a staged object can never be published any more. A complete object may have been
+ * published, and somebody may still read it, unless its number is in `named`.
+ */
+function isUseless({ objects }: ColdState, number: number, named: readonly number[]): boolean {
+  const object = objects.get(number);
+  if (object?.staged === undefined || object.references > 0) return false;
+  if (!objects.isCondemned(number)) return false;
+  return object.staged < object.length || named.includes(number);
+}
+
+/** Removes deleted objects from the state. */
+export function applyForget(state: GroupData, command: CommandOf<"forget">): Outcome {
+  for (const number of command.numbers) {
+    if (state.cold.objects.forget(number)) state.cold.unpin(number);
+  }
+  return { ok: "done" };
+}
+
+/** Adds a new object, even if no range can use it. It is then deleted like any other object. */
+function addObject<R extends FlushedRange>(
+  state: GroupData,
+  { object, ranges }: { readonly object: ObjectName; readonly ranges: readonly R[] },
+  useRange: (range: R) => boolean,
+): Outcome {
+  if (!state.cold.objects.isFree(object.number)) return { ok: "condemned" };
+  state.cold.objects.add(object, state.stampMs);
+  const applied: number[] = [];
+  let bytes = 0;
+  for (const [i, range] of ranges.entries()) {
+    if (!useRange(range)) continue;
+    applied.push(i);
+    bytes += range.to - range.from;
+  }
+  return { ok: "stored", applied, bytes };
+}
+
+/** Returns the stream of a range, even if it was soft-deleted, because its forks need the data. */
+function holderOf(state: GroupData, range: FlushedRange): Stream | undefined {
+  const stream = state.streams.get(range.key);
+  return stream?.incarnation === range.incarnation ? stream : undefined;
+}
+
+function flushRange(state: GroupData, object: ObjectName, range: FlushedRange): boolean {
+  const stream = holderOf(state, range);
+  const log = stream?.log;
+  if (stream === undefined || log === undefined || !beginsHot(log, range)) return false;
+  const { from, to, at } = range;
+  const rowBytes = bytesOfRow(rowOf(log, from, to));
+  const firstMs = log.timeOf(0), lastMs = log.timeOf(log.chunkAt(to - 1));
+  const cold = { from, to, number: object.number, at, rowBytes, firstMs, lastMs };
+  if (!fits(object, cold)) return false;
+  state.cold.flush(stream, cold);
+  return true;
+}
+
+/** Whether the range consists of the first chunks of the log and ends with a message. */
+function beginsHot(log: StreamLog, { from, to }: FlushedRange): boolean {
+  return from === log.start && to > from && to <= log.end && log.isBoundary(to);
+}
+
+function fits({ length }: ObjectName, range: ColdRange): boolean {
+  return range.at >= 0 && range.at + packedBytes(range) <= length;
+}
+
+function repackRange(
+  state: GroupData,
+  object: ObjectName,
+  sources: ReadonlySet<number>,
+  range: RepackedRange,
+): boolean {
+  const stream = holderOf(state, range);
+  const ranges = stream?.log?.cold;
+  if (stream === undefined || ranges === undefined) return false;
+  const { from, to, at, rowBytes } = range;
+  const first = ranges.indexAt(from);
+  const count = countCovering(ranges, first, range, sources);
+  if (count === 0) return false;
+  const { firstMs } = ranges.range(first), lastMs = ranges.lastMsOf(first + count - 1);
+  const cold = { from, to, number: object.number, at, rowBytes, firstMs, lastMs };
+  if (!fits(object, cold)) return false;
+  state.exportHook?.preserve(stream);
+  for (let i = first; i < first + count; i++) state.cold.dropRange(ranges.range(i));
+  ranges.replace(first, count, cold);
+  state.cold.objects.refer(object.number, packedBytes(cold));
+  return true;
+}
+
+/** Returns how many ranges from `first` on cover exactly `from` to `to`, or 0 without a match. */
+function countCovering(
+  ranges: ColdRanges,
+  first: number,
+  { from, to }: FlushedRange,
+  sources: ReadonlySet<number>,
+): number {
+  let at = from;
+  for (let i = first; i < ranges.count; i++) {
+    const range = ranges.range(i);
+    if (range.from !== at || range.to > to || !sources.has(range.number)) return 0;
+    at = range.to;
+    if (at === to) return i + 1 - first;
+  }
+  return 0;
+}

@@ -1,0 +1,137 @@
+/**
+ * Selects the data for the next flush.
+ *
+ * @module
+ */
+
+import type { FlushedRange } from "../commands.ts";
+import type { StreamLog } from "../hot/log.ts";
+import { bytesOfRow, packRange, rowOf } from "./packed.ts";
+import { PackedRanges } from "./packed_ranges.ts";
+import type { Stream } from "../stream.ts";
+import type { Slice, StreamKey } from "../types.ts";
+
+/** Default size of a range. Finding a message needs the message lengths of its whole range. */
+export const RANGE_BYTES_MAX = 1024 * 1024;
+
+/** Maximum number of ranges per flush: applying 8,000 blocks the event loop for up to 55 ms. */
+const RANGES_PER_FLUSH_MAX = 2048;
+
+/** Maximum number of messages per flush, for the same reason. */
+export const MESSAGES_PER_FLUSH_MAX = 64 * 1024;
+
+/** The data for the next object. Read it before the next call of `apply`. */
+export class FlushPlan {
+  readonly ranges: FlushedRange[] = [];
+  /** Size of the object. */
+  length = 0;
+  readonly #logs: StreamLog[] = [];
+
+  /** The data of the object, in order. Message lengths have their own memory. */
+  get slices(): Slice[] {
+    return this.ranges.flatMap(({ from, to }, i) => packRange(this.#log(i), from, to));
+  }
+
+  /** The same data as ranges. Later changes don't affect it. */
+  bytes(): PackedRanges {
+    const views = new Map<StreamLog, StreamLog>();
+    const ranges = this.ranges.map(({ from, to, at }, i) => {
+      const log = this.#log(i);
+      const view = views.get(log) ?? log.view();
+      views.set(log, view);
+      return { at, log: view, from, to };
+    });
+    return new PackedRanges(this.length, ranges);
+  }
+
+  /** Adds a range with its size in the object. */
+  add(range: Omit<FlushedRange, "at">, log: StreamLog, bytes: number): void {
+    this.ranges.push({ ...range, at: this.length });
+    this.#logs.push(log);
+    this.length += bytes;
+  }
+
+  #log(i: number): StreamLog {
+    return this.#logs[i] as StreamLog; // one for each range
+  }
+}
+
+/** Options of {@linkcode planFlush}. */
+export interface FlushOptions {
+  /** Maximum size of the object. Only a larger single range exceeds it. */
+  readonly maxBytes: number;
+  /**
+   * Maximum size of a range. Only a larger single message exceeds it.
+   * @default RANGE_BYTES_MAX, or `maxBytes` if it is smaller
+   */
+  readonly rangeBytes?: number;
+  /** Whether to leave out a stream, for example during another flush of it. */
+  readonly skips?: (key: StreamKey) => boolean;
+}
+
+/** Adds the hot data of the streams in order until the object is full. */
+export function planFlush(streams: Iterable<Stream>, options: FlushOptions): FlushPlan {
+  const { maxBytes, skips, rangeBytes = Math.min(RANGE_BYTES_MAX, maxBytes) } = options;
+  const plan = new FlushPlan();
+  let messages = 0;
+  for (const { key, incarnation, log } of streams) {
+    if (log === undefined || skips?.(key)) continue;
+    for (let from = log.start; from < log.end;) {
+      const to = rangeEnd(log, from, rangeBytes);
+      const row = rowOf(log, from, to);
+      const bytes = bytesOfRow(row) + to - from;
+      messages += row.lengths.length;
+      const full = plan.ranges.length === RANGES_PER_FLUSH_MAX ||
+        (plan.length > 0 && plan.length + bytes > maxBytes) ||
+        (plan.length > 0 && messages > MESSAGES_PER_FLUSH_MAX);
+      if (full) return plan;
+      plan.add({ key, incarnation, from, to }, log, bytes);
+      from = to;
+    }
+  }
+  return plan;
+}
+
+function rangeEnd(log: StreamLog, from: number, rangeBytes: number): number {
+  const last = log.lastBoundary(Math.min(from + rangeBytes, log.end));
+  if (last <= from) return log.nextBoundary(from) ?? log.end;
+  // A message has at least one byte.
+  if (last - from <= MESSAGES_PER_FLUSH_MAX) return last;
+  return Math.min(last, log.advance(from, MESSAGES_PER_FLUSH_MAX).at);
+}
+
+/**
+ * Streams with hot data, starting with the oldest. Not replicated, because the state of the streams
+ * is enough to create it. An import adds them in order of creation. Times are in whole seconds,
+ * which need less memory.
+ */
+export class HotQueue {
+  readonly #since = new Map<Stream, number>();
+
+  /** Returns the time of the oldest hot data in ms, or undefined without any. */
+  get oldestMs(): number | undefined {
+    for (const seconds of this.#since.values()) return seconds * 1000;
+    return undefined;
+  }
+
+  /** Adds a stream that had no hot data before. */
+  add(stream: Stream, stampMs: number): void {
+    this.#since.set(stream, Math.floor(stampMs / 1000));
+  }
+
+  /** Some hot data of the stream was flushed. The time of the rest starts again. */
+  flushed(stream: Stream, stampMs: number): void {
+    this.#since.delete(stream);
+    if (stream.log !== undefined && stream.log.chunks > 0) this.add(stream, stampMs);
+  }
+
+  /** Removes a stream that has ended. */
+  remove(stream: Stream): void {
+    this.#since.delete(stream);
+  }
+
+  /** Returns all streams, starting with the oldest hot data. */
+  streams(): Iterable<Stream> {
+    return this.#since.keys();
+  }
+}

@@ -1,0 +1,180 @@
+/**
+ * The objects that a group uses, and the numbers that are still free.
+ *
+ * A number belongs to one object forever. It is free until an object uses it or it is condemned. A
+ * condemned number is never accepted again. So whoever deletes an object from the store can be sure
+ * that there will be no new reference. All numbers below the watermark are condemned. Other
+ * condemned numbers are stored until the watermark passes them.
+ *
+ * @module
+ */
+
+import { type ColdRange, packedBytes } from "./ranges.ts";
+import type { ObjectName } from "../commands.ts";
+import type { ColdPiece } from "../read/read_plan.ts";
+
+/** The state of an object. */
+export interface ObjectView extends ObjectName {
+  /** Size of all ranges that use the object, including their message lengths. */
+  readonly liveBytes: number;
+  /** Number of ranges that use the object. */
+  readonly references: number;
+  /** Group time when the last reference was removed, in ms. undefined if there are references. */
+  readonly unreferencedMs: number | undefined;
+  /** Number of staged bytes, or undefined if the object wasn't staged. */
+  readonly staged: number | undefined;
+  /** Whether it is a published StreamSnapshot, which has no ranges to repack. */
+  readonly isSnapshot: boolean;
+}
+
+class ObjectRecord implements ObjectView {
+  readonly number: number;
+  readonly term: number;
+  readonly length: number;
+  liveBytes = 0;
+  references = 0;
+  unreferencedMs: number | undefined = undefined;
+  staged: number | undefined = undefined;
+  isSnapshot = false;
+
+  constructor(number: number, term: number, length: number) {
+    this.number = number;
+    this.term = term;
+    this.length = length;
+  }
+}
+
+/** The objects of a group. */
+export class Objects {
+  /** In the order of their first use. */
+  readonly #records = new Map<number, ObjectRecord>();
+  /** Condemned numbers at or above the watermark. */
+  readonly #condemned = new Set<number>();
+  #watermark = 1;
+  #highest = 0;
+  /** Size of all ranges in objects. */
+  liveBytes = 0;
+  /** Number of objects that were added so far. Shows whether there are new ones. */
+  added = 0;
+
+  /** Numbers below this one are condemned. */
+  get watermark(): number {
+    return this.#watermark;
+  }
+
+  /** Condemned numbers at or above the watermark, in the order of their commands. */
+  get condemned(): Iterable<number> {
+    return this.#condemned;
+  }
+
+  /** Number of objects, including unused ones. */
+  get count(): number {
+    return this.#records.size;
+  }
+
+  /** Returns a number that is higher than all used or condemned ones. */
+  get nextNumber(): number {
+    return Math.max(this.#highest + 1, this.#watermark);
+  }
+
+  /** Whether a new object can have this number. */
+  isFree(number: number): boolean {
+    return Number.isSafeInteger(number) && number >= this.#watermark &&
+      !this.#records.has(number) && !this.#condemned.has(number);
+  }
+
+  /** Whether no new object can ever have this number. */
+  isCondemned(number: number): boolean {
+    return number < this.#watermark || this.#condemned.has(number);
+  }
+
+  get(number: number): ObjectView | undefined {
+    return this.#records.get(number);
+  }
+
+  all(): Iterable<ObjectView> {
+    return this.#records.values();
+  }
+
+  add({ number, term, length }: ObjectName, unreferencedMs: number | undefined): void {
+    const record = new ObjectRecord(number, term, length);
+    record.unreferencedMs = unreferencedMs;
+    this.#records.set(number, record);
+    this.added++;
+    this.#highest = Math.max(this.#highest, number);
+  }
+
+  /** Sets how many bytes of an object were staged. */
+  stage(number: number, staged: number, stampMs: number): void {
+    const record = this.#known(number);
+    record.staged = staged;
+    record.unreferencedMs = stampMs;
+  }
+
+  /** Adds a reference from a range with this size, or from a StreamSnapshot. */
+  refer(number: number, bytes: number, isSnapshot: boolean = false): void {
+    const record = this.#known(number);
+    record.isSnapshot = isSnapshot;
+    record.references++;
+    record.liveBytes += bytes;
+    record.unreferencedMs = undefined;
+    this.liveBytes += bytes;
+  }
+
+  drop(number: number, bytes: number, stampMs: number): void {
+    const record = this.#known(number);
+    record.references--;
+    record.liveBytes -= bytes;
+    this.liveBytes -= bytes;
+    if (record.references > 0) return;
+    record.unreferencedMs = stampMs;
+    record.isSnapshot = false;
+  }
+
+  /** Condemns all numbers below `below`, and each of `numbers`. */
+  condemn(below: number, numbers: Iterable<number>): void {
+    if (below > this.#watermark) {
+      this.#watermark = below;
+      for (const number of this.#condemned) {
+        if (number < below) this.#condemned.delete(number);
+      }
+    }
+    for (const number of numbers) {
+      if (number < this.#watermark) continue;
+      this.#condemned.add(number);
+      this.#highest = Math.max(this.#highest, number);
+    }
+  }
+
+  /** Removes an object. Returns false if it is still used or isn't condemned. */
+  forget(number: number): boolean {
+    const record = this.#records.get(number);
+    if (record === undefined || record.references > 0 || !this.isCondemned(number)) return false;
+    return this.#records.delete(number);
+  }
+
+  #known(number: number): ObjectRecord {
+    const record = this.#records.get(number);
+    if (record === undefined) throw new Error("a range refers to an object without a record");
+    return record;
+  }
+}
+
+/** Returns a part of a range with everything that is needed to read it. */
+export function pieceOf(objects: Objects, range: ColdRange, from: number, to: number): ColdPiece {
+  const object = objects.get(range.number);
+  if (object === undefined) throw new Error("a range refers to an object without a record");
+  return {
+    number: range.number,
+    term: object.term,
+    objectBytes: object.length,
+    at: range.at,
+    length: packedBytes(range),
+    rowBytes: range.rowBytes,
+    rangeFrom: range.from,
+    rangeTo: range.to,
+    firstMs: range.firstMs,
+    from,
+    to,
+  };
+}

@@ -1,0 +1,404 @@
+/**
+ * The cold tier of a group: its objects, which data is in them or still hot, and queries for
+ * flushing, deleting and reading.
+ *
+ * @module
+ */
+
+import { isBoundary, type KnownEnds, noneKnown } from "../read/boundaries.ts";
+import { type ColdRange, packedBytes } from "./ranges.ts";
+import type { CreateStream, ForkProof } from "../commands.ts";
+import { type FlushOptions, type FlushPlan, HotQueue, planFlush } from "./flush_plan.ts";
+import { type CutRefusal, proveCut } from "../write/fork_cut.ts";
+import { positionAt } from "../gaps.ts";
+import { StreamLog } from "../hot/log.ts";
+import { Objects, type ObjectView, pieceOf } from "./objects.ts";
+import type { StreamSnapshot } from "../outcomes.ts";
+import { packedObject, PackedRanges, type PlacedRange } from "./packed_ranges.ts";
+import type { ColdPiece } from "../read/read_plan.ts";
+import {
+  earliestOf,
+  type ExportHook,
+  factsOf,
+  rareOf,
+  type SpareState,
+  type Stream,
+} from "../stream.ts";
+import type { Slice, StreamKey } from "../types.ts";
+
+/** Number of streams and ranges that {@linkcode ColdState.ranges} checks per step. */
+const SCANNED_PER_STEP = 1_000;
+
+/** A range of a stream in an object. */
+export interface HeldRange {
+  readonly key: StreamKey;
+  readonly incarnation: string;
+  readonly piece: ColdPiece;
+}
+
+/** Flushed data that is still in memory. */
+export interface PinnedRange {
+  /** The object and the position in it. */
+  readonly number: number;
+  readonly at: number;
+  readonly log: StreamLog;
+}
+
+/** Forks that inherit data of a log, in order of creation. */
+interface Heirs {
+  readonly forks: Set<Stream>;
+  /** The last fork that needed some of the data. It probably still does, so check it first. */
+  found: Stream | undefined;
+}
+
+/** What the cold tier reads and changes in the state of its group. */
+interface HotState {
+  readonly streams: ReadonlyMap<StreamKey, Stream>;
+  readonly stampMs: number;
+  readonly exportHook: ExportHook | undefined;
+  hotBytes: number;
+  hotFootprint: number;
+}
+
+/**
+ * See `stream/mod.ts`, "Cold tier".
+ *
+ * If each node has its own store, a reference is committed before the object is written. So a
+ * replica _pins_ flushed data: it keeps the data in memory until its own copy of the object is
+ * durable. Pinned data is part of exports, but not of hashes, because it differs between replicas.
+ */
+export class ColdState {
+  private readonly state: HotState;
+  readonly pinsFlushed: boolean;
+  readonly objects: Objects = new Objects();
+  /** Streams with hot data. Not replicated. */
+  readonly hot: HotQueue = new HotQueue();
+  /** Logs by object number and position. */
+  readonly #pinned = new Map<number, Map<number, StreamLog>>();
+  /** By the log whose data they inherit. */
+  readonly #heirs = new Map<StreamLog, Heirs>();
+  /** Total size of the pinned messages. */
+  pinnedBytes = 0;
+
+  constructor(state: HotState, pinsFlushed: boolean) {
+    this.state = state;
+    this.pinsFlushed = pinsFlushed;
+  }
+
+  /** Number for the next object. It was never used or condemned. */
+  get nextNumber(): number {
+    return this.objects.nextNumber;
+  }
+
+  /** All numbers below this one are condemned. */
+  get watermark(): number {
+    return this.objects.watermark;
+  }
+
+  /** Group time of the oldest hot data, in whole seconds. undefined without hot data. */
+  get oldestHotMs(): number | undefined {
+    return this.hot.oldestMs;
+  }
+
+  /** Returns the data for the next flush, starting with the stream whose hot data is oldest. */
+  planFlush(options: FlushOptions): FlushPlan {
+    return planFlush(this.hot.streams(), options);
+  }
+
+  /** Returns objects that nothing has used since `untilMs`. */
+  unreferenced(untilMs: number): ObjectView[] {
+    const found: ObjectView[] = [];
+    for (const object of this.objects.all()) {
+      if ((object.unreferencedMs ?? Infinity) <= untilMs) found.push({ ...object });
+    }
+    return found;
+  }
+
+  /**
+   * Returns objects with ranges that have at most this many live bytes, or at most this share of
+   * them. Starts with the fewest live bytes.
+   */
+  sparse(liveBytesMax: number, liveShareMax: number, limit: number): ObjectView[] {
+    const found: ObjectView[] = [];
+    for (const object of this.objects.all()) {
+      const { references, liveBytes, length, isSnapshot } = object;
+      if (references === 0 || isSnapshot) continue;
+      if (liveBytes <= liveBytesMax || liveBytes <= length * liveShareMax) {
+        found.push({ ...object });
+      }
+    }
+    found.sort((a, b) => a.liveBytes - b.liveBytes || a.number - b.number);
+    return found.slice(0, limit);
+  }
+
+  /**
+   * Returns all ranges in these objects, by stream and offset. This checks every stream, in steps
+   * of `looks` streams and ranges. Streams can change between the steps. The outcome of a repack
+   * shows which ranges were still valid.
+   */
+  *ranges(
+    numbers: ReadonlySet<number>,
+    perStep: number = SCANNED_PER_STEP,
+  ): Generator<HeldRange[], void, void> {
+    let found: HeldRange[] = [];
+    let left = perStep;
+    for (const { key, incarnation, log } of this.state.streams.values()) {
+      // There can be a million streams, mostly without cold ranges.
+      const cold = log?.cold?.view();
+      const count = cold === undefined ? 0 : cold.count;
+      for (let i = -1; i < count; i++) {
+        const held = i >= 0 && cold !== undefined && numbers.has(cold.objectOf(i));
+        if (held && this.objects.get(cold.objectOf(i)) !== undefined) {
+          const range = cold.range(i);
+          const piece = pieceOf(this.objects, range, range.from, range.to);
+          found.push({ key, incarnation, piece });
+        }
+        if (--left > 0) continue;
+        yield found;
+        found = [];
+        left = perStep;
+      }
+    }
+    yield found;
+  }
+
+  /**
+   * Checks whether creating a fork needs a proof, because its offsets are in objects.
+   *
+   * @param known returns the message ends of ranges that were already read
+   * @returns the proof for the command; or a range whose message lengths must be read first (see
+   * `decodeRow`); or an error; or undefined if no proof is needed
+   */
+  proveFork(
+    fork: NonNullable<CreateStream["fork"]>,
+    known: KnownEnds,
+  ): ForkProof | CutRefusal | { readonly wanted: ColdPiece } | undefined {
+    const found = proveCut(this.state.streams.get(fork.source), fork, known);
+    if (found === undefined || !("unknown" in found)) return found;
+    const { unknown } = found;
+    return { wanted: pieceOf(this.objects, unknown, unknown.from, unknown.to) };
+  }
+
+  /** Like {@linkcode ColdState.proveFork}, for publishing a snapshot in a cold range. */
+  proveBoundary(
+    key: StreamKey,
+    asked: number,
+    known: KnownEnds,
+  ): { readonly incarnation: string } | CutRefusal | { readonly wanted: ColdPiece } | undefined {
+    const stream = this.state.streams.get(key);
+    if (stream?.log === undefined) return undefined;
+    const offset = positionAt(stream.gaps, asked);
+    if (offset > stream.tail) return undefined;
+    if (typeof isBoundary(stream.log, offset, noneKnown) === "boolean") return undefined;
+    const found = isBoundary(stream.log, offset, known);
+    if (found === true) return { incarnation: stream.incarnation };
+    if (found === false) return { refused: "offset_not_boundary", facts: factsOf(stream) };
+    const { unknown } = found;
+    return { wanted: pieceOf(this.objects, unknown, unknown.from, unknown.to) };
+  }
+
+  /** Returns the objects whose data stays in memory until this replica has a durable copy. */
+  pinnedObjects(): number[] {
+    return [...this.#pinned.keys()];
+  }
+
+  /** Whether data of the object is still in memory. */
+  isPinned(number: number): boolean {
+    return this.#pinned.has(number);
+  }
+
+  /** Returns the pinned data of a range. */
+  findPinned(number: number, at: number): StreamLog | undefined {
+    return this.#pinned.get(number)?.get(at);
+  }
+
+  *pinned(): Generator<PinnedRange, void, void> {
+    for (const [number, ranges] of this.#pinned) {
+      for (const [at, log] of ranges) yield { number, at, log };
+    }
+  }
+
+  /** Returns the data of a pinned object, in order. It is the same on every replica. */
+  pinnedPayload(number: number): Generator<Slice, void, void> {
+    return packedObject(this.objects.get(number)?.length ?? 0, this.#placed(number));
+  }
+
+  /** Like {@linkcode ColdState.pinnedPayload}, as ranges. */
+  pinnedRanges(number: number): PackedRanges {
+    return new PackedRanges(this.objects.get(number)?.length ?? 0, this.#placed(number));
+  }
+
+  #placed(number: number): PlacedRange[] {
+    const ranges = [...this.#pinned.get(number)?.entries() ?? []].sort(([a], [b]) => a - b);
+    return ranges.map(([at, log]) => ({ at, log, from: log.start, to: log.end }));
+  }
+
+  /** Replaces the oldest hot data of a stream, up to the end of `range`, with a reference. */
+  flush(stream: Stream, range: ColdRange): void {
+    this.state.exportHook?.preserve(stream);
+    const taken = this.#takeHot(stream, range.to);
+    this.refer(stream, range);
+    if (this.pinsFlushed) this.pin(range.number, range.at, taken);
+    if (range.from < earliestOf(stream)) this.trim(stream);
+  }
+
+  /** Removes the hot data before `to` from a stream. */
+  #takeHot(stream: Stream, to: number): StreamLog {
+    const { log } = stream;
+    if (log === undefined) throw new Error("the stream has no hot data");
+    this.state.hotBytes -= to - log.start;
+    const before = log.footprint;
+    const taken = log.takeBefore(to);
+    this.state.hotFootprint += log.footprint - before;
+    this.hot.flushed(stream, this.state.stampMs);
+    return taken;
+  }
+
+  /**
+   * Removes data before the earliest offset of a stream, unless forks from an earlier time still
+   * need it. If a fork needs a part of the hot data, all of it stays until it is flushed.
+   */
+  trim(stream: Stream): void {
+    const { log } = stream;
+    if (log === undefined) return;
+    const limit = earliestOf(stream);
+    const { cold } = log;
+    const below = cold === undefined ? 0 : cold.indexAt(limit);
+    const isHot = log.chunks > 0 && log.start < limit;
+    const to = isHot ? log.lastBoundary(Math.min(limit, log.end)) : log.start;
+    if (below === 0 && to <= log.start) return;
+    this.state.exportHook?.preserve(stream);
+    const dropped = cold?.drop(below, (range) => this.#isInherited(log, range.from, range.to)) ??
+      [];
+    for (const range of dropped) this.dropRange(range);
+    if (to <= log.start || this.#isInherited(log, log.start, limit)) return;
+    this.#takeHot(stream, to);
+  }
+
+  /**
+   * Trims a stream and all streams that it was forked from, since it may have been the last to need
+   * their data.
+   */
+  trimUpwards(stream: Stream): void {
+    for (let next: Stream | undefined = stream; next !== undefined;) {
+      this.trim(next);
+      next = next.rare?.fork?.source;
+    }
+  }
+
+  /** Gives a fork the first bytes of another stream's log. */
+  inherit(fork: Stream, source: StreamLog, bytes: number): void {
+    const log = fork.log = StreamLog.inheriting(source, bytes);
+    fork.tail = bytes;
+    const { origin = source } = log;
+    const heirs = this.#heirs.get(origin);
+    if (heirs === undefined) this.#heirs.set(origin, { forks: new Set([fork]), found: fork });
+    else heirs.forks.add(fork);
+  }
+
+  #disinherit(fork: Stream, { origin }: StreamLog): void {
+    const heirs = origin && this.#heirs.get(origin);
+    if (origin === undefined || heirs === undefined) return;
+    heirs.forks.delete(fork);
+    if (heirs.found === fork) heirs.found = undefined;
+    if (heirs.forks.size === 0) this.#heirs.delete(origin);
+  }
+
+  /** Whether a fork still needs a part of a log. A fork with own forks needs all inherited data. */
+  #isInherited(log: StreamLog, from: number, to: number): boolean {
+    const heirs = this.#heirs.get(log);
+    if (heirs === undefined) return false;
+    const needs = (fork: Stream) => {
+      const first = (fork.rare?.forks ?? 0) > 0 ? 0 : earliestOf(fork);
+      return first < to && (fork.log?.inherited ?? 0) > from;
+    };
+    if (heirs.found !== undefined && needs(heirs.found)) return true;
+    for (const fork of heirs.forks) {
+      if (!needs(fork)) continue;
+      heirs.found = fork;
+      return true;
+    }
+    return false;
+  }
+
+  setSnapshot(stream: Stream, snapshot: StreamSnapshot | undefined): void {
+    const old = stream.rare?.snapshot;
+    if (snapshot !== undefined) {
+      rareOf(stream).snapshot = snapshot;
+      this.objects.refer(snapshot.number, snapshot.length, true);
+    }
+    if (old !== undefined) this.objects.drop(old.number, old.length, this.state.stampMs);
+  }
+
+  /**
+   * Removes the stored state and the failure of a fold, because it starts again with another function
+   * or StreamSnapshot.
+   */
+  forgetFolded(stream: Stream): void {
+    if (stream.rare?.folded === undefined) return;
+    this.state.exportHook?.preserve(stream);
+    this.dropStored(stream);
+    stream.rare.folded = undefined;
+  }
+
+  /** Removes the reference to the stored state of a stream's fold, if any. */
+  dropStored({ rare }: Stream): void {
+    const stored = rare?.folded?.stored;
+    if (stored !== undefined) this.objects.drop(stored.number, stored.length, this.state.stampMs);
+  }
+
+  /** Replaces the spare state of a stream, or removes it. */
+  setSpare(stream: Stream, spare: SpareState | undefined): void {
+    const old = stream.rare?.spare;
+    if (old === spare) return;
+    this.state.exportHook?.preserve(stream);
+    rareOf(stream).spare = spare;
+    if (spare !== undefined) this.objects.refer(spare.number, spare.length, true);
+    if (old !== undefined) this.objects.drop(old.number, old.length, this.state.stampMs);
+  }
+
+  /** Adds a reference at the end of a stream's cold ranges. */
+  refer(stream: Stream, range: ColdRange): void {
+    (stream.log ??= new StreamLog()).obtainCold().push(range);
+    this.objects.refer(range.number, packedBytes(range));
+  }
+
+  /** Keeps flushed data in memory. */
+  pin(number: number, at: number, log: StreamLog): void {
+    const ranges = this.#pinned.get(number) ?? new Map<number, StreamLog>();
+    this.#pinned.set(number, ranges.set(at, log));
+    this.pinnedBytes += log.end - log.start;
+    this.state.hotFootprint += log.footprint;
+  }
+
+  /** Removes the data of an object from memory, after this replica's copy became durable. */
+  unpin(number: number): void {
+    const logs = this.#pinned.get(number)?.values() ?? [];
+    this.#pinned.delete(number);
+    for (const log of logs) {
+      this.pinnedBytes -= log.end - log.start;
+      this.state.hotFootprint -= log.footprint;
+    }
+  }
+
+  /** Removes all data of a stream that has ended. */
+  end(stream: Stream): void {
+    this.dropStored(stream);
+    this.setSpare(stream, undefined);
+    this.setSnapshot(stream, undefined);
+    const { log } = stream;
+    if (log === undefined) return;
+    stream.log = undefined;
+    this.#disinherit(stream, log);
+    this.hot.remove(stream);
+    this.state.hotBytes -= log.end - log.start;
+    this.state.hotFootprint -= log.footprint;
+    const { cold } = log;
+    for (let i = 0; cold !== undefined && i < cold.count; i++) this.dropRange(cold.range(i));
+  }
+
+  /** Removes a reference. */
+  dropRange(range: ColdRange): void {
+    this.objects.drop(range.number, packedBytes(range), this.state.stampMs);
+  }
+}

@@ -1,0 +1,179 @@
+/**
+ * Exports and hashes the state of a group. Both use the same items (`items.ts`).
+ *
+ * The parts of an export form one sequence of bytes. Each item consists of its tag (1 byte), its
+ * length (4 bytes, big-endian) and its content. Records are CBOR.
+ *
+ * @module
+ */
+
+import { encodeCbor } from "../codec/cbor.ts";
+import type { GroupData } from "../group_data.ts";
+import { freeze, type FrozenStream, pinnedItems, streamItems, tableItems } from "./items.ts";
+import { type Item, recordOf } from "./records.ts";
+import type { ExportHook, Stream } from "../stream.ts";
+
+/** Size of a part. Only a larger single record exceeds it. */
+export const EXPORT_PIECE_BYTES = 256 * 1024;
+
+/** Tags of items. They are part of the format. */
+export const TAG_RECORD = 1;
+/** Raw data. */
+export const TAG_RAW = 2;
+
+/** Size of an item without its content. */
+export const ITEM_HEADER_BYTES = 5;
+
+/** Collects items and returns parts of the export. */
+class PieceWriter {
+  private readonly pieceBytes: number;
+  #piece: Uint8Array;
+  #used = 0;
+
+  constructor(pieceBytes: number) {
+    this.pieceBytes = pieceBytes;
+    this.#piece = new Uint8Array(pieceBytes);
+  }
+
+  /** Adds an item. Returns the previous part if it was full. */
+  add(item: Item): Uint8Array | undefined {
+    const raw = item instanceof Uint8Array;
+    const content = raw ? item : encodeCbor(item);
+    const needed = ITEM_HEADER_BYTES + content.length;
+    let full: Uint8Array | undefined;
+    if (this.#used > 0 && this.#used + needed > this.#piece.length) full = this.take();
+    if (needed > this.#piece.length) this.#piece = new Uint8Array(needed);
+    this.#piece[this.#used] = raw ? TAG_RAW : TAG_RECORD;
+    writeUint32(this.#piece, this.#used + 1, content.length);
+    this.#piece.set(content, this.#used + ITEM_HEADER_BYTES);
+    this.#used += needed;
+    return full;
+  }
+
+  take(): Uint8Array {
+    const full = this.#piece.subarray(0, this.#used);
+    this.#piece = new Uint8Array(this.pieceBytes);
+    this.#used = 0;
+    return full;
+  }
+}
+
+/** See `GroupState.export`. */
+export function* exportState(
+  state: GroupData,
+  pieceBytes: number,
+): Generator<Uint8Array, void, void> {
+  const writer = new PieceWriter(pieceBytes);
+  const streams = new FrozenStreams(state);
+  try {
+    let items = 0;
+    for (const item of allItems(state, streams)) {
+      const full = writer.add(item);
+      items++;
+      if (full !== undefined) yield full;
+    }
+    const full = writer.add(recordOf("end", { items }));
+    if (full !== undefined) yield full;
+    yield writer.take();
+  } finally {
+    streams.close();
+  }
+}
+
+/** Returns the pinned ranges and tables as of the first call, then the streams. */
+function* allItems(state: GroupData, streams: FrozenStreams): Generator<Item, void, void> {
+  const pinned = [...state.cold.pinned()];
+  yield* tableItems(state);
+  for (const range of pinned) yield* pinnedItems(range);
+  for (const frozen of streams.all()) yield* streamItems(frozen);
+}
+
+function writeUint32(into: Uint8Array, at: number, value: number): void {
+  into[at] = value >>> 24;
+  into[at + 1] = value >>> 16;
+  into[at + 2] = value >>> 8;
+  into[at + 3] = value;
+}
+
+/**
+ * Copy on write: the export lists all streams at the start and copies the state of each one when it
+ * gets there. If a stream changes before that, its state is copied before the change.
+ */
+class FrozenStreams implements ExportHook {
+  private readonly state: GroupData;
+  readonly #number: number;
+  readonly #version: number;
+  readonly #streams: Stream[];
+  readonly #early = new Map<Stream, FrozenStream>();
+
+  /** Installs itself as the hook that is called before a stream changes. */
+  constructor(state: GroupData) {
+    this.state = state;
+    if (state.exportHook !== undefined) throw new Error("another export is running");
+    this.#number = ++state.exports;
+    this.#version = state.commandVersion;
+    this.#streams = [...state.streams.values()];
+    state.exportHook = this;
+  }
+
+  /** Returns the state of each stream at the start, in order of creation. */
+  *all(): Generator<FrozenStream, void, void> {
+    for (const stream of this.#streams) {
+      const early = this.#early.get(stream);
+      this.#early.delete(stream);
+      stream.exportSeen = this.#number;
+      yield early ?? freeze(stream, this.#version);
+    }
+  }
+
+  close(): void {
+    this.state.exportHook = undefined;
+  }
+
+  /** See `ExportHook`. */
+  preserve(stream: Stream): void {
+    if (stream.exportSeen === this.#number) return;
+    stream.exportSeen = this.#number;
+    this.#early.set(stream, freeze(stream, this.#version));
+  }
+}
+
+/**
+ * Two FNV-1a hashes with different parameters, 64 bits in total. This only protects against
+ * accidental differences.
+ */
+class Hash {
+  #a = 0x811c9dc5;
+  #b = 0x9747b28c;
+
+  add(bytes: Uint8Array): void {
+    let a = this.#a, b = this.#b;
+    for (let i = 0; i < bytes.length; i++) {
+      const byte = bytes[i] as number; // i < length
+      a = Math.imul(a ^ byte, 0x01000193);
+      b = Math.imul(b ^ byte, 0x85ebca6b) ^ (b >>> 13);
+    }
+    this.#a = a;
+    this.#b = b;
+  }
+
+  /** Returns 16 hex digits. */
+  digest(): string {
+    return hex(this.#a) + hex(this.#b);
+  }
+}
+
+/** See `GroupState.stateHash`. */
+export function hashState(state: GroupData): string {
+  const hash = new Hash();
+  const add = (item: Item) => hash.add(item instanceof Uint8Array ? item : encodeCbor(item));
+  for (const item of tableItems(state)) add(item);
+  for (const stream of state.streams.values()) {
+    for (const item of streamItems(freeze(stream, state.commandVersion))) add(item);
+  }
+  return hash.digest();
+}
+
+function hex(word: number): string {
+  return (word >>> 0).toString(16).padStart(8, "0");
+}

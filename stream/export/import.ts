@@ -1,0 +1,407 @@
+/**
+ * Builds a state from the parts of an export.
+ *
+ * @module
+ */
+
+import { decodeCbor } from "../codec/cbor.ts";
+import { COMMAND_VERSION, COMMAND_VERSION_FIRST } from "../codec/codec.ts";
+import type { ColdRange } from "../cold/ranges.ts";
+import type { PinnedRange } from "../cold/state.ts";
+import { deadlineOf } from "../write/deadlines.ts";
+import { ITEM_HEADER_BYTES, TAG_RAW, TAG_RECORD } from "./export.ts";
+import { addFold, foldReaders } from "../folds/items.ts";
+import { type Gaps, gapsAfter } from "../gaps.ts";
+import type { GroupData } from "../group_data.ts";
+import { EXPORT_MAGIC, EXPORT_VERSION, EXPORT_VERSION_HOT } from "./items.ts";
+import { setPosition } from "../write/inputs.ts";
+import { damaged } from "./layout.ts";
+import { type SlabAllocator, StreamLog } from "../hot/log.ts";
+import { Producers, unusedSince } from "../write/producers.ts";
+import { readRecord, type RecordOf, type RecordReaders, RECORDS } from "./records.ts";
+import { retainBucket, setRetention } from "../write/retention.ts";
+import { SlabFiller } from "./slab_filler.ts";
+import { rareOf, RareParts, type Stream, updateSize } from "../stream.ts";
+import { SubscriptionReader } from "../subscriptions/items.ts";
+
+/** Maximum size of an item. Exports write much smaller ones. */
+const ITEM_BYTES_MAX = 4 * 1024 * 1024;
+
+/** Maximum size of a single append. */
+const CHUNK_BYTES_MAX = 1024 * 1024 * 1024;
+
+export interface ImportOptions {
+  /** The export must be from this group and formation. */
+  readonly group: number;
+  readonly formation: string;
+  /** Recovers a cluster from this older formation. New data is after a gap, see `stream/gaps.ts`. */
+  readonly recoveredFrom?: string;
+  /** With `recoveredFrom`: formations of other clusters that were recovered from the same data. */
+  readonly recoveredBefore?: readonly string[];
+  /** See `GroupState`. */
+  readonly pinsFlushed?: boolean;
+  readonly allocate: SlabAllocator;
+}
+
+/** Adds an export to an empty state. Only keeps one item of it in memory at a time. */
+export async function importState(
+  chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+  options: ImportOptions,
+  state: GroupData,
+): Promise<void> {
+  const builder = new Builder(options, state);
+  let rest: Uint8Array = new Uint8Array(0);
+  for await (const chunk of chunks) {
+    const bytes = joined(rest, chunk);
+    const used = readItems(bytes, builder);
+    rest = bytes.slice(used);
+  }
+  if (rest.length > 0) throw damaged("ends within an item");
+  builder.finish();
+}
+
+export interface ItemSink {
+  record(content: Uint8Array): void;
+  raw(bytes: Uint8Array): void;
+}
+
+/** Passes the complete items at the start of `bytes` to `sink`. Returns their length. */
+export function readItems(bytes: Uint8Array, sink: ItemSink): number {
+  let at = 0;
+  while (bytes.length - at >= ITEM_HEADER_BYTES) {
+    const view = new DataView(bytes.buffer, bytes.byteOffset + at, ITEM_HEADER_BYTES);
+    const tag = view.getUint8(0), length = view.getUint32(1);
+    if (length > ITEM_BYTES_MAX) throw damaged(`an item of ${length} bytes`);
+    const from = at + ITEM_HEADER_BYTES;
+    if (from + length > bytes.length) break;
+    const content = bytes.subarray(from, from + length);
+    if (tag === TAG_RAW) sink.raw(content);
+    else if (tag === TAG_RECORD) sink.record(content);
+    else throw damaged(`an item of kind ${tag}`);
+    at = from + length;
+  }
+  return at;
+}
+
+export function joined(a: Uint8Array, b: Uint8Array): Uint8Array {
+  if (a.length === 0) return b;
+  const both = new Uint8Array(a.length + b.length);
+  both.set(a);
+  both.set(b, a.length);
+  return both;
+}
+
+/** Applies the items of an export to a state, one after the other. */
+class Builder {
+  readonly #filler: SlabFiller;
+  readonly #options: ImportOptions;
+  readonly #state: GroupData;
+  readonly #subscriptions: SubscriptionReader;
+  readonly #readers: RecordReaders;
+  #begun = false;
+  #stream: Stream | undefined;
+  #pinned: PinnedRange | undefined;
+  /** End of the stream, as in its record. */
+  #tail = 0;
+  /** Where the next raw data goes, in order. */
+  #targets: Uint8Array[] = [];
+  #target = 0;
+  #filled = 0;
+  #items = 0;
+  #ended = false;
+
+  constructor(options: ImportOptions, state: GroupData) {
+    this.#options = options;
+    this.#state = state;
+    this.#subscriptions = new SubscriptionReader(state);
+    this.#filler = new SlabFiller(options.allocate);
+    const { buckets, paths, cold } = state;
+    const { objects } = cold;
+    this.#readers = {
+      head: (fields) => this.#head(fields),
+      bucket: (fields) => addBucket(state, fields),
+      tombstone: ({ id, version, stampMs }) => buckets.bury(id, { version, stampMs }),
+      path: ({ key, target, token, deadlineMs, linked }) => {
+        paths.add({ key, target, token, deadlineMs, linked });
+      },
+      errand: (errand) => paths.addErrand(errand),
+      stream: (fields) => this.#addStream(fields),
+      producers: ({ rows }) => {
+        addProducers(state, this.#current(), rows, this.#options.recoveredFrom);
+      },
+      inputs: ({ rows }) => {
+        for (const { input, position } of rows) {
+          state.countProducerBytes(setPosition(this.#current(), input, position));
+        }
+      },
+      chunks: ({ rows }) => {
+        for (const length of rows) this.#addChunk(length, undefined, 0);
+      },
+      timedChunks: ({ rows }) => {
+        let timeMs = 0;
+        for (const { length, afterMs } of rows) {
+          this.#addChunk(length, undefined, timeMs += afterMs);
+        }
+      },
+      batch: ({ length, count, timeMs }) => this.#addBatch(length, count, timeMs),
+      end: ({ items }) => this.#end(items),
+      condemned: ({ watermark, rows }) => objects.condemn(watermark, rows),
+      objects({ rows }) {
+        for (const object of rows) objects.add(object, object.unreferencedMs);
+      },
+      cold: ({ start, rows }) => {
+        const ranges = rows.map(({ from, to, number, at, rowBytes }) => {
+          return { from, to, number, at, rowBytes, firstMs: 0, lastMs: 0 };
+        });
+        addRanges(state, this.#current(), start, ranges);
+      },
+      timedCold: ({ start, rows }) => addRanges(state, this.#current(), start, rows),
+      pinned: ({ number, at, start }) => {
+        this.#endPinned();
+        this.#pinned = { number, at, log: StreamLog.from(start) };
+      },
+      staged: ({ number, staged, unreferencedMs = 0 }) => {
+        objects.stage(number, staged, unreferencedMs);
+      },
+      placement(placement) {
+        // A recovered cluster has other nodes.
+        if (options.recoveredFrom === undefined) state.placement = placement;
+      },
+      ...this.#subscriptions.readers,
+      ...foldReaders(state),
+    };
+  }
+
+  finish(): void {
+    if (!this.#ended) throw damaged("its end is missing");
+  }
+
+  raw(bytes: Uint8Array): void {
+    this.#items++;
+    let at = 0;
+    while (at < bytes.length) {
+      const target = this.#targets[this.#target];
+      if (target === undefined) throw damaged("more bytes than announced");
+      const part = Math.min(target.length - this.#filled, bytes.length - at);
+      target.set(bytes.subarray(at, at + part), this.#filled);
+      at += part;
+      this.#filled += part;
+      if (this.#filled === target.length) {
+        this.#target++;
+        this.#filled = 0;
+      }
+    }
+  }
+
+  record(content: Uint8Array): void {
+    if (this.#ended) throw damaged("more after its end");
+    if (this.#target < this.#targets.length) throw damaged("fewer bytes than announced");
+    this.#targets = [];
+    this.#target = 0;
+    const record = decodeCbor(content);
+    if (!Array.isArray(record)) throw damaged("a record is no list");
+    if (!this.#begun) checkHead(record);
+    readRecord(record, this.#readers);
+    this.#items++;
+  }
+
+  #head({ group, formation, index, stampMs, commandVersion, rows }: RecordOf<"head">): void {
+    if (this.#begun) throw damaged("a second head");
+    this.#begun = true;
+    const { recoveredFrom, recoveredBefore = [] } = this.#options;
+    const wanted = recoveredFrom ?? this.#options.formation;
+    if (group !== this.#options.group || formation !== wanted) {
+      throw damaged(
+        `it is from group ${group} of formation ${formation}, not from group ` +
+          `${this.#options.group} of formation ${wanted}`,
+      );
+    }
+    if (commandVersion > COMMAND_VERSION) {
+      throw damaged(
+        `it uses command version ${commandVersion}, but this version of Ursula reads 1 to ` +
+          `${COMMAND_VERSION}`,
+      );
+    }
+    const state = this.#state;
+    Object.assign(state, { index, stampMs, commandVersion });
+    for (const recovery of rows) state.recoveries.add(recovery);
+    if (recoveredFrom === undefined) return;
+    // The log begins after this entry, and index 0 would mean an empty log.
+    state.index = Math.max(1, index);
+    state.recoveries.begin(recoveredFrom, state.index, recoveredBefore);
+  }
+
+  #end(items: number): void {
+    this.#endPinned();
+    this.#checkTail();
+    if (items !== this.#items) throw damaged("an item is missing");
+    this.#subscriptions.end();
+    const { folds, streams, buckets, retention } = this.#state;
+    // The oldest intent comes first.
+    const changing = Array.from(buckets.records(), (bucket) => ({ bucket, intent: bucket.intent }))
+      .sort((a, b) => (a.intent?.version ?? 0) - (b.intent?.version ?? 0));
+    for (const { bucket, intent } of changing) buckets.intend(bucket, intent);
+    if (folds.any) {
+      for (const stream of streams.values()) folds.refresh(stream);
+    }
+    if (retention.isUsed) {
+      for (const stream of streams.values()) retention.refresh(stream);
+    }
+    this.#ended = true;
+  }
+
+  /** A pinned range is only counted once it is complete. */
+  #endPinned(): void {
+    const range = this.#pinned;
+    this.#pinned = undefined;
+    if (range !== undefined) this.#state.cold.pin(range.number, range.at, range.log);
+  }
+
+  #current(): Stream {
+    if (this.#stream === undefined) throw damaged("a stream is missing");
+    return this.#stream;
+  }
+
+  #checkTail(): void {
+    if (this.#stream !== undefined && this.#stream.tail !== this.#tail) {
+      throw damaged("a stream's bytes do not reach to its tail");
+    }
+    if (this.#stream !== undefined) updateSize(this.#stream);
+  }
+
+  #addStream(fields: RecordOf<"stream">): void {
+    const { key, tail, softDeleted, rare } = fields;
+    const state = this.#state;
+    this.#endPinned();
+    this.#checkTail();
+    this.#tail = tail;
+    const bucket = state.buckets.of(key);
+    if (bucket === undefined || state.streams.has(key)) throw damaged("a stream out of place");
+    const { index, contentType, createdAtMs } = fields;
+    const stream = state.addStream(key, bucket, index, contentType, createdAtMs);
+    stream.lastWriteAtMs = fields.lastWriteAtMs;
+    stream.closed = fields.closed;
+    stream.softDeleted = softDeleted;
+    if (softDeleted) bucket.softDeleted++;
+    stream.gaps = this.#gapsOf(stream, fields.gaps);
+    if (rare !== undefined) addRare(state, stream, rare);
+    if (!softDeleted && deadlineOf(stream.rare) < Infinity) state.deadlines.add(stream);
+    this.#stream = stream;
+  }
+
+  /** Streams without bytes at the last recovery have the same gaps, so they share one object. */
+  #gapsOf({ closed, gaps: usual }: Stream, stored: Gaps): Gaps {
+    const isOpen = this.#options.recoveredFrom !== undefined && !closed;
+    const gaps = isOpen ? gapsAfter(stored, this.#tail, this.#state.recoveries.number) : stored;
+    return gaps?.length === 2 && gaps[0] === 0 && gaps[1] === usual?.[1] ? usual : gaps;
+  }
+
+  #addChunk(length: number, ends: Uint32Array | undefined, timeMs: number): void {
+    if (!(length > 0 && length <= CHUNK_BYTES_MAX)) throw damaged(`an append of ${length} bytes`);
+    const data = this.#filler.reserve(length);
+    if (this.#pinned === undefined) this.#state.addBytes(this.#current(), data, ends, timeMs);
+    else this.#pinned.log.push(data.slab, data.start, length, ends, timeMs);
+    this.#targets.push(data.slab.bytes.subarray(data.start, data.end));
+  }
+
+  #addBatch(length: number, count: number, timeMs: number): void {
+    if (!(count > 1 && count <= length)) throw damaged(`${count} messages in ${length} bytes`);
+    if (length > CHUNK_BYTES_MAX) throw damaged(`an append of ${length} bytes`);
+    const ends = new Uint32Array(count);
+    this.#targets.push(new Uint8Array(ends.buffer));
+    this.#addChunk(length, ends, timeMs);
+  }
+}
+
+/** Other versions can have another head, so this comes before anything else is read. */
+function checkHead([kind, magic, version]: readonly unknown[]): void {
+  if (kind !== RECORDS.head.number) throw damaged("its head is missing");
+  if (magic !== EXPORT_MAGIC) throw damaged("it is none");
+  if (!((version as number) >= EXPORT_VERSION_HOT && (version as number) <= EXPORT_VERSION)) {
+    const readable = `${EXPORT_VERSION_HOT} to ${EXPORT_VERSION}`;
+    throw damaged(`it has version ${version}, but this version of Ursula reads ${readable}`);
+  }
+}
+
+function addBucket(
+  state: GroupData,
+  { id, phase, version, action, intentVersion, groups, retention }: RecordOf<"bucket">,
+): void {
+  const bucket = state.buckets.obtain(id);
+  bucket.phase = phase;
+  bucket.version = version;
+  if (action !== undefined) bucket.intent = { action, version: intentVersion };
+  bucket.groups = groups && [...groups];
+  retainBucket(state, bucket, retention);
+}
+
+type Rare = NonNullable<RecordOf<"stream">["rare"]>;
+
+function addRare(state: GroupData, stream: Stream, fields: Rare): void {
+  const rare = stream.rare = new RareParts();
+  rare.ttlSeconds = fields.ttlSeconds;
+  rare.expiresAtMs = fields.expiresAtMs;
+  rare.touchedMs = fields.touchedMs;
+  rare.lastStreamSeq = fields.lastStreamSeq;
+  rare.earliest = fields.earliest;
+  rare.closedBy = fields.closedBy;
+  rare.link = fields.link;
+  setRetention(state, stream, fields.retention);
+  if (fields.fork !== undefined) addFork(state, stream, fields.fork);
+  if (fields.snapshot !== undefined) addSnapshot(state, stream, fields.snapshot);
+  addFold(state, stream, fields);
+}
+
+function addSnapshot(
+  { cold }: GroupData,
+  stream: Stream,
+  snapshot: NonNullable<Rare["snapshot"]>,
+): void {
+  const object = cold.objects.get(snapshot.number);
+  if (object?.length !== snapshot.length) throw damaged("a snapshot without its object");
+  cold.setSnapshot(stream, { ...snapshot, term: object.term });
+}
+
+function addFork(state: GroupData, stream: Stream, fork: NonNullable<Rare["fork"]>): void {
+  const { inheritedBytes } = fork;
+  const source = state.streams.get(fork.source);
+  if (source === undefined || source === stream) throw damaged("a fork without its source");
+  if (inheritedBytes > source.tail) throw damaged("a fork longer than its source");
+  rareOf(source).forks++;
+  rareOf(stream).fork = { ...fork, source };
+  if (inheritedBytes === 0 || source.log === undefined) return;
+  state.cold.inherit(stream, source.log, inheritedBytes);
+}
+
+/** @param start where the stream's hot data begins */
+function addRanges(
+  { cold }: GroupData,
+  stream: Stream,
+  start: number,
+  ranges: readonly ColdRange[],
+): void {
+  for (const range of ranges) {
+    if (!(range.from < range.to && range.to <= start)) throw damaged("a range out of place");
+    cold.refer(stream, range);
+  }
+  stream.log ??= new StreamLog();
+  stream.log.obtainCold();
+  stream.log.skipTo(start);
+  stream.tail = start;
+}
+
+function addProducers(
+  state: GroupData,
+  stream: Stream,
+  rows: RecordOf<"producers">["rows"],
+  recoveredFrom: string | undefined,
+): void {
+  const byLastUse = state.commandVersion > COMMAND_VERSION_FIRST;
+  const producers = rareOf(stream).producers ??= new Producers(byLastUse);
+  const before = producers.bytes;
+  for (const { id, epoch, seq, usedMs } of rows) {
+    const knownMs = recoveredFrom === undefined ? usedMs : unusedSince(usedMs);
+    producers.add({ id, epoch, seq, usedMs: knownMs });
+  }
+  state.countProducerBytes(producers.bytes - before);
+}

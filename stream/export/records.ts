@@ -1,0 +1,452 @@
+/**
+ * The records of a stored state. Writing and reading them follows from {@linkcode RECORDS}.
+ *
+ * A record is a CBOR array: the number of its kind, its fields in order, and perhaps any number of
+ * rows. Fields without a value are `null`.
+ *
+ * To store something new, add a field to the end of its record: `since(VERSION, optional(TYPE))`,
+ * with the command version that introduces it. It's left out as long as no field of this version has
+ * a value, so older releases can still read the record, and old records are read without it. The
+ * type checker then finds where to write and to read it, except for the functions that copy fields of
+ * frequent records, which follow these fields. `stream/stored_state_test.ts` shows that all older layouts stay
+ * as they are; add a command to its history.
+ *
+ * @module
+ */
+
+import type { BucketIntent } from "../write/buckets.ts";
+import type { BucketPhase, FoldSettings, Retention } from "../commands.ts";
+import {
+  bytes,
+  type Copy,
+  damaged,
+  flag,
+  group,
+  Layout,
+  list,
+  number,
+  oneOf,
+  optional,
+  or,
+  type Rows,
+  rows,
+  since,
+  text,
+  type Type,
+  type Types,
+  type Values,
+  values,
+  type ValuesOf,
+} from "./layout.ts";
+import type { LeasePhase } from "../outcomes.ts";
+
+const producer = { id: text, epoch: number, seq: number };
+const settings = {
+  fold: text,
+  contentType: text,
+  takes: oneOf<FoldSettings["takes"]>(),
+  storeEvery: number,
+  trims: flag,
+};
+
+/** Settings of a subscription with several leases. */
+const parallel = {
+  concurrency: number,
+  maxAttempts: optional(number),
+  deadLetters: optional(text),
+};
+const retention: Type<Retention> = group({
+  maxAgeSeconds: optional(number),
+  maxBytes: optional(number),
+});
+
+/** Rare fields of a stream. */
+const rare = {
+  ttlSeconds: optional(number),
+  expiresAtMs: optional(number),
+  touchedMs: number,
+  lastStreamSeq: optional(text),
+  earliest: number,
+  closedBy: optional(group(producer)),
+  /** Where the path of a fork belongs if that is another group. */
+  link: optional(group({ home: number, token: number })),
+  fork: optional(group({
+    source: text,
+    anchor: number,
+    anchorAsked: flag,
+    subOffset: number,
+    lifetimeInherited: flag,
+    inheritedBytes: number,
+  })),
+  /** The StreamSnapshot. */
+  snapshot: since(
+    1,
+    optional(group({ offset: number, contentType: text, number, length: number, digest: text })),
+  ),
+  fold: since(4, optional(group({ version: number, ...settings }))),
+  /** The last state of the fold. */
+  stored: since(4, optional(group({ number, length: number, position: number, digest: text }))),
+  /** Why the fold can't go on. */
+  failure: since(4, optional(group({ position: number, reason: text, detail: text }))),
+  retention: since(6, optional(retention)),
+  /** The last state of a fold that the stream had before. */
+  spare: since(
+    10,
+    optional(group({ number, length: number, position: number, digest: text, fold: text })),
+  ),
+};
+
+/** A range of a stream in an object. */
+const coldRange = { from: number, to: number, number, at: number, rowBytes: number };
+
+/** Appends whose lengths one record has at most. */
+export const CHUNKS_PER_RECORD = 512;
+
+/** Maximum size of a part of raw data. */
+export const RAW_BYTES_MAX = 64 * 1024;
+
+/** All kinds of records. Stored data contains the numbers, so they are never used again. */
+export const RECORDS = {
+  /** The first record. */
+  head: record(0, {
+    magic: text,
+    /** Version of the export. */
+    version: number,
+    group: number,
+    formation: text,
+    index: number,
+    stampMs: number,
+    commandVersion: since(2, or(number, 1)),
+    /** Recoveries of the cluster. */
+    rows: rows(Infinity, { formation: text, index: number, number }),
+  }),
+  bucket: record(1, {
+    id: text,
+    phase: oneOf<BucketPhase>(),
+    version: number,
+    action: optional(oneOf<BucketIntent["action"]>()),
+    intentVersion: number,
+    groups: since(6, optional(list(number))),
+    retention: since(6, optional(retention)),
+  }),
+  /** A deleted bucket. */
+  tombstone: record(2, { id: text, version: number, stampMs: number }),
+  /** A path that is reserved for a fork in another group, or linked to it. */
+  path: record(3, { key: text, target: number, token: number, deadlineMs: number, linked: flag }),
+  /** A link to remove from another group, because the fork has ended. */
+  errand: record(4, { key: text, home: number, token: number }),
+  stream: record(5, {
+    key: text,
+    /** Of the entry that has created it. */
+    index: number,
+    contentType: text,
+    closed: flag,
+    softDeleted: flag,
+    tail: number,
+    createdAtMs: number,
+    lastWriteAtMs: number,
+    rare: optional(group(rare, (to, from) => {
+      to.ttlSeconds = from.ttlSeconds;
+      to.expiresAtMs = from.expiresAtMs;
+      to.touchedMs = from.touchedMs;
+      to.lastStreamSeq = from.lastStreamSeq;
+      to.earliest = from.earliest;
+      to.closedBy = from.closedBy;
+      to.link = from.link;
+      to.fork = from.fork;
+      to.snapshot = from.snapshot;
+      to.fold = from.fold;
+      to.stored = from.stored;
+      to.failure = from.failure;
+      to.retention = from.retention;
+      to.spare = from.spare;
+    })),
+    gaps: since(2, optional(list(number))),
+  }, (to, from) => {
+    to.key = from.key;
+    to.index = from.index;
+    to.contentType = from.contentType;
+    to.closed = from.closed;
+    to.softDeleted = from.softDeleted;
+    to.tail = from.tail;
+    to.createdAtMs = from.createdAtMs;
+    to.lastWriteAtMs = from.lastWriteAtMs;
+    to.rare = from.rare;
+    to.gaps = from.gaps;
+  }),
+  /** Of the last stream, as all records up to `batch`. */
+  producers: record(6, {
+    rows: rows(64, { ...producer, usedMs: number }, (to, from) => {
+      to.id = from.id;
+      to.epoch = from.epoch;
+      to.seq = from.seq;
+      to.usedMs = from.usedMs;
+    }),
+  }),
+  /** Lengths of appends with one message each. Their bytes follow. */
+  chunks: record(7, { rows: values(CHUNKS_PER_RECORD, number) }),
+  /** An append of several messages. Their ends and bytes follow. */
+  batch: record(8, { length: number, count: number, timeMs: since(6, or(number, 0)) }),
+  /** The last record, with the number of items before it. */
+  end: record(9, { items: number }),
+  /** Numbers that no object can get. */
+  condemned: record(10, { watermark: number, rows: values(4096, number) }),
+  objects: record(11, {
+    rows: rows(512, { number, term: number, length: number, unreferencedMs: optional(number) }),
+  }),
+  /** Ranges of the last stream in objects, and where its hot data starts. */
+  cold: record(12, {
+    start: number,
+    rows: rows(
+      512,
+      coldRange,
+      (to, from) => {
+        to.from = from.from;
+        to.to = from.to;
+        to.number = from.number;
+        to.at = from.at;
+        to.rowBytes = from.rowBytes;
+      },
+    ),
+  }),
+  /** A range of an object that is still in memory. Its chunks follow. */
+  pinned: record(13, { number, at: number, start: number }),
+  /** An object that isn't complete, or not published. */
+  staged: record(14, { number, staged: number, unreferencedMs: optional(number) }),
+
+  // Since command version 3.
+  subscription: record(15, {
+    id: text,
+    version: number,
+    createdAtMs: number,
+    digest: text,
+    delivery: oneOf<"webhook" | "pull-wake">(),
+    pattern: optional(text),
+    url: optional(text),
+    wakeStream: optional(text),
+    leaseMs: number,
+    description: optional(text),
+    origin: text,
+    revision: number,
+    isSettled: flag,
+    isDeleted: flag,
+    generation: number,
+    wakeId: text,
+    finishedId: text,
+    phase: oneOf<LeasePhase>(),
+    worker: text,
+    untilMs: number,
+    failures: number,
+    retryMs: number,
+    problem: text,
+    /** Pairs of a group and a run. */
+    work: list(number),
+    over: list(number),
+    creator: since(5, optional(text)),
+    groups: since(6, optional(list(number))),
+    parallel: since(6, optional(group(parallel))),
+    past: since(6, optional(number)),
+    failingMs: since(8, optional(number)),
+  }),
+  /** Streams that the last subscription names. */
+  subscriptionLinks: record(16, { rows: values(1500, text) }),
+  cursorSet: record(17, {
+    id: text,
+    version: number,
+    home: number,
+    revision: number,
+    pattern: optional(text),
+    wakeStream: optional(text),
+    since: number,
+    offeredMs: number,
+    isOver: flag,
+    isReported: flag,
+    generation: number,
+    queue: since(
+      6,
+      optional(group({ ...parallel, givenUpElse: number, failingMs: since(8, optional(number)) })),
+    ),
+    past: since(6, optional(group({ mark: number, end: number, sinceMs: number }))),
+    begun: since(7, optional(list(number))),
+  }),
+  /** Streams that the last cursor set names. */
+  cursorSetLinks: record(18, { rows: values(1500, text) }),
+  cursors: record(19, {
+    rows: rows(300, {
+      key: text,
+      position: number,
+      claimedBy: number,
+      offered: number,
+      sinceMs: number,
+    }),
+  }),
+  /** A cursor set that was removed. */
+  closedCursorSet: record(20, { id: text, revision: number, stampMs: number }),
+  /** The cluster's signing keys, and whether webhooks are allowed after a recovery. */
+  keys: record(21, { version: number, keys: text, resumedAt: number, resumedBeside: text }),
+
+  // Since command version 4.
+  /** A part of a module. */
+  module: record(22, { digest: text, part: bytes }),
+  bucketFold: record(23, {
+    bucket: text,
+    version: number,
+    isSettled: flag,
+    settings: optional(group(settings)),
+  }),
+
+  // Since command version 6.
+  placement: record(24, { version: number, table: text }),
+  /** Of the last stream, see `stream/write/inputs.ts`. */
+  inputs: record(25, { rows: rows(64, { input: text, position: text }) }),
+  /** Of the last subscription. */
+  leases: record(26, {
+    rows: rows(300, {
+      generation: number,
+      wakeId: text,
+      worker: text,
+      group: number,
+      after: number,
+      untilMs: number,
+      isOver: flag,
+    }),
+  }),
+  /** Events of the last cursor set that are processed once more. */
+  retries: record(31, {
+    rows: rows(300, {
+      key: text,
+      from: number,
+      to: number,
+      claimedBy: number,
+      expiries: number,
+    }),
+  }),
+  /** Streams of the last cursor set whose next event has failed. */
+  troubles: record(27, {
+    rows: rows(300, {
+      key: text,
+      position: number,
+      failures: number,
+      expiries: number,
+      error: text,
+      end: optional(number),
+      untilMs: number,
+    }),
+  }),
+  /** Like `cold`, with when the first and last message of each range were appended. */
+  timedCold: record(28, {
+    start: number,
+    rows: rows(512, { ...coldRange, firstMs: number, lastMs: number }, (to, from) => {
+      to.from = from.from;
+      to.to = from.to;
+      to.number = from.number;
+      to.at = from.at;
+      to.rowBytes = from.rowBytes;
+      to.firstMs = from.firstMs;
+      to.lastMs = from.lastMs;
+    }),
+  }),
+  /** Like `chunks`, with the time from one append to the next in ms. The first one is since 1970. */
+  timedChunks: record(29, {
+    rows: rows(CHUNKS_PER_RECORD, { length: number, afterMs: number }, (to, from) => {
+      to.length = from.length;
+      to.afterMs = from.afterMs;
+    }),
+  }),
+  /** Bytes of events of the last cursor set that were deleted. */
+  deletedEvents: record(30, { rows: rows(300, { key: text, bytes: number }) }),
+
+  // Since command version 8.
+  /** Where events of the last cursor set end that are given up. */
+  failedEvents: record(32, { rows: rows(1000, { key: text, to: number }) }),
+  /** Leases of the last cursor set that had other streams before. */
+  turns: record(33, { rows: rows(1000, { generation: number, turn: number }) }),
+};
+
+type Records = typeof RECORDS;
+
+/** The name of a kind of record. */
+export type RecordName = keyof Records;
+
+/** The fields of a record. */
+export type RecordOf<N extends RecordName> = Records[N] extends RecordKind<infer T> ? T : never;
+
+type RowOf<N extends RecordName> = RecordOf<N> extends { readonly rows: readonly (infer T)[] } ? T
+  : never;
+
+/** What to do with each kind of record. */
+export type RecordReaders = { readonly [N in RecordName]: (fields: RecordOf<N>) => void };
+
+/** A record or raw data. Raw data is only valid until the next call of `apply`. */
+export type Item = readonly unknown[] | Uint8Array;
+
+/** A kind of record. */
+interface RecordKind<T> {
+  readonly number: number;
+  readonly layout: Layout;
+  readonly rows: Rows<unknown> | undefined;
+  /** Only for the type checker. */
+  readonly fields?: T;
+}
+
+function record<F extends Readonly<Record<string, Type<unknown> | Rows<unknown>>>>(
+  number: number,
+  { rows, ...fields }: F,
+  copy?: Copy<F>,
+): RecordKind<ValuesOf<F>> {
+  const layout = new Layout(fields as Types, copy as Copy);
+  return { number, layout, rows: rows as Rows<unknown> | undefined };
+}
+
+const NAMES: readonly (RecordName | undefined)[] = Object.entries(RECORDS).reduce(
+  (names: RecordName[], [name, { number }]) => {
+    names[number] = name as RecordName;
+    return names;
+  },
+  [],
+);
+
+/** Returns a record as an array. */
+export function recordOf<N extends RecordName>(name: N, fields: RecordOf<N>): unknown[] {
+  const { number, layout, rows }: RecordKind<unknown> = RECORDS[name];
+  if (rows === undefined) return layout.write(fields as Values, [number]);
+  const last = (fields as { readonly rows: readonly unknown[] }).rows;
+  const record = layout.write(fields as Values, [number], last.length > 0);
+  for (const row of last) {
+    if (rows.layout === undefined) record.push(row);
+    else rows.layout.write(row as Values, record, true);
+  }
+  return record;
+}
+
+/** Returns as many records as the rows need; none without rows. */
+export function* recordsOf<N extends RecordName>(
+  name: N,
+  fields: Omit<RecordOf<N>, "rows">,
+  rows: Iterable<RowOf<N>>,
+): Generator<unknown[], void, void> {
+  const max = RECORDS[name].rows?.max ?? 0;
+  let part: RowOf<N>[] = [];
+  for (const row of rows) {
+    part.push(row);
+    if (part.length < max) continue;
+    yield recordOf(name, { ...fields, rows: part } as unknown as RecordOf<N>);
+    part = [];
+  }
+  if (part.length > 0) yield recordOf(name, { ...fields, rows: part } as unknown as RecordOf<N>);
+}
+
+/** Passes the fields of a record to the reader of its kind. @throws Error if it is damaged */
+export function readRecord(record: unknown[], readers: RecordReaders): void {
+  const name = NAMES[record[0] as number];
+  if (name === undefined) throw damaged(`a record of kind ${record[0]}`);
+  (readers[name] as (fields: unknown) => void)(fieldsOf(name, record));
+}
+
+/** Returns the fields of a record of this kind. @throws Error if it is damaged */
+export function fieldsOf<N extends RecordName>(name: N, record: unknown[]): RecordOf<N> {
+  const { layout, rows }: RecordKind<unknown> = RECORDS[name];
+  const fields = layout.read(record, 1) as Record<string, unknown>;
+  if (rows !== undefined) fields.rows = rows.read(record, 1 + layout.names.length);
+  return fields as RecordOf<N>;
+}

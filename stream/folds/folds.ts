@@ -1,0 +1,209 @@
+/**
+ * Which streams are folded into a state, and how far each of them is.
+ *
+ * A stream has its own fold or that of its bucket. The bucket's home group decides on the bucket's
+ * fold, and all other groups apply the decision. The folding itself happens elsewhere, but the
+ * result only depends on the stream: it starts with the StreamSnapshot, if any, and then adds each
+ * message. Some states are stored, so that a fold doesn't always have to start at the beginning:
+ *
+ * | `trims` | stored as | |
+ * | --- | --- | --- |
+ * | no | {@linkcode FoldProgress} | the stream keeps all messages |
+ * | yes | the stream's StreamSnapshot | the stream loses the messages that are part of the state |
+ *
+ * @module
+ */
+
+import type { FoldSettings } from "../commands.ts";
+import { earliestOf, rareOf, type Stream, type StreamFold } from "../stream.ts";
+import { copyText } from "../text.ts";
+import type { Body } from "../types.ts";
+
+/**
+ * Maximum total size of the modules in a group. Modules that other groups have decided on are
+ * always accepted.
+ */
+export const MODULE_BYTES_MAX = 64 * 1024 * 1024;
+
+/** The name that `state-protocol` with `compact` is stored with. Since command version 9. */
+export const COMPACTING_FOLD = "state-protocol/compact";
+
+/** See {@linkcode storeAfter}. */
+const LARGE_STATE_BYTES = 1024 * 1024;
+
+interface BucketFold {
+  /** Index of the entry in the bucket's home group that decided on it. */
+  readonly version: number;
+  /** undefined if it was removed. */
+  readonly settings: FoldSettings | undefined;
+  /** In the home group: whether all groups have it. */
+  isSettled: boolean;
+}
+
+/** A change to a bucket's fold that isn't in all groups yet. */
+export interface UnsettledFold {
+  readonly bucket: string;
+  readonly version: number;
+  readonly settings: FoldSettings | undefined;
+}
+
+interface Module {
+  readonly bytes: Uint8Array;
+  /** Number of folds that use it. */
+  uses: number;
+}
+
+/** All folds of a group. */
+export class FoldTable {
+  /** By digest. */
+  readonly modules = new Map<string, Module>();
+  readonly buckets = new Map<string, BucketFold>();
+  /** Streams with their own fold. */
+  readonly own = new Set<Stream>();
+  /** Streams with enough new messages that their state should be stored. */
+  readonly due = new Set<Stream>();
+  /** Streams whose state should be stored because its messages are about to be deleted. */
+  readonly pressing = new Set<Stream>();
+  /** Streams whose fold has failed. */
+  readonly failed = new Set<Stream>();
+  #moduleBytes = 0;
+
+  /** Whether any stream can have a fold. */
+  get any(): boolean {
+    return this.own.size > 0 || this.buckets.size > 0;
+  }
+
+  of(stream: Stream): StreamFold | undefined {
+    const own = stream.rare?.fold;
+    if (own !== undefined) return own;
+    const found = this.buckets.get(stream.bucket.id);
+    if (found?.settings === undefined || !supports(found.settings, stream)) return undefined;
+    // Folds of streams have even versions.
+    return { version: 2 * found.version + 1, settings: found.settings };
+  }
+
+  /** Whether a read of a stream from its beginning gets its rows instead of its messages. */
+  isCompacted(stream: Stream | undefined): stream is Stream {
+    if (!this.any || stream === undefined || stream.softDeleted || stream.tail === 0) return false;
+    return this.of(stream)?.settings.fold === COMPACTING_FOLD;
+  }
+
+  /** Updates `due` and `failed`. Call this after changes to the stream or its fold. */
+  refresh(stream: Stream): void {
+    const fold = this.of(stream);
+    const progress = stream.rare?.folded;
+    const from = foldedTo(stream);
+    const isDue = fold !== undefined && progress?.failure === undefined && !stream.softDeleted &&
+      stream.tail - from >= storeAfter(stream, fold);
+    if (isDue) this.due.add(stream);
+    else this.due.delete(stream);
+    if (progress?.failure !== undefined) this.failed.add(stream);
+    else if (this.failed.size > 0) this.failed.delete(stream);
+  }
+
+  /**
+   * Counts a use of a module. Adds the module from `body` if it is new. Returns false if there is
+   * no space for it.
+   *
+   * @param isDecided whether another group has already decided on the fold, so that it must be
+   * accepted
+   */
+  use({ fold }: FoldSettings, body: Body | undefined, isDecided: boolean = false): boolean {
+    const known = this.modules.get(fold);
+    if (known !== undefined) known.uses++;
+    else if (body !== undefined) {
+      const { slab, start, end } = body.data;
+      if (!isDecided && this.#moduleBytes + end - start > MODULE_BYTES_MAX) return false;
+      this.addModule(copyText(fold), slab.bytes.slice(start, end), 1);
+    }
+    return true;
+  }
+
+  /** Adds a module, or a part of it. */
+  addModule(digest: string, bytes: Uint8Array, uses: number): void {
+    this.#moduleBytes += bytes.length - (this.modules.get(digest)?.bytes.length ?? 0);
+    this.modules.set(digest, { bytes, uses });
+  }
+
+  /** Ends a use of a module. */
+  release(settings: FoldSettings | undefined): void {
+    const module = settings && this.modules.get(settings.fold);
+    if (settings === undefined || module === undefined || --module.uses > 0) return;
+    this.modules.delete(settings.fold);
+    this.#moduleBytes -= module.bytes.length;
+  }
+
+  /** Removes the fold of a stream that has ended. */
+  remove(stream: Stream): void {
+    this.due.delete(stream);
+    this.pressing.delete(stream);
+    this.failed.delete(stream);
+    if (stream.rare?.fold === undefined) return;
+    this.own.delete(stream);
+    this.release(stream.rare.fold.settings);
+  }
+
+  /** After a recovery: sends the folds of these buckets to all groups again. */
+  restart(buckets: readonly string[], version: number): void {
+    for (const id of buckets) {
+      const fold = this.buckets.get(id);
+      if (fold !== undefined) this.buckets.set(id, { ...fold, version, isSettled: false });
+    }
+  }
+
+  /** Returns changes to folds of buckets that this home group must send to the other groups. */
+  unsettled(): UnsettledFold[] {
+    return Array.from(this.buckets)
+      .filter(([, { isSettled }]) => !isSettled)
+      .map(([bucket, { version, settings }]) => ({ bucket, version, settings }));
+  }
+}
+
+/**
+ * Returns after how many bytes of new messages a state is stored. The whole state is written each
+ * time, so this happens less often for large ones.
+ */
+export function storeAfter({ rare }: Stream, { settings }: StreamFold): number {
+  const { length } = rare?.folded?.stored ?? rare?.snapshot ?? { length: 0 };
+  return Math.max(settings.storeEvery, length > LARGE_STATE_BYTES ? length / 4 : 0);
+}
+
+/** Returns the position after the messages in the last stored state. */
+export function foldedTo(stream: Stream): number {
+  return Math.max(stream.rare?.folded?.stored?.position ?? 0, earliestOf(stream));
+}
+
+/**
+ * Returns the position before which the fold of a stream doesn't need any messages. A failed fold needs
+ * the later ones, too, because it goes on with them once it is repaired.
+ */
+export function neededFrom(folds: FoldTable, stream: Stream): number {
+  return folds.any && folds.of(stream) !== undefined ? foldedTo(stream) : Infinity;
+}
+
+/** Whether a fold has failed, and its last good state is stored. */
+export function isStuck(stream: Stream): boolean {
+  return foldedTo(stream) >= (stream.rare?.folded?.failure?.position ?? Infinity);
+}
+
+/** After the message that a fold can't process was deleted, the fold continues with the next one. */
+export function continueFold(folds: FoldTable, stream: Stream): void {
+  const progress = stream.rare?.folded;
+  if (progress?.failure === undefined || progress.failure.position >= earliestOf(stream)) return;
+  rareOf(stream).folded = { stored: progress.stored };
+  folds.refresh(stream);
+}
+
+/** Whether a fold supports the content type of a stream. */
+export function supports({ takes }: FoldSettings, { type }: Stream): boolean {
+  return takes === "all" || (takes === "json") === type.json;
+}
+
+/**
+ * Returns the number of the StreamSnapshot that a fold starts with, or 0 without one. If a client
+ * publishes another one, the fold starts again. A fold with `trims` publishes the snapshots itself
+ * and continues.
+ */
+export function originOf({ rare }: Stream, { settings }: StreamFold): number {
+  return settings.trims ? 0 : rare?.snapshot?.number ?? 0;
+}

@@ -1,0 +1,100 @@
+/**
+ * What happens to a stored state when a stream gets another fold, or none.
+ *
+ * Usually, a fold can start again from the messages. But once a limit has deleted some, the state is
+ * their only copy. So from command version 10 on, it becomes the stream's _spare state_, and the next
+ * fold that can read it continues from there. It doesn't matter whether that is the stream's or the
+ * bucket's, or which settings it has. Like a StreamSnapshot, a spare state goes with the messages after
+ * it, because nothing can continue from it then.
+ *
+ * @module
+ */
+
+import type { Command, FoldSettings } from "../commands.ts";
+import { COMPACTING_FOLD, foldedTo } from "./folds.ts";
+import type { GroupData } from "../group_data.ts";
+import { earliestOf, rareOf, retentionOf, type SpareState, type Stream } from "../stream.ts";
+
+/** The first command version with spare states. */
+export const SPARE_VERSION = 10;
+
+/** Call this after the fold of a stream has changed. @param before the fold that it had */
+export function changeFold(
+  state: GroupData,
+  stream: Stream,
+  before: FoldSettings | undefined,
+): void {
+  const states = statesOf(state, stream, before);
+  if (states.length > 0) state.exportHook?.preserve(stream);
+  state.cold.forgetFolded(stream);
+  takeOver(state, stream, states);
+  state.folds.refresh(stream);
+  if (state.retention.isUsed) state.retention.refresh(stream);
+}
+
+/** Gives a new fork those states of its source that contain only messages it has inherited. */
+export function inheritStates(state: GroupData, fork: Stream, source: Stream): void {
+  const states = statesOf(state, source, state.folds.of(source)?.settings);
+  takeOver(state, fork, states.filter(({ position }) => position <= fork.tail));
+}
+
+/** Call this after messages were deleted. */
+export function tidySpare({ cold }: GroupData, stream: Stream): void {
+  const spare = stream.rare?.spare;
+  if (spare !== undefined && spare.position < earliestOf(stream)) cold.setSpare(stream, undefined);
+}
+
+/**
+ * Whether a command moves a fold between a stream and its bucket, and would lose a state that may be the
+ * only copy of messages under the rules before {@linkcode SPARE_VERSION}.
+ */
+export function needsSpare({ streams, folds }: GroupData, command: Command): boolean {
+  if (command.type !== "fold") return false;
+  const stream = streams.get(command.key);
+  if (stream?.rare?.folded?.stored === undefined || !mayBeOnlyCopy(stream)) return false;
+  const ofBucket = folds.buckets.get(stream.bucket.id)?.settings;
+  const own = stream.rare.fold?.settings;
+  // The command adds the stream's own fold or removes it. Otherwise, nothing changes.
+  const isChange = (own === undefined) !== (command.settings === undefined);
+  return isChange && ofBucket !== undefined &&
+    reads((own ?? command.settings)?.fold, ofBucket.fold);
+}
+
+/** Returns the states of a stream that must not get lost, the one of its fold first. */
+function statesOf(state: GroupData, stream: Stream, fold: FoldSettings | undefined): SpareState[] {
+  const { folded, spare } = stream.rare ?? {};
+  const states = spare === undefined ? [] : [spare];
+  if (state.commandVersion < SPARE_VERSION || !mayBeOnlyCopy(stream)) return states;
+  if (fold === undefined || folded?.stored === undefined) return states;
+  return [{ ...folded.stored, position: foldedTo(stream), fold: fold.fold }, ...states];
+}
+
+/** Lets the fold of a stream continue from a state that it can read, and keeps one of the others. */
+function takeOver({ cold, folds }: GroupData, stream: Stream, states: readonly SpareState[]): void {
+  const fold = folds.of(stream)?.settings.fold;
+  const readable = states.find((one) => reads(fold, one.fold));
+  // Of two, the earlier fold has seen more of the deleted messages.
+  cold.setSpare(stream, states.findLast((one) => !reads(fold, one.fold)));
+  // Messages are better than a state of another kind, which lacks their headers.
+  if (readable === undefined || (readable.fold !== fold && !hasLostMessages(stream))) return;
+  if (stream.rare?.folded !== undefined) return;
+  const { number, term, length, position, digest } = readable;
+  cold.objects.refer(number, length, true);
+  rareOf(stream).folded = { stored: { number, term, length, position, digest } };
+}
+
+/** Whether a fold can continue from the states of another one. */
+function reads(fold: string | undefined, other: string): boolean {
+  const kindOf = (name: string | undefined) => name === COMPACTING_FOLD ? "state-protocol" : name;
+  return kindOf(fold) === kindOf(other);
+}
+
+/** Whether messages were deleted that no StreamSnapshot stands for. */
+function hasLostMessages(stream: Stream): boolean {
+  return earliestOf(stream) > 0 && stream.rare?.snapshot === undefined;
+}
+
+/** With a limit, the command that deletes the first messages can already be on its way. */
+function mayBeOnlyCopy(stream: Stream): boolean {
+  return hasLostMessages(stream) || retentionOf(stream) !== undefined;
+}

@@ -1,0 +1,472 @@
+/**
+ * The hot data of a stream: which parts of which slabs belong to it, and where its messages end.
+ *
+ * @module
+ */
+
+import { ChunkRow, ROW_BITS, ROW_CHUNKS } from "./chunk_row.ts";
+import { ColdRanges } from "../cold/ranges.ts";
+import { countUpTo, retreatEnds } from "./message_ends.ts";
+import type { Slab, Slice } from "../types.ts";
+
+/** Memory for an append besides its data: its chunk, and the header of its log entry. */
+const CHUNK_OVERHEAD_BYTES = 128;
+
+/** Returns the additional memory for several appends. */
+export function overheadOf(chunks: number, messages: number): number {
+  return CHUNK_OVERHEAD_BYTES * chunks + 4 * (messages - chunks);
+}
+
+/** The part of a log before its first chunk. */
+class Below {
+  /** Offset of the first chunk. */
+  start = 0;
+  /**
+   * Number of bytes that were removed from the start of the first chunk. Its position and message
+   * ends don't change.
+   */
+  cut = 0;
+  /** Ranges in objects, between the inherited data and `start`. */
+  cold: ColdRanges | undefined = undefined;
+  /** The log with the inherited data of a fork, and its length. */
+  origin: StreamLog | undefined = undefined;
+  inherited = 0;
+}
+
+/**
+ * The data of a stream: a list of chunks, one for each append, and references to flushed data
+ * before them. Inherited data of a fork stays in the log of its source, which exists as long as the
+ * fork.
+ *
+ * A chunk is a slice with one message, or with several messages and their ends. Data in the log
+ * never changes, and a flush changes a copy. So readers and exports can use a
+ * {@linkcode StreamLog.view}, as long as they remember the number of chunks.
+ *
+ * The chunks are in rows (`chunk_row.ts`), so that the start of a long log can be removed without
+ * going through each chunk.
+ */
+export class StreamLog {
+  /** Full rows, or undefined without any. */
+  #full: ChunkRow[] | undefined;
+  #row: ChunkRow = new ChunkRow();
+  /** Number of chunks that were removed from the first row. */
+  #first = 0;
+  /** Number of messages in the chunks. */
+  #messages = 0;
+  #below: Below | undefined;
+
+  /** Creates a log that inherits the first bytes of another one. */
+  static inheriting(source: StreamLog, inherited: number): StreamLog {
+    let origin = source;
+    while (origin.origin !== undefined && inherited <= origin.inherited) origin = origin.origin;
+    const log = new StreamLog();
+    const below = log.#below = new Below();
+    below.start = below.inherited = inherited;
+    below.origin = origin;
+    return log;
+  }
+
+  /** Creates an empty log whose next data is at `start`. */
+  static from(start: number): StreamLog {
+    const log = new StreamLog();
+    if (start > 0) log.#below = new Below();
+    if (log.#below !== undefined) log.#below.start = start;
+    return log;
+  }
+
+  /** Moves the start of a log without chunks. */
+  skipTo(start: number): void {
+    (this.#below ??= new Below()).start = start;
+  }
+
+  /** Returns a copy that later flushes don't affect. */
+  view(): StreamLog {
+    const log = new StreamLog();
+    log.#full = this.#full?.slice();
+    log.#row = this.#row;
+    log.#first = this.#first;
+    log.#messages = this.#messages;
+    if (this.#below !== undefined) {
+      const below = log.#below = Object.assign(new Below(), this.#below);
+      below.cold = below.cold?.view();
+    }
+    return log;
+  }
+
+  /** Offset of the first chunk. Earlier data is in objects, inherited or trimmed. */
+  get start(): number {
+    return this.#below === undefined ? 0 : this.#below.start;
+  }
+
+  /** The log with the inherited data. */
+  get origin(): StreamLog | undefined {
+    return this.#below?.origin;
+  }
+
+  /** Length of the inherited data. */
+  get inherited(): number {
+    return this.#below === undefined ? 0 : this.#below.inherited;
+  }
+
+  /** Ranges in objects, or undefined if there were never any. */
+  get cold(): ColdRanges | undefined {
+    return this.#below?.cold;
+  }
+
+  /** Like {@linkcode StreamLog.cold}, but creates the ranges if necessary. */
+  obtainCold(): ColdRanges {
+    const below = this.#below ??= new Below();
+    return below.cold ??= new ColdRanges();
+  }
+
+  get chunks(): number {
+    const full = this.#full === undefined ? 0 : ROW_CHUNKS * this.#full.length;
+    return full + this.#row.slabs.length - this.#first;
+  }
+
+  /** Offset after the last chunk. */
+  get end(): number {
+    return this.endOf(this.chunks - 1);
+  }
+
+  /** Memory for the chunks, in bytes. */
+  get footprint(): number {
+    return this.end - this.start + overheadOf(this.chunks, this.#messages);
+  }
+
+  /** Adds a chunk. For `ends`, see {@linkcode messageEnds}, for `timeMs` {@linkcode timeOf}. */
+  push(
+    slab: Slab,
+    start: number,
+    length: number,
+    ends: Uint32Array | undefined,
+    timeMs: number = 0,
+  ): void {
+    const row = this.#row;
+    const end = (row.end ?? this.end) + length;
+    this.#messages += ends === undefined ? 1 : ends.length;
+    const isFull = row.slabs.length === ROW_CHUNKS;
+    if (row.slabs.length > 0 && !isFull) return row.push(slab, start, end, ends, timeMs);
+    if (isFull) (this.#full ??= []).push(row);
+    this.#row = ChunkRow.of(slab, start, end, ends, timeMs);
+  }
+
+  /** Moves the chunks before `to`, which must be the end of a message, to a new log. */
+  takeBefore(to: number): StreamLog {
+    const taken = StreamLog.from(this.start);
+    // The first message may be in the middle of a chunk, which stays whole.
+    if (to <= this.start) return taken;
+    const below = this.#below ??= new Below();
+    const i = this.chunkAt(to);
+    const begun = i < this.chunks && this.startOf(i) < to;
+    const cut = begun ? to - this.#endsFrom(i) : 0;
+    if (below.cut > 0) (taken.#below ??= new Below()).cut = below.cut;
+    const rows = [...this.#full ?? [], this.#row];
+    const behind = this.#first + (begun ? i + 1 : i);
+    if (behind > this.#first) {
+      const last = (behind - 1) >>> ROW_BITS;
+      if (last > 0) taken.#full = rows.slice(0, last);
+      taken.#row = rows[last]?.slice(0, behind - last * ROW_CHUNKS) ?? taken.#row;
+      taken.#first = this.#first;
+      taken.#messages = this.countOf(this.start, to);
+    }
+    if (begun) taken.#row.cutLast(to, cut);
+    this.#messages -= taken.#messages;
+    below.start = to;
+    below.cut = cut;
+    this.#leave(rows, this.#first + i);
+    return taken;
+  }
+
+  /** Removes the first `count` chunks of `rows`. */
+  #leave(rows: readonly ChunkRow[], count: number): void {
+    const rest = rows.slice(count >>> ROW_BITS);
+    const row = rest.pop() ?? new ChunkRow();
+    const first = count % ROW_CHUNKS;
+    if (rest[0] !== undefined) {
+      rest[0] = rest[0].without(first);
+      this.#full = rest;
+      this.#row = row;
+      this.#first = first;
+    } else {
+      this.#full = undefined;
+      this.#row = first === 0 ? row : row.slice(first);
+      this.#first = 0;
+    }
+  }
+
+  #rowOf(i: number): ChunkRow {
+    return this.#full?.[(this.#first + i) >>> ROW_BITS] ?? this.#row;
+  }
+
+  /**
+   * Returns the full row that starts with chunk `i`. Not for the first row, because chunks may be
+   * missing there.
+   */
+  #fullRow(i: number): ChunkRow | undefined {
+    if (i <= 0 || this.#placeOf(i) !== 0) return undefined;
+    return this.#full?.[(this.#first + i) >>> ROW_BITS];
+  }
+
+  /** Index of chunk `i` in its row. */
+  #placeOf(i: number): number {
+    return (this.#first + i) % ROW_CHUNKS;
+  }
+
+  /** Returns the first chunk that ends after `offset`, or the number of chunks without one. */
+  chunkAt(offset: number): number {
+    let low = 0, high = this.chunks;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (this.endOf(middle) > offset) high = middle;
+      else low = middle + 1;
+    }
+    return low;
+  }
+
+  /** Returns the offset of chunk `i`. */
+  startOf(i: number): number {
+    return this.endOf(i - 1);
+  }
+
+  /** Returns the offset after chunk `i`. For -1, this is the start of the first chunk. */
+  endOf(i: number): number {
+    if (i < 0) return this.start;
+    return this.#rowOf(i).endOf(this.#placeOf(i));
+  }
+
+  /**
+   * Returns the group time at which chunk `i` was appended, in ms. 0 for appends before command
+   * version 6. Never decreases.
+   */
+  timeOf(i: number): number {
+    return this.#rowOf(i).timeOf(this.#placeOf(i));
+  }
+
+  slabOf(i: number): Slab {
+    return this.#rowOf(i).slabs[this.#placeOf(i)] as Slab; // in bounds by contract
+  }
+
+  /** Returns the position of chunk `i` in its slab. */
+  positionOf(i: number): number {
+    const position = this.#rowOf(i).positionOf(this.#placeOf(i));
+    return i === 0 && this.#below !== undefined ? position + this.#below.cut : position;
+  }
+
+  /** Returns the message ends in chunk `i`, counted from its start. Undefined for one message. */
+  endsOf(i: number): Uint32Array | undefined {
+    const ends = this.#innerOf(i);
+    const cut = this.startOf(i) - this.#endsFrom(i);
+    if (ends === undefined) return undefined;
+    const rest = ends.subarray(countUpTo(ends, cut));
+    if (rest.length <= 1) return undefined;
+    return cut === 0 ? rest : rest.map((end) => end - cut);
+  }
+
+  /** Returns the length of {@linkcode StreamLog.endsOf}. */
+  endCount(i: number): number {
+    const ends = this.#innerOf(i);
+    if (ends === undefined) return 0;
+    const count = ends.length - countUpTo(ends, this.startOf(i) - this.#endsFrom(i));
+    return count <= 1 ? 0 : count;
+  }
+
+  /** Returns the message ends, counted from the original start of the chunk. */
+  #innerOf(i: number): Uint32Array | undefined {
+    return this.#rowOf(i).innerOf(this.#placeOf(i));
+  }
+
+  /** Returns the original start of chunk `i`, as an offset. */
+  #endsFrom(i: number): number {
+    const from = this.startOf(i);
+    return i === 0 && this.#below !== undefined ? from - this.#below.cut : from;
+  }
+
+  /** Whether `offset` is the end of a message or the start of the first chunk. */
+  isBoundary(offset: number): boolean {
+    return this.lastBoundary(offset) === offset;
+  }
+
+  /**
+   * Returns the last message end at or before `offset`, or `start` without one. `offset` must be in
+   * the chunks.
+   */
+  lastBoundary(offset: number): number {
+    const i = this.chunkAt(offset);
+    const from = this.startOf(i);
+    const ends = i < this.chunks ? this.#innerOf(i) : undefined;
+    if (ends === undefined) return from;
+    const base = this.#endsFrom(i);
+    const before = countUpTo(ends, offset - base);
+    return before === 0 ? from : base + (ends[before - 1] as number); // before <= ends.length
+  }
+
+  /** Returns the first message end after `offset`, or undefined at the end of the log. */
+  nextBoundary(offset: number): number | undefined {
+    const i = this.chunkAt(offset);
+    if (i === this.chunks) return undefined;
+    const ends = this.#innerOf(i);
+    if (ends === undefined) return this.endOf(i);
+    const base = this.#endsFrom(i);
+    return base + (ends[countUpTo(ends, offset - base)] as number); // the chunk ends behind offset
+  }
+
+  /**
+   * Skips up to `messages` messages after `offset`, which must be the end of a message. Returns the
+   * new offset and how many messages were missing.
+   */
+  advance(offset: number, messages: number): { readonly at: number; readonly left: number } {
+    let at = offset, left = messages;
+    for (let i = this.chunkAt(offset); left > 0 && i < this.chunks; i++) {
+      const row = this.startOf(i) === at ? this.#fullRow(i) : undefined;
+      if (row !== undefined && row.messages <= left) {
+        i += ROW_CHUNKS - 1;
+        at = this.endOf(i);
+        left -= row.messages;
+        continue;
+      }
+      const ends = this.#innerOf(i);
+      if (ends === undefined) {
+        at = this.endOf(i);
+        left--;
+        continue;
+      }
+      const base = this.#endsFrom(i);
+      const skip = countUpTo(ends, at - base);
+      const taken = Math.min(left, ends.length - skip);
+      at = base + (ends[skip + taken - 1] as number); // taken > 0: the chunk ends behind `at`
+      left -= taken;
+    }
+    return { at, left };
+  }
+
+  /**
+   * Goes back up to `messages` messages from `offset`. Returns the new offset and how many messages
+   * were missing. If `offset` is inside of a message, the part before it counts.
+   */
+  retreat(offset: number, messages: number): { readonly at: number; readonly left: number } {
+    let found = { at: offset, left: messages };
+    for (let i = this.chunkAt(offset - 1); found.left > 0 && i >= 0; i--) {
+      const row = this.endOf(i) === found.at ? this.#fullRow(i + 1 - ROW_CHUNKS) : undefined;
+      if (row !== undefined && row.messages <= found.left) {
+        i -= ROW_CHUNKS - 1;
+        found = { at: this.startOf(i), left: found.left - row.messages };
+        continue;
+      }
+      const ends = this.#innerOf(i), from = this.startOf(i);
+      found = ends === undefined
+        ? { at: from, left: found.left - 1 }
+        : retreatEnds(ends, this.#endsFrom(i), from, found.at, found.left);
+    }
+    return found;
+  }
+
+  /** Returns the number of messages between two message ends. */
+  countOf(from: number, to: number): number {
+    let count = 0;
+    for (let i = this.chunkAt(from); i < this.chunks && this.startOf(i) < to; i++) {
+      const row = this.startOf(i) >= from ? this.#fullRow(i) : undefined;
+      if (row !== undefined && this.endOf(i + ROW_CHUNKS - 1) <= to) {
+        count += row.messages;
+        i += ROW_CHUNKS - 1;
+        continue;
+      }
+      const ends = this.#innerOf(i);
+      if (ends === undefined) {
+        count++;
+        continue;
+      }
+      const base = this.#endsFrom(i);
+      count += countUpTo(ends, to - base) - countUpTo(ends, from - base);
+    }
+    return count;
+  }
+
+  /** Returns the lengths of these messages. There can be hundreds of thousands. */
+  lengths(from: number, to: number): Uint32Array {
+    const lengths = new Uint32Array(this.countOf(from, to));
+    let at = from, found = 0;
+    for (let i = this.chunkAt(from); at < to; i++) {
+      const ends = this.#innerOf(i);
+      if (ends === undefined) {
+        const end = this.endOf(i);
+        lengths[found++] = end - at;
+        at = end;
+        continue;
+      }
+      const base = this.#endsFrom(i);
+      for (let j = countUpTo(ends, at - base); j < ends.length && at < to; j++) {
+        const end = base + (ends[j] as number); // j < length
+        lengths[found++] = end - at;
+        at = end;
+      }
+    }
+    return lengths;
+  }
+
+  /** Returns the message ends after `from` and up to `to`. Both must be in the log. */
+  ends(from: number, to: number): number[] {
+    const found: number[] = [];
+    for (let i = this.chunkAt(from); i < this.chunks && this.startOf(i) < to; i++) {
+      const ends = this.#innerOf(i), base = this.#endsFrom(i);
+      if (ends === undefined) {
+        if (this.endOf(i) <= to) found.push(this.endOf(i));
+        continue;
+      }
+      for (let j = countUpTo(ends, from - base); j < ends.length; j++) {
+        const end = base + (ends[j] as number); // j < length
+        if (end > to) break;
+        found.push(end);
+      }
+    }
+    return found;
+  }
+
+  /** Returns the data between two offsets, in order. */
+  slices(from: number, to: number): Slice[] {
+    const out: Slice[] = [];
+    let at = from;
+    for (let i = this.chunkAt(from); at < to; i++) {
+      const position = this.positionOf(i) - this.startOf(i);
+      const end = Math.min(this.endOf(i), to);
+      out.push({ slab: this.slabOf(i), start: position + at, end: position + end });
+      at = end;
+    }
+    return out;
+  }
+
+  byteAt(offset: number): number {
+    const i = this.chunkAt(offset);
+    const position = this.positionOf(i) + offset - this.startOf(i);
+    return this.slabOf(i).bytes[position] as number; // in bounds by contract
+  }
+}
+
+/** Size of the slabs for imports. */
+export const SLAB_BYTES = 1024 * 1024;
+
+/** Creates slabs of at least `bytes` bytes. */
+export type SlabAllocator = (bytes: number) => Slab;
+
+/** Creates a slab. */
+export function newSlab(bytes: number): Slab {
+  return { bytes: new Uint8Array(bytes) };
+}
+
+/** Returns a slice with all of `bytes`, in its own slab. */
+export function sliceOf(bytes: Uint8Array): Slice {
+  return { slab: { bytes }, start: 0, end: bytes.length };
+}
+
+/** Copies slices one after another. */
+export function copySlices(slices: readonly Slice[]): Uint8Array {
+  let length = 0;
+  for (const slice of slices) length += slice.end - slice.start;
+  const out = new Uint8Array(length);
+  let at = 0;
+  for (const { slab, start, end } of slices) {
+    out.set(slab.bytes.subarray(start, end), at);
+    at += end - start;
+  }
+  return out;
+}

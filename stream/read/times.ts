@@ -1,0 +1,144 @@
+/**
+ * When messages were appended, and reads that begin at a time. Times are group time in ms. Appends
+ * before command version 6 have none (0), and count as older than all others.
+ *
+ * @module
+ */
+
+import type { ColdRange } from "../cold/ranges.ts";
+import type { ColdState } from "../cold/state.ts";
+import type { StreamLog } from "../hot/log.ts";
+import { pieceOf } from "../cold/objects.ts";
+import type { TimeRuns } from "../cold/packed.ts";
+import { planRead, planSeek, type ReadRefusal } from "./read.ts";
+import type { ColdSeek, ReadPlan } from "./read_plan.ts";
+import { earliestOf, type Stream } from "../stream.ts";
+
+/** Begins a read at the first message that was appended at a time or later. */
+export interface Since {
+  /** The time, or how long ago it was. */
+  readonly ms: number;
+  readonly isAgo?: boolean | undefined;
+  /** The state of a previous search. */
+  readonly sought?: Sought;
+}
+
+/** How far a stream was searched. */
+export interface Sought {
+  readonly incarnation: string;
+  /** The first message isn't before this position. */
+  readonly at: number;
+  /** Whether it is at this position. */
+  readonly isFound: boolean;
+}
+
+/**
+ * Returns the end of the data that was appended before `ms`, from the start of the stream on. It is
+ * the end of a message. Data in objects counts by whole ranges, so no object has to be read.
+ */
+export function olderThan({ log }: Stream, ms: number): number {
+  if (log === undefined) return 0;
+  const found = firstSince(log, ms, 0);
+  return typeof found === "number" ? found : found.range.from;
+}
+
+/**
+ * Plans a read from a time on. If the plan has a `cold.seek`, continue with {@linkcode seekIn}.
+ * Otherwise like {@linkcode planRead}.
+ */
+export function planSince(
+  stream: Stream,
+  { ms, sought }: Since,
+  maxBytes: number,
+  incarnation: string | undefined,
+  cold: ColdState,
+): ReadPlan | ReadRefusal {
+  const { log, tail } = stream;
+  const isKnown = sought?.incarnation === stream.incarnation;
+  let from = Math.max(earliestOf(stream), isKnown ? sought.at : 0);
+  const isOther = incarnation !== undefined && incarnation !== stream.incarnation;
+  for (let isFound = isOther || (isKnown && sought.isFound); !isFound;) {
+    const found = log === undefined ? tail : firstSince(log, ms, from);
+    if (typeof found === "number") {
+      from = found;
+      break;
+    }
+    const { range, to } = found;
+    from = Math.max(from, range.from);
+    isFound = range.firstMs >= ms;
+    if (isFound) break;
+    const pinned = cold.findPinned(range.number, range.at);
+    if (pinned === undefined) {
+      const piece = pieceOf(cold.objects, range, from, to);
+      return planSeek(stream, { ms, piece }, maxBytes);
+    }
+    const at = Math.max(from, pinned.startOf(firstChunk(pinned, ms)));
+    isFound = at < to;
+    from = Math.min(at, to);
+  }
+  return planRead(stream, from, maxBytes, incarnation, cold);
+}
+
+/** Continues a search. @param ends, runs those of the range */
+export function seekIn(
+  { ms, piece: { rangeFrom, from, to } }: ColdSeek,
+  incarnation: string,
+  ends: Uint32Array,
+  runs: TimeRuns,
+): Sought {
+  let older = 0;
+  for (let i = 0; i < runs.length && (runs[i + 1] as number) < ms; i += 2) {
+    older += runs[i] as number; // pairs
+  }
+  const at = Math.max(from, rangeFrom + (older === 0 ? 0 : ends[older - 1] ?? Infinity));
+  return { incarnation, at: Math.min(at, to), isFound: at < to };
+}
+
+/** A range with a message that was appended at the time or later. */
+interface FoundRange {
+  readonly range: ColdRange;
+  /** The end of the range, or of the part that a fork inherits. */
+  readonly to: number;
+}
+
+/** Returns the position of the first message after `from` that was appended at `ms` or later. */
+function firstSince(log: StreamLog, ms: number, from: number): number | FoundRange {
+  for (const { part, to } of partsOf(log, from)) {
+    const { cold } = part;
+    if (cold !== undefined) {
+      const i = Math.max(cold.indexAt(from), firstOf(cold.count, (i) => cold.lastMsOf(i) >= ms));
+      const range = i < cold.count ? cold.range(i) : undefined;
+      if (range !== undefined && range.from < to) return { range, to: Math.min(range.to, to) };
+    }
+    const i = firstChunk(part, ms);
+    const at = Math.max(from, part.startOf(i));
+    if (i < part.chunks && at < to) return at;
+  }
+  return log.end;
+}
+
+function firstChunk(log: StreamLog, ms: number): number {
+  return firstOf(log.chunks, (i) => log.timeOf(i) >= ms);
+}
+
+/** Returns the logs with the data after `from`, the oldest first, and where the part of each ends. */
+function partsOf(log: StreamLog, from: number): { part: StreamLog; to: number }[] {
+  const parts = [{ part: log, to: log.end }];
+  let { origin, inherited } = log;
+  while (origin !== undefined && from < inherited) {
+    parts.push({ part: origin, to: inherited });
+    ({ origin, inherited } = origin);
+  }
+  return parts.reverse();
+}
+
+/** Returns the first index for which a condition is true, which must hold for all later ones. */
+function firstOf(count: number, isTrue: (i: number) => boolean): number {
+  let low = 0, high = count;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (isTrue(middle)) high = middle;
+    else low = middle + 1;
+  }
+  return low;
+}

@@ -1,0 +1,224 @@
+/**
+ * Applies the commands for subscriptions in the groups of their streams, see `cursor_table.ts`.
+ *
+ * @module
+ */
+
+import type { CommandOf } from "../commands.ts";
+import { positionAt } from "../gaps.ts";
+import type { GroupData } from "../group_data.ts";
+import type { Outcome } from "../outcomes.ts";
+import type { Stream } from "../stream.ts";
+import { copyText } from "../text.ts";
+import type { StreamKey } from "../types.ts";
+import { Pattern } from "./pattern.ts";
+import { ackOne, offerOne } from "./queue_commands.ts";
+import { configureQueue, type Cursor, CursorSet, isAhead, moveTo, offered } from "./cursor_set.ts";
+import { dropCursor } from "./cursor_table.ts";
+
+/** Applies a new subscription, or a change to one. */
+export function applyOpenCursors(state: GroupData, command: CommandOf<"open_cursors">): Outcome {
+  const { id, version, revision, home, pattern, wakeStream, links, parallel } = command;
+  const { cursorSets } = state;
+  const done = movedLinks(state, links, wakeStream);
+  if (revision <= cursorSets.revisionOf(id)) return done;
+  const known = cursorSets.get(id);
+  const cursorSet = known?.version === version ? known : new CursorSet(id, version, home);
+  const configure = () => {
+    cursorSet.revision = revision;
+    cursorSet.pattern = pattern === undefined ? undefined : new Pattern(pattern);
+    cursorSet.wakeStream = wakeStream;
+    cursorSet.links = new Set(links);
+    configureQueue(cursorSet, parallel);
+  };
+  const { deadLetters } = cursorSet;
+  const hadQueue = cursorSet.queue !== undefined;
+  if (cursorSet !== known && command.past !== undefined) {
+    cursorSet.past = { mark: 0, end: state.index, sinceMs: command.past };
+  }
+  if (cursorSet === known) {
+    cursorSets.change(cursorSet, configure);
+  } else {
+    configure();
+    cursorSets.put(cursorSet);
+  }
+  if (state.commandVersion >= 8 && cursorSet.deadLetters !== deadLetters) {
+    cursorSet.queue?.forgetAll();
+  }
+  // The home group has forgotten what it knew, because its leases are others now.
+  if (hadQueue !== (parallel !== undefined) && cursorSet.open > 0) {
+    cursorSet.isOver = true;
+    cursorSets.begin(cursorSet, state.index);
+  }
+  for (const stream of cursorSet.cursors.keys()) unlessLinked(state, cursorSet, stream);
+  return done;
+}
+
+/** Returns which of these paths have forks in other groups. */
+function movedLinks(
+  { commandVersion, paths }: GroupData,
+  links: readonly StreamKey[],
+  wakeStream: StreamKey | undefined,
+): Outcome {
+  if (commandVersion < 6) return { ok: "done" };
+  const keys = wakeStream === undefined ? links : [...links, wakeStream];
+  const moved = keys.flatMap((key) => {
+    const path = paths.get(key);
+    return path === undefined ? [] : [{ key, group: path.target }];
+  });
+  return { ok: "watched", moved };
+}
+
+/**
+ * Applies a change to the streams of a subscription. Before command version 6, the group must have all
+ * earlier changes.
+ */
+export function applyRelinkCursors(
+  state: GroupData,
+  command: CommandOf<"relink_cursors">,
+): Outcome {
+  const { id, since, revision, links } = command;
+  const { cursorSets, streams, commandVersion } = state;
+  const known = cursorSets.revisionOf(id);
+  const done = movedLinks(state, links.map(({ key }) => key), command.wakeStream);
+  // A group can be told of several parts of a revision.
+  if (commandVersion < 6 ? revision <= known : revision < known) return done;
+  const cursorSet = cursorSetFor(state, command);
+  if (cursorSet === undefined || (commandVersion < 6 && cursorSet.revision !== since)) {
+    return { refused: "subscription_not_found" };
+  }
+  cursorSet.revision = revision;
+  for (const { key, linked } of links) {
+    cursorSets.link(cursorSet, key, linked);
+    const stream = streams.get(key);
+    if (!linked && stream !== undefined) unlessLinked(state, cursorSet, stream);
+  }
+  return done;
+}
+
+/** The cursor set of a subscription that a group may not know yet. */
+function cursorSetFor(
+  { cursorSets, commandVersion, index }: GroupData,
+  { id, version, home, wakeStream, parallel, past }: CommandOf<"relink_cursors">,
+): CursorSet | undefined {
+  const known = cursorSets.get(id);
+  if (known?.version === version) return known;
+  if (home === undefined || commandVersion < 6) return undefined;
+  const cursorSet = new CursorSet(copyText(id), version, home);
+  cursorSet.wakeStream = wakeStream;
+  configureQueue(cursorSet, parallel);
+  if (past !== undefined) cursorSet.past = { mark: 0, end: index, sinceMs: past };
+  cursorSets.put(cursorSet);
+  return cursorSet;
+}
+
+/** Removes the cursor of a stream that doesn't belong to the subscription any more. */
+function unlessLinked({ cursorSets }: GroupData, cursorSet: CursorSet, stream: Stream): void {
+  if (!cursorSets.of(stream).includes(cursorSet)) dropCursor(cursorSet, stream);
+}
+
+/** Removes a deleted subscription. */
+export function applyCloseCursors(
+  { cursorSets, stampMs }: GroupData,
+  { id, revision }: CommandOf<"close_cursors">,
+): Outcome {
+  if (revision > cursorSets.revisionOf(id)) cursorSets.remove(id, revision, stampMs);
+  return { ok: "done" };
+}
+
+/** The home group knows about these runs. */
+export function applyMarkReported(
+  { cursorSets }: GroupData,
+  { runs }: CommandOf<"mark_reported">,
+): Outcome {
+  for (const { id, version, since } of runs) {
+    const cursorSet = cursorSets.get(id);
+    if (cursorSet?.version !== version || cursorSet.since !== since) continue;
+    cursorSet.isReported = true;
+    cursorSets.unreported.delete(cursorSet);
+  }
+  return { ok: "done" };
+}
+
+/**
+ * Gives streams with new events to a generation, starting with those that have waited longest.
+ * Without any, the run ends, and the next event starts another one.
+ *
+ * If a generation asks again, it gets no additional streams. Its worker could otherwise get another
+ * stream with the same key. Generation 0 only peeks.
+ */
+export function applyOfferStreams(state: GroupData, command: CommandOf<"offer_streams">): Outcome {
+  const { cursorSets, stampMs } = state;
+  const { id, version, generation, limit } = command;
+  const cursorSet = cursorSets.get(id);
+  const isPeek = generation === 0;
+  const isLate = !isPeek && cursorSet?.queue === undefined &&
+    generation < (cursorSet?.generation ?? 0);
+  if (cursorSet?.version !== version || isLate) {
+    return { ok: "offered", streams: [], more: false, over: 0 };
+  }
+  if (cursorSet.queue !== undefined) {
+    const outcome = offerOne(state, cursorSet, cursorSet.queue, generation);
+    if (cursorSet.isOver) cursorSets.unreported.delete(cursorSet);
+    return outcome;
+  }
+  const isAgain = !isPeek && generation === cursorSet.generation;
+  const given: [Stream, Cursor][] = [];
+  for (const [stream, cursor] of cursorSet.cursors) {
+    if (cursor.position >= stream.tail) {
+      if (!isAhead(cursorSet, stream)) cursorSet.cursors.delete(stream);
+    } else if (given.length === limit) break;
+    else if (!isAgain || cursor.claimedBy === generation) given.push([stream, cursor]);
+  }
+  if (!isPeek && given.length > 0) claim(cursorSet, generation, given, stampMs);
+  const more = cursorSet.open > given.length;
+  if (given.length > 0 || more) {
+    return { ok: "offered", streams: given.map((one) => offered(cursorSet, one)), more, over: 0 };
+  }
+  cursorSet.isOver = true;
+  cursorSets.unreported.delete(cursorSet);
+  return { ok: "offered", streams: [], more, over: cursorSet.since };
+}
+
+function claim(
+  cursorSet: CursorSet,
+  generation: number,
+  given: readonly [Stream, Cursor][],
+  stampMs: number,
+): void {
+  cursorSet.generation = generation;
+  cursorSet.offeredMs = stampMs;
+  for (const [stream, cursor] of given) {
+    cursor.claimedBy = generation;
+    cursor.offered = stream.tail;
+    cursorSet.cursors.delete(stream);
+    cursorSet.cursors.set(stream, cursor);
+  }
+}
+
+/**
+ * Moves the cursors of streams that a generation got. They never go back. Once a later generation
+ * got streams, the worker's lease is over, even if it was valid when the request started.
+ *
+ * @returns streams that aren't in this group, but may be in another one
+ */
+export function applyAck(state: GroupData, command: CommandOf<"ack">): Outcome {
+  const { id, version, generation, acks } = command;
+  const cursorSet = state.cursorSets.get(id);
+  const missing: StreamKey[] = [];
+  if (cursorSet?.version !== version) return { refused: "subscription_not_found" };
+  if (cursorSet.queue !== undefined) return ackOne(state, cursorSet, cursorSet.queue, command);
+  if (generation < cursorSet.generation) return { refused: "subscription_fenced" };
+  for (const { key, offset } of acks) {
+    const stream = state.streams.get(key);
+    if (stream === undefined) {
+      missing.push(key);
+      continue;
+    }
+    const cursor = cursorSet.cursors.get(stream);
+    if (cursor?.claimedBy !== generation) continue;
+    const position = Math.min(positionAt(stream.gaps, offset), stream.tail);
+    if (position > cursor.position) moveTo(cursorSet, stream, cursor, position);
+  }
+  return { ok: "acked", missing };
+}

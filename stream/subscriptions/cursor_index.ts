@@ -1,0 +1,208 @@
+/**
+ * Finds the cursor sets of a stream.
+ *
+ * Streams cache the result. After a change, a stream only searches again if the change affects it.
+ * So the cost of a new subscription doesn't depend on how many there are.
+ *
+ * @module
+ */
+
+import { bucketOf } from "../write/buckets.ts";
+import type { Stream } from "../stream.ts";
+import type { StreamKey } from "../types.ts";
+import { bucketIn } from "./pattern.ts";
+import { type CachedCursorSets, type CursorSet, streamIdOf } from "./cursor_set.ts";
+
+/** Number of changes to store. Streams that have missed more search again. */
+const CHANGES_MAX = 256;
+/** Maximum number of lists that streams share. */
+const LISTS_MAX = 1_024;
+
+const NOBODY: readonly CursorSet[] = [];
+
+/** A cursor set that was added or removed, or a stream that was added or removed by name. */
+type Change = CursorSet | StreamKey;
+
+/** The cursor sets of a group, by their streams. */
+export class CursorIndex {
+  /** Cursor sets with a pattern, by the start of all matching paths. */
+  readonly #byPrefix = new Map<string, Set<CursorSet>>();
+  /** Cursor sets that are limited to a bucket. */
+  readonly #byBucket = new Map<string, Set<CursorSet>>();
+  /** By bucket, then by the stream that they name. */
+  readonly #byLink = new Map<string, Map<StreamKey, CursorSet[]>>();
+  /** By their stream for wake events. Patterns never match these streams. */
+  readonly #byWakeStream = new Map<StreamKey, Set<CursorSet>>();
+  /**
+   * By their stream for failures. Patterns of subscriptions that have one never match any of these:
+   * two subscriptions could give up each other's failures for ever.
+   */
+  readonly #byDeadLetters = new Map<StreamKey, Set<CursorSet>>();
+  /** The last changes, and the number of changes before them. */
+  readonly #changes: Change[] = [];
+  #forgotten = 0;
+  /** Lists that streams share, since there are only a few different ones. */
+  readonly #lists = new Map<string, readonly CursorSet[]>();
+  /** The cached result for each list, as of the last change. */
+  #current = new Map<readonly CursorSet[], CachedCursorSets>();
+
+  /** Adds a cursor set. Its pattern and its own streams must not change until it is removed. */
+  add(cursorSet: CursorSet): void {
+    const { pattern, wakeStream, deadLetters, links } = cursorSet;
+    if (deadLetters !== undefined) addTo(this.#byDeadLetters, deadLetters, cursorSet);
+    if (pattern !== undefined) addTo(this.#byPrefix, pattern.prefix, cursorSet);
+    addTo(this.#byBucket, limitOf(cursorSet), cursorSet);
+    if (wakeStream !== undefined) addTo(this.#byWakeStream, wakeStream, cursorSet);
+    for (const key of links) this.#link(cursorSet, key, true);
+    this.#changed(cursorSet);
+  }
+
+  remove(cursorSet: CursorSet): void {
+    const { pattern, wakeStream, deadLetters, links } = cursorSet;
+    if (deadLetters !== undefined) removeFrom(this.#byDeadLetters, deadLetters, cursorSet);
+    if (pattern !== undefined) removeFrom(this.#byPrefix, pattern.prefix, cursorSet);
+    removeFrom(this.#byBucket, limitOf(cursorSet), cursorSet);
+    if (wakeStream !== undefined) removeFrom(this.#byWakeStream, wakeStream, cursorSet);
+    for (const key of links) this.#link(cursorSet, key, false);
+    this.#lists.clear();
+    this.#changed(cursorSet);
+  }
+
+  /** A stream was added to a cursor set by name, or removed. */
+  link(cursorSet: CursorSet, key: StreamKey, linked: boolean): void {
+    this.#link(cursorSet, key, linked);
+    this.#changed(key);
+  }
+
+  /** Lets all streams search again. */
+  forgetChanges(): void {
+    this.#forgotten += this.#changes.length + 1;
+    this.#changes.length = 0;
+    this.#current = new Map();
+  }
+
+  of(stream: Stream): readonly CursorSet[] {
+    const changes = this.#forgotten + this.#changes.length;
+    const known = stream.cachedCursorSets;
+    if (known?.changes === changes) return known.cursorSets;
+    const cursorSets = known !== undefined && this.#isSame(stream.key, known.changes)
+      ? known.cursorSets
+      : this.#shared(this.#find(stream.key));
+    let cached = this.#current.get(cursorSets);
+    if (cached === undefined) this.#current.set(cursorSets, cached = { changes, cursorSets });
+    stream.cachedCursorSets = cached;
+    return cursorSets;
+  }
+
+  /**
+   * Cursor sets that concern one bucket: those that are limited to it, without keys, and those that name
+   * streams of it beside others.
+   */
+  ofBucket(bucket: string): ReadonlyMap<CursorSet, readonly StreamKey[]> {
+    const found = new Map<CursorSet, StreamKey[]>();
+    for (const cursorSet of this.#byBucket.get(bucket) ?? []) found.set(cursorSet, []);
+    for (const [key, cursorSets] of this.#byLink.get(bucket) ?? []) {
+      for (const cursorSet of cursorSets) {
+        if (limitOf(cursorSet) === bucket) continue;
+        const keys = found.get(cursorSet);
+        if (keys === undefined) found.set(cursorSet, [key]);
+        else keys.push(key);
+      }
+    }
+    return found;
+  }
+
+  /** Cursor sets that name a path, as a link, or for wake events or failures. */
+  naming(key: StreamKey): readonly CursorSet[] {
+    const own = [this.#byWakeStream, this.#byDeadLetters].flatMap((by) => [...by.get(key) ?? []]);
+    return [...this.#linking(key), ...own];
+  }
+
+  #linking(key: StreamKey): readonly CursorSet[] {
+    return this.#byLink.get(bucketOf(key))?.get(key) ?? NOBODY;
+  }
+
+  /** Whether no change since then affects a stream. */
+  #isSame(key: StreamKey, changes: number): boolean {
+    if (changes < this.#forgotten) return false;
+    for (let at = changes - this.#forgotten; at < this.#changes.length; at++) {
+      const change = this.#changes[at];
+      if (typeof change === "string" ? change === key : change?.concerns(key)) return false;
+    }
+    return true;
+  }
+
+  #find(key: StreamKey): readonly CursorSet[] {
+    const found = new Set(this.#linking(key));
+    if (!this.#byWakeStream.has(key) && this.#byPrefix.size > 0) {
+      for (const prefix of new Set([...prefixesOf(key), ...prefixesOf(streamIdOf(key))])) {
+        for (const cursorSet of this.#byPrefix.get(prefix) ?? []) {
+          const isFailure = cursorSet.deadLetters !== undefined && this.#byDeadLetters.has(key);
+          if (!isFailure && cursorSet.matches(key)) found.add(cursorSet);
+        }
+      }
+    }
+    return found.size === 0 ? NOBODY : [...found];
+  }
+
+  #shared(found: readonly CursorSet[]): readonly CursorSet[] {
+    if (found.length === 0) return NOBODY;
+    const name = found.map(({ id }) => id).join("\n");
+    const known = this.#lists.get(name);
+    // There may have been another subscription with the same id.
+    if (known?.every((cursorSet, at) => cursorSet === found[at])) return known;
+    this.#lists.set(name, found);
+    return found;
+  }
+
+  #link(cursorSet: CursorSet, key: StreamKey, linked: boolean): void {
+    const bucket = bucketOf(key);
+    const links = this.#byLink.get(bucket) ?? new Map<StreamKey, CursorSet[]>();
+    const found = links.get(key) ?? [];
+    if (linked) found.push(cursorSet);
+    else found.splice(found.indexOf(cursorSet), 1);
+    if (found.length > 0) links.set(key, found);
+    else links.delete(key);
+    if (links.size > 0) this.#byLink.set(bucket, links);
+    else this.#byLink.delete(bucket);
+  }
+
+  #changed(change: Change): void {
+    this.#changes.push(change);
+    this.#current = new Map();
+    if (this.#lists.size > LISTS_MAX) this.#lists.clear();
+    if (this.#changes.length <= CHANGES_MAX) return;
+    this.#changes.splice(0, CHANGES_MAX / 2);
+    this.#forgotten += CHANGES_MAX / 2;
+  }
+}
+
+function addTo(index: Map<string, Set<CursorSet>>, name: string, cursorSet: CursorSet): void {
+  const found = index.get(name);
+  if (found === undefined) index.set(name, new Set([cursorSet]));
+  else found.add(cursorSet);
+}
+
+function removeFrom(index: Map<string, Set<CursorSet>>, name: string, cursorSet: CursorSet): void {
+  const found = index.get(name);
+  found?.delete(cursorSet);
+  if (found?.size === 0) index.delete(name);
+}
+
+/** The bucket that a subscription is limited to; empty for others. */
+function limitOf({ bucket, pattern }: CursorSet): string {
+  return bucket || bucketIn(pattern?.text);
+}
+
+/**
+ * Returns what the prefix of a pattern can be if it matches a path: each part up to a slash, and
+ * the whole path. This includes `a/` for the path `a`, because `a/**` also matches `a`.
+ */
+function* prefixesOf(path: string): Generator<string, void, void> {
+  yield "";
+  yield path;
+  for (let at = path.indexOf("/"); at >= 0; at = path.indexOf("/", at + 1)) {
+    yield path.slice(0, at + 1);
+  }
+  yield `${path}/`;
+}

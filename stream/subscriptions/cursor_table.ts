@@ -1,0 +1,270 @@
+/**
+ * Subscriptions in the groups of their streams.
+ *
+ * A group has a _cursor set_ for each subscription with a pattern, and for those that name streams of the
+ * group. It contains the streams of the subscription, and a cursor for each stream with new events.
+ * Streams without new events need no memory. The home group of a bucket also knows which of the
+ * bucket's streams are named, because a bucket is deleted together with its subscriptions.
+ *
+ * A group informs the subscription's home group when it gets the first new events. It only does so
+ * again after the home group knows that there are no more. This is a _run_. Its number is the index
+ * of the entry that has started it, so that old messages can be recognized:
+ *
+ * ```text
+ * append ──► a run begins ──► `report_pending` in the home ──► `mark_reported` here
+ * the home wakes a worker ──► `offer_streams` here: cursors, or the run is over
+ * ```
+ *
+ * @module
+ */
+
+import { earliestOf, type Stream } from "../stream.ts";
+import { olderThan } from "../read/times.ts";
+import type { StreamKey } from "../types.ts";
+import { CursorSet, enqueue, isAhead } from "./cursor_set.ts";
+import { CursorIndex } from "./cursor_index.ts";
+
+/** How long the revision of a deleted subscription is stored, in ms of group time. */
+const TOMBSTONE_MS = 3_600_000;
+
+/** All cursor sets of a group. */
+export class CursorTable {
+  readonly #byId = new Map<string, CursorSet>();
+  /** Revisions of deleted subscriptions, the oldest first. */
+  readonly #gone = new Map<string, { readonly revision: number; readonly stampMs: number }>();
+  readonly #index = new CursorIndex();
+  /** Cursor sets with a run that the home group doesn't know about. */
+  readonly unreported = new Set<CursorSet>();
+  /** Cursor sets with a current run, and some others. */
+  readonly #running = new Set<CursorSet>();
+  /** Cursor sets that still look for existing messages. */
+  readonly backfilling = new Set<CursorSet>();
+
+  /** Number of subscriptions. */
+  get size(): number {
+    return this.#byId.size;
+  }
+
+  get(id: string): CursorSet | undefined {
+    return this.#byId.get(id);
+  }
+
+  /** Returns all cursor sets in order of creation. */
+  all(): Iterable<CursorSet> {
+    return this.#byId.values();
+  }
+
+  /** Returns cursor sets with new events. */
+  *waiting(): Iterable<CursorSet> {
+    for (const cursorSet of this.#running) {
+      // With several leases, workers can have all streams.
+      if (cursorSet.queue === undefined ? cursorSet.isOver : cursorSet.open === 0) {
+        this.#running.delete(cursorSet);
+      } else if (cursorSet.open > 0) yield cursorSet;
+    }
+  }
+
+  /** Returns revisions of deleted subscriptions. */
+  gone(): Iterable<[string, { readonly revision: number; readonly stampMs: number }]> {
+    return this.#gone;
+  }
+
+  /** Returns the highest known revision of a subscription, or 0. */
+  revisionOf(id: string): number {
+    return this.#byId.get(id)?.revision ?? this.#gone.get(id)?.revision ?? 0;
+  }
+
+  put(cursorSet: CursorSet): void {
+    // After a recovery, a group can have an earlier subscription with the same id.
+    this.#drop(this.#byId.get(cursorSet.id));
+    this.#byId.set(cursorSet.id, cursorSet);
+    this.#gone.delete(cursorSet.id);
+    if (cursorSet.past !== undefined) this.backfilling.add(cursorSet);
+    this.#index.add(cursorSet);
+  }
+
+  /** Changes the streams of a cursor set. */
+  change(cursorSet: CursorSet, change: () => void): void {
+    this.#index.remove(cursorSet);
+    change();
+    this.#index.add(cursorSet);
+    // Streams may have lost this cursor set.
+    this.#index.forgetChanges();
+  }
+
+  /** Adds or removes a stream by name. */
+  link(cursorSet: CursorSet, key: StreamKey, linked: boolean): void {
+    if (cursorSet.links.has(key) === linked) return;
+    if (linked) cursorSet.links.add(key);
+    else cursorSet.links.delete(key);
+    this.#index.link(cursorSet, key, linked);
+  }
+
+  /** Removes a cursor set and stores its revision. */
+  remove(id: string, revision: number, stampMs: number): void {
+    this.#drop(this.#byId.get(id));
+    this.#byId.delete(id);
+    this.#gone.delete(id);
+    this.#gone.set(id, { revision, stampMs });
+    for (const [oldest, tombstone] of this.#gone) {
+      if (tombstone.stampMs + TOMBSTONE_MS >= stampMs) break;
+      this.#gone.delete(oldest);
+    }
+  }
+
+  #drop(cursorSet: CursorSet | undefined): void {
+    if (cursorSet === undefined) return;
+    this.#index.remove(cursorSet);
+    this.unreported.delete(cursorSet);
+    this.#running.delete(cursorSet);
+    this.backfilling.delete(cursorSet);
+  }
+
+  /** Prepares all cursor sets for a recovered cluster, where the home groups know about no events. */
+  restart(): void {
+    for (const cursorSet of this.#byId.values()) {
+      for (const cursor of cursorSet.cursors.values()) cursor.claimedBy = 0;
+      const { queue } = cursorSet;
+      for (const stream of queue?.claims.values() ?? []) {
+        const cursor = cursorSet.cursors.get(stream);
+        if (queue !== undefined && cursor !== undefined) enqueue(cursorSet, queue, stream, cursor);
+      }
+      queue?.claims.clear();
+      queue?.turns.clear();
+      for (const retry of [...queue?.retries.values() ?? []].flat()) retry.claimedBy = 0;
+      if (queue !== undefined && queue.free.size > 0) cursorSet.isOver = false;
+      cursorSet.isReported = false;
+      if (!cursorSet.isOver) this.unreported.add(cursorSet);
+    }
+  }
+
+  /** Called when all cursor sets were read from an export. */
+  restored(): void {
+    for (const cursorSet of this.#byId.values()) {
+      if (cursorSet.open > 0) this.#running.add(cursorSet);
+      if (cursorSet.isOver) continue;
+      this.#running.add(cursorSet);
+      if (!cursorSet.isReported) this.unreported.add(cursorSet);
+    }
+  }
+
+  of(stream: Stream): readonly CursorSet[] {
+    return this.#index.of(stream);
+  }
+
+  /** See {@linkcode CursorIndex.naming}. */
+  naming(key: StreamKey): readonly CursorSet[] {
+    return this.#index.naming(key);
+  }
+
+  /** See {@linkcode CursorIndex.ofBucket}. */
+  ofBucket(bucket: string): ReadonlyMap<CursorSet, readonly StreamKey[]> {
+    return this.#index.ofBucket(bucket);
+  }
+
+  /** Called when the entry at `index` has appended data to a stream at `position`. */
+  appended(stream: Stream, position: number, index: number, stampMs: number): void {
+    for (const cursorSet of this.of(stream)) {
+      const cursor = cursorSet.cursors.get(stream);
+      if (cursor !== undefined && cursor.position < position) continue;
+      const from = cursor === undefined ? beginningFor(cursorSet, stream) : undefined;
+      this.#open(cursorSet, stream, from ?? position, index, stampMs);
+    }
+  }
+
+  /** Lets a subscription begin at a position of a stream, unless it has a cursor there. */
+  beginAt(
+    cursorSet: CursorSet,
+    stream: Stream,
+    position: number,
+    index: number,
+    stampMs: number,
+  ): void {
+    const cursor = cursorSet.cursors.get(stream);
+    if (cursor === undefined && position < stream.tail) {
+      this.#open(cursorSet, stream, position, index, stampMs);
+    } else if (cursor?.claimedBy === 0 && cursor.position >= stream.tail) {
+      // Its worker was faster.
+      cursorSet.cursors.delete(stream);
+    }
+  }
+
+  /** A stream has its first new event, at this position. */
+  #open(
+    cursorSet: CursorSet,
+    stream: Stream,
+    position: number,
+    index: number,
+    stampMs: number,
+  ): void {
+    const { queue, cursors } = cursorSet;
+    const known = cursors.get(stream);
+    const cursor = known ?? { position, claimedBy: 0, offered: 0, sinceMs: stampMs };
+    cursor.sinceMs = stampMs;
+    if (known === undefined) cursors.set(stream, cursor);
+    cursorSet.open++;
+    if (queue !== undefined) {
+      this.#running.add(cursorSet);
+      // Its worker gets these events, too, or gives it back.
+      if (cursor.claimedBy !== 0) return;
+      enqueue(cursorSet, queue, stream, cursor);
+    }
+    this.begin(cursorSet, index);
+  }
+
+  /** Begins a run unless there is one. */
+  begin(cursorSet: CursorSet, index: number): void {
+    if (!cursorSet.isOver) return;
+    cursorSet.since = index;
+    cursorSet.isOver = false;
+    cursorSet.isReported = false;
+    this.unreported.add(cursorSet);
+    this.#running.add(cursorSet);
+  }
+
+  /** Called before the data of a stream before `position` is deleted. No cursor stays there. */
+  trimmed(stream: Stream, position: number, index: number): void {
+    if (this.size === 0) return;
+    for (const cursorSet of this.of(stream)) {
+      cursorSet.queue?.forget(stream, (to) => to <= position);
+      const cursor = cursorSet.cursors.get(stream);
+      if (cursor === undefined || cursor.position >= position) continue;
+      const { queue, deleted = new Map<Stream, number>() } = cursorSet;
+      cursorSet.deleted = deleted;
+      deleted.set(stream, (deleted.get(stream) ?? 0) + position - cursor.position);
+      cursor.position = position;
+      if (position === stream.tail) cursorSet.open--;
+      queue?.troubles.delete(stream);
+      if (queue === undefined || cursor.claimedBy !== 0) continue;
+      queue.leave(stream);
+      enqueue(cursorSet, queue, stream, cursor);
+      if (queue.free.size > 0) this.begin(cursorSet, index);
+    }
+  }
+
+  /** Called when a stream has ended. Removes its cursors. */
+  ended(stream: Stream): void {
+    if (this.size === 0) return;
+    for (const cursorSet of this.of(stream)) dropCursor(cursorSet, stream);
+  }
+}
+
+/** Removes the cursor of a stream that has ended, or no longer belongs to the subscription. */
+export function dropCursor(cursorSet: CursorSet, stream: Stream): void {
+  cursorSet.deleted?.delete(stream);
+  cursorSet.queue?.forget(stream);
+  const cursor = cursorSet.cursors.get(stream);
+  if (cursor === undefined) return;
+  if (cursor.position < stream.tail) cursorSet.open--;
+  cursorSet.cursors.delete(stream);
+  cursorSet.queue?.remove(stream, cursor.claimedBy);
+}
+
+/**
+ * Returns where a subscription begins in a stream that the group still has to get to, or undefined
+ * for others. With a time, this can be a little earlier in objects, which aren't read.
+ */
+export function beginningFor(cursorSet: CursorSet, stream: Stream): number | undefined {
+  if (cursorSet.past === undefined || !isAhead(cursorSet, stream)) return undefined;
+  return Math.max(earliestOf(stream), olderThan(stream, cursorSet.past.sinceMs));
+}

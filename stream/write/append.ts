@@ -1,0 +1,140 @@
+/**
+ * Applies an append or a close (protocol §5.2, §5.3). The order of the checks is part of the API,
+ * see `docs/http-api.md`, "Order of checks".
+ *
+ * @module
+ */
+
+import { bodyOf } from "../codec/codec.ts";
+import type { AppendId, AppendStream, ProducerStamp } from "../commands.ts";
+import { offsetAt } from "../gaps.ts";
+import type { GroupData } from "../group_data.ts";
+import { isAnswered, refuseInput, setPosition } from "./inputs.ts";
+import { messageEnds } from "../hot/message_ends.ts";
+import type { Outcome } from "../outcomes.ts";
+import { Producers } from "./producers.ts";
+import { factsOf, rareOf, refuse, sameMediaType, type Stream } from "../stream.ts";
+import { compareUtf8, copyText } from "../text.ts";
+import type { Body } from "../types.ts";
+
+/** Checks an append, and changes the stream only if there is no error. */
+export function applyAppend(state: GroupData, command: AppendStream): Outcome {
+  const stream = state.streams.get(command.key);
+  if (stream === undefined) return state.absentOutcome(command.key);
+  if (stream.softDeleted) return { refused: "stream_gone" };
+  if (command.incarnation !== undefined && command.incarnation !== stream.incarnation) {
+    return refuse("incarnation_mismatch", stream);
+  }
+  const body = bodyOf(command);
+  const { producer, input } = command;
+  if (isAnswered(stream, input)) return { ok: "repeated", facts: factsOf(stream) };
+  if (stream.closed) return onClosed(stream, command, body);
+  if (producer !== undefined) {
+    const outcome = producerOutcome(stream, producer, state.stampMs, state.commandVersion);
+    if (outcome !== undefined) return outcome;
+  }
+  if (body !== undefined && !sameMediaType(stream.type, command.contentType ?? "")) {
+    return refuse("content_type_mismatch", stream);
+  }
+  if (command.ifMatch !== undefined && command.ifMatch !== offsetAt(stream.gaps, stream.tail)) {
+    return refuse("offset_mismatch", stream);
+  }
+  const last = stream.rare?.lastStreamSeq;
+  if (
+    command.streamSeq !== undefined && last !== undefined &&
+    compareUtf8(command.streamSeq, last) <= 0
+  ) {
+    return { refused: "stream_seq_conflict", facts: factsOf(stream), lastStreamSeq: last };
+  }
+  const refusal = input && refuseInput(stream, input);
+  if (refusal !== undefined) return refusal;
+
+  state.exportHook?.preserve(stream);
+  if (input !== undefined) {
+    state.countProducerBytes(setPosition(stream, copyText(input.input), copyText(input.to)));
+  }
+  if (producer !== undefined) {
+    state.acceptProducer(stream, producer);
+    if (command.closed) rareOf(stream).closedBy = { ...producer };
+  }
+  if (command.streamSeq !== undefined) rareOf(stream).lastStreamSeq = copyText(command.streamSeq);
+  if (body !== undefined) {
+    const { tail } = stream;
+    state.addBytes(stream, body.data, body.lengths && messageEnds(body.lengths));
+    if (state.cursorSets.size > 0) {
+      state.cursorSets.appended(stream, tail, state.index, state.stampMs);
+    }
+  }
+  if (command.closed) stream.closed = true;
+  if (body !== undefined || command.closed) state.changed.add(stream.key);
+  stream.lastWriteAtMs = state.stampMs;
+  if (stream.rare?.ttlSeconds !== undefined) stream.rare.touchedMs = state.stampMs;
+  const facts = factsOf(stream);
+  if (producer === undefined) return { ok: "appended", facts };
+  return { ok: "appended", facts, producer: { epoch: producer.epoch, seq: producer.seq } };
+}
+
+/** The outcome of an append that the stream has already; undefined if it doesn't have it. */
+export function storedAppend(state: GroupData, command: AppendId): AppendOutcome | undefined {
+  const stream = state.streams.get(command.key);
+  const { producer, incarnation = stream?.incarnation } = command;
+  if (stream === undefined || stream.softDeleted || incarnation !== stream.incarnation) {
+    return undefined;
+  }
+  if (isAnswered(stream, command.input)) return { ok: "repeated", facts: factsOf(stream) };
+  if (producer === undefined) return undefined;
+  const outcome = stream.closed
+    ? onClosed(stream, command, undefined)
+    : producerOutcome(stream, producer, 0, state.commandVersion);
+  return outcome !== undefined && "ok" in outcome ? outcome : undefined;
+}
+
+const NO_PRODUCERS = new Producers(true);
+
+/**
+ * An append to a closed stream fails. But the request that has closed it can be repeated, and so
+ * can a request that only closes the stream (protocol §5.2.1, §5.3).
+ */
+function onClosed(stream: Stream, command: AppendId, body: Body | undefined): ProducerOutcome {
+  const { producer } = command;
+  if (producer === undefined) {
+    const closeOnly = command.closed && body === undefined;
+    if (!closeOnly) return refuse("stream_closed", stream);
+    return { ok: "repeated", facts: factsOf(stream) };
+  }
+  const by = stream.rare?.closedBy;
+  const same = by !== undefined && by.id === producer.id && by.epoch === producer.epoch &&
+    by.seq === producer.seq;
+  if (!same) return refuse("stream_closed", stream);
+  return {
+    ok: "repeated",
+    facts: factsOf(stream),
+    producer: { epoch: by.epoch, seq: by.seq },
+  };
+}
+
+type AppendOutcome = Extract<Outcome, { ok: "appended" | "repeated" }>;
+type ProducerOutcome = AppendOutcome | Extract<Outcome, { refused: unknown }>;
+
+/** Returns the outcome of a duplicate or invalid producer header, otherwise undefined. */
+export function producerOutcome(
+  stream: Stream,
+  producer: ProducerStamp,
+  stampMs: number,
+  version: number,
+): ProducerOutcome | undefined {
+  const producers = stream.rare?.producers;
+  const verdict = (producers ?? NO_PRODUCERS).judge(producer, stampMs, version);
+  if (verdict === "accept") return undefined;
+  const facts = factsOf(stream);
+  const known = producers?.get(producer.id);
+  if (verdict === "duplicate") {
+    const highest = { epoch: producer.epoch, seq: known?.seq ?? producer.seq };
+    return { ok: "repeated", facts, producer: highest };
+  }
+  const expectedSeq = verdict === "producer_gap" ? (known?.seq ?? -1) + 1 : undefined;
+  const recovered = stream.gaps !== undefined && verdict !== "producer_epoch_stale" &&
+    (producers ?? NO_PRODUCERS).isRecovered(producer.id);
+  const refused = { refused: verdict, facts, producerEpoch: known?.epoch, expectedSeq };
+  return recovered ? { ...refused, recovered } : refused;
+}

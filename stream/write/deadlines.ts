@@ -1,0 +1,96 @@
+/**
+ * Finds streams that have expired (protocol §5.1).
+ *
+ * @module
+ */
+
+import { Heap } from "../heap.ts";
+import { rareOf, type RareParts, type Stream } from "../stream.ts";
+
+/** Limits of the interval between touches, in ms. */
+const COARSE_MS_MIN = 100;
+const COARSE_MS_MAX = 60_000;
+
+/** Returns the time between two replicated touches in ms: a tenth of the TTL, within limits. */
+export function coarseIntervalMs(ttlSeconds: number): number {
+  return Math.min(Math.max(ttlSeconds * 100, COARSE_MS_MIN), COARSE_MS_MAX);
+}
+
+/** Returns the group time when a stream expires, or `Infinity`. */
+export function deadlineOf(rare: RareParts | undefined): number {
+  if (rare === undefined) return Infinity;
+  let deadline = rare.expiresAtMs ?? Infinity;
+  if (rare.ttlSeconds !== undefined) {
+    const idle = rare.touchedMs + rare.ttlSeconds * 1000 + coarseIntervalMs(rare.ttlSeconds);
+    if (idle < deadline) deadline = idle;
+  }
+  return deadline;
+}
+
+/** Streams with a deadline. Not replicated, because it follows from the state of the streams. */
+export class DeadlineQueue {
+  readonly #idle = new DeadlineHeap();
+  /** Streams that expire at a fixed time. */
+  readonly #dated = new DeadlineHeap();
+
+  /** Adds a stream with a deadline. Only call this once per stream. */
+  add(stream: Stream): void {
+    const heap = stream.rare?.expiresAtMs === undefined ? this.#idle : this.#dated;
+    heap.add(stream);
+  }
+
+  /**
+   * Returns up to `limit` expired streams, the earliest first. TTLs are compared with `nowMs`, and
+   * fixed times with `dateMs`. The streams stay in the queue.
+   */
+  due(nowMs: number, limit: number, dateMs: number): Stream[] {
+    const dated = this.#dated.due(dateMs, limit);
+    return dated.concat(this.#idle.due(nowMs, limit - dated.length));
+  }
+}
+
+/**
+ * A heap with the earliest deadline first. It uses the deadlines from when the streams were
+ * added. A touch only makes a deadline later and doesn't change the heap. The deadline is updated
+ * when the stream reaches the top.
+ */
+class DeadlineHeap {
+  readonly #heap = new Heap<Stream>(before);
+
+  add(stream: Stream): void {
+    const rare = rareOf(stream);
+    rare.queuedMs = deadlineOf(rare);
+    this.#heap.push(stream);
+  }
+
+  due(nowMs: number, limit: number): Stream[] {
+    const due: Stream[] = [];
+    while (due.length < limit) {
+      const top = this.#heap.first;
+      if (top === undefined || queuedMs(top) > nowMs) break;
+      if (top.ended || top.softDeleted) {
+        this.#heap.shift();
+        continue;
+      }
+      const deadline = deadlineOf(top.rare);
+      if (deadline > queuedMs(top)) {
+        rareOf(top).queuedMs = deadline;
+        this.#heap.sink();
+        continue;
+      }
+      this.#heap.shift();
+      due.push(top);
+    }
+    for (const stream of due) this.add(stream);
+    return due;
+  }
+}
+
+function queuedMs(stream: Stream): number {
+  return stream.rare === undefined ? Infinity : stream.rare.queuedMs;
+}
+
+function before(a: Stream, b: Stream): boolean {
+  const difference = queuedMs(a) - queuedMs(b);
+  return difference < 0 || (difference === 0 && a.index < b.index);
+}

@@ -1,0 +1,61 @@
+/**
+ * The inputs of an output: a stream with answers to the events of other streams. It remembers up to
+ * where the events of each input are answered, so that no answer is stored twice.
+ *
+ * @module
+ */
+
+import type { InputStep } from "../commands.ts";
+import type { Outcome } from "../outcomes.ts";
+import { factsOf, rareOf, type Stream } from "../stream.ts";
+
+/** Maximum number of inputs of a stream. Forgetting one could lead to answers that come twice. */
+export const INPUTS_PER_STREAM_MAX = 100_000;
+
+/** The position in an input without answers. */
+export const NO_POSITION = "-1";
+
+/** Memory for an input in addition to its texts. */
+const INPUT_OVERHEAD_BYTES = 100;
+
+/** Returns up to where the events of an input are answered. */
+export function positionIn(stream: Stream, input: string): string {
+  return stream.rare?.inputs?.get(input) ?? NO_POSITION;
+}
+
+/** Whether an append is the repetition of one that was stored. */
+export function isAnswered(stream: Stream, step: InputStep | undefined): boolean {
+  return step !== undefined && positionIn(stream, step.input) === step.to;
+}
+
+/** Returns why an append can't be an answer to these events; undefined if it can. */
+export function refuseInput(stream: Stream, { input, from }: InputStep): Outcome | undefined {
+  const position = positionIn(stream, input);
+  if (position !== from) {
+    return { refused: "input_mismatch", facts: { ...factsOf(stream), input: position } };
+  }
+  const inputs = stream.rare?.inputs;
+  const isFull = inputs !== undefined && inputs.size >= INPUTS_PER_STREAM_MAX && !inputs.has(input);
+  return isFull ? { refused: "input_limit", facts: factsOf(stream) } : undefined;
+}
+
+/**
+ * Stores a position in an input. Both texts must have their own memory. Returns how much more memory
+ * the inputs need.
+ */
+export function setPosition(stream: Stream, input: string, position: string): number {
+  const inputs = rareOf(stream).inputs ??= new Map();
+  const before = inputs.get(input);
+  inputs.set(input, position);
+  const added = before === undefined ? INPUT_OVERHEAD_BYTES + input.length : -before.length;
+  return added + position.length;
+}
+
+/** Returns the memory for all inputs of a stream. */
+export function inputBytes({ rare }: Stream): number {
+  let bytes = 0;
+  for (const [input, position] of rare?.inputs ?? []) {
+    bytes += INPUT_OVERHEAD_BYTES + input.length + position.length;
+  }
+  return bytes;
+}

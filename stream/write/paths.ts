@@ -1,0 +1,103 @@
+/**
+ * Forks that are in another group than the one their path belongs to.
+ *
+ * Creating a fork takes three steps: reserve the path in its home group, create the fork in its
+ * source's group, and link the path to it. The home group stores the path in a table. When a fork
+ * ends, its own group stores an errand until the link is removed. If a crash interrupts the steps,
+ * {@linkcode Paths.reservations} and {@linkcode Paths.errands} return what is left to do.
+ *
+ * @module
+ */
+
+import type { StreamKey } from "../types.ts";
+
+/** A path of this group whose stream is in another group, or will be. */
+export interface PathEntry {
+  readonly key: StreamKey;
+  /** Group of the fork. */
+  readonly target: number;
+  readonly token: number;
+  /** Group time of the target, in ms, after which it doesn't create the fork any more. */
+  readonly deadlineMs: number;
+  /** false while the fork is still being created. */
+  readonly linked: boolean;
+}
+
+/** A fork of this group has ended, and its home group has to remove the link. */
+export interface UnlinkErrand {
+  readonly key: StreamKey;
+  readonly home: number;
+  readonly token: number;
+}
+
+/** Both tables of a group. */
+export class Paths {
+  readonly #entries = new Map<StreamKey, PathEntry>();
+  /** Keys of reservations that aren't linked yet. */
+  readonly #reserved = new Set<StreamKey>();
+  readonly #errands = new Map<string, UnlinkErrand>();
+
+  /** Returns the reservation or link of a path. */
+  get(key: StreamKey): PathEntry | undefined {
+    return this.#entries.get(key);
+  }
+
+  /** Adds a reservation or link. The path must not have one yet. */
+  add(entry: PathEntry): void {
+    this.#entries.set(entry.key, entry);
+    if (!entry.linked) this.#reserved.add(entry.key);
+  }
+
+  /** Turns the reservation with this token into a link, if it still exists. */
+  link(key: StreamKey, token: number): void {
+    const entry = this.#entries.get(key);
+    if (entry?.token !== token) return;
+    this.#entries.set(key, { ...entry, linked: true });
+    this.#reserved.delete(key);
+  }
+
+  /** Removes the reservation or link with this token, if it still exists. */
+  unlink(key: StreamKey, token: number): void {
+    if (this.#entries.get(key)?.token !== token) return;
+    this.#entries.delete(key);
+    this.#reserved.delete(key);
+  }
+
+  /** Adds a link that has to be removed. */
+  addErrand(errand: UnlinkErrand): void {
+    this.#errands.set(errandId(errand.key, errand.token), errand);
+  }
+
+  /** Whether the fork with this token has ended. */
+  hasErrand(key: StreamKey, token: number): boolean {
+    return this.#errands.has(errandId(key, token));
+  }
+
+  forgetErrand(key: StreamKey, token: number): void {
+    this.#errands.delete(errandId(key, token));
+  }
+
+  /** Returns all reservations and links in order of their reservation. */
+  entries(): Iterable<PathEntry> {
+    return this.#entries.values();
+  }
+
+  /** Returns reservations that are past their deadline. */
+  reservations(nowMs: number): PathEntry[] {
+    const found: PathEntry[] = [];
+    for (const key of this.#reserved) {
+      const entry = this.#entries.get(key);
+      if (entry !== undefined && entry.deadlineMs < nowMs) found.push(entry);
+    }
+    return found;
+  }
+
+  /** Returns links that have to be removed, the oldest first. */
+  errands(): UnlinkErrand[] {
+    return [...this.#errands.values()];
+  }
+}
+
+function errandId(key: StreamKey, token: number): string {
+  return `${token} ${key}`;
+}

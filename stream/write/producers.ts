@@ -1,0 +1,188 @@
+/**
+ * Idempotent producers of a stream (protocol §5.2.1).
+ *
+ * @module
+ */
+
+import type { ProducerStamp } from "../commands.ts";
+import { copyText } from "../text.ts";
+
+/** A stream remembers this many producers: those that were used last. */
+export const PRODUCERS_PER_STREAM_MAX = 100_000;
+
+/** Command version 1: maximum number of producers. */
+export const FIRST_PRODUCERS_MAX = 4096;
+
+/** Command version 1: how long a producer must be idle before a new one can replace it, in ms. */
+export const FIRST_PRODUCER_IDLE_MS = 7 * 24 * 60 * 60 * 1000;
+
+/** Memory per producer in addition to its id, as measured with 100,000 producers. */
+const PRODUCER_OVERHEAD_BYTES = 100;
+
+/** The state of a producer. Copies share it, so it must never change. */
+export interface ProducerState {
+  readonly id: string;
+  readonly epoch: number;
+  /** Highest accepted sequence number of the epoch. */
+  readonly seq: number;
+  /**
+   * Time of the last accepted request, in ms. It is an integer. A recovery from a backup adds half
+   * a millisecond.
+   */
+  readonly usedMs: number;
+}
+
+/** Returns `usedMs` after a recovery, until the next append of the producer. */
+export function unusedSince(usedMs: number): number {
+  return Math.floor(usedMs) + 0.5;
+}
+
+/** The result of checking a request's producer headers. */
+export type ProducerVerdict =
+  | "accept"
+  | "duplicate"
+  | "producer_epoch_stale"
+  | "producer_epoch_start"
+  | "producer_gap"
+  | "producer_limit";
+
+/**
+ * The producers of a stream. Version 1 stores them in order of their first use. Version 2 stores
+ * them in order of their last use, so the one that is idle longest comes first.
+ */
+export class Producers {
+  #states = new Map<string, ProducerState>();
+  #byLastUse: boolean;
+  /** The last one, if sorted by last use. It doesn't have to be moved when it is used again. */
+  #newest: string | undefined;
+  /**
+   * Continues after the last removed producer. A new iterator would have to skip all empty slots
+   * that removed entries leave in a `Map`.
+   */
+  #oldest: Iterator<string> | undefined;
+  /** Memory for all producers. */
+  bytes = 0;
+
+  /** @param byLastUse whether the producers are sorted by their last use instead of the first */
+  constructor(byLastUse: boolean) {
+    this.#byLastUse = byLastUse;
+  }
+
+  get(id: string): ProducerState | undefined {
+    return this.#states.get(id);
+  }
+
+  /** Whether a recovery may have lost appends of a producer, because it hasn't appended since. */
+  isRecovered(id: string): boolean {
+    const state = this.#states.get(id);
+    // Producers are only removed if there are too many.
+    if (state === undefined) return this.#states.size < PRODUCERS_PER_STREAM_MAX;
+    return !Number.isInteger(state.usedMs);
+  }
+
+  get size(): number {
+    return this.#states.size;
+  }
+
+  /** Adds a producer at the end. Its id must have its own memory. */
+  add(state: ProducerState): void {
+    this.#states.set(state.id, state);
+    this.#newest = state.id;
+    this.bytes += bytesOf(state.id);
+  }
+
+  /** Checks a request without changing anything. A new producer starts at 0 in any epoch. */
+  judge(stamp: ProducerStamp, nowMs: number, version: number): ProducerVerdict {
+    const state = this.#states.get(stamp.id);
+    if (state === undefined) {
+      if (stamp.seq !== 0) return "producer_gap";
+      const isFull = version === 1 && this.#states.size >= FIRST_PRODUCERS_MAX &&
+        this.#longIdle(nowMs) === undefined;
+      return isFull ? "producer_limit" : "accept";
+    }
+    if (stamp.epoch < state.epoch) return "producer_epoch_stale";
+    if (stamp.epoch > state.epoch) return stamp.seq === 0 ? "accept" : "producer_epoch_start";
+    if (stamp.seq <= state.seq) return "duplicate";
+    return stamp.seq === state.seq + 1 ? "accept" : "producer_gap";
+  }
+
+  /** Stores an accepted request. If there are too many producers, removes the longest idle one. */
+  accept({ id, epoch, seq }: ProducerStamp, nowMs: number, version: number): void {
+    const known = this.#states.get(id);
+    const state = { id: known?.id ?? copyText(id), epoch, seq, usedMs: nowMs };
+    if (version > 1) this.#sort();
+    if (known !== undefined) {
+      if (version > 1 && state.id !== this.#newest) {
+        this.#states.delete(id);
+        this.#newest = state.id;
+      }
+      this.#states.set(state.id, state);
+      return;
+    }
+    if (version === 1) this.#makeRoom(nowMs);
+    this.add(state);
+    if (this.#states.size > PRODUCERS_PER_STREAM_MAX) this.#evictOldest();
+  }
+
+  /** Returns all producers, in the order for exports of this version. */
+  inOrder(version: number): ProducerState[] {
+    return version === 1 || this.#byLastUse ? [...this.#states.values()] : this.#sorted();
+  }
+
+  /** Removes a producer according to the rules of version 1. */
+  #makeRoom(nowMs: number): void {
+    if (this.#states.size < FIRST_PRODUCERS_MAX) return;
+    const idle = this.#longIdle(nowMs);
+    if (idle === undefined) throw new Error("producer accepted into a full table");
+    this.#remove(idle);
+  }
+
+  /**
+   * Returns the producer that is idle longest, if that is long enough. If there are several,
+   * returns the first one.
+   */
+  #longIdle(nowMs: number): string | undefined {
+    let oldest: string | undefined;
+    let oldestMs = nowMs - FIRST_PRODUCER_IDLE_MS + 1;
+    for (const { id, usedMs } of this.#states.values()) {
+      if (usedMs < oldestMs) {
+        oldest = id;
+        oldestMs = usedMs;
+      }
+    }
+    return oldest;
+  }
+
+  #evictOldest(): void {
+    let next = this.#oldest?.next();
+    if (next === undefined || next.done === true) {
+      this.#oldest = this.#states.keys();
+      next = this.#oldest.next();
+    }
+    this.#remove(next.value);
+  }
+
+  #remove(id: string): void {
+    this.#states.delete(id);
+    this.bytes -= bytesOf(id);
+  }
+
+  /** Sorts producers of version 1 in the order of version 2. Only necessary once. */
+  #sort(): void {
+    if (this.#byLastUse) return;
+    this.#byLastUse = true;
+    const sorted = this.#sorted();
+    this.#states = new Map(sorted.map((state) => [state.id, state]));
+    this.#newest = sorted[sorted.length - 1]?.id;
+  }
+
+  /** Returns the producers by last use. With the same time, they keep their order. */
+  #sorted(): ProducerState[] {
+    return [...this.#states.values()].sort((one, other) => one.usedMs - other.usedMs);
+  }
+}
+
+/** In UTF-16 code units. Ids come from headers, so each has one byte. */
+function bytesOf(id: string): number {
+  return PRODUCER_OVERHEAD_BYTES + id.length;
+}

@@ -1,0 +1,93 @@
+/**
+ * Deletes the oldest messages of streams that have reached a limit.
+ *
+ * A stream has its own limits, and those of its bucket where it has none. The leader looks for
+ * streams above their limits (`retention_queue.ts`), and proposes where to cut them. Only the command
+ * deletes something, so all replicas do the same, whatever their clocks say.
+ *
+ * @module
+ */
+
+import type { Bucket } from "./buckets.ts";
+import type { CommandOf, Retention } from "../commands.ts";
+import { continueFold, isStuck, neededFrom } from "../folds/folds.ts";
+import type { GroupData } from "../group_data.ts";
+import type { Outcome } from "../outcomes.ts";
+import { tidySpare } from "../folds/spare_states.ts";
+import { earliestOf, factsOf, rareOf, retentionOf, Stream, updateSize } from "../stream.ts";
+import { dropDeletedRetries } from "../subscriptions/retries.ts";
+
+/** Changes the limits of a stream. */
+export function applyRetain(state: GroupData, command: CommandOf<"retain">): Outcome {
+  const stream = state.streamFor(command.key, command.incarnation);
+  if (!(stream instanceof Stream)) return stream;
+  state.exportHook?.preserve(stream);
+  setRetention(state, stream, command.retention);
+  return { ok: "retained", facts: factsOf(stream) };
+}
+
+/** Returns changed limits. 0 removes a limit, and a missing one stays as it is. */
+export function changedRetention(
+  old: Retention | undefined,
+  change: Retention | undefined,
+): Retention | undefined {
+  const maxAgeSeconds = change?.maxAgeSeconds ?? old?.maxAgeSeconds;
+  const maxBytes = change?.maxBytes ?? old?.maxBytes;
+  if (!maxAgeSeconds && !maxBytes) return undefined;
+  return { maxAgeSeconds: maxAgeSeconds || undefined, maxBytes: maxBytes || undefined };
+}
+
+/** Changes the limits of a stream, see {@linkcode changedRetention}. */
+export function setRetention(
+  { retention: queue }: GroupData,
+  stream: Stream,
+  change: Retention | undefined,
+): void {
+  if (change === undefined) return;
+  rareOf(stream).retention = changedRetention(stream.rare?.retention, change);
+  queue.isUsed = true;
+  queue.refresh(stream, true);
+}
+
+/** Sets the limits of a bucket in this group. */
+export function retainBucket(
+  { retention: queue }: GroupData,
+  bucket: Bucket,
+  retention: Retention | undefined,
+): void {
+  if (retention === undefined && bucket.retention === undefined) return;
+  bucket.retention = retention;
+  queue.isUsed = true;
+  for (const stream of bucket.all()) queue.refresh(stream, true);
+}
+
+/** Deletes the oldest messages of streams, unless their limits were removed in the meantime. */
+export function applyTrim(state: GroupData, { cuts }: CommandOf<"trim">): Outcome {
+  for (const { key, incarnation, to } of cuts) {
+    const stream = state.streams.get(key);
+    if (stream?.incarnation !== incarnation || stream.softDeleted) continue;
+    if (retentionOf(stream) === undefined) continue;
+    // Logs of older releases have cuts beyond the message at which a fold has failed.
+    const needed = isStuck(stream) ? Infinity : neededFrom(state.folds, stream);
+    deleteBefore(state, stream, Math.min(to, stream.tail, needed));
+    state.retention.refresh(stream);
+  }
+  return { ok: "done" };
+}
+
+function deleteBefore(state: GroupData, stream: Stream, to: number): void {
+  if (to <= earliestOf(stream)) return;
+  state.exportHook?.preserve(stream);
+  state.cursorSets.trimmed(stream, to, state.index);
+  const rare = rareOf(stream);
+  if (rare.snapshot !== undefined) {
+    state.cold.setSnapshot(stream, undefined);
+    rare.snapshot = undefined;
+  }
+  rare.earliest = to;
+  updateSize(stream);
+  state.cold.trimUpwards(stream);
+  continueFold(state.folds, stream);
+  tidySpare(state, stream);
+  dropDeletedRetries(state, stream);
+}

@@ -1,0 +1,213 @@
+/**
+ * Finds streams that have reached a limit, and where to cut them.
+ *
+ * The state doesn't know where messages end in objects. So ranges in objects are deleted as a whole.
+ * Only if that would be much too late, the leader looks up the place in the object.
+ *
+ * @module
+ */
+
+import { endBehind, isBoundary, lastBoundary, noneKnown, segmentAt } from "../read/boundaries.ts";
+import type { TrimStreams } from "../commands.ts";
+import { type FoldTable, isStuck, neededFrom } from "../folds/folds.ts";
+import { Heap } from "../heap.ts";
+import type { LastMessages } from "../read/last.ts";
+import { earliestOf, retentionOf, type Stream } from "../stream.ts";
+import { olderThan, type Since } from "../read/times.ts";
+import type { StreamKey } from "../types.ts";
+
+/** Where to cut a stream: everything before `to` is deleted. */
+export type StreamCut = TrimStreams["cuts"][number];
+
+/** A stream to cut at the first message that a read with these parameters returns. */
+export interface StreamSeek {
+  readonly key: StreamKey;
+  readonly incarnation: string;
+  readonly since?: Since | undefined;
+  readonly last?: LastMessages | undefined;
+}
+
+/** Group time, and what it means. */
+export interface RetentionClock {
+  /** The group time. */
+  readonly nowMs: number;
+  /** The date, as far as it is certain. */
+  readonly dateMs: number;
+  /** Returns the date of a group time. They differ after a clock was wrong. */
+  dateOf(stampMs: number): number;
+}
+
+/** How much too old messages can be, and how much too large a stream, before an object is read. */
+const LATE_SHARE = 1 / 100;
+const LARGE_SHARE = 1 / 4;
+
+/** Streams are checked for old messages at least this often, and at most once a second. */
+const CHECK_MS_MAX = 3_600_000;
+const CHECK_MS_MIN = 1_000;
+
+/** Streams that are checked at once. */
+const SCANNED_MAX = 2_000;
+
+/** When to check the age of a stream's messages, in group time. */
+interface Check {
+  readonly stream: Stream;
+  readonly checkAtMs: number;
+}
+
+/** Messages of the same age, as far as the state knows. */
+interface Part {
+  readonly firstMs: number;
+  readonly lastMs: number;
+  /** Whether it is a range in an object. */
+  readonly isCold: boolean;
+  readonly to: number;
+}
+
+/** Streams with a limit. Not replicated, because it follows from their state. */
+export class RetentionQueue {
+  /** Whether any stream may have a limit. */
+  isUsed = false;
+  /** Streams with more bytes than they may have. */
+  readonly #full = new Set<Stream>();
+  /** Streams whose messages can become too old, and some checks that aren't valid any more. */
+  readonly #aging = new Heap<Check>((a, b) => a.checkAtMs < b.checkAtMs);
+  /** The valid one of each stream. */
+  readonly #checks = new Map<Stream, Check>();
+
+  /** Call this after a stream has grown. @param isChanged whether its limits have changed */
+  refresh(stream: Stream, isChanged = false): void {
+    const { maxBytes = Infinity, maxAgeSeconds } = retentionOf(stream) ?? {};
+    if (stream.tail - earliestOf(stream) > maxBytes) this.#full.add(stream);
+    else if (this.#full.size > 0) this.#full.delete(stream);
+    const isNew = isChanged || !this.#checks.has(stream);
+    if (maxAgeSeconds !== undefined && isNew) this.#scheduleCheck(stream, 0);
+  }
+
+  /** Removes a stream that has ended. */
+  remove(stream: Stream): void {
+    this.#full.delete(stream);
+    this.#checks.delete(stream);
+  }
+
+  /**
+   * Returns where to cut streams. `hasMore` means that others are due, too.
+   *
+   * @param limit maximum number of cuts
+   */
+  due({ folds }: { readonly folds: FoldTable }, clock: RetentionClock, limit: number): {
+    readonly cuts: StreamCut[];
+    readonly seeks: StreamSeek[];
+    readonly hasMore: boolean;
+  } {
+    const cuts: StreamCut[] = [], seeks: StreamSeek[] = [];
+    /** Returns whether a part has to wait until the state of its fold is stored. */
+    const add = (stream: Stream, wanted: number, seek?: Pick<StreamSeek, "since" | "last">) => {
+      const { key, incarnation } = stream;
+      const needed = neededFrom(folds, stream);
+      const to = Math.min(wanted, needed);
+      if (to > earliestOf(stream)) cuts.push({ key, incarnation, to });
+      if (seek !== undefined && needed > wanted) seeks.push({ key, incarnation, ...seek });
+      const end = seek === undefined ? wanted : partAt(stream, wanted)?.to ?? wanted;
+      if (needed < end && !isStuck(stream)) folds.pressing.add(stream);
+      return needed < end;
+    };
+    let scanned = 0;
+    const isFull = () => cuts.length + seeks.length >= limit || ++scanned > SCANNED_MAX;
+    for (const stream of this.#full) {
+      if (isFull()) return { cuts, seeks, hasMore: true };
+      // The next append adds it again, and so does a stored state or a change to its fold.
+      this.#full.delete(stream);
+      const { maxBytes = Infinity } = retentionOf(stream) ?? {};
+      const to = endFor(stream, maxBytes);
+      const left = stream.tail - Math.max(to, earliestOf(stream));
+      const isLarge = left > maxBytes * (1 + LARGE_SHARE) && partAt(stream, to)?.isCold === true;
+      const last = { messages: Number.MAX_SAFE_INTEGER, bytesMax: maxBytes };
+      add(stream, to, isLarge ? { last } : undefined);
+    }
+    for (let next; (next = this.#aging.first) && next.checkAtMs <= clock.nowMs;) {
+      if (isFull()) return { cuts, seeks, hasMore: true };
+      this.#aging.shift();
+      const { stream } = next;
+      if (this.#checks.get(stream) !== next) continue;
+      this.#checks.delete(stream);
+      const { maxAgeSeconds } = retentionOf(stream) ?? {};
+      if (stream.softDeleted || maxAgeSeconds === undefined) continue;
+      const { to, ms, waitMs } = tooOld(stream, maxAgeSeconds * 1_000, clock);
+      const isWaiting = add(stream, to, ms === undefined ? undefined : { since: { ms } });
+      // Once all messages are deleted, the next append adds it again.
+      if (to === stream.tail && !isWaiting) continue;
+      this.#scheduleCheck(stream, clock.nowMs + (isWaiting ? CHECK_MS_MIN : waitMs));
+    }
+    return { cuts, seeks, hasMore: false };
+  }
+
+  #scheduleCheck(stream: Stream, checkAtMs: number): void {
+    const check = { stream, checkAtMs };
+    this.#checks.set(stream, check);
+    this.#aging.push(check);
+  }
+}
+
+/** Returns where to cut a stream so that at most `maxBytes` remain, but at least one message. */
+function endFor({ log, tail }: Stream, maxBytes: number): number {
+  if (log === undefined || tail <= maxBytes) return 0;
+  const wanted = tail - maxBytes;
+  const last = segmentAt(log, tail - 1, noneKnown);
+  const found = isBoundary(log, wanted, noneKnown) === true
+    ? wanted
+    : endBehind(log, wanted, noneKnown);
+  const to = typeof found === "object" ? found.unknown.from : found;
+  if (last === undefined || to === undefined) return 0;
+  return Math.min(to, lastBoundary(last, tail - 1));
+}
+
+/**
+ * Returns where to cut a stream because of the age of its messages, and when to look again. `ms` is
+ * set if many messages after that are also too old: the group time before which they were appended.
+ */
+function tooOld(
+  stream: Stream,
+  ageMs: number,
+  { dateMs, dateOf }: RetentionClock,
+): { readonly to: number; readonly ms?: number; readonly waitMs: number } {
+  const intervalMs = Math.max(ageMs * LATE_SHARE, CHECK_MS_MIN);
+  const earliest = earliestOf(stream);
+  let ms = dateMs - ageMs;
+  let to = Math.max(olderThan(stream, ms), earliest);
+  let next = partAt(stream, to);
+  if (next !== undefined && next.firstMs > 0 && dateOf(next.firstMs) < ms) {
+    // Group time was ahead of the date when these messages were appended.
+    ms += next.firstMs - dateOf(next.firstMs);
+    to = Math.max(olderThan(stream, ms), earliest);
+    next = partAt(stream, to);
+  }
+  if (partAt(stream, earliest)?.firstMs === 0) {
+    // The first messages have no time, so they count as old as the first one with a time.
+    const timed = partAt(stream, olderThan(stream, 1));
+    const knownMs = dateOf(timed?.lastMs ?? stream.lastWriteAtMs);
+    if (knownMs >= dateMs - ageMs) {
+      return { to: earliest, waitMs: waitFor(knownMs + ageMs - dateMs, intervalMs) };
+    }
+  }
+  if (next === undefined) return { to, waitMs: intervalMs };
+  const isLate = next.isCold && next.firstMs > 0 && next.firstMs < ms - intervalMs;
+  const waitMs = isLate ? 0 : dateOf(next.lastMs) + ageMs - dateMs;
+  return { to, ms: isLate ? ms : undefined, waitMs: waitFor(waitMs, intervalMs) };
+}
+
+function waitFor(ms: number, intervalMs: number): number {
+  return Math.min(Math.max(ms, intervalMs), CHECK_MS_MAX);
+}
+
+/** Returns when the message at a position was appended; for data in objects, those in its range. */
+function partAt({ log, tail }: Stream, position: number): Part | undefined {
+  const segment = log && position < tail ? segmentAt(log, position, noneKnown) : undefined;
+  if (segment?.cold !== undefined) {
+    const { firstMs, lastMs } = segment.cold;
+    return { firstMs, lastMs, isCold: true, to: segment.to };
+  }
+  if (segment?.hot === undefined) return undefined;
+  const i = segment.hot.chunkAt(position);
+  const ms = segment.hot.timeOf(i);
+  return { firstMs: ms, lastMs: ms, isCold: false, to: segment.hot.endOf(i) };
+}

@@ -1,0 +1,157 @@
+/**
+ * The stages of `deno task test`, `deno task test quick` and `deno task test:long`.
+ *
+ * @module
+ */
+
+/** How a stage reports its result. */
+export type Tally =
+  /** Its exit code, as one test. */
+  | "exit"
+  /** The last line of `deno test`, `ok | 3 passed | 0 failed (5ms)`. */
+  | "deno test"
+  /** A separate line, `3 passed, 0 failed`. */
+  | "line";
+
+/** A process of Deno. */
+export interface Stage {
+  /** A single word for the command line. */
+  readonly name: string;
+  /** Arguments for `deno`. */
+  readonly args: readonly string[];
+  /** See {@linkcode Tally}. */
+  readonly tally: Tally;
+  /** Directories of its test files. They are the last arguments. */
+  readonly folders?: readonly string[];
+  /** Number of test files at the same time. @default 1 */
+  readonly jobs?: number;
+  /**
+   * Number of modules that import all test files. A separate module for each file would load the
+   * server again each time, which takes longer than most unit tests.
+   */
+  readonly modules?: number;
+  /** Whether it measures time, so that no other stage can run. */
+  readonly alone?: true;
+  /** Time limit. A stage that takes longer is ended and has failed. */
+  readonly minutesMax: number;
+}
+
+/** Directories of the source, whose tests start no server. `.` would only search below the configuration. */
+const SOURCE = [
+  ...["bench", "client", "console", "ctl", "folds", "group", "http", "io", "node", "peer"],
+  ...["protocol", "raft", "server", "shard", "storage", "stream"],
+];
+const UNITS = [
+  ...SOURCE,
+  ...["tests/conformance", "tests/runner", "tests/scaling", "tests/conventions", "tests/soak"],
+];
+/** Simulated clusters, and bugs that the simulations must find. */
+const SIMULATED = ["tests/raft", "tests/sim"];
+/** Directories with tests that start servers or clusters. They have their own stages. */
+const SERVERS = [
+  ...[
+    "tests/adapters",
+    "tests/console",
+    "tests/client",
+    "tests/crash",
+    "tests/docs",
+    "tests/deploy",
+  ],
+  ...["tests/examples", "tests/disasters"],
+];
+/** Tests of single nodes, most of which run in the test process. */
+const HTTP = ["tests/http"];
+const CLUSTERS = ["tests/cluster", "tests/ctl", "tests/browser_faults"];
+const INSTALL = ["tests/install"];
+/** Servers that run on Node. */
+const NODE = ["tests/nodejs"];
+/** Tests that take long, or measure gaps in a cluster's writes. */
+const LONG = ["tests/long"];
+
+/** Ten minutes of load, and time for starting and for comparing all data. */
+const SOAK = { alone: true, minutesMax: 30 } as const;
+
+/** Simulates clusters whose groups are on some of the nodes. */
+const PLACED = ["--nodes", "6", "--replicas", "3"];
+
+/** Contains the packages for tests, which a server doesn't need. */
+const TESTS_CONFIG = "tests/deno.json";
+
+/** Another stage checks types. */
+const TEST = ["test", "--config", TESTS_CONFIG, "-A", "--no-check", "--parallel"];
+/** All leak checks of the runner. */
+const LEAK_CHECKS = [
+  ...["--sanitize-ops", "--sanitize-resources"],
+  ...["--preload", "./tests/runner/keep_responses.ts"],
+];
+
+/**
+ * Returns the stages in the order of their start. Two run at a time, so stages that need a lot of
+ * CPU alternate with those that mostly wait.
+ */
+export function stages(isLong: boolean): Stage[] {
+  const seeds = isLong ? "300" : "40";
+  const placed = isLong ? "100" : "8";
+  const conformance = isLong ? [] : ["--quick"];
+  return [
+    tests("servers", 3, SERVERS),
+    check("types", "check", "--quiet", "--config", TESTS_CONFIG, "."),
+    check("format", "fmt", "--check"),
+    check("lint", "lint"),
+    check("docs", "doc", "--lint", "mod.ts", "client/mod.ts", "client/fetch.ts", "ctl/mod.ts"),
+    // Another stage checks the types.
+    check("publish", "publish", "--dry-run", "--allow-dirty", "--no-check"),
+    { ...tests("unit", 2, UNITS), modules: 8 },
+    // Without leak checks, because the nodes of one file keep running during the tests of others.
+    // In the long run, each file starts servers, and they would need too much memory together.
+    { ...tests("http", 2, HTTP), args: TEST, modules: isLong ? undefined : 6 },
+    tests("clusters", 2, CLUSTERS),
+    { ...tests("simulated", 2, SIMULATED), modules: 4 },
+    program("sim", "tests/sim/run.ts", "--seeds", seeds, "--jobs", "2"),
+    program("sim-replicas", "tests/sim/run.ts", "--seeds", placed, "--jobs", "2", ...PLACED),
+    tests("install", 1, INSTALL),
+    tests("node", 2, NODE),
+    program("conformance", "tests/conformance/run.ts", ...conformance),
+    ...(isLong
+      ? [
+        { ...tests("long", 1, LONG), alone: true } as const,
+        { ...check("soak", "run", "-A", "tests/soak/run.ts"), ...SOAK },
+      ]
+      : []),
+  ];
+}
+
+/**
+ * The stages of `deno task test quick`: whether the types fit, each part does what it should, and a
+ * cluster follows the protocol.
+ */
+export function quickStages(): Stage[] {
+  return [
+    { ...tests("unit", 2, SOURCE), modules: 8 },
+    check("types", "check", "--quiet", "--config", TESTS_CONFIG, "."),
+    program("conformance", "tests/conformance/run.ts", "--quick", "--only", "round robin"),
+  ];
+}
+
+/** Returns a stage with the tests of a folder, such as `raft/`, or undefined if no stage has them. */
+export function folderStage(all: readonly Stage[], folder: string): Stage | undefined {
+  const path = folder.replace(/\/+$/, "");
+  const whole = all.find(({ folders = [] }) =>
+    folders.some((one) => `${path}/`.startsWith(`${one}/`))
+  );
+  return whole &&
+    { ...whole, name: `${path}/`, folders: [path], modules: whole.modules && whole.jobs };
+}
+
+function tests(name: string, jobs: number, folders: readonly string[]): Stage {
+  const args = [...TEST, ...LEAK_CHECKS];
+  return { name, args, folders, tally: "deno test", jobs, minutesMax: 45 };
+}
+
+function program(name: string, ...args: string[]): Stage {
+  return { name, args: ["run", "-A", ...args], tally: "line", minutesMax: 60 };
+}
+
+function check(name: string, ...args: string[]): Stage {
+  return { name, args, tally: "exit", minutesMax: 10 };
+}
