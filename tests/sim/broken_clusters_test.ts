@@ -45,12 +45,14 @@ Deno.test("the checkers find a cluster with followers that read without asking t
 });
 
 Deno.test("the checkers find a cluster with a replica that skips an entry", async () => {
-  const onGroup = ({ state, member }: Group) => {
+  const onGroup = (group: Group) => {
+    const { state, member } = group;
     if (!member.startsWith("2.")) return;
     const apply = state.apply.bind(state);
     let count = 0;
     state.apply = (command, index, stampMs) => {
-      const isSkipped = command.type === "append" && ++count % 10 === 0;
+      // Clients would notice it in a leader, before the replicas are compared.
+      const isSkipped = command.type === "append" && !group.leads && ++count % 10 === 0;
       return apply(isSkipped ? { type: "touch", keys: [] } : command, index, stampMs);
     };
   };
