@@ -32,13 +32,13 @@ export interface Appended {
 
 /** Details of an error. */
 export interface ErrorDetails {
-  /** See {@linkcode UrsulaError.status}. @default 0 */
+  /** The HTTP status, or 0 without a response. @default 0 */
   readonly status?: number;
-  /** See {@linkcode UrsulaError.maybeApplied}. @default false */
+  /** Whether the request may have taken effect. @default false */
   readonly maybeApplied?: boolean;
-  /** See {@linkcode UrsulaError.offset}. */
+  /** The end of the stream, or where it was cut off. */
   readonly offset?: string | undefined;
-  /** See {@linkcode UrsulaError.results}. */
+  /** The result for each message of a batch. */
   readonly results?: readonly (Appended | UrsulaError)[] | undefined;
   /** The cause of this error. */
   readonly cause?: unknown;

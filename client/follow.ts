@@ -110,7 +110,7 @@ const NO_STREAM = {
   skipped: false,
 };
 
-/** See {@linkcode PatternReader.batches}. */
+/** Yields the batches of all matching streams, for {@linkcode PatternReader.batches}. */
 export async function* batchesOf<T, S>(
   connection: Connection,
   pattern: string,
@@ -216,7 +216,7 @@ export async function* batchesOf<T, S>(
   }
 }
 
-/** See {@linkcode PatternReader}. */
+/** Yields the messages of all matching streams one by one, for {@linkcode PatternReader}. */
 export async function* messagesOf<T, S>(
   connection: Connection,
   pattern: string,

@@ -19,7 +19,7 @@ export interface SubscriptionInfo {
   /** Number of events that are given up now. Those that are retried don't count. */
   readonly givenUp: number;
   /**
-   * The same in messages: how many wait for a worker, are processed now, and are given up. Very old ones
+   * Counts of messages: how many wait for a worker, are processed now, and are given up. Very old ones
    * are estimated. Undefined while some nodes have an older release.
    */
   readonly messages: MessageCounts | undefined;

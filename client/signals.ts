@@ -23,7 +23,7 @@ const LOST = /^(408|5..) |unreachable/;
 
 /** How often everybody says that they are there. */
 const HEARTBEAT_MS = 5_000;
-/** The same until they hear themselves, and so can hear others. */
+/** How often they say so at first, until they hear themselves and so can hear others. */
 const FIRST_MS = 500;
 /** Who says nothing for this long has gone. */
 const GONE_MS = 12_000;

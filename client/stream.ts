@@ -120,7 +120,7 @@ export interface Page<T = unknown> {
   readonly offset: string;
   /** Whether there are earlier messages. */
   readonly hasEarlier: boolean;
-  /** See {@linkcode Batch.incarnation}. */
+  /** Changes if the stream is deleted and created again. */
   readonly incarnation: string | undefined;
 }
 
@@ -132,7 +132,7 @@ export interface State<S = unknown> {
   readonly offset: string;
   /** Why the next message can't be folded. */
   readonly error: string | undefined;
-  /** See {@linkcode Batch.incarnation}. */
+  /** Changes if the stream is deleted and created again. */
   readonly incarnation: string | undefined;
 }
 
@@ -163,11 +163,11 @@ export class Stream<T = unknown, S = unknown> {
   /** The name, such as `demo/events`. */
   readonly name: string;
   readonly #connection: Connection;
-  /** See `StreamPaths`. */
+  /** The two forms of its path: `/v1/stream/demo/a/b` and `/demo/a%2Fb`. */
   readonly #flat: string;
   readonly #bucketed: string;
   readonly #send: (append: Append) => Promise<string>;
-  /** See {@linkcode StreamOptions.json}. */
+  /** `text` if JSON is returned as its stored text instead of parsed. */
   readonly json: StreamOptions["json"];
   #contentType: Promise<string> | undefined;
 

@@ -33,15 +33,15 @@ export interface SubscribeOptions extends RequestOptions {
 
 /** Settings that can change. `null` removes one. */
 export interface UpdateOptions extends RequestOptions {
-  /** See {@linkcode SubscribeOptions}. */
+  /** Where to send a request when there are new events. */
   readonly webhook?: string | undefined;
-  /** See {@linkcode SubscribeOptions}. */
+  /** How long a worker can be silent before another one gets its events. */
   readonly leaseMs?: number | undefined;
-  /** See {@linkcode SubscribeOptions}. */
+  /** How many workers or webhooks can process events at the same time. */
   readonly concurrency?: number | null | undefined;
-  /** See {@linkcode SubscribeOptions}. */
+  /** How often an event can fail before it is given up. */
   readonly maxAttempts?: number | null | undefined;
-  /** See {@linkcode SubscribeOptions}. */
+  /** Where to note events that were given up. */
   readonly deadLetterStream?: string | null | undefined;
 }
 

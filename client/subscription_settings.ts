@@ -25,7 +25,7 @@ function settingsOf(options: UpdateOptions): object {
   };
 }
 
-/** See `Subscription.create()`. */
+/** Creates a subscription, or confirms that it exists with these settings. */
 export async function createAt(
   connection: Connection,
   path: string,
@@ -54,7 +54,7 @@ export async function createAt(
   return await ignoreError(/ALREADY_EXISTS|upgrade_unfinished/, first) ?? put();
 }
 
-/** See `Subscription.update()`. */
+/** Changes the settings of a subscription. */
 export async function updateAt(
   { send }: Connection,
   path: string,

@@ -299,7 +299,7 @@ export async function claimNext(
   return response && { ...await response.json(), sentMs };
 }
 
-/** See `Subscription.work()`. */
+/** Claims and processes the events of a subscription, for `Subscription.work()`. */
 export async function workOn<T, S>(
   connection: Connection,
   path: string,

@@ -63,7 +63,7 @@ export function closeConnections(remotes: readonly RemoteAddress[]): number {
   return closed;
 }
 
-/** See {@linkcode Connections.untaken}. */
+/** Bytes that the client at each address hasn't received yet. Leaves out closed connections. */
 export function untakenBytes(remotes: readonly RemoteAddress[]): Map<RemoteAddress, number> {
   const untaken = new Map<RemoteAddress, number>();
   const bytes = new Int32Array(1);

@@ -70,7 +70,7 @@ async function mayRead(folder: string): Promise<boolean> {
 class SystemFile implements DiskFile {
   readonly path: string;
   readonly #handle: number;
-  /** Another handle for syncs, which block writes to their handle on Deno. The same if none is left. */
+  /** Another handle for syncs, which block writes to their handle on Deno. Shares the first if the process has no more. */
   #syncHandle: number | undefined;
 
   constructor(path: string, handle: number) {

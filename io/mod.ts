@@ -2,8 +2,10 @@
  * Interfaces for everything that the server needs from outside.
  *
  * Folders further left in the import order use time, random numbers, files and the network only
- * through these types. This way, the same code runs on a real machine (`deno.ts`) and in the
+ * through these types. This way, the same code runs on a real machine (begin with `clock.ts` and `disk.ts`) and in the
  * deterministic simulator (`tests/sim/`).
+ *
+ * `background_task.ts` repeats work, and `egress/` sends requests to URLs that users choose.
  *
  * @module
  */

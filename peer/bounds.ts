@@ -20,7 +20,7 @@ export const FRAME_BYTES_MAX = 256 << 10;
 /** Payload of the frames of longer messages. On slow connections, everything else waits for one. */
 export const PIECE_BYTES = 64 << 10;
 /**
- * Maximum size of a message, call or answer. Fits the largest append of 32 MiB, the lengths of its
+ * Maximum size of a message, call or reply. Fits the largest append of 32 MiB, the lengths of its
  * messages, which take half as much if these are as small as possible, and some more fields.
  */
 export const MESSAGE_BYTES_MAX = 52 << 20;
@@ -28,7 +28,7 @@ export const MESSAGE_BYTES_MAX = 52 << 20;
 export const BULK_QUEUED_BYTES_MAX = 64 << 20;
 /** Maximum size of all messages that have begun, but aren't complete. Others wait. */
 export const LONG_BYTES_MAX = 64 << 20;
-/** The same for the control lane. */
+/** Maximum size of waiting data in the control lane of a connection. */
 export const CONTROL_QUEUED_BYTES_MAX = 4 << 20;
 
 /** Each end reports what it has read after this number of new bytes. */

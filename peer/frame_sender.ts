@@ -23,7 +23,7 @@ interface Block {
   readonly lane: Lane | undefined;
   readonly bytes: Uint8Array;
   length: number;
-  /** The same for all messages in the block. */
+  /** Shared by all messages in the block. */
   readonly handed: Handed;
 }
 

@@ -2,7 +2,7 @@
  * Connections between nodes.
  *
  * Each shard of a node has a {@linkcode PeerPlane}, which connects to all peers. It sends its own
- * messages and calls on these connections, and gets answers on the same one. Any shard of the peer
+ * messages and calls on these connections, and gets replies on the same one. Any shard of the peer
  * can accept it.
  *
  * ```text
@@ -13,7 +13,7 @@
  *
  * Control messages can't overtake bulk data that the system already has. So each end reports what
  * it has read, and the amount of unread bulk data is limited: it should not add more than 25 ms to
- * the delay of the link (`outgoing.ts`). Bulk messages above 256 KiB are sent in pieces, and others
+ * the delay of the link (`frame_sender.ts`). Bulk messages above 256 KiB are sent in pieces, and others
  * get their turn in between.
  *
  * Messages are never duplicated. Those of the same kind in the same lane stay in order, unless they

@@ -39,12 +39,12 @@ export interface RaftConfig<P extends Payload> {
   /** Bytes of released entries that stay in memory for followers that don't have them yet. */
   readonly retainedBytesMax: number;
   /**
-   * The same on members that don't lead. They don't know what the others have. If one becomes the
+   * Bytes of released entries that stay in memory on members that don't lead. They don't know what the others have. If one becomes the
    * leader, it fetches older entries from the journal.
    */
   readonly followingBytesMax: number;
   /**
-   * The same for entries after a RaftSnapshot, until the follower that gets it has caught up. If
+   * Bytes of entries after a RaftSnapshot that stay in memory until the follower that gets it has caught up. If
    * there is no journal and more entries than this arrive meanwhile, the follower needs another
    * RaftSnapshot.
    */

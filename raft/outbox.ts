@@ -3,7 +3,7 @@ import type { Log } from "./log/log.ts";
 import type { Message } from "./messages.ts";
 import type { Entry, HardState, Payload, SnapshotMark } from "./types.ts";
 
-/** Work for the caller, see `mod.ts`. */
+/** Work for the caller: what it has to store, send and apply. */
 export interface Ready<P extends Payload> {
   /** Can be sent at once. A `snapshot` message asks the caller to send a RaftSnapshot. */
   readonly messages: readonly Message<P>[];

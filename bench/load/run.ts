@@ -77,7 +77,7 @@ export function runWrk(plan: WrkPlan): Promise<WrkResult> {
 }
 
 /**
- * The same for a cluster: each connection stays with one node and appends to the streams that this
+ * Appends to a cluster. Each connection stays with one node and appends to the streams that this
  * node was given.
  *
  * @throws {Error} when any append was refused or a connection broke

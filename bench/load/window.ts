@@ -32,7 +32,7 @@ function coreMs(core: number): number {
   return ((user ?? 0) + (nice ?? 0) + (system ?? 0) + (steal ?? 0)) * TICK_MS;
 }
 
-/** The same for a process and its children. */
+/** CPU time of a process and its children, in ms. */
 export function familyCpuMs(pid: number): number {
   const children = Deno.readTextFileSync(`/proc/${pid}/task/${pid}/children`).split(" ");
   return cpuMs(pid) +

@@ -74,11 +74,11 @@ export function ours(storage: "memory" | "fsync", place: Place = {}): Peer {
 /** Nothing on disk. */
 export const oursMemory: Peer = ours("memory");
 
-/** The same on Node. */
+/** Nothing on disk, on Node. */
 export const oursMemoryNode: Peer = ours("memory", { runtime: "Node" });
 
 /** Every append synced before it is acknowledged. */
 export const oursFsync: Peer = ours("fsync");
 
-/** The same on Node. */
+/** Every append synced, on Node. */
 export const oursFsyncNode: Peer = ours("fsync", { runtime: "Node" });

@@ -12,11 +12,11 @@ import type { Settings } from "./scenario.ts";
 
 const WARM_SECONDS = 10;
 
-/** The workload "unless said": the size of an append. */
+/** The default size of an append. */
 export const BYTES = 256;
-/** The same. */
+/** The default number of streams. */
 export const STREAMS = 500;
-/** The same. */
+/** The default number of connections. */
 export const CONNECTIONS = 64;
 /** Connections that keep a server busy whatever it does. */
 export const MANY = 256;

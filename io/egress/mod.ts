@@ -1,5 +1,6 @@
 /**
- * Webhooks: which URLs are allowed, and the client that calls them.
+ * Outbound HTTP for webhooks and the proxy. Begin with `destinations.ts`, which decides what a
+ * request can reach; `client.ts` sends webhooks, and `open_response.ts` the requests of the proxy.
  *
  * Users of the server choose the URLs, so a request must not reach anything that only this machine or
  * its network can. What counts is the address of each connection: a URL has many spellings, and a

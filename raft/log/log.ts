@@ -31,7 +31,7 @@ export class Log<P extends Payload> {
    */
   #ends: number[];
   #head = 0;
-  /** The same for the entry at `first - 1`. */
+  /** The sum of sizes up to the entry at `first - 1`. */
   #previousEnd = 0;
 
   /** Index of the first entry in memory; `last + 1` if there is none. */

@@ -95,7 +95,7 @@ class Simulation {
     return this.#faults && this.#random.next() * 1000 < rate;
   }
 
-  /** The same for faults that depend on time, because rounds of swift runs differ in length. */
+  /** Whether a fault happens whose rate depends on time, because rounds of swift runs differ in length. */
   #happensNow(rate: number): boolean {
     return this.#happens(this.#rates.swift ? rate * this.#stepMs : rate);
   }

@@ -67,7 +67,7 @@ export function timeOfBackup(id: string): number {
   return Date.parse(`${date}T${hours}:${minutes}:${seconds}.${ms}Z`);
 }
 
-/** The same for people: `2026-12-20 06:21:39 UTC`. */
+/** The time of a backup for people: `2026-12-20 06:21:39 UTC`. */
 export function dateOfBackup(id: string): string {
   const iso = new Date(timeOfBackup(id)).toISOString();
   return `${iso.slice(0, 19).replace("T", " ")} UTC`;

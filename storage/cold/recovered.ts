@@ -70,7 +70,7 @@ export async function olderFormationsOf(
   return await formationsIn(store, recoveringKey(formation, group), signal) ?? [];
 }
 
-/** The same for all groups. @throws ColdError */
+/** Formations that may have objects of any group. @throws ColdError */
 export async function olderFormations(
   store: ColdStore,
   formation: string,

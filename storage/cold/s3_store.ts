@@ -27,7 +27,7 @@ import { type ByteParts, ColdError, type ColdStore, exactly, type ObjectStat } f
 type Sdk = typeof import("@aws-sdk/client-s3");
 
 export interface S3ColdStoreParts {
-  /** See {@linkcode ColdStore.name}. */
+  /** What messages call the store. */
   readonly name: string;
   readonly bucket: string;
   /** Prefix of all keys. Empty, or ends with `/`. */

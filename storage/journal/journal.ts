@@ -27,7 +27,7 @@ import { Segment } from "./segment.ts";
 import { SegmentWriter } from "./segment_writer.ts";
 import { WRITE_HEADER_BYTES } from "./write_header.ts";
 
-/** An open journal. See `mod.ts` for how to use it. */
+/** An open journal: the durable Raft logs of several groups, in files that they share. */
 export class Journal implements ReadableLog {
   readonly #options: JournalOptions;
   readonly #segmentBytes: number;

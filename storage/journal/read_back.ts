@@ -40,7 +40,7 @@ export class ReadBack {
     this.options = options;
   }
 
-  /** See `ReadableLog.readEntries`. */
+  /** Reads a group's entries from the files, once they are no longer in memory. */
   read(
     group: number,
     from: number,

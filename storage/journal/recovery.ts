@@ -27,7 +27,7 @@ export interface JournalPlace {
   readonly directory: string;
   readonly journal: number;
   readonly log: LogLine;
-  /** See `JournalOptions`. */
+  /** Receives a group's entries while the journal is read. Without a sink, they stay in memory. */
   readonly sinkOf?: ((group: number) => EntrySink | undefined) | undefined;
 }
 

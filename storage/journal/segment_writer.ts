@@ -22,7 +22,7 @@ export interface SegmentWriterOptions {
   /** Whether batches wait until they are durable. */
   readonly sync: boolean;
   readonly clock?: Clock | undefined;
-  /** See `JournalOptions`. */
+  /** Whether no other node has this data, so that a sync may block the event loop. */
   readonly isOnlyNode?: (() => boolean) | undefined;
   /** Called with the duration of each sync in ms. */
   readonly onSync?: ((durationMs: number) => void) | undefined;

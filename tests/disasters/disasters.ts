@@ -7,7 +7,7 @@
 import type { HealthCode } from "../../protocol/mod.ts";
 
 /** A disaster, and the expected message about the cluster's health. */
-export interface Night {
+export interface Disaster {
   readonly name: string;
   /** Whether it is also part of the normal stages. */
   readonly isQuick?: true;
@@ -16,7 +16,7 @@ export interface Night {
   /** Commands on the first machine before the disaster. */
   readonly before?: string;
   /** Commands on each machine by its number. */
-  readonly disaster: Readonly<Record<number, string>>;
+  readonly commands: Readonly<Record<number, string>>;
   /** There are several if it depends on who notices the problem first. */
   readonly codes: readonly HealthCode[];
   readonly says: RegExp;
@@ -31,55 +31,55 @@ const LOSE_DISK = `${CRASH}; rm -rf /var/lib/ursula/*; systemctl start ursula`;
 /** The machine restarts without mounting the disk. */
 const UNMOUNT = `${CRASH}; mv /var/lib/ursula $MACHINES/$MACHINE/unmounted; systemctl start ursula`;
 
-export const NIGHTS: readonly Night[] = [
+export const DISASTERS: readonly Disaster[] = [
   {
     name: "a node has crashed",
     isQuick: true,
-    disaster: { 2: CRASH },
+    commands: { 2: CRASH },
     codes: ["node_down"],
     says: /^Writes go on, but another failure stops them: node 2 is down\. Start it\.$/,
   },
   {
     name: "two of three nodes have crashed",
-    disaster: { 1: CRASH, 2: CRASH },
+    commands: { 1: CRASH, 2: CRASH },
     codes: ["majority_down"],
     says: /^Writes are stopped: 2 of 3 nodes are down \(1, 2\)\. Start one of them\.$/,
   },
   {
     name: "no node runs",
-    disaster: { 1: CRASH, 2: CRASH, 3: CRASH },
+    commands: { 1: CRASH, 2: CRASH, 3: CRASH },
     codes: ["majority_down"],
     says: /^Nothing works: no node responds\. Start them\.$/,
   },
   {
     name: "two processes are suspended",
-    disaster: { 2: PAUSE, 3: PAUSE },
+    commands: { 2: PAUSE, 3: PAUSE },
     codes: ["majority_down"],
     says: /^Writes are stopped: 2 of 3 nodes are down/,
   },
   {
     name: "a disk is lost",
-    disaster: { 3: LOSE_DISK },
+    commands: { 3: LOSE_DISK },
     codes: ["data_lost"],
     says: /^Writes go on, but another failure stops them: node 3 runs without its data\./,
   },
   {
     name: "a disk is not mounted",
-    disaster: { 3: UNMOUNT },
+    commands: { 3: UNMOUNT },
     codes: ["data_lost"],
     says: /^Writes go on, but .* Mount its disk, or replace the node if the data is lost\.$/,
   },
   {
     name: "two disks of three are lost",
     isQuick: true,
-    disaster: { 1: LOSE_DISK, 2: LOSE_DISK },
+    commands: { 1: LOSE_DISK, 2: LOSE_DISK },
     codes: ["majority_lost"],
     says:
       /^Writes are stopped, and waiting doesn't help: nodes 1 and 2 have lost their data\. Node 3/,
   },
   {
     name: "two disks of three are not mounted",
-    disaster: { 1: UNMOUNT, 2: UNMOUNT },
+    commands: { 1: UNMOUNT, 2: UNMOUNT },
     codes: ["majority_lost"],
     says: /waiting doesn't help: nodes 1 and 2 have lost their data\. Node 3/,
   },
@@ -87,25 +87,25 @@ export const NIGHTS: readonly Night[] = [
     name: "all disks are lost, and there is a bucket",
     hasBucket: true,
     before: "ursulactl backup --config nodes.json",
-    disaster: { 1: LOSE_DISK, 2: LOSE_DISK, 3: LOSE_DISK },
+    commands: { 1: LOSE_DISK, 2: LOSE_DISK, 3: LOSE_DISK },
     codes: ["majority_lost"],
     says: /waiting doesn't help: .* have lost their data\. Recover the cluster from /,
   },
   {
     name: "a node crashes, and the disks of the others are lost",
-    disaster: { 1: LOSE_DISK, 2: LOSE_DISK, 3: CRASH },
+    commands: { 1: LOSE_DISK, 2: LOSE_DISK, 3: CRASH },
     codes: ["majority_lost", "not_formed"],
     says: /nodes 1 and 2 have (lost their data\. Start node 3, which may|no data, .* from node 3)/,
   },
   {
     name: "no node runs, and a disk is lost",
-    disaster: { 1: CRASH, 2: CRASH, 3: LOSE_DISK },
+    commands: { 1: CRASH, 2: CRASH, 3: LOSE_DISK },
     codes: ["not_formed"],
     says: /^Nothing works yet: node 3 has no data, and the cluster has not formed: no answer from/,
   },
   {
     name: "after a recovery, two disks are lost again",
-    disaster: { 2: LOSE_DISK, 3: LOSE_DISK },
+    commands: { 2: LOSE_DISK, 3: LOSE_DISK },
     codes: ["majority_lost"],
     says: /waiting doesn't help: nodes 2 and 3 have lost their data\. Node 1/,
     times: 2,

@@ -11,7 +11,7 @@ import { DEPLOY_PAGE, deployBlocks } from "../docs/deploy_page.ts";
 import { Machines } from "../docs/machines.ts";
 import { pause } from "../http/expect.ts";
 import { isLong } from "../long.ts";
-import { type Night, NIGHTS } from "./disasters.ts";
+import { type Disaster, DISASTERS } from "./disasters.ts";
 import { eventually } from "../http/expect.ts";
 
 const STATUS = "ursulactl status --json --config nodes.json";
@@ -20,19 +20,19 @@ const RUNS = "kill -0 $(cat $MACHINES/$MACHINE/pid) 2> /dev/null";
 const START_MS_MAX = 120_000;
 /** Nodes that listen need this time for electing leaders. `status` is ignored before that. */
 const PATIENCE_MS = 6_000;
-const NIGHT_MS_MAX = 280_000;
+const REPAIR_MS_MAX = 280_000;
 
-for (const night of NIGHTS.filter(({ isQuick }) => isLong || isQuick)) {
+for (const disaster of DISASTERS.filter(({ isQuick }) => isLong || isQuick)) {
   Deno.test({
-    name: `the night when ${night.name} ends well`,
+    name: `the advice repairs a cluster in which ${disaster.name}`,
     // Other systems have only one loopback address.
     ignore: Deno.build.os !== "linux",
-    fn: () => live(night),
+    fn: () => survive(disaster),
   });
 }
 
-async function live(night: Night): Promise<void> {
-  const s3 = night.hasBucket ? await startS3() : undefined;
+async function survive(disaster: Disaster): Promise<void> {
+  const s3 = disaster.hasBucket ? await startS3() : undefined;
   await using machines = await Machines.open({
     URSULA_RAFT_GROUP_COUNT: "4",
     ...(s3 && {
@@ -49,14 +49,14 @@ async function live(night: Night): Promise<void> {
       await machines.tryOut(DEPLOY_PAGE, { ...block, prints: undefined });
     }
     await heal(machines, said);
-    for (let time = 0; time < (night.times ?? 1); time++) {
-      if (night.before !== undefined) await machines.run(night.before, 1);
-      for (const [machine, commands] of Object.entries(night.disaster)) {
+    for (let time = 0; time < (disaster.times ?? 1); time++) {
+      if (disaster.before !== undefined) await machines.run(disaster.before, 1);
+      for (const [machine, commands] of Object.entries(disaster.commands)) {
         await machines.run(commands, Number(machine));
       }
       const { code, sentence } = await settled(machines, ({ code }) => code !== "ok");
-      assert.ok(night.codes.includes(code), `${code}: ${sentence}`);
-      assert.match(sentence, night.says);
+      assert.ok(disaster.codes.includes(code), `${code}: ${sentence}`);
+      assert.match(sentence, disaster.says);
       const works = async () => (await machines.run(WRITE, 1)).code === 0;
       // On a busy machine, a write can take longer than one attempt.
       if (sentence.startsWith("Writes go on")) await eventually(works, sentence, 60_000);
@@ -76,7 +76,7 @@ async function live(night: Night): Promise<void> {
 
 /** Runs the commands of each message one at a time until everything works. */
 async function heal(machines: Machines, said: string[]): Promise<void> {
-  const deadline = performance.now() + NIGHT_MS_MAX;
+  const deadline = performance.now() + REPAIR_MS_MAX;
   const tried = new Map<string, number>();
   for (;;) {
     const { code, sentence, commands } = await settled(machines);
