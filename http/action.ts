@@ -8,7 +8,6 @@ import type { Query, Route } from "../protocol/mod.ts";
 import type { MaybePromise } from "../shard/mod.ts";
 import type { Reply } from "./reply.ts";
 import type { Need } from "./auth/mod.ts";
-import type { HttpContext } from "./context.ts";
 import type { Exchange } from "./exchange.ts";
 import type { HttpHeaders } from "./request.ts";
 import type { Precondition } from "./streams/write_request.ts";
@@ -16,8 +15,8 @@ import type { Precondition } from "./streams/write_request.ts";
 /** What a token needs. Without scopes, no token is needed. */
 export type Access = Pick<Need, "scopes" | "rights">;
 
-/** What a method does on a path. */
-export interface Action {
+/** What a method does on a path. `Context` is the part of the context that its handler uses. */
+export interface Action<Context> {
   /** For the documentation, with links to its sections. */
   readonly purpose: string;
   /** Permissions for the bucket and stream in the path. */
@@ -38,7 +37,7 @@ export interface Action {
   readonly checks?: Precondition;
   /** Returns the response, or undefined if it uses the exchange itself. */
   readonly handle: (
-    context: HttpContext,
+    context: Context,
     exchange: Exchange,
     route: Route,
     query: Query,
@@ -49,7 +48,10 @@ export interface Action {
 export const METHODS = ["GET", "HEAD", "PUT", "POST", "PATCH", "DELETE"] as const;
 
 /** Actions by method. Without `HEAD`, that of `GET` is used. */
-export type Actions = { readonly [Method in typeof METHODS[number]]?: Action };
+export type Actions<Context> = { readonly [Method in typeof METHODS[number]]?: Action<Context> };
+
+/** Rows of the table of routes: the actions for each pattern of a path. */
+export type Routes<Context> = Readonly<Record<string, Actions<Context>>>;
 
 export const READ: Access = { scopes: ["read"], rights: ["read"] };
 export const APPEND: Access = { scopes: ["write"], rights: ["append"] };

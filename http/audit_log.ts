@@ -3,7 +3,7 @@ import type { Clock, LogLine } from "../io/mod.ts";
 import type { LogFields } from "../node/log.ts";
 import { withDeadline } from "../node/routing/retry.ts";
 import type { Reply } from "./reply.ts";
-import type { HttpSettings } from "./context.ts";
+import type { HttpSettings } from "./settings.ts";
 
 /** Maximum delay of a response for its line. A disk that hangs must not lock out operators. */
 const WAIT_MS = 1_000;

@@ -1,6 +1,6 @@
 import { ALLOWED_REQUEST_HEADERS, EXPOSED_HEADERS } from "../protocol/mod.ts";
 import { type HeaderMap, varyBy } from "./reply.ts";
-import type { HttpSettings } from "./context.ts";
+import type { HttpSettings } from "./settings.ts";
 import type { HttpRequest } from "./request.ts";
 
 const METHODS = "GET, HEAD, PUT, POST, PATCH, DELETE, OPTIONS";

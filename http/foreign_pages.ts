@@ -7,7 +7,7 @@
 
 import { hostname, networkInterfaces } from "node:os";
 import { isLoopback } from "../node/config/mod.ts";
-import type { HttpSettings } from "./context.ts";
+import type { HttpSettings } from "./settings.ts";
 import type { HttpRequest } from "./request.ts";
 
 /**

@@ -14,7 +14,8 @@ import type { Action } from "./action.ts";
 import { type Reply, respond, respondError, RETRY_AFTER_SECONDS } from "./reply.ts";
 import { refusalOf, type Visitor } from "./auth/mod.ts";
 import { consolePath } from "./console/mod.ts";
-import type { HttpContext, HttpSettings } from "./context.ts";
+import type { HttpContext } from "./plane_context.ts";
+import type { HttpSettings } from "./settings.ts";
 import { Cors } from "./cors.ts";
 import { Exchange, type ExchangeServices, OPERATION } from "./exchange.ts";
 import { isForeignPage } from "./foreign_pages.ts";
@@ -159,7 +160,7 @@ function limit(
   exchange: Exchange,
   route: Route,
   query: Query,
-  action: Action | undefined,
+  action: Action<HttpContext> | undefined,
   refusal?: Reply,
 ): void {
   const { limiter } = context;
@@ -179,7 +180,7 @@ function serve(
   exchange: Exchange,
   route: Route,
   query: Query,
-  action: Action | undefined,
+  action: Action<HttpContext> | undefined,
 ): void {
   if (exchange.method !== "GET" && exchange.method !== "HEAD") {
     const { request, arrival } = exchange;

@@ -241,3 +241,23 @@ function existingStreamMessage(
   }
   if (facts.closed && closed === false) return "a closed stream already exists at this path";
 }
+
+/** Creates the response if the body couldn't be read. */
+export function respondBodyError(
+  code: ErrorCode,
+  bytesMax: number,
+  what: "append" | "snapshot" | "module" | "signal" = "append",
+): Reply {
+  // Don't read the rest of the body.
+  const headers: HeaderMap = { "connection": "close" };
+  if (code === "body_encoded") headers["accept-encoding"] = "identity";
+  if (code !== "payload_too_large") return respondError(code, headers);
+  if (what === "module" || what === "signal") {
+    const message = `a ${what} can have up to ${bytesMax} bytes`;
+    return respondError(code, headers, { message });
+  }
+  const wayOut = what === "append" ? "send it in several appends, or raise" : "raise";
+  const message = `the body is too large: one ${what} can have up to ${bytesMax} bytes; ` +
+    `${wayOut} --max-${what}-bytes on every node`;
+  return respondError(code, headers, { message });
+}

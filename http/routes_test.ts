@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { Route } from "../protocol/mod.ts";
 import { RouteCache } from "./route_cache.ts";
-import { actionOf, operationOf, routeOf } from "./routes.ts";
+import { actionOf, joinRoutes, operationOf, routeOf } from "./routes.ts";
 import { OPERATIONS } from "./exchange.ts";
 
 /** More than fit into the cache, so that many share a slot. */
@@ -13,6 +13,11 @@ function routeTo(path: string): Route {
   assert.ok(typeof route === "object", path);
   return route;
 }
+
+Deno.test("joinRoutes() keeps the order of the rows, and throws if a pattern occurs twice", () => {
+  assert.deepEqual(Object.keys(joinRoutes([{ "/b": {} }, { "/a": {} }])), ["/b", "/a"]);
+  assert.throws(() => joinRoutes([{ "/a": {}, "/b": {} }, { "/b": {} }]), /the route \/b$/);
+});
 
 Deno.test("operationOf() returns the type of a request", () => {
   const rows: [method: string, path: string, live: string | undefined, name: string][] = [

@@ -37,7 +37,13 @@ import type { Reply } from "../http/reply.ts";
 import { auditLogOf } from "../http/audit_log.ts";
 import { Gate, refusalOf, TokenDays } from "../http/auth/mod.ts";
 import { handleConsole } from "../http/console/mod.ts";
-import { FileHandleMonitor } from "../http/transport/handle_monitor.ts";
+import {
+  FileHandleMonitor,
+  listen,
+  type Listener,
+  type ListenOptions,
+  responseOf,
+} from "../http/transport/mod.ts";
 import type { Handler } from "../http/handler.ts";
 import { respondPublicHealth, unformedHealth } from "../http/metrics/health.ts";
 import { passOn } from "../http/location.ts";
@@ -46,12 +52,10 @@ import { INSTRUMENTS } from "../http/metrics/mod.ts";
 import { ClientPlane } from "../http/plane.ts";
 import { health, respondUnformed } from "../http/metrics/readiness.ts";
 import type { HttpHeaders, HttpRequest } from "../http/request.ts";
-import { responseOf } from "../http/transport/response.ts";
 import { Samples } from "../http/metrics/history.ts";
 import { networkOf, renewNetwork, Security } from "./security.ts";
 import { type PlaneSetup, settingsOf } from "./settings.ts";
 import { webhooksOf } from "./webhooks.ts";
-import { listen, type Listener, type ListenOptions } from "../http/transport/serve.ts";
 import { stagesOf } from "../node/stages.ts";
 
 /** The version of this package. */

@@ -2,7 +2,7 @@ import type { Clock } from "../io/mod.ts";
 import process from "node:process";
 import { Destinations, HttpWebhookClient, resolveHost } from "../io/egress/mod.ts";
 import type { Webhooks } from "../node/subscriptions/delivery.ts";
-import type { HttpSettings } from "../http/context.ts";
+import type { HttpSettings } from "../http/settings.ts";
 
 /** Creates the client for webhooks from the settings. */
 export function webhooksOf(

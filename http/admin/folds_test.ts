@@ -4,7 +4,7 @@ import type { FoldRequest, FoldResult } from "../../folds/mod.ts";
 import { pause } from "../../io/mod.ts";
 import { listFolds } from "../../node/folds/overview.ts";
 import type { FoldList } from "../../protocol/mod.ts";
-import type { HttpContext } from "../context.ts";
+import type { HttpContext } from "../plane_context.ts";
 import { responseOf } from "../transport/response.ts";
 import { createAdminHandler } from "./plane.ts";
 

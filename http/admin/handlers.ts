@@ -30,7 +30,7 @@ import type { GroupOrder, OrderRefused, OrderResult } from "../../shard/mod.ts";
 import { nodeOf } from "../../storage/member.ts";
 import { type Clock, pause } from "../../io/mod.ts";
 import { type HeaderMap, type Reply, respondError, respondFailure, respondJson } from "../reply.ts";
-import type { HttpContext } from "../context.ts";
+import type { HttpContext } from "../plane_context.ts";
 import { respondHealth } from "../metrics/health.ts";
 import { readiness } from "../metrics/readiness.ts";
 import { metricsJson, metricsText } from "../metrics/mod.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { GroupOrder, OrderResult } from "../../shard/mod.ts";
 import { respond } from "../reply.ts";
-import type { HttpContext } from "../context.ts";
+import type { HttpContext } from "../plane_context.ts";
 import { responseOf } from "../transport/response.ts";
 import type { AdminNode } from "./handlers.ts";
 import { createAdminHandler } from "./plane.ts";

@@ -8,7 +8,7 @@ import {
   type WebhooksResumed,
 } from "../../protocol/mod.ts";
 import { type Reply, respondError, respondFailure, respondJson } from "../reply.ts";
-import type { HttpContext } from "../context.ts";
+import type { HttpContext } from "../plane_context.ts";
 import type { AdminNode } from "./handlers.ts";
 import type { AdminRoute } from "./routes.ts";
 

@@ -3,7 +3,7 @@ import { type GivenPlane, givenPlane } from "../../tests/fixtures/plane.ts";
 import { pause } from "../../io/mod.ts";
 import type { WebhookClient } from "../../io/egress/mod.ts";
 import type { SubscriptionStatus } from "../../protocol/mod.ts";
-import type { HttpContext } from "../context.ts";
+import type { HttpContext } from "../plane_context.ts";
 import { responseOf } from "../transport/response.ts";
 import { createAdminHandler } from "./plane.ts";
 

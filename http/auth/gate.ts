@@ -7,16 +7,8 @@ import type { HttpHeaders } from "../request.ts";
 import { type AuthFile, parseAuthFile, type Rights } from "./auth_file.ts";
 import { Issuers, type Verified } from "./issuers.ts";
 import { type Credentials, missingPermission, type Need, type Source } from "./permissions.ts";
-import { isSameAuth } from "./texts.ts";
+import { type AuthTexts, isSameAuth } from "./texts.ts";
 import { StaticTokens } from "./tokens.ts";
-
-/** Content of the auth file and its JWKS files. Can be sent to workers. */
-export interface AuthTexts {
-  /** The auth file. */
-  readonly text: string;
-  /** JWKS files, by the path in the auth file. */
-  readonly keyFiles: ReadonlyMap<string, string>;
-}
 
 /**
  * The sender of a request, or why it is unknown. "no keys": the token can't be checked now. "bad

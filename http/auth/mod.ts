@@ -1,8 +1,8 @@
 /**
- * Controls what requests may do, for clients and operators.
+ * Controls what requests may do, for clients and operators. Begin with `gate.ts`.
  *
  * A server with a {@linkcode Gate} asks it who has sent a request. {@linkcode refusalOf} then
- * checks the needs of the request, which are in the table of `http/routes.ts`:
+ * checks the needs of the request, which are in its row of the table of routes:
  *
  * ```text
  * Authorization ─► gate.identify ─► visitor ─┐
@@ -30,5 +30,5 @@ export {
 } from "./permissions.ts";
 export { TokenDays } from "./token_days.ts";
 export type { Right } from "./stream_rights.ts";
-export { type AuthTexts, Gate, refusalOf, respondForbidden, type Visitor } from "./gate.ts";
-export { authPaths, isSameAuth, readAuthTexts } from "./texts.ts";
+export { Gate, refusalOf, respondForbidden, type Visitor } from "./gate.ts";
+export { authPaths, type AuthTexts, isSameAuth, readAuthTexts } from "./texts.ts";

@@ -9,7 +9,6 @@ import { dirname, resolve } from "node:path";
 import { decodeText } from "../../protocol/mod.ts";
 import { parseAuthFile } from "./auth_file.ts";
 import { AuthFileError } from "./field_reader.ts";
-import type { AuthTexts } from "./gate.ts";
 import { parseKeySet } from "./issuers.ts";
 
 /** Reads and checks the files. @throws AuthFileError that names the file, and the line or field */
@@ -56,4 +55,12 @@ function within<T>(what: string, path: string, read: () => T): T {
     if (!(reason instanceof AuthFileError)) throw reason;
     throw new AuthFileError(`${what} ${path}: ${reason.message}`);
   }
+}
+
+/** Content of the auth file and its JWKS files. Can be sent to workers. */
+export interface AuthTexts {
+  /** The auth file. */
+  readonly text: string;
+  /** JWKS files, by the path in the auth file. */
+  readonly keyFiles: ReadonlyMap<string, string>;
 }

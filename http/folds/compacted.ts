@@ -16,7 +16,7 @@ import {
 } from "../../stream/mod.ts";
 import { type Reply, respondError } from "../reply.ts";
 import { jsonArray } from "../transport/client_bytes.ts";
-import type { HttpContext } from "../context.ts";
+import type { FoldsContext } from "./context.ts";
 import { findFold } from "./folds.ts";
 import { SharedBody } from "../transport/shared_body.ts";
 
@@ -36,7 +36,7 @@ export interface Compacted {
  * @param waitMs how long to wait for the fold
  */
 export async function findCompacted(
-  context: HttpContext,
+  context: FoldsContext,
   key: StreamKey,
   known: StreamFacts,
   waitMs: number,
@@ -63,9 +63,9 @@ export async function findCompacted(
 
 /** Reads the first messages of a stream, or its rows if it is compacted. Doesn't wait long for them. */
 export async function readBeginning(
-  context: HttpContext,
+  context: FoldsContext,
   asked: ReadRequest,
-): Promise<Awaited<ReturnType<HttpContext["streams"]["read"]>>> {
+): Promise<Awaited<ReturnType<FoldsContext["streams"]["read"]>>> {
   const result = await context.streams.read({ ...asked, refuseIfCompacted: true });
   const facts = compactedFacts(result);
   if (facts === undefined) return result;

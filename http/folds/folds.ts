@@ -47,17 +47,17 @@ import {
   type Reply,
   respond,
   respondBeyondTail,
+  respondBodyError,
   respondError,
   respondFailure,
   respondJson,
   tailHeaders,
 } from "../reply.ts";
-import { respondBodyError } from "../streams/append.ts";
-import type { HttpContext } from "../context.ts";
+import type { FoldsContext } from "./context.ts";
 import type { Exchange } from "../exchange.ts";
 import { parseObject } from "../json_object.ts";
 import { isBeyondTail, offsetText } from "../offsets.ts";
-import { matches } from "../streams/read.ts";
+import { matchesEtag } from "../etag.ts";
 import { incarnationOf } from "../streams/read_request.ts";
 import { snapshotBytes } from "../streams/snapshots.ts";
 
@@ -79,7 +79,7 @@ export type Found = FoldedState & Required<Pick<FoldedState, "facts" | "folded">
 
 /** `PUT …/fold`: sets the fold of a stream, or of all streams in a bucket. */
 export async function putFold(
-  context: HttpContext,
+  context: FoldsContext,
   exchange: Exchange,
   { key, bucket }: Route,
   query: Query,
@@ -95,7 +95,7 @@ export async function putFold(
 
 /** `DELETE …/fold`: removes a fold. Snapshots and messages stay. */
 export async function deleteFold(
-  context: HttpContext,
+  context: FoldsContext,
   exchange: Exchange,
   { key, bucket }: Route,
   query: Query,
@@ -108,7 +108,7 @@ export async function deleteFold(
 
 /** `GET …/fold`: returns the settings and the progress of a fold. */
 export async function getFold(
-  context: HttpContext,
+  context: FoldsContext,
   exchange: Exchange,
   { key, bucket }: Route,
   query: Query,
@@ -145,7 +145,7 @@ export async function getFold(
 
 /** `GET …/state`: returns the state of a stream with all its messages. */
 export async function getState(
-  context: HttpContext,
+  context: FoldsContext,
   exchange: Exchange,
   { key }: Route,
   query: Query,
@@ -166,7 +166,7 @@ export async function getState(
   const { settings, isWhole, state } = folded;
   if (!isWhole) return respondError("fold_behind");
   const headers = stateHeaders(found);
-  if (matches(request.headers.get(IF_NONE_MATCH), headers[ETAG] ?? "")) {
+  if (matchesEtag(request.headers.get(IF_NONE_MATCH), headers[ETAG] ?? "")) {
     return respond(304, headers);
   }
   headers[CONTENT_TYPE] = settings.contentType;
@@ -195,7 +195,7 @@ export function stateHeaders(
 
 /** Waits until a fold has all messages. */
 export async function findFold(
-  { folds, clock }: HttpContext,
+  { folds, clock }: FoldsContext,
   key: string,
   { waitMs, isOptional = false, ...question }: Omit<FoldQuestion, "key"> & {
     readonly waitMs: number;
@@ -220,7 +220,7 @@ export async function findFold(
 
 /** Reads the settings and the module in a request. */
 async function readFold(
-  context: HttpContext,
+  context: FoldsContext,
   { request }: Exchange,
   query: Query,
 ): Promise<FoldRequest | Reply> {

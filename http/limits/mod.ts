@@ -8,7 +8,7 @@
  * ```
  *
  * Without limits, only live reads take this way, unless the shard is overloaded or an operator
- * watches it.
+ * watches it. Begin with {@linkcode Limiter.admit}, which leads a request through these steps.
  *
  * @module
  */

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { pause } from "../../io/mod.ts";
 import { type GivenPlane, givenPlane } from "../../tests/fixtures/plane.ts";
 import { authFileOf, bearer } from "../../tests/fixtures/tokens.ts";
-import type { HttpSettings } from "../context.ts";
+import type { HttpSettings } from "../settings.ts";
 
 const S = "/v1/stream/demo/a";
 const ALL = { scopes: ["read", "write"], buckets: ["*"] };

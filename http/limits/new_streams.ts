@@ -7,14 +7,14 @@
 import { bucketOf } from "../../protocol/mod.ts";
 import { type CreateStream, isJson, positionAt, type StreamKey } from "../../stream/mod.ts";
 import { type Reply, respondFailure } from "../reply.ts";
-import type { HttpContext } from "../context.ts";
+import type { SharedContext } from "../context.ts";
 import type { Exchange } from "../exchange.ts";
 
 const NO_DATA = { from: "now", maxBytes: 0, touch: false } as const;
 
 /** Returns the response if a stream doesn't exist yet, and its bucket has no room for it. */
 export async function refuseNewStream(
-  { limiter, streams }: HttpContext,
+  { limiter, streams }: SharedContext,
   { usage }: Exchange,
   key: StreamKey,
   bytes: number = 0,
@@ -27,7 +27,7 @@ export async function refuseNewStream(
 
 /** The same for a fork, which counts with all that it inherits. */
 export async function refuseFork(
-  context: HttpContext,
+  context: SharedContext,
   exchange: Exchange,
   key: StreamKey,
   { source, offset, subOffset }: NonNullable<CreateStream["fork"]>,

@@ -5,7 +5,7 @@ import { givenPlane, SETTINGS } from "../../tests/fixtures/plane.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
 import { factsOf } from "../../tests/fixtures/facts.ts";
 import type { Reply } from "../reply.ts";
-import type { HttpContext } from "../context.ts";
+import type { HttpContext } from "../plane_context.ts";
 import type { Exchange } from "../exchange.ts";
 import { LiveReaders } from "./live_readers.ts";
 import { longPoll } from "./long_poll.ts";

@@ -9,9 +9,10 @@ import {
 } from "../../protocol/mod.ts";
 import type { ReadPlan, StreamKey } from "../../stream/mod.ts";
 import { type HeaderMap, type Reply, respond, respondError, respondFailure } from "../reply.ts";
-import type { HttpContext } from "../context.ts";
+import type { LiveContext } from "./context.ts";
 import { offsetText, truncationHeaders } from "../offsets.ts";
-import type { Cursor, ReadParams } from "../streams/read_request.ts";
+import type { ReadParams } from "../streams/read_request.ts";
+import type { Cursor } from "./cursor.ts";
 
 /** Response of a live read without data. @param cursor undefined if there will be no more data */
 export function respondNothing(
@@ -34,7 +35,7 @@ export function respondNothing(
 
 /** Response if a stream can't be watched any more: it is gone, or this node can't tell. */
 export async function respondEnded(
-  context: HttpContext,
+  context: LiveContext,
   key: StreamKey,
   params: ReadParams,
   incarnation: string,

@@ -10,22 +10,25 @@ import {
   respondError,
   respondFailure,
 } from "../reply.ts";
-import type { HttpContext } from "../context.ts";
+import type { LiveContext } from "./context.ts";
 import {
-  type Cursor,
-  isMarked,
   isRevoked,
-  markedCursorAfter,
-  markOf,
   msUntilTokenExpires,
   mustReportStart,
   type ReadParams,
 } from "../streams/read_request.ts";
+import { type Cursor, isMarked, markedCursorAfter, markOf } from "./cursor.ts";
 import { respondEnded, respondNothing } from "./live_replies.ts";
 import type { Exchange } from "../exchange.ts";
 import { truncationHeaders } from "../offsets.ts";
 import type { LiveReader } from "./live_readers.ts";
-import { cachedForAWhile, etagOf, planHeaders, replyPlanOf, respondLong } from "../streams/read.ts";
+import {
+  cachedForAWhile,
+  etagOf,
+  planHeaders,
+  replyPlanOf,
+  respondLong,
+} from "../streams/read_reply.ts";
 import { SharedBody } from "../transport/shared_body.ts";
 import { clientBytes, jsonArray } from "../transport/client_bytes.ts";
 
@@ -39,7 +42,7 @@ const SHORT_WAIT_MS = 2_000;
 
 /** GET with `live=long-poll` (protocol §5.7): returns data immediately or waits for more. */
 export function longPoll(
-  context: HttpContext,
+  context: LiveContext,
   exchange: Exchange,
   key: StreamKey,
   params: ReadParams,
@@ -57,7 +60,7 @@ export function longPoll(
  */
 class LongPoll implements FeedReader, LiveReader {
   readonly usage: ReadParams["usage"];
-  readonly #context: HttpContext;
+  readonly #context: LiveContext;
   readonly #exchange: Exchange;
   readonly #key: StreamKey;
   readonly #params: ReadParams;
@@ -73,7 +76,7 @@ class LongPoll implements FeedReader, LiveReader {
   #onAbort: (() => void) | undefined;
 
   constructor(
-    context: HttpContext,
+    context: LiveContext,
     exchange: Exchange,
     key: StreamKey,
     params: ReadParams,

@@ -2,16 +2,11 @@ import { joinSlices } from "../../group/mod.ts";
 import { formatEventId, STREAM_TRUNCATED_OFFSET } from "../../protocol/mod.ts";
 import type { Feed, FeedBatch, FeedReader, Slot } from "../../shard/mod.ts";
 import type { ReadPlan, StreamFacts, StreamKey } from "../../stream/mod.ts";
-import type { HttpContext } from "../context.ts";
+import type { LiveContext } from "./context.ts";
 import type { LiveReader } from "./live_readers.ts";
 import { offsetText, truncationHeaders } from "../offsets.ts";
-import {
-  type Cursor,
-  cursorAfter,
-  isRevoked,
-  msUntilTokenExpires,
-  type ReadParams,
-} from "../streams/read_request.ts";
+import { isRevoked, msUntilTokenExpires, type ReadParams } from "../streams/read_request.ts";
+import { type Cursor, cursorAfter } from "./cursor.ts";
 import {
   ALIVE,
   controlEvent,
@@ -47,7 +42,7 @@ const KEEP_ALIVE_MS = 15_000;
 
 /** The start of an SSE read. */
 export interface SseStart {
-  readonly context: HttpContext;
+  readonly context: LiveContext;
   readonly key: StreamKey;
   readonly params: ReadParams;
   readonly plan: ReadPlan;
@@ -67,7 +62,7 @@ export class SseReader implements FeedReader, LiveReader {
   /** The events, as the body of the response. */
   readonly body: ReadableStream<Uint8Array<ArrayBuffer>>;
   readonly usage: ReadParams["usage"];
-  readonly #context: HttpContext;
+  readonly #context: LiveContext;
   readonly #key: StreamKey;
   readonly #params: ReadParams;
   readonly #form: DataForm;

@@ -6,7 +6,7 @@ import { type ReadFrom, type ReadPlan, sliceOf, type StreamFacts } from "../../s
 import { factsOf } from "../../tests/fixtures/facts.ts";
 import { SETTINGS } from "../../tests/fixtures/plane.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
-import type { HttpContext } from "../context.ts";
+import type { LiveContext } from "./context.ts";
 import { LiveReaders } from "./live_readers.ts";
 import type { ReadParams } from "../streams/read_request.ts";
 import type { DataForm } from "./sse_events.ts";
@@ -103,7 +103,7 @@ class Stage {
           return await this.resultOf(this.plan(from as number, maxBytes));
         },
       },
-    } as unknown as HttpContext; // what a reader asks of it
+    } as unknown as LiveContext; // what a reader asks of it
     const params = { ...PARAMS, ...options.params };
     const plan = this.plan(options.from ?? 0, params.maxBytes);
     const isWhole = plan.upToDate && plan.facts.closed && !hasLongLine(plan);
@@ -445,7 +445,7 @@ async function refusal(found: unknown): Promise<number> {
   const context = {
     liveReaders: { admits: () => true },
     streams: { watch: () => Promise.resolve(undefined), read: () => Promise.resolve(found) },
-  } as unknown as HttpContext; // whatever else there is must not be needed
+  } as unknown as LiveContext; // whatever else there is must not be needed
   const params: ReadParams = {
     from: 3,
     live: "sse",

@@ -16,7 +16,7 @@ import {
   respond,
   respondError,
 } from "../reply.ts";
-import type { HttpContext } from "../context.ts";
+import type { LiveContext } from "./context.ts";
 import { respondEnded, respondNothing } from "./live_replies.ts";
 import { offsetText, truncationHeaders } from "../offsets.ts";
 import { mustReportStart, type ReadParams } from "../streams/read_request.ts";
@@ -30,7 +30,7 @@ const UNKNOWN_CHARSET =
 
 /** `GET` with `live=sse` (protocol §5.8). */
 export async function serverSentEvents(
-  context: HttpContext,
+  context: LiveContext,
   request: HttpRequest,
   key: StreamKey,
   params: ReadParams,

@@ -9,7 +9,7 @@ import {
 } from "../../protocol/mod.ts";
 import { type Reply, respondJson } from "../reply.ts";
 import { decodeReply } from "../admin/nodes.ts";
-import type { NodeFacts } from "../context.ts";
+import type { NodeFacts } from "./context.ts";
 import { reportOf } from "./report.ts";
 
 const CHECK_MS = 2_000;

@@ -11,7 +11,7 @@ import { readMetrics, type Sample } from "../../tests/fixtures/prometheus.ts";
 import { coldSetupOf } from "../../tests/fixtures/shard.ts";
 import { PEER_PROTOCOL_VERSION } from "../../peer/mod.ts";
 import type { ShardFacts } from "../../shard/mod.ts";
-import type { NodeFacts } from "../context.ts";
+import type { NodeFacts } from "./context.ts";
 import { INSTRUMENTS, metricRows, metricsJson, metricsText } from "./mod.ts";
 import type { Histogram } from "./report.ts";
 import { lookUp } from "./samples.ts";

@@ -1,6 +1,6 @@
 import { copyProblem, type PeerReport } from "../../peer/mod.ts";
 import { duration, type NodeWarning } from "../../protocol/mod.ts";
-import type { NodeFacts } from "../context.ts";
+import type { NodeFacts } from "./context.ts";
 
 /** Maximum difference of a clock without a warning, because TTLs depend on it. */
 const CLOCK_MS_MAX = 1_000;

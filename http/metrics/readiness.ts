@@ -1,7 +1,7 @@
 import { isOtherVersion } from "../../peer/mod.ts";
 import { nodeOf } from "../../storage/member.ts";
 import { type Reply, respond, respondError } from "../reply.ts";
-import type { NodeFacts } from "../context.ts";
+import type { NodeFacts } from "./context.ts";
 import { peersOf } from "./peers.ts";
 
 /**

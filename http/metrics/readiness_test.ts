@@ -4,7 +4,7 @@ import { GivenStore } from "../../tests/fixtures/cold_store.ts";
 import { SHARED_STORE } from "../../tests/fixtures/cold_reads.ts";
 import { groupFacts, nodeFacts, shardFacts } from "../../tests/fixtures/node_facts.ts";
 import { givenPlane } from "../../tests/fixtures/plane.ts";
-import type { NodeFacts } from "../context.ts";
+import type { NodeFacts } from "./context.ts";
 import { readiness, whyNotReady } from "./readiness.ts";
 
 /** Node 1 of three. It is only connected to some of the others. */

@@ -15,7 +15,7 @@ import { HEALTH_CODES } from "../../protocol/mod.ts";
 import { nodeOf, storeOf } from "../../storage/member.ts";
 import { coversBucket, type Credentials } from "../auth/mod.ts";
 import { daysUntil } from "../transport/certificates.ts";
-import type { NodeFacts } from "../context.ts";
+import type { NodeFacts } from "./context.ts";
 import { isPlaced, whyNotReady } from "./readiness.ts";
 import { OPERATIONS, responsesOf, STATUSES, UPSTREAM_STATUSES } from "../exchange.ts";
 import { clocksOf, isMismatched, peersOf } from "./peers.ts";

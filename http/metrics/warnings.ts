@@ -1,7 +1,7 @@
 import type { ColdMoveMetrics, NodeWarning } from "../../protocol/mod.ts";
 import type { RefusedFor, ShardFacts } from "../../shard/mod.ts";
 import { expiryProblem } from "../transport/certificates.ts";
-import type { NodeFacts } from "../context.ts";
+import type { NodeFacts } from "./context.ts";
 import { peerWarningsOf } from "./peers.ts";
 
 /** A warning about this node: its code and message. */

@@ -2,7 +2,7 @@ import { Buffer } from "node:buffer";
 import type { KeyRing } from "../../node/subscriptions/keys.ts";
 import { type Reply, respondError, respondFailure } from "../reply.ts";
 import { type Credentials, type Need, refusalOf } from "../auth/mod.ts";
-import type { HttpContext } from "../context.ts";
+import type { ProxyContext } from "./context.ts";
 import type { Exchange } from "../exchange.ts";
 import type { HttpHeaders } from "../request.ts";
 import { refuse } from "./refusals.ts";
@@ -19,7 +19,7 @@ export function paramsOf({ request }: Exchange): URLSearchParams {
 
 /** Checks an access token. The official client sends it in the URL. Returns why it isn't enough. */
 export async function admit(
-  { gate }: HttpContext,
+  { gate }: ProxyContext,
   exchange: Exchange,
   needs: readonly Need[],
 ): Promise<Reply | undefined> {
@@ -64,7 +64,7 @@ function signedText(id: string, expires: string): Uint8Array {
 
 /** Checks the parameters of a signed URL. Returns why it isn't valid. */
 export async function checkSignature(
-  { keys, clock }: HttpContext,
+  { keys, clock }: ProxyContext,
   exchange: Exchange,
   id: string,
   params: URLSearchParams = paramsOf(exchange),

@@ -1,7 +1,7 @@
 import type { Query, Route } from "../../protocol/mod.ts";
 import { DELETE, READ } from "../action.ts";
 import { type Reply, respond, respondError, respondFailure } from "../reply.ts";
-import type { HttpContext } from "../context.ts";
+import type { ProxyContext } from "./context.ts";
 import { remove as removeStream } from "../streams/create.ts";
 import type { Exchange } from "../exchange.ts";
 import { head } from "../streams/head.ts";
@@ -16,7 +16,7 @@ const OFFSET = /^(?:-1|now|\d{20})$/;
 
 /** `GET /v1/proxy/{id}`: reads an answer, like any stream. */
 export function read(
-  context: HttpContext,
+  context: ProxyContext,
   exchange: Exchange,
   route: Route,
   query: Query,
@@ -29,7 +29,7 @@ export function read(
 }
 
 async function begin(
-  context: HttpContext,
+  context: ProxyContext,
   exchange: Exchange,
   route: Route,
 ): Promise<Reply | undefined> {
@@ -54,7 +54,7 @@ function idOf({ key, bucket }: Route): string {
 
 /** `HEAD /v1/proxy/{id}` */
 export async function describe(
-  context: HttpContext,
+  context: ProxyContext,
   exchange: Exchange,
   route: Route,
   query: Query,
@@ -70,7 +70,7 @@ export async function describe(
 
 /** `PATCH /v1/proxy/{id}?action=abort`: tells the writer to stop, on whichever node it is. */
 export async function abort(
-  context: HttpContext,
+  context: ProxyContext,
   exchange: Exchange,
   route: Route,
 ): Promise<Reply> {
@@ -90,7 +90,7 @@ export async function abort(
 
 /** `DELETE /v1/proxy/{id}`. The writer notices it. */
 export async function remove(
-  context: HttpContext,
+  context: ProxyContext,
   exchange: Exchange,
   route: Route,
   query: Query,

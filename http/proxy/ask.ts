@@ -14,13 +14,13 @@ import {
   headerSafe,
   type Reply,
   respond,
+  respondBodyError,
   respondError,
   respondFailure,
 } from "../reply.ts";
 import { DELETE } from "../action.ts";
-import { respondBodyError } from "../streams/append.ts";
 import { refusalOf } from "../auth/mod.ts";
-import type { HttpContext } from "../context.ts";
+import type { ProxyContext } from "./context.ts";
 import type { Exchange } from "../exchange.ts";
 import { locationOf } from "../location.ts";
 import type { HttpHeaders } from "../request.ts";
@@ -41,7 +41,7 @@ const NOT_FORWARDED =
   /^(?:connection|keep-alive|proxy-.*|te|trailers?|transfer-encoding|upgrade|expect|host|forwarded|x-forwarded-for|cookie|authorization|accept-encoding|content-length|stream-replace|upstream-(?:url|method|authorization))$/;
 
 /** `POST /v1/proxy`: sends a request, and stores the response while it arrives. */
-export function ask(context: HttpContext, exchange: Exchange): void {
+export function ask(context: ProxyContext, exchange: Exchange): void {
   exchange.headers = forPages();
   admit(context, exchange, [{ scopes: ["write"], rights: [] }]).then((refusal) => {
     const goOn = () => exchange.replyWith(refusal ?? send(context, exchange));
@@ -50,7 +50,7 @@ export function ask(context: HttpContext, exchange: Exchange): void {
   }).catch((reason) => exchange.fail(reason));
 }
 
-async function send(context: HttpContext, exchange: Exchange): Promise<Reply> {
+async function send(context: ProxyContext, exchange: Exchange): Promise<Reply> {
   const { request } = exchange;
   const { headers } = request;
   const target = headers.get("upstream-url");
@@ -95,7 +95,7 @@ interface Replaced {
 }
 
 /** The header `Stream-Replace` has the signed URL of an interrupted answer that begins anew. */
-async function replacedBy(context: HttpContext, exchange: Exchange): Promise<Replaced | Reply> {
+async function replacedBy(context: ProxyContext, exchange: Exchange): Promise<Replaced | Reply> {
   const url = exchange.request.headers.get(STREAM_REPLACE);
   if (url === null) return { id: randomUUID() };
   const [, id = "", query] = /\/v1\/proxy\/([\w-]{1,64})\?(.*)$/.exec(url) ?? [];
@@ -124,7 +124,7 @@ function forwarded(headers: HttpHeaders): Record<string, string> {
 }
 
 async function respondTo(
-  context: HttpContext,
+  context: ProxyContext,
   exchange: Exchange,
   response: UpstreamResponse,
   replaced: Replaced,
@@ -153,7 +153,7 @@ async function respondTo(
 }
 
 async function store(
-  context: HttpContext,
+  context: ProxyContext,
   { request }: Exchange,
   response: UpstreamResponse,
   type: string,

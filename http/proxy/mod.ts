@@ -9,7 +9,7 @@
  *                      └► writer.ts ─► stream ─► answer.ts ─► GET, on any node
  * ```
  *
- * Only the node that has the connection knows it. Everything else is in the stream:
+ * Begin with `ask.ts`. Only the node that has the connection knows it. Everything else is in the stream:
  *
  * - A request to stop leaves a mark, with which the writer's next append is refused.
  * - While no data arrives, the writer appends nothing once a second. If it stops doing so, its node has

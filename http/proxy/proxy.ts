@@ -1,7 +1,7 @@
 import { type Clock, pause } from "../../io/mod.ts";
 import type { Streams } from "../../node/streams/streams.ts";
 import type { StreamKey } from "../../stream/mod.ts";
-import type { HttpSettings } from "../context.ts";
+import type { HttpSettings } from "../settings.ts";
 import { copyAnswer } from "./copy.ts";
 import { Upstream, type UpstreamResponse } from "./upstream.ts";
 import { WriterMonitor } from "./writer_monitor.ts";

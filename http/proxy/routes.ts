@@ -1,10 +1,11 @@
-import { type Actions, EVERYBODY } from "../action.ts";
+import { EVERYBODY, type Routes } from "../action.ts";
 import { OPERATION } from "../exchange.ts";
 import { abort, describe, read, remove } from "./answer.ts";
 import { ask } from "./ask.ts";
+import type { ProxyContext } from "./context.ts";
 
 /** The requests of the proxy, which check tokens and signatures themselves. */
-export const PROXY_ROUTES: Readonly<Record<string, Actions>> = {
+export const PROXY_ROUTES: Routes<ProxyContext> = {
   "/v1/proxy": {
     POST: {
       purpose: "[Send a request to another server](#proxy), and store the response",

@@ -12,7 +12,7 @@ import {
   Sockets,
   WebhookError,
 } from "../../io/egress/mod.ts";
-import type { HttpSettings } from "../context.ts";
+import type { HttpSettings } from "../settings.ts";
 
 /** Longest time until the headers of a response arrive. */
 const HEADERS_MS_MAX = 60_000;

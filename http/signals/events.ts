@@ -9,7 +9,7 @@ import {
   respondError,
   respondFailure,
 } from "../reply.ts";
-import type { HttpContext } from "../context.ts";
+import type { SignalsContext } from "./context.ts";
 import { isEventSource } from "../live/event_source.ts";
 import type { Exchange } from "../exchange.ts";
 import type { LiveReader } from "../live/live_readers.ts";
@@ -67,7 +67,7 @@ export function respondSignalFailure(failure: SignalFailure): Reply {
  * @param earlier returns signals that the client has missed
  */
 export async function respondSignals(
-  context: HttpContext,
+  context: SignalsContext,
   { request, credentials, usage }: Exchange,
   key: string,
   channel: string,
@@ -99,7 +99,7 @@ export async function respondSignals(
 /** A client that listens to a channel. */
 class SignalEvents implements SignalListener, LiveReader {
   readonly body: ReadableStream<Uint8Array<ArrayBuffer>>;
-  readonly #context: HttpContext;
+  readonly #context: SignalsContext;
   readonly credentials: Exchange["credentials"];
   readonly usage: Exchange["usage"];
   readonly #sign: Uint8Array;
@@ -114,7 +114,7 @@ class SignalEvents implements SignalListener, LiveReader {
   #done = false;
 
   constructor(
-    context: HttpContext,
+    context: SignalsContext,
     { credentials, usage }: Pick<Exchange, "credentials" | "usage">,
     isEventSource: boolean,
     render: Render,

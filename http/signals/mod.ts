@@ -1,73 +1,10 @@
 /**
- * Signals: messages for everybody who follows a stream at this moment. `node/signals/signals.ts`
- * delivers them.
+ * Signals: messages for everybody who follows a stream at this moment.
+ *
+ * Begin with `routes.ts`. `send.ts` takes a signal from a client, `node/signals/signals.ts` delivers it,
+ * and `events.ts` writes it to the listeners.
  *
  * @module
  */
 
-import { isUtf8 } from "node:buffer";
-import { SIGNAL_BYTES_MAX } from "../../node/signals/signals.ts";
-import { CONTENT_TYPE, type Route, utf8Length } from "../../protocol/mod.ts";
-import { isJson, mediaType } from "../../stream/mod.ts";
-import { type Actions, READ, SIGNAL } from "../action.ts";
-import { type Reply, respond, respondError } from "../reply.ts";
-import { respondBodyError } from "../streams/append.ts";
-import type { HttpContext } from "../context.ts";
-import { type Exchange, OPERATION } from "../exchange.ts";
-import { onceForAll, respondSignalFailure, respondSignals } from "./events.ts";
-
-export { onceForAll, respondSignalFailure, respondSignals };
-
-/** Maximum length of a channel's name in UTF-8. */
-export const CHANNEL_BYTES_MAX = 256;
-/** The message for a longer one. */
-export const LONG_CHANNEL: string =
-  `the name of a channel can have up to ${CHANNEL_BYTES_MAX} bytes`;
-/** What curl sends by default. */
-const FORM = "application/x-www-form-urlencoded";
-
-/** Routes of signals, by pattern. */
-export const SIGNAL_ROUTES: Readonly<Record<string, Actions>> = {
-  "/{bucket}/{stream}/signals/{channel}": {
-    POST: {
-      purpose: "[Send a signal](#signals)",
-      access: SIGNAL,
-      operation: OPERATION.signal,
-      handle: sendSignal,
-    },
-    GET: {
-      purpose: "[Listen to signals](#signals)",
-      access: READ,
-      operation: OPERATION.sse,
-      handle: (context, exchange, { key, offset: channel }) =>
-        isTooLong(channel)
-          ? respondError("path_too_long", {}, { message: LONG_CHANNEL })
-          : respondSignals(context, exchange, key, channel),
-    },
-  },
-};
-
-/** Sends the body as a signal. The `offset` of the route is the name of the channel. */
-export async function sendSignal(
-  context: HttpContext,
-  { request }: Exchange,
-  { key, offset: channel }: Route,
-): Promise<Reply> {
-  if (isTooLong(channel)) return respondError("path_too_long", {}, { message: LONG_CHANNEL });
-  const bytes = await context.bodies.read(request, SIGNAL_BYTES_MAX);
-  if (typeof bytes === "string") return respondBodyError(bytes, SIGNAL_BYTES_MAX, "signal");
-  const type = request.headers.get(CONTENT_TYPE);
-  const isText = type !== null && isTextType(type) && isUtf8(bytes);
-  const failure = await context.signals.send(key, channel, { bytes, isText });
-  return failure === undefined ? respond(204, {}) : respondSignalFailure(failure);
-}
-
-/** Whether no channel can have this name. */
-export function isTooLong(channel: string): boolean {
-  return utf8Length(channel) > CHANNEL_BYTES_MAX;
-}
-
-function isTextType(contentType: string): boolean {
-  const type = mediaType(contentType);
-  return type.startsWith("text/") || type === FORM || isJson(contentType);
-}
+export { SIGNAL_ROUTES } from "./routes.ts";

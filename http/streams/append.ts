@@ -1,20 +1,9 @@
-import {
-  type ErrorCode,
-  PRODUCER_EPOCH,
-  PRODUCER_SEQ,
-  type Query,
-  type Route,
-  STREAM_CLOSED,
-  STREAM_INCARNATION,
-  STREAM_NEXT_OFFSET,
-} from "../../protocol/mod.ts";
-import type { CommandResult } from "../../group/mod.ts";
+import type { ErrorCode, Query, Route } from "../../protocol/mod.ts";
 import { type AppendStream, type Body, offsetAt, type StreamFacts } from "../../stream/mod.ts";
-import { type HeaderMap, type Reply, respondError, respondFailure } from "../reply.ts";
+import { type Reply, respondBodyError, respondError, respondFailure } from "../reply.ts";
 import { missingWritePermission, respondForbidden } from "../auth/mod.ts";
-import type { HttpContext } from "../context.ts";
+import type { SharedContext } from "../context.ts";
 import type { Exchange } from "../exchange.ts";
-import { offsetText } from "../offsets.ts";
 import {
   type AppendParams,
   contentTypeProblem,
@@ -23,6 +12,7 @@ import {
   parseAppend,
   storedBody,
 } from "./write_request.ts";
+import { respondAppended, unexpectedResult } from "./write_reply.ts";
 
 /**
  * Handles `POST`, which appends data, closes the stream, or does both (protocol §5.2, §5.3).
@@ -31,7 +21,7 @@ import {
  * time.
  */
 export function append(
-  context: HttpContext,
+  context: SharedContext,
   exchange: Exchange,
   route: Route,
   query: Query,
@@ -96,7 +86,7 @@ function commandOf(
 }
 
 function submit(
-  { admission, bodies, streams }: HttpContext,
+  { admission, bodies, streams }: SharedContext,
   exchange: Exchange,
   command: AppendStream,
   bodyBytes: number,
@@ -114,7 +104,7 @@ function submit(
       }
       const isOurs = result.ok === "appended" || result.ok === "repeated";
       if (isOurs) exchange.reply(respondAppended(result, command));
-      else exchange.fail(unexpected(result.ok));
+      else exchange.fail(unexpectedResult(result.ok));
     },
     (reason) => {
       bodies.bytesInFlight -= bodyBytes;
@@ -135,48 +125,4 @@ function isClosedElsewhere(
   // A repeated request of a producer, or with an input, was successful before.
   if (ifMatch === undefined || producer !== undefined || input !== undefined) return false;
   return ifMatch !== offsetAt(gaps, tail);
-}
-
-/** Creates the response for a successful append. */
-export function respondAppended(
-  { ok, facts, producer }: Extract<CommandResult, { ok: "appended" | "repeated" }>,
-  command: AppendStream,
-): Reply {
-  const headers: HeaderMap = {
-    [STREAM_NEXT_OFFSET]: offsetText(facts, facts.tail),
-    [STREAM_INCARNATION]: facts.incarnation,
-  };
-  if (facts.closed) headers[STREAM_CLOSED] = "true";
-  if (producer === undefined) return { status: 204, headers, body: null };
-  headers[PRODUCER_EPOCH] = String(producer.epoch);
-  headers[PRODUCER_SEQ] = String(producer.seq);
-  // 200 distinguishes new data from a duplicate. Closing without data always has 204 (protocol
-  // §5.2.1).
-  const isNew = ok === "appended" && command.body !== undefined;
-  return { status: isNew ? 200 : 204, headers, body: null };
-}
-
-/** Creates the response if the body couldn't be read. */
-export function respondBodyError(
-  code: ErrorCode,
-  bytesMax: number,
-  what: "append" | "snapshot" | "module" | "signal" = "append",
-): Reply {
-  // Don't read the rest of the body.
-  const headers: HeaderMap = { "connection": "close" };
-  if (code === "body_encoded") headers["accept-encoding"] = "identity";
-  if (code !== "payload_too_large") return respondError(code, headers);
-  if (what === "module" || what === "signal") {
-    const message = `a ${what} can have up to ${bytesMax} bytes`;
-    return respondError(code, headers, { message });
-  }
-  const wayOut = what === "append" ? "send it in several appends, or raise" : "raise";
-  const message = `the body is too large: one ${what} can have up to ${bytesMax} bytes; ` +
-    `${wayOut} --max-${what}-bytes on every node`;
-  return respondError(code, headers, { message });
-}
-
-/** A command has the result of another type of command. */
-export function unexpected(ok: string): Error {
-  return new Error(`invariant: unexpected outcome ${ok}`);
 }

@@ -31,13 +31,14 @@ import {
   type Reply,
   type RequestProblem,
   respond,
+  respondBodyError,
   respondError,
   respondFailure,
   tailHeaders,
 } from "../reply.ts";
-import { respondAppended, respondBodyError, unexpected } from "./append.ts";
+import { respondAppended, unexpectedResult } from "./write_reply.ts";
 import { compressed } from "../transport/compress.ts";
-import type { HttpContext } from "../context.ts";
+import type { SharedContext } from "../context.ts";
 import type { Exchange } from "../exchange.ts";
 import { markLength } from "./json_cause.ts";
 import type { HttpHeaders, HttpRequest } from "../request.ts";
@@ -95,7 +96,7 @@ interface BatchResult {
  * append. If it is repeated, the server no longer knows where each item was stored.
  */
 export async function appendBatch(
-  context: HttpContext,
+  context: SharedContext,
   { fields, request }: Exchange,
   route: Route,
   query: Query,
@@ -147,7 +148,7 @@ function parseBatchHeaders(
 
 /** Appends the valid items. Without any, only checks whether the stream exists. */
 async function decide(
-  context: HttpContext,
+  context: SharedContext,
   route: Route,
   params: BatchParams,
   body: Body | undefined,
@@ -176,7 +177,7 @@ async function decide(
     }
   }
   if ("ok" in result) {
-    if (result.ok !== "appended") throw unexpected(result.ok);
+    if (result.ok !== "appended") throw unexpectedResult(result.ok);
     return { facts: result.facts };
   }
   if ("unavailable" in result) return { failure: result };
@@ -232,7 +233,7 @@ function renderProblem({ error, message }: RequestProblem, offset: number, rest:
     `"error_code":"${error}","error":${text}}`;
 }
 
-function respondTooLarge({ settings }: HttpContext, headers: HeaderMap = {}): Reply {
+function respondTooLarge({ settings }: SharedContext, headers: HeaderMap = {}): Reply {
   const { batchItemsMax, batchBytesMax } = settings;
   const message =
     `the batch is too large: it can have up to ${batchItemsMax} items and ${batchBytesMax} ` +

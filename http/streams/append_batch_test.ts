@@ -11,7 +11,7 @@ import { SimClock } from "../../tests/sim/clock.ts";
 import type { Reply } from "../reply.ts";
 import { appendBatch } from "./append_batch.ts";
 import { BodyReader } from "../transport/body.ts";
-import type { HttpContext } from "../context.ts";
+import type { SharedContext } from "../context.ts";
 import type { Exchange } from "../exchange.ts";
 import { routeOf } from "../routes.ts";
 import { MESSAGES_MAX, readFields } from "./write_request.ts";
@@ -32,7 +32,7 @@ function given(bytesInFlightMax = 1_000) {
     bodies,
     settings: SETTINGS,
     streams: { append },
-  } as unknown as HttpContext; // what a batch asks of it
+  } as unknown as SharedContext; // what a batch asks of it
   const ask = (items: string[], contentType = "text/plain"): Promise<Reply> => {
     const body = batchOf(items);
     const headers = { "content-type": contentType, "content-length": String(body.length) };

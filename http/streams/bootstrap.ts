@@ -21,12 +21,13 @@ import {
   respondFailure,
   tailHeaders,
 } from "../reply.ts";
-import type { HttpContext } from "../context.ts";
+import type { SnapshotsContext } from "./context.ts";
 import type { Exchange } from "../exchange.ts";
 import { CHUNK_BYTES, MultipartMessages } from "./multipart.ts";
 import { offsetText } from "../offsets.ts";
 import { parseRead } from "./read_request.ts";
 import type { StalledClients } from "../transport/stalled_clients.ts";
+import type { SharedContext } from "../context.ts";
 
 /** Length of the line break before each boundary. The first one has none. */
 const LINE_BREAK_BYTES = 2;
@@ -37,7 +38,7 @@ const NOT_LIVE = "a bootstrap cannot be live: leave live out, then read on from 
 
 /** `GET …/bootstrap`: returns the StreamSnapshot and the messages after it, each as a part. */
 export async function bootstrap(
-  context: HttpContext,
+  context: SnapshotsContext,
   { request }: Exchange,
   { key }: Route,
   query: Query,
@@ -70,7 +71,7 @@ export const PARTS_TYPE = "multipart/mixed";
 
 /** Returns the messages of a plan, each in a part of its own. Undefined if they no longer exist. */
 export async function respondParts(
-  context: HttpContext,
+  context: SharedContext,
   key: StreamKey,
   { facts: { incarnation }, from, next: to }: ReadPlan,
   headers: HeaderMap,
@@ -142,7 +143,7 @@ class BootstrapBody {
   constructor(
     bootstrap: Bootstrap,
     chunks: AsyncGenerator<Uint8Array, void, void>,
-    { clock, stalled }: Pick<HttpContext, "clock" | "stalled">,
+    { clock, stalled }: Pick<SharedContext, "clock" | "stalled">,
   ) {
     this.#bootstrap = bootstrap;
     this.#clock = clock;

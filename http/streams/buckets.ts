@@ -15,7 +15,7 @@ import { type ListedStream, offsetAt } from "../../stream/mod.ts";
 import { coversBucket, type Credentials, respondForbidden } from "../auth/mod.ts";
 import { type Reply, respond, respondError, respondFailure, respondJson } from "../reply.ts";
 import { changeOf } from "../audit_log.ts";
-import type { HttpContext } from "../context.ts";
+import type { BucketsContext } from "./context.ts";
 import type { Exchange } from "../exchange.ts";
 import { pathOf } from "../request_log.ts";
 import { parseRetention } from "./retention.ts";
@@ -28,7 +28,7 @@ const ASKED_FOR_BY_BROWSERS = /^(?:favicon\.ico|robots\.txt|apple-touch-icon.*\.
  * the request has any.
  */
 export async function createBucket(
-  context: HttpContext,
+  context: BucketsContext,
   { request }: Exchange,
   { bucket }: Route,
 ): Promise<Reply> {
@@ -46,7 +46,7 @@ export async function createBucket(
 
 /** `GET /{bucket}` */
 export async function describeBucket(
-  context: HttpContext,
+  context: BucketsContext,
   _exchange: Exchange,
   { bucket }: Route,
 ): Promise<Reply> {
@@ -68,7 +68,7 @@ export async function describeBucket(
 
 /** `DELETE /{bucket}`: only works for empty buckets. */
 export async function deleteBucket(
-  context: HttpContext,
+  context: BucketsContext,
   { method, request, who }: Exchange,
   { bucket }: Route,
 ): Promise<Reply> {
@@ -81,7 +81,7 @@ export async function deleteBucket(
 
 /** `GET /{bucket}/streams`: returns the streams that the token covers. */
 export async function listStreams(
-  context: HttpContext,
+  context: BucketsContext,
   { credentials }: Exchange,
   { bucket }: Route,
   query: Query,
@@ -118,7 +118,7 @@ export async function listStreams(
 
 /** `GET /`: returns the buckets that the token covers. */
 export async function listBuckets(
-  context: HttpContext,
+  context: BucketsContext,
   { credentials }: Exchange,
   _route: Route,
   query: Query,

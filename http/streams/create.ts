@@ -30,13 +30,14 @@ import {
   type Reply,
   type RequestProblem,
   respond,
+  respondBodyError,
   respondError,
   respondFailure,
   tailHeaders,
 } from "../reply.ts";
-import { respondBodyError, unexpected } from "./append.ts";
+import { unexpectedResult } from "./write_reply.ts";
 import { missingWritePermission, respondForbidden } from "../auth/mod.ts";
-import type { HttpContext } from "../context.ts";
+import type { SharedContext } from "../context.ts";
 import type { Exchange } from "../exchange.ts";
 import { refuseFork } from "../limits/new_streams.ts";
 import { locationOf } from "../location.ts";
@@ -58,7 +59,7 @@ type CreateParams = Omit<CreateStream, "type" | "key" | "body" | "reservation">;
 
 /** `PUT`: creates a stream or a fork (protocol §5.1, §4.2). */
 export async function create(
-  context: HttpContext,
+  context: SharedContext,
   exchange: Exchange,
   route: Route,
   query: Query,
@@ -90,7 +91,7 @@ export async function create(
 }
 
 async function createWith(
-  context: HttpContext,
+  context: SharedContext,
   exchange: Exchange,
   route: Route,
   query: Query,
@@ -127,7 +128,7 @@ async function createWith(
     const { closed, producer } = params;
     return respondFailure(result, { contentType: asksForType, closed, producer });
   }
-  if (result.ok !== "created" && result.ok !== "existed") throw unexpected(result.ok);
+  if (result.ok !== "created" && result.ok !== "existed") throw unexpectedResult(result.ok);
   const headers = { ...tailHeaders(result.facts), ...retentionHeaders(result.facts.retention) };
   headers[CONTENT_TYPE] = result.facts.contentType;
   if (result.producer !== undefined) {
@@ -243,7 +244,7 @@ function invalidFork(message: string): RequestProblem {
 
 /** Checks the incarnation that a request expects at a path. */
 async function checkIncarnation(
-  context: HttpContext,
+  context: SharedContext,
   key: StreamKey,
   incarnation: string | undefined,
 ): Promise<Reply | undefined> {
@@ -262,14 +263,14 @@ async function checkIncarnation(
   return respondFailure(found);
 }
 
-async function contentTypeOf(context: HttpContext, key: string): Promise<string | undefined> {
+async function contentTypeOf(context: SharedContext, key: string): Promise<string | undefined> {
   const found = await context.streams.read({ key, from: "now", maxBytes: 0, touch: false });
   return "plan" in found ? found.plan.facts.contentType : undefined;
 }
 
 /** `DELETE` (protocol §5.4) */
 export async function remove(
-  context: HttpContext,
+  context: SharedContext,
   { fields }: Exchange,
   route: Route,
   query: Query,
@@ -277,6 +278,6 @@ export async function remove(
   const incarnation = query.incarnation ?? fields.incarnation;
   const result = await context.streams.delete({ type: "delete", key: route.key, incarnation });
   if (!("ok" in result)) return respondFailure(result);
-  if (result.ok !== "deleted") throw unexpected(result.ok);
+  if (result.ok !== "deleted") throw unexpectedResult(result.ok);
   return respond(204, { [STREAM_INCARNATION]: result.incarnation });
 }

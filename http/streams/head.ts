@@ -25,7 +25,7 @@ import {
   tailHeaders,
 } from "../reply.ts";
 import { mayCompress } from "../transport/compress.ts";
-import type { HttpContext } from "../context.ts";
+import type { SharedContext } from "../context.ts";
 import type { Exchange } from "../exchange.ts";
 import { isBeyondTail, offsetText, truncationHeaders } from "../offsets.ts";
 import { incarnationOf, mustReportStart, parseRead, type ReadParams } from "./read_request.ts";
@@ -38,11 +38,11 @@ import {
   etagOf,
   isCompactable,
   lastOf,
-  matches,
   needsFirstOffset,
   replyPlanOf,
   wantsParts,
-} from "./read.ts";
+} from "./read_reply.ts";
+import { matchesEtag } from "../etag.ts";
 
 /** Length of `[]`, the response without messages. */
 const EMPTY_ARRAY_BYTES = 2;
@@ -52,7 +52,7 @@ const EMPTY_ARRAY_BYTES = 2;
  * would have.
  */
 export async function head(
-  context: HttpContext,
+  context: SharedContext,
   { request }: Exchange,
   route: Route,
   query: Query,
@@ -82,7 +82,7 @@ export async function head(
   if (found === undefined) return respond(200, headers);
   if (params.since === undefined) {
     const etag = headers[ETAG] = etagOf(found);
-    if (matches(request.headers.get(IF_NONE_MATCH), etag)) return respond(304, headers);
+    if (matchesEtag(request.headers.get(IF_NONE_MATCH), etag)) return respond(304, headers);
   }
   const { facts, from, next } = found;
   if (needsFirstOffset(params, from)) {
@@ -99,7 +99,7 @@ export async function head(
  * at this moment.
  */
 async function measure(
-  { streams, outgoing }: HttpContext,
+  { streams, outgoing }: SharedContext,
   { headers }: HttpRequest,
   { key }: Route,
   params: ReadParams,

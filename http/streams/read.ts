@@ -1,32 +1,15 @@
 import {
   CACHE_CONTROL,
-  CONTENT_SECURITY_POLICY,
-  CONTENT_TYPE,
   ETAG,
   IF_NONE_MATCH,
-  LINK,
   type Query,
   type Route,
-  STREAM_CLOSED,
   STREAM_CURSOR,
-  STREAM_FIRST_OFFSET,
-  STREAM_INCARNATION,
-  STREAM_NEXT_OFFSET,
-  STREAM_UP_TO_DATE,
 } from "../../protocol/mod.ts";
-import { accepts } from "../accept.ts";
 import { compactedFacts, cutSlices, joinSlices } from "../../group/mod.ts";
 import type { MaybePromise } from "../../shard/mod.ts";
+import { type ReadPlan, sliceOf, type StreamFacts, type StreamKey } from "../../stream/mod.ts";
 import {
-  type LastMessages,
-  offsetAt,
-  type ReadPlan,
-  sliceOf,
-  type StreamFacts,
-  type StreamKey,
-} from "../../stream/mod.ts";
-import {
-  CLIENT_DATA_CSP,
   type HeaderMap,
   type Reply,
   respond,
@@ -35,42 +18,39 @@ import {
   respondFailure,
   varyBy,
 } from "../reply.ts";
-import { PARTS_TYPE, respondParts } from "./bootstrap.ts";
+import { respondParts } from "./bootstrap.ts";
 import { findCompacted, planOf } from "../folds/compacted.ts";
 import { compressed, mayCompress } from "../transport/compress.ts";
-import type { HttpContext } from "../context.ts";
+import type { ReadContext } from "./context.ts";
 import type { Exchange } from "../exchange.ts";
 import { longPoll } from "../live/long_poll.ts";
-import { isBeyondTail, offsetText, truncationHeaders } from "../offsets.ts";
+import { isBeyondTail } from "../offsets.ts";
 import { REPLY_BYTES_MIN } from "../transport/outgoing.ts";
-import { cursorAfter, mustReportStart, parseRead, type ReadParams } from "./read_request.ts";
+import { parseRead, type ReadParams } from "./read_request.ts";
+import { cursorAfter } from "../live/cursor.ts";
 import { serverSentEvents } from "../live/sse_reply.ts";
 import { CATCH_UP_BYTES } from "../live/sse_reader.ts";
 import { SharedBody } from "../transport/shared_body.ts";
-import { bodyBytes, clientBytes, stretchBody } from "../transport/client_bytes.ts";
-import type { HttpHeaders, HttpRequest } from "../request.ts";
+import { clientBytes } from "../transport/client_bytes.ts";
+import type { HttpRequest } from "../request.ts";
+import { matchesEtag } from "../etag.ts";
+import {
+  cachedForAWhile,
+  etagOf,
+  isCompactable,
+  lastOf,
+  planHeaders,
+  replyPlanOf,
+  respondLong,
+  wantsParts,
+} from "./read_reply.ts";
 
-/** For data that never changes (protocol §10.1). */
-const CACHE_FOR_A_WHILE = "public, max-age=60, stale-while-revalidate=300";
-/** The same if reading needs a token. */
-const CACHE_PRIVATELY = "private, max-age=60, stale-while-revalidate=300";
 /** Entity tag of a response that ends before the end of the stream, see {@linkcode etagOf}. */
 const PART_TAG = /:p"/;
 
-/**
- * `Cache-Control` for data that never changes.
- *
- * @param isNamed whether the URL contains the incarnation. Otherwise, caches must always ask,
- * because a new stream at the same path could have other data at the same offsets
- */
-export function cachedForAWhile({ gate }: HttpContext, isNamed: boolean): string {
-  if (!isNamed) return "no-cache";
-  return gate === undefined ? CACHE_FOR_A_WHILE : CACHE_PRIVATELY;
-}
-
 /** `GET`: catch-up read, long-poll or SSE (protocol §5.6 to §5.8). */
 export function read(
-  context: HttpContext,
+  context: ReadContext,
   exchange: Exchange,
   route: Route,
   query: Query,
@@ -86,7 +66,7 @@ export function read(
 
 /** @param compares whether to first compare the entity tag, without reading data */
 function find(
-  context: HttpContext,
+  context: ReadContext,
   exchange: Exchange,
   route: Route,
   params: ReadParams,
@@ -114,13 +94,8 @@ function find(
     .catch((reason) => exchange.fail(reason));
 }
 
-/** Whether a read of a compacted stream gets its rows. All other reads get real messages. */
-export function isCompactable({ from, since, all, wantsMessages }: ReadParams): boolean {
-  return from === "start" && since === undefined && !all && !wantsMessages;
-}
-
 async function readCompacted(
-  context: HttpContext,
+  context: ReadContext,
   exchange: Exchange,
   route: Route,
   params: ReadParams,
@@ -144,35 +119,18 @@ async function readCompacted(
   if (params.live !== undefined && !plan.facts.closed) {
     headers[STREAM_CURSOR] = String(cursorAfter(params.cursor, clock.wallMs(), random.next()));
   }
-  if (matches(request.headers.get(IF_NONE_MATCH), etag)) {
+  if (matchesEtag(request.headers.get(IF_NONE_MATCH), etag)) {
     return exchange.reply(respond(304, headers));
   }
   exchange.replyWith(respondData(context, request, facts.contentType, headers, found.body));
 }
 
-/** Limits the newest messages to the current maximum length of a response. */
-export function lastOf({ last }: ReadParams, maxBytes: number): LastMessages | undefined {
-  if (last?.bytesMax === undefined) return last;
-  return { ...last, bytesMax: Math.min(last.bytesMax, maxBytes) };
-}
-
-/** Whether the response says where it begins, because the client can't tell from its request. */
-export function needsFirstOffset(params: ReadParams, from: number): boolean {
-  return mustReportStart(params) || (params.from === "start" && from > 0);
-}
-
-/** Whether the client wants each message in a part of its own. */
-export function wantsParts(params: ReadParams, headers: HttpHeaders): boolean {
-  return mustReportStart(params) && params.live === undefined &&
-    accepts(headers.get("accept"), PARTS_TYPE);
-}
-
 function respondRead(
-  context: HttpContext,
+  context: ReadContext,
   exchange: Exchange,
   route: Route,
   params: ReadParams,
-  result: Awaited<ReturnType<HttpContext["streams"]["read"]>>,
+  result: Awaited<ReturnType<ReadContext["streams"]["read"]>>,
   compares: boolean,
 ): void {
   if (!("plan" in result)) {
@@ -198,7 +156,7 @@ function respondRead(
   }
   const replyPlan = replyPlanOf(plan, params);
   if (!wantsParts(params, request.headers)) {
-    if (compares && !matches(request.headers.get(IF_NONE_MATCH), etagOf(replyPlan))) {
+    if (compares && !matchesEtag(request.headers.get(IF_NONE_MATCH), etagOf(replyPlan))) {
       return find(context, exchange, route, params);
     }
     return exchange.replyWith(catchUp(context, key, plan, params, request));
@@ -210,7 +168,7 @@ function respondRead(
 }
 
 function catchUp(
-  context: HttpContext,
+  context: ReadContext,
   key: StreamKey,
   plan: ReadPlan,
   params: ReadParams,
@@ -234,7 +192,7 @@ function catchUp(
   }
   const { contentType } = plan.facts;
   const isLong = replyPlan.next > plan.next;
-  if (etag !== undefined && matches(request.headers.get(IF_NONE_MATCH), etag)) {
+  if (etag !== undefined && matchesEtag(request.headers.get(IF_NONE_MATCH), etag)) {
     if (!isLong && mayCompress(contentType, plan.next - plan.from)) {
       varyBy(headers, "accept-encoding");
     }
@@ -253,7 +211,7 @@ function catchUp(
 
 /** Sends data that is in memory: compressed, or when it is the turn of a large response. */
 function respondData(
-  context: HttpContext,
+  context: ReadContext,
   request: HttpRequest,
   contentType: string,
   headers: HeaderMap,
@@ -275,7 +233,7 @@ function respondData(
  * Otherwise, it is read while the client takes it. Without this, hundreds of clients would wait for
  * each other's copies.
  */
-function isForNow({ largeReplies, outgoing }: HttpContext, plan: ReadPlan): boolean {
+function isForNow({ largeReplies, outgoing }: ReadContext, plan: ReadPlan): boolean {
   const length = plan.next - plan.from;
   if (length <= REPLY_BYTES_MIN) return true;
   if (largeReplies.isFull || length > outgoing.replyBytesMax) return false;
@@ -289,92 +247,4 @@ function beginningOf(plan: ReadPlan): ReadPlan {
   const { facts, from, upToDate, snapshot } = plan;
   const next = from + bytes.length;
   return { facts, from, next, upToDate, snapshot, slices: [sliceOf(bytes)] };
-}
-
-/** Creates a response with more data than the plan contains, up to `to`. */
-export function respondLong(
-  context: HttpContext,
-  key: StreamKey,
-  plan: ReadPlan,
-  to: number,
-  headers: HeaderMap,
-): Reply {
-  headers["content-length"] = String(bodyBytes(plan, to));
-  return respond(200, headers, stretchBody(context, key, plan, to));
-}
-
-/** What the client gets for a plan: all of the first message if it is too long for the plan. */
-export function replyPlanOf(plan: ReadPlan, { all }: Pick<ReadParams, "all">): ReadPlan {
-  const { facts, from, messageEnd, snapshot } = plan;
-  const next = all ? Math.max(plan.next, facts.tail) : messageEnd ?? plan.next;
-  if (next === plan.next) return plan;
-  return { facts, from, next, upToDate: next >= facts.tail, snapshot, slices: [] };
-}
-
-/** Headers for all responses with data of a stream. */
-export function planHeaders(plan: ReadPlan, params: ReadParams, request: HttpRequest): HeaderMap {
-  const { facts } = plan;
-  const headers: HeaderMap = {
-    [CONTENT_TYPE]: facts.contentType,
-    [CONTENT_SECURITY_POLICY]: CLIENT_DATA_CSP,
-    [STREAM_NEXT_OFFSET]: offsetText(facts, plan.next),
-    [STREAM_INCARNATION]: facts.incarnation,
-    ...truncationHeaders(facts, params.from),
-  };
-  if (needsFirstOffset(params, plan.from)) {
-    headers[STREAM_FIRST_OFFSET] = offsetText(facts, plan.from);
-  }
-  if (params.last !== undefined && params.live === undefined) {
-    varyBy(headers, "accept");
-    if (plan.from > facts.earliest) {
-      const previous = urlAt(request.url, "until", facts, plan.from, /^until(=|$)/);
-      headers[LINK] = `<${previous}>; rel="prev"`;
-    }
-  }
-  if (!plan.upToDate) {
-    const others = /^(offset|cursor|last|since|until)(=|$)/;
-    const next = `<${urlAt(request.url, "offset", facts, plan.next, others)}>; rel="next"`;
-    headers[LINK] = headers[LINK] === undefined ? next : `${headers[LINK]}, ${next}`;
-    return headers;
-  }
-  headers[STREAM_UP_TO_DATE] = "true";
-  if (facts.closed) headers[STREAM_CLOSED] = "true";
-  return headers;
-}
-
-/**
- * URL of the same request for another position of the same incarnation. It is relative, so that it
- * works with all proxies and prefixes.
- */
-function urlAt(
-  url: string,
-  name: string,
-  facts: StreamFacts,
-  position: number,
-  replaced: RegExp,
-): string {
-  const query = url.indexOf("?");
-  const others = query < 0 ? [] : url.slice(query + 1).split("&").filter((part) => {
-    return part !== "" && !replaced.test(part) && !part.startsWith("incarnation=");
-  });
-  const place = `${name}=${offsetText(facts, position)}`;
-  return `?${[place, `incarnation=${facts.incarnation}`, ...others].join("&")}`;
-}
-
-/**
- * The entity tag contains the incarnation, the range, and what the headers say about its end
- * (protocol §5.6, §10.1). After 304, a cache keeps its old headers, so responses with other headers
- * need another tag.
- */
-export function etagOf({ facts, from, next, upToDate }: ReadPlan): string {
-  const end = !upToDate ? "p" : facts.closed ? "c" : "u";
-  const { incarnation, gaps } = facts;
-  return `"${incarnation}:${offsetAt(gaps, from)}:${offsetAt(gaps, next)}:${end}"`;
-}
-
-/** Weak comparison with a list of tags, or with `*` (RFC 9110 section 13.1.2). */
-export function matches(ifNoneMatch: string | null, etag: string): boolean {
-  if (ifNoneMatch === null) return false;
-  if (ifNoneMatch.trim() === "*") return true;
-  return ifNoneMatch.split(",").some((tag) => tag.trim().replace(/^W\//, "") === etag);
 }

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { cursorAfter, parseCursor } from "./read_request.ts";
+import { cursorAfter, parseCursor } from "../live/cursor.ts";
 
 const EPOCH_MS = Date.UTC(2024, 9, 9);
 

@@ -19,8 +19,8 @@ import {
   respondError,
   respondFailure,
 } from "../reply.ts";
-import { unexpected } from "./append.ts";
-import type { HttpContext } from "../context.ts";
+import { unexpectedResult } from "./write_reply.ts";
+import type { SharedContext } from "../context.ts";
 import type { Exchange } from "../exchange.ts";
 import { incarnationOf } from "./read_request.ts";
 import type { HttpHeaders } from "../request.ts";
@@ -33,7 +33,7 @@ const AGE_SECONDS_MAX = 3_155_760_000;
 
 /** `PATCH`: changes the limits of a stream. */
 export async function changeStream(
-  context: HttpContext,
+  context: SharedContext,
   { request: { headers } }: Exchange,
   { key }: Route,
   query: Query,
@@ -48,7 +48,7 @@ export async function changeStream(
   const incarnation = incarnationOf(query, headers);
   const result = await context.streams.retain({ type: "retain", key, incarnation, retention });
   if (!("ok" in result)) return respondFailure(result);
-  if (result.ok !== "retained") throw unexpected(result.ok);
+  if (result.ok !== "retained") throw unexpectedResult(result.ok);
   return respond(204, retentionHeaders(result.facts.retention));
 }
 

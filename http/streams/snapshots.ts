@@ -36,17 +36,18 @@ import {
   type HeaderMap,
   type Reply,
   respond,
+  respondBodyError,
   respondError,
   respondFailure,
   tailHeaders,
 } from "../reply.ts";
-import { respondBodyError, unexpected } from "./append.ts";
-import type { HttpContext } from "../context.ts";
+import { unexpectedResult } from "./write_reply.ts";
+import type { SnapshotsContext } from "./context.ts";
 import type { Exchange } from "../exchange.ts";
 import { childOf } from "../location.ts";
 import { offsetText } from "../offsets.ts";
 import type { Outgoing } from "../transport/outgoing.ts";
-import { matches } from "./read.ts";
+import { matchesEtag } from "../etag.ts";
 import { incarnationOf } from "./read_request.ts";
 import type { HttpHeaders, HttpRequest } from "../request.ts";
 import { contentTypeProblem, isMediaType } from "./write_request.ts";
@@ -58,7 +59,7 @@ type Found = FoundSnapshot & { readonly snapshot: StreamSnapshot };
 
 /** `GET` and `HEAD …/snapshot`: redirects to the current snapshot. */
 export async function locateSnapshot(
-  context: HttpContext,
+  context: SnapshotsContext,
   { request }: Exchange,
   route: Route,
   query: Query,
@@ -78,7 +79,7 @@ export async function locateSnapshot(
 
 /** `GET` and `HEAD …/snapshot/{offset}`: returns all or a part of it (RFC 9110 section 14). */
 export async function readSnapshot(
-  context: HttpContext,
+  context: SnapshotsContext,
   { request }: Exchange,
   route: Route,
   query: Query,
@@ -99,7 +100,7 @@ export async function readSnapshot(
   // After a recovery, there can be another snapshot at the same offset.
   const digest = snapshot.digest.slice(0, DIGEST_LETTERS);
   const etag = headers[ETAG] = `"${facts.incarnation}:s${at}.${digest}:${end}"`;
-  if (matches(request.headers.get(IF_NONE_MATCH), etag)) return respond(304, headers);
+  if (matchesEtag(request.headers.get(IF_NONE_MATCH), etag)) return respond(304, headers);
   const { length } = snapshot;
   const range = request.method === "GET" ? rangeOf(request.headers, etag, length) : undefined;
   if (range === "not_satisfiable") {
@@ -126,7 +127,7 @@ export async function readSnapshot(
 
 /** `DELETE …/snapshot/{offset}`: fails, because the current snapshot can't be deleted. */
 export async function deleteSnapshot(
-  context: HttpContext,
+  context: SnapshotsContext,
   { request }: Exchange,
   route: Route,
   query: Query,
@@ -142,7 +143,7 @@ export async function deleteSnapshot(
 
 /** Returns the snapshot of a stream, or an error response. */
 async function find(
-  { snapshots }: HttpContext,
+  { snapshots }: SnapshotsContext,
   request: HttpRequest,
   { key }: Route,
   query: Query,
@@ -197,7 +198,7 @@ function bytesIn(etag: string): string {
 
 /** `PUT …/snapshot/{offset}`: publishes a StreamSnapshot. */
 export async function publishSnapshot(
-  context: HttpContext,
+  context: SnapshotsContext,
   { fields, request }: Exchange,
   route: Route,
   query: Query,
@@ -234,7 +235,7 @@ export async function publishSnapshot(
       digest: hash.digest("base64"),
     });
     if ("ok" in result) {
-      if (result.ok !== "published") throw unexpected(result.ok);
+      if (result.ok !== "published") throw unexpectedResult(result.ok);
       const { facts } = result;
       const headers = tailHeaders(facts);
       headers[STREAM_SNAPSHOT_OFFSET] = offsetText(facts, positionAt(facts.gaps, offset));

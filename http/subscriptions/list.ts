@@ -2,14 +2,14 @@ import { type Route, streamIdOf } from "../../protocol/mod.ts";
 import { TimeSlices } from "../../shard/mod.ts";
 import { pathIn, type SubscriptionView } from "../../stream/mod.ts";
 import { type Reply, respondFailure, respondJson } from "../reply.ts";
-import type { HttpContext } from "../context.ts";
+import type { SubscriptionsContext } from "./context.ts";
 import type { Exchange } from "../exchange.ts";
 import { parallelOf } from "./requests.ts";
 import { missingPermissionFor } from "./rights.ts";
 
 /** `GET …/__ds/subscriptions`: returns the subscriptions whose streams the token covers. */
 export async function listSubscriptions(
-  { clock, subscriptions }: HttpContext,
+  { clock, subscriptions }: SubscriptionsContext,
   { credentials }: Exchange,
   { bucket }: Route,
 ): Promise<Reply> {

@@ -11,7 +11,7 @@ import { STREAMS_PER_WAKE_MAX } from "../../node/subscriptions/subscriptions.ts"
 import { isJson, LINKS_MAX, type StreamKey } from "../../stream/mod.ts";
 import { type Reply, respond, respondFailure, respondJson } from "../reply.ts";
 import { type Credentials, missingWritePermission, respondForbidden } from "../auth/mod.ts";
-import type { HttpContext } from "../context.ts";
+import type { SubscriptionsContext } from "./context.ts";
 import type { Exchange } from "../exchange.ts";
 import { refuseNewStream } from "../limits/new_streams.ts";
 import { locationOf } from "../location.ts";
@@ -31,7 +31,7 @@ import { parseChange, parseSubscription } from "./settings.ts";
 
 /** PUT: creates a subscription, or confirms that it already exists with the same settings. */
 export async function putSubscription(
-  context: HttpContext,
+  context: SubscriptionsContext,
   exchange: Exchange,
   route: Route,
 ): Promise<Reply> {
@@ -73,7 +73,7 @@ export async function putSubscription(
 
 /** PATCH: changes settings. Events that wait stay. */
 export async function changeSubscription(
-  context: HttpContext,
+  context: SubscriptionsContext,
   exchange: Exchange,
   { bucket, key: id }: Route,
 ): Promise<Reply> {
@@ -109,7 +109,7 @@ export async function changeSubscription(
 
 /** Creates the stream for events that are given up, unless it exists. Returns why it can't be used. */
 async function createForFailures(
-  context: HttpContext,
+  context: SubscriptionsContext,
   exchange: Exchange,
   bucket: string,
   key: StreamKey,
@@ -130,7 +130,7 @@ async function createForFailures(
 
 /** GET: returns a subscription and its streams. */
 export async function getSubscription(
-  context: HttpContext,
+  context: SubscriptionsContext,
   { credentials }: Exchange,
   { bucket, key: id }: Route,
   { prefix }: Query,
@@ -142,7 +142,7 @@ export async function getSubscription(
 
 /** DELETE: deletes a subscription. */
 export async function deleteSubscription(
-  context: HttpContext,
+  context: SubscriptionsContext,
   { credentials }: Exchange,
   { bucket, key: id }: Route,
 ): Promise<Reply> {
@@ -155,7 +155,7 @@ export async function deleteSubscription(
 
 /** POST …/streams: adds streams by name. */
 export async function linkStreams(
-  context: HttpContext,
+  context: SubscriptionsContext,
   { request, credentials }: Exchange,
   { bucket, key: id }: Route,
 ): Promise<Reply> {
@@ -168,7 +168,7 @@ export async function linkStreams(
 
 /** DELETE …/streams/{path}: removes a stream that was added by name. */
 export async function unlinkStream(
-  context: HttpContext,
+  context: SubscriptionsContext,
   { credentials }: Exchange,
   { bucket, key: id, offset: path }: Route,
 ): Promise<Reply> {
@@ -178,7 +178,7 @@ export async function unlinkStream(
 }
 
 /** GET …/jwks.json: returns the public keys for verifying webhooks. */
-export async function webhookKeys({ keys, clock }: HttpContext): Promise<Reply> {
+export async function webhookKeys({ keys, clock }: SubscriptionsContext): Promise<Reply> {
   const ring = await keys.get(true);
   if ("unavailable" in ring) return respondFailure(ring);
   const headers = {
@@ -189,14 +189,14 @@ export async function webhookKeys({ keys, clock }: HttpContext): Promise<Reply> 
 }
 
 /** Returns the URL of the server or bucket, without `/__ds/…`. */
-function rootOf(context: HttpContext, request: HttpRequest, { bucket }: Route): string {
+function rootOf(context: SubscriptionsContext, request: HttpRequest, { bucket }: Route): string {
   const url = locationOf(request, context.settings.publicUrl);
   const root = bucket === "" ? "/v1/stream" : `/${encodeURIComponent(bucket)}`;
   return url.slice(0, url.indexOf(`${root}/__ds/`)) + root;
 }
 
 async function relink(
-  context: HttpContext,
+  context: SubscriptionsContext,
   credentials: Credentials | undefined,
   bucket: string,
   id: string,
@@ -220,7 +220,7 @@ async function relink(
 }
 
 async function describe(
-  context: HttpContext,
+  context: SubscriptionsContext,
   bucket: string,
   id: string,
   status: number,

@@ -10,9 +10,8 @@ import type { SubscriptionRefusal } from "../../node/subscriptions/changes.ts";
 import { describeStream } from "../../node/subscriptions/delivery.ts";
 import type { Work } from "../../node/subscriptions/subscriptions.ts";
 import { pathIn, type StreamKey, type SubscriptionView } from "../../stream/mod.ts";
-import { type Reply, respondFailure, respondJson } from "../reply.ts";
-import { respondBodyError } from "../streams/append.ts";
-import type { HttpContext } from "../context.ts";
+import { type Reply, respondBodyError, respondFailure, respondJson } from "../reply.ts";
+import type { SubscriptionsContext } from "./context.ts";
 import { parseObject } from "../json_object.ts";
 import type { HttpRequest } from "../request.ts";
 
@@ -41,7 +40,7 @@ export const NOT_VALID = (what: string): Reply => refuse("invalid_subscription",
 
 /** Reads the body of a request. */
 export async function readJson(
-  { bodies }: HttpContext,
+  { bodies }: SubscriptionsContext,
   request: HttpRequest,
 ): Promise<{ readonly values: Values } | Reply> {
   const bytes = await bodies.read(request, BODY_BYTES_MAX);

@@ -2,7 +2,7 @@ import { bucketOf, DEFAULT_BUCKET } from "../../protocol/mod.ts";
 import type { StreamKey } from "../../stream/mod.ts";
 import { type Reply, respondFailure } from "../reply.ts";
 import { coversBucket, type Credentials, respondForbidden } from "../auth/mod.ts";
-import type { HttpContext } from "../context.ts";
+import type { SubscriptionsContext } from "./context.ts";
 
 /** The token that has created a subscription, as it is stored. */
 export function creatorOf({ source: { type, name, id } }: Credentials): string {
@@ -49,7 +49,7 @@ function bucketsOf(pattern: string): string[] {
 
 /** Returns why a token doesn't allow using a subscription, if there is a reason. */
 export async function refusalFor(
-  { subscriptions }: HttpContext,
+  { subscriptions }: SubscriptionsContext,
   credentials: Credentials | undefined,
   bucket: string,
   id: string,

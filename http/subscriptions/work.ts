@@ -30,7 +30,7 @@ import {
 } from "../../node/subscriptions/tokens.ts";
 import type { StreamReturn } from "../../stream/mod.ts";
 import { type Reply, respond, respondFailure, respondJson } from "../reply.ts";
-import type { HttpContext } from "../context.ts";
+import type { SubscriptionsContext } from "./context.ts";
 import type { Exchange } from "../exchange.ts";
 import type { HttpRequest } from "../request.ts";
 import {
@@ -47,7 +47,7 @@ import { refusalFor } from "./rights.ts";
 
 /** POST …/claim: gives the streams with new events to a worker. */
 export async function claim(
-  context: HttpContext,
+  context: SubscriptionsContext,
   { request, credentials }: Exchange,
   { bucket, key: id }: Route,
 ): Promise<Reply> {
@@ -87,7 +87,7 @@ function claimOf(ring: KeyRing, purpose: TokenPurpose, bucket: string, work: Wor
 /** POST …/ack and …/callback: saves what was processed, and ends the lease if all is done. */
 export function acknowledge(purpose: TokenPurpose) {
   return async (
-    context: HttpContext,
+    context: SubscriptionsContext,
     { request }: Exchange,
     { bucket, key: id }: Route,
   ): Promise<Reply> => {
@@ -109,7 +109,7 @@ export function acknowledge(purpose: TokenPurpose) {
 
 /** The same for a worker that has one of several leases. It can get its next stream at once. */
 async function acknowledgeOne(
-  { subscriptions, keys }: HttpContext,
+  { subscriptions, keys }: SubscriptionsContext,
   purpose: TokenPurpose,
   bucket: string,
   id: string,
@@ -156,7 +156,7 @@ function parseFailure(value: unknown): StreamReturn | undefined | string {
 
 /** POST …/release: ends the lease. */
 export async function release(
-  context: HttpContext,
+  context: SubscriptionsContext,
   { request }: Exchange,
   { key: id }: Route,
 ): Promise<Reply> {
@@ -171,7 +171,7 @@ export async function release(
 
 /** POST …/retry: lets workers have events again that were given up. */
 export async function retry(
-  context: HttpContext,
+  context: SubscriptionsContext,
   { request, credentials }: Exchange,
   { bucket, key: id }: Route,
 ): Promise<Reply> {
@@ -216,7 +216,7 @@ function parseAcks(bucket: string, value: unknown): Acknowledged[] | string {
 
 /** Returns the wake and the body of a request if its token is valid. */
 async function readWake(
-  context: HttpContext,
+  context: SubscriptionsContext,
   request: HttpRequest,
   id: string,
   purpose: TokenPurpose,
@@ -245,7 +245,7 @@ async function readWake(
 }
 
 async function tokenOf(
-  { keys, clock }: HttpContext,
+  { keys, clock }: SubscriptionsContext,
   { headers }: HttpRequest,
 ): Promise<SubscriptionToken | Unavailable | undefined> {
   const [, text] = /^Bearer +(\S+)$/i.exec(headers.get("authorization") ?? "") ?? [];

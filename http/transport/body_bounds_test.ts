@@ -4,7 +4,7 @@ import { Admission } from "../../shard/mod.ts";
 import { givenPlane, SETTINGS } from "../../tests/fixtures/plane.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
 import { BodyReader } from "./body.ts";
-import type { HttpContext } from "../context.ts";
+import type { HttpContext } from "../plane_context.ts";
 import { createHandler } from "../handler.ts";
 import { Outgoing } from "./outgoing.ts";
 import { responseOf } from "./response.ts";

@@ -8,7 +8,7 @@
 import { joinSlices } from "../../group/mod.ts";
 import { pause } from "../../io/mod.ts";
 import type { ReadPlan, StreamKey } from "../../stream/mod.ts";
-import type { HttpContext } from "../context.ts";
+import type { SharedContext } from "../context.ts";
 import { offsetText } from "../offsets.ts";
 
 /** Size of the parts that are read at a time. */
@@ -26,7 +26,7 @@ export type PlanFacts = Pick<ReadPlan, "facts">;
  * @throws if they no longer exist, for example because a snapshot has replaced them
  */
 export async function readOn(
-  { streams, clock }: HttpContext,
+  { streams, clock }: SharedContext,
   key: StreamKey,
   { facts }: PlanFacts,
   from: number,
@@ -58,7 +58,7 @@ export function bodyBytes({ facts: { json }, from }: ReadPlan, to: number): numb
  * message. The response has a `Content-Length`, so clients notice if the body breaks off.
  */
 export function stretchBody(
-  context: HttpContext,
+  context: SharedContext,
   key: StreamKey,
   plan: ReadPlan,
   to: number,

@@ -1,10 +1,8 @@
-import type { HeaderMap } from "../reply.ts";
-
 /** A response that can be cloned for the same status and headers. */
 interface Template {
   readonly response: Response;
   readonly status: number;
-  readonly headers: HeaderMap;
+  readonly headers: Record<string, string>;
 }
 
 /**
@@ -47,7 +45,7 @@ export class SharedBody {
     });
   }
 
-  response(status: number, headers: HeaderMap): Response {
+  response(status: number, headers: Record<string, string>): Response {
     let template = this.#template;
     if (template?.status !== status || !areSame(template.headers, headers)) {
       const response = new Response(this.bytes as BodyInit, { status, headers });
@@ -58,7 +56,7 @@ export class SharedBody {
   }
 }
 
-function areSame(one: HeaderMap, other: HeaderMap): boolean {
+function areSame(one: Record<string, string>, other: Record<string, string>): boolean {
   if (one === other) return true;
   let left = 0;
   for (const name in one) {

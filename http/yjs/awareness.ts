@@ -32,11 +32,12 @@ import {
   respondJson,
 } from "../reply.ts";
 import { missingPermission, respondForbidden } from "../auth/mod.ts";
-import type { HttpContext } from "../context.ts";
+import type { YjsContext } from "./context.ts";
 import { type Exchange, OPERATION } from "../exchange.ts";
 import { refuseNewStream } from "../limits/new_streams.ts";
 import { msUntilTokenExpires } from "../streams/read_request.ts";
-import { onceForAll, respondSignalFailure, respondSignals, sendSignal } from "../signals/mod.ts";
+import { sendSignal } from "../signals/send.ts";
+import { onceForAll, respondSignalFailure, respondSignals } from "../signals/events.ts";
 import { DataEvent, joinBytes } from "../live/sse_events.ts";
 
 /** The only name that each document has from the beginning. */
@@ -55,7 +56,7 @@ const HEADERS: Readonly<HeaderMap> = {
 
 /** Handles a request with `?awareness=NAME`. */
 export function handleAwareness(
-  context: HttpContext,
+  context: YjsContext,
   exchange: Exchange,
   route: Route,
   { awareness: name = DEFAULT, live }: Query,
@@ -86,7 +87,7 @@ function refuse({ credentials }: Exchange, route: Route, access: Access): Reply 
   return missing === undefined ? undefined : respondForbidden(missing);
 }
 
-async function send(context: HttpContext, exchange: Exchange, channel: Route): Promise<Reply> {
+async function send(context: YjsContext, exchange: Exchange, channel: Route): Promise<Reply> {
   const reply = await sendSignal(context, exchange, channel);
   if (reply.status < 300) reply.headers[STREAM_NEXT_OFFSET] = OFFSET;
   return reply;
@@ -96,16 +97,16 @@ async function send(context: HttpContext, exchange: Exchange, channel: Route): P
 const KEPT_MS = 5_000;
 /** Maximum number of them. */
 const KEPT_MAX = 100;
-const kept = new WeakMap<HttpContext["signals"], Map<string, Signal[]>>();
+const kept = new WeakMap<YjsContext["signals"], Map<string, Signal[]>>();
 
-function keptBy({ signals }: HttpContext): Map<string, Signal[]> {
+function keptBy({ signals }: YjsContext): Map<string, Signal[]> {
   const channels = kept.get(signals) ?? new Map<string, Signal[]>();
   kept.set(signals, channels);
   return channels;
 }
 
 /** Official clients ask where the awareness ends, and then for everything that comes after this. */
-async function begin(context: HttpContext, { key, offset: name }: Route): Promise<Reply> {
+async function begin(context: YjsContext, { key, offset: name }: Route): Promise<Reply> {
   const { clock, signals } = context;
   const id = `${key}//${name}`, channels = keptBy(context);
   if (!channels.has(id)) {
@@ -133,13 +134,13 @@ async function begin(context: HttpContext, { key, offset: name }: Route): Promis
 }
 
 /** Returns an empty response if there is a document. */
-async function find({ streams }: HttpContext, key: string): Promise<Reply> {
+async function find({ streams }: YjsContext, key: string): Promise<Reply> {
   const found = await streams.read({ key, from: "now", maxBytes: 0, touch: false });
   return "plan" in found ? respond(200, { ...HEADERS }) : respondFailure(found);
 }
 
 async function create(
-  context: HttpContext,
+  context: YjsContext,
   exchange: Exchange,
   key: string,
   name: string,
@@ -159,7 +160,7 @@ async function create(
   return respond(result.ok === "created" ? 201 : 200, { ...HEADERS });
 }
 
-async function remove(context: HttpContext, key: string, name: string): Promise<Reply> {
+async function remove(context: YjsContext, key: string, name: string): Promise<Reply> {
   const found = await find(context, key);
   if (found.status !== 200) return found;
   if (name === DEFAULT) return respond(204, {});
@@ -184,7 +185,7 @@ const eventOf = onceForAll(({ bytes }) =>
 );
 
 async function follow(
-  context: HttpContext,
+  context: YjsContext,
   exchange: Exchange,
   { key, offset: name }: Route,
 ): Promise<Reply> {
@@ -196,7 +197,7 @@ async function follow(
 
 /** Waits for the next signal. Clients miss those between two requests. */
 async function poll(
-  context: HttpContext,
+  context: YjsContext,
   { credentials, usage }: Exchange,
   { key, offset: name }: Route,
 ): Promise<Reply> {

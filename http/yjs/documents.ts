@@ -22,13 +22,14 @@ import { CREATE, READ } from "../action.ts";
 import { CLIENT_DATA_CSP, type Reply, respond, respondError } from "../reply.ts";
 import { append } from "../streams/append.ts";
 import { missingPermission, missingWritePermission, respondForbidden } from "../auth/mod.ts";
-import type { HttpContext } from "../context.ts";
+import type { YjsContext } from "./context.ts";
 import { create } from "../streams/create.ts";
 import type { Exchange } from "../exchange.ts";
 import { findFold, type Found, stateHeaders, STORE_EVERY } from "../folds/folds.ts";
 import { offsetText } from "../offsets.ts";
 import { head } from "../streams/head.ts";
-import { matches, read } from "../streams/read.ts";
+import { read } from "../streams/read.ts";
+import { matchesEtag } from "../etag.ts";
 import { incarnationOf } from "../streams/read_request.ts";
 
 /** Asks for the URL of the snapshot. */
@@ -43,7 +44,7 @@ const NEWER_BYTES_MAX = 1_024;
 
 /** `PUT`: creates a document. Providers send this each time, also those that may only read. */
 export async function createDocument(
-  context: HttpContext,
+  context: YjsContext,
   exchange: Exchange,
   route: Route,
   query: Query,
@@ -63,7 +64,7 @@ export async function createDocument(
 }
 
 /** If this fails, the document works, but opens slower. The next provider tries again. */
-async function addFold({ folds }: HttpContext, key: string): Promise<void> {
+async function addFold({ folds }: YjsContext, key: string): Promise<void> {
   const found = await folds.state({ key, wantsState: false, touch: false });
   if ("unavailable" in found || found.refused !== "fold_not_found") return;
   await folds.change(key, undefined, { fold: "yjs", storeEvery: STORE_EVERY, trims: false });
@@ -74,7 +75,7 @@ async function addFold({ folds }: HttpContext, key: string): Promise<void> {
  * others may still edit the document. So this is ignored, as in the official server.
  */
 export function appendUpdates(
-  context: HttpContext,
+  context: YjsContext,
   exchange: Exchange,
   route: Route,
   query: Query,
@@ -98,7 +99,7 @@ export function appendUpdates(
  * the whole document as one update, and not thousands. This also replaces updates that were deleted.
  */
 export function readDocument(
-  context: HttpContext,
+  context: YjsContext,
   exchange: Exchange,
   route: Route,
   query: Query,
@@ -117,13 +118,13 @@ export function readDocument(
   }).catch((reason) => exchange.fail(reason));
 }
 
-async function isTrimmed({ streams }: HttpContext, key: string, from: number): Promise<boolean> {
+async function isTrimmed({ streams }: YjsContext, key: string, from: number): Promise<boolean> {
   const found = await streams.read({ key, from, isOffset: true, maxBytes: 0, touch: false });
   return "refused" in found && found.refused === "offset_trimmed";
 }
 
 async function findSnapshot(
-  context: HttpContext,
+  context: YjsContext,
   exchange: Exchange,
   route: Route,
   query: Query,
@@ -140,7 +141,7 @@ async function findSnapshot(
 }
 
 async function readSnapshot(
-  context: HttpContext,
+  context: YjsContext,
   exchange: Exchange,
   route: Route,
   query: Query,
@@ -158,7 +159,7 @@ async function readSnapshot(
 /** @param asUpdate whether to return the state like an appended update, after its length */
 function respondState({ request }: Exchange, found: Found, asUpdate: boolean): Reply {
   const headers = stateHeaders(found);
-  if (matches(request.headers.get(IF_NONE_MATCH), headers[ETAG] ?? "")) {
+  if (matchesEtag(request.headers.get(IF_NONE_MATCH), headers[ETAG] ?? "")) {
     return respond(304, headers);
   }
   headers[CONTENT_TYPE] = found.facts.contentType;
@@ -169,7 +170,7 @@ function respondState({ request }: Exchange, found: Found, asUpdate: boolean): R
 
 /** The state of a document; undefined if it has none, so that all updates must be read. */
 async function find(
-  context: HttpContext,
+  context: YjsContext,
   { request }: Exchange,
   { key }: Route,
   query: Query,

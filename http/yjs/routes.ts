@@ -1,30 +1,34 @@
 import { IF_MATCH, IF_NONE_MATCH, type Query, YJS_PATTERN } from "../../protocol/mod.ts";
 import {
   type Action,
-  type Actions,
   APPEND_OR_SIGNAL,
   CREATE_OR_READ,
   DELETE,
   READ,
+  type Routes,
 } from "../action.ts";
 import { remove } from "../streams/create.ts";
 import { OPERATION } from "../exchange.ts";
 import { head } from "../streams/head.ts";
 import { handleAwareness } from "./awareness.ts";
 import { appendUpdates, createDocument, readDocument } from "./documents.ts";
+import type { YjsContext } from "./context.ts";
 
 /** Requests with `?awareness=NAME` aren't for the document itself, and their bodies aren't stored. */
 function isForDocument(query: Query): boolean {
   return query.awareness === undefined;
 }
 
-function either(handle: Action["handle"]): Action["handle"] {
+type Handle = Action<YjsContext>["handle"];
+
+/** Uses `handle` for requests about the document, and `handleAwareness()` for the others. */
+function either(handle: Handle): Handle {
   return (context, exchange, route, query) =>
     (isForDocument(query) ? handle : handleAwareness)(context, exchange, route, query);
 }
 
 /** Documents for `YjsProvider`. */
-export const YJS_ROUTES: Readonly<Record<string, Actions>> = {
+export const YJS_ROUTES: Routes<YjsContext> = {
   [YJS_PATTERN]: {
     PUT: {
       purpose: "[Create a Yjs document](folds.md#yjs-documents), or check that it exists",

@@ -6,7 +6,7 @@ import {
 } from "../../folds/bounds.ts";
 import { PARAMETERS_MAX, PATTERNS_MAX } from "../../http/live/multiplex/request.ts";
 import { RESPONSE_BYTES_MAX } from "../../http/streams/read_request.ts";
-import { CHANNEL_BYTES_MAX } from "../../http/signals/mod.ts";
+import { CHANNEL_BYTES_MAX } from "../../http/signals/send.ts";
 import { MESSAGES_MAX } from "../../http/streams/write_request.ts";
 import {
   nameOf,

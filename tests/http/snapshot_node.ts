@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { HttpSettings } from "../../http/context.ts";
+import type { HttpSettings } from "../../http/settings.ts";
 import { ClientPlane } from "../../http/plane.ts";
 import { listen } from "../../http/transport/serve.ts";
 import { SystemClock } from "../../io/clock.ts";

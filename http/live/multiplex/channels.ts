@@ -3,7 +3,7 @@ import type { Signal } from "../../../node/signals/signals.ts";
 import type { ErrorCode } from "../../../protocol/mod.ts";
 import type { StreamKey } from "../../../stream/mod.ts";
 import type { Credentials } from "../../auth/mod.ts";
-import type { HttpContext } from "../../context.ts";
+import type { MultiplexContext } from "./context.ts";
 import { joinAll } from "../sse_events.ts";
 import { controlEvent, errorOf } from "./events.ts";
 import { mayRead } from "./rights.ts";
@@ -43,7 +43,7 @@ function eventOf(signal: Signal, name: string): Uint8Array {
  * @param credentials what they don't cover looks as if it didn't exist
  */
 export async function listenTo(
-  { signals, streams }: HttpContext,
+  { signals, streams }: MultiplexContext,
   { name, key, channel }: NamedChannel,
   credentials: Credentials | undefined,
   writer: EventWriter,

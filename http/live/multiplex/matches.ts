@@ -1,7 +1,7 @@
 import { pathIn, type Pattern, type StreamKey } from "../../../stream/mod.ts";
 import type { Credentials } from "../../auth/mod.ts";
 import { covered } from "../../streams/buckets.ts";
-import type { HttpContext } from "../../context.ts";
+import type { MultiplexContext } from "./context.ts";
 import { knownHashOf, type Places } from "./places.ts";
 import { mayRead } from "./rights.ts";
 
@@ -47,7 +47,7 @@ export interface MatchesReader {
 
 /** Finds the streams that a pattern matches, then new ones until the returned function is called. */
 export async function findMatches(
-  { clock, streams, listings }: HttpContext,
+  { clock, streams, listings }: MultiplexContext,
   pattern: Pattern,
   { credentials, places, limits: { existing } }: Search,
   reader: MatchesReader,

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { Pattern } from "../../../stream/mod.ts";
 import { SimClock } from "../../../tests/sim/clock.ts";
-import type { HttpContext } from "../../context.ts";
+import type { MultiplexContext } from "./context.ts";
 import { findMatches, HEADER_LIMITS } from "./matches.ts";
 
 /** Searches a bucket with so many thousand names, of which only the first one matches. */
@@ -20,7 +20,7 @@ async function search(thousands: number): Promise<unknown[]> {
   const found: unknown[] = [];
   const asked = { credentials: undefined, places: undefined, limits: HEADER_LIMITS };
   // The only parts that are used.
-  await findMatches(context as unknown as HttpContext, new Pattern("demo/*/done"), asked, {
+  await findMatches(context as unknown as MultiplexContext, new Pattern("demo/*/done"), asked, {
     onMatch: (key) => found.push(key),
     onMore: ({ text }, isSure) => found.push([text, isSure]),
     onLost: () => found.push("lost"),

@@ -7,16 +7,24 @@
  *                                          └► followed.ts ─► feed of another one
  * ```
  *
+ * Begin with {@linkcode readLive}, which handles the request.
+ *
  * @module
  */
 
 import { CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE } from "../../../protocol/mod.ts";
 import { TimeSlices } from "../../../shard/mod.ts";
-import { CLIENT_DATA_CSP, NO_TRANSFORM, type Reply, respond, respondError } from "../../reply.ts";
-import type { HttpContext } from "../../context.ts";
+import {
+  CLIENT_DATA_CSP,
+  NO_TRANSFORM,
+  type Reply,
+  respond,
+  respondBodyError,
+  respondError,
+} from "../../reply.ts";
+import type { MultiplexContext } from "./context.ts";
 import { isEventSource } from "../event_source.ts";
 import { type Exchange, OPERATION } from "../../exchange.ts";
-import { respondBodyError } from "../../streams/append.ts";
 import { eventHeaders } from "../sse_events.ts";
 import { BODY_STREAMS_MAX, parseLiveParams, URL_STREAMS_MAX } from "./request.ts";
 import { BODY_LIMITS, HEADER_LIMITS, ONE_ID_LIMITS } from "./matches.ts";
@@ -29,7 +37,7 @@ import { EventList, EventStream } from "./response.ts";
 const BODY_BYTES_MAX = 4 * 1024 * 1024;
 
 /** GET and POST /__ursula/live. */
-export async function readLive(context: HttpContext, exchange: Exchange): Promise<Reply> {
+export async function readLive(context: MultiplexContext, exchange: Exchange): Promise<Reply> {
   const { request, method, credentials, usage } = exchange;
   const isPost = method === "POST";
   await context.liveReaders.turns.next(usage?.share);
@@ -75,7 +83,7 @@ export async function readLive(context: HttpContext, exchange: Exchange): Promis
 }
 
 /** Whether all streams are closed and the client already has all their data. */
-async function hasAll({ streams }: HttpContext, wanted: Wanted): Promise<boolean> {
+async function hasAll({ streams }: MultiplexContext, wanted: Wanted): Promise<boolean> {
   const { patterns, places, credentials } = wanted;
   const knowsAll = wanted.streams.every(({ key }, at) => {
     return places?.named[at]?.isOver && mayRead(credentials, key);

@@ -13,7 +13,7 @@
  * @module
  */
 
-import { markOf } from "../../streams/read_request.ts";
+import { markOf } from "../cursor.ts";
 
 /** A place in a stream. */
 export interface Place {

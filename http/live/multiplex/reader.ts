@@ -12,7 +12,7 @@ import {
 } from "../../../stream/mod.ts";
 import type { Failure } from "../../reply.ts";
 import { readOn } from "../../transport/client_bytes.ts";
-import type { HttpContext } from "../../context.ts";
+import type { MultiplexContext } from "./context.ts";
 import { ABSENT } from "../event_source.ts";
 import type { LiveReader } from "../live_readers.ts";
 import { isBeyondTail, offsetText } from "../../offsets.ts";
@@ -46,7 +46,7 @@ export interface Wanted extends Search {
  */
 export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader {
   readonly usage: Usage | undefined;
-  readonly #context: HttpContext;
+  readonly #context: MultiplexContext;
   /** The request without its named streams, which would take memory. */
   readonly #wanted: Omit<Wanted, "streams" | "known">;
   readonly #writer: EventWriter;
@@ -71,7 +71,7 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
   #isReading = false;
   #isOver = false;
 
-  constructor(context: HttpContext, wanted: Wanted, outlet: Outlet) {
+  constructor(context: MultiplexContext, wanted: Wanted, outlet: Outlet) {
     const { streams, known, patterns, channels, limits, places, credentials } = wanted;
     this.#context = context;
     this.usage = wanted.usage;

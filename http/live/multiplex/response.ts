@@ -1,4 +1,4 @@
-import type { HttpContext } from "../../context.ts";
+import type { MultiplexContext } from "./context.ts";
 import { isRevoked, msUntilTokenExpires } from "../../streams/read_request.ts";
 import { ALIVE, joinBytes, KEEP_ALIVE, opening, retryLine } from "../sse_events.ts";
 import { controlEvent, jsonOf } from "./events.ts";
@@ -20,14 +20,14 @@ const encoder = new TextEncoder();
 /** The body of a response with the events of many streams. The client can read it slowly. */
 abstract class LiveBody implements Outlet {
   readonly body: ReadableStream<Uint8Array<ArrayBuffer>>;
-  protected readonly context: HttpContext;
+  protected readonly context: MultiplexContext;
   protected readonly reader: StreamsReader;
   readonly #sender: Pick<Wanted, "credentials" | "usage">;
   readonly #endsAtMs: number;
   #controller!: ReadableStreamDefaultController<Uint8Array>;
   #lastSentMs: number;
 
-  constructor(context: HttpContext, wanted: Wanted, maxAgeMs: number) {
+  constructor(context: MultiplexContext, wanted: Wanted, maxAgeMs: number) {
     this.context = context;
     this.#sender = { credentials: wanted.credentials, usage: wanted.usage };
     this.#lastSentMs = context.clock.monotonicMs();
@@ -102,7 +102,7 @@ export class EventStream extends LiveBody {
   #isUpToDate = false;
 
   constructor(
-    context: HttpContext,
+    context: MultiplexContext,
     wanted: Wanted,
     options: {
       /** Whether the client continues with `Last-Event-ID`. */
@@ -154,7 +154,7 @@ export class EventList extends LiveBody {
   protected readonly sign: Uint8Array = SPACE;
   #hasEvents = false;
 
-  constructor(context: HttpContext, wanted: Wanted, waitMs: number) {
+  constructor(context: MultiplexContext, wanted: Wanted, waitMs: number) {
     super(context, wanted, waitMs);
     this.send(encoder.encode('{"events":['));
     this.reader.begin();

@@ -1,0 +1,149 @@
+import { hash } from "node:crypto";
+import {
+  ADMIN_PREFIX,
+  ALLOW,
+  CACHE_CONTROL,
+  CONTENT_SECURITY_POLICY,
+  CONTENT_TYPE,
+  ETAG,
+  IF_NONE_MATCH,
+} from "../../protocol/mod.ts";
+import { accepts } from "../accept.ts";
+import { type HeaderMap, type Reply, respond, respondError } from "../reply.ts";
+import { compressed } from "../transport/compress.ts";
+import { matchesEtag } from "../etag.ts";
+import type { HttpHeaders, HttpRequest } from "../request.ts";
+import { SharedBody } from "../transport/shared_body.ts";
+import files from "./page.json" with { type: "json" };
+
+/** Start of the paths of all files. */
+const PREFIX = `${ADMIN_PREFIX}/console/`;
+const PAGE = "index.html";
+
+/**
+ * The page can only load from and connect to this server. Other pages can't show it in a frame,
+ * where they could trick people into clicking.
+ */
+const POLICY = [
+  "default-src 'none'",
+  "script-src 'self'",
+  "style-src 'self'",
+  "img-src 'self' data: blob:",
+  "connect-src 'self'",
+  "base-uri 'none'",
+  "form-action 'none'",
+  "frame-ancestors 'none'",
+].join("; ");
+
+/** The thread that runs people's expressions can't connect to anything. */
+const WORKER_POLICY = "default-src 'none'; script-src 'unsafe-eval'";
+
+class ConsoleFile {
+  readonly contentType: string;
+  readonly policy: string;
+  readonly #text: string;
+  #body: SharedBody | undefined;
+  #etag: string | undefined;
+
+  constructor(contentType: string, text: string, policy: string = POLICY) {
+    this.contentType = contentType;
+    this.policy = policy;
+    this.#text = text;
+  }
+
+  /** Created when it is first needed: most nodes never serve the page. Compressed only once. */
+  get body(): SharedBody {
+    return this.#body ??= new SharedBody(new TextEncoder().encode(this.#text), true);
+  }
+
+  get etag(): string {
+    return this.#etag ??= `"${hash("sha256", this.#text).slice(0, 32)}"`;
+  }
+}
+
+const FILES: ReadonlyMap<string, ConsoleFile> = new Map([
+  [PAGE, new ConsoleFile("text/html; charset=utf-8", files[PAGE])],
+  ["app.js", new ConsoleFile("text/javascript; charset=utf-8", files["app.js"])],
+  [
+    "search.js",
+    new ConsoleFile("text/javascript; charset=utf-8", files["search.js"], WORKER_POLICY),
+  ],
+  ["style.css", new ConsoleFile("text/css; charset=utf-8", files["style.css"])],
+]);
+
+/** The page at the admin address also contains the address for clients. */
+let operatorsPage: { readonly clients: string; readonly file: ConsoleFile } | undefined;
+
+/** @param clients a port on the same host, a whole URL, or an empty text */
+function pageForOperators(clients: string): ConsoleFile {
+  if (operatorsPage?.clients !== clients) {
+    const safe = clients.replace(/[&"<]/g, (character) => `&#${character.charCodeAt(0)};`);
+    const text = files[PAGE].replace(
+      "<title>",
+      `<meta name="clients" content="${safe}">\n    <title>`,
+    );
+    operatorsPage = { clients, file: new ConsoleFile("text/html; charset=utf-8", text) };
+  }
+  return operatorsPage.file;
+}
+
+/**
+ * Returns the path that a request is for. `/` is the console for browsers, and the list of buckets
+ * for programs.
+ *
+ * @param path as in the request line, without the query
+ */
+export function consolePath(path: string, method: string, headers: HttpHeaders): string {
+  if (path !== "/" || (method !== "GET" && method !== "HEAD")) return path;
+  const accept = headers.get("accept");
+  // Java's `HttpURLConnection` accepts both in every request.
+  const isBrowser = accepts(accept, "text/html") && !accepts(accept, "image/gif");
+  return isBrowser ? PREFIX + PAGE : path;
+}
+
+/**
+ * Returns a file of the console, even if the cluster hasn't formed yet. Undefined if the path isn't
+ * part of the console.
+ *
+ * @param clients at the admin address: the port for clients, a whole URL, or an empty text
+ */
+export function handleConsole(
+  path: string,
+  request: HttpRequest,
+  clients?: () => string,
+): Promise<Reply> | undefined {
+  const { method, headers } = request;
+  const asked = consolePath(path, method, headers);
+  if (!asked.startsWith(PREFIX)) return undefined;
+  if (method !== "GET" && method !== "HEAD") {
+    return Promise.resolve(respondError("method_not_allowed", { [ALLOW]: "GET, HEAD" }));
+  }
+  return consoleFile(asked.slice(PREFIX.length), request, clients);
+}
+
+/** `GET /__ursula/console/{name}` */
+export async function consoleFile(
+  name: string,
+  request: HttpRequest,
+  clients?: () => string,
+): Promise<Reply> {
+  const isForOperators = name === PAGE && clients !== undefined;
+  const file = isForOperators ? pageForOperators(clients()) : FILES.get(name);
+  if (file === undefined) return respondError("not_found");
+  const headers: HeaderMap = {
+    [CONTENT_TYPE]: file.contentType,
+    [CONTENT_SECURITY_POLICY]: file.policy,
+    "referrer-policy": "no-referrer",
+  };
+  if (name === PAGE) {
+    // The path `/` has other responses, too.
+    headers["vary"] = "accept";
+    headers[CACHE_CONTROL] = "no-store";
+    return respond(200, headers, file.body.bytes);
+  }
+  headers[CACHE_CONTROL] = "no-cache";
+  headers[ETAG] = file.etag;
+  if (matchesEtag(request.headers.get(IF_NONE_MATCH), file.etag)) return respond(304, headers);
+  const body = await compressed(request, file.contentType, headers, file.body);
+  return respond(200, headers, body instanceof SharedBody ? body.bytes : body);
+}

@@ -1,0 +1,18 @@
+import { EVERYBODY, type Routes } from "../action.ts";
+import { respondError } from "../reply.ts";
+import { consoleFile } from "./files.ts";
+import { OPERATION } from "../exchange.ts";
+import type { SharedContext } from "../context.ts";
+
+/** The route of the console's files. */
+export const CONSOLE_ROUTES: Routes<Pick<SharedContext, "settings">> = {
+  "/__ursula/console/{name}": {
+    GET: {
+      purpose: "[Get a file of the console](#web-pages)",
+      access: EVERYBODY,
+      operation: OPERATION.other,
+      handle: ({ settings }, { request }, { offset: name }) =>
+        settings.console ? consoleFile(name, request) : respondError("not_found"),
+    },
+  },
+};

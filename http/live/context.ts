@@ -1,0 +1,8 @@
+import type { SharedContext } from "../context.ts";
+import type { LiveReaders } from "./live_readers.ts";
+
+/** What long-polls and server-sent events use. */
+export interface LiveContext extends SharedContext {
+  /** The open live responses of this shard. */
+  readonly liveReaders: LiveReaders;
+}

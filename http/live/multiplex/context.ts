@@ -1,0 +1,10 @@
+import type { Listings } from "../../../node/streams/listing.ts";
+import type { FoldsContext } from "../../folds/context.ts";
+import type { SignalsContext } from "../../signals/context.ts";
+import type { LiveContext } from "../context.ts";
+
+/** What a response with many streams uses. It can also contain signals and compacted streams. */
+export interface MultiplexContext extends LiveContext, FoldsContext, SignalsContext {
+  /** Finds the streams that match a pattern. */
+  readonly listings: Listings;
+}

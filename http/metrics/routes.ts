@@ -1,0 +1,52 @@
+import { EVERYBODY, READ_OR_ADMIN, type Routes } from "../action.ts";
+import { OPERATION } from "../exchange.ts";
+import { respondPublicHealth } from "./health.ts";
+import { health, readiness } from "./readiness.ts";
+import { metricsJson, metricsText } from "./mod.ts";
+import type { MetricsContext } from "./context.ts";
+
+/** Routes of health checks and metrics. */
+export const METRICS_ROUTES: Routes<MetricsContext> = {
+  "/healthz": {
+    GET: {
+      purpose: "[Check whether the process is up](#health-and-metrics)",
+      access: EVERYBODY,
+      operation: OPERATION.healthz,
+      limits: "none",
+      handle: health,
+    },
+  },
+  "/readyz": {
+    GET: {
+      purpose: "[Check whether the node is ready](#health-and-metrics)",
+      access: EVERYBODY,
+      operation: OPERATION.readyz,
+      limits: "none",
+      handle: ({ facts }) => facts().then(readiness),
+    },
+  },
+  "/metrics": {
+    GET: {
+      purpose: "[Metrics for Prometheus](#health-and-metrics)",
+      access: READ_OR_ADMIN,
+      operation: OPERATION.metrics,
+      handle: async ({ facts }, { credentials }) => metricsText(await facts(), credentials),
+    },
+  },
+  "/__ursula/metrics": {
+    GET: {
+      purpose: "[Metrics as JSON](#health-and-metrics)",
+      access: READ_OR_ADMIN,
+      operation: OPERATION.metrics,
+      handle: async ({ facts }, { credentials }) => metricsJson(await facts(), credentials),
+    },
+  },
+  "/__ursula/health": {
+    GET: {
+      purpose: "[How the cluster is, in one sentence](#health-and-metrics)",
+      access: READ_OR_ADMIN,
+      operation: OPERATION.metrics,
+      handle: ({ facts }) => facts().then(({ health }) => respondPublicHealth(health)),
+    },
+  },
+};

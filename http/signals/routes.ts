@@ -1,0 +1,27 @@
+import { READ, type Routes, SIGNAL } from "../action.ts";
+import { respondError } from "../reply.ts";
+import { OPERATION } from "../exchange.ts";
+import { respondSignals } from "./events.ts";
+import { isTooLong, LONG_CHANNEL, sendSignal } from "./send.ts";
+import type { SignalsContext } from "./context.ts";
+
+/** Routes of signals, by pattern. */
+export const SIGNAL_ROUTES: Routes<SignalsContext> = {
+  "/{bucket}/{stream}/signals/{channel}": {
+    POST: {
+      purpose: "[Send a signal](#signals)",
+      access: SIGNAL,
+      operation: OPERATION.signal,
+      handle: sendSignal,
+    },
+    GET: {
+      purpose: "[Listen to signals](#signals)",
+      access: READ,
+      operation: OPERATION.sse,
+      handle: (context, exchange, { key, offset: channel }) =>
+        isTooLong(channel)
+          ? respondError("path_too_long", {}, { message: LONG_CHANNEL })
+          : respondSignals(context, exchange, key, channel),
+    },
+  },
+};

@@ -1,0 +1,156 @@
+import { IF_MATCH, IF_NONE_MATCH } from "../../protocol/mod.ts";
+import {
+  APPEND,
+  APPEND_OR_CLOSE,
+  CREATE,
+  DELETE,
+  MANAGE,
+  READ,
+  READ_CHECKED_BY_ROUTE,
+  type Routes,
+  SNAPSHOT,
+} from "../action.ts";
+import { append } from "./append.ts";
+import { appendBatch } from "./append_batch.ts";
+import { bootstrap } from "./bootstrap.ts";
+import { createBucket, deleteBucket, describeBucket, listBuckets, listStreams } from "./buckets.ts";
+import { create, remove } from "./create.ts";
+import { OPERATION } from "../exchange.ts";
+import { head } from "./head.ts";
+import { read } from "./read.ts";
+import { changeStream } from "./retention.ts";
+import { deleteSnapshot, locateSnapshot, publishSnapshot, readSnapshot } from "./snapshots.ts";
+import type { StreamsContext } from "./context.ts";
+
+/**
+ * Routes of streams, their snapshots, and buckets. `/v1/stream/{path}` is another form of
+ * `/{bucket}/{stream}`, also for batches.
+ */
+export const STREAM_ROUTES: Routes<StreamsContext> = {
+  "/{bucket}/{stream}": {
+    PUT: {
+      purpose: "[Create a stream](#create-a-stream) or a [fork](#fork-a-stream)",
+      access: CREATE,
+      operation: OPERATION.create,
+      checks: IF_NONE_MATCH,
+      stores: true,
+      handle: create,
+    },
+    POST: {
+      purpose: "[Append](#append), or close the stream",
+      access: APPEND_OR_CLOSE,
+      operation: OPERATION.append,
+      checks: IF_MATCH,
+      stores: true,
+      handle: append,
+    },
+    GET: {
+      purpose:
+        "[Read](#read), [long-poll](#long-poll) or [server-sent events](#server-sent-events)",
+      access: READ,
+      operation: OPERATION.read,
+      handle: read,
+    },
+    HEAD: {
+      purpose: "[Get metadata](#get-metadata)",
+      access: READ,
+      operation: OPERATION.head,
+      handle: head,
+    },
+    DELETE: {
+      purpose: "[Delete a stream](#delete-a-stream)",
+      access: DELETE,
+      operation: OPERATION.delete,
+      handle: remove,
+    },
+    PATCH: {
+      purpose: "[Change how much is kept](#delete-old-messages)",
+      access: MANAGE,
+      operation: OPERATION.other,
+      handle: changeStream,
+    },
+  },
+  "/{bucket}/{stream}/append-batch": {
+    POST: {
+      purpose: "[Append a batch](#append-a-batch)",
+      access: APPEND,
+      operation: OPERATION.append_batch,
+      checks: IF_MATCH,
+      stores: true,
+      handle: appendBatch,
+    },
+  },
+  "/{bucket}/{stream}/snapshot": {
+    GET: {
+      purpose: "[Find the snapshot](#snapshots)",
+      access: READ,
+      operation: OPERATION.snapshot_read,
+      handle: locateSnapshot,
+    },
+  },
+  "/{bucket}/{stream}/snapshot/{offset}": {
+    GET: {
+      purpose: "[Read the snapshot](#snapshots)",
+      access: READ,
+      operation: OPERATION.snapshot_read,
+      handle: readSnapshot,
+    },
+    PUT: {
+      purpose: "[Publish a snapshot](#snapshots)",
+      access: SNAPSHOT,
+      operation: OPERATION.snapshot_publish,
+      stores: true,
+      handle: publishSnapshot,
+    },
+    DELETE: {
+      purpose: "[Not possible](#snapshots)",
+      access: SNAPSHOT,
+      operation: OPERATION.snapshot_delete,
+      handle: deleteSnapshot,
+    },
+  },
+  "/{bucket}/{stream}/bootstrap": {
+    GET: {
+      purpose: "[Read the snapshot and all later messages](#bootstrap)",
+      access: READ,
+      operation: OPERATION.bootstrap,
+      handle: bootstrap,
+    },
+  },
+  "/": {
+    GET: {
+      purpose: "[List buckets](#list-buckets-and-streams)",
+      access: READ_CHECKED_BY_ROUTE,
+      operation: OPERATION.bucket_list,
+      handle: listBuckets,
+    },
+  },
+  "/{bucket}/streams": {
+    GET: {
+      purpose: "[List streams](#list-buckets-and-streams)",
+      access: READ_CHECKED_BY_ROUTE,
+      operation: OPERATION.stream_list,
+      handle: listStreams,
+    },
+  },
+  "/{bucket}": {
+    PUT: {
+      purpose: "[Create a bucket](#buckets)",
+      access: MANAGE,
+      operation: OPERATION.bucket_create,
+      handle: createBucket,
+    },
+    GET: {
+      purpose: "[Describe a bucket](#buckets)",
+      access: READ,
+      operation: OPERATION.bucket_read,
+      handle: describeBucket,
+    },
+    DELETE: {
+      purpose: "[Delete an empty bucket](#buckets)",
+      access: MANAGE,
+      operation: OPERATION.bucket_delete,
+      handle: deleteBucket,
+    },
+  },
+};

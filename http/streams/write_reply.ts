@@ -1,0 +1,41 @@
+/**
+ * What the handlers of writes make of the result of a command.
+ *
+ * @module
+ */
+
+import {
+  PRODUCER_EPOCH,
+  PRODUCER_SEQ,
+  STREAM_CLOSED,
+  STREAM_INCARNATION,
+  STREAM_NEXT_OFFSET,
+} from "../../protocol/mod.ts";
+import type { CommandResult } from "../../group/mod.ts";
+import type { AppendStream } from "../../stream/mod.ts";
+import type { HeaderMap, Reply } from "../reply.ts";
+import { offsetText } from "../offsets.ts";
+
+/** Creates the response for a successful append. */
+export function respondAppended(
+  { ok, facts, producer }: Extract<CommandResult, { ok: "appended" | "repeated" }>,
+  command: AppendStream,
+): Reply {
+  const headers: HeaderMap = {
+    [STREAM_NEXT_OFFSET]: offsetText(facts, facts.tail),
+    [STREAM_INCARNATION]: facts.incarnation,
+  };
+  if (facts.closed) headers[STREAM_CLOSED] = "true";
+  if (producer === undefined) return { status: 204, headers, body: null };
+  headers[PRODUCER_EPOCH] = String(producer.epoch);
+  headers[PRODUCER_SEQ] = String(producer.seq);
+  // 200 distinguishes new data from a duplicate. Closing without data always has 204 (protocol
+  // §5.2.1).
+  const isNew = ok === "appended" && command.body !== undefined;
+  return { status: isNew ? 200 : 204, headers, body: null };
+}
+
+/** A command has the result of another type of command. */
+export function unexpectedResult(ok: string): Error {
+  return new Error(`invariant: unexpected outcome ${ok}`);
+}

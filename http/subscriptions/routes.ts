@@ -1,0 +1,124 @@
+import {
+  EVERYBODY,
+  READ_CHECKED_BY_ROUTE,
+  type Routes,
+  WRITE_CHECKED_BY_ROUTE,
+} from "../action.ts";
+import { OPERATION } from "../exchange.ts";
+import { listSubscriptions } from "./list.ts";
+import { acknowledge, claim, release, retry } from "./work.ts";
+import {
+  changeSubscription,
+  deleteSubscription,
+  getSubscription,
+  linkStreams,
+  putSubscription,
+  unlinkStream,
+  webhookKeys,
+} from "./manage.ts";
+import type { SubscriptionsContext } from "./context.ts";
+
+/** Routes of subscriptions, for those who manage them and for their workers. */
+export const SUBSCRIPTION_ROUTES: Routes<SubscriptionsContext> = {
+  "/__ds/subscriptions": {
+    GET: {
+      purpose: "[List subscriptions that the token covers](#subscriptions)",
+      access: READ_CHECKED_BY_ROUTE,
+      operation: OPERATION.subscription,
+      handle: listSubscriptions,
+    },
+  },
+  "/__ds/subscriptions/{id}": {
+    PUT: {
+      purpose: "[Create a subscription](#subscriptions)",
+      access: WRITE_CHECKED_BY_ROUTE,
+      operation: OPERATION.subscription,
+      handle: putSubscription,
+    },
+    PATCH: {
+      purpose: "[Change its settings](#subscriptions)",
+      access: WRITE_CHECKED_BY_ROUTE,
+      operation: OPERATION.subscription,
+      handle: changeSubscription,
+    },
+    GET: {
+      purpose: "[Get a subscription and its streams](#subscriptions)",
+      access: READ_CHECKED_BY_ROUTE,
+      operation: OPERATION.subscription,
+      handle: getSubscription,
+    },
+    DELETE: {
+      purpose: "[Delete a subscription](#subscriptions)",
+      access: WRITE_CHECKED_BY_ROUTE,
+      operation: OPERATION.subscription,
+      handle: deleteSubscription,
+    },
+  },
+  "/__ds/subscriptions/{id}/streams": {
+    POST: {
+      purpose: "[Add streams by name](#subscriptions)",
+      access: WRITE_CHECKED_BY_ROUTE,
+      operation: OPERATION.subscription,
+      handle: linkStreams,
+    },
+  },
+  "/__ds/subscriptions/{id}/streams/{path}": {
+    DELETE: {
+      purpose: "[Remove a stream that was added by name](#subscriptions)",
+      access: WRITE_CHECKED_BY_ROUTE,
+      operation: OPERATION.subscription,
+      handle: unlinkStream,
+    },
+  },
+  "/__ds/subscriptions/{id}/claim": {
+    POST: {
+      purpose: "[Get streams with new events](#subscriptions)",
+      access: WRITE_CHECKED_BY_ROUTE,
+      operation: OPERATION.subscription,
+      handle: claim,
+    },
+  },
+  "/__ds/subscriptions/{id}/ack": {
+    POST: {
+      purpose: "[Acknowledge events, with the token of the claim](#subscriptions)",
+      access: EVERYBODY,
+      operation: OPERATION.subscription,
+      limits: "none",
+      handle: acknowledge("claim"),
+    },
+  },
+  "/__ds/subscriptions/{id}/release": {
+    POST: {
+      purpose: "[Give up a claim, with its token](#subscriptions)",
+      access: EVERYBODY,
+      operation: OPERATION.subscription,
+      limits: "none",
+      handle: release,
+    },
+  },
+  "/__ds/subscriptions/{id}/retry": {
+    POST: {
+      purpose: "[Process events once more that were given up](#subscriptions)",
+      access: WRITE_CHECKED_BY_ROUTE,
+      operation: OPERATION.subscription,
+      handle: retry,
+    },
+  },
+  "/__ds/subscriptions/{id}/callback": {
+    POST: {
+      purpose: "[Acknowledge events, with the token of the webhook](#subscriptions)",
+      access: EVERYBODY,
+      operation: OPERATION.subscription,
+      limits: "none",
+      handle: acknowledge("callback"),
+    },
+  },
+  "/__ds/jwks.json": {
+    GET: {
+      purpose: "[Get the public keys of webhooks](#subscriptions)",
+      access: EVERYBODY,
+      operation: OPERATION.subscription,
+      handle: webhookKeys,
+    },
+  },
+};
