@@ -8,7 +8,7 @@ import type { Gate, TokenDays } from "./auth/mod.ts";
 import { BodyReader } from "./transport/body.ts";
 import type { CertificateFacts } from "./transport/certificates.ts";
 import type { HttpContext } from "./plane_context.ts";
-import type { NodeIdentity } from "./metrics/context.ts";
+import type { NodeFacts, NodeIdentity } from "./metrics/context.ts";
 import type { HttpSettings } from "./settings.ts";
 import type { FileHandleMonitor } from "./transport/handle_monitor.ts";
 import { createHandler, type Handler } from "./handler.ts";
@@ -24,160 +24,63 @@ import { responseOf } from "./transport/response.ts";
 import { RecentReads } from "./transport/shared_body.ts";
 import { type Arrival, StalledClients } from "./transport/stalled_clients.ts";
 import { Traffic } from "./exchange.ts";
+import type { PlaneFacts, ShardPlane } from "../shard/mod.ts";
 
 /** How long used tokens are reported. Reports are more frequent. */
 const TOKENS_USED_MS = 60_000;
+
+/** What a {@linkcode ClientPlane} is made of. */
+export interface PlaneOptions {
+  readonly runtime: ShardRuntime;
+  readonly io: { clock: Clock; random: Random; tracer?: Tracer | undefined };
+  readonly settings: HttpSettings;
+  readonly identity: NodeIdentity;
+  /** Checks tokens. By default, everything is allowed. */
+  readonly gate?: Gate | undefined;
+  /** When the node's certificates expire. @default none */
+  readonly certificates?: () => readonly CertificateFacts[];
+  /** Problems with changed auth files and certificates. Only for the first shard. */
+  readonly fileProblems?: () => readonly string[];
+  /** Why the data directory has old data that can be deleted. Only for the first shard. */
+  readonly oldData?: () => string | undefined;
+  /** Resources of the process. Missing in a simulation. */
+  readonly usage?: () => ProcessUsage;
+  /** Only for the first shard. */
+  readonly samples?: Samples;
+  /** Only for the first shard, and only with an auth file. */
+  readonly tokenDays?: TokenDays | undefined;
+  /** Hosts of the nodes, by their ids. Only for the first shard, which checks their health. */
+  readonly hosts?: () => ReadonlyMap<number, string>;
+  /** Log for operators. Only for the first shard. */
+  readonly log?: LogLine;
+  /** Missing in a simulation. */
+  readonly handles?: FileHandleMonitor;
+  readonly connections?: Connections | undefined;
+  readonly onError: (reason: unknown) => void;
+  readonly audit?: AuditLog | undefined;
+  /** Logs every request if `settings.logRequests` is set. */
+  readonly logRequest?: LogRequest;
+}
 
 /** Handles all requests of a shard, for clients. */
 export class ClientPlane {
   readonly handle: Handler;
   /** The admin API uses this, too. */
   readonly context: HttpContext;
-  readonly #createHandler: (changed: Partial<HttpContext>) => Handler;
-  #handleAdmin: Handler | undefined;
-  readonly #bodies: BodyReader;
-  readonly #proxy: UpstreamProxy;
-  readonly #liveReaders: LiveReaders;
+  readonly #options: PlaneOptions;
   readonly #limiter: Limiter;
-  readonly #outgoing: Outgoing;
-  readonly #stalled: StalledClients;
+  readonly #health: HealthMonitor | undefined;
+  #handleAdmin: Handler | undefined;
 
-  constructor(options: {
-    runtime: ShardRuntime;
-    io: { clock: Clock; random: Random; tracer?: Tracer | undefined };
-    settings: HttpSettings;
-    identity: NodeIdentity;
-    /** Checks tokens. By default, everything is allowed. */
-    gate?: Gate | undefined;
-    /** When the node's certificates expire. @default none */
-    certificates?: () => readonly CertificateFacts[];
-    /** Problems with changed auth files and certificates. Only for the first shard. */
-    fileProblems?: () => readonly string[];
-    /** See {@linkcode PlaneFacts.oldData}. Only for the first shard. */
-    oldData?: () => string | undefined;
-    /** Resources of the process. Missing in a simulation. */
-    usage?: () => ProcessUsage;
-    /** Only for the first shard. */
-    samples?: Samples;
-    /** Only for the first shard, and only with an auth file. */
-    tokenDays?: TokenDays | undefined;
-    /** Hosts of the nodes, by their ids. Only for the first shard, which checks their health. */
-    hosts?: () => ReadonlyMap<number, string>;
-    /** Log for operators. Only for the first shard. */
-    log?: LogLine;
-    /** Missing in a simulation. */
-    handles?: FileHandleMonitor;
-    connections?: Connections | undefined;
-    onError: (reason: unknown) => void;
-    audit?: AuditLog | undefined;
-    /** Logs every request if `settings.logRequests` is set. */
-    logRequest?: LogRequest;
-  }) {
-    const { runtime, io, settings, identity, gate, usage, handles } = options;
-    const startedMs = io.clock.monotonicMs();
-    this.#bodies = new BodyReader(
-      io.clock,
-      settings.bodyBytesInFlightMax,
-      settings.appendBytesMax,
-      memoryRoom(io.clock, settings.memoryBytesMax),
-    );
-    this.#liveReaders = new LiveReaders(io.clock, settings.liveReadersMax, handles);
-    if (gate !== undefined) gate.onRenew = () => this.#liveReaders.checkAll();
-    this.#stalled = new StalledClients(io.clock, options.connections);
-    this.#outgoing = new Outgoing(io.clock, settings.outgoingBytesMax, this.#stalled);
-    this.#proxy = new UpstreamProxy(settings, runtime.streams, io.clock, options.onError);
-    const bodies = this.#bodies;
-    const readers = this.#liveReaders;
-    const limiter = this.#limiter = new Limiter({
-      ...io,
-      access: runtime.access,
-      listings: runtime.listings,
-      admission: runtime.admission,
-      bodies,
-      queue: readers.turns,
-      limits: settings.limits,
-      trustedProxies: settings.trustedProxies,
-      onError: options.onError,
-    });
-    const traffic = new Traffic();
-    const facts = () => ({
-      traffic: { responses: traffic.responses, durations: traffic.durations },
-      liveReaders: { now: readers.count, max: readers.max, refused: readers.refused },
-      bodies: { now: bodies.bytesInFlight, max: bodies.bytesMax, refused: bodies.refused },
-      limited: { ...limiter.refused },
-      keysProblem: gate?.problem,
-      health: health?.latest,
-      fileProblems: options.fileProblems?.() ?? [],
-      oldData: options.oldData?.(),
-      tokensUsed: gate?.usedSince(io.clock.wallMs() - TOKENS_USED_MS),
-    });
-    const { nodeId } = identity;
-    let health: HealthMonitor | undefined;
-    runtime.plane = {
-      facts,
-      busy: () => {
-        const streams = runtime.streams.busy.report(), senders = limiter.report();
-        return streams && senders && { streams, senders };
-      },
-      operate: (request) =>
-        handleForwarded({ nodeId, node: runtime, context }, request, options.onError),
-    };
-    const context: HttpContext = this.context = {
-      streams: runtime.streams,
-      buckets: runtime.buckets,
-      listings: runtime.listings,
-      snapshots: runtime.snapshots,
-      signals: runtime.signals,
-      access: runtime.access,
-      subscriptions: runtime.subscriptions,
-      folds: runtime.folds,
-      keys: runtime.keys,
-      webhooks: runtime.webhooks,
-      clock: io.clock,
-      random: io.random,
-      tracer: io.tracer,
-      admission: runtime.admission,
-      bodies: this.#bodies,
-      liveReaders: this.#liveReaders,
-      proxy: this.#proxy,
-      recentReads: new RecentReads(),
-      largeReplies: new LargeReplies(io.clock),
-      outgoing: this.#outgoing,
-      stalled: this.#stalled,
-      traffic,
-      samples: options.samples,
-      tokenDays: options.tokenDays,
-      settings,
-      gate,
-      limiter,
-      audit: options.audit,
-      facts: async () => {
-        const shards = await runtime.shards();
-        return {
-          ...identity,
-          process: usage?.(),
-          wallMs: io.clock.wallMs(),
-          certificates: options.certificates?.() ?? [],
-          uptimeMs: io.clock.monotonicMs() - startedMs,
-          stopping: runtime.stopping,
-          draining: runtime.draining,
-          groups: groupsOf(shards),
-          shards,
-          health: shards.find(({ plane }) => plane?.health !== undefined)?.plane?.health,
-          isConnected: (member) => runtime.isConnected(member),
-        };
-      },
-    };
-    const { logRequest, hosts, log, onError } = options;
-    if (hosts !== undefined && log !== undefined) {
-      const { clock } = io;
-      health = new HealthMonitor({ clock, runtime, facts: context.facts, hosts, log, onError });
-    }
-    const requestLog = settings.logRequests && logRequest !== undefined
-      ? { clock: io.clock, write: logRequest }
-      : undefined;
-    this.#createHandler = (changed) =>
-      createHandler({ ...context, ...changed }, options.onError, requestLog);
+  constructor(options: PlaneOptions) {
+    const { runtime, gate } = options;
+    this.#options = options;
+    const context = this.context = createContext(options);
+    this.#limiter = context.limiter;
+    if (gate !== undefined) gate.onRenew = () => context.liveReaders.checkAll();
+    // The first check of the health already asks the runtime about this plane.
+    runtime.plane = this.#shardPlane();
+    this.#health = monitorHealth(options, context);
     this.handle = this.#createHandler({});
   }
 
@@ -205,26 +108,158 @@ export class ClientPlane {
   }
 
   /**
-   * Ends live reads normally and refuses new ones. Also ends the answers that other servers send, and
-   * resolves when that is stored.
+   * Ends live reads normally and refuses new ones. Also ends the responses that the proxy copies,
+   * and resolves when that is stored.
    */
   endLiveReads(): Promise<void> {
-    const ended = this.#proxy.end();
-    this.#liveReaders.close();
+    const ended = this.context.proxy.end();
+    this.context.liveReaders.close();
     return ended;
   }
 
-  /** See {@linkcode BodyReader.settle}. A node also closes connections while it keeps running. */
+  /**
+   * Resolves when the request bodies under way have arrived, or after a timeout. Wait for this before
+   * closing connections, which a node also does while it keeps running.
+   */
   settle(): Promise<void> {
-    return this.#bodies.settle();
+    return this.context.bodies.settle();
   }
 
   /** Ends all requests. */
   close(): void {
-    this.#liveReaders.close();
+    this.context.liveReaders.close();
     this.#limiter.close();
-    this.#bodies.close();
-    this.#outgoing.close();
-    this.#stalled.close();
+    this.context.bodies.close();
+    this.context.outgoing.close();
+    this.context.stalled.close();
   }
+
+  #createHandler(changed: Partial<HttpContext>): Handler {
+    const { io, settings, logRequest, onError } = this.#options;
+    const requestLog = settings.logRequests && logRequest !== undefined
+      ? { clock: io.clock, write: logRequest }
+      : undefined;
+    return createHandler({ ...this.context, ...changed }, onError, requestLog);
+  }
+
+  /** What the shard's runtime can ask of this plane, on behalf of other shards and nodes. */
+  #shardPlane(): ShardPlane {
+    const { runtime, identity: { nodeId }, onError } = this.#options;
+    return {
+      facts: () => this.#facts(),
+      busy: () => {
+        const streams = runtime.streams.busy.report(), senders = this.#limiter.report();
+        return streams && senders && { streams, senders };
+      },
+      operate: (request) =>
+        handleForwarded({ nodeId, node: runtime, context: this.context }, request, onError),
+    };
+  }
+
+  #facts(): PlaneFacts {
+    const { traffic, liveReaders: readers, bodies, gate, clock } = this.context;
+    return {
+      traffic: { responses: traffic.responses, durations: traffic.durations },
+      liveReaders: { now: readers.count, max: readers.max, refused: readers.refused },
+      bodies: { now: bodies.bytesInFlight, max: bodies.bytesMax, refused: bodies.refused },
+      limited: { ...this.#limiter.refused },
+      keysProblem: gate?.problem,
+      health: this.#health?.latest,
+      fileProblems: this.#options.fileProblems?.() ?? [],
+      oldData: this.#options.oldData?.(),
+      tokensUsed: gate?.usedSince(clock.wallMs() - TOKENS_USED_MS),
+    };
+  }
+}
+
+/** Creates the parts that handlers use, and joins them with those of the runtime. */
+function createContext(options: PlaneOptions): HttpContext & { readonly limiter: Limiter } {
+  const { runtime, io, settings, onError } = options;
+  const { clock } = io;
+  const startedMs = clock.monotonicMs();
+  const bodies = new BodyReader(
+    clock,
+    settings.bodyBytesInFlightMax,
+    settings.appendBytesMax,
+    memoryRoom(clock, settings.memoryBytesMax),
+  );
+  const liveReaders = new LiveReaders(clock, settings.liveReadersMax, options.handles);
+  const stalled = new StalledClients(clock, options.connections);
+  return {
+    streams: runtime.streams,
+    buckets: runtime.buckets,
+    listings: runtime.listings,
+    snapshots: runtime.snapshots,
+    signals: runtime.signals,
+    access: runtime.access,
+    subscriptions: runtime.subscriptions,
+    folds: runtime.folds,
+    keys: runtime.keys,
+    webhooks: runtime.webhooks,
+    admission: runtime.admission,
+    clock,
+    random: io.random,
+    tracer: io.tracer,
+    bodies,
+    liveReaders,
+    stalled,
+    outgoing: new Outgoing(clock, settings.outgoingBytesMax, stalled),
+    proxy: new UpstreamProxy(settings, runtime.streams, clock, onError),
+    limiter: createLimiter(options, bodies, liveReaders),
+    recentReads: new RecentReads(),
+    largeReplies: new LargeReplies(clock),
+    traffic: new Traffic(),
+    samples: options.samples,
+    tokenDays: options.tokenDays,
+    settings,
+    gate: options.gate,
+    audit: options.audit,
+    facts: () => nodeFacts(options, startedMs),
+  };
+}
+
+function createLimiter(
+  { runtime, io, settings, onError }: PlaneOptions,
+  bodies: BodyReader,
+  liveReaders: LiveReaders,
+): Limiter {
+  return new Limiter({
+    ...io,
+    access: runtime.access,
+    listings: runtime.listings,
+    admission: runtime.admission,
+    bodies,
+    queue: liveReaders.turns,
+    limits: settings.limits,
+    trustedProxies: settings.trustedProxies,
+    onError,
+  });
+}
+
+/** Asks all shards for their state. @param startedMs when the plane began, by the monotonic clock */
+async function nodeFacts(options: PlaneOptions, startedMs: number): Promise<NodeFacts> {
+  const { runtime, io: { clock } } = options;
+  const shards = await runtime.shards();
+  return {
+    ...options.identity,
+    process: options.usage?.(),
+    wallMs: clock.wallMs(),
+    certificates: options.certificates?.() ?? [],
+    uptimeMs: clock.monotonicMs() - startedMs,
+    stopping: runtime.stopping,
+    draining: runtime.draining,
+    groups: groupsOf(shards),
+    shards,
+    health: shards.find(({ plane }) => plane?.health !== undefined)?.plane?.health,
+    isConnected: (member) => runtime.isConnected(member),
+  };
+}
+
+/** Starts to check the health of the cluster. Returns undefined on all shards but the first. */
+function monitorHealth(
+  { runtime, hosts, log, onError }: PlaneOptions,
+  { clock, facts }: HttpContext,
+): HealthMonitor | undefined {
+  if (hosts === undefined || log === undefined) return undefined;
+  return new HealthMonitor({ clock, runtime, facts, hosts, log, onError });
 }
