@@ -1,21 +1,7 @@
 import config from "../deno.json" with { type: "json" };
 import { resolve } from "node:path";
-import { Worker } from "node:worker_threads";
-import { SystemClock } from "../io/clock.ts";
-import { findCommit } from "../io/commit.ts";
-import { ownConnections } from "../io/connections.ts";
-import { systemDisk } from "../io/disk.ts";
-import { systemRandom } from "../io/random.ts";
-import { canSharePort } from "../io/socket.ts";
-import {
-  availableCores,
-  availableMemoryBytes,
-  bootId,
-  handleUse,
-  processUsage,
-} from "../io/machine.ts";
-import { type CertifiedKey, formatHostPort, type LogLine } from "../io/mod.ts";
-import { exportMetrics, openTracer } from "../io/telemetry.ts";
+import { availableCores } from "../io/machine.ts";
+import { formatHostPort, type LogLine, type Network } from "../io/mod.ts";
 import {
   adminProblem,
   asksForTokens,
@@ -25,21 +11,20 @@ import {
   isAlone,
   memoryWarning,
 } from "../node/config/mod.ts";
-import { createLog, type Log, type LogFields } from "../node/log.ts";
+import { createLog, type Log } from "../node/log.ts";
 import { withNodes } from "../node/placement/join.ts";
 import { peersOf } from "../node/placement/table.ts";
 import { Node } from "../node/node.ts";
 import { isInStore } from "../node/recovery/recovery.ts";
-import type { ShardRuntime } from "../node/runtime.ts";
+import type { Io, ShardRuntime } from "../node/runtime.ts";
 import { ADMIN_PATHS, type Health } from "../protocol/mod.ts";
 import { type AdminOptions, createAdminHandler } from "../http/admin/plane.ts";
 import type { Reply } from "../http/reply.ts";
-import { auditLogOf } from "../http/audit_log.ts";
+import { type AuditLog, auditLogOf } from "../http/audit_log.ts";
 import { Gate, refusalOf, TokenDays } from "../http/auth/mod.ts";
 import { handleConsole } from "../http/console/mod.ts";
 import {
   FileHandleMonitor,
-  listen,
   type Listener,
   type ListenOptions,
   responseOf,
@@ -53,17 +38,20 @@ import { ClientPlane } from "../http/plane.ts";
 import { health, respondUnformed } from "../http/metrics/readiness.ts";
 import type { HttpHeaders, HttpRequest } from "../http/request.ts";
 import { Samples } from "../http/metrics/history.ts";
-import { networkOf, renewNetwork, Security } from "./security.ts";
+import { renewNetwork, Security, type SecuritySetup } from "./security.ts";
 import { type PlaneSetup, settingsOf } from "./settings.ts";
-import { webhooksOf } from "./webhooks.ts";
 import { stagesOf } from "../node/stages.ts";
+import { type Machine, systemMachine } from "./machine.ts";
+import type { HttpSettings } from "../http/settings.ts";
+import type { NodeIdentity } from "../http/metrics/context.ts";
+import type { LogRequest } from "../http/request_log.ts";
 
 /** The version of this package. */
 export const VERSION: string = config.version;
 
 /** How long a restarted node waits for its groups' leaders before it accepts requests. */
 const LEADERS_MS_MAX = 500;
-/** The same for a new node, whose groups must first elect leaders or add it. */
+/** How long a new node waits for leaders: its groups must first elect them, or add it. */
 const FIRST_LEADERS_MS_MAX = 5_000;
 
 /** Address of a node. */
@@ -104,7 +92,7 @@ export interface UrsulaNode {
   close(): Promise<void>;
 }
 
-/** See `createNode()` of `mod.ts`. */
+/** Starts a node in this program, with defaults for missing options. It logs to standard error. */
 export async function createNode(input: ConfigInput = {}): Promise<UrsulaNode> {
   const config = configFromInput(input, { cores: availableCores() });
   const log = createLog(
@@ -115,34 +103,102 @@ export async function createNode(input: ConfigInput = {}): Promise<UrsulaNode> {
   return await startNode(config, log);
 }
 
-/** Like {@linkcode createNode}, with a complete configuration. */
-export async function startNode(given: Config, log: Log): Promise<UrsulaNode> {
-  const clock = new SystemClock();
-  const security = await Security.open(given, clock, log);
+/**
+ * Assembles and starts a node from a complete configuration. If its cluster hasn't formed yet, this
+ * resolves without waiting for that.
+ *
+ * @throws if the node can't start, after it has released all that it had opened
+ */
+export async function startNode(
+  config: Config,
+  log: Log,
+  machine: Machine = systemMachine(),
+): Promise<UrsulaNode> {
+  let security: Security | undefined;
+  let node: Node | undefined;
+  try {
+    security = await Security.open(config, machine.clock, log);
+    const parts = await prepareParts(config, log, machine, security);
+    const onFatal = (reason: Error): void => embedded.fail(reason);
+    node = await openNode(parts, onFatal);
+    const embedded = new EmbeddedNode(parts, node);
+    const hasFormed = node.formed;
+    const serving = beginServing(parts, node, embedded);
+    // If the cluster has to form first, the node already responds that it isn't ready.
+    if (hasFormed) await serving;
+    else serving.catch(onFatal);
+    return embedded;
+  } catch (reason) {
+    security?.close();
+    node?.abandon();
+    machine.clock.close();
+    throw reason;
+  }
+}
+
+/** What a node has before it opens its data directory. */
+interface Parts {
+  /** Contains the nodes of the cluster, also if this one had to ask for them. */
+  readonly config: Config;
+  readonly log: Log;
+  readonly machine: Machine;
+  readonly io: Io;
+  readonly memoryBytes: number;
+  readonly settings: HttpSettings;
+  readonly identity: NodeIdentity;
+  readonly security: Security;
+  readonly gate: Gate | undefined;
+  readonly audit: AuditLog | undefined;
+  readonly handles: FileHandleMonitor;
+}
+
+/** Finds the other nodes and derives the settings. @throws if it can't join, or write the audit log */
+async function prepareParts(
+  given: Config,
+  log: Log,
+  machine: Machine,
+  security: Security,
+): Promise<Parts> {
+  const { clock, random, disk } = machine;
   const { auth } = security.setup;
   const gate = auth && new Gate(auth, clock, (line) => log("warn", line));
-  const network = networkOf(security.setup);
-  const joinIo = { clock, random: systemRandom, disk: systemDisk, network };
-  const config = await withNodes(given, joinIo, (line, level = "info") => log(level, line));
-  const tracer = await openTracer(VERSION);
-  const memoryBytes = availableMemoryBytes();
+  const network = machine.networkOf(security.setup);
+  const config = await withNodes(given, { clock, random, disk, network }, lineLogOf(log));
+  const tracer = await machine.openTracer(VERSION);
+  const memoryBytes = machine.memoryBytes();
   const warning = memoryWarning(config.profile, memoryBytes);
   if (warning !== undefined) log("warn", warning);
   const settings = settingsOf(config, memoryBytes);
-  const logLine: LogLine = (line, level = "info") => log(level, line);
-  const audit = auditLogOf(settings, config.nodeId, clock, logLine);
+  const audit = auditLogOf(settings, config.nodeId, clock, lineLogOf(log));
   await audit?.check();
-  const webhooks = webhooksOf(settings, clock);
-  const io = { clock, random: systemRandom, disk: systemDisk, network, tracer, webhooks };
-  const handles = new FileHandleMonitor(clock, handleUse);
-  const { nodeId, clusterId } = config;
+  const webhooks = machine.webhooksOf(settings, clock);
+  const io = { clock, random, disk, network, tracer, webhooks };
+  const handles = new FileHandleMonitor(clock, machine.handleUse);
   const identity = {
-    nodeId,
-    clusterId,
+    nodeId: config.nodeId,
+    clusterId: config.clusterId,
     version: VERSION,
-    commit: findCommit(),
+    commit: machine.commit(),
     stages: stagesOf(config),
   };
+  return {
+    config,
+    log,
+    machine,
+    io,
+    memoryBytes,
+    settings,
+    identity,
+    security,
+    gate,
+    audit,
+    handles,
+  };
+}
+
+/** Opens the data directory and the connections to other nodes. */
+function openNode(parts: Parts, onFatal: (reason: Error) => void): Promise<Node> {
+  const { config, log, machine, io, memoryBytes, settings, identity, security } = parts;
   const extra: PlaneSetup = {
     settings,
     identity,
@@ -151,92 +207,78 @@ export async function startNode(given: Config, log: Log): Promise<UrsulaNode> {
       return security.setup;
     },
   };
-  const onFatal = (reason: Error) => embedded.fail(reason);
-  const opening = Node.open(withAbsolutePaths(config), {
+  return Node.open(withAbsolutePaths(config), {
     version: VERSION,
     io,
     log,
     memoryBytes,
-    bootId: bootId(),
-    sharesPorts: canSharePort(),
-    spawn: () => new Worker(new URL("./worker.ts", import.meta.url)),
+    bootId: machine.bootId(),
+    sharesPorts: machine.canSharePort(),
+    spawn: machine.spawn,
     extra,
     onFatal,
   });
-  const node = await opening.catch((reason) => {
-    clock.close();
-    throw reason;
-  });
-  const logRequest = (fields: LogFields) => log("info", "request", { ...fields, shard: 0 });
-  const embedded: EmbeddedNode = new EmbeddedNode({
-    audit,
-    requestLog: config.logRequests ? { clock, write: logRequest } : undefined,
-    config,
-    log,
-    clock,
-    node,
-    security,
-    gate,
-    handles,
-  });
-  security.onRenew = async (setup) => {
-    renewNetwork(network, setup);
-    if (setup.auth !== undefined) gate?.renew(setup.auth);
-    if (setup.tls !== undefined) await embedded.renew(setup.tls);
-    await node.renew(setup);
-  };
-  const onError = (reason: unknown) => log("error", describe(reason));
-  const hasFormed = node.formed;
-  const begun = node.begin().then(async (runtime) => {
-    await node.hearOfLeaders(hasFormed ? LEADERS_MS_MAX : FIRST_LEADERS_MS_MAX);
-    const samples = new Samples({
-      clock,
-      planes: () => runtime.planes(),
-      usage: processUsage,
-      onError,
-    });
-    const tokenDays = gate && await TokenDays.open({
-      gate,
-      clock,
-      disk: systemDisk,
-      directory: config.raftMemory ? undefined : resolve(config.dataDir),
-      planes: () => runtime.planes(),
-      onError,
-    });
-    const plane = new ClientPlane({
-      runtime,
-      io,
-      settings,
-      identity,
-      gate,
-      certificates: () => security.certificates,
-      fileProblems: () => security.problems,
-      oldData: () => node.oldData,
-      usage: processUsage,
-      samples,
-      tokenDays,
-      hosts: () => hostsOf(config, runtime),
-      log: logLine,
-      handles,
-      connections: ownConnections(),
-      onError,
-      audit,
-      logRequest,
-    });
-    await embedded.begin(runtime, plane);
-    await exportMetrics(VERSION, INSTRUMENTS, () => plane.metrics());
-  });
-  // If the cluster has to form first, the node already responds that it isn't ready.
-  if (hasFormed) await begun;
-  else begun.catch(onFatal);
-  return embedded;
 }
 
+/** Waits until the cluster has formed, starts the shards, and lets clients in. */
+async function beginServing(parts: Parts, node: Node, embedded: EmbeddedNode): Promise<void> {
+  const leadersMs = node.formed ? LEADERS_MS_MAX : FIRST_LEADERS_MS_MAX;
+  const runtime = await node.begin();
+  await node.hearOfLeaders(leadersMs);
+  const plane = await openFirstPlane(parts, node, runtime);
+  await embedded.begin(runtime, plane);
+  await parts.machine.exportMetrics(VERSION, INSTRUMENTS, () => plane.metrics());
+}
+
+/** Creates the plane of the first shard, which also keeps what concerns the whole node. */
+async function openFirstPlane(
+  parts: Parts,
+  node: Node,
+  runtime: ShardRuntime,
+): Promise<ClientPlane> {
+  const { config, log, machine, io, settings, identity, security, gate, audit, handles } = parts;
+  const { clock, disk, usage } = machine;
+  const onError = (reason: unknown) => log("error", describe(reason));
+  const planes = () => runtime.planes();
+  const samples = new Samples({ clock, planes, usage, onError });
+  const directory = config.raftMemory ? undefined : resolve(config.dataDir);
+  const tokenDays = gate && await TokenDays.open({ gate, clock, disk, directory, planes, onError });
+  return new ClientPlane({
+    runtime,
+    io,
+    settings,
+    identity,
+    gate,
+    certificates: () => security.certificates,
+    fileProblems: () => security.problems,
+    oldData: () => node.oldData,
+    usage,
+    samples,
+    tokenDays,
+    hosts: () => hostsOf(config, runtime),
+    log: lineLogOf(log),
+    handles,
+    connections: machine.connections(),
+    onError,
+    audit,
+    logRequest: requestLogOf(log),
+  });
+}
+
+function lineLogOf(log: Log): LogLine {
+  return (line, level = "info") => log(level, line);
+}
+
+function requestLogOf(log: Log): LogRequest {
+  return (fields) => log("info", "request", { ...fields, shard: 0 });
+}
+
+/** A node with its addresses, from the time at which it has opened its data directory. */
 class EmbeddedNode implements UrsulaNode {
   readonly closed: Promise<Error | undefined>;
   readonly #config: Config;
   readonly #log: Log;
-  readonly #clock: SystemClock;
+  readonly #machine: Machine;
   readonly #node: Node;
   readonly #security: Security;
   readonly #gate: Gate | undefined;
@@ -249,26 +291,20 @@ class EmbeddedNode implements UrsulaNode {
   #adminListener: Listener | undefined;
   #ending: Promise<void> | undefined;
 
-  constructor(
-    parts: {
-      readonly config: Config;
-      readonly log: Log;
-      readonly clock: SystemClock;
-      readonly node: Node;
-      readonly security: Security;
-      readonly gate: Gate | undefined;
-      readonly handles: FileHandleMonitor;
-    } & Pick<AdminOptions, "audit" | "requestLog">,
-  ) {
-    this.#logs = { audit: parts.audit, requestLog: parts.requestLog };
+  constructor(parts: Parts, node: Node) {
+    const { clock } = parts.machine;
+    const write = requestLogOf(parts.log);
+    const requestLog = parts.config.logRequests ? { clock, write } : undefined;
+    this.#logs = { audit: parts.audit, requestLog };
     this.#config = parts.config;
     this.#log = parts.log;
-    this.#clock = parts.clock;
-    this.#node = parts.node;
+    this.#machine = parts.machine;
+    this.#node = node;
     this.#security = parts.security;
     this.#gate = parts.gate;
     this.#handles = parts.handles;
     this.closed = new Promise((resolve) => this.#resolveClosed = resolve);
+    parts.security.onRenew = (setup) => this.#renew(setup, parts.io.network);
   }
 
   readonly fetch = async (request: Request): Promise<Response> =>
@@ -285,7 +321,7 @@ class EmbeddedNode implements UrsulaNode {
   ): Promise<ListenAddress> {
     if (this.#listener !== undefined) throw new Error("the node is already listening");
     const { hostname, port } = { ...this.#config.listen, ...address };
-    const shared = this.#config.cores > 1 && canSharePort();
+    const shared = this.#config.cores > 1 && this.#machine.canSharePort();
     if (this.#config.cores > 1 && !shared) {
       this.#log(
         "warn",
@@ -351,17 +387,23 @@ class EmbeddedNode implements UrsulaNode {
     await this.#listenEverywhere();
   }
 
-  /** Uses another certificate for new connections. */
-  async renew(tls: CertifiedKey): Promise<void> {
-    await Promise.all([this.#listener?.renew(tls), this.#adminListener?.renew(tls)]);
-  }
-
   /** The node can't continue. */
   fail(reason: Error): void {
     // It was stopped while it waited for the cluster.
     if (this.#ending !== undefined) return;
     this.#log("error", `the node cannot continue: ${reason.message}`);
     this.#ending = this.#abandon(reason);
+  }
+
+  /** Passes new tokens and certificates to all that use them. */
+  async #renew(setup: SecuritySetup, network: Network): Promise<void> {
+    const { auth, tls } = setup;
+    renewNetwork(network, setup);
+    if (auth !== undefined) this.#gate?.renew(auth);
+    if (tls !== undefined) {
+      await Promise.all([this.#listener?.renew(tls), this.#adminListener?.renew(tls)]);
+    }
+    await this.#node.renew(setup);
   }
 
   async #listenEverywhere(): Promise<void> {
@@ -375,10 +417,10 @@ class EmbeddedNode implements UrsulaNode {
     { flag, ...options }: Pick<ListenOptions, "hostname" | "port" | "shared"> & { flag: string },
   ): Promise<Listener> {
     try {
-      return await listen(handle, {
+      return await this.#machine.listen(handle, {
         ...options,
         tls: this.#security.setup.tls,
-        log: (line, level = "info") => this.#log(level, line),
+        log: lineLogOf(this.#log),
         settle: () => this.#plane?.settle(),
         handles: this.#handles,
       });
@@ -430,7 +472,7 @@ class EmbeddedNode implements UrsulaNode {
     await this.#node.stop();
     const { raftMemory } = this.#config;
     this.#log("info", raftMemory ? "stopped" : "stopped: all acknowledged writes are on disk");
-    this.#clock.close();
+    this.#machine.clock.close();
     this.#resolveClosed(undefined);
   }
 
@@ -438,7 +480,7 @@ class EmbeddedNode implements UrsulaNode {
     this.#security.close();
     this.#plane?.close();
     this.#node.abandon();
-    this.#clock.close();
+    this.#machine.clock.close();
     this.#resolveClosed(reason);
     await Promise.all([this.#listener?.stop(), this.#adminListener?.stop()]);
   }

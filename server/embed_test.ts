@@ -3,6 +3,7 @@ import { cp, readdir } from "node:fs/promises";
 import { startS3 } from "../tests/cold/s3_servers.ts";
 import { eventually } from "../tests/http/expect.ts";
 import { createNode, type UrsulaNode } from "./embed.ts";
+import { authFileOf } from "../tests/fixtures/tokens.ts";
 
 const TYPE = { "content-type": "text/plain" };
 const MEMORY = { raftMemory: true, cores: 1, logLevel: "error" } as const;
@@ -115,6 +116,22 @@ test("createNode() releases all resources if it fails", async () => {
     for (const cores of [1, 2]) {
       await assert.rejects(createNode({ dataDir, cores, logLevel: "error" }), /journal/);
     }
+  });
+});
+
+test("createNode() stops watching the auth file if it fails, at whichever step", async () => {
+  await withDirectory(async (base) => {
+    const [authFile, dataDir] = [`${base}/auth.json`, `${base}/data`];
+    await Deno.writeTextFile(authFile, authFileOf({ a: { scopes: ["read"], buckets: ["*"] } }));
+    const input = { authFile, dataDir, cores: 1, logLevel: "error" } as const;
+    const auditLog = `${base}/missing/audit.log`;
+    await assert.rejects(createNode({ ...input, auditLog }), /--audit-log/);
+    await (await createNode(input)).close();
+    await assert.rejects(createNode({ ...input, clusterId: "another" }), /cluster id/);
+    for await (const { name } of Deno.readDir(`${dataDir}/journal`)) {
+      await Deno.writeTextFile(`${dataDir}/journal/${name}`, "this is no journal".repeat(1_000));
+    }
+    await assert.rejects(createNode(input), /journal/);
   });
 });
 

@@ -1,0 +1,75 @@
+import { Worker } from "node:worker_threads";
+import { SystemClock } from "../io/clock.ts";
+import { findCommit } from "../io/commit.ts";
+import { type Connections, ownConnections } from "../io/connections.ts";
+import { systemDisk } from "../io/disk.ts";
+import {
+  availableMemoryBytes,
+  bootId,
+  type HandleUse,
+  handleUse,
+  type ProcessUsage,
+  processUsage,
+} from "../io/machine.ts";
+import type { Clock, Disk, Network, Random } from "../io/mod.ts";
+import { systemRandom } from "../io/random.ts";
+import { canSharePort } from "../io/socket.ts";
+import { exportMetrics, openTracer } from "../io/telemetry.ts";
+import type { Webhooks } from "../node/subscriptions/delivery.ts";
+import type { HttpSettings } from "../http/settings.ts";
+import { listen } from "../http/transport/mod.ts";
+import { networkOf, type SecuritySetup } from "./security.ts";
+import { webhooksOf } from "./webhooks.ts";
+
+/** The I/O with which `startNode()` assembles a node. A simulation can pass its own. */
+export interface Machine {
+  /** The node closes it when it stops or fails to start, which cancels all its timers. */
+  readonly clock: Clock & { close(): void };
+  readonly random: Random;
+  readonly disk: Disk;
+  /** Creates the network for other nodes, which depends on the certificates. */
+  readonly networkOf: (security: SecuritySetup) => Network;
+  /** Creates the client for webhooks. */
+  readonly webhooksOf: (settings: HttpSettings, clock: Clock) => Webhooks;
+  /** Starts an HTTP server, for clients or for operators. */
+  readonly listen: typeof listen;
+  /** The open connections of clients; undefined if they can't be closed one by one. */
+  readonly connections: () => Connections | undefined;
+  /** Whether several shards can listen on one port. */
+  readonly canSharePort: () => boolean;
+  /** Starts the thread of another shard, which creates its own I/O. */
+  readonly spawn: () => Worker;
+  /** Bytes of memory that the process can use. */
+  readonly memoryBytes: () => number;
+  /** Id of this boot of the machine; empty if it is unknown. */
+  readonly bootId: () => string;
+  /** Git commit of the program; null if it is unknown. */
+  readonly commit: () => string | null;
+  readonly usage: () => ProcessUsage;
+  /** How many file handles are in use; undefined if the system doesn't tell. */
+  readonly handleUse: () => HandleUse | undefined;
+  readonly openTracer: typeof openTracer;
+  readonly exportMetrics: typeof exportMetrics;
+}
+
+/** The real machine, with a new clock. Each node needs its own, because it closes the clock. */
+export function systemMachine(): Machine {
+  return {
+    clock: new SystemClock(),
+    random: systemRandom,
+    disk: systemDisk,
+    networkOf,
+    webhooksOf,
+    listen,
+    connections: ownConnections,
+    canSharePort,
+    spawn: () => new Worker(new URL("./worker.ts", import.meta.url)),
+    memoryBytes: availableMemoryBytes,
+    bootId,
+    commit: findCommit,
+    usage: processUsage,
+    handleUse,
+    openTracer,
+    exportMetrics,
+  };
+}
