@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import type { Route } from "../protocol/mod.ts";
-import { RouteCache } from "./route_cache.ts";
-import { actionOf, joinRoutes, operationOf, routeOf } from "./routes.ts";
+import { actionOf, joinRoutes, operationOf, RouteCache, routeOf } from "./routes.ts";
 import { OPERATIONS } from "./exchange.ts";
 
 /** More than fit into the cache, so that many share a slot. */

@@ -10,7 +10,7 @@ import type { Exchange } from "../exchange.ts";
 import { LiveReaders } from "./live_readers.ts";
 import { longPoll } from "./long_poll.ts";
 import type { ReadParams } from "../streams/read_request.ts";
-import { serverSentEvents } from "./sse_reply.ts";
+import { serverSentEvents } from "./sse_reader.ts";
 
 const FACTS = factsOf();
 const PLAN: ReadPlan = {

@@ -1,11 +1,25 @@
 import { joinSlices } from "../../group/mod.ts";
-import { formatEventId, STREAM_TRUNCATED_OFFSET } from "../../protocol/mod.ts";
+import {
+  CACHE_CONTROL,
+  CONTENT_SECURITY_POLICY,
+  formatEventId,
+  LAST_EVENT_ID,
+  STREAM_FIRST_OFFSET,
+  STREAM_INCARNATION,
+  STREAM_SSE_DATA_ENCODING,
+  STREAM_TRUNCATED_OFFSET,
+} from "../../protocol/mod.ts";
 import type { Feed, FeedBatch, FeedReader, Slot } from "../../shard/mod.ts";
 import type { ReadPlan, StreamFacts, StreamKey } from "../../stream/mod.ts";
 import type { LiveContext } from "./context.ts";
 import type { LiveReader } from "./live_readers.ts";
 import { offsetText, truncationHeaders } from "../offsets.ts";
-import { isRevoked, msUntilTokenExpires, type ReadParams } from "../streams/read_request.ts";
+import {
+  isRevoked,
+  msUntilTokenExpires,
+  mustReportStart,
+  type ReadParams,
+} from "../streams/read_request.ts";
 import { type Cursor, cursorAfter } from "./cursor.ts";
 import {
   ALIVE,
@@ -13,6 +27,8 @@ import {
   DataEvent,
   dataEvent,
   type DataForm,
+  dataFormOf,
+  eventHeaders,
   joinBytes,
   KEEP_ALIVE,
   LINE_BYTES,
@@ -21,6 +37,7 @@ import {
 } from "./sse_events.ts";
 import {
   canFollow,
+  charsetOf,
   endOf,
   hasLongLine,
   LOOK_BACK_BYTES,
@@ -30,6 +47,16 @@ import {
   WHOLE,
 } from "./sse_text.ts";
 import { readOn } from "../transport/client_bytes.ts";
+import {
+  CLIENT_DATA_CSP,
+  type HeaderMap,
+  NO_TRANSFORM,
+  type Reply,
+  respond,
+  respondError,
+} from "../reply.ts";
+import { respondEnded, respondNothing } from "./live_replies.ts";
+import type { HttpRequest } from "../request.ts";
 
 /** If more bytes than this wait for a reader, it gets no new ones until it has read them. */
 const QUEUE_BYTES_MAX = 256 * 1024;
@@ -39,6 +66,49 @@ export const CATCH_UP_BYTES = 256 * 1024;
 const STALL_MS = 30_000;
 /** After this time without an event, a comment line is sent. */
 const KEEP_ALIVE_MS = 15_000;
+
+const UNKNOWN_CHARSET =
+  "this text can't be sent as events, because the charset in its Content-Type is not known: read it with live=long-poll";
+
+/** `GET` with `live=sse` (protocol §5.8). */
+export async function serverSentEvents(
+  context: LiveContext,
+  request: HttpRequest,
+  key: StreamKey,
+  params: ReadParams,
+  plan: ReadPlan,
+): Promise<Reply> {
+  const { incarnation, contentType, json } = plan.facts;
+  const form = dataFormOf(contentType, json);
+  const charset = form === "text" ? charsetOf(contentType) : undefined;
+  if (charset === "unknown") return respondError("invalid_live", {}, { message: UNKNOWN_CHARSET });
+  // Only 204 stops a browser from reconnecting (HTML, 9.2.3).
+  const hasAll = plan.facts.closed && plan.from >= plan.facts.tail;
+  if (params.hasEnded && hasAll) return respondNothing(plan, params, undefined);
+  if (!context.liveReaders.admits(params.usage)) return respondError("overloaded");
+  let feed: Feed | undefined;
+  const isWhole = plan.upToDate && plan.facts.closed;
+  if (!isWhole || (form === "text" && hasLongLine(plan))) {
+    // Get the data now, because it could leave memory while this waits.
+    void plan.slices;
+    feed = await context.streams.watch(key, incarnation);
+    if (feed === undefined) return await respondEnded(context, key, params, incarnation);
+    if (!context.liveReaders.admits(params.usage, feed)) return respondError("overloaded");
+  }
+  const reader = new SseReader({ context, key, params, plan, form, charset, feed });
+  const headers: HeaderMap = {
+    ...eventHeaders(request.headers),
+    [CONTENT_SECURITY_POLICY]: CLIENT_DATA_CSP,
+    [CACHE_CONTROL]: `${params.since === undefined ? "no-cache" : "no-store"}, ${NO_TRANSFORM}`,
+    // The response to the same URL depends on the reader's position.
+    vary: LAST_EVENT_ID,
+    [STREAM_INCARNATION]: incarnation,
+    ...truncationHeaders(plan.facts, params.from),
+  };
+  if (mustReportStart(params)) headers[STREAM_FIRST_OFFSET] = offsetText(plan.facts, plan.from);
+  if (form === "base64") headers[STREAM_SSE_DATA_ENCODING] = "base64";
+  return respond(200, headers, reader.body);
+}
 
 /** The start of an SSE read. */
 export interface SseStart {

@@ -10,8 +10,7 @@ import type { LiveContext } from "./context.ts";
 import { LiveReaders } from "./live_readers.ts";
 import type { ReadParams } from "../streams/read_request.ts";
 import type { DataForm } from "./sse_events.ts";
-import { serverSentEvents } from "./sse_reply.ts";
-import { SseReader } from "./sse_reader.ts";
+import { serverSentEvents, SseReader } from "./sse_reader.ts";
 import { hasLongLine } from "./sse_text.ts";
 import { StalledClients } from "../transport/stalled_clients.ts";
 
