@@ -27,14 +27,14 @@ export interface Action<Context> {
    * Whether it adds its body to the bucket in the path, which may be full. A function if that depends
    * on the request.
    */
-  readonly stores?: true | ((query: Query, headers: HttpHeaders) => boolean);
+  readonly storesBody?: true | ((query: Query, headers: HttpHeaders) => boolean);
   /**
    * `none` for health checks, and for the end of work that was counted when it began. `own` if the route
    * checks the token, and then applies the limits of its sender.
    */
   readonly limits?: "none" | "own";
   /** The precondition that `handle` checks. Writes with any other one are refused. */
-  readonly checks?: Precondition;
+  readonly precondition?: Precondition;
   /** Returns the response, or undefined if it uses the exchange itself. */
   readonly handle: (
     context: Context,
@@ -55,10 +55,10 @@ export type Routes<Context> = Readonly<Record<string, Actions<Context>>>;
 
 export const READ: Access = { scopes: ["read"], rights: ["read"] };
 export const APPEND: Access = { scopes: ["write"], rights: ["append"] };
-/** The request decides which one it needs, see `missingWritePermission()`. */
+/** The handler checks which of the rights a request needs, with `missingWritePermission()`. */
 export const APPEND_OR_CLOSE: Access = { scopes: ["write"], rights: ["append", "close"] };
 export const CREATE: Access = { scopes: ["write"], rights: ["create"] };
-/** The route itself checks which one it needs. */
+/** The handler checks whether a request needs the right to create or to read. */
 export const CREATE_OR_READ: Access = {
   scopes: ["write", "read"],
   rights: ["create", "read"],
@@ -67,7 +67,7 @@ export const DELETE: Access = { scopes: ["write"], rights: ["delete"] };
 export const SNAPSHOT: Access = { scopes: ["write"], rights: ["snapshot"] };
 /** Signals change nothing, but others see them. */
 export const SIGNAL: Access = { scopes: ["write"], rights: ["signal"] };
-/** The route itself checks which one it needs. */
+/** The handler checks whether a request needs the right to append or to signal. */
 export const APPEND_OR_SIGNAL: Access = { scopes: ["write"], rights: ["append", "signal"] };
 export const MANAGE: Access = { scopes: ["write"], rights: ["manage"] };
 /** The route itself checks the rights for streams. */

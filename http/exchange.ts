@@ -136,20 +136,21 @@ export class Exchange {
   readonly request: HttpRequest;
   /** Read only once, because each access to a `Request` calls the runtime. */
   readonly method: string;
+  /** The headers of a write, read in one pass. Empty for `GET` and `HEAD`. */
   fields: WriteFields = NO_FIELDS;
   /** The token's credentials; undefined without an auth file or token. */
   credentials: Credentials | undefined;
   /** Whether the URL contains a token, which everybody could use who sees it. */
   hasSecretUrl = false;
   /** Headers for any response to this request, which pages can always read then. */
-  headers: HeaderMap | undefined;
+  extraHeaders: HeaderMap | undefined;
   /** Type of request for metrics, one of {@linkcode OPERATION}. */
   operation: number = OPERATION.other;
-  /** Ends with the response. */
+  /** The span for tracing, which ends with the response. */
   span: Span | undefined;
-  /** Counts what it uses; undefined if nothing depends on that. */
+  /** Counts this request for the limits of its sender; undefined if none apply. */
   usage: Usage | undefined;
-  /** When it arrived, by the monotonic clock. */
+  /** When the request arrived, by the monotonic clock. */
   readonly startMs: number;
   readonly #services: ExchangeServices;
   readonly #resolve: (reply: Reply) => void;
@@ -181,38 +182,38 @@ export class Exchange {
     if (this.hasSecretUrl) keepSecret(headers);
     const { clock, cors, traffic } = this.#services;
     // Responses to `POST` are never cached, so only web pages need these headers.
-    const isForPage = method !== "POST" || this.headers !== undefined ||
+    const isForPage = method !== "POST" || this.extraHeaders !== undefined ||
       request.headers.get("origin") !== null;
     if (isForPage) cors.admit(request, headers);
-    if (this.headers !== undefined) Object.assign(headers, this.headers);
+    if (this.extraHeaders !== undefined) Object.assign(headers, this.extraHeaders);
     const nowMs = clock.monotonicMs();
     traffic.record(operation, status, nowMs - this.startMs);
-    if (this.usage !== undefined) reply = this.#counted(this.usage, reply, nowMs);
+    if (this.usage !== undefined) reply = this.#countForSender(this.usage, reply, nowMs);
     const { retryMs } = this.#services;
-    if (status < 400) return this.#resolve(this.#finished(reply));
+    if (status < 400) return this.#resolve(this.#prepareBody(reply));
     const shown = operation === OPERATION.sse ? visibleError(request, reply, retryMs()) : reply;
-    const isOther = shown === reply && isForDocument(request.url);
-    this.#resolve(this.#finished(isOther ? documentError(reply) : shown));
+    const isYjsError = shown === reply && isForDocument(request.url);
+    this.#resolve(this.#prepareBody(isYjsError ? documentError(reply) : shown));
   }
 
   /** The sender of the request, for logs. */
-  get who(): LogFields {
-    return { ...whoOf(this.credentials), ...this.where };
+  get senderFields(): LogFields {
+    return { ...whoOf(this.credentials), ...this.addressFields };
   }
 
-  /** Its address, for logs. */
-  protected get where(): LogFields {
+  /** The address of the sender, for logs. */
+  protected get addressFields(): LogFields {
     const client = this.#services.addresses?.forwarded(this.request.headers, this.arrival);
     return { ...whereOf(this.arrival), ...client && { client } };
   }
 
-  /** Returns the same body, and calls `onBytes` for each part that the client takes. */
+  /** Passes a body on unchanged, and calls `onBytes` for each part that the client takes. */
   protected countedBody(
     body: ReadableStream<Uint8Array>,
     onBytes: (bytes: number) => void,
     onEnd: () => void = () => {},
   ): ReadableStream<Uint8Array> {
-    this.#noteBody(body);
+    this.#detectStalls(body);
     const counted = new TransformStream<Uint8Array, Uint8Array>({
       transform(piece, controller) {
         onBytes(piece.length);
@@ -224,13 +225,13 @@ export class Exchange {
     return counted.readable;
   }
 
-  /** Remembers the client of a body that is sent in parts. */
-  #noteBody(body: ReadableStream): void {
+  /** Lets the connection be closed if its client stops taking the parts of this body. */
+  #detectStalls(body: ReadableStream): void {
     this.#services.stalled.note(body, this.request, this.arrival);
   }
 
   /** Counts a response for its sender. Errors are free, and live readers count their own events. */
-  #counted(usage: Usage, reply: Reply, nowMs: number): Reply {
+  #countForSender(usage: Usage, reply: Reply, nowMs: number): Reply {
     const { status, headers, body } = reply;
     if (body === null || status >= 400 || this.method === "HEAD") {
       usage.countReply(0, nowMs);
@@ -244,20 +245,20 @@ export class Exchange {
   }
 
   /** Decides how the body is sent. */
-  #finished(reply: Reply): Reply {
+  #prepareBody(reply: Reply): Reply {
     if (this.method === "HEAD") return headOf(reply);
     const { status, headers, body } = reply;
     const isShared = body instanceof SharedBody;
     if (isShared && body.length <= SHARED_BYTES_MAX && body.ask()) return reply;
     const bytes = isShared ? body.bytes : body;
-    if (bytes instanceof ReadableStream) this.#noteBody(bytes);
+    if (bytes instanceof ReadableStream) this.#detectStalls(bytes);
     if (!(bytes instanceof Uint8Array) || bytes.length <= REPLY_BYTES_MIN) {
       return { status, headers, body: bytes };
     }
     // Streams them from where they are. A `Response` would copy them first.
     headers["content-length"] = String(bytes.length);
     const pieces = this.#services.outgoing.body(bytes);
-    this.#noteBody(pieces);
+    this.#detectStalls(pieces);
     return { status, headers, body: pieces };
   }
 
@@ -292,7 +293,7 @@ function endSpan(span: Span, { status, body }: Reply): void {
   span.end(facts, status >= 500);
 }
 
-/** The same response without its body, but with its length if it is known. */
+/** Turns a response into one for `HEAD`: without a body, but with its length if it is known. */
 function headOf({ status, headers, body }: Reply): Reply {
   if (body instanceof ReadableStream) void body.cancel();
   else if (body !== null) headers["content-length"] ??= String(bytesOf(body));

@@ -169,7 +169,8 @@ function limit(
   if (refusal !== undefined) {
     return limiter.admit(exchange, { isRefused: true }, () => exchange.reply(refusal));
   }
-  const stores = action?.stores === true || action?.stores?.(query, exchange.request.headers);
+  const stores = action?.storesBody === true ||
+    action?.storesBody?.(query, exchange.request.headers);
   const purpose = { bucket: stores ? route.bucket : undefined, isFree: action?.limits === "none" };
   limiter.admit(exchange, purpose, () => serve(context, exchange, route, query, action));
 }
@@ -197,7 +198,7 @@ function serve(
   if (action === undefined) {
     return exchange.reply(respondError("method_not_allowed", { [ALLOW]: methodsOf(route) }));
   }
-  const reply = refusePrecondition(exchange.fields, action.checks) ??
+  const reply = refusePrecondition(exchange.fields, action.precondition) ??
     action.handle(context, exchange, route, query);
   if (reply !== undefined) exchange.replyWith(reply);
 }

@@ -52,6 +52,7 @@ export interface Reply {
   readonly body: Uint8Array | SharedBody | ReadableStream<Uint8Array> | string | null;
 }
 
+/** Creates a response. It keeps `headers`, and changes them when it is sent. */
 export function respond(status: number, headers: HeaderMap, body: Reply["body"] = null): Reply {
   return { status, headers, body };
 }

@@ -35,7 +35,7 @@ export class LoggedExchange extends Exchange {
   ) {
     super(services, request, method, resolve, arrival);
     this.#log = log;
-    this.#where = this.where;
+    this.#where = this.addressFields;
   }
 
   override reply(reply: Reply): void {

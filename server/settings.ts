@@ -13,7 +13,7 @@ const WEBHOOKS_MAX = 512;
 
 /** Maximum part of the memory for large responses that clients haven't taken yet. */
 const OUTGOING_PART_OF_MEMORY = 1 / 16;
-/** Absolute maximum for the same. If all clients take their data at once, it is copied again. */
+/** Maximum bytes of untaken responses. If all clients take them at once, they are copied again. */
 const OUTGOING_BYTES_MAX = 256 << 20;
 
 /** The settings of each shard. */

@@ -176,7 +176,7 @@ Deno.test("Gate.identify() logs the failed check once a minute, without the toke
   }
 });
 
-/** The same token without a signature (`alg: none`). */
+/** Returns a token with its signature removed (`alg: none`). */
 function unsigned(token: string): string {
   const header = btoa('{"alg":"none"}').replace(/=+$/, "");
   return `${header}.${token.split(".")[1]}.`;

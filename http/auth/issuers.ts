@@ -372,7 +372,7 @@ function fixedKeySet(jose: Jose, keys: JSONWebKeySet): KeySet {
 const AGE_MS_MAX = 600_000;
 /** Fetch them no more often than this for tokens that no known key signed. */
 const PAUSE_MS = 30_000;
-/** The same after a failure. */
+/** Minimum pause before keys are fetched again after a failure. */
 const RETRY_PAUSE_MS = 5_000;
 const FETCH_MS_MAX = 5_000;
 /** Show a failure to operators for this time. */

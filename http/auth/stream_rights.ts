@@ -76,7 +76,7 @@ export class StreamRights {
     return isCovered(pattern, this.#patterns(right));
   }
 
-  /** The same for a subscription that belongs to a bucket. */
+  /** Whether the right covers all streams that a subscription's pattern matches in its bucket. */
   allowAllIn(bucket: string, right: Right, pattern: string): boolean {
     if (bucket === "") return this.allowAll(right, pattern);
     // In the default bucket, paths don't contain the bucket, unless the stream's name has a slash.

@@ -48,7 +48,7 @@ export async function findCompacted(
   if (kept !== undefined) return { facts: known, next: tail, body: kept };
   const asked = { incarnation, wantsState: true, wantsChanges: true, touch: false, waitMs };
   const found = await findFold(context, key, asked);
-  // The stream or its fold may be gone by now. Then the read itself finds out what to answer.
+  // The stream or its fold may be gone by now. Then the read itself finds out how to respond.
   if ("status" in found) return found.status >= 500 ? found : undefined;
   const { facts, folded: { state, position: next, failure, settings } } = found;
   const hasAll = facts.earliest === 0;
@@ -74,7 +74,7 @@ export async function readBeginning(
   return "status" in found ? { unavailable: "overloaded" } : { plan: planOf(found) };
 }
 
-/** The same as the plan of a read, for readers of events. */
+/** Gives the rows the form of a read plan, so that readers of events treat them like messages. */
 export function planOf({ facts, next, body }: Compacted): ReadPlan {
   const array = body instanceof SharedBody ? body.bytes : body;
   return {

@@ -13,7 +13,7 @@ export const FOLD_ROUTES: Routes<FoldsContext> = {
       purpose: "[Fold a stream into a state](#folds)",
       access: MANAGE,
       operation: OPERATION.fold,
-      stores: hasModule,
+      storesBody: hasModule,
       handle: putFold,
     },
     GET: {
@@ -42,7 +42,7 @@ export const FOLD_ROUTES: Routes<FoldsContext> = {
       purpose: "[Fold all streams of a bucket](#folds)",
       access: MANAGE,
       operation: OPERATION.fold,
-      stores: hasModule,
+      storesBody: hasModule,
       handle: putFold,
     },
     GET: {

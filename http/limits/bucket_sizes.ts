@@ -11,7 +11,7 @@ const ROOM_PART = 1 / 64;
 const MS_PER_BYTE = 1_000 / 2 ** 20;
 const KNOWN_MS_MIN = 1_000;
 const KNOWN_MS_MAX = 60_000;
-/** If a group takes longer to answer, writes to the others go on with the last known size. */
+/** If a group takes longer to reply, writes to the others go on with the last known size. */
 const ASK_MS_MAX = 250;
 
 interface Known {

@@ -109,7 +109,7 @@ export class Limiter {
       senders.requests.isCounting || isLive(exchange);
   }
 
-  /** Calls `goOn` when the request can be handled, or answers it. */
+  /** Calls `goOn` when the request can be handled, or refuses it. */
   admit(exchange: Exchange, purpose: Purpose, goOn: () => void): void {
     const { request, arrival, startMs: nowMs } = exchange;
     const { senders } = this.#counters;

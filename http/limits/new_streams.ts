@@ -25,7 +25,7 @@ export async function refuseNewStream(
   return "plan" in found ? undefined : await limiter?.refuseBytes(usage, bucketOf(key), bytes);
 }
 
-/** The same for a fork, which counts with all that it inherits. */
+/** Returns the response if a bucket has no room for a new fork, which counts with all it inherits. */
 export async function refuseFork(
   context: SharedContext,
   exchange: Exchange,

@@ -21,7 +21,7 @@ type Grant = (isGranted: boolean) => void;
 /**
  * Makes limits hold for the whole cluster: reports what senders have used on this shard, and learns
  * what they have used on others. One report is about many senders, and only requests for a live read
- * wait for one. If the cluster doesn't answer, each shard applies the limits by itself.
+ * wait for one. If the cluster doesn't reply, each shard applies the limits by itself.
  */
 export class Reports {
   readonly #clock: Clock;
@@ -109,7 +109,7 @@ export class Reports {
         if (isOpen) this.#count(sender, 1);
         resolve(isOpen);
       };
-      // Connections that it had elsewhere may have been on the node that doesn't answer.
+      // Connections that it had elsewhere may have been on the node that doesn't reply.
       const timer = this.#clock.setTimer(GRANT_MS_MAX, () => grant(true));
       this.#wanted.set(sender, (this.#wanted.get(sender) ?? new Set()).add(grant));
       this.note(sender, true, this.#clock.monotonicMs());
@@ -169,7 +169,7 @@ export class Reports {
     return { sender, use, grants };
   }
 
-  /** @param total undefined if the cluster hasn't answered */
+  /** @param total undefined if the cluster hasn't replied */
   #learn({ sender, use, grants }: ReportedSender, total: Total | undefined): void {
     const nowMs = this.#clock.monotonicMs();
     for (const [at, grant] of grants.entries()) grant(at < (total?.granted ?? Infinity));

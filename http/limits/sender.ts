@@ -51,7 +51,7 @@ export class Debt {
 
 /** A user, token or address, and what it has used. */
 export class Sender {
-  /** The same on all nodes. Other limits make another sender, without the debts of this one. */
+  /** Equal on all nodes. Other limits make another sender, without the debts of this one. */
   readonly id: string;
   /** For operators, such as `user alice (login)`. */
   readonly name: string;

@@ -2,7 +2,7 @@ import { type Clock, pause } from "../../io/mod.ts";
 
 /** After this time, the event loop runs. */
 const SLICE_MS = 2;
-/** The same after this much work, because most of it is done after a task has begun. */
+/** The event loop also runs after this much work, because most is done after a task has begun. */
 const SLICE_COST = 64;
 /** Most work of all shares that has begun and isn't finished. Each can have one task in any case. */
 const RUNNING_MAX = 256;
@@ -50,7 +50,7 @@ export class Share {
 
 /**
  * Lets short tasks begin one after the other, however many there are at once, with pauses in which
- * other requests are answered. Senders take turns, and get the same amount of work done (deficit round
+ * other requests are handled. Senders take turns, and get the same amount of work done (deficit round
  * robin).
  */
 export class TaskQueue {

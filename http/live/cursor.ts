@@ -59,9 +59,9 @@ export function isMarked(client: Cursor | undefined, mark: number): boolean {
 }
 
 /**
- * The same for long-polls. Most clients only send the offset and the cursor. Because of the mark,
- * their URLs differ from those for an earlier stream at the same path, so caches can keep the
- * responses.
+ * Cursor of a long-poll, which ends with the mark of the incarnation. Most clients only send the offset
+ * and the cursor. Because of the mark, their URLs differ from those for an earlier stream at the same
+ * path, so caches can keep the responses.
  */
 export function markedCursorAfter(
   client: Cursor | undefined,

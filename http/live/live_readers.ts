@@ -7,7 +7,7 @@ import { type Share, TaskQueue } from "../limits/task_queue.ts";
 
 /** Minimum time before a client reconnects after an error. */
 const RETRY_MS = 1_000;
-/** The same if the server has ended the response because of its age. */
+/** Minimum time before a client reconnects if the server has ended its response because of age. */
 const SOON_MS = 50;
 /** Maximum number of clients that reconnect per millisecond, maybe all to the same node. */
 const RETURNS_PER_MS = 5;
@@ -98,7 +98,7 @@ export class LiveReaders {
     return RETRY_MS + random * Math.max(2 * RETRY_MS, this.count / RETURNS_PER_MS);
   }
 
-  /** The same if there was no failure. */
+  /** How long a client waits before it reconnects after a response has ended normally. */
   soonMs(random: number): number {
     return SOON_MS + random * SOON_MS;
   }

@@ -25,7 +25,7 @@ export const LINE_BYTES = 30_000;
 
 /** A comment that keeps the connection alive. */
 export const KEEP_ALIVE: Uint8Array = encoder.encode(":\n\n");
-/** The same for web pages, which see no comments, but must notice a dead connection. */
+/** A sign of life for web pages, which see no comments, but must notice a dead connection. */
 export const ALIVE: Uint8Array = encoder.encode("event: alive\ndata:\n\n");
 
 const EVENT_STREAM = "text/event-stream";

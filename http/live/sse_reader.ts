@@ -389,7 +389,7 @@ export class SseReader implements FeedReader, LiveReader {
     return true;
   }
 
-  /** Like `#sendPlan`, if more has to be read first or the message is too long for one read. */
+  /** Sends a plan if more has to be read first or the message is too long for one read. */
   async #sendLater(plan: ReadPlan, isFirst = false): Promise<boolean> {
     this.#textEnd ??= await this.#lookBack(plan);
     if (this.#done) return false;

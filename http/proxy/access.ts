@@ -7,8 +7,8 @@ import type { Exchange } from "../exchange.ts";
 import type { HttpHeaders } from "../request.ts";
 import { refuse } from "./refusals.ts";
 
-/** How long a signed URL is valid, and how long an answer is kept after it was last read. */
-export const ANSWER_SECONDS = 86_400;
+/** How long a signed URL is valid, and how long a stored response is kept after it was last read. */
+export const RESPONSE_SECONDS = 86_400;
 
 /** Parameters of a request. */
 export function paramsOf({ request }: Exchange): URLSearchParams {
@@ -50,9 +50,9 @@ export function mayReach(credentials: Credentials | undefined, url: URL): boolea
   return upstreams.length > 0 && upstreams.every((patterns) => patterns.matches(url));
 }
 
-/** Parameters with which anybody can read and stop an answer. */
+/** Parameters with which anybody can read and stop a stored response. */
 export function signedQuery(keys: KeyRing, id: string, wallMs: number): string {
-  const expires = String(Math.floor(wallMs / 1000) + ANSWER_SECONDS);
+  const expires = String(Math.floor(wallMs / 1000) + RESPONSE_SECONDS);
   const signature = `${keys.kid}.${keys.sign(signedText(id, expires))}`;
   return new URLSearchParams({ expires, signature }).toString();
 }

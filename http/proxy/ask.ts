@@ -24,7 +24,7 @@ import type { ProxyContext } from "./context.ts";
 import type { Exchange } from "../exchange.ts";
 import { locationOf } from "../location.ts";
 import type { HttpHeaders } from "../request.ts";
-import { admit, ANSWER_SECONDS, checkSignature, mayReach, signedQuery } from "./access.ts";
+import { admit, checkSignature, mayReach, RESPONSE_SECONDS, signedQuery } from "./access.ts";
 import { forPages, keyOf, typeWith, UPSTREAM_CONTENT_TYPE, UPSTREAM_STATUS } from "./fields.ts";
 import { refuse } from "./refusals.ts";
 import { startOf, type UpstreamResponse } from "./upstream.ts";
@@ -42,7 +42,7 @@ const NOT_FORWARDED =
 
 /** `POST /v1/proxy`: sends a request, and stores the response while it arrives. */
 export function ask(context: ProxyContext, exchange: Exchange): void {
-  exchange.headers = forPages();
+  exchange.extraHeaders = forPages();
   admit(context, exchange, [{ scopes: ["write"], rights: [] }]).then((refusal) => {
     const goOn = () => exchange.replyWith(refusal ?? send(context, exchange));
     if (context.limiter?.concerns(exchange) !== true) return goOn();
@@ -87,14 +87,14 @@ async function send(context: ProxyContext, exchange: Exchange): Promise<Reply> {
   }
 }
 
-/** Where to store an answer. */
+/** Where to store a stored response. */
 interface Replaced {
   readonly id: string;
-  /** The interrupted answer that is there now. */
+  /** The interrupted response that is there now. */
   readonly incarnation?: string;
 }
 
-/** The header `Stream-Replace` has the signed URL of an interrupted answer that begins anew. */
+/** The header `Stream-Replace` has the signed URL of an interrupted response that begins anew. */
 async function replacedBy(context: ProxyContext, exchange: Exchange): Promise<Replaced | Reply> {
   const url = exchange.request.headers.get(STREAM_REPLACE);
   if (url === null) return { id: randomUUID() };
@@ -172,7 +172,7 @@ async function store(
     type: "create",
     key: keyOf(id),
     contentType: typeWith(type),
-    ttlSeconds: ANSWER_SECONDS,
+    ttlSeconds: RESPONSE_SECONDS,
     closed: false,
   }, "make");
   if ("unavailable" in ring || !("facts" in created) || !("ok" in created)) {

@@ -1,15 +1,15 @@
 import type { Readable } from "node:stream";
 import { type Clock, pause } from "../../io/mod.ts";
-import type { AnswerWriter } from "./writer.ts";
+import type { ResponseWriter } from "./writer.ts";
 
 /** How often a writer shows that it is there. */
 export const BEAT_MS = 1_000;
 /** Longest time without data. */
 const SILENCE_MS_MAX = 10 * 60_000;
-/** Longest time for an answer. */
-const ANSWER_MS_MAX = 60 * 60_000;
-/** Maximum size of an answer. */
-const ANSWER_BYTES_MAX = 64 << 20;
+/** Longest time for a response. */
+const RESPONSE_MS_MAX = 60 * 60_000;
+/** Maximum size of a response. */
+const RESPONSE_BYTES_MAX = 64 << 20;
 
 /**
  * Copies a response into a stream until one of them ends. Never rejects.
@@ -17,12 +17,12 @@ const ANSWER_BYTES_MAX = 64 << 20;
  * @param source not read by anybody else
  * @param signal ends this soon, as an interruption
  */
-export async function copyAnswer(
+export async function copyResponse(
   source: Readable,
-  writer: AnswerWriter,
+  writer: ResponseWriter,
   clock: Clock,
   signal: AbortSignal,
-  bytesMax: number = ANSWER_BYTES_MAX,
+  bytesMax: number = RESPONSE_BYTES_MAX,
 ): Promise<void> {
   using news = newsOf(source, signal);
   const startMs = clock.monotonicMs();
@@ -38,7 +38,7 @@ export async function copyAnswer(
     length += bytes?.length ?? 0;
     const isOver = signal.aborted || length > bytesMax ||
       (bytes === null && source.destroyed) ||
-      nowMs - heardMs > SILENCE_MS_MAX || nowMs - startMs > ANSWER_MS_MAX;
+      nowMs - heardMs > SILENCE_MS_MAX || nowMs - startMs > RESPONSE_MS_MAX;
     if (bytes === null && !isOver) {
       const beat = new AbortController();
       const isLate = await Promise.race([

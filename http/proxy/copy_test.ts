@@ -3,9 +3,9 @@ import { getEventListeners } from "node:events";
 import { PassThrough } from "node:stream";
 import { type GivenPlane, givenPlane } from "../../tests/fixtures/plane.ts";
 import { pause } from "../../io/mod.ts";
-import { copyAnswer } from "./copy.ts";
+import { copyResponse } from "./copy.ts";
 import { WriterMonitor } from "./writer_monitor.ts";
-import { AnswerWriter, change, endOf } from "./writer.ts";
+import { change, endOf, ResponseWriter } from "./writer.ts";
 
 const MINUTE_MS = 60_000;
 const BYTES_MAX = 1_000;
@@ -34,10 +34,10 @@ async function given(work: (given: Given) => Promise<void>): Promise<void> {
     return found.plan.facts;
   };
   const { incarnation } = await clock.until(read());
-  const writer = new AnswerWriter(streams, clock, key, incarnation);
+  const writer = new ResponseWriter(streams, clock, key, incarnation);
   const source = new PassThrough();
   const { signal } = new AbortController();
-  const copied = copyAnswer(source, writer, clock, signal, BYTES_MAX);
+  const copied = copyResponse(source, writer, clock, signal, BYTES_MAX);
   await work({
     ...plane,
     source,
@@ -57,7 +57,7 @@ async function given(work: (given: Given) => Promise<void>): Promise<void> {
   assert.deepEqual(plane.errors, []);
 }
 
-Deno.test("copyAnswer() closes the stream after the last byte", () =>
+Deno.test("copyResponse() closes the stream after the last byte", () =>
   given(async ({ source, copied, clock, shown }) => {
     source.write("abc");
     source.end("def");
@@ -65,7 +65,7 @@ Deno.test("copyAnswer() closes the stream after the last byte", () =>
     assert.equal(await shown(), "6 complete");
   }));
 
-Deno.test("copyAnswer() stops when asked to, even while no data arrives", () =>
+Deno.test("copyResponse() stops when asked to, even while no data arrives", () =>
   given(async ({ source, copied, clock, pass, mark, shown }) => {
     source.write("abc");
     await pass(5_000);
@@ -75,7 +75,7 @@ Deno.test("copyAnswer() stops when asked to, even while no data arrives", () =>
     assert.equal(await shown(), "3 stopped");
   }));
 
-Deno.test("copyAnswer() ends an answer without data for ten minutes", () =>
+Deno.test("copyResponse() ends a response without data for ten minutes", () =>
   given(async ({ source, copied, clock, pass, shown }) => {
     for (const _ of [1, 2, 3]) {
       source.write("abc");
@@ -87,7 +87,7 @@ Deno.test("copyAnswer() ends an answer without data for ten minutes", () =>
     assert.equal(await shown(), "9 interrupted");
   }));
 
-Deno.test("copyAnswer() ends an answer that is too long", () =>
+Deno.test("copyResponse() ends a response that is too long", () =>
   given(async ({ source, copied, clock, shown }) => {
     source.write("a".repeat(BYTES_MAX));
     source.write("b");
@@ -95,7 +95,7 @@ Deno.test("copyAnswer() ends an answer that is too long", () =>
     assert.equal(await shown(), `${BYTES_MAX + 1} interrupted`);
   }));
 
-Deno.test("copyAnswer() ends an answer after an hour", () =>
+Deno.test("copyResponse() ends a response after an hour", () =>
   given(async ({ source, copied, clock, pass, shown }) => {
     for (let minutes = 0; minutes < 62; minutes++) {
       source.write("a");
@@ -105,7 +105,7 @@ Deno.test("copyAnswer() ends an answer after an hour", () =>
     assert.match(await shown(), /^6[01] interrupted$/);
   }));
 
-Deno.test("WriterMonitor closes an answer if its writer has failed, and only then", () =>
+Deno.test("WriterMonitor closes a response if its writer has failed, and only then", () =>
   given(async ({ clock, runtime: { streams }, incarnation, pass, shown }) => {
     const watch = new WriterMonitor(streams, clock, new AbortController().signal, (reason) => {
       assert.fail(String(reason));

@@ -1,30 +1,30 @@
 import { EXPOSED_HEADERS, PROXY_BUCKET } from "../../protocol/mod.ts";
 import type { StreamFacts, StreamKey } from "../../stream/mod.ts";
 import type { HeaderMap } from "../reply.ts";
-import { ANSWER_TYPE, endOf } from "./writer.ts";
+import { endOf, STORED_TYPE } from "./writer.ts";
 
 /** Content type of the other server's response. */
 export const UPSTREAM_CONTENT_TYPE = "upstream-content-type";
 /** Its status, if that is an error. */
 export const UPSTREAM_STATUS = "upstream-status";
-/** How a closed answer has ended: `complete`, `interrupted` or `stopped`. */
+/** How a closed response has ended: `complete`, `interrupted` or `stopped`. */
 const UPSTREAM_END = "upstream-end";
 
-/** The stream of an answer. */
+/** The stream of a stored response. */
 export function keyOf(id: string): StreamKey {
   return `${PROXY_BUCKET}/${id}`;
 }
 
 /**
- * Content type of a stream with an answer. The other server's own type is a parameter, encoded so that no
+ * Content type of a stream with a stored response. The other server's own type is a parameter, encoded so that no
  * client takes the stream for text or JSON.
  */
 export function typeWith(upstreamType: string): string {
   const value = encodeURIComponent(upstreamType).replace(/[()]/g, "");
-  return `${ANSWER_TYPE}; upstream=${value}`;
+  return `${STORED_TYPE}; upstream=${value}`;
 }
 
-/** Headers about an answer, which pages can read. */
+/** Headers about a stored response, which pages can read. */
 export function fieldsOf(facts: StreamFacts): HeaderMap {
   const [, value] = /; upstream=([^;]*)/.exec(facts.contentType) ?? [];
   const end = endOf(facts);

@@ -2,14 +2,14 @@ import { type Clock, pause } from "../../io/mod.ts";
 import type { Streams } from "../../node/streams/streams.ts";
 import type { StreamKey } from "../../stream/mod.ts";
 import type { HttpSettings } from "../settings.ts";
-import { copyAnswer } from "./copy.ts";
+import { copyResponse } from "./copy.ts";
 import { Upstream, type UpstreamResponse } from "./upstream.ts";
 import { WriterMonitor } from "./writer_monitor.ts";
-import { AnswerWriter } from "./writer.ts";
+import { ResponseWriter } from "./writer.ts";
 
 /** Maximum number of connections of a shard. Each has up to 64 KiB that aren't in a stream yet. */
 const CONNECTIONS_MAX = 1_000;
-/** How long a node waits for its answers before it stops. */
+/** How long a node waits for its responses before it stops. */
 const END_MS_MAX = 3_000;
 
 /** The proxy of a shard: copies responses into streams, and monitors the writers of other shards. */
@@ -45,8 +45,8 @@ export class UpstreamProxy {
 
   /** Writes a response into a new stream, in the background. */
   copy(key: StreamKey, incarnation: string, { body, end }: UpstreamResponse): void {
-    const writer = new AnswerWriter(this.#streams, this.#clock, key, incarnation);
-    const copied = copyAnswer(body, writer, this.#clock, this.#ending.signal)
+    const writer = new ResponseWriter(this.#streams, this.#clock, key, incarnation);
+    const copied = copyResponse(body, writer, this.#clock, this.#ending.signal)
       .catch(this.#onError).finally(() => {
         end();
         this.#copies.delete(key);

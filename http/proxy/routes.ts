@@ -1,6 +1,6 @@
 import { EVERYBODY, type Routes } from "../action.ts";
 import { OPERATION } from "../exchange.ts";
-import { abort, describe, read, remove } from "./answer.ts";
+import { abort, describe, read, remove } from "./stored_response.ts";
 import { ask } from "./ask.ts";
 import type { ProxyContext } from "./context.ts";
 

@@ -3,11 +3,11 @@ import { type Clock, pause } from "../../io/mod.ts";
 import type { Streams } from "../../node/streams/streams.ts";
 import { type AppendStream, sliceOf, type StreamFacts, type StreamKey } from "../../stream/mod.ts";
 
-/** Content type of all answers. Others would have to end with a character or a JSON value. */
-export const ANSWER_TYPE = "application/octet-stream";
+/** Content type of all responses. Others would have to end with a character or a JSON value. */
+export const STORED_TYPE = "application/octet-stream";
 
 /**
- * How an answer has ended, if it isn't complete. Stored as the last `Stream-Seq`, which only grows in
+ * How a response has ended, if it isn't complete. Stored as the last `Stream-Seq`, which only grows in
  * alphabetical order: the writer's numbers come before these words, and `stopped` stays.
  */
 export type Mark = "interrupted" | "stopped";
@@ -17,7 +17,7 @@ const WAIT_MS_MAX = 30_000;
 const PAUSE_MS = 100;
 const SEQ_DIGITS = 16;
 
-/** How an answer has ended. Undefined if it hasn't. */
+/** How a response has ended. Undefined if it hasn't. */
 export function endOf({ closed, streamSeq }: StreamFacts): Mark | "complete" | undefined {
   if (!closed) return undefined;
   return streamSeq === "interrupted" || streamSeq === "stopped" ? streamSeq : "complete";
@@ -25,12 +25,12 @@ export function endOf({ closed, streamSeq }: StreamFacts): Mark | "complete" | u
 
 type Changes = Partial<Pick<AppendStream, "body" | "closed" | "producer" | "streamSeq">>;
 
-/** An append to an answer. Without data, it only shows that the writer is there. */
+/** An append to a response. Without data, it only shows that the writer is there. */
 export function change(key: StreamKey, incarnation: string, changes: Changes): AppendStream {
   return {
     type: "append",
     key,
-    contentType: changes.body && ANSWER_TYPE,
+    contentType: changes.body && STORED_TYPE,
     body: undefined,
     closed: false,
     producer: undefined,
@@ -42,8 +42,8 @@ export function change(key: StreamKey, incarnation: string, changes: Changes): A
   };
 }
 
-/** Writes an answer, exactly once. */
-export class AnswerWriter {
+/** Writes a response, exactly once. */
+export class ResponseWriter {
   readonly #streams: Pick<Streams, "append">;
   readonly #clock: Clock;
   readonly #key: StreamKey;

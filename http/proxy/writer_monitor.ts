@@ -7,7 +7,7 @@ import { change } from "./writer.ts";
 /** So many times in a row, there must be no sign of the writer. A leader can change meanwhile. */
 const SILENT_CHECKS = 4;
 
-/** Closes answers whose writer has failed, because their readers would wait forever. */
+/** Closes responses whose writer has failed, because their readers would wait forever. */
 export class WriterMonitor {
   readonly #streams: Pick<Streams, "append" | "read">;
   readonly #clock: Clock;
@@ -28,7 +28,7 @@ export class WriterMonitor {
     this.#signal = signal;
   }
 
-  /** Monitors the writer of an answer for this time, or until it ends. */
+  /** Monitors the writer of a stored response for this time, or until it ends. */
   add(key: StreamKey, incarnation: string, ms: number): void {
     const name = `${key} ${incarnation}`;
     const isMonitored = this.#untilMs.has(name);

@@ -21,7 +21,7 @@ const BATCH = "/v1/append-batch/a";
 
 const settled = () => new Promise((resolve) => setTimeout(resolve, 10));
 
-/** A plane whose group answers when the test decides. */
+/** A plane whose group returns results when the test decides. */
 function given(bytesInFlightMax = 1_000) {
   const bodies = new BodyReader(new SimClock(), bytesInFlightMax);
   const asked: { command: AppendStream; resolve: (result: CommandResult) => void }[] = [];

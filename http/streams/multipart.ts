@@ -34,7 +34,7 @@ export class MultipartMessages {
   readonly #boundary: string;
   /** Text before each message with a time, including the end of the previous part. */
   readonly #timed: Uint8Array;
-  /** The same for other messages. */
+  /** Text before each message without a time, including the end of the previous part. */
   readonly #opening: Uint8Array;
   /** Where the offset ends in both. */
   readonly #placeEnd: number;

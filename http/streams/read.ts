@@ -44,7 +44,7 @@ import {
   wantsParts,
 } from "./read_reply.ts";
 
-/** Entity tag of a response that ends before the end of the stream, see {@linkcode etagOf}. */
+/** Entity tag of a response that ends before the end of the stream. */
 const PART_TAG = /:p"/;
 
 /** `GET`: catch-up read, long-poll or SSE (protocol §5.6 to §5.8). */
@@ -239,7 +239,7 @@ function isForNow({ largeReplies, outgoing }: ReadContext, plan: ReadPlan): bool
   return plan.slices.reduce((bytes, { start, end }) => bytes + end - start, 0) === length;
 }
 
-/** The same plan with less data, which any response can contain. */
+/** Shortens a plan to as much data as any response can contain. */
 function beginningOf(plan: ReadPlan): ReadPlan {
   // A copy, because a view would keep the rest in memory, too.
   const bytes = joinSlices(cutSlices(plan.slices, REPLY_BYTES_MIN)).slice();

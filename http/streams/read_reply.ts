@@ -34,7 +34,7 @@ import type { HttpHeaders, HttpRequest } from "../request.ts";
 /** For data that never changes (protocol §10.1). */
 const CACHE_FOR_A_WHILE = "public, max-age=60, stale-while-revalidate=300";
 
-/** The same if reading needs a token. */
+/** For data that never changes, but that shared caches must not keep, because it needs a token. */
 const CACHE_PRIVATELY = "private, max-age=60, stale-while-revalidate=300";
 
 /**

@@ -51,7 +51,7 @@ Deno.test("many long responses at the same time are all complete", async () => {
   }
   const responses = await clock.until(Promise.all(urls.map((url) => begin("GET", url))));
   const held = plane.context.outgoing.bytes;
-  assert.ok(held < 12 * MIB, `${held} bytes are held for 24 answers of 1 MiB`);
+  assert.ok(held < 12 * MIB, `${held} bytes are held for 24 responses of 1 MiB`);
   for (const [n, response] of responses.entries()) {
     assert.equal(response.headers.get("stream-up-to-date"), "true");
     assert.equal(response.headers.get("content-length"), String(MIB));

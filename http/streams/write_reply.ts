@@ -35,7 +35,7 @@ export function respondAppended(
   return { status: isNew ? 200 : 204, headers, body: null };
 }
 
-/** A command has the result of another type of command. */
+/** The error for a command that got the result of another type of command. */
 export function unexpectedResult(ok: string): Error {
   return new Error(`invariant: unexpected outcome ${ok}`);
 }

@@ -107,7 +107,7 @@ export function acknowledge(purpose: TokenPurpose) {
   };
 }
 
-/** The same for a worker that has one of several leases. It can get its next stream at once. */
+/** Acknowledges for a worker that has one of several leases. It can get its next stream at once. */
 async function acknowledgeOne(
   { subscriptions, keys }: SubscriptionsContext,
   purpose: TokenPurpose,

@@ -111,8 +111,9 @@ export class BodyReader {
   }
 
   /**
-   * Like {@linkcode BodyReader.read}, but without a promise. Errors that the headers already show
-   * are reported before anything is read, so `done` may be called immediately. It must not throw.
+   * Reads a whole body and passes it to a callback, which saves a promise. Errors that the headers
+   * already show are reported before anything is read, so `done` may be called immediately. It must
+   * not throw.
    */
   readThen(request: HttpRequest, limit: number, done: OnBody): void {
     const announced = request.headers.get("content-length");

@@ -11,7 +11,7 @@ import { responseOf } from "./response.ts";
 import { StalledClients } from "./stalled_clients.ts";
 import { Traffic } from "../exchange.ts";
 
-/** A plane whose groups answer when the test decides. */
+/** A plane whose groups return results when the test decides. */
 function given(bytesMax: number) {
   const bodies = new BodyReader(new SimClock(), bytesMax);
   const waiting: PromiseWithResolvers<CommandResult>[] = [];

@@ -15,7 +15,7 @@ export interface KeyFiles {
   readonly key: string;
 }
 
-/** The same, with certificates of authorities. */
+/** Paths of a node's certificate and key, and of the certificates of the authorities it trusts. */
 export interface ClusterKeyFiles extends KeyFiles {
   readonly authorities: string;
 }
@@ -45,7 +45,7 @@ export async function readCertifiedKey(files: KeyFiles): Promise<CertifiedKey> {
   return { certificate: pemOf(chainOf(own, certificates)), key: text };
 }
 
-/** The same, with the certificates of authorities. */
+/** Reads a node's certificate and key, and the certificates of the authorities it trusts. */
 export async function readClusterKey(files: ClusterKeyFiles): Promise<ClusterKey> {
   const [key, authorities] = await Promise.all([
     readCertifiedKey(files),

@@ -13,7 +13,7 @@ import { offsetText } from "../offsets.ts";
 
 /** Size of the parts that are read at a time. */
 const PIECE_BYTES = 256 * 1024;
-/** How often a read is repeated if nobody can answer it at the moment, and the pause in between. */
+/** How often a read is repeated if nobody can serve it at the moment, and the pause in between. */
 const TRIES_MAX = 30;
 const PAUSE_MS = 1_000;
 

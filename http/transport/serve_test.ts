@@ -80,25 +80,25 @@ Deno.test("renew() uses the new certificate, with or without a shared port", asy
     const authorities = ${JSON.stringify(authorities.map(({ pem }) => pem))};
     const reply = (body) => ({ status: 200, headers: {}, body });
     const begun = Promise.withResolvers();
-    const answer = Promise.withResolvers();
+    const release = Promise.withResolvers();
     const answered = (request) => {
       if (!request.url.endsWith("/slow")) return Promise.resolve(reply("yes"));
       begun.resolve();
-      return answer.promise;
+      return release.promise;
     };
     const LOCAL = { hostname: "127.0.0.1", port: 0, shared: false, tls: keys[0], log: () => {} };
     const listener = await listen(answered, LOCAL);
     const url = "https://127.0.0.1:" + listener.port;
     const ask = async (authority, path) => {
       const client = Deno.createHttpClient({ caCerts: [authorities[authority]] });
-      return await fetch(url + path, { client }).then((answer) => answer.text(), () => "refused");
+      return await fetch(url + path, { client }).then((response) => response.text(), () => "refused");
     };
     const said = [canSharePort(), await ask(0, "/"), await ask(1, "/")];
     const slow = ask(0, "/slow");
     await begun.promise;
     await listener.renew(keys[1]);
     said.push(await ask(0, "/"), await ask(1, "/"));
-    answer.resolve(reply("at last"));
+    release.resolve(reply("at last"));
     said.push(await slow);
     await listener.stop();
     said.push(await ask(1, "/"));

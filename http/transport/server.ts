@@ -36,7 +36,7 @@ export interface HttpServer {
   shutdown(): Promise<void>;
 }
 
-/** Listens and answers requests. @throws if the address is in use or doesn't exist */
+/** Listens and handles requests. @throws if the address is in use or doesn't exist */
 export function serve(handle: Handler, options: ServerOptions): Promise<HttpServer> {
   return isDeno ? Promise.try(() => serveOnDeno(handle, options)) : serveOnNodejs(handle, options);
 }

@@ -36,7 +36,7 @@ export class SharedBody {
     return asked;
   }
 
-  /** The same bytes, compressed with `pack`. This is done only once. */
+  /** Returns the bytes compressed with `pack`. This is done only once. */
   packed(pack: (bytes: Uint8Array) => Promise<Uint8Array>): Promise<SharedBody> {
     return this.#packed ??= pack(this.bytes).then((bytes) => new SharedBody(bytes), (reason) => {
       // Try again for the next request.

@@ -58,7 +58,12 @@ Deno.test("every write refuses the preconditions that it doesn't support, and ch
   const { url, adminUrl } = api.server;
   const writes = [
     ...Object.entries(ROUTES).flatMap(([pattern, actions]) =>
-      Object.entries(actions).map(([method, { checks }]) => ({ url, pattern, method, checks }))
+      Object.entries(actions).map(([method, { precondition: checks }]) => ({
+        url,
+        pattern,
+        method,
+        checks,
+      }))
     ),
     ...ADMIN_ROUTES.flatMap(({ path: pattern, methods }) =>
       Object.keys(methods).map((method) => ({ url: adminUrl, pattern, method, checks: undefined }))

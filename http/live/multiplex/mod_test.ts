@@ -195,7 +195,7 @@ for (
         const reading = page.run();
         reading.catch(() => {});
         try {
-          // A pattern only brings what comes after the first answer.
+          // A pattern only brings what comes after the first response.
           if (url !== undefined) await node.clock.until(page.upToDate.promise);
           for (const each of deeds) await writer.do(each);
           await node.clock.run(SETTLE_MS);

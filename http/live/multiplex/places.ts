@@ -18,7 +18,7 @@ import { markOf } from "../cursor.ts";
 /** A place in a stream. */
 export interface Place {
   readonly offset: number;
-  /** See {@linkcode shortMark}. Undefined without a stream. A new one is read from the start. */
+  /** A short form of the incarnation; undefined without a stream. A new one is read from the start. */
   readonly mark: string | undefined;
   /** Whether the stream is closed and was read completely. */
   readonly isOver: boolean;

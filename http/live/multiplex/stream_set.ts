@@ -18,7 +18,7 @@ const SHORT_MAX = 1_000;
 /** The streams of a response, and the `id` with the client's place in each. */
 export class StreamSet {
   readonly #named: readonly FollowedStream[];
-  /** The same by their keys. Only patterns need this, so it is made on first use. */
+  /** The named streams by their keys. Only patterns need this, so it is made on first use. */
   #namedByKey: ReadonlyMap<StreamKey, FollowedStream> | undefined;
   /** Those that patterns have found, the oldest first. Undefined without patterns. */
   readonly #matched: Map<StreamKey, FollowedStream> | undefined;

@@ -14,7 +14,7 @@ import { change } from "./writer.ts";
 /** The draft refuses offsets that are not from the server, which otherwise also accepts short ones. */
 const OFFSET = /^(?:-1|now|\d{20})$/;
 
-/** `GET /v1/proxy/{id}`: reads an answer, like any stream. */
+/** `GET /v1/proxy/{id}`: reads a stored response, like any stream. */
 export function read(
   context: ProxyContext,
   exchange: Exchange,
@@ -33,7 +33,7 @@ async function begin(
   exchange: Exchange,
   route: Route,
 ): Promise<Reply | undefined> {
-  exchange.headers = forPages();
+  exchange.extraHeaders = forPages();
   const { key, bucket } = route;
   const refusal = paramsOf(exchange).has("signature")
     ? await checkSignature(context, exchange, idOf(route))
@@ -42,7 +42,7 @@ async function begin(
   const found = await context.streams.read({ key, from: "now", maxBytes: 0, touch: false });
   if (!("plan" in found)) return respondFailure(found);
   const { facts } = found.plan;
-  exchange.headers = fieldsOf(facts);
+  exchange.extraHeaders = fieldsOf(facts);
   const { sseMaxAgeMs, longPollTimeoutMs } = context.settings;
   const readMs = 2 * Math.max(sseMaxAgeMs, longPollTimeoutMs);
   if (!facts.closed) context.proxy.monitorWriter(key, facts.incarnation, readMs);
@@ -59,12 +59,12 @@ export async function describe(
   route: Route,
   query: Query,
 ): Promise<Reply> {
-  exchange.headers = forPages();
+  exchange.extraHeaders = forPages();
   const { key, bucket } = route;
   const refusal = await admit(context, exchange, [{ ...READ, bucket, stream: key }]);
   if (refusal !== undefined) return refusal;
   const found = await context.streams.read({ key, from: "now", maxBytes: 0, touch: false });
-  if ("plan" in found) exchange.headers = fieldsOf(found.plan.facts);
+  if ("plan" in found) exchange.extraHeaders = fieldsOf(found.plan.facts);
   return await head(context, exchange, route, query);
 }
 
@@ -74,7 +74,7 @@ export async function abort(
   exchange: Exchange,
   route: Route,
 ): Promise<Reply> {
-  exchange.headers = forPages();
+  exchange.extraHeaders = forPages();
   const refusal = await checkSignature(context, exchange, idOf(route));
   if (refusal !== undefined) return refusal;
   if (paramsOf(exchange).get("action") !== "abort") return refuse("INVALID_ACTION");
@@ -95,7 +95,7 @@ export async function remove(
   route: Route,
   query: Query,
 ): Promise<Reply> {
-  exchange.headers = forPages();
+  exchange.extraHeaders = forPages();
   const { key, bucket } = route;
   const refusal = await admit(context, exchange, [{ ...DELETE, bucket, stream: key }]);
   if (refusal !== undefined) return refusal;
