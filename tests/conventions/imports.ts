@@ -85,6 +85,33 @@ export function eagerImports(files: readonly SourceFile[]): string[] {
   );
 }
 
+/** Imports that load a file before the importing one runs. Only `import type` is erased. */
+const VALUE_IMPORT = /^(?:(?:import|export)(?! type\b)\s[^"';]*?\bfrom|import)\s*"(\.[^"]+)"/gm;
+
+/**
+ * Cycles of value imports outside of tests, each as `a.ts → b.ts → a.ts`. In a cycle, the file that
+ * is loaded first decides whether a constant exists when another file needs it.
+ */
+export function importCycles(files: readonly SourceFile[]): string[] {
+  const imported = new Map(
+    files.filter(({ path }) => !isTestFile(path)).map(({ path, code }) => [
+      path,
+      Array.from(code.matchAll(VALUE_IMPORT), (match) => resolvePath(path, match[1] ?? "")),
+    ]),
+  );
+  const cycles: string[] = [];
+  const visited = new Set<string>();
+  const visit = (path: string, trail: readonly string[]): void => {
+    const start = trail.indexOf(path);
+    if (start >= 0) cycles.push([...trail.slice(start), path].join(" → "));
+    if (visited.has(path)) return;
+    visited.add(path);
+    for (const next of new Set(imported.get(path))) visit(next, [...trail, path]);
+  };
+  for (const path of imported.keys()) visit(path, []);
+  return cycles;
+}
+
 function pathComplaint(from: string, to: string): string | undefined {
   const fromFolder = folderOf(from);
   const toFolder = folderOf(to);

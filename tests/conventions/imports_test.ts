@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { eagerImports, importsOf, wrongImports } from "./imports.ts";
+import { eagerImports, importCycles, importsOf, wrongImports } from "./imports.ts";
 import { sourceFile, sourceFiles } from "./source.ts";
 
 /** Complaints about a file that imports one thing. */
@@ -74,6 +74,37 @@ Deno.test("wrongImports() is silent when imports go down", () => {
   ];
   for (const [path, specifier] of right) {
     assert.deepEqual(importing(path, specifier), [], `${path} ${specifier}`);
+  }
+});
+
+Deno.test("no files import values from each other in a cycle", async () => {
+  const known = [
+    // The health check asks other nodes through the admin API, which also reports the health.
+    ["http/admin/handlers.ts", "http/admin/nodes.ts", "http/metrics/health.ts"],
+    ["console/pages/facts.tsx", "console/pages/fold.tsx"],
+  ];
+  const isKnown = (cycle: string) =>
+    known.some((paths) => cycle.split(" → ").every((path) => paths.includes(path)));
+  assert.deepEqual(importCycles(await sourceFiles()).filter((cycle) => !isKnown(cycle)), []);
+});
+
+Deno.test("importCycles() finds cycles, except through types and import()", () => {
+  const cyclesWith = (text: string) =>
+    importCycles([
+      sourceFile("x/a.ts", 'import { b } from "./b.ts";\nimport { c } from "../y/c.ts";\n'),
+      sourceFile("x/b.ts", 'import { c } from "../y/c.ts";\n'),
+      sourceFile("y/c.ts", text),
+    ]);
+  const a = '"../x/a.ts"';
+  for (
+    const start of ["import {\n  a,\n} from", "import { type A } from", "export * from", "import"]
+  ) {
+    assert.deepEqual(cyclesWith(`${start} ${a};`), ["x/a.ts → x/b.ts → y/c.ts → x/a.ts"], start);
+  }
+  for (
+    const text of [`import type { A } from ${a};`, `export type { A } from ${a};`, `import(${a});`]
+  ) {
+    assert.deepEqual(cyclesWith(text), [], text);
   }
 });
 
