@@ -22,7 +22,7 @@
 export { Admission, proposeAdmitted } from "./load/admission.ts";
 export type { ColdFacts, ColdTrouble } from "./cold/facts.ts";
 export type { BackupStep } from "./backups/group_backups.ts";
-export { TimeSlices } from "./cold/jobs.ts";
+export { TimeSlices } from "./time_slices.ts";
 export { createObject, type ObjectGroup, STAGED_BYTES_MAX } from "./cold/new_object.ts";
 export type { NewObjectName } from "./cold/object_numbers.ts";
 export type { ColdTier } from "./cold/tier.ts";
@@ -50,7 +50,7 @@ export type {
 } from "./facts.ts";
 export { BusyStreams } from "./load/busy_streams.ts";
 export { Feed, FeedBatch, type FeedReader, Feeds } from "./feed.ts";
-export { foldedBuckets, type FoldedState, type FoldQuestion } from "./rpc/folds.ts";
+export { foldedBuckets, type FoldedState, type FoldQuestion } from "./folds/fields.ts";
 export type { GroupAccess } from "./group_access.ts";
 export { Line, type LineEnd, newLine } from "./rpc/line.ts";
 export { Mailbox } from "./rpc/mailbox.ts";
@@ -89,7 +89,7 @@ export { FETCH_BYTES_MAX } from "./cold/object_bytes.ts";
 export { NO_NODE, redirectNode, Replicas } from "./remote/replicas.ts";
 export { ServedWatches } from "./remote/served_watches.ts";
 export type { RunningShard } from "./running_shard.ts";
-export { Semaphore } from "./cold/semaphore.ts";
+export { Semaphore } from "./semaphore.ts";
 export { DenseList, type Slot } from "./dense_list.ts";
 export type {
   BackupSetup,
@@ -103,7 +103,7 @@ export type {
   ShardSetup,
 } from "./setup.ts";
 export { Shard, type ShardBounds } from "./shard.ts";
-export { streamFacts } from "./rpc/stream_facts.ts";
+export { streamFacts } from "./streams/fields.ts";
 export type { MaybePromise } from "../group/mod.ts";
 export type { LineLevel, LogLine } from "../io/mod.ts";
 export { mostOf, Rates } from "./load/rates.ts";

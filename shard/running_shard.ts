@@ -1,7 +1,7 @@
 import type { Group, Unavailable } from "../group/mod.ts";
 import type { ShardFacts, ShardPlane } from "./facts.ts";
 import type { StreamKey } from "../stream/mod.ts";
-import type { FoldedState, FoldQuestion } from "./rpc/folds.ts";
+import type { FoldedState, FoldQuestion } from "./folds/fields.ts";
 import type { NodeTask } from "./setup.ts";
 import type { Shard } from "./shard.ts";
 import type { UsageLedger } from "./load/usage.ts";

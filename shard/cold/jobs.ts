@@ -5,11 +5,9 @@
  */
 
 import type { Group } from "../../group/mod.ts";
-import { BackgroundTask, type Clock, logFailure, type LogLine, pause } from "../../io/mod.ts";
+import { BackgroundTask, type Clock, logFailure, type LogLine } from "../../io/mod.ts";
 import type { HotBytes } from "../load/hot_bytes.ts";
-
-/** Longest time that work can block the event loop. */
-const SLICE_MS = 2;
+import { TimeSlices } from "../time_slices.ts";
 
 /** A background task. */
 export interface ColdJob {
@@ -21,29 +19,6 @@ export interface ColdJob {
   readonly problem?: string | undefined;
   /** Starts nothing new, aborts what is in progress, and resolves when that has ended. */
   stop(): Promise<void>;
-}
-
-/** Divides long work into slices, so that the event loop can run in between. */
-export class TimeSlices {
-  readonly #clock: Clock;
-  #sinceMs: number;
-
-  /** Begins the first slice. */
-  constructor(clock: Clock) {
-    this.#clock = clock;
-    this.#sinceMs = clock.monotonicMs();
-  }
-
-  /** Whether it is time to call {@linkcode TimeSlices.rest}. */
-  get isOver(): boolean {
-    return this.#clock.monotonicMs() - this.#sinceMs >= SLICE_MS;
-  }
-
-  /** Lets the event loop run, then begins the next slice. */
-  async rest(): Promise<void> {
-    await pause(this.#clock, 0);
-    this.#sinceMs = this.#clock.monotonicMs();
-  }
 }
 
 /** Options of {@linkcode GroupJob}. */

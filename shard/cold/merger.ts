@@ -23,7 +23,8 @@ import {
   type RepackedRange,
   type StreamKey,
 } from "../../stream/mod.ts";
-import { GroupJob, TimeSlices } from "./jobs.ts";
+import { TimeSlices } from "../time_slices.ts";
+import { GroupJob } from "./jobs.ts";
 import {
   chooseMerge,
   FIRST_OBJECTS_MIN,

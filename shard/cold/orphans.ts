@@ -26,7 +26,8 @@ import {
   objectNameOf,
   unlessAborted,
 } from "../../storage/cold/mod.ts";
-import { GroupJob, TimeSlices } from "./jobs.ts";
+import { TimeSlices } from "../time_slices.ts";
+import { GroupJob } from "./jobs.ts";
 import { leadsNow, proposed } from "./new_object.ts";
 import { deleteObjects, UNDER_WAY_MS } from "./sweeper.ts";
 import type { ColdParts } from "./tier.ts";

@@ -25,7 +25,7 @@ import {
   REPLY_NO,
   REPLY_YES,
 } from "./requests.ts";
-import { Semaphore } from "./semaphore.ts";
+import { Semaphore } from "../semaphore.ts";
 import type { ColdTier } from "./tier.ts";
 
 /**

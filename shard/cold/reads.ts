@@ -40,7 +40,7 @@ import {
   ownResult,
   RangeRows,
 } from "./ranges.ts";
-import { Semaphore } from "./semaphore.ts";
+import { Semaphore } from "../semaphore.ts";
 import type { ColdTier } from "./tier.ts";
 
 /**

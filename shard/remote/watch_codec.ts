@@ -25,7 +25,7 @@ import {
   text,
   uint,
 } from "../../stream/codec/fields.ts";
-import { streamFacts } from "../rpc/stream_facts.ts";
+import { streamFacts } from "../streams/fields.ts";
 
 /** How often a channel without events says that it works. */
 export const KEEP_ALIVE_MS = 250;

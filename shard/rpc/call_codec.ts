@@ -11,8 +11,8 @@
 
 import type { CommandResult, Unavailable } from "../../group/mod.ts";
 import { type FieldsOf, type QuestionName, questionOf, type ResultOf } from "./questions.ts";
-import { streamFacts } from "./stream_facts.ts";
-import { offeredStream, subscription } from "./subscriptions.ts";
+import { streamFacts } from "../streams/fields.ts";
+import { offeredStream, subscription } from "../subscriptions/fields.ts";
 import { CborReader, CborWriter } from "../../stream/codec/cbor.ts";
 import {
   type Field,

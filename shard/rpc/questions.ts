@@ -60,15 +60,15 @@ import {
   foldedStreams,
   type FoldQuestion,
   foldQuestion,
-} from "./folds.ts";
-import { streamFacts } from "./stream_facts.ts";
-import { offeredStream, pendingEvents, progress, subscription } from "./subscriptions.ts";
+} from "../folds/fields.ts";
+import { streamFacts } from "../streams/fields.ts";
+import { offeredStream, pendingEvents, progress, subscription } from "../subscriptions/fields.ts";
 import { backupFields, backupStep } from "../backups/group_backups.ts";
-import { MEMBER_QUESTIONS } from "./member_questions.ts";
+import { MEMBER_QUESTIONS } from "../replication/questions.ts";
 import { NODE_QUESTIONS } from "./node_questions.ts";
 import { placeOf, serves } from "./own_replicas.ts";
 import { type Question, toLeader } from "./question.ts";
-import { REPLICA_QUESTIONS } from "./replica_questions.ts";
+import { REPLICA_QUESTIONS } from "../streams/read_questions.ts";
 import type { RunningShard } from "../running_shard.ts";
 import { encodeValue } from "./sent_values.ts";
 import type { Shard } from "../shard.ts";

@@ -14,7 +14,7 @@ import {
   uint,
 } from "../../stream/codec/fields.ts";
 import { foldedTo, foldSettings, type FoldTable, offsetAt } from "../../stream/mod.ts";
-import { streamFacts } from "./stream_facts.ts";
+import { streamFacts } from "../streams/fields.ts";
 
 /** Asks for the state of a stream. */
 export type FoldQuestion = ObjectOf<typeof foldQuestion>;

@@ -40,9 +40,9 @@ import {
   unpackStretch,
   unpackTimes,
 } from "../cold/plan_codec.ts";
-import type { Question, Validator } from "./question.ts";
+import type { Question, Validator } from "../rpc/question.ts";
 import type { Shard } from "../shard.ts";
-import { streamFacts } from "./stream_facts.ts";
+import { streamFacts } from "./fields.ts";
 
 /** Most bytes of a stream that another node gets at once. It reads the rest later. */
 export const SENT_BYTES_MAX = 8 << 20;

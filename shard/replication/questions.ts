@@ -1,7 +1,7 @@
 import type { Group } from "../../group/mod.ts";
 import { nodeOf } from "../../storage/member.ts";
 import { list, optional, record, text, uint } from "../../stream/codec/fields.ts";
-import { toLeader } from "./question.ts";
+import { toLeader } from "../rpc/question.ts";
 import type { Shard } from "../shard.ts";
 
 /** Questions about the nodes that have a group. */
