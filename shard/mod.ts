@@ -77,14 +77,7 @@ export {
   SIGNALS_PROTOCOL,
   UNORDERED_KINDS,
 } from "./rpc/peers.ts";
-export {
-  type Errands,
-  type FieldsOf,
-  type ListRange,
-  type QuestionName,
-  questionOf,
-  type ResultOf,
-} from "./rpc/questions.ts";
+export { type FieldsOf, type QuestionName, questionOf, type ResultOf } from "./rpc/questions.ts";
 export { FETCH_BYTES_MAX } from "./cold/object_bytes.ts";
 export { NO_NODE, redirectNode, Replicas } from "./remote/replicas.ts";
 export { ServedWatches } from "./remote/served_watches.ts";
@@ -103,6 +96,7 @@ export type {
   ShardSetup,
 } from "./setup.ts";
 export { Shard, type ShardBounds } from "./shard.ts";
+export type { Errands, ListRange } from "./streams/questions.ts";
 export { streamFacts } from "./streams/fields.ts";
 export type { MaybePromise } from "../group/mod.ts";
 export type { LineLevel, LogLine } from "../io/mod.ts";

@@ -1,12 +1,12 @@
 import type { Group, Unavailable } from "../group/mod.ts";
 import type { ShardFacts, ShardPlane } from "./facts.ts";
-import type { StreamKey } from "../stream/mod.ts";
 import type { FoldedState, FoldQuestion } from "./folds/fields.ts";
 import type { NodeTask } from "./setup.ts";
 import type { Shard } from "./shard.ts";
+import type { ShardSignals } from "./signals.ts";
 import type { UsageLedger } from "./load/usage.ts";
 
-/** A shard and what runs on it. Together, they answer all questions. */
+/** A shard and what runs on it. Together, they handle all questions. */
 export interface RunningShard {
   readonly shard: Shard;
   /** Zone of the node; undefined on a single one. */
@@ -23,12 +23,4 @@ export interface RunningShard {
   forNode(task: NodeTask): Promise<Uint8Array>;
   /** Status of all of this. */
   report(): ShardFacts;
-}
-
-/** The signals of a shard, as the other shards of its node know them. */
-export interface ShardSignals {
-  /** Takes signals for this shard's clients. */
-  receiveFromShard(batch: Uint8Array): void;
-  /** Remembers whether another shard has listeners of a stream. */
-  noteListeners(shard: number, key: StreamKey, listens: boolean): void;
 }

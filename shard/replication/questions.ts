@@ -1,10 +1,13 @@
-import type { Group } from "../../group/mod.ts";
+import type { Group, Unavailable, VersionUse } from "../../group/mod.ts";
 import { nodeOf } from "../../storage/member.ts";
-import { list, optional, record, text, uint } from "../../stream/codec/fields.ts";
-import { toLeader } from "../rpc/question.ts";
+import { flag, list, optional, record, text, uint } from "../../stream/codec/fields.ts";
+import { placeOf } from "../rpc/own_replicas.ts";
+import { type FromPeer, toLeader, toReplica, type WithShard } from "../rpc/question.ts";
+import type { RunningShard } from "../running_shard.ts";
 import type { Shard } from "../shard.ts";
+import type { GroupOrder, OrderResult } from "./orders.ts";
 
-/** Questions about the nodes that have a group. */
+/** Questions about a group's members, and about the nodes that have it or should have it. */
 export const MEMBER_QUESTIONS = {
   /** The group's members, its leader, and why it doesn't get to other nodes. */
   members: toLeader(
@@ -28,6 +31,61 @@ export const MEMBER_QUESTIONS = {
     ({ state: { placement: { version, table } } }, { known }) =>
       version === known ? { version } : { version, table },
   ),
+  /** Whether this node has a replica of the group that can serve reads, and who leads it. */
+  place: {
+    by: "node",
+    sent: {
+      fields: record({}),
+      result: record({
+        serves: flag,
+        leads: flag,
+        leader: optional(text),
+        zone: optional(text),
+      }),
+    },
+    handle: (
+      { shard, zone }: Pick<RunningShard, "shard" | "zone">,
+      group: number,
+      _fields: object,
+    ) => placeOf(shard, group, zone),
+  },
+  /**
+   * The command version that the group uses, and members that don't support `version`. If `begins` is
+   * set and all support it, the group uses it from now on.
+   */
+  command_version: {
+    sent: {
+      fields: record({ version: uint, begins: flag }),
+      result: record({ used: uint, outdated: list(text) }),
+    },
+    async handle(
+      { shard }: WithShard,
+      id: number,
+      { version, begins }: { version: number; begins: boolean },
+    ): Promise<VersionUse | Unavailable> {
+      const group = shard.group(id);
+      return await group.lead() ?? await group.versions.use(version, begins, group);
+    },
+  },
+  /** An operator's order for this node's replica. */
+  order: {
+    ...toReplica((group, order: GroupOrder, { orders }): Promise<OrderResult> =>
+      orders.run(group, order)
+    ),
+    changes: true,
+  },
+  /** A step of a RaftSnapshot's transfer from another node. The result is sent back as the reply. */
+  install: toReplica((group, { from, bytes }: FromPeer, shard) =>
+    shard.install(group, from, bytes)
+  ),
+  /** Makes the whole shard lead as few groups as possible, or ends that. Returns how many it still leads. */
+  drain: {
+    handle: (
+      { shard }: WithShard,
+      _: number,
+      { draining }: { draining: boolean },
+    ): Promise<number> => shard.drain(draining),
+  },
 } as const;
 
 function stalledLearner(group: Group, shard: Shard): { ms: number; reason: string } | undefined {

@@ -1,4 +1,5 @@
 import type { Group, MaybePromise, Unavailable } from "../../group/mod.ts";
+import type { MemberId } from "../../raft/mod.ts";
 import { type Field, type Fields, type ObjectOf, record } from "../../stream/codec/fields.ts";
 import type { RunningShard } from "../running_shard.ts";
 import type { Shard } from "../shard.ts";
@@ -6,10 +7,19 @@ import type { Shard } from "../shard.ts";
 /** Checks a value that another node has sent. */
 export type Validator = Pick<Field<unknown>, "accepts">;
 
-/** A question with fields `F` and a result `A`. */
-export interface Question<F, A> {
+/** The part of a running shard that most questions need. */
+export type WithShard = Pick<RunningShard, "shard">;
+
+/** A message of another node that only its group can read. */
+export interface FromPeer {
+  readonly from: MemberId;
+  readonly bytes: Uint8Array;
+}
+
+/** A question with fields `F` and a result `A`, which uses `Running` of the shard that gets it. */
+export interface Question<F, A, Running = WithShard> {
   /**
-   * Who answers: only this node, any replica of the group, or only its leader. Default: the leader if
+   * Who handles it: only this node, any replica of the group, or only its leader. Default: the leader if
    * nodes send the question to each other, otherwise this node.
    */
   readonly by?: "node" | "replica";
@@ -28,32 +38,58 @@ export interface Question<F, A> {
   /** Whether the question changes something. Without a result, its outcome is then unknown. */
   readonly changes?: boolean;
   readonly handle: (
-    running: RunningShard,
+    running: Running,
     group: number,
     fields: F,
   ) => MaybePromise<A | Unavailable>;
 }
 
-/** A question that only the leader answers. */
+/** A question that only the leader handles. */
 export function toLeader<F extends Fields, A>(
   fields: F,
   result: Field<A>,
-  reply: (group: Group, fields: ObjectOf<F>, shard: Shard) => A | Unavailable,
+  resultOf: (group: Group, fields: ObjectOf<F>, shard: Shard) => A | Unavailable,
 ): Question<ObjectOf<F>, A> {
   return {
     sent: { fields: record(fields), result },
     handle({ shard }, group, fields) {
       const replica = shard.group(group);
       const leading = replica.lead();
-      if (!(leading instanceof Promise)) return leading ?? reply(replica, fields, shard);
-      return leading.then((failure) => failure ?? reply(replica, fields, shard));
+      if (!(leading instanceof Promise)) return leading ?? resultOf(replica, fields, shard);
+      return leading.then((failure) => failure ?? resultOf(replica, fields, shard));
     },
   };
 }
 
-/** A question that only this node answers, from its replica. */
+/** A question that only this node handles, with its replica. */
 export function toReplica<F, A>(
-  reply: (group: Group, fields: F, shard: Shard) => MaybePromise<A | Unavailable>,
+  resultOf: (group: Group, fields: F, shard: Shard) => MaybePromise<A | Unavailable>,
 ): Question<F, A> {
-  return { handle: ({ shard }, group, fields) => reply(shard.group(group), fields, shard) };
+  return { handle: ({ shard }, group, fields) => resultOf(shard.group(group), fields, shard) };
+}
+
+/** A question that any replica handles, on this node or another one. */
+export function toAnyReplica<F extends Fields, A>(
+  fields: F,
+  result: Validator,
+  resultOf: (group: Group, fields: ObjectOf<F>, shard: Shard) => MaybePromise<A | Unavailable>,
+): Question<ObjectOf<F>, A> {
+  return {
+    by: "replica",
+    sent: { fields: record(fields), result },
+    handle: ({ shard }, group, fields) => resultOf(shard.group(group), fields, shard),
+  };
+}
+
+/** One table with the rows of all `Tables`. */
+type Joined<Tables> = Tables extends [infer First, ...infer Rest] ? First & Joined<Rest> : unknown;
+
+/** Joins tables of questions. @throws Error if a name is in two of them */
+export function joinQuestions<Tables extends object[]>(...tables: Tables): Joined<Tables> {
+  const rows = new Map<string, unknown>();
+  for (const [name, row] of tables.flatMap((table) => Object.entries(table))) {
+    if (rows.has(name)) throw new Error(`invariant: two questions are called ${name}`);
+    rows.set(name, row);
+  }
+  return Object.fromEntries(rows) as Joined<Tables>;
 }

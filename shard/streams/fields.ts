@@ -1,15 +1,17 @@
 import {
+  bucket,
   type Field,
   flag,
   integer,
   list,
   nonNegative,
+  oneOf,
   optional,
   record,
   text,
   uint,
 } from "../../stream/codec/fields.ts";
-import { retention, type StreamFacts } from "../../stream/mod.ts";
+import { type BucketView, retention, type StreamFacts } from "../../stream/mod.ts";
 
 /** What is known about a stream. */
 export const streamFacts: Field<StreamFacts> = record({
@@ -28,4 +30,17 @@ export const streamFacts: Field<StreamFacts> = record({
   input: optional(text),
   retention: optional(retention),
   origin: optional(record({ key: text, anchor: uint })),
+});
+
+/** What a group knows about a bucket. */
+export const bucketView: Field<BucketView> = record({
+  bucket,
+  phase: oneOf("open", "closed"),
+  version: uint,
+  streams: uint,
+  listed: uint,
+  bytes: optional(uint),
+  intent: optional(record({ action: oneOf("create", "delete", "end", "retain"), version: uint })),
+  groups: optional(list(uint)),
+  retention: optional(retention),
 });

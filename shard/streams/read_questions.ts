@@ -3,20 +3,16 @@ import {
   type BootstrapRequest,
   type BootstrapResult,
   type BootstrapStretch,
-  type Group,
   joinSlices,
   type MaybePromise,
   type ReadRequest,
   type ReadResult,
-  type Unavailable,
 } from "../../group/mod.ts";
 import {
   byteString,
   type Field,
-  type Fields,
   flag,
   key,
-  type ObjectOf,
   optional,
   record,
   text,
@@ -40,24 +36,12 @@ import {
   unpackStretch,
   unpackTimes,
 } from "../cold/plan_codec.ts";
-import type { Question, Validator } from "../rpc/question.ts";
-import type { Shard } from "../shard.ts";
+import { objectName } from "../cold/questions.ts";
+import { type Question, toAnyReplica, type Validator } from "../rpc/question.ts";
 import { streamFacts } from "./fields.ts";
 
 /** Most bytes of a stream that another node gets at once. It reads the rest later. */
 export const SENT_BYTES_MAX = 8 << 20;
-
-function toAnyReplica<F extends Fields, A>(
-  fields: F,
-  result: Validator,
-  reply: (group: Group, fields: ObjectOf<F>, shard: Shard) => MaybePromise<A | Unavailable>,
-): Question<ObjectOf<F>, A> {
-  return {
-    by: "replica",
-    sent: { fields: record(fields), result },
-    handle: ({ shard }, group, fields) => reply(shard.group(group), fields, shard),
-  };
-}
 
 function either(...checks: readonly Validator[]): Validator {
   return { accepts: (value) => checks.some((check) => check.accepts(value)) };
@@ -66,7 +50,6 @@ function either(...checks: readonly Validator[]): Validator {
 const nothing: Validator = { accepts: (value) => value === undefined };
 const refused = record({ refused: text, facts: optional(streamFacts) });
 const moved = record({ ok: text, target: uint, token: uint, linked: flag });
-const object = record({ number: uint, term: uint, length: uint });
 const snapshot = { offset: uint, contentType: text };
 
 const from: Field<ReadFrom> = {
@@ -113,11 +96,10 @@ const plan = record({
 type SentPlan =
   & { readonly bytes: Uint8Array; readonly cold?: SentColdRead }
   & Omit<ReadPlan, "slices" | "cold">;
-/**
- * Questions that every replica can answer. If this node has none, the question goes to another node.
- */
-export const REPLICA_QUESTIONS = {
-  /** `GroupAccess.read()`, as other nodes ask for it. */
+
+/** Reads and bootstraps. Any replica can serve them: if this node has none, another node is asked. */
+export const READ_QUESTIONS = {
+  /** Reads one stream for another node. */
   read: {
     by: "replica",
     sent: {
@@ -150,13 +132,6 @@ export const REPLICA_QUESTIONS = {
       return shard.read(group, { ...request, maxBytes });
     },
   } satisfies Question<ReadRequest, ReadResult>,
-  /** Bytes of an object, at most `FETCH_BYTES_MAX`, from memory or the store. */
-  fetch: toAnyReplica(
-    { object, offset: uint, length: uint },
-    byteString,
-    (group, { object, offset, length }, shard): Promise<Uint8Array | Unavailable> =>
-      shard.fetch(group, object, offset, length),
-  ),
   /** Begins a bootstrap. The caller must end it. */
   begin_bootstrap: toAnyReplica(
     {
@@ -170,7 +145,7 @@ export const REPLICA_QUESTIONS = {
         bootstrap: record({
           session: uint,
           facts: streamFacts,
-          snapshot: optional(record({ ...snapshot, object })),
+          snapshot: optional(record({ ...snapshot, object: objectName })),
         }),
       }),
       refused,
@@ -206,7 +181,7 @@ export const REPLICA_QUESTIONS = {
     },
     handle: ({ shard }, group, { session }) => shard.bootstraps.next(shard.group(group), session),
   } satisfies Question<{ session: number }, BootstrapStretch | BootstrapBroken>,
-  /** Like `next_stretch`, for a node that reads the objects itself. */
+  /** Where the next part of a bootstrap is stored, for a node that reads the objects itself. */
   plan_stretch: {
     by: "replica",
     sent: {
@@ -225,6 +200,7 @@ export const REPLICA_QUESTIONS = {
     nothing,
     ({ bootstraps }, { session }, shard) => bootstraps.renew(session, shard.nowMs),
   ),
+  /** Ends a bootstrap, so that the group no longer keeps data for it. */
   end_bootstrap: toAnyReplica(
     { session: uint },
     nothing,

@@ -1,0 +1,23 @@
+import { optional, record } from "../../stream/codec/fields.ts";
+import { toLeader, toReplica } from "../rpc/question.ts";
+import { backupFields, backupStep } from "./group_backups.ts";
+
+const NO_STORE = { failed: "not_found", message: "this node has no store" } as const;
+
+/** Questions that save a group for a backup, and read what was saved. */
+export const BACKUP_QUESTIONS = {
+  /** Saves the group's state for a backup. Ask again until it is done. */
+  back_up: toLeader(
+    backupFields,
+    record({ step: optional(backupStep) }),
+    (group, fields, { backups }) => ({ step: backups?.step(group, fields) }),
+  ),
+  /** Bytes of a file in this node's store. */
+  stored_file: toReplica((group, part: { key: string; offset: number; length: number }, shard) =>
+    shard.backups?.read(group.id, part) ?? NO_STORE
+  ),
+  /** Objects that a saved state refers to. */
+  stored_objects: toReplica((_, { key }: { key: string }, { backups }) =>
+    backups?.objects(key) ?? NO_STORE
+  ),
+} as const;

@@ -1,0 +1,63 @@
+import type { Unavailable } from "../../group/mod.ts";
+import {
+  bucket,
+  byteString,
+  flag,
+  list,
+  optional,
+  record,
+  uint,
+} from "../../stream/codec/fields.ts";
+import { foldSettings } from "../../stream/mod.ts";
+import { groupOf } from "../assignment.ts";
+import { toLeader } from "../rpc/question.ts";
+import type { RunningShard } from "../running_shard.ts";
+import {
+  foldedBucket,
+  foldedBuckets,
+  type FoldedState,
+  foldedState,
+  foldedStream,
+  foldedStreams,
+  type FoldQuestion,
+  foldQuestion,
+} from "./fields.ts";
+
+/** Questions to a group's leader about folds and their states. */
+export const FOLD_QUESTIONS = {
+  /** How far the fold of a stream is, and its state. */
+  state: {
+    sent: { fields: record(foldQuestion), result: record(foldedState) },
+    async handle(
+      running: Pick<RunningShard, "shard" | "stateOf">,
+      id: number,
+      question: FoldQuestion,
+    ): Promise<FoldedState | Unavailable> {
+      const group = running.shard.group(id);
+      return await group.lead() ?? await running.stateOf(group, question);
+    },
+  },
+  /** The fold of a bucket, in its home group; its version and module only if `whole` is set. */
+  bucket_fold: toLeader(
+    { bucket, whole: optional(flag) },
+    record({
+      settings: optional(record(foldSettings)),
+      version: optional(uint),
+      module: optional(byteString),
+    }),
+    ({ state: { folds } }, { bucket, whole = false }) => {
+      const { settings, version } = folds.buckets.get(bucket) ?? {};
+      if (settings === undefined || !whole) return { settings };
+      return { settings, version, module: folds.modules.get(settings.fold)?.bytes };
+    },
+  ),
+  /** Folds of buckets whose home is this group, of streams, and those that failed. */
+  folds: toLeader(
+    { limit: uint },
+    record({ buckets: list(foldedBucket), streams: list(foldedStream) }),
+    ({ id, state: { folds } }, { limit }, { groupCount }) => ({
+      buckets: foldedBuckets(folds, (bucket) => groupOf(bucket, groupCount) === id),
+      streams: foldedStreams(folds, limit),
+    }),
+  ),
+} as const;

@@ -1,0 +1,30 @@
+import type { BusyStreamList } from "../../protocol/mod.ts";
+import { list, record, text } from "../../stream/codec/fields.ts";
+import { USAGE_PROTOCOL } from "../rpc/peers.ts";
+import type { RunningShard } from "../running_shard.ts";
+import { type Report, totals, use } from "./usage.ts";
+
+/** Questions about what clients use, for limits that count in the whole cluster. */
+export const LOAD_QUESTIONS = {
+  /** Reports to group 0 what senders have used on a shard. */
+  usage: {
+    sent: { fields: record({ from: text, uses: list(use) }), result: totals },
+    since: USAGE_PROTOCOL,
+    async handle(
+      { shard, usage }: Pick<RunningShard, "shard" | "usage">,
+      id: number,
+      report: Report,
+    ) {
+      const group = shard.group(id);
+      return await group.lead() ?? usage.add(report, group.core.term);
+    },
+  },
+  /** The busiest streams and senders among the shard's clients; undefined until they are known. */
+  busy: {
+    handle: (
+      { plane }: Pick<RunningShard, "plane">,
+      _: number,
+      _fields: unknown,
+    ): BusyStreamList | undefined => plane?.busy(),
+  },
+} as const;

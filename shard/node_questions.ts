@@ -1,0 +1,36 @@
+import type { PlaneFacts, ShardFacts } from "./facts.ts";
+import type { RunningShard } from "./running_shard.ts";
+import type { NodeTask } from "./setup.ts";
+
+/** What the shards of a node ask each other for operators: their status, and the first shard's work. */
+export const NODE_QUESTIONS = {
+  /** Status of the whole shard that has the group. */
+  report: {
+    handle: (running: Pick<RunningShard, "report">, _: number, _fields: unknown): ShardFacts =>
+      running.report(),
+  },
+  /** Status of the shard's server for clients. `report` has it, too, but takes longer. */
+  plane: {
+    handle: (
+      { plane }: Pick<RunningShard, "plane">,
+      _: number,
+      _fields: unknown,
+    ): PlaneFacts | undefined => plane?.facts(),
+  },
+  /** A request of an operator, who asked another node. */
+  operate: {
+    handle: (
+      { plane }: Pick<RunningShard, "plane">,
+      _: number,
+      { request }: { request: Uint8Array },
+    ) => plane?.operate(request),
+  },
+  /** A task for the whole node, which needs the thread that has opened the data directory. */
+  for_node: {
+    handle: (
+      running: Pick<RunningShard, "forNode">,
+      _: number,
+      task: NodeTask,
+    ): Promise<Uint8Array> => running.forNode(task),
+  },
+} as const;

@@ -1,0 +1,126 @@
+import type { Group } from "../../group/mod.ts";
+import {
+  bucket,
+  type Field,
+  flag,
+  integer,
+  key,
+  list,
+  optional,
+  record,
+  text,
+  uint,
+} from "../../stream/codec/fields.ts";
+import {
+  type BucketView,
+  type Leftover,
+  leftovers,
+  type ListedStream,
+  type PathEntry,
+  type UnlinkErrand,
+} from "../../stream/mod.ts";
+import { groupOf } from "../assignment.ts";
+import { toLeader } from "../rpc/question.ts";
+import { bucketView, streamFacts } from "./fields.ts";
+
+/** A part of a sorted list. */
+export interface ListRange {
+  readonly prefix: string;
+  /** Exclusive; empty for the first page. */
+  readonly after: string;
+  readonly limit: number;
+}
+
+/** Work that a crash may have left unfinished. */
+export interface Errands {
+  /** Buckets that are being created or deleted. */
+  readonly intents: readonly BucketView[];
+  /** Paths that were reserved for forks until a time that has passed. */
+  readonly reservations: readonly PathEntry[];
+  /** Links to forks of this group that no longer exist. */
+  readonly unlinks: readonly UnlinkErrand[];
+  /** Subscriptions that have outlived their bucket. Older releases don't tell. */
+  readonly leftovers?: readonly Leftover[] | undefined;
+}
+
+/** Most errands of each kind in a result. The rest follows next time. */
+const ERRANDS_MAX = 1_000;
+
+const page: Field<ListRange> = record({ prefix: text, after: text, limit: uint });
+
+const reservation: Field<PathEntry> = record({
+  key,
+  target: uint,
+  token: uint,
+  deadlineMs: integer,
+  linked: flag,
+});
+
+const unlink: Field<UnlinkErrand> = record({ key, home: uint, token: uint });
+
+const leftover: Field<Leftover> = record({ bucket, id: key, revision: uint });
+
+/** Questions to a group's leader about its streams, buckets and forks. */
+export const STREAM_QUESTIONS = {
+  /** Streams of a bucket, in byte order of their ids. */
+  streams: toLeader(
+    { bucket, page },
+    list(record({ streamId: text, facts: streamFacts })),
+    (group, { bucket, page: { prefix, after, limit } }) =>
+      group.state.listStreams(bucket, prefix, after || undefined, limit)
+        .map((stream) => dated(group, stream)),
+  ),
+  /** Buckets whose home is this group, in byte order. Older releases tell of all. */
+  buckets: toLeader(
+    { page },
+    list(bucketView),
+    ({ state, id }, { page: { prefix, after, limit } }, { groupCount }) =>
+      state.listBuckets(
+        prefix,
+        after || undefined,
+        limit,
+        (bucket) => groupOf(bucket, groupCount) === id,
+      ),
+  ),
+  /** A bucket, as this group knows it. */
+  bucket: toLeader(
+    { bucket },
+    record({ view: optional(bucketView) }),
+    ({ state }, { bucket }) => ({ view: state.bucket(bucket) }),
+  ),
+  /** Unfinished work, or only links of forks that have ended. */
+  errands: toLeader(
+    { onlyUnlinks: optional(flag) },
+    record({
+      intents: list(bucketView),
+      reservations: list(reservation),
+      unlinks: list(unlink),
+      leftovers: optional(list(leftover)),
+    }),
+    ({ state, nowMs }, { onlyUnlinks = false }) => {
+      const unlinks = state.pendingUnlinks().slice(0, ERRANDS_MAX);
+      if (onlyUnlinks) return { intents: [], reservations: [], unlinks };
+      return {
+        intents: state.pendingIntents().slice(0, ERRANDS_MAX),
+        reservations: state.pendingReservations(nowMs).slice(0, ERRANDS_MAX),
+        unlinks,
+        leftovers: leftovers(state).slice(0, ERRANDS_MAX),
+      };
+    },
+  ),
+  /** The link to the fork at a path whose home is another group. */
+  link: toLeader(
+    { key },
+    record({ link: optional(record({ home: uint, token: uint })) }),
+    ({ state }, { key }) => ({ link: state.linkOf(key) }),
+  ),
+  /** The leader's group time. */
+  time: toLeader({}, record({ nowMs: uint }), ({ nowMs }) => ({ nowMs })),
+} as const;
+
+/** Replaces group time by dates for people, because group time can be ahead of them. */
+function dated({ time }: Group, { streamId, facts }: ListedStream): ListedStream {
+  const createdAtMs = time.dateOf(facts.createdAtMs);
+  const lastWriteAtMs = time.dateOf(facts.lastWriteAtMs);
+  return { streamId, facts: { ...facts, createdAtMs, lastWriteAtMs } };
+}

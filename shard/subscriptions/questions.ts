@@ -1,0 +1,126 @@
+import type { Group } from "../../group/mod.ts";
+import {
+  bucket,
+  flag,
+  key,
+  list,
+  optional,
+  record,
+  text,
+  uint,
+} from "../../stream/codec/fields.ts";
+import { isPaused, linkChange, linkedStreams, pendingIn, viewOf } from "../../stream/mod.ts";
+import { toLeader } from "../rpc/question.ts";
+import { bucketView } from "../streams/fields.ts";
+import { offeredStream, pendingEvents, progress, subscription } from "./fields.ts";
+
+/** Questions to a group's leader about subscriptions, their cursors and their keys. */
+export const SUBSCRIPTION_QUESTIONS = {
+  /**
+   * A subscription, in its home group, and the streams that are linked to it by name; if `brief` is set,
+   * only the last change of them, until all groups know of it.
+   */
+  subscription: toLeader(
+    { id: key, brief: optional(flag) },
+    record({
+      subscription: optional(subscription),
+      links: list(key),
+      /** `Subscription.isSettled`, under the name that nodes of all releases know. */
+      isSpread: optional(flag),
+      change: optional(record({ since: uint, links: list(record(linkChange)) })),
+      /** Whether groups only have to know what concerns them, as from command version 6 on. */
+      isLocal: optional(flag),
+    }),
+    ({ state: { subscriptions, commandVersion }, time }, { id, brief = false }) => {
+      const found = subscriptions.get(id);
+      const links = brief ? [] : [...found?.links ?? []];
+      const { isSettled, change } = found ?? {};
+      const isLocal = commandVersion >= 6;
+      const subscription = found && failingSince(time, viewOf(found));
+      return { subscription, links, isSpread: isSettled, change, isLocal };
+    },
+  ),
+  /**
+   * All subscriptions whose home is this group, with dates instead of group time, and whether their
+   * webhooks are held back: after a recovery, or `beside` the life of an older cluster.
+   */
+  subscriptions: toLeader(
+    { beside: optional(text) },
+    record({ isPaused: flag, isRecovered: flag, subscriptions: list(subscription) }),
+    ({ state, time }, { beside }) => ({
+      isPaused: isPaused(state, beside),
+      isRecovered: isPaused(state, undefined),
+      subscriptions: Array.from(state.subscriptions.all()).filter(({ isDeleted }) => !isDeleted)
+        .map((found) => {
+          const { untilMs, retryMs } = found;
+          const view = failingSince(time, viewOf(found));
+          return { ...view, untilMs: time.dateOf(untilMs), retryMs: time.dateOf(retryMs) };
+        }),
+    }),
+  ),
+  /**
+   * A bucket in its home group, and the subscriptions that concern it: without links if they are
+   * limited to it, otherwise with those of its streams that they name.
+   */
+  bucket_subscriptions: toLeader(
+    { bucket },
+    record({
+      view: optional(bucketView),
+      subscriptions: list(record({ id: key, version: uint, revision: uint, links: list(key) })),
+    }),
+    ({ state }, { bucket }) => ({
+      view: state.bucket(bucket),
+      subscriptions: Array.from(
+        state.cursorSets.ofBucket(bucket),
+        ([{ id, version, revision }, links]) => ({ id, version, revision, links }),
+      ),
+    }),
+  ),
+  /**
+   * Subscriptions with new events in this group: in how many streams, and since when. Also those that
+   * have given up events.
+   */
+  pending: toLeader(
+    {},
+    record({ watches: list(pendingEvents) }),
+    ({ state, nowMs, time }) => ({
+      watches: pendingIn(state, nowMs).map((one) => failingSince(time, one)),
+    }),
+  ),
+  /** What a group knows of the streams of a subscription. */
+  linked: toLeader(
+    { id: key, limit: uint, prefix: optional(text) },
+    record({
+      open: uint,
+      streams: list(offeredStream),
+      run: optional(uint),
+      ...progress,
+    }),
+    ({ state, time }, { id, limit, prefix }) =>
+      failingSince(time, linkedStreams(state, id, limit, prefix)),
+  ),
+  /** Subscriptions that name a path, as far as this group knows. */
+  naming: toLeader(
+    { key },
+    record({ ids: list(key) }),
+    ({ state: { cursorSets } }, { key }) => ({ ids: cursorSets.naming(key).map(({ id }) => id) }),
+  ),
+  /** The cluster's signing keys, in group 0. */
+  keys: toLeader(
+    {},
+    record({ version: uint, keys: text }),
+    ({ state: { subscriptions } }) => ({
+      version: subscriptions.keysVersion,
+      keys: subscriptions.keys,
+    }),
+  ),
+} as const;
+
+/** Says since when something fails, as a date. */
+function failingSince<T extends { readonly failingMs?: number | undefined }>(
+  time: Group["time"],
+  found: T,
+): T {
+  const { failingMs } = found;
+  return failingMs === undefined ? found : { ...found, failingMs: time.dateOf(failingMs) };
+}
