@@ -4,7 +4,7 @@ import {
   type Fetch,
   type MemberId,
   type MembershipChange,
-  type Raft,
+  Raft,
   type RaftStatus,
   type Ready,
   type RefusalReason,
@@ -47,7 +47,7 @@ import {
   type SharedBody,
   toEntries,
 } from "./log_entries.ts";
-import { type GroupCore, type GroupOptions, newRaft, RAFT_TIMING } from "./options.ts";
+import { DROP_VERSION, type GroupCore, type GroupOptions, RAFT_TIMING } from "./options.ts";
 import { ReadIndex } from "./read_index.ts";
 import { SnapshotExports, type SnapshotSource } from "./snapshot_source.ts";
 import { type Watcher, Watches } from "./watch.ts";
@@ -500,4 +500,33 @@ export class Group {
     this.tickDueMs = 0;
     this.#onDirty(this);
   }
+}
+
+/** Creates a group's Raft core from what was stored. */
+function newRaft(
+  options: GroupOptions,
+  entries: Entry<CommandPayload>[],
+  nowMs: number,
+  group: Group,
+): Raft<CommandPayload> {
+  return new Raft<CommandPayload>({
+    id: options.member,
+    hardState: { term: options.stored?.term ?? 0, votedFor: options.stored?.votedFor },
+    snapshot: options.snapshot,
+    applied: options.replayed,
+    entries,
+    committed: options.stored?.committed,
+    hasState: (voter, index) => {
+      const hasObjects = options.hasObjects?.(group, voter, index) ?? true;
+      return hasObjects && group.state.commandVersion >= DROP_VERSION;
+    },
+    random: () => options.random.next(),
+    nowMs,
+    readLease: options.readLease,
+    retainedBytesMax: options.retainedBytesMax,
+    followingBytesMax: options.followingBytesMax,
+    catchUpBytesMax: options.catchUpBytesMax,
+    ...RAFT_TIMING,
+    messageBytesMax: options.messageBytesMax ?? RAFT_TIMING.messageBytesMax,
+  });
 }

@@ -1,11 +1,5 @@
 import type { Clock, Random } from "../io/mod.ts";
-import {
-  type AppliedMark,
-  type Entry,
-  type MemberId,
-  Raft,
-  type SnapshotMark,
-} from "../raft/mod.ts";
+import type { AppliedMark, MemberId, Raft, SnapshotMark } from "../raft/mod.ts";
 import type { ReadableLog, StoredGroup } from "../storage/types.ts";
 import type { GroupState } from "../stream/mod.ts";
 import type { BootstrapBounds } from "./bootstraps.ts";
@@ -138,33 +132,4 @@ export const MEMORY_CATCH_UP_BYTES_MAX = 128 * 1024 * 1024;
 /** What each of `groups` groups can keep for followers, in bytes. */
 export function retainedBytesMax(groups: number): number {
   return Math.min(GROUP_RETAINED_BYTES_MAX, Math.floor(RETAINED_BYTES_MAX / groups));
-}
-
-/** Creates a group's Raft core from what was stored. */
-export function newRaft(
-  options: GroupOptions,
-  entries: Entry<CommandPayload>[],
-  nowMs: number,
-  group: Group,
-): Raft<CommandPayload> {
-  return new Raft<CommandPayload>({
-    id: options.member,
-    hardState: { term: options.stored?.term ?? 0, votedFor: options.stored?.votedFor },
-    snapshot: options.snapshot,
-    applied: options.replayed,
-    entries,
-    committed: options.stored?.committed,
-    hasState: (voter, index) => {
-      const hasObjects = options.hasObjects?.(group, voter, index) ?? true;
-      return hasObjects && group.state.commandVersion >= DROP_VERSION;
-    },
-    random: () => options.random.next(),
-    nowMs,
-    readLease: options.readLease,
-    retainedBytesMax: options.retainedBytesMax,
-    followingBytesMax: options.followingBytesMax,
-    catchUpBytesMax: options.catchUpBytesMax,
-    ...RAFT_TIMING,
-    messageBytesMax: options.messageBytesMax ?? RAFT_TIMING.messageBytesMax,
-  });
 }

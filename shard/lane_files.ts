@@ -1,26 +1,16 @@
 import { LogReplay } from "../group/mod.ts";
-import type { Clock, Disk, LogLine, Random } from "../io/mod.ts";
 import { Journal, LogReplaced } from "../storage/journal/mod.ts";
 import { RaftSnapshots } from "../storage/raft_snapshots/mod.ts";
 import type { StoredGroup } from "../storage/types.ts";
-import type { GroupState } from "../stream/mod.ts";
 import { journalOf } from "./assignment.ts";
 import { checkSnapshot, loadReplica, logContains, newReplica, type Replica } from "./replica.ts";
-import type { ShardSetup } from "./setup.ts";
+import type { ShardHooks, ShardIo, ShardSetup } from "./setup.ts";
 
-/** What files need. */
-interface FilesIo {
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly disk: Disk;
-}
+type FilesIo = Pick<ShardIo, "clock" | "random" | "disk">;
 
-/** See `ShardHooks`. */
-interface FilesHooks {
-  readonly log: LogLine;
-  readonly onFatal: (reason: Error) => void;
+interface FilesHooks extends Pick<ShardHooks, "log" | "onFatal" | "onState"> {
+  /** Called after each sync of the journal. */
   readonly onSync: (durationMs: number) => void;
-  readonly onState?: (state: GroupState) => void;
 }
 
 /** Files of a lane. */

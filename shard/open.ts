@@ -37,13 +37,12 @@ import { shardOf } from "./assignment.ts";
 import { Orders } from "./replication/orders.ts";
 import { Removals } from "./replication/removals.ts";
 import { commandVersionOf, connectedMember, type Peers } from "./rpc/peers.ts";
-import type { ClusterParts } from "./replication/cluster_parts.ts";
 import { EarlyBodies, WAITING_BYTES_MAX } from "./rpc/early_bodies.ts";
 import { RaftOutbox } from "./replication/raft_outbox.ts";
 import { loadReplicas, openFiles } from "./lane_files.ts";
 import { afterSnapshot } from "./replica.ts";
 import type { ShardHooks, ShardIo, ShardSetup } from "./setup.ts";
-import { Shard } from "./shard.ts";
+import { type ClusterParts, Shard } from "./shard.ts";
 import {
   RaftSnapshotScheduler,
   SNAPSHOT_LOG_BYTES_MIN,

@@ -22,8 +22,15 @@ import { addsBytes, HotBytes } from "./load/hot_bytes.ts";
 import { Durations } from "./load/durations.ts";
 import { GroupTicks } from "./group_ticks.ts";
 import type { RaftSnapshotScheduler } from "./replication/raft_snapshot_scheduler.ts";
-import type { ClusterParts } from "./replication/cluster_parts.ts";
-import { LeaderChanges } from "./replication/leader_balancer.ts";
+import type {
+  RaftSnapshotReceiver,
+  RaftSnapshotSender,
+} from "./replication/raft_snapshot_transfer.ts";
+import type { Heartbeats } from "./replication/heartbeats.ts";
+import type { Removals } from "./replication/removals.ts";
+import type { StalledFollowers } from "./replication/stalled_followers.ts";
+import type { EarlyBodies } from "./rpc/early_bodies.ts";
+import { type LeaderBalancer, LeaderChanges } from "./replication/leader_balancer.ts";
 import type { BootstrapReads } from "./cold/bootstrap_reads.ts";
 import { ownResult } from "./cold/ranges.ts";
 import type { GroupBackups } from "./backups/group_backups.ts";
@@ -35,7 +42,7 @@ import type { CoreContention, Lane } from "./lane.ts";
 import type { DiskPace, DiskRoom } from "./load/disk.ts";
 import type { Orders } from "./replication/orders.ts";
 import type { Wall } from "./wall_clock.ts";
-import type { Submit } from "./setup.ts";
+import type { ShardHooks, Submit } from "./setup.ts";
 
 /** How often deadlines, elections and limits are checked. */
 const TICK_MS = 20;
@@ -57,6 +64,19 @@ export interface ShardBounds {
   readonly hotBytesMax: number;
   /** If all writes wait longer than this, some are answered `overloaded`. */
   readonly appendWaitMsMax?: number | undefined;
+}
+
+/** Parts of a shard that work with other nodes. */
+export interface ClusterParts {
+  readonly heartbeats: Heartbeats;
+  readonly bodies: EarlyBodies;
+  readonly sender: RaftSnapshotSender;
+  readonly receiver: RaftSnapshotReceiver;
+  readonly balancer: LeaderBalancer;
+  readonly removals: Removals;
+  readonly stalled: StalledFollowers;
+  /** Has the first shard's thread do something for the whole node. */
+  readonly forNode: ShardHooks["forNode"];
 }
 
 /** One core: its groups, and the turns of their journals. */
@@ -172,7 +192,7 @@ export class Shard {
   }
 
   /** Bodies that have arrived before their commands. */
-  get bodies(): ClusterParts["bodies"] {
+  get bodies(): EarlyBodies {
     return this.#cluster.bodies;
   }
 
@@ -363,7 +383,7 @@ export class Shard {
   }
 
   /** Moves groups between nodes. */
-  get balancer(): ClusterParts["balancer"] {
+  get balancer(): LeaderBalancer {
     return this.#cluster.balancer;
   }
 
