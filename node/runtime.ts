@@ -12,11 +12,9 @@ import {
   type GroupAccess,
   type GroupFacts,
   type GroupOrder,
-  journalOf,
-  Line,
   type LineEnd,
-  Mailbox,
-  NodeGroups,
+  type Mailbox,
+  type NodeGroups,
   type NodeTask,
   type OpenShard,
   openShard,
@@ -24,13 +22,11 @@ import {
   type OrderResult,
   PEER_KINDS,
   type PlaneFacts,
-  Replicas,
   type RunningShard,
-  ServedWatches,
+  type ServedWatches,
   type Shard,
   type ShardFacts,
   type ShardHooks,
-  shardOf,
   type ShardPlane,
   type ShardSetup,
   UsageLedger,
@@ -39,25 +35,22 @@ import { ColdError } from "../storage/cold/mod.ts";
 import { memberOf, nodeOf } from "../storage/member.ts";
 import { type Backups, backupsOf } from "./backups/backups.ts";
 import { Buckets } from "./streams/buckets.ts";
-import { Cluster, isUnavailable } from "./routing/cluster.ts";
-import { FoldDriver } from "./folds/driver.ts";
+import { type Cluster, isUnavailable } from "./routing/cluster.ts";
+import { connectShard } from "./routing/shard_routing.ts";
+import { Drivers } from "./drivers.ts";
 import { Folds } from "./folds/folds.ts";
 import { Forks } from "./streams/forks.ts";
 import type { PeerConnections, PeerReceiver } from "./formation/cluster_member.ts";
 import { Listings } from "./streams/listing.ts";
 import { RecentRefusals } from "./recent_refusals.ts";
-import { RetentionDriver } from "./streams/retention.ts";
 import { Placement } from "./placement/placement.ts";
 import type { FirstTable, Placements } from "./placement/placements.ts";
 import { StreamSnapshots } from "./streams/stream_snapshots.ts";
 import { Signals } from "./signals/signals.ts";
 import { Streams } from "./streams/streams.ts";
 import type { Webhooks } from "./subscriptions/delivery.ts";
-import { SubscriptionDriver } from "./subscriptions/driver.ts";
 import { KeyStore } from "./subscriptions/key_store.ts";
-import { OtherLife } from "./subscriptions/other_life.ts";
 import { Subscriptions } from "./subscriptions/subscriptions.ts";
-import { Sweep } from "./streams/sweep.ts";
 import { LargestBuckets } from "./streams/largest_buckets.ts";
 
 /** I/O that a shard needs. */
@@ -85,7 +78,10 @@ const NO_WEBHOOKS: Webhooks = {
 
 const NOTHING = new Uint8Array(0);
 
-/** A running shard, with access to the whole cluster. */
+/**
+ * A running shard, with access to the whole cluster. It brings the features of a node together, so
+ * that `http/` finds them in one place, and hands the calls of other nodes to them.
+ */
 export class ShardRuntime implements PeerReceiver, RunningShard {
   readonly shard: Shard;
   /** Serves clients and operators, once there is a server. */
@@ -107,10 +103,7 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
   readonly keys: KeyStore;
   readonly webhooks: Webhooks;
   readonly #foldExecutor: FoldEngine;
-  readonly #foldDriver: FoldDriver;
-  readonly #retention: RetentionDriver;
-  readonly #otherLife: OtherLife;
-  readonly #driver: SubscriptionDriver;
+  readonly #drivers: Drivers;
   readonly #open: OpenShard;
   readonly #connections: PeerConnections;
   readonly #cluster: Cluster;
@@ -119,7 +112,6 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
   readonly #nodeGroups: NodeGroups;
   readonly #log: LogLine;
   readonly #mailboxes: readonly (Mailbox | undefined)[];
-  readonly #sweep: Sweep;
   readonly #refusals: RecentRefusals;
   readonly #largestBuckets: LargestBuckets;
   readonly #placement: Placement | undefined;
@@ -134,98 +126,47 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
     lines: readonly (LineEnd | undefined)[],
     hooks: ShardHooks,
   ) {
-    const shard = this.shard = open.shard;
-    const { clock } = io;
-    const { journalCount, ownerCount } = setup;
+    const { shard, tier } = open;
+    const { clock, random } = io;
+    const { log } = hooks;
+    const { plane: peers } = connections;
     this.#open = open;
     this.#connections = connections;
+    this.#log = log;
+    this.#forNode = hooks.forNode;
+    this.shard = shard;
+    this.zone = setup.placement?.zone ?? "";
     this.admission = shard.admission;
     this.usage = new UsageLedger(clock);
-    this.#largestBuckets = new LargestBuckets(clock);
-    this.#log = hooks.log;
-    this.#forNode = hooks.forNode;
-    const { log } = hooks;
-    const zone = this.zone = setup.placement?.zone ?? "";
-    const { plane: peers } = connections;
-    const { groupCount } = setup;
+
+    // The ways to the groups come first, because everything else uses them.
     const nodesOf = (group: number) => this.placements?.table?.groups[group];
-    const replicas = new Replicas({ groupCount, peers, clock, zone, nodesOf, log });
-    const others = { ...io, peers, replicas, log };
-    const ownerOf = (group: number) =>
-      this.#mailboxes[shardOf(journalOf(group, journalCount), ownerCount)];
-    const local = this.#nodeGroups = new NodeGroups(this, ownerOf, others);
-    const defer = (callback: () => void) => clock.defer(callback);
-    this.#mailboxes = lines.map((end) =>
-      end && new Mailbox(new Line(end, defer), shard, local, defer)
-    );
-    const { nodeId } = setup.cluster.self;
-    const { admission } = this;
-    const largeBytes = setup.largeBodyBytes;
-    const access = this.access = this.#cluster = new Cluster({
-      ...others,
-      nodeId,
-      local,
-      admission,
-      largeBytes,
-    });
-    this.#served = new ServedWatches(local, setup.groupCount, clock, hooks.log);
-    this.buckets = new Buckets(access, clock);
+    const routing = connectShard({ running: this, setup, io, lines, peers, nodesOf, log });
+    const { mailboxes, local, cluster: access } = routing;
+    this.#mailboxes = mailboxes;
+    this.#nodeGroups = local;
+    this.#served = routing.served;
+    this.access = this.#cluster = access;
+
+    // What clients and operators use.
     const forks = new Forks(access, clock);
-    this.streams = new Streams(access, clock, this.buckets, forks);
-    const { streams } = this;
-    const mailboxes = this.#mailboxes;
+    this.buckets = new Buckets(access, clock);
+    const streams = this.streams = new Streams(access, clock, this.buckets, forks);
     this.signals = new Signals({ shard: setup.index, streams, mailboxes, peers, clock, log });
     this.listings = new Listings(access);
-    this.snapshots = new StreamSnapshots(access, clock, open.tier);
-    this.backups = backupsOf(setup, io, open, access, local, hooks.log);
-    this.#placement = setup.placement && new Placement({
-      setup,
-      shard,
-      access,
-      peers,
-      io,
-      log: hooks.log,
-    });
+    this.snapshots = new StreamSnapshots(access, clock, tier);
+    this.backups = backupsOf(setup, io, open, access, local, log);
+    this.#placement = setup.placement && new Placement({ setup, shard, access, peers, io, log });
     this.webhooks = io.webhooks ?? NO_WEBHOOKS;
-    this.keys = new KeyStore(access, clock, io.random);
-    this.subscriptions = new Subscriptions(access, clock, io.random, this.streams);
-    this.#otherLife = new OtherLife(open.tier?.users, clock);
-    const groups = Array.from(shard.groups, (group) => shard.group(group));
-    this.#driver = new SubscriptionDriver({
-      ...io,
-      groups,
-      access,
-      subscriptions: this.subscriptions,
-      streams: this.streams,
-      keys: this.keys,
-      webhooks: this.webhooks.client,
-      publicUrl: this.webhooks.publicUrl,
-      otherLife: this.#otherLife,
-      log: hooks.log,
-    });
-    const foldExecutor = this.#foldExecutor = io.foldExecutor ?? new FoldExecutor(io);
-    const folds = this.folds = new Folds(access, clock, this.streams, foldExecutor);
-    const { tier } = open;
-    this.#foldDriver = new FoldDriver({
-      shard,
-      access: local,
-      executor: foldExecutor,
-      tier,
-      clock,
-      log,
-    });
-    const { buckets, subscriptions } = this;
-    this.#sweep = new Sweep({
-      access: local,
-      clock,
-      log,
-      buckets,
-      folds,
-      forks,
-      subscriptions,
-      groups,
-    });
-    this.#retention = new RetentionDriver(shard, clock, log);
+    this.keys = new KeyStore(access, clock, random);
+    this.subscriptions = new Subscriptions(access, clock, random, streams);
+    this.#foldExecutor = io.foldExecutor ?? new FoldExecutor(io);
+    this.folds = new Folds(access, clock, streams, this.#foldExecutor);
+
+    // What runs without a request.
+    const executor = this.#foldExecutor;
+    this.#drivers = new Drivers({ features: this, forks, executor, open, routing, io, log });
+    this.#largestBuckets = new LargestBuckets(clock);
     this.#refusals = new RecentRefusals(clock, () => this.#facts(), log);
     connections.setReceiver(this);
   }
@@ -259,15 +200,15 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
     return started = new ShardRuntime(open, connections, setup, io, lines, hooks);
   }
 
-  /** See {@linkcode PeerReceiver}. */
+  /** Receives a message of another node. @throws Error if it is malformed */
   handleMessage({ from, kind, bytes }: PeerMessage): void {
     this.#nodeGroups.receive(kind, memberOf(from), bytes);
   }
 
-  /** See {@linkcode PeerReceiver}. */
+  /** Passes a call of another node to the part that handles its kind. Calls `respond` once. */
   handleCall({ from, kind, bytes }: PeerMessage, respond: (bytes: Uint8Array) => void): void {
     if (kind === PEER_KINDS.OPERATE) return void this.#handleOperator(bytes).then(respond);
-    if (kind === PEER_KINDS.JOIN) return this.#welcome(from, bytes, respond);
+    if (kind === PEER_KINDS.JOIN) return this.#handleJoin(from, bytes, respond);
     if (kind === PEER_KINDS.WATCH || kind === PEER_KINDS.FOLLOW) {
       return this.#served.handle(kind, from, bytes, respond);
     }
@@ -283,7 +224,7 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
     });
   }
 
-  #welcome(from: PeerInfo, bytes: Uint8Array, respond: (bytes: Uint8Array) => void): void {
+  #handleJoin(from: PeerInfo, bytes: Uint8Array, respond: (bytes: Uint8Array) => void): void {
     const result = this.#placement?.handleCall(from, bytes) ?? Promise.resolve(NOTHING);
     result.then(respond, (reason) => {
       this.#log(`cannot answer a node that wants to join: ${reason}`, "warn");
@@ -306,12 +247,12 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
     return groupsOf(await this.shards());
   }
 
-  /** See {@linkcode RunningShard}. */
+  /** How far the fold of a stream is, and its state. Only the leader of its group knows. */
   stateOf(group: Group, question: FoldQuestion): Promise<FoldedState | Unavailable> {
-    return this.#foldDriver.stateOf(group, question);
+    return this.#drivers.folds.stateOf(group, question);
   }
 
-  /** See {@linkcode RunningShard}. */
+  /** Has the first shard's thread do something for the whole node. @throws Error if it stops */
   async forNode(task: NodeTask): Promise<Uint8Array> {
     const [first] = this.#mailboxes;
     const result = await (first?.ask(0, "for_node", task) ?? this.#forNode?.(task) ?? NOTHING);
@@ -336,8 +277,8 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
       groupsElsewhere: this.placements?.table && own.groups.length - groups.length,
       waitsFor: this.#mailboxes.map((mailbox) => mailbox?.waiting ?? 0),
       plane: this.plane?.facts(),
-      subscriptions: this.#driver.facts(),
-      folds: this.#foldDriver.facts(),
+      subscriptions: this.#drivers.subscriptions.facts(),
+      folds: this.#drivers.folds.facts(),
       backups: shard.backups && {
         storedBytes: shard.backups.storedBytes,
         rounds: this.backups?.facts(),
@@ -431,7 +372,7 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
 
   /** The life of an older cluster that has the same data and runs now. */
   get otherLife(): string | undefined {
-    return this.#otherLife.id;
+    return this.#drivers.otherLife.id;
   }
 
   /** Sends an operator's order to this node's replica of a group. */
@@ -490,12 +431,8 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
   #stopWork(): void {
     this.signals.close();
     this.#refusals.stop();
-    this.#sweep.stop();
     this.#placement?.stop();
-    this.#otherLife.stop();
-    this.#driver.stop();
-    this.#foldDriver.stop();
-    this.#retention.stop();
+    this.#drivers.stop();
     this.#foldExecutor.close();
     this.backups?.stop();
     this.#cluster.close();

@@ -1,0 +1,94 @@
+import type { FoldExecutor } from "../folds/mod.ts";
+import type { Clock, LogLine, Random, Tracer } from "../io/mod.ts";
+import type { OpenShard } from "../shard/mod.ts";
+import { FoldDriver } from "./folds/driver.ts";
+import type { Folds } from "./folds/folds.ts";
+import type { ShardRouting } from "./routing/shard_routing.ts";
+import type { Buckets } from "./streams/buckets.ts";
+import type { Forks } from "./streams/forks.ts";
+import { RetentionDriver } from "./streams/retention.ts";
+import type { Streams } from "./streams/streams.ts";
+import { Sweep } from "./streams/sweep.ts";
+import type { Webhooks } from "./subscriptions/delivery.ts";
+import { SubscriptionDriver } from "./subscriptions/driver.ts";
+import type { KeyStore } from "./subscriptions/key_store.ts";
+import { OtherLife } from "./subscriptions/other_life.ts";
+import type { Subscriptions } from "./subscriptions/subscriptions.ts";
+
+/** Options of {@linkcode Drivers}. */
+export interface DriversOptions {
+  /** The features that requests use, too. */
+  readonly features: {
+    readonly streams: Streams;
+    readonly buckets: Buckets;
+    readonly folds: Folds;
+    readonly subscriptions: Subscriptions;
+    readonly keys: KeyStore;
+    readonly webhooks: Webhooks;
+  };
+  readonly forks: Forks;
+  readonly executor: Pick<FoldExecutor, "fold">;
+  readonly open: Pick<OpenShard, "shard" | "tier">;
+  readonly routing: Pick<ShardRouting, "local" | "cluster">;
+  readonly io: {
+    readonly clock: Clock;
+    readonly random: Random;
+    readonly tracer?: Tracer | undefined;
+  };
+  readonly log: LogLine;
+}
+
+/**
+ * The background work of a shard for the groups that it leads: it wakes subscribers, runs folds,
+ * finishes interrupted changes, and trims streams. The work begins when this is created.
+ */
+export class Drivers {
+  /** Finds an older cluster with the same data, so that only one of the two sends webhooks. */
+  readonly otherLife: OtherLife;
+  readonly subscriptions: SubscriptionDriver;
+  readonly folds: FoldDriver;
+  readonly #sweep: Sweep;
+  readonly #retention: RetentionDriver;
+
+  constructor({ features, forks, executor, open, routing, io, log }: DriversOptions) {
+    const { streams, buckets, folds, subscriptions, keys, webhooks } = features;
+    const { shard, tier } = open;
+    const { local, cluster } = routing;
+    const { clock } = io;
+    const groups = Array.from(shard.groups, (group) => shard.group(group));
+    this.otherLife = new OtherLife(tier?.users, clock);
+    this.subscriptions = new SubscriptionDriver({
+      ...io,
+      groups,
+      access: cluster,
+      subscriptions,
+      streams,
+      keys,
+      webhooks: webhooks.client,
+      publicUrl: webhooks.publicUrl,
+      otherLife: this.otherLife,
+      log,
+    });
+    this.folds = new FoldDriver({ shard, access: local, executor, tier, clock, log });
+    this.#sweep = new Sweep({
+      access: local,
+      clock,
+      log,
+      buckets,
+      folds,
+      forks,
+      subscriptions,
+      groups,
+    });
+    this.#retention = new RetentionDriver(shard, clock, log);
+  }
+
+  /** Stops all of this work. The next leader of each group continues it. */
+  stop(): void {
+    this.#sweep.stop();
+    this.otherLife.stop();
+    this.subscriptions.stop();
+    this.folds.stop();
+    this.#retention.stop();
+  }
+}

@@ -1,0 +1,71 @@
+import type { Clock, LogLine, Random, Tracer } from "../../io/mod.ts";
+import type { PeerPlane } from "../../peer/mod.ts";
+import {
+  journalOf,
+  Line,
+  type LineEnd,
+  Mailbox,
+  NodeGroups,
+  Replicas,
+  type RunningShard,
+  ServedWatches,
+  shardOf,
+  type ShardSetup,
+} from "../../shard/mod.ts";
+import { Cluster } from "./cluster.ts";
+
+/** Options of {@linkcode connectShard}. */
+export interface ShardRoutingOptions {
+  /** The shard that handles what arrives for its own groups. */
+  readonly running: RunningShard & { readonly zone: string };
+  readonly setup: ShardSetup;
+  readonly io: {
+    readonly clock: Clock;
+    readonly random: Random;
+    readonly tracer?: Tracer | undefined;
+  };
+  /** Connections to the other shards, by index; undefined for this shard. */
+  readonly lines: readonly (LineEnd | undefined)[];
+  /** Connections to the other nodes. */
+  readonly peers: PeerPlane;
+  /** The nodes that should have a group; undefined while that isn't known. */
+  readonly nodesOf: (group: number) => readonly number[] | undefined;
+  readonly log: LogLine;
+}
+
+/** How a shard reaches groups that it doesn't have, and how others reach those that it has. */
+export interface ShardRouting {
+  /** The other shards of this node, by index; undefined for this shard. */
+  readonly mailboxes: readonly (Mailbox | undefined)[];
+  /** The groups of this node, on any of its shards. Never forwards a command to another node. */
+  readonly local: NodeGroups;
+  /** All groups, wherever their leaders are. */
+  readonly cluster: Cluster;
+  /** Streams that other nodes watch here. */
+  readonly served: ServedWatches;
+}
+
+/** Connects a shard to the other shards of its node, and to the other nodes. */
+export function connectShard(options: ShardRoutingOptions): ShardRouting {
+  const { running, setup, io, lines, peers, nodesOf, log } = options;
+  const { shard, zone } = running;
+  const { groupCount, journalCount, ownerCount } = setup;
+  const { clock } = io;
+  const replicas = new Replicas({ groupCount, peers, clock, zone, nodesOf, log });
+  const otherNodes = { ...io, peers, replicas, log };
+  const ownerOf = (group: number): Mailbox | undefined =>
+    mailboxes[shardOf(journalOf(group, journalCount), ownerCount)];
+  const local = new NodeGroups(running, ownerOf, otherNodes);
+  const defer = (callback: () => void): void => clock.defer(callback);
+  const mailboxes = lines.map((end) =>
+    end && new Mailbox(new Line(end, defer), shard, local, defer)
+  );
+  const cluster = new Cluster({
+    ...otherNodes,
+    nodeId: setup.cluster.self.nodeId,
+    local,
+    admission: shard.admission,
+    largeBytes: setup.largeBodyBytes,
+  });
+  return { mailboxes, local, cluster, served: new ServedWatches(local, groupCount, clock, log) };
+}
