@@ -147,7 +147,7 @@ export class CommandVersions {
     done: (result: CommandResult) => void,
   ): void {
     const use: Command = { type: "use_version", version };
-    // Answers that come at once are failures: nothing is in the log then.
+    // Results that come at once are failures: nothing is in the log then.
     let failed = false;
     leader.propose(use, (result) => {
       failed = "unavailable" in result;

@@ -53,7 +53,10 @@ import { SnapshotExports, type SnapshotSource } from "./snapshot_source.ts";
 import { type Watcher, Watches } from "./watch.ts";
 import type { RaftMessage } from "./wire.ts";
 
-/** See `mod.ts`. */
+/**
+ * One replica of a Raft group. It proposes commands, applies committed entries to its state, and
+ * serves reads once it is proven that they are current. Its shard drives it with ticks and turns.
+ */
 export class Group {
   readonly id: number;
   readonly member: MemberId;
@@ -78,7 +81,7 @@ export class Group {
   hasRoom = true;
   /** When to call {@linkcode Group.tick} again, in ms. Until then, it would do nothing. */
   tickDueMs = 0;
-  /** Commands that this replica proposed and that still wait for their answers. */
+  /** Commands that this replica proposed and that still wait for their results. */
   readonly proposals = new PendingProposals();
   /** Finds streams to extend and to end. */
   readonly deadlines = new Deadlines();
@@ -125,7 +128,7 @@ export class Group {
     this.#votesFromMs = nowMs + RAFT_TIMING.electionTimeoutMs;
     this.core = this.#raft = newRaft(options, entries, nowMs, this);
     this.#placed = this.#raft.lastIndex;
-    // The core may already have the answer. The next turn passes it on.
+    // The core may already have the read index. The next turn passes it on.
     this.#reads = new ReadIndex(this.#raft, options.clock, () => this.dirty || this.#markDirty());
   }
 
@@ -302,7 +305,7 @@ export class Group {
     this.#markIfReady();
   }
 
-  /** Applies what is committed and durable here, and answers those who wait for it. */
+  /** Applies what is committed and durable here, and passes the results to those who wait. */
   advance(): void {
     const raft = this.#raft;
     const committed = raft.takeCommitted();
@@ -344,7 +347,7 @@ export class Group {
     this.bootstraps.endAll();
     this.caughtUp = false;
     this.#drainCore(state);
-    // Nothing more is applied here that could answer them.
+    // Nothing more is applied here that could give them a result.
     this.proposals.giveUpAll();
     this.#reads.refuseAll();
   }
@@ -487,7 +490,7 @@ export class Group {
     this.watches.endAll();
   }
 
-  /** Asks for a turn if there is something to write, send, apply or answer. */
+  /** Asks for a turn if there is something to write, send, apply or read. */
   #markIfReady(): void {
     const raft = this.#raft;
     if (this.dirty) return;

@@ -170,7 +170,7 @@ function settleMs(jumpMs: number): number {
 
 /** Longest time between two ticks of a group in which nothing happens. */
 export const QUIET_TICK_MS = 1_000;
-/** The same while somebody follows its streams. */
+/** Longest time between two ticks of a group whose streams somebody follows. */
 const READ_TICK_MS = 100;
 
 /** `touch` commands for a stream are never closer together than this. */
@@ -194,7 +194,7 @@ export class Deadlines {
     }
   }
 
-  /** The same for all streams with live readers, of which there may be thousands. Call it often. */
+  /** Extends the deadlines of all streams with live readers, possibly thousands. Call it often. */
   touchAll(state: GroupState, groupMs: number, ...all: Iterable<StreamKey>[]): void {
     if (groupMs - this.#checkedMs < CHECK_MS) return;
     this.#checkedMs = groupMs;

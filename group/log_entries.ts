@@ -25,7 +25,7 @@ export interface EarlyBody {
   readonly end: number;
 }
 
-/** The same on the leader. */
+/** An early body on the leader, which can leave it out of messages to members that have it. */
 export interface SharedBody extends EarlyBody {
   /** Other members that have it, and don't have the entry yet. */
   readonly heldBy: Set<MemberId>;
@@ -155,7 +155,7 @@ export function toEntries(stored: readonly StoredEntry[]): Entry<CommandPayload>
   });
 }
 
-/** A command without a result after this time is answered `outcome_unknown`. */
+/** A command without a result after this time ends with `outcome_unknown`. */
 const TIMEOUT_MS = 5_000;
 
 const UNKNOWN: CommandResult = { unavailable: "outcome_unknown" };
@@ -168,17 +168,17 @@ interface Proposal {
 }
 
 /**
- * Unanswered proposals of this replica, in the order of the log.
+ * Unfinished proposals of this replica, in the order of the log.
  *
  * A proposal has succeeded when its entry is applied with the term of the proposal. It has failed
  * when its index is applied with another term.
  */
 export class PendingProposals {
   #pending: Proposal[] = [];
-  /** Answered proposals at the front. They are removed together. */
+  /** Finished proposals at the front. They are removed together. */
   #resolved = 0;
 
-  /** Whether all proposals are answered. */
+  /** Whether all proposals have their results. */
   get isEmpty(): boolean {
     return this.#pending.length === this.#resolved;
   }
@@ -211,7 +211,7 @@ export class PendingProposals {
     else proposal.done({ unavailable: "not_leader", leader });
   }
 
-  /** Removes answered proposals. Call this after one or more calls of {@linkcode applied}. */
+  /** Removes finished proposals. Call this after one or more calls of {@linkcode applied}. */
   settle(): void {
     if (this.#resolved === 0) return;
     this.#pending = this.#resolved === this.#pending.length
@@ -220,7 +220,7 @@ export class PendingProposals {
     this.#resolved = 0;
   }
 
-  /** Gives up proposals that have waited too long, because no majority answers. */
+  /** Gives up proposals that have waited too long, because no majority replies. */
   expire(nowMs: number): void {
     const oldest = this.#pending[0];
     if (oldest === undefined || nowMs - oldest.sinceMs < TIMEOUT_MS) return;

@@ -61,9 +61,9 @@ export interface GroupOptions {
   readonly messageBytesMax?: number | undefined;
   /** Bytes of entries that can stay in memory for other replicas. */
   readonly retainedBytesMax: number;
-  /** The same while this replica follows. */
+  /** Bytes of entries that can stay in memory while this replica follows. */
   readonly followingBytesMax: number;
-  /** The same for entries after a RaftSnapshot that is being sent. */
+  /** Bytes of entries that can stay in memory after a RaftSnapshot that is being sent. */
   readonly catchUpBytesMax: number;
 }
 
@@ -114,11 +114,11 @@ export const SILENT_MS_MAX: number = 2 * RAFT_TIMING.electionTimeoutMs;
 
 /** Entries of all groups that can stay in memory for followers that are missing them, in bytes. */
 const RETAINED_BYTES_MAX = 512 * 1024 * 1024;
-/** The same for one group. */
+/** Entries of one group that can stay in memory for such followers, in bytes. */
 const GROUP_RETAINED_BYTES_MAX = 16 * 1024 * 1024;
 
 /**
- * The part of this that a follower keeps, in bytes: the entries of the last seconds, because it may
+ * What a follower keeps in memory, in bytes: the entries of the last seconds, because it may
  * lead next. Its journal has the rest.
  */
 export const FOLLOWING_BYTES_MAX = 256 * 1024;

@@ -15,7 +15,7 @@ interface ReadBatch {
   readonly context: number;
   readonly sinceMs: number;
   readonly reads: Continue[];
-  /** The batch can continue when this index is applied; undefined until the leader has answered. */
+  /** The batch can continue when this index is applied; undefined until the leader has replied. */
   index: number | undefined;
 }
 
@@ -82,14 +82,14 @@ export class ReadIndex {
   }
 
   /**
-   * Calls `answer` as soon as it is proven that this replica has applied everything that was
+   * Calls `result` as soon as it is proven that this replica has applied everything that was
    * acknowledged before the call, or that can't be proven. No more entries are applied before that.
    */
   proven<T>(result: (proven: boolean) => MaybePromise<T>): Promise<T> {
     return new Promise((resolve) => this.confirm((proven) => resolve(result(proven))));
   }
 
-  /** Calls `read` as soon as this is known. */
+  /** Calls `read` as soon as it is known whether this replica is current. */
   confirm(read: Continue): void {
     if (this.#open !== undefined) {
       this.#open.reads.push(read);
@@ -132,7 +132,8 @@ export class ReadIndex {
   }
 
   /**
-   * Refuses reads that have waited too long, and all if there is no leader, so that others can answer.
+   * Refuses reads that have waited too long, and all if there is no leader, so that others can
+   * serve them.
    *
    * @param silentMs time since this replica heard from a leader
    */

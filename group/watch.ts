@@ -59,11 +59,11 @@ export class Watches {
   readonly #created: StreamKey[] = [];
   /**
    * When this replica, if it has no room, last asked whether it is current, and whether it waits
-   * for the answer.
+   * for the reply.
    */
   #askedMs = 0;
   #asking = false;
-  /** Called while there is news for those who look after subscriptions. */
+  /** Called while there is news for the driver of subscriptions. */
   onNews: ((of: "streams" | "subscriptions") => void) | undefined = undefined;
 
   /** Keys of the streams whose TTL is extended. */
@@ -144,7 +144,7 @@ export class Watches {
    *
    * @param silentMs time since it last heard from a leader
    * @param reads tells when this replica has applied everything that is committed now, or nobody
-   * answers
+   * replies
    */
   endIfStale(
     nowMs: number,

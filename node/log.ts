@@ -13,7 +13,7 @@ export type Log = (level: LogLevel, message: string, fields?: LogFields) => void
  * Creates a log with one line per event. As JSON, each line is an object with `time`, `level`,
  * `message` and, if there are any, `fields`.
  *
- * @param write takes a whole line, including the line break
+ * @param write gets a whole line, including the line break
  * @param wallMs returns the time for the line, in ms since the Unix epoch
  */
 export function createLog(

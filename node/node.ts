@@ -50,7 +50,7 @@ export interface NodeParts {
   readonly onFatal: (reason: Error) => void;
 }
 
-/** How often to look whether old data was deleted. */
+/** How often to check whether old data was deleted. */
 const OLD_DATA_MS = 60_000;
 
 /** The part of the process's memory limit for streams. */
@@ -301,7 +301,7 @@ export class Node {
     if (this.#runtime === undefined) return this.abandon();
     this.#ended = true;
     void this.#oldDataTask?.stop();
-    // Workers first, because this shard has to answer their last questions.
+    // Workers first, because this shard has to handle their last questions.
     await this.#workers.stop();
     await this.#runtime.stop();
     await this.#cluster.close();

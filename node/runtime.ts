@@ -314,10 +314,10 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
   }
 
   /**
-   * Has another node answer a request of an operator. Both are in a format of the servers for
+   * Has another node handle a request of an operator. Both are in a format of the servers for
    * operators.
    *
-   * @returns the answer, or an error code
+   * @returns the reply, or an error code
    */
   async operate(
     nodeId: number,
@@ -337,7 +337,7 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
       : "outcome_unknown";
   }
 
-  /** Only the first shard answers operators. */
+  /** Only the first shard serves operators. */
   async #handleOperator(request: Uint8Array): Promise<Uint8Array> {
     const result = await (this.#mailboxes[0]?.ask(0, "operate", { request }) ??
       this.plane?.operate(request));
@@ -365,7 +365,7 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
     return this.shard.draining;
   }
 
-  /** Whether the node is stopping. It still answers requests, but should get no new ones. */
+  /** Whether the node is stopping. It still serves requests, but should get no new ones. */
   get stopping(): boolean {
     return this.#stopping;
   }

@@ -43,9 +43,9 @@ export class ShardWorkers {
   readonly #onFatal: (reason: Error) => void;
   readonly #log: Log;
   readonly #waiting = new Map<Worker, (message: FromWorker) => void>();
-  /** Resolves when a worker has answered all earlier messages. */
+  /** Resolves when a worker has replied to all earlier messages. */
   readonly #asked = new Map<Worker, Promise<void>>();
-  /** Why a worker no longer answers. */
+  /** Why a worker no longer replies. */
   readonly #lost = new Map<Worker, Error>();
   #leaving = false;
 

@@ -100,11 +100,11 @@ export interface PlaneFacts {
 
 /** A shard's server for clients and operators. */
 export interface ShardPlane {
-  /** Its status. */
+  /** Returns the server's status. */
   readonly facts: () => PlaneFacts;
   /** The busiest streams and senders among its clients; undefined until they are known. */
   readonly busy: () => BusyStreamList | undefined;
-  /** Answers a request of an operator, who asked another node. Only the first shard gets them. */
+  /** Handles a request of an operator, who asked another node. Only the first shard gets them. */
   readonly operate: (request: Uint8Array) => Promise<Uint8Array>;
 }
 
@@ -122,7 +122,7 @@ export interface SubscriptionFacts {
   readonly oldestMs: number;
   /** Since the start: events that were given up. */
   readonly givenUp: number;
-  /** The same: wakes that were sent, and what came of it. */
+  /** Since the start: wakes that were sent, and what came of it. */
   readonly wakes: number;
   readonly delivered: number;
   readonly failed: number;
@@ -197,7 +197,7 @@ export interface BackupRounds {
 export interface ShardOwnFacts {
   /** Index of the shard. */
   readonly id: number;
-  /** See `Elections`. */
+  /** Number of elections in the shard's groups, without those they had on other nodes. */
   readonly terms: number;
   /** Bytes of streams in memory. */
   readonly hotBytes: BoundFacts;
@@ -248,7 +248,7 @@ export interface ShardFacts extends ShardOwnFacts {
    * node should have all groups.
    */
   readonly groupsElsewhere: number | undefined;
-  /** Number of calls that each other shard has not answered yet, by its index. */
+  /** Number of calls that each other shard has not replied to yet, by its index. */
   readonly waitsFor: readonly number[];
   /** Undefined while the shard doesn't serve clients. */
   readonly plane: PlaneFacts | undefined;

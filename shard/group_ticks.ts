@@ -10,7 +10,7 @@ const CHECK_MS = 100;
 export class GroupTicks {
   /** Bytes of all groups' streams in memory. */
   hotBytes = 0;
-  /** The same for each group. */
+  /** Bytes of each group's streams in memory, as last counted. */
   readonly #hotBytes = new Map<Group, number>();
   readonly #lanes: readonly Lane[];
   readonly #wall: Wall;

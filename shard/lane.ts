@@ -19,9 +19,9 @@ interface Turn {
  * Runs the turns of a journal's groups: everything that they have to write is one batch, and what
  * depends on it continues once the batch is durable.
  *
- * A turn has two synchronous halves around an asynchronous write. `collect` takes the work of all
+ * A turn has two synchronous halves around an asynchronous write. `collect` gathers the work of all
  * dirty groups and adds it to the journal's batch. `complete` marks it as stable, applies committed
- * entries and answers requests.
+ * entries and completes requests.
  */
 export class Lane {
   readonly log: RecordLog;
@@ -132,7 +132,7 @@ export class Lane {
     }
   };
 
-  /** Messages are sent and reads answered while this writes. Only writes have to wait. */
+  /** Messages are sent and reads served while this writes. Only writes have to wait. */
   #write(nudged: boolean): void {
     if (this.#inFlight >= FLUSHES_IN_FLIGHT_MAX || this.#isTooSoon()) {
       this.#nudged ||= nudged;

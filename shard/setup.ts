@@ -21,7 +21,7 @@ export interface ClusterSetup {
   readonly otherSecret?: Uint8Array | undefined;
   /** Identifies this process, so that peers can tell it from a copy. */
   readonly processId: string;
-  /** The answer to a peer that asks how the cluster formed. */
+  /** The reply to a peer that asks how the cluster formed. */
   readonly formationReport: Uint8Array;
   /** Whether reads can rely on the leader's lease. */
   readonly readLease: boolean;
@@ -68,7 +68,7 @@ export interface ColdSetup {
   /** Flushes of this shard at the same time. */
   readonly flushesMax: number;
   /**
-   * Limit for a group's bytes in memory. Above it, commands that add data are answered
+   * Limit for a group's bytes in memory. Above it, commands that add data are refused as
    * `overloaded`.
    */
   readonly hotBytesPerGroupMax: number;
@@ -175,7 +175,7 @@ export interface ShardIo {
 /** Proposes a command to a group, wherever its leader is. Returns false if it is too early for that. */
 export type Submit = (group: number, command: Command) => boolean;
 
-/** What only the thread can do that has opened the data directory. Most answers are empty. */
+/** What only the thread can do that has opened the data directory. Most results are empty. */
 export type NodeTask =
   /** Have older releases refuse the data directory, because data of a group is about to be removed. */
   | { readonly task: "prepare_removal" }
@@ -196,9 +196,9 @@ export interface ShardHooks {
    * proposes it.
    */
   readonly submitTouch?: Submit;
-  /** See {@linkcode RunningShard.forNode}. */
+  /** Has the first shard's thread do something for the whole node. */
   readonly forNode?: (task: NodeTask) => Promise<Uint8Array>;
-  /** Asks a group's leader for its voters; undefined if there is no answer. */
+  /** Asks a group's leader for its voters; undefined if there is no reply. */
   readonly votersOf?: (group: number) => Promise<readonly MemberId[] | undefined>;
   /** Gets every group before the rest of its log is applied, for the simulator's checks. */
   readonly onGroup?: (group: Group) => void;

@@ -46,7 +46,10 @@ import type { ShardHooks, Submit } from "./setup.ts";
 
 /** How often deadlines, elections and limits are checked. */
 const TICK_MS = 20;
-/** If a tick is this late, the thread was suspended, and first takes the messages that have arrived. */
+/**
+ * If a tick is this late, the thread was suspended, and first processes the messages that have
+ * arrived.
+ */
 const LATE_MS = 100;
 const HEAR_MS = 1;
 /** How often the groups' members are checked. */
@@ -60,9 +63,9 @@ const NO_TROUBLE: ColdTrouble = { uploads: undefined, reads: undefined };
 
 /** Limits of a shard. */
 export interface ShardBounds {
-  /** Bytes of streams in memory. Above this, commands that add data are answered `overloaded`. */
+  /** Bytes of streams in memory. Above this, commands that add data are refused as `overloaded`. */
   readonly hotBytesMax: number;
-  /** If all writes wait longer than this, some are answered `overloaded`. */
+  /** If all writes wait longer than this, some are refused as `overloaded`. */
   readonly appendWaitMsMax?: number | undefined;
 }
 
@@ -97,7 +100,7 @@ export class Shard {
   #reads = 0;
   readonly #elections = new Elections();
   readonly #loopDelay = new Durations();
-  /** Limits writes from outside. Ask it first, and tell it when they are answered. */
+  /** Limits writes from outside. Ask it first, and tell it when they are finished. */
   readonly admission: Admission;
   #diskRefusals = 0;
   /** Groups led here without a majority of voters that has disk space. */
@@ -152,7 +155,7 @@ export class Shard {
     kept: KeptBytes;
     orders: Orders;
     backups: GroupBackups | undefined;
-    /** See `ShardHooks`. */
+    /** Forwards a `touch` to the leader. Without it, the shard proposes the command itself. */
     submitTouch?: Submit | undefined;
     log: LogLine;
   }) {

@@ -219,7 +219,7 @@ export class Backups {
     }
   }
 
-  /** Takes note of a complete backup. */
+  /** Records a complete backup. */
   #madeAt(lastMs: number): void {
     if (this.#lastMs !== undefined && lastMs <= this.#lastMs) return;
     const { clock, setup: { intervalMs } } = this.#options;
@@ -231,8 +231,8 @@ export class Backups {
   }
 
   /**
-   * Whether no other copy of the cluster makes backups in this store. Otherwise, a recovery could take
-   * the backup of a copy for the newest one.
+   * Whether no other copy of the cluster makes backups in this store. Otherwise, a recovery could
+   * mistake the backup of a copy for the newest one.
    */
   async #isFirstUser(): Promise<boolean> {
     const { users, log } = this.#options;
@@ -306,7 +306,7 @@ function messageOf(reason: unknown): string {
   return reason instanceof Error ? reason.message : String(reason);
 }
 
-/** The first shard leads group 0, if its node does, and answers operators. */
+/** The first shard leads group 0, if its node does, and serves operators. */
 export function backupsOf(
   { index, backups: setup }: ShardSetup,
   { clock, random }: Pick<BackupsOptions, "clock" | "random">,

@@ -124,7 +124,7 @@ export class Presence {
     await this.#task?.stop();
   }
 
-  /** The same, and takes the last announcement back. @throws ColdError */
+  /** Stops announcing this process, and withdraws the last announcement. @throws ColdError */
   async end(): Promise<void> {
     await this.stop();
     const { store, formation, process } = this.#options;
@@ -167,8 +167,8 @@ export class Presence {
   }
 
   /**
-   * Stores the life before it is announced. Otherwise, this node would take it for another user's
-   * after a restart.
+   * Stores the life before it is announced. Otherwise, this node would mistake it for another
+   * user's after a restart.
    */
   async #join(life: string, lives: readonly Life[], signal?: AbortSignal): Promise<void> {
     const before = this.#past.at(-1);

@@ -70,7 +70,7 @@ export function isAnyHost(hostname: string): boolean {
   return ["0.0.0.0", "::"].includes(hostname);
 }
 
-/** The same for a single node, which others can join. */
+/** The cluster settings of a single node, which others can join. */
 function alone(options: OptionValues): ClusterConfig {
   const { nodeId, listen: { hostname, port }, clusterSecret: secret } = options;
   const listen = openTo(options);
@@ -99,7 +99,7 @@ function openTo(options: OptionValues): HostPort | undefined {
   return clusterSecret !== undefined || isPrivate ? listen : undefined;
 }
 
-/** The same for a node that gets its id and its peers from the cluster. */
+/** The cluster settings of a node that gets its id and its peers from the cluster. */
 function joining(options: OptionValues): ClusterConfig {
   const listen = listenOf(options);
   const { join, clusterSecret: secret } = options;

@@ -61,7 +61,7 @@ export interface OptionValues {
   readonly recover: string | undefined;
   /** Names the occasion on which the disk was put back to an earlier state. Counts once. */
   readonly restored: string | undefined;
-  /** Let leaders answer reads without asking a majority each time. */
+  /** Let leaders serve reads without asking a majority each time. */
   readonly readLease: boolean;
   /** Address for other nodes. Undefined if no other node can join this one. */
   readonly clusterListen: HostPort | undefined;
@@ -249,7 +249,7 @@ export interface Config extends Omit<OptionValues, keyof ColdConfig | "adminList
   readonly cluster: ClusterConfig;
 }
 
-/** Options that `createNode()` doesn't take: pass the content of the file instead. */
+/** Options that `createNode()` doesn't accept: pass the content of the file instead. */
 export type ProgramOption = "raftClusterConfig";
 
 /**

@@ -31,7 +31,7 @@ export interface FoldDriverOptions extends FoldedStreamsOptions {
 }
 
 /**
- * Does what folds need from the leaders of groups: answers questions for states, and stores states
+ * Does what folds need from the leaders of groups: handles questions for states, and stores states
  * after enough new messages.
  */
 export class FoldDriver {

@@ -24,7 +24,7 @@ import { MessageReader } from "./message_reader.ts";
 
 /** After this time, a long stream makes way for others. */
 const TURN_MS = 1_000;
-/** After this time, a question is answered without a state, and is repeated. */
+/** After this time, a question gets a result without a state, and is repeated. */
 const RESULT_MS_MAX = 2_000;
 /** Streams that are folded at the same time: one is read while another one is folded. */
 const STREAMS_AT_ONCE = 2;
@@ -48,7 +48,7 @@ export interface FoldedStreamsOptions {
 export interface FoldedStream {
   readonly stream: Stream;
   readonly fold: StreamFold;
-  /** See {@linkcode originOf}. It changes if a client publishes a StreamSnapshot. */
+  /** Identifies what the fold began with. It changes if a client publishes a StreamSnapshot. */
   readonly origin: number;
 }
 
@@ -123,7 +123,7 @@ export class FoldedStreams {
       } catch (reason) {
         if (this.#stopping.signal.aborted) return { unavailable: "stopping" };
         const moved = await group.lead();
-        if (moved !== undefined) return moved; // the new leader can answer
+        if (moved !== undefined) return moved; // the new leader has the state
         this.#options.log(`cannot fold a stream of group ${group.id}: ${reason}`, "warn");
         return { unavailable: "overloaded" };
       }

@@ -77,7 +77,7 @@ export class Folds {
     );
   }
 
-  /** The same for all streams of a bucket that have no fold of their own. */
+  /** Sets or removes the fold for all streams of a bucket that have none of their own. */
   async changeBucket(bucket: string, request: FoldRequest | undefined): Promise<FoldChangeResult> {
     const home = groupOf(bucket, this.#access.groupCount);
     const change = { type: "fold_bucket", bucket, ...how(request) } as const;

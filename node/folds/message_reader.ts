@@ -6,7 +6,7 @@ export interface Messages {
   readonly lengths: readonly number[];
 }
 
-/** Takes the stretches of a stream apart into messages. */
+/** Splits the stretches of a stream into messages. */
 export class MessageReader {
   readonly #isJson: boolean;
   #messages: Uint8Array[] = [];

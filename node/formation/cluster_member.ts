@@ -153,7 +153,7 @@ export class ClusterMember {
     }
   }
 
-  /** See {@linkcode ProcessRuns.isOldCopy}. Closes the connections if this is one. */
+  /** Whether other nodes know this node's data to be an old copy. If so, closes the connections. */
   async isOldCopy(): Promise<boolean> {
     const isOld = await this.runs.isOldCopy();
     if (isOld) await this.close();
@@ -233,7 +233,7 @@ const NOT_LEADER = encodeResult({ unavailable: "not_leader" });
 /**
  * The connections of one thread to the other nodes. They open before its shard does, because the
  * cluster has to form first. Until there is a receiver, messages are dropped, which Raft tolerates,
- * and commands are answered `not_leader`.
+ * and commands are refused with `not_leader`.
  */
 export class PeerConnections {
   readonly plane: PeerPlane;

@@ -8,7 +8,7 @@
  *     ├─ the node that formed the cluster offers it ───────────► takes its place in it
  *     └─ all are empty, this node has the lowest id and --raft-init-membership
  *                                                             ─► forms it: every store by its id
- *   formed ── offers it to each of its stores that has not confirmed it; keeps answering peers
+ *   formed ── offers it to each of its stores that has not confirmed it; keeps replying to peers
  * ```
  *
  * A node stores what it says about itself before it says it. A formation lists stores, and a store
@@ -64,7 +64,9 @@ export interface FormationOptions {
   readonly onFatal: (reason: Error) => void;
 }
 
-/** Forms the cluster or joins it, and answers the other nodes' questions about it from then on. */
+/**
+ * Forms the cluster or joins it, and replies to the other nodes' questions about it from then on.
+ */
 export class Formation {
   readonly #options: FormationOptions;
   readonly #beganMs: number;
@@ -149,8 +151,8 @@ export class Formation {
   }
 
   /**
-   * Stops asking and offering. A waiting {@linkcode Formation.form} rejects. Calls are still
-   * answered.
+   * Stops asking and offering. A waiting {@linkcode Formation.form} rejects. Calls still get
+   * replies.
    */
   close(): void {
     this.#isClosed = true;
@@ -366,7 +368,7 @@ export class Formation {
   }
 }
 
-/** Largest question or answer. 64 members take a few KiB. */
+/** Largest question or reply. 64 members take a few KiB. */
 export const FORMATION_BYTES_MAX = 64 << 10;
 /** Most members of a formation, and most nodes in a list. Larger messages are malformed. */
 const NODES_MAX = 64;
@@ -383,7 +385,7 @@ export interface FormationQuestion {
   readonly formation: FormationInfo | undefined;
 }
 
-/** What a node answers, after it has processed the question. */
+/** What a node replies, after it has processed the question. */
 export interface FormationReport {
   /** Id of the node and its store. */
   readonly member: string;

@@ -11,7 +11,7 @@ const NOTE_MS = 1_000;
 const MAJORITY_MS_MAX = 1_000;
 const OTHERS_MS_MAX = 150;
 const POLL_MS = 20;
-/** How long others may take a process that has ended for one that still runs. */
+/** How long others may mistake a process that has ended for one that still runs. */
 const OTHER_PROCESS_MS = 4_000;
 /** Number of members whose runs a node remembers. */
 const HEARD_MAX = 100;
@@ -138,7 +138,7 @@ export class ProcessRuns {
     );
   }
 
-  /** Answers a peer that has sent its runs, and what it knows of this node. */
+  /** Replies to a peer that has sent its runs, and what it knows of this node. */
   handleCall(member: string, bytes: Uint8Array): Uint8Array {
     const question = decodeQuestion(bytes);
     const last = question?.runs.at(-1);
@@ -276,7 +276,7 @@ function encode(value: unknown): Uint8Array {
   return new TextEncoder().encode(JSON.stringify(value));
 }
 
-/** Returns undefined for malformed bytes, and for an empty answer. */
+/** Returns undefined for malformed bytes, and for an empty reply. */
 function decode(bytes: Uint8Array): unknown {
   try {
     return JSON.parse(new TextDecoder().decode(bytes));

@@ -144,7 +144,7 @@ export async function openStore(
     const reason = found && whyNotUse(found, config, bootId);
     if (found !== undefined && reason !== undefined) {
       await moveAway(directory, found, reason, io.disk, log);
-      // It must not be taken for its old self.
+      // It must not be mistaken for its old self.
       storeId = replacementOf(found.storeId, newId(io));
       found = undefined;
     }

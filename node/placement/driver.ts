@@ -34,7 +34,7 @@ export interface PlacementDriverOptions {
   readonly self: { readonly nodeId: number; readonly storeId: string };
   /** Whether a restarted node has no data, so that it replaces itself at once. */
   readonly isMemory: boolean;
-  /** Asks a group's leader for all its members; undefined if there is no answer. */
+  /** Asks a group's leader for all its members; undefined if there is no reply. */
   readonly membersOf?: (group: number) => Promise<readonly string[] | undefined>;
   /** Set on the first shard, which speaks for the node. */
   readonly own?: OwnPlace | undefined;
@@ -78,7 +78,7 @@ export class PlacementDriver {
     return this.#progress;
   }
 
-  /** Looks at the table now, because a node has joined. */
+  /** Checks the table now, because a node has joined. */
   hurry(): void {
     this.#task.hurry();
   }
@@ -140,7 +140,7 @@ export class PlacementDriver {
         nodeId !== this.#options.self.nodeId && !peers.nodes.includes(nodeId)
       );
       if (!isNews) continue;
-      // The answer can be older than what this node knows, and group 0 may need a newer node.
+      // The result can be older than what this node knows, and group 0 may need a newer node.
       const others = this.#nodes.filter(({ nodeId }) =>
         !nodes.some((node) => node.nodeId === nodeId)
       );

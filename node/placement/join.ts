@@ -35,9 +35,9 @@ import { isSame, peersOf, type PlacedNode, withNode } from "./table.ts";
 
 /** Pause between two attempts. */
 const ASK_MS = 500;
-/** How long one node can take to answer. */
+/** How long one node can take to reply. */
 const RESPONSE_MS_MAX = 3_000;
-/** A node that has been in the cluster before starts without an answer after this time. */
+/** A node that has been in the cluster before starts without a reply after this time. */
 const KNOWN_MS_MAX = 5_000;
 /** The log says again what a node waits for after so many attempts. */
 const ATTEMPTS_PER_LOG_LINE = 20;
@@ -49,7 +49,7 @@ export interface JoinRequest {
   readonly nodeId?: number | undefined;
   /** Id of the formation that its data belongs to, if any. Older releases don't send it. */
   readonly formation?: string | undefined;
-  /** The cluster that it wants to join, unless it takes any. */
+  /** The cluster that it wants to join, unless any will do. */
   readonly clusterId?: string | undefined;
   /** Its host for other nodes and clients. By default, where the request comes from. */
   readonly host?: string | undefined;
@@ -212,7 +212,7 @@ function byId(nodes: readonly ClusterPeer[]): ClusterPeer[] {
   return nodes.toSorted((one, other) => one.nodeId - other.nodeId);
 }
 
-/** Asks the nodes until one of them answers, or it takes too long. */
+/** Asks the nodes until one of them replies, or it takes too long. */
 async function askAny(
   addresses: readonly HostPort[],
   config: Config,
@@ -250,7 +250,7 @@ async function askAny(
   return undefined;
 }
 
-/** Asks one node. Undefined if it doesn't answer. */
+/** Asks one node. Undefined if it doesn't reply. */
 async function ask(
   { hostname, port }: HostPort,
   request: Uint8Array,

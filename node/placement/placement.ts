@@ -110,7 +110,10 @@ export class Placement {
       learners.includes(member);
   }
 
-  /** Answers a node that wants to join, or one that asks which nodes there are with an empty request. */
+  /**
+   * Replies to a node that wants to join, or to one that asks which nodes there are with an empty
+   * request.
+   */
   async handleCall(from: PeerInfo, bytes: Uint8Array): Promise<Uint8Array> {
     if (bytes.length === 0) {
       const { table } = this.placements;
@@ -177,7 +180,7 @@ export class Placement {
   }
 }
 
-/** The same URL with another host, if its own stands for all addresses of the machine. */
+/** Replaces the host of a URL if it stands for all addresses of the machine. */
 function withHost(url: string, host: string): string {
   return url.replace(/(?<=\/\/)(0\.0\.0\.0|\[::\])/, host.includes(":") ? `[${host}]` : host);
 }

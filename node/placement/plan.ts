@@ -112,7 +112,7 @@ class Plan {
     return chain !== undefined;
   }
 
-  /** The same for the preferred leaders, which are first among their group's voters. */
+  /** Evens out the preferred leaders by one step. They are first among their group's voters. */
   evenOutLeaders(): boolean {
     const led = new Map([...this.#loads.keys()].map((id) => [id, 0]));
     for (const [leader = 0] of this.groups) led.set(leader, (led.get(leader) ?? 0) + 1);

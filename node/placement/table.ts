@@ -57,7 +57,7 @@ export function readTable(text: string): PlacementTable {
   return table;
 }
 
-/** The same table, with groups on the nodes that should have them now. */
+/** A copy of the table, with groups on the nodes that should have them now. */
 export function planned(table: PlacementTable): PlacementTable {
   const nodes = table.nodes.toSorted((one, other) => one.id - other.id);
   const groups = planGroups(table.groups, nodes.filter(hasReplicas), table.replicas);

@@ -74,7 +74,7 @@ export async function recover(source: RecoverySource, target: RecoveryTarget): P
     tables.push(sharedTables(state));
     log(`group ${group}: ${state.streamCount} streams, as of ${new Date(atMs).toISOString()}`);
     target.onGroup(tables.length);
-    // Health checks are answered in between.
+    // Health checks are served in between.
     await pause(clock, 0);
   }
   const changes = reconcile(tables, (name) => groupOf(name, source.groupCount));

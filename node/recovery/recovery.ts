@@ -32,7 +32,7 @@ export interface RecoveryOptions {
   readonly log: LogLine;
 }
 
-/** How long a store can take to answer. */
+/** How long a store can take to respond. */
 const RESPONSE_MS_MAX = 30_000;
 /** Pause before a source is looked for again. */
 const AGAIN_MS = 5_000;

@@ -149,13 +149,13 @@ export class Cluster implements GroupAccess {
     }
   }
 
-  /** Stops all retries. Waiting commands are answered `stopping`. */
+  /** Stops all retries. Waiting commands end with `stopping`. */
   close(): void {
     this.#closed = true;
     this.#forwarder.close();
   }
 
-  /** Asks this node's replica until it can answer or the request times out. */
+  /** Asks this node's replica until it has a result or the request times out. */
   #askReplica<T>(ask: () => MaybePromise<T | Unavailable>): MaybePromise<T | Unavailable> {
     const result = ask();
     if (!(result instanceof Promise) && !isLeaderless(result)) return result;
@@ -182,7 +182,7 @@ export class Cluster implements GroupAccess {
   }
 
   /**
-   * Asks the presumed leader until one answers.
+   * Asks the presumed leader until one replies.
    *
    * @param start the node to ask first, or the result of this node's replica
    */

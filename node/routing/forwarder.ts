@@ -105,7 +105,7 @@ class Submission {
  * Sends commands to the leaders of their groups: directly if this node leads the group, otherwise
  * with a SUBMIT call to the leader's node.
  *
- * A command is only sent again if an answer proves that no log has it. If a call gets no answer,
+ * A command is only sent again if a result proves that no log has it. If a call gets no reply,
  * the client gets `outcome_unknown`. While there is no known leader, commands wait in order, and
  * one of each group is tried every 10 ms. Once it succeeds, the others follow immediately.
  */
@@ -114,7 +114,7 @@ export class Forwarder {
   readonly #replicas: Replicas;
   /** By group, oldest first. */
   readonly #waiting = new Map<number, Submission[]>();
-  /** Calls without an answer. */
+  /** Calls without a reply. */
   readonly #inFlight = new DenseList<Submission>();
   #retryTimer: Timer | undefined;
   #timeoutTimer: Timer | undefined;
@@ -158,7 +158,7 @@ export class Forwarder {
     });
   }
 
-  /** Answers waiting commands with `stopping`, and those in flight with `outcome_unknown`. */
+  /** Ends waiting commands with `stopping`, and those in flight with `outcome_unknown`. */
   close(): void {
     this.#closed = true;
     this.#retryTimer?.cancel();

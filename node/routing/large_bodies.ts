@@ -41,7 +41,7 @@ export interface LargeBodiesOptions {
     done: (result: CommandResult) => void,
     body?: SentBody,
   ) => void;
-  /** See `ShardSetup.largeBodyBytes`. */
+  /** Size of a body that is sent before its command. For tests. */
   readonly largeBytes?: number | undefined;
 }
 
@@ -64,7 +64,7 @@ export class LargeBodies {
     this.#nextId = Math.floor(options.random.next() * 2 ** 52);
   }
 
-  /** See `GroupAccess.propose()`. */
+  /** Proposes a command, and sends its body ahead if that is large. Calls `done` once. */
   propose(group: number, command: Command, done: (result: CommandResult) => void): void {
     const isLarge = this.#isLarge(command);
     if (!isLarge && this.#behind.size === 0) return this.#options.forward(group, command, done);

@@ -2,7 +2,7 @@ import type { Feed, FeedReader, Slot } from "../../shard/mod.ts";
 import type { StreamKey } from "../../stream/mod.ts";
 import type { Signal } from "./outlet.ts";
 
-/** Signals that a stream takes from the clients of a shard in a second. */
+/** Signals that a stream accepts from the clients of a shard in a second. */
 const SIGNALS_PER_SECOND = 1_000;
 /** Larger signals count as several. */
 const COUNTED_BYTES = 1 << 10;
@@ -63,7 +63,7 @@ export class Room implements FeedReader {
     this.#slot = feed.add(this);
   }
 
-  /** Whether the stream takes another signal now. */
+  /** Whether the stream accepts another signal now. */
   admits(bytes: number, nowMs: number): boolean {
     const gained = (nowMs - this.#countedMs) * SIGNALS_PER_SECOND / 1_000;
     this.#left = Math.min(SIGNALS_PER_SECOND, this.#left + gained);

@@ -240,7 +240,7 @@ export class Buckets {
     );
   }
 
-  /** Returns the results of the bucket's groups, or undefined if one of them doesn't answer. */
+  /** Returns the results of the bucket's groups, or undefined if one of them doesn't reply. */
   async #setEverywhere(
     bucket: string,
     phase: "open" | "closed",

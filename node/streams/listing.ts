@@ -79,9 +79,9 @@ export class Listings {
   }
 
   /**
-   * One page of what several groups have. Of items with the same name, it takes the first in the given
-   * order: groups answer at different times, and a stream can end in one and be created again in another
-   * in the meantime.
+   * One page of what several groups have. Of items with the same name, it keeps the first in the
+   * given order: groups reply at different times, and a stream can end in one and be created again
+   * in another in the meantime.
    */
   async #merge<T>(
     groups: readonly number[],

@@ -13,7 +13,7 @@ import {
 import { submitUntilKnown } from "../routing/retry.ts";
 import type { Streams } from "../streams/streams.ts";
 
-/** How long to wait if the stream for failures can't take an event. */
+/** How long to wait if the stream for failures can't accept an event. */
 const PAUSE_MS = 5_000;
 const UNREADABLE = "an event can't be read";
 
@@ -29,14 +29,14 @@ export interface DeadLettersOptions {
 }
 
 /**
- * Looks after streams whose next event has failed, from the leader of their group: ends pauses, and moves
- * events that are given up to the stream for failures. Only then does the cursor pass them.
+ * Handles streams whose next event has failed, from the leader of their group: ends pauses, and
+ * moves events that are given up to the stream for failures. Only then does the cursor pass them.
  */
 export class DeadLetters {
   /** Number of events that were given up here since the start. */
   count = 0;
   readonly #options: DeadLettersOptions;
-  /** By subscription, why its stream for failures can't take events. */
+  /** By subscription, why its stream for failures can't accept events. */
   readonly #problems = new Map<string, string>();
 
   constructor(options: DeadLettersOptions) {

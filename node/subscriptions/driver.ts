@@ -14,7 +14,7 @@ import { Wakes } from "./wakes.ts";
 /** How often to look for work while there are subscriptions, and otherwise. */
 const POLL_MS = 5;
 const IDLE_POLL_MS = 250;
-/** How often to look at all subscriptions, for those whose time has come. */
+/** How often to check all subscriptions, for those whose time has come. */
 const FULL_SCAN_MS = 100;
 
 /** Options of {@linkcode SubscriptionDriver}. */
@@ -39,9 +39,9 @@ export class SubscriptionDriver {
   readonly #wakes: Wakes;
   readonly #deadLetters: DeadLetters;
   readonly #task: BackgroundTask;
-  /** When to look at all subscriptions again. */
+  /** When to check all subscriptions again. */
   #allMs = 0;
-  /** When it last looked at once for news of each kind. */
+  /** When it last checked at once for news of each kind. */
   readonly #atOnceMs = { streams: -POLL_MS, subscriptions: -POLL_MS };
 
   constructor(options: SubscriptionDriverOptions) {

@@ -140,7 +140,7 @@ export class StreamLeases {
         next ? this.#access.ask(this.#homeOf(id), "subscription", { id, brief: true }) : undefined,
       ]);
     const sent = await send(stays);
-    // The lease went on in time, but the worker has got no answer.
+    // The lease went on in time, but the worker has got no response.
     const [result, found] = wantsNext && !stays && isLate(sent[0]) ? await send(true) : sent;
     const isAcked = "ok" in result && result.ok === "acked";
     // During a lease, a group only takes a stream back if the stream has ended.

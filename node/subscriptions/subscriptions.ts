@@ -72,7 +72,7 @@ export class Subscriptions {
     return this.#changes.change(command);
   }
 
-  /** See {@linkcode SubscriptionChanges.configure}. */
+  /** Changes the settings of a subscription. Resolves once all groups know them. */
   configure<T extends object>(
     ...change: Parameters<typeof SubscriptionChanges.prototype.configure<T>>
   ): Promise<SubscriptionFound | SubscriptionRefusal | T> {
@@ -186,7 +186,7 @@ export class Subscriptions {
   /**
    * Gives a generation the streams with new events.
    *
-   * @param generation by default, the present one; 0 only looks
+   * @param generation by default, the present one; 0 only reads
    */
   async offer(
     subscription: SubscriptionView,

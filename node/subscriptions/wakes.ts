@@ -40,7 +40,7 @@ interface Sent {
   /** The last wake that this node has begun, and the last one that workers were told of. */
   begun: string;
   notified: string;
-  /** Number of webhooks that the receiver hasn't answered. */
+  /** Number of webhooks that the receiver hasn't responded to. */
   open: number;
   /** When the receiver last accepted a webhook. */
   acceptedMs: number;
@@ -250,7 +250,7 @@ export class Wakes {
 
 /**
  * What a failed webhook says about its event; undefined if it says something about the receiver. One
- * that answers others meanwhile isn't down, so the event may have ended its process.
+ * that responds to others meanwhile isn't down, so the event may have ended its process.
  */
 function failureOf(
   result: WebhookResult | Unavailable,

@@ -2,7 +2,7 @@
  * Saves the states of a shard's groups for backups.
  *
  * `node/backups/backups.ts` asks the leader of each group to save its state, again and again until it is
- * done. So no answer takes long, and a new leader simply begins again.
+ * done. So no question takes long, and a new leader simply begins again.
  *
  * A group can only be exported for one purpose at a time, and others wait: a RaftSnapshot for the
  * disk, or one for another node. So the whole export is read into memory first if it isn't larger

@@ -4,9 +4,9 @@ import { backupsPrefix, type StateName, statePartOf } from "../../storage/backup
 import { objectKey } from "../../storage/cold/mod.ts";
 import type { HeldStore } from "../cold/held_store.ts";
 
-/** How long somebody can take until he copies the next file of a group. */
+/** How long a backup is kept for somebody to copy the next file of a group. */
 const HELD_MS = 24 * 3_600_000;
-/** The same if there is a newer backup. */
+/** How long it is kept for that once there is a newer backup. */
 const REPLACED_MS = 3_600_000;
 /** A node that starts has more urgent things to do than to remove old files. */
 const FIRST_MS = 60_000;

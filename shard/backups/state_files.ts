@@ -54,7 +54,7 @@ export class StateFiles {
     this.onStored = onStored;
   }
 
-  /** Takes the next bytes. Waits if there are too many in memory. */
+  /** Adds the next bytes. Waits if there are too many in memory. */
   async add(piece: Uint8Array): Promise<void> {
     if (this.#size + piece.length > PART_BYTES_MAX) this.#cut();
     this.#pieces.push(piece);

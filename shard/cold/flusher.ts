@@ -160,7 +160,7 @@ export class Flusher implements ColdJob {
     }).then((bytes) => {
       this.#flushes.delete(group.id);
       span?.end({ "ursula.bytes": bytes });
-      // If nothing could be flushed, wait for the next look. Otherwise, this would never end.
+      // If nothing could be flushed, wait for the next poll. Otherwise, this would never end.
       if (bytes > 0) this.#begin();
       return bytes;
     });

@@ -67,7 +67,7 @@ export class GroupMemory {
     return taken + length <= this.bytesMax + Math.max(length, SNAPSHOT_BYTES_MAX);
   }
 
-  /** The same for any append with a body. */
+  /** Whether the group has room for an append with a body. Counts and logs a refusal. */
   admitsAppend(group: Group): boolean {
     const bytes = bytesOf(group.state);
     if (bytes <= this.bytesMax) return true;

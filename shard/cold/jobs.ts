@@ -13,7 +13,7 @@ import { TimeSlices } from "../time_slices.ts";
 export interface ColdJob {
   /** Checks what has to be done, and starts it. Called every flush interval. Never throws. */
   poll(nowMs: number, hot: HotBytes): void;
-  /** Does what can't wait for the next look. Called on each of the shard's ticks. Never throws. */
+  /** Does what can't wait for the next poll. Called on each of the shard's ticks. Never throws. */
   tick?(nowMs: number): void;
   /** Why the last round failed, as the log has it; undefined if it didn't. */
   readonly problem?: string | undefined;
@@ -25,7 +25,7 @@ export interface ColdJob {
 export interface GroupJobOptions {
   /** Name of the job in the log: `… failed: …`. */
   readonly name: string;
-  /** Time from the first look to the first round. */
+  /** Time from the first poll to the first round. */
   readonly firstMs: number;
   /** Time from the start of a round to the start of the next one. */
   readonly everyMs: number;

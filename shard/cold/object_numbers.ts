@@ -4,7 +4,7 @@ import type { Random } from "../../io/mod.ts";
 /** A name for a new object, whose length is not known yet. */
 export interface NewObjectName {
   readonly number: number;
-  /** See {@linkcode ObjectNumbers}. */
+  /** A random number, so that two leaders never give the same name to different objects. */
   readonly term: number;
 }
 

@@ -6,7 +6,7 @@
  *
  * | the number in the key | what happens |
  * | --- | --- |
- * | belongs to an object with this term | it stays, needed or not: the sweeper looks after it |
+ * | belongs to an object with this term | it stays, needed or not: the sweeper decides about it |
  * | belongs to an object with another term | it is deleted: a number names one object for ever |
  * | is condemned | it is deleted: nothing can refer to it any more |
  * | is unknown | it may be on its way; if it stays unknown for long, its number is condemned |

@@ -43,7 +43,7 @@ const READS_WAITING_MAX = 256;
 const AGAIN_MS = 1_000;
 /** How long a majority can take to copy an object. */
 const REPLICATE_MS_MAX = 60_000;
-/** How long a learner's answer is valid. */
+/** How long a learner's reply is valid. */
 const FRESH_MS = 3_000;
 
 /** Options of {@linkcode OwnCopies}. */
@@ -260,7 +260,10 @@ export class OwnCopies implements ColdJob {
     }
   }
 
-  /** The same bytes from memory, if this replica has not written them to its store yet. */
+  /**
+   * The requested part of an object from memory, if this replica has not written them to its store
+   * yet.
+   */
   #pinnedPart(group: Group, request: PartRequest): Uint8Array | undefined {
     const { tier, stored } = this.#parts;
     const { number, term, length, offset, partBytes } = request;

@@ -36,10 +36,10 @@ const coldPiece: Field<ColdPiece> = record({
   to: uint,
 });
 
-/** See `Count` in `stream/read/last.ts`. */
+/** How far a read of the last messages has counted: `Count` of `stream/read/last.ts`. */
 export const countField = record({ incarnation: text, until: uint, at: uint, left: uint });
 
-/** See `Sought` in `stream/read/times.ts`. */
+/** How far a read has searched for a time: `Sought` of `stream/read/times.ts`. */
 export const soughtField = record({ incarnation: text, at: uint, isFound: flag });
 
 const coldFields = {

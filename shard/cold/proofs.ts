@@ -64,7 +64,7 @@ export class Proofs {
     });
   }
 
-  /** Returns the command with its proof, or its answer if that is clear without the log. */
+  /** Returns the command with its proof, or its result if that is clear without the log. */
   async #prove(group: Group, command: Provable): Promise<Provable | Refusal | Unavailable> {
     const known = new Map<string, Uint32Array>();
     const ends = (range: ColdRange) => known.get(nameOf(range));

@@ -44,7 +44,7 @@ import { Semaphore } from "../semaphore.ts";
 import type { ColdTier } from "./tier.ts";
 
 /**
- * Bytes of a shard's cold reads in progress: 16 of the largest answers. A larger read runs alone.
+ * Bytes of a shard's cold reads in progress: 16 of the largest results. A larger read runs alone.
  */
 const READ_BYTES_MAX = 64 << 20;
 /** Cold reads that can wait. Each needs little more memory than its request. */
@@ -84,7 +84,7 @@ export interface ColdReadsOptions {
 
 /**
  * Fetches data from objects for reads, proofs, snapshots and bootstraps. Failures are returned as
- * answers; only work in {@linkcode ColdReads.runLimited} can throw them.
+ * results; only work in {@linkcode ColdReads.runLimited} can throw them.
  */
 export class ColdReads {
   readonly #tier: ColdTier;
@@ -115,14 +115,14 @@ export class ColdReads {
     return this.#failures.recent(this.#clock.monotonicMs());
   }
 
-  /** Aborts all reads in progress. They are answered `stopping`. */
+  /** Aborts all reads in progress. They end with `stopping`. */
   close(): void {
     this.#closed = true;
     for (const aborting of this.#underWay) aborting.abort(STOPPING);
   }
 
   /**
-   * Returns a read's answer with all of its bytes in memory. Call this before any more entries are
+   * Returns a read's result with all of its bytes in memory. Call this before any more entries are
    * applied. A result that needs no object is returned unchanged.
    */
   readonly complete = (
@@ -215,7 +215,7 @@ export class ColdReads {
     return withRepair(this.#repair, object, () => this.#ends(group, piece, signal), signal);
   }
 
-  /** The same, and when the messages were appended. */
+  /** Ends of a range's messages, counted from its beginning, and when they were appended. */
   async rowOf(
     group: number,
     piece: ColdPiece,
@@ -235,7 +235,7 @@ export class ColdReads {
 
   /**
    * Runs work that reads this many bytes, within the limits for all cold reads. Failures are
-   * returned as answers.
+   * returned as results.
    *
    * @param hasStarted whether {@linkcode ColdReads.tryAcquire} has already let it start
    */

@@ -39,8 +39,8 @@ export interface WholeRequest {
 }
 
 /**
- * Asks the receiver to copy an object from the sender that nothing refers to yet. Answered once it
- * is durable.
+ * Asks the receiver to copy an object from the sender that nothing refers to yet. It replies once
+ * it is durable.
  */
 export interface CopyRequest extends ObjectName {
   readonly ask: "copy";

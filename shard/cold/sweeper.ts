@@ -36,7 +36,7 @@ import type { ColdParts, ColdTier } from "./tier.ts";
 
 /** How often groups are checked. */
 const SWEEP_MS = 30_000;
-/** The same without a store, and how long objects without references then stay in memory. */
+/** Without a store: how often groups are checked, and how long unreferenced objects stay. */
 const MEMORY_SWEEP_MS = 5_000;
 const MEMORY_KEEPS_MS = 60_000;
 /** Longest time from taking an object's number until something refers to the object. */

@@ -27,7 +27,7 @@ export class ColdTier {
   readonly reader: ColdReader;
   /** Which objects the store has, if it is this node's own. */
   readonly stored: StoredObjects | undefined;
-  /** The same store, for backups that are copied from it. */
+  /** This node's own store, which can hold objects back until a backup has copied them. */
   readonly held: HeldStore | undefined;
   /** The other users of a store that all nodes share. */
   readonly users: OtherUsers | undefined;

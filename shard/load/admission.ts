@@ -14,7 +14,7 @@ const STANDING_CHECKS = 2;
 const CHECK_MS = 50;
 /** After this time without refusals, all writes are accepted again. */
 const RELEASE_MS = 1_000;
-/** Weight of the latest interval in the average rate of answers. */
+/** Weight of the latest interval in the average rate of finished writes. */
 const RATE_SHARE = 1 / 4;
 /**
  * Most writes in progress, whatever they wait for. Each takes about 10 KiB in addition to its body.
@@ -35,16 +35,16 @@ const BUSY_LATE_MS = 4;
 const UNTIMED = -1;
 
 /**
- * Accepts writes, or refuses them before any work is done, so that accepted writes are answered in
+ * Accepts writes, or refuses them before any work is done, so that accepted writes finish in
  * time.
  *
- * This depends on how long writes wait, not on their number: a thousand clients that get answers
+ * This depends on how long writes wait, not on their number: a thousand clients that get results
  * within milliseconds are fine. The shortest wait in an interval distinguishes a standing queue
  * from a burst, as in CoDel (RFC 8289). If even the fastest writes have waited too long for several
- * intervals, more writes arrive than are answered. From then on, only as many are accepted as can
- * be answered within the allowed time (Little's law), until no write had to be refused for a while.
+ * intervals, more writes arrive than are finished. From then on, only as many are accepted as can
+ * be finished within the allowed time (Little's law), until no write had to be refused for a while.
  *
- * The wait is measured from the arrival of a write's body to its answer, for one write per tick.
+ * The wait is measured from the arrival of a write's body to its result, for one write per tick.
  * The others are only counted. Writes also wait before that, while the event loop is busy; this
  * shows in how late ticks are.
  */
@@ -108,7 +108,7 @@ export class Admission {
   }
 
   /**
-   * The same for a write that another shard or node has accepted and forwarded. Refusing it here
+   * Whether to accept a write that another shard or node has forwarded. Refusing it here
    * costs more than refusing it there, so twice as many are accepted.
    */
   admitsForwarded(): boolean {
@@ -156,7 +156,7 @@ export class Admission {
     const inTime = this.#completedInTime(meanLateMs);
     if (this.#hasStandingQueue(meanLateMs) && !this.#isLimiting) {
       const standing = nowMs - this.#standingSinceMs >= STANDING_MS;
-      // After a single interruption, all writes that waited for it have been answered by now.
+      // After a single interruption, all writes that waited for it have finished by now.
       const isOverloaded = standing && this.#standingChecks >= STANDING_CHECKS;
       if (isOverloaded && this.#inFlight > inTime) this.#startLimiting(nowMs);
     }
@@ -169,7 +169,7 @@ export class Admission {
 
   /** Whether all writes have waited too long. */
   #hasStandingQueue(lateMs: number): boolean {
-    // Without answers there is no new information, so the last result remains.
+    // Without finished writes there is no new information, so the last result remains.
     if (this.#leastMs === Infinity && this.#inFlight > 0) {
       if (this.#standingChecks > 0) this.#standingChecks++;
       return this.#standingChecks > 0;
@@ -194,7 +194,7 @@ export class Admission {
     );
   }
 
-  /** How many writes are answered within the allowed time. This many are always accepted. */
+  /** How many writes finish within the allowed time. This many are always accepted. */
   #completedInTime(lateMs: number): number {
     const answered = this.#perMs * (this.#waitMsMax - lateMs);
     const least = IN_FLIGHT_MIN * Math.min(1, this.#waitMsMax / lateMs);

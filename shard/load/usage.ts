@@ -1,6 +1,6 @@
 /**
  * What senders with limits have used in the whole cluster. Each shard reports what its own clients
- * have used to the leader of group 0, which adds it up in memory, and answers with the totals.
+ * have used to the leader of group 0, which adds it up in memory, and replies with the totals.
  *
  * Use of a rate is a _debt_, in the time that the rate needs to pay it off: with 10 requests per
  * second, each one costs 100 ms (the generic cell rate algorithm). So debts can be added up without

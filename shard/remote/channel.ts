@@ -7,7 +7,9 @@ import { followReply, FOLLOWS, KEEP_ALIVE_MS, type WatchCall, watchReply } from 
 
 /** After this long without a reply, events may be missing. */
 const SILENT_MS_MAX = 1_000;
-/** If a check is this late, the thread was suspended, and answers may have arrived in the meantime. */
+/**
+ * If a check is this late, the thread was suspended, and replies may have arrived in the meantime.
+ */
 const LATE_MS = 100;
 
 /** Called for the events of one watch. */

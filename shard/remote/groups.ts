@@ -60,7 +60,7 @@ interface Session {
 
 /**
  * The groups as other nodes' replicas have them, for those that have no replica on this node or one
- * that can't answer.
+ * that can't serve reads.
  */
 export class RemoteGroups {
   readonly replicas: Replicas;
@@ -81,12 +81,12 @@ export class RemoteGroups {
     });
   }
 
-  /** See `GroupAccess.read()`. */
+  /** Reads one stream from a replica on another node. */
   read(group: number, request: ReadRequest): Promise<ReadResult> {
     return this.#reads.read(nameOf(group, request), () => this.#read(group, request));
   }
 
-  /** See `GroupAccess.ask()`. Only for questions that any replica can answer. */
+  /** Asks a replica on another node. Only for questions that any replica can handle. */
   async ask<Q extends QuestionName>(
     group: number,
     question: Q,
@@ -102,7 +102,7 @@ export class RemoteGroups {
     return await this.#ask(group, question, fields);
   }
 
-  /** See `GroupAccess.watch()`. */
+  /** Starts to watch a stream on another node; undefined if that incarnation doesn't exist. */
   watch(
     group: number,
     key: StreamKey,
@@ -113,7 +113,7 @@ export class RemoteGroups {
     return this.#watches.watch(group, key, incarnation, watcher, touch);
   }
 
-  /** See `GroupAccess.unwatch()`. Returns whether there was such a watch. */
+  /** Stops watching. Returns whether there was such a watch. */
   unwatch(watcher: Watcher): boolean {
     return this.#watches.unwatch(watcher);
   }

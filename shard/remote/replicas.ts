@@ -49,19 +49,19 @@ interface Known extends Place {
 }
 
 /**
- * Knows the replicas of other nodes: who leads each group, and which can answer reads. This can be
+ * Knows the replicas of other nodes: who leads each group, and which can serve reads. This can be
  * outdated, but usually saves a question.
  */
 export class Replicas {
   readonly #options: ReplicasOptions;
-  /** By group: the node that last answered as the leader, and when. */
+  /** By group: the node that last replied as the leader, and when. */
   readonly #leaders: Int32Array;
   readonly #heardLeaderMs: Float64Array;
   readonly #known = new Map<number, Known>();
   readonly #searches = new Map<number, Promise<Place | undefined>>();
   /** When a search found nothing, by group. */
   readonly #missedMs = new Map<number, number>();
-  /** When the last search began that is over, and when any node answered. */
+  /** When the last search began that is over, and when any node replied. */
   #searchedMs = -Infinity;
   #heardMs = -Infinity;
 
@@ -81,7 +81,7 @@ export class Replicas {
     return node !== NO_NODE && nowMs - heardMs < LEADER_MS_MAX ? node : NO_NODE;
   }
 
-  /** Records that the node answered as the leader. */
+  /** Records that the node replied as the leader. */
   heardLeader(group: number, node: number, nowMs: number): void {
     this.#leaders[group] = node;
     this.#heardLeaderMs[group] = nowMs;
@@ -92,7 +92,7 @@ export class Replicas {
     if (this.#leaders[group] === node) this.#leaders[group] = NO_NODE;
   }
 
-  /** Asks a node a question; undefined if it doesn't answer. */
+  /** Asks a node a question; undefined if it doesn't reply. */
   async ask<Q extends QuestionName>(
     node: number,
     group: number,
@@ -112,14 +112,14 @@ export class Replicas {
     }
   }
 
-  /** Whether no other node answered the last search. */
+  /** Whether no other node replied to the last search. */
   get isAlone(): boolean {
     return this.#heardMs < this.#searchedMs;
   }
 
   /**
-   * A replica that can answer; undefined if there is none. Prefers this node's zone, and there the
-   * leader.
+   * A replica that can serve reads; undefined if there is none. Prefers this node's zone, and there
+   * the leader.
    */
   async find(group: number): Promise<Place | undefined> {
     const known = this.#known.get(group);
@@ -136,7 +136,7 @@ export class Replicas {
     return (isFresh ? known : await this.#search(group))?.leader;
   }
 
-  /** The node has no replica that can answer. */
+  /** The node has no replica that can serve reads. */
   forget(group: number, node: number): void {
     if (this.#known.get(group)?.node === node) this.#known.delete(group);
   }
@@ -169,8 +169,8 @@ export class Replicas {
   }
 
   /**
-   * Asks the nodes that should have a replica, and if none of them has one, all others. Takes the first
-   * replica that is as good as possible, or the best one if there is none in time.
+   * Asks the nodes that should have a replica, and if none of them has one, all others. Uses the
+   * first replica that is as good as possible, or the best one if there is none in time.
    */
   async #askAll(group: number): Promise<Place | undefined> {
     const all = this.#options.peers.nodes.filter((node) => this.#reaches(node));

@@ -7,7 +7,7 @@ import { encodeValue } from "../rpc/sent_values.ts";
 
 const GROUP = 3;
 
-/** Nodes that say this of their replicas. Those without an answer stay silent. */
+/** Nodes that say this of their replicas. Those without a reply stay silent. */
 function given(facts: Readonly<Record<number, ReplicaFacts | undefined>>, zone = "") {
   const clock = new SimClock();
   const asked: number[] = [];

@@ -80,7 +80,7 @@ export class ServedWatches {
     return encodeValue({ facts: await channel?.watch(call) } satisfies WatchReply);
   }
 
-  /** Answers as soon as there are events. */
+  /** Replies as soon as there are events. */
   #follow(bytes: Uint8Array, respond: Respond): void {
     const { channel, over } = decodeValue(followCall, bytes, "request for events");
     const found = this.#channels.get(channel);
@@ -212,7 +212,7 @@ class ServedChannel {
     return fits ? bytes : undefined;
   }
 
-  /** Answers at the end of the turn, which may have events of many streams. */
+  /** Replies at the end of the turn, which may have events of many streams. */
   #schedule(): void {
     if (this.#scheduled || this.#waiting.length === 0) return;
     this.#scheduled = true;
@@ -222,7 +222,7 @@ class ServedChannel {
     });
   }
 
-  /** Answers the oldest FOLLOW call, if there is one. */
+  /** Replies to the oldest FOLLOW call, if there is one. */
   #reply(): void {
     const respond = this.#waiting.shift();
     if (respond === undefined) return;

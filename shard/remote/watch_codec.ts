@@ -2,9 +2,9 @@
  * How nodes follow streams of each other's replicas.
  *
  * The node that follows makes calls. WATCH begins to watch a stream. FOLLOW asks for the next events
- * of all streams that it watches there, and is answered as soon as there are any. Several are under
- * way at a time, so that events don't wait for the next one. Without events, one of them is answered
- * every {@linkcode KEEP_ALIVE_MS}, which proves for all streams that nothing is missing.
+ * of all streams that it watches there, and gets its reply as soon as there are any. Several are
+ * under way at a time, so that events don't wait for the next one. Without events, one of them gets
+ * a reply every {@linkcode KEEP_ALIVE_MS}, which proves for all streams that nothing is missing.
  *
  * The _channel_ in each call identifies the thread that follows. If a connection breaks, the next
  * one may lead to another thread of the node, which doesn't know the channel and says so.

@@ -64,7 +64,7 @@ export class RemoteWatches {
     this.#options = options;
   }
 
-  /** See `GroupAccess.watch()`. Waits for a replica that can tell. */
+  /** Starts to watch a stream on another node. Waits for a replica that can tell. */
   async watch(
     group: number,
     key: StreamKey,
@@ -82,7 +82,7 @@ export class RemoteWatches {
     return facts;
   }
 
-  /** See `GroupAccess.unwatch()`. Returns whether there was such a watch. */
+  /** Stops watching. Returns whether there was such a watch. */
   unwatch(watcher: Watcher): boolean {
     const stream = this.#streamOf.get(watcher);
     if (stream === undefined) return false;
@@ -120,7 +120,7 @@ export class RemoteWatches {
 
   /**
    * Begins to watch a stream where there is a replica that can tell. If that takes too long, or no other
-   * node answers, ends the live reads, so that readers try another node.
+   * node replies, ends the live reads, so that readers try another node.
    */
   async #begin(stream: WatchedStream): Promise<void> {
     const { clock, read, replicas } = this.#options;

@@ -22,7 +22,7 @@ const UNREACHABLE_MS = 5_000;
 
 /** A group that this node leads. */
 interface Led {
-  /** The term in which it leads: leadership can leave and return between two looks. */
+  /** The term in which it leads: leadership can leave and return between two checks. */
   readonly term: number;
   /** When it began to lead, in ms of the monotonic clock. */
   readonly sinceMs: number;

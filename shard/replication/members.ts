@@ -8,7 +8,7 @@ export const SILENT_MS_MAX = 300;
 
 /** Tells which learners have all objects of their groups in their own store. */
 export interface LearnersSource {
-  /** Call this every second for as long as the answer matters. */
+  /** Call this every second for as long as the result matters. */
   hasAllObjects(group: Group, learner: MemberId, nowMs: number): boolean;
 }
 
@@ -23,7 +23,7 @@ export function mayVote(
   learners: LearnersSource | undefined,
   nowMs: number,
 ): boolean {
-  // Always ask, because the answer takes a while.
+  // Always ask, because the reply takes a while.
   const hasAllObjects = learners?.hasAllObjects(group, learner, nowMs) ?? true;
   return hasAllObjects && group.core.caughtUp(learner, LEARNER_LAG_ENTRIES_MAX);
 }

@@ -6,7 +6,7 @@ import { connectedMember, type Peers } from "../rpc/peers.ts";
 
 /** Groups of a shard that get new replicas at the same time. Others wait. */
 const COPYING_MAX = 4;
-/** The same for groups with little data. */
+/** Groups with little data that get new replicas at the same time. */
 const COPYING_SMALL_MAX = 32;
 const SMALL_BYTES = 256 << 10;
 /** A new replica that has been silent for longer is given up, so that another group can move. */

@@ -7,7 +7,7 @@ import { Moves } from "./moves.ts";
 import type { Peers } from "../rpc/peers.ts";
 
 const KEY = "demo/a";
-/** Longest time without an answer to an append, in ms. */
+/** Longest time without a reply to an append, in ms. */
 const PAUSE_MS_MAX = 100;
 const STEP_MS = 1_000;
 const APPEND_MS = 10;

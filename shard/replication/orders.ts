@@ -119,7 +119,7 @@ export class Orders {
     return this.#memberships.holds(group);
   }
 
-  /** Orders that wait are answered `shutting_down`. */
+  /** Orders that wait end with `shutting_down`. */
   stop(): void {
     this.#stopped = true;
   }

@@ -107,7 +107,7 @@ export class RaftSnapshotScheduler {
     });
   }
 
-  /** Takes no more, and waits for the one in progress. */
+  /** Begins no more RaftSnapshots, and waits for the one in progress. */
   async stop(): Promise<void> {
     this.#stopped = true;
     await this.#running;

@@ -33,7 +33,7 @@ export const TRANSFER_OK = 1;
 
 /** Transfers of a shard at the same time. Others wait. */
 const TRANSFERS_MAX = 2;
-/** Most unanswered chunks of a transfer. */
+/** Most chunks of a transfer that wait for a reply. */
 const CHUNKS_IN_FLIGHT_MAX = 4;
 
 interface Transfer {
@@ -100,8 +100,8 @@ export class RaftSnapshotSender {
       this.#running.delete(next);
       if (this.#stopped) return;
       this.#ended(message.to, ok);
-      // The member answers the Raft message separately. If the core has already requested another
-      // transfer because of that answer, it would take this result for that one's.
+      // The member replies to the Raft message separately. If the core has already requested
+      // another transfer because of that reply, it would mistake this result for that one's.
       const isAskedAnew = this.#waiting.some((other) => isSame(next, other));
       if (!isAskedAnew) group.reportSnapshot(message.to, ok);
       this.#next();

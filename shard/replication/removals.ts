@@ -15,11 +15,11 @@ export interface RemovalsOptions {
   /** The scheduler of a group's RaftSnapshots; undefined in memory mode. */
   readonly schedulerOf: (group: number) => RaftSnapshotScheduler | undefined;
   /**
-   * Resolves once older releases refuse the data directory. They would take a replica without its state
-   * for a new group.
+   * Resolves once older releases refuse the data directory. They would mistake a replica without
+   * its state for a new group.
    */
   readonly prepare: () => Promise<void>;
-  /** Asks a group's leader for its voters; undefined if there is no answer. */
+  /** Asks a group's leader for its voters; undefined if there is no reply. */
   readonly votersOf: (group: number) => Promise<readonly MemberId[] | undefined>;
   readonly clock: Clock;
   readonly log: LogLine;

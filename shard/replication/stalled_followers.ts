@@ -14,7 +14,7 @@ interface Progress {
   readonly lastIndex: number;
   /** Number of entries that the follower lacked. */
   readonly lag: number;
-  /** See {@linkcode RaftSnapshotSender.steps}. */
+  /** Successful steps of all transfers of RaftSnapshots so far, which also count as progress. */
   readonly steps: number;
   /** On the monotonic clock, and since the Unix epoch. */
   readonly atMs: number;

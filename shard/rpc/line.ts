@@ -55,7 +55,7 @@ export class Line {
 
   /**
    * Receives messages from the next iteration of the event loop on, so that the caller can finish
-   * what answers them. Each message has memory of its own.
+   * their replies. Each message has memory of its own.
    */
   receive(onMessage: (message: Uint8Array) => void): void {
     this.#onMessage = onMessage;

@@ -109,12 +109,12 @@ export class Mailbox {
     line.receive((parcel) => this.#open(parcel));
   }
 
-  /** Number of calls that the other side has not answered. */
+  /** Number of calls that the other side has not replied to. */
   get waiting(): number {
     return this.#pending.size;
   }
 
-  /** See {@linkcode GroupAccess.propose}. */
+  /** Proposes a command to a group of the other shard. Calls `done` once. */
   propose(group: number, command: Command, done: (result: CommandResult) => void): void {
     if (this.#closed) return done(STOPPING);
     const data = bodyOf(command)?.data;
@@ -122,12 +122,12 @@ export class Mailbox {
     this.#pending.set(id, { resolve: done as Pending["resolve"], atClose: UNKNOWN });
   }
 
-  /** See {@linkcode GroupAccess.read}. */
+  /** Reads one stream of a group of the other shard. */
   read(group: number, request: ReadRequest): Promise<ReadResult> {
     return this.#call(READ, group, request) as Promise<ReadResult>;
   }
 
-  /** See {@linkcode GroupAccess.ask}. */
+  /** Passes a question to the other shard. */
   ask<Q extends QuestionName>(
     group: number,
     question: Q,
@@ -138,7 +138,7 @@ export class Mailbox {
     return result as Promise<ResultOf<Q> | Unavailable>;
   }
 
-  /** See {@linkcode GroupAccess.watch}. */
+  /** Starts to watch a stream through the other shard; undefined if that incarnation is gone. */
   watch(
     group: number,
     key: StreamKey,
@@ -149,7 +149,7 @@ export class Mailbox {
     return this.#watch(group, { key, incarnation, here: false, touch }, watcher);
   }
 
-  /** See {@linkcode OwnReplicas.watchHere}. */
+  /** Starts to watch a stream in the other shard's own replica, never on another node. */
   watchHere(
     group: number,
     key: StreamKey,
@@ -176,7 +176,7 @@ export class Mailbox {
     return undefined;
   }
 
-  /** See {@linkcode GroupAccess.unwatch}. */
+  /** Stops watching a stream through the other shard. */
   unwatch(group: number, key: StreamKey, watcher: Watcher): void {
     const watch = this.#watchIds.get(watcher);
     if (watch === undefined || this.#closed) return;

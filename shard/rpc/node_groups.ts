@@ -38,7 +38,7 @@ type CallForGroup = NonNullable<ReturnType<(typeof FROM_PEERS)["get"]>>;
 
 /**
  * All groups of this node, as one shard sees them: its own directly, others through mailboxes. If its
- * replica can't answer, or there is none, the group's shard asks other nodes.
+ * replica can't serve a request, or there is none, the group's shard asks other nodes.
  */
 export class NodeGroups implements ServedGroups {
   readonly groupCount: number;

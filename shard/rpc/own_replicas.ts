@@ -1,5 +1,5 @@
 /**
- * Which groups have a replica on this node that leads, follows a leader, or can answer reads.
+ * Which groups have a replica on this node that leads, follows a leader, or can serve reads.
  *
  * @module
  */
@@ -10,7 +10,7 @@ import type { Shard } from "../shard.ts";
 
 /** What a node says of its replica of a group. */
 export interface ReplicaFacts {
-  /** Whether it can answer reads. */
+  /** Whether it can serve reads. */
   readonly serves: boolean;
   readonly leads: boolean;
   readonly leader?: MemberId | undefined;
@@ -27,7 +27,7 @@ export function hearing(shard: Shard, group: number): Group | undefined {
   return hears ? replica : undefined;
 }
 
-/** Whether there is a replica of the group that can answer reads. */
+/** Whether there is a replica of the group that can serve reads. */
 export function serves(shard: Shard, group: number): boolean {
   const replica = hearing(shard, group);
   if (replica?.caughtUp !== true) return false;

@@ -25,12 +25,15 @@ export function connectedMember(peers: Peers, nodeId: number): MemberId | undefi
   return peer === undefined ? undefined : memberOf(peer);
 }
 
-/** Nodes that speak an older version of the peer protocol don't answer for other nodes. */
+/**
+ * Nodes that speak an older version of the peer protocol don't handle operators' requests for other
+ * nodes.
+ */
 export const OPERATE_PROTOCOL = 4;
 
 /**
- * Nodes that speak an older version only answer questions to a leader, and need a heartbeat for each
- * group.
+ * Nodes that speak an older version only handle questions to a leader, and need a heartbeat for
+ * each group.
  */
 export const REPLICA_PROTOCOL = 5;
 
@@ -56,7 +59,7 @@ export const PEER_KINDS = {
   SUBMIT: 3,
   /**
    * Call: a question for a group that the receiver leads. Since {@linkcode REPLICA_PROTOCOL}, also one
-   * that any replica can answer.
+   * that any replica can handle.
    */
   QUESTION: 4,
   /** Call: how the cluster forms. */
@@ -83,7 +86,7 @@ export const PEER_KINDS = {
   SIGNALS: 15,
 } as const;
 
-/** Kinds of calls that can be answered in any order. */
+/** Kinds of calls whose replies can come in any order. */
 export const UNORDERED_KINDS = [
   PEER_KINDS.SUBMIT,
   PEER_KINDS.QUESTION,
