@@ -98,7 +98,7 @@ export class Group {
   readonly #send: (group: Group, message: RaftMessage) => void;
   readonly #onFatal: (reason: Error) => void;
   readonly #decodeOwn: boolean;
-  #taken: Ready<CommandPayload>[] = [];
+  #readies: Ready<CommandPayload>[] = [];
   /** Index of the last entry that is in the log's batch or already written. */
   #placed: number;
   /** When this replica starts to vote. Until then, an earlier leader may still have a lease. */
@@ -293,9 +293,9 @@ export class Group {
     if (this.#reads.pending.length > 0) this.#reads.close();
     this.#drainCore();
     this.dirty = false;
-    const taken = this.#taken;
-    if (taken.length > 0) this.#taken = [];
-    return taken;
+    const readies = this.#readies;
+    if (readies.length > 0) this.#readies = [];
+    return readies;
   }
 
   /** Second half of a turn: the batch is durable. */
@@ -453,10 +453,10 @@ export class Group {
         if (entry.kind !== "command" || !entry.payload.isPlaced) this.#place(entry);
         this.#placed = entry.index;
       }
-      this.#taken.push(ready);
+      this.#readies.push(ready);
     }
     for (const fetch of raft.takeFetches()) this.#readBack(fetch);
-    if (this.#taken.length > 0 && !this.dirty) this.#markDirty();
+    if (this.#readies.length > 0 && !this.dirty) this.#markDirty();
   }
 
   /** Reads old entries for a follower. If they are gone, the follower gets a RaftSnapshot. */

@@ -50,7 +50,7 @@ const ENTRY_KINDS = {
 } as const;
 
 /** Bodies that have arrived before their commands. */
-export interface TakenBodies {
+export interface EarlyBodySource {
   /** Returns the body with this number of a node once; undefined if it is gone. */
   use(node: number, id: number): EarlyBody | undefined;
 }
@@ -362,7 +362,7 @@ export function readMessage(
   item: WireItem,
   from: MemberId,
   to: MemberId,
-  bodies?: TakenBodies,
+  bodies?: EarlyBodySource,
 ): RaftMessage {
   const reader = new WireReader(item, bodies);
   const type = MESSAGE_TYPES[reader.byte()];
@@ -377,9 +377,9 @@ class WireReader {
   readonly #bytes: Uint8Array;
   #at: number;
   readonly #end: number;
-  readonly #bodies: TakenBodies | undefined;
+  readonly #bodies: EarlyBodySource | undefined;
 
-  constructor({ slab, start, end }: Slice, bodies?: TakenBodies) {
+  constructor({ slab, start, end }: Slice, bodies?: EarlyBodySource) {
     this.#bodies = bodies;
     this.#slab = slab;
     this.#bytes = slab.bytes;

@@ -176,10 +176,10 @@ export class Lane {
     this.#dirty = [];
     const { groups, readies } = this.#collected;
     for (const group of dirty) {
-      const taken = group.absorb();
-      if (taken.length > 0) {
+      const ofGroup = group.absorb();
+      if (ofGroup.length > 0) {
         groups.push(group);
-        readies.push(taken);
+        readies.push(ofGroup);
       }
       // Entries that others have acknowledged don't have to wait for this turn's write.
       group.advance();

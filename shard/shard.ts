@@ -51,7 +51,7 @@ const TICK_MS = 20;
  * arrived.
  */
 const LATE_MS = 100;
-const HEAR_MS = 1;
+const RECEIVE_MS = 1;
 /** How often the groups' members are checked. */
 const CHECK_MS = 1_000;
 /** Longest time for handing over leaderships, and how often this is checked. */
@@ -127,7 +127,7 @@ export class Shard {
   #tickedMs: number;
   /** When the next tick is due. */
   #dueMs: number;
-  #heardFirst = false;
+  #receivedFirst = false;
 
   constructor(options: {
     index: number;
@@ -443,11 +443,11 @@ export class Shard {
     this.#loopDelay.record(lateMs);
     this.admission.tick(nowMs, lateMs);
     this.#contention?.tick(nowMs);
-    const hearsFirst = nowMs - this.#tickedMs > LATE_MS && !this.#heardFirst;
-    this.#heardFirst = hearsFirst;
+    const receivesFirst = nowMs - this.#tickedMs > LATE_MS && !this.#receivedFirst;
+    this.#receivedFirst = receivesFirst;
     this.#tickedMs = nowMs;
-    if (!hearsFirst) this.#work(nowMs);
-    const delayMs = hearsFirst ? HEAR_MS : TICK_MS;
+    if (!receivesFirst) this.#work(nowMs);
+    const delayMs = receivesFirst ? RECEIVE_MS : TICK_MS;
     this.#dueMs = this.#clock.monotonicMs() + delayMs;
     this.#ticker = this.#clock.setTimer(delayMs, () => this.#tick());
   }

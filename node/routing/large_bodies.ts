@@ -147,9 +147,9 @@ export class LargeBodies {
     let isRefused = false, isDecided = false;
     for (const member of voters) {
       this.#sendTo(member, group, message).then((result) => {
-        const isTaken = result?.[0] === BODY_ACCEPTED[0];
-        if (isDecided && isTaken) this.#drop(group, id, [member]);
-        has.set(member, isTaken);
+        const isAccepted = result?.[0] === BODY_ACCEPTED[0];
+        if (isDecided && isAccepted) this.#drop(group, id, [member]);
+        has.set(member, isAccepted);
         if (member === leader) isRefused = result !== undefined && !has.get(member);
         if (has.size === voters.length) return resolve();
         const isEnough = has.get(leader) &&

@@ -106,12 +106,12 @@ export class BootstrapReads {
     session: Session,
     coldBytes: number,
     entered: Begun | undefined,
-    take: () => Begun | BootstrapBroken,
+    begin: () => Begun | BootstrapBroken,
   ): Promise<BootstrapStretch | BootstrapBroken> {
     const reads = this.#reads;
     if (reads === undefined) throw new Error("invariant: cold objects have a store");
     const found = await reads.runLimited(coldBytes, entered !== undefined, async (signal) => {
-      const begun = entered ?? take();
+      const begun = entered ?? begin();
       if ("broken" in begun) return begun;
       await this.#fetch(reads, group, begun, signal);
       return stretchOf(begun);

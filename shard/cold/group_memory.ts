@@ -63,8 +63,8 @@ export class GroupMemory {
   #admitsSnapshot(state: GroupState, { at, object: { number, length } }: StageObject): boolean {
     if (at > 0 || state.cold.objects.get(number) !== undefined) return true;
     const { staged, announced } = stagedBytes(state);
-    const taken = state.hotBytes + state.cold.pinnedBytes - staged + announced;
-    return taken + length <= this.bytesMax + Math.max(length, SNAPSHOT_BYTES_MAX);
+    const usedBytes = state.hotBytes + state.cold.pinnedBytes - staged + announced;
+    return usedBytes + length <= this.bytesMax + Math.max(length, SNAPSHOT_BYTES_MAX);
   }
 
   /** Whether the group has room for an append with a body. Counts and logs a refusal. */

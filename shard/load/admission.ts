@@ -196,9 +196,9 @@ export class Admission {
 
   /** How many writes finish within the allowed time. This many are always accepted. */
   #completedInTime(lateMs: number): number {
-    const answered = this.#perMs * (this.#waitMsMax - lateMs);
+    const finished = this.#perMs * (this.#waitMsMax - lateMs);
     const least = IN_FLIGHT_MIN * Math.min(1, this.#waitMsMax / lateMs);
-    return Math.floor(Math.min(IN_FLIGHT_MAX, Math.max(least, answered)));
+    return Math.floor(Math.min(IN_FLIGHT_MAX, Math.max(least, finished)));
   }
 
   #adjust(nowMs: number, inTime: number): void {

@@ -70,13 +70,13 @@ export class Channel {
     const watch = this.#nextWatch++;
     this.#followers.set(watch, follower);
     const call: WatchCall = { ...stream, channel: this.#options.id, watch };
-    const answered = Promise.withResolvers<Uint8Array | undefined>();
-    this.#beginning.add(answered.resolve);
-    void this.#call(PEER_KINDS.WATCH, call).then(answered.resolve);
+    const replied = Promise.withResolvers<Uint8Array | undefined>();
+    this.#beginning.add(replied.resolve);
+    void this.#call(PEER_KINDS.WATCH, call).then(replied.resolve);
     // The node learns of the channel from the first watch.
     if (watch === 1) { for (let i = 0; i < FOLLOWS; i++) void this.#follow(); }
-    const result = this.#read(watchReply, await answered.promise);
-    this.#beginning.delete(answered.resolve);
+    const result = this.#read(watchReply, await replied.promise);
+    this.#beginning.delete(replied.resolve);
     if (result === undefined) this.end();
     const facts = this.#ended ? undefined : result?.facts;
     if (facts !== undefined) return { watch, facts };

@@ -7,7 +7,7 @@ import { Semaphore } from "../semaphore.ts";
 import type { Peers } from "../rpc/peers.ts";
 import type { FieldsOf, QuestionName, ResultOf } from "../rpc/questions.ts";
 import { SENT_BYTES_MAX } from "../streams/read_questions.ts";
-import { nameOf, SharedReads } from "../rpc/shared_reads.ts";
+import { readNameOf, SharedReads } from "../rpc/shared_reads.ts";
 import { Replicas } from "./replicas.ts";
 import { type OwnReplicas, RemoteWatches } from "./watches.ts";
 
@@ -83,7 +83,7 @@ export class RemoteGroups {
 
   /** Reads one stream from a replica on another node. */
   read(group: number, request: ReadRequest): Promise<ReadResult> {
-    return this.#reads.read(nameOf(group, request), () => this.#read(group, request));
+    return this.#reads.read(readNameOf(group, request), () => this.#read(group, request));
   }
 
   /** Asks a replica on another node. Only for questions that any replica can handle. */

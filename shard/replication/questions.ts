@@ -1,7 +1,7 @@
 import type { Group, Unavailable, VersionUse } from "../../group/mod.ts";
 import { nodeOf } from "../../storage/member.ts";
 import { flag, list, optional, record, text, uint } from "../../stream/codec/fields.ts";
-import { placeOf } from "../rpc/own_replicas.ts";
+import { replicaFactsOf } from "../rpc/own_replicas.ts";
 import { type FromPeer, toLeader, toReplica, type WithShard } from "../rpc/question.ts";
 import type { RunningShard } from "../running_shard.ts";
 import type { Shard } from "../shard.ts";
@@ -47,7 +47,7 @@ export const MEMBER_QUESTIONS = {
       { shard, zone }: Pick<RunningShard, "shard" | "zone">,
       group: number,
       _fields: object,
-    ) => placeOf(shard, group, zone),
+    ) => replicaFactsOf(shard, group, zone),
   },
   /**
    * The command version that the group uses, and members that don't support `version`. If `begins` is

@@ -146,22 +146,22 @@ export class RaftSnapshotSender {
     chunks: SnapshotSource["chunks"],
     send: (chunk: Uint8Array) => Promise<boolean>,
   ): Promise<boolean> {
-    const unanswered: Promise<boolean>[] = [];
+    const inFlight: Promise<boolean>[] = [];
     for (const chunk of chunks) {
-      unanswered.push(send(chunk));
-      if (unanswered.length < CHUNKS_IN_FLIGHT_MAX) continue;
-      if (!await unanswered.shift()) return false;
+      inFlight.push(send(chunk));
+      if (inFlight.length < CHUNKS_IN_FLIGHT_MAX) continue;
+      if (!await inFlight.shift()) return false;
     }
-    return (await Promise.all(unanswered)).every((ok) => ok);
+    return (await Promise.all(inFlight)).every((ok) => ok);
   }
 
   async #step(message: SnapshotMessage, parts: readonly Uint8Array[]): Promise<boolean> {
     const nodeId = nodeOf(message.to);
     if (this.#stopped || connectedMember(this.#peers, nodeId) !== message.to) return false;
     const result = await this.#peers.call(nodeId, PEER_KINDS.SNAPSHOT, parts);
-    const isTaken = result instanceof Uint8Array && result[0] === TRANSFER_OK;
-    if (isTaken) this.steps++;
-    return isTaken;
+    const isAccepted = result instanceof Uint8Array && result[0] === TRANSFER_OK;
+    if (isAccepted) this.steps++;
+    return isAccepted;
   }
 }
 

@@ -16,9 +16,9 @@ import { PEER_KINDS } from "./peers.ts";
 import { type FieldsOf, type QuestionName, questionOf, type ResultOf } from "./questions.ts";
 import type { RunningShard } from "../running_shard.ts";
 import type { Shard } from "../shard.ts";
-import { nameOf, SharedReads } from "./shared_reads.ts";
+import { readNameOf, SharedReads } from "./shared_reads.ts";
 import type { Command, StreamFacts, StreamKey } from "../../stream/mod.ts";
-import { hearing, serves } from "./own_replicas.ts";
+import { replicaWithLeader, serves } from "./own_replicas.ts";
 import { RemoteGroups, type RemoteGroupsOptions } from "../remote/groups.ts";
 
 /** By kind: the calls of other nodes that only their group can decode. */
@@ -73,7 +73,7 @@ export class NodeGroups implements ServedGroups {
     const owner = this.#otherOwner(group);
     if (owner !== undefined) return owner.propose(group, command, done);
     const remote = this.#remote;
-    if (remote === undefined || hearing(this.#shard, group) !== undefined) {
+    if (remote === undefined || replicaWithLeader(this.#shard, group) !== undefined) {
       return this.#shard.propose(group, command, done);
     }
     remote.replicas.findLeader(group).then((leader) => done({ unavailable: "not_leader", leader }));
@@ -86,7 +86,7 @@ export class NodeGroups implements ServedGroups {
   read(group: number, request: ReadRequest): MaybePromise<ReadResult> {
     const owner = this.#otherOwner(group);
     if (owner !== undefined) {
-      return this.#reads.read(nameOf(group, request), () => owner.read(group, request));
+      return this.#reads.read(readNameOf(group, request), () => owner.read(group, request));
     }
     const remote = this.#remote;
     return remote === undefined || serves(this.#shard, group)
@@ -114,7 +114,7 @@ export class NodeGroups implements ServedGroups {
       if (row.by === "replica") {
         const isThere = remote.hasSession(fields) || !serves(this.#shard, group);
         if (isThere) return remote.ask(group, question, fields);
-      } else if (hearing(this.#shard, group) === undefined) {
+      } else if (replicaWithLeader(this.#shard, group) === undefined) {
         return remote.replicas.findLeader(group).then((leader) => ({
           unavailable: "not_leader",
           leader,

@@ -15,7 +15,7 @@ import { GivenShards } from "../../tests/fixtures/shards.ts";
 import { decodeQuestion, decodeQuestionResult } from "./call_codec.ts";
 import type { Mailbox } from "./mailbox.ts";
 import { NodeGroups } from "./node_groups.ts";
-import { placeOf, serves } from "./own_replicas.ts";
+import { replicaFactsOf, serves } from "./own_replicas.ts";
 import { PEER_KINDS } from "./peers.ts";
 import { Replicas } from "../remote/replicas.ts";
 import { ServedWatches } from "../remote/served_watches.ts";
@@ -148,7 +148,10 @@ Deno.test("a node that reaches no other says so, instead of old data", async () 
   await clock.run(3_000);
   await shards.submit(appendOf(KEY, "new"));
   assert.deepEqual(await read(lone), { unavailable: "no_leader" });
-  assert.deepEqual(placeOf(shards.at(lone).open.shard, 0, ""), { serves: false, leads: false });
+  assert.deepEqual(replicaFactsOf(shards.at(lone).open.shard, 0, ""), {
+    serves: false,
+    leads: false,
+  });
   const asked = { question: "plan_stretch", fields: { session: 1 } };
   const refused = decodeQuestionResult(
     "plan_stretch",

@@ -19,7 +19,7 @@ export interface ReplicaFacts {
 }
 
 /** The replica of a group, if it leads or has a leader. */
-export function hearing(shard: Shard, group: number): Group | undefined {
+export function replicaWithLeader(shard: Shard, group: number): Group | undefined {
   if (!shard.owns(group)) return undefined;
   const replica = shard.group(group);
   // A leader without a majority resigns by itself.
@@ -29,15 +29,19 @@ export function hearing(shard: Shard, group: number): Group | undefined {
 
 /** Whether there is a replica of the group that can serve reads. */
 export function serves(shard: Shard, group: number): boolean {
-  const replica = hearing(shard, group);
+  const replica = replicaWithLeader(shard, group);
   if (replica?.caughtUp !== true) return false;
   // Without a working disk, only a leader knows what is committed.
   return replica.leads || !shard.hangs;
 }
 
 /** What other nodes need to know to choose a replica. @param zone that of this node */
-export function placeOf(shard: Shard, group: number, zone: string | undefined): ReplicaFacts {
-  const replica = hearing(shard, group);
+export function replicaFactsOf(
+  shard: Shard,
+  group: number,
+  zone: string | undefined,
+): ReplicaFacts {
+  const replica = replicaWithLeader(shard, group);
   if (replica === undefined) return { serves: false, leads: false };
   const isServing = serves(shard, group);
   const { leads, core: { leader } } = replica;

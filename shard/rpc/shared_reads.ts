@@ -37,6 +37,6 @@ export class SharedReads {
 }
 
 /** The name of a read. The same stream can be asked for in two groups, for example that of a fork. */
-export function nameOf(group: number, request: ReadRequest): string {
+export function readNameOf(group: number, request: ReadRequest): string {
   return `${group} ${JSON.stringify(request)}`;
 }
