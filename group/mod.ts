@@ -6,8 +6,22 @@
  * {@linkcode Group.tick} regularly. A group never forwards requests: if it doesn't lead, it says
  * so, and `node/` decides what to do.
  *
+ * Begin with `propose()` and `read()` in `group.ts`. The other files are its parts:
+ *
+ * | file | contains |
+ * | --- | --- |
+ * | `options.ts`, `results.ts` | what a group is given, and what commands and reads return |
+ * | `log_entries.ts`, `log_replay.ts` | commands as log entries, and applying them at the start |
+ * | `read_index.ts` | the proof that a read is current |
+ * | `watch.ts`, `bootstraps.ts` | live readers, and reads that span several requests |
+ * | `group_time.ts` | the group's clock, and the deadlines of streams |
+ * | `command_versions.ts` | which command versions the log may use |
+ * | `snapshot_source.ts` | exports of the state for RaftSnapshots |
+ * | `wire.ts` | the encoding of Raft messages between nodes |
+ *
  * @module
  */
+
 export { Group } from "./group.ts";
 export {
   type CommandResult,

@@ -2,19 +2,24 @@
  * One core: its groups, the turns that write their data to disk, the connections to the other
  * shards, and the live readers.
  *
- * ## Where to begin reading
+ * Begin with `shard.ts`, which drives the groups, and `lane.ts`, which writes their entries.
+ * `open.ts` builds a shard from what `setup.ts` describes. The floors above reach a group through
+ * `group_access.ts`, and share a stream among its live readers through `feed.ts`.
  *
- * A file only imports files of its own row or of those above:
- *
- * | files | contain |
+ * | folder | contains |
  * | --- | --- |
- * | `setup.ts`, `rpc/peers.ts`, `assignment.ts`, `load/hot_bytes.ts` and so on | what a shard is given, and what all parts share |
+ * | `rpc/` | how commands, reads and questions get to another shard or node |
+ * | `replication/` | heartbeats, RaftSnapshots, and changes of leaders and members |
+ * | `remote/` | reads and live reads of groups that only other nodes have |
+ * | `load/` | measurements of memory, disk and clients, and the refusal of writes |
  * | `cold/` | data in objects; `cold/work.ts` brings its parts together |
- * | `lane.ts`, `replica.ts`, `replication/orders.ts`, `facts.ts` and so on | what a shard does for its groups |
- * | `shard.ts`, `open.ts` | a shard, and its start |
- * | `rpc/questions.ts` | everything that a group can be asked |
- * | `group_access.ts`, `feed.ts`, `remote/` | live readers, and groups that only other nodes have |
- * | `rpc/node_groups.ts`, `rpc/mailbox.ts` | all groups of a node, on any of its shards |
+ * | `backups/` | saving the state of a group for a backup |
+ * | `streams/` | questions about streams and buckets, reads for other nodes, and large bodies |
+ * | `folds/`, `subscriptions/` | the questions of these features, and the formats of their results |
+ *
+ * A question is a row in the table of its feature, usually in the folder's `questions.ts`. Those
+ * between the shards of a node are in `node_questions.ts` and `signals.ts`. `rpc/questions.ts`
+ * joins all tables.
  *
  * @module
  */

@@ -1,0 +1,46 @@
+/**
+ * A node as a member of its cluster, and everything that concerns several groups, shards or nodes.
+ * It knows nothing of HTTP requests. This file exports what `server/` needs to start a node;
+ * `http/` imports each feature from its folder.
+ *
+ * Begin with `node.ts`, which opens the data directory and starts the shards. Each shard has a
+ * `ShardRuntime` (`runtime.ts`) with the features that requests use, and `drivers.ts` starts their
+ * background work. To follow a request, read `streams/streams.ts` and then `routing/cluster.ts`.
+ *
+ * | folder | contains |
+ * | --- | --- |
+ * | `config/` | the options; only the program imports the command line, `config/cli.ts` |
+ * | `formation/` | the identity of the data directory, and how nodes form a cluster |
+ * | `placement/` | which nodes have which groups, and how a node joins |
+ * | `routing/` | the way of a request to its group's leader, with retries |
+ * | `streams/` | streams, buckets, forks, listings, StreamSnapshots and retention |
+ * | `subscriptions/` | changes of subscriptions, leases, wakes and webhooks |
+ * | `folds/` | setting folds, and running them on the leaders |
+ * | `signals/` | messages to listeners that are never stored |
+ * | `cold/` | preparing cold storage, and sharing it with other clusters |
+ * | `backups/`, `recovery/` | making backups, and starting a cluster from one or from old data |
+ *
+ * @module
+ */
+
+export { erasedWithinMs } from "./cold/cold.ts";
+export {
+  adminProblem,
+  asksForTokens,
+  type Config,
+  configFromInput,
+  type ConfigInput,
+  isAlone,
+  isLoopback,
+  memoryWarning,
+} from "./config/mod.ts";
+export { PeerConnections } from "./formation/cluster_member.ts";
+export { createLog, type Log, type LogFields } from "./log.ts";
+export { Node } from "./node.ts";
+export { withNodes } from "./placement/join.ts";
+export { peersOf } from "./placement/table.ts";
+export { isInStore } from "./recovery/recovery.ts";
+export { ShardRuntime } from "./runtime.ts";
+export type { FromWorker, ToWorker } from "./shard_workers.ts";
+export { stagesOf } from "./stages.ts";
+export type { Webhooks } from "./subscriptions/delivery.ts";
