@@ -2,7 +2,7 @@ import { memoryRoom, type ProcessUsage } from "../io/machine.ts";
 import type { Connections } from "../io/connections.ts";
 import type { Clock, LogLine, MetricRow, Random, Tracer } from "../io/mod.ts";
 import { groupsOf, type ShardRuntime } from "../node/runtime.ts";
-import { handleForwarded } from "./admin/nodes.ts";
+import { handleForwarded } from "./admin/mod.ts";
 import type { AuditLog } from "./audit_log.ts";
 import type { Gate, TokenDays } from "./auth/mod.ts";
 import { BodyReader } from "./transport/body.ts";

@@ -32,7 +32,7 @@ import { Node } from "../node/node.ts";
 import { isInStore } from "../node/recovery/recovery.ts";
 import type { ShardRuntime } from "../node/runtime.ts";
 import { ADMIN_PATHS, type Health } from "../protocol/mod.ts";
-import { type AdminOptions, createAdminHandler } from "../http/admin/plane.ts";
+import { type AdminOptions, createAdminHandler } from "../http/admin/mod.ts";
 import type { Reply } from "../http/reply.ts";
 import { auditLogOf } from "../http/audit_log.ts";
 import { Gate, refusalOf, TokenDays } from "../http/auth/mod.ts";

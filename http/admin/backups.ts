@@ -4,9 +4,12 @@ import {
   type BackupDeleted,
   type BackupList,
   CONTENT_SECURITY_POLICY,
+  type ErrorCode,
   type Operation,
 } from "../../protocol/mod.ts";
+import type { MaybePromise } from "../../shard/mod.ts";
 import { ColdError } from "../../storage/cold/mod.ts";
+import { BACKUP_NEED } from "../auth/mod.ts";
 import {
   CLIENT_DATA_CSP,
   type Reply,
@@ -15,59 +18,119 @@ import {
   respondFailure,
   respondJson,
 } from "../reply.ts";
-import type { AdminRoute } from "./routes.ts";
+import { type AdminRoute, type OnNode, type Segments, withParameters } from "./route.ts";
 
-const KINDS = ["backups", "backup", "verify_backup", "operation", "file"] as const;
-
-/** Routes for backups. */
-export type BackupRoute = Extract<AdminRoute, { readonly kind: typeof KINDS[number] }>;
-
-export function isBackupRoute(route: AdminRoute): route is BackupRoute {
-  return KINDS.some((kind) => kind === route.kind);
-}
-
+/** Formats of path segments. They can be loose, since they are only compared with what exists. */
+const KEY = /^(?:[a-z0-9_-]+\/)+[a-z0-9_-]+\.[a-z0-9]+$/;
+const OPERATION = /^[0-9a-f]{1,64}$/;
+const BACKUP = /^[0-9a-z-]{1,64}$/;
 /** Query of a request for the objects of a state. */
 const OBJECTS = "?objects";
 const NO_BACKUP = "there is no backup with this id in the store of this cluster";
 const NO_OPERATION =
   "this node has no operation with this id; it forgets them an hour after their end, and when it " +
   "restarts";
+const NO_COPY =
+  "files of backups contain all streams and the key that signs webhooks, so the access " +
+  "token needs the scopes admin and read, and all buckets";
 
-/** Handles a request about backups, operations and their files. */
-export async function handleBackups(
-  backups: Backups,
-  route: BackupRoute,
-  { method, search }: { readonly method: string; readonly search: string },
-): Promise<Reply> {
-  try {
-    switch (route.kind) {
-      case "backups":
-        if (method === "POST") return respondJson(202, backups.begin() satisfies Operation);
-        return respondJson(200, { backups: await backups.list() } satisfies BackupList);
-      case "backup": {
-        const { backup: id } = route;
-        if (!await backups.remove(id)) return notFound(NO_BACKUP);
-        return respondJson(200, { id } satisfies BackupDeleted);
-      }
-      case "verify_backup": {
-        const operation = await backups.verify(route.backup);
-        return operation === undefined ? notFound(NO_BACKUP) : respondJson(202, operation);
-      }
-      case "operation": {
-        const operation = backups.operation(route.operation);
-        return operation === undefined ? notFound(NO_OPERATION) : respondJson(200, operation);
-      }
-      case "file":
-        return search === OBJECTS
-          ? await objects(backups, route.key)
-          : await file(backups, route.key);
-    }
-  } catch (reason) {
-    if (reason instanceof ColdError) {
+/** Admin routes for backups, for the operations that make and check them, and for their files. */
+export const BACKUP_ROUTES: readonly AdminRoute[] = [
+  {
+    path: "/__ursula/backups",
+    methods: {
+      GET: { purpose: "List backups", handle: withBackups(list) },
+      POST: {
+        purpose: "Begin a backup that stays until you delete it",
+        handle: withBackups(begin),
+      },
+    },
+  },
+  withParameters({
+    path: "/__ursula/backups/{backup}",
+    parameters: backupIn,
+    methods: { DELETE: { purpose: "Delete a backup", handle: withBackups(remove) } },
+  }),
+  withParameters({
+    path: "/__ursula/backups/{backup}/verify",
+    parameters: backupIn,
+    methods: {
+      POST: { purpose: "Begin to check all files of a backup", handle: withBackups(verify) },
+    },
+  }),
+  withParameters({
+    path: "/__ursula/operations/{operation}",
+    parameters: ({ operation: id = "" }) => OPERATION.test(id) ? { id } : "not_found",
+    methods: {
+      GET: {
+        purpose: "Get the progress and result of an operation",
+        handle: withBackups(progress),
+      },
+    },
+  }),
+  withParameters({
+    path: "/__ursula/files/{key}",
+    takesRest: true,
+    parameters: ({ key = "" }) => KEY.test(key) ? { key } : "not_found",
+    access: { need: BACKUP_NEED, message: NO_COPY },
+    // A download of a backup begins with the state of a group.
+    auditsRead: ({ key }) => key.endsWith(".state"),
+    methods: {
+      GET: {
+        purpose: "Get a file of a backup; with `?objects`, list what a group's state refers to",
+        handle: withBackups((backups, { key, search }) =>
+          search === OBJECTS ? objects(backups, key) : file(backups, key)
+        ),
+      },
+    },
+  }),
+];
+
+/** The backup or operation that a path names. */
+interface WithId {
+  readonly id: string;
+}
+
+function backupIn({ backup: id = "" }: Segments): WithId | ErrorCode {
+  return BACKUP.test(id) ? { id } : "not_found";
+}
+
+/** Gives a handler the backups of the node, and replies with an error if their store fails. */
+function withBackups<Request>(
+  handle: (backups: Backups, request: Request) => MaybePromise<Reply>,
+): (target: OnNode<"backups">, request: Request) => Promise<Reply> {
+  return async ({ node: { backups } }, request) => {
+    if (backups === undefined) throw new Error("invariant: the first shard has backups");
+    try {
+      return await handle(backups, request);
+    } catch (reason) {
+      if (!(reason instanceof ColdError)) throw reason;
       return failure({ failed: reason.kind, message: reason.message });
     }
-    throw reason;
-  }
+  };
+}
+
+async function list(backups: Backups): Promise<Reply> {
+  return respondJson(200, { backups: await backups.list() } satisfies BackupList);
+}
+
+function begin(backups: Backups): Reply {
+  return respondJson(202, backups.begin() satisfies Operation);
+}
+
+async function remove(backups: Backups, { id }: WithId): Promise<Reply> {
+  if (!await backups.remove(id)) return notFound(NO_BACKUP);
+  return respondJson(200, { id } satisfies BackupDeleted);
+}
+
+async function verify(backups: Backups, { id }: WithId): Promise<Reply> {
+  const operation = await backups.verify(id);
+  return operation === undefined ? notFound(NO_BACKUP) : respondJson(202, operation);
+}
+
+function progress(backups: Backups, { id }: WithId): Reply {
+  const operation = backups.operation(id);
+  return operation === undefined ? notFound(NO_OPERATION) : respondJson(200, operation);
 }
 
 async function objects({ files }: Backups, key: string): Promise<Reply> {

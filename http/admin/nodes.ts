@@ -9,30 +9,25 @@
  * @module
  */
 
-import { type HeaderMap, type Reply, respond, respondError } from "../reply.ts";
-import { type AdminRequest, type AdminTarget, handleRoute } from "./handlers.ts";
-import { type AdminRoute, routeOnNode } from "./routes.ts";
+import { type Reply, respondError } from "../reply.ts";
+import { decodeReply, encodeReply } from "./forwarded_reply.ts";
+import type { AdminRequest, AdminTarget } from "./route.ts";
+import { handleRoute, type RouteMatch, routeOnNode } from "./routes.ts";
 
-/** The first line of another node's response, as JSON. The rest is the body. */
-interface Head {
-  readonly status: number;
-  readonly headers: HeaderMap;
-}
-
-const LINE_END = 0x0a;
 const OUTDATED = "the node runs an older release, which can't be asked through this one";
 const UNKNOWN = "the node did not respond, so it is unknown whether it has done this; " +
   "repeating it is safe";
 
-/** Handles a request for any node of the cluster. */
+/** Handles a request on the node that its path names, or on this one if it names none. */
 export async function askNode(
   on: AdminTarget,
-  { node, path, asked: route }: Extract<AdminRoute, { kind: "other_node" }>,
+  match: RouteMatch,
   asked: AdminRequest,
 ): Promise<Reply> {
-  if (node === on.nodeId) return await handleRoute(on, route, asked);
-  const request = new TextEncoder().encode(`${asked.method} ${path}`);
-  const result = await on.node.operate(node, request);
+  const { via } = match;
+  if (via === undefined || via.node === on.nodeId) return await handleRoute(on, match, asked);
+  const request = new TextEncoder().encode(`${asked.method} ${via.path}`);
+  const result = await on.node.operate(via.node, request);
   if (typeof result !== "string") return decodeReply(result);
   if (result === "node_outdated") return respondError(result, {}, { message: OUTDATED });
   if (result !== "outcome_unknown") return respondError(result);
@@ -50,25 +45,11 @@ export async function handleForwarded(
 ): Promise<Uint8Array> {
   try {
     const [method = "", path = ""] = new TextDecoder().decode(request).split(" ");
-    const route = routeOnNode(path, on.node.access.groupCount);
-    if (typeof route === "string") return encodeReply(respondError(route));
-    return encodeReply(await handleRoute(on, route, { method, search: "" }));
+    const match = routeOnNode(path, on.node.access.groupCount);
+    if (typeof match === "string") return encodeReply(respondError(match));
+    return encodeReply(await handleRoute(on, match, { method, search: "" }));
   } catch (reason) {
     onError(reason);
     return encodeReply(respondError("internal"));
   }
-}
-
-/** Only works for text bodies. */
-function encodeReply({ status, headers, body }: Reply): Uint8Array {
-  const head = JSON.stringify({ status, headers } satisfies Head);
-  return new TextEncoder().encode(`${head}\n${body}`);
-}
-
-/** Parses the response of another node. */
-export function decodeReply(bytes: Uint8Array): Reply {
-  const end = bytes.indexOf(LINE_END);
-  const { status, headers }: Head = JSON.parse(new TextDecoder().decode(bytes.subarray(0, end)));
-  // A copy: the bytes may be a part of a much larger message.
-  return respond(status, headers, bytes.slice(end + 1));
 }

@@ -1,46 +1,121 @@
 import { isUnavailable } from "../../node/routing/cluster.ts";
 import { describePlacement, setLeaving, setReplicas } from "../../node/placement/operate.ts";
-import { ERRORS, parseDecimal } from "../../protocol/mod.ts";
+import { ERRORS, type Maintenance, type NodeList, parseDecimal } from "../../protocol/mod.ts";
 import { type Reply, respondError, respondFailure, respondJson } from "../reply.ts";
-import type { AdminNode, AdminRequest } from "./handlers.ts";
-import type { AdminRoute } from "./routes.ts";
-
-/** The routes that are about nodes and their groups. */
-export type PlacementRoute = Extract<AdminRoute, { readonly kind: "placement" | "node" }>;
+import {
+  type AdminRequest,
+  type AdminRoute,
+  nodeIn,
+  type OnNode,
+  withParameters,
+} from "./route.ts";
 
 const REPLICAS = /^\?replicas=([1-9])$/;
 
-/** Handles a request about nodes and their groups. */
-export async function handlePlacement(
-  node: AdminNode,
-  route: PlacementRoute,
-  { method, search }: AdminRequest,
-): Promise<Reply> {
-  const { access, placements } = node;
-  const isChange = method === "POST" || method === "DELETE";
-  const isAlone = placements?.table === undefined && node.peers.length === 0;
-  if (placements === undefined || (isAlone && isChange)) return respondError("no_cluster");
-  if (isChange) {
-    let changed;
-    if (route.kind === "node") {
-      changed = await setLeaving(placements, route.node, method === "DELETE");
-    } else {
-      const replicas = parseDecimal(REPLICAS.exec(search)?.[1] ?? "");
-      if (replicas === undefined) return respondError("invalid_replicas");
-      const table = await placements.read();
-      if (isUnavailable(table)) return respondFailure(table);
-      const first = table ?? await node.firstPlacement(replicas);
-      if (isUnavailable(first)) return respondFailure(first);
-      if (first !== undefined && "unlisted" in first) {
-        const message = `${ERRORS.invalid_node.message} (node ${first.unlisted.join(", ")})`;
-        return respondError("invalid_node", {}, { message });
-      }
-      changed = await setReplicas(placements, replicas, first);
-    }
-    if (changed !== undefined) {
-      return "refused" in changed ? respondError(changed.refused) : respondFailure(changed);
-    }
-  }
-  const report = await describePlacement(access, placements);
+type PlacingNode = OnNode<"access" | "peers" | "placements">;
+
+/** Admin routes for the nodes of a cluster, and for which of them have and lead groups. */
+export const PLACEMENT_ROUTES: readonly AdminRoute[] = [
+  {
+    path: "/__ursula/nodes",
+    methods: { GET: { purpose: "List the nodes of the cluster", handle: listNodes } },
+  },
+  withParameters({
+    path: "/__ursula/nodes/{node}",
+    parameters: nodeIn,
+    methods: {
+      DELETE: {
+        purpose: "Move the groups of a node to others, so that it can be removed",
+        handle: (target, { node }) => markLeaving(target, node, true),
+      },
+      POST: {
+        purpose: "Keep a node that is leaving",
+        handle: (target, { node }) => markLeaving(target, node, false),
+      },
+    },
+  }),
+  {
+    path: "/__ursula/placement",
+    query: "?replicas=3",
+    methods: {
+      GET: { purpose: "List which nodes have how many groups", handle: describe },
+      POST: { purpose: "Set how many nodes have each group", handle: changeReplicas },
+    },
+  },
+  {
+    path: "/__ursula/leadership-shed/maintenance",
+    onNode: "/leadership-shed/maintenance",
+    methods: {
+      POST: {
+        purpose: "Drain this node: other nodes lead its groups",
+        handle: (target) => drain(target, true),
+      },
+      DELETE: { purpose: "Let this node lead again", handle: (target) => drain(target, false) },
+    },
+  },
+];
+
+/** All nodes of the cluster, and which of them this one can ask. */
+function listNodes({ node, nodeId }: OnNode<"peers">): Reply {
+  const others = node.peers.map(({ nodeId, connected, problem }) => ({
+    node_id: nodeId,
+    reachable: connected,
+    problem: connected ? null : problem?.problem ?? null,
+  }));
+  const all = [...others, { node_id: nodeId, reachable: true, problem: null }]
+    .sort((one, other) => one.node_id - other.node_id);
+  return respondJson(200, { node_id: nodeId, nodes: all } satisfies NodeList);
+}
+
+async function describe({ node }: OnNode<"access" | "placements">): Promise<Reply> {
+  if (node.placements === undefined) return respondError("no_cluster");
+  const report = await describePlacement(node.access, node.placements);
   return "unavailable" in report ? respondFailure(report) : respondJson(200, report);
+}
+
+async function markLeaving(
+  target: PlacingNode,
+  nodeId: number,
+  isLeaving: boolean,
+): Promise<Reply> {
+  const { placements } = target.node;
+  if (placements === undefined || isAlone(target)) return respondError("no_cluster");
+  return await respondChanged(target, await setLeaving(placements, nodeId, isLeaving));
+}
+
+async function changeReplicas(
+  target: PlacingNode & OnNode<"firstPlacement">,
+  { search }: AdminRequest,
+): Promise<Reply> {
+  const { placements } = target.node;
+  if (placements === undefined || isAlone(target)) return respondError("no_cluster");
+  const replicas = parseDecimal(REPLICAS.exec(search)?.[1] ?? "");
+  if (replicas === undefined) return respondError("invalid_replicas");
+  const table = await placements.read();
+  if (isUnavailable(table)) return respondFailure(table);
+  const first = table ?? await target.node.firstPlacement(replicas);
+  if (isUnavailable(first)) return respondFailure(first);
+  if (first !== undefined && "unlisted" in first) {
+    const message = `${ERRORS.invalid_node.message} (node ${first.unlisted.join(", ")})`;
+    return respondError("invalid_node", {}, { message });
+  }
+  return await respondChanged(target, await setReplicas(placements, replicas, first));
+}
+
+function isAlone({ node }: PlacingNode): boolean {
+  return node.placements?.table === undefined && node.peers.length === 0;
+}
+
+/** Replies with the placement after a change, or with the reason why it has failed. */
+async function respondChanged(
+  target: PlacingNode,
+  failure: Awaited<ReturnType<typeof setLeaving | typeof setReplicas>>,
+): Promise<Reply> {
+  if (failure === undefined) return await describe(target);
+  return "refused" in failure ? respondError(failure.refused) : respondFailure(failure);
+}
+
+async function drain({ node, nodeId }: OnNode<"drain">, draining: boolean): Promise<Reply> {
+  const leaderships = await node.drain(draining);
+  return respondJson(200, { node_id: nodeId, draining, leaderships } satisfies Maintenance);
 }

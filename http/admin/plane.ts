@@ -1,20 +1,19 @@
-import { ALLOW, type ErrorCode, type Health } from "../../protocol/mod.ts";
+import type { ErrorCode, Health } from "../../protocol/mod.ts";
 import { type Reply, respondError } from "../reply.ts";
 import { type AuditLog, changeOf } from "../audit_log.ts";
-import { ADMIN_NEED, BACKUP_NEED, type Credentials, type Gate, refusalOf } from "../auth/mod.ts";
+import { ADMIN_NEED, type Credentials, type Gate, refusalOf } from "../auth/mod.ts";
 import { handleConsole } from "../console/mod.ts";
 import type { Handler } from "../handler.ts";
-import { respondHealth } from "../metrics/health.ts";
 import { needsOf, routeOf } from "../routes.ts";
-import { health, respondUnformed } from "../metrics/readiness.ts";
+import { respondUnformed } from "../metrics/readiness.ts";
 import type { HttpHeaders, HttpRequest } from "../request.ts";
 import type { RequestLog } from "../request_log.ts";
 import type { Arrival } from "../transport/stalled_clients.ts";
 import { whereOf, whoOf } from "../who.ts";
 import { readFields, refusePrecondition } from "../streams/write_request.ts";
-import { type AdminTarget, handleRoute } from "./handlers.ts";
 import { askNode } from "./nodes.ts";
-import { type AdminRoute, adminRoute, METHODS } from "./routes.ts";
+import type { AdminTarget } from "./route.ts";
+import { actionOf, adminRoute, refuseMethod, type RouteMatch } from "./routes.ts";
 
 /** Options of {@linkcode createAdminHandler}. */
 export interface AdminOptions {
@@ -48,9 +47,6 @@ export interface AdminOptions {
   readonly onError: (reason: unknown) => void;
 }
 
-const NO_COPY =
-  "files of backups contain all streams and the key that signs webhooks, so the access " +
-  "token needs the scopes admin and read, and all buckets";
 const RESOURCE_POLICY = "cross-origin-resource-policy";
 
 /** The path begins at the first `/` after this. */
@@ -61,7 +57,9 @@ interface RequestLogInfo {
   /** Whether a token was valid, or none is needed. */
   isKnown: boolean;
   credentials?: Credentials;
-  route?: AdminRoute;
+  match?: RouteMatch;
+  /** Whether it was handled like a request of a client. */
+  isForStreams?: true;
 }
 
 /** Handles requests for the admin address, which has all routes that change the cluster. */
@@ -80,13 +78,12 @@ export function createAdminHandler(options: AdminOptions): Handler {
     if (audit !== undefined || requestLog !== undefined) {
       const { path, search } = partsOf(request.url);
       const sender = { ...whoOf(asking.credentials), ...whereOf(arrival) };
-      // Other queries could contain secrets.
-      const what = asking.route?.kind === "membership" ? path + search : path;
+      const what = asking.match?.route.auditsQuery ? path + search : path;
       const { status, body } = reply;
-      if (asking.isKnown && isAudited(request.method, asking.route)) {
+      if (asking.isKnown && isAudited(request.method, asking.match)) {
         await audit?.add(changeOf(request.method, what, { status, body }, sender));
       }
-      if (requestLog !== undefined && asking.route?.kind !== "streams") {
+      if (requestLog !== undefined && !asking.isForStreams) {
         const ms = Math.round((requestLog.clock.monotonicMs() - beganMs) * 1000) / 1000;
         requestLog.write({ method: request.method, path, status, ms, ...sender });
       }
@@ -98,10 +95,10 @@ export function createAdminHandler(options: AdminOptions): Handler {
   };
 }
 
-/** Whether a request changes something, or begins a download of a backup with a group's state. */
-function isAudited(method: string, route: AdminRoute | undefined): boolean {
+/** Whether a request changes something, or reads what its route wants to have logged. */
+function isAudited(method: string, match: RouteMatch | undefined): boolean {
   if (method !== "GET" && method !== "HEAD" && method !== "OPTIONS") return true;
-  return route?.kind === "file" && route.key.endsWith(".state");
+  return match?.route.auditsRead?.(match.values) ?? false;
 }
 
 async function handleRequest(
@@ -128,36 +125,31 @@ async function handleRequest(
   }
   const serving = options.serving();
   // The number of groups is unknown until the cluster has formed.
-  const route = adminRoute(path, serving?.node.access.groupCount ?? Infinity);
-  if (typeof route === "string") return respondError(route);
-  asking.route = route;
-  if (route.kind === "file") {
-    const refusal = visitor && refusalOf(visitor, [BACKUP_NEED]);
-    if (refusal !== undefined) {
-      return respondError("forbidden", refusal.headers, { message: NO_COPY });
-    }
-  }
-  if (route.kind === "streams") {
+  const match = adminRoute(path, serving?.node.access.groupCount ?? Infinity);
+  if (typeof match === "string") return respondError(match);
+  if (match === undefined) {
+    asking.isForStreams = true;
     return await serving?.streams(request, arrival) ?? respondUnformed(options.problem?.());
   }
-  const methods = METHODS[route.kind === "other_node" ? route.asked.kind : route.kind];
-  if (!methods.split(", ").includes(request.method)) {
-    return respondError("method_not_allowed", { [ALLOW]: methods });
+  asking.match = match;
+  const { access } = match.route;
+  if (access !== undefined) {
+    const refusal = visitor && refusalOf(visitor, [access.need]);
+    if (refusal !== undefined) {
+      return respondError("forbidden", refusal.headers, { message: access.message });
+    }
   }
+  const action = actionOf(match.route, request.method);
+  if (action === undefined) return refuseMethod(match.route);
   if (request.method !== "GET" && request.method !== "HEAD") {
     const refusal = refusePrecondition(readFields(request.headers));
     if (refusal !== undefined) return refusal;
   }
-  if (route.kind === "healthz") return health();
   if (serving === undefined) {
-    return route.kind === "health"
-      ? respondHealth(options.health?.())
-      : respondUnformed(options.problem?.());
+    return action.handleUnformed?.(() => options.health?.()) ??
+      respondUnformed(options.problem?.());
   }
-  const asked = { method: request.method, search };
-  return route.kind === "other_node"
-    ? await askNode(serving, route, asked)
-    : await handleRoute(serving, route, asked);
+  return await askNode(serving, match, { method: request.method, search });
 }
 
 function isOpen(path: string, { method, headers }: HttpRequest): boolean {

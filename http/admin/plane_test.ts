@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
+import type { ShardRuntime } from "../../node/runtime.ts";
 import type { GroupOrder, OrderResult } from "../../shard/mod.ts";
 import { respond } from "../reply.ts";
 import type { HttpContext } from "../context.ts";
 import { responseOf } from "../transport/response.ts";
-import type { AdminNode } from "./handlers.ts";
 import { createAdminHandler } from "./plane.ts";
 
-/** A plane for a node that always returns this answer, and the orders that the node got. */
+/** A plane for a node that always returns this result, and the orders that the node got. */
 function given(result?: OrderResult | { unavailable: "stopping" } | Error) {
   const ordered: [group: number, order: GroupOrder][] = [];
   const errors: unknown[] = [];
@@ -16,7 +16,7 @@ function given(result?: OrderResult | { unavailable: "stopping" } | Error) {
       ordered.push([group, order]);
       return result instanceof Error ? Promise.reject(result) : Promise.resolve(result);
     },
-  } as unknown as AdminNode; // the parts that orders use
+  } as unknown as ShardRuntime; // the parts that orders use
   const streams = () => Promise.resolve(respond(200, {}));
   const handler = createAdminHandler({
     problem: () => "no result from node 2 yet",

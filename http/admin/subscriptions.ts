@@ -8,56 +8,76 @@ import {
   type WebhooksResumed,
 } from "../../protocol/mod.ts";
 import { type Reply, respondError, respondFailure, respondJson } from "../reply.ts";
-import type { HttpContext } from "../context.ts";
-import type { AdminNode } from "./handlers.ts";
-import type { AdminRoute } from "./routes.ts";
+import type { AdminRequest, AdminRoute, InContext, OnNode } from "./route.ts";
 
-const KINDS = ["subscriptions", "resume_webhooks", "retry_events", "webhook_key"] as const;
+/** Admin routes for subscriptions, and for the key that signs webhooks. */
+export const SUBSCRIPTION_ROUTES: readonly AdminRoute[] = [
+  {
+    path: "/__ursula/subscriptions",
+    methods: { GET: { purpose: "List subscriptions, and what their workers do", handle: list } },
+  },
+  {
+    path: "/__ursula/subscriptions/resume",
+    methods: {
+      POST: { purpose: "[Send webhooks again](subscriptions.md#after-a-recovery)", handle: resume },
+    },
+  },
+  {
+    path: "/__ursula/subscriptions/retry",
+    query: "?id=bot",
+    methods: {
+      POST: {
+        purpose: "[Retry events](subscriptions.md#several-workers-at-a-time) that were given up",
+        handle: retry,
+      },
+    },
+  },
+  {
+    path: "/__ursula/webhook-key",
+    methods: {
+      POST: {
+        purpose: "[Sign webhooks with a new key](subscriptions.md#verify-signatures)",
+        handle: rotateKey,
+      },
+    },
+  },
+];
 
-type SubscriptionContext = Pick<HttpContext, "keys" | "clock" | "streams" | "subscriptions">;
-
-/** Routes for subscriptions and webhooks. */
-export type SubscriptionRoute = Extract<AdminRoute, { readonly kind: typeof KINDS[number] }>;
-
-export function isSubscriptionRoute(route: AdminRoute): route is SubscriptionRoute {
-  return KINDS.some((kind) => kind === route.kind);
+async function list({ node }: OnNode<"access" | "otherLife">): Promise<Reply> {
+  const subscriptions = await listSubscriptions(node.access, node.otherLife);
+  if ("unavailable" in subscriptions) return respondFailure(subscriptions);
+  return respondJson(200, { subscriptions } satisfies SubscriptionList);
 }
 
-/** Handles requests about subscriptions and the keys of webhooks. */
-export async function handleSubscriptions(
-  { access, otherLife }: AdminNode,
-  { keys, clock, streams, subscriptions }: SubscriptionContext,
-  { kind }: SubscriptionRoute,
-  search: string,
+async function resume(
+  { node, context }: OnNode<"access" | "otherLife"> & InContext<"clock">,
 ): Promise<Reply> {
-  switch (kind) {
-    case "subscriptions": {
-      const subscriptions = await listSubscriptions(access, otherLife);
-      if ("unavailable" in subscriptions) return respondFailure(subscriptions);
-      return respondJson(200, { subscriptions } satisfies SubscriptionList);
-    }
-    case "resume_webhooks": {
-      const resumed = await resumeWebhooks(access, clock, otherLife);
-      if ("unavailable" in resumed) return respondFailure(resumed);
-      if ("refused" in resumed) return respondError(resumed.refused);
-      return respondJson(200, resumed satisfies WebhooksResumed);
-    }
-    case "retry_events": {
-      const query = new URLSearchParams(search);
-      const id = `${query.get("bucket") ?? ""}/${query.get("id") ?? ""}`;
-      const from = parseOffset(query.get("from") ?? "-1");
-      if (from === undefined || from === "now") return respondError("invalid_offset");
-      const retrying = { access, clock, streams, subscriptions };
-      const retried = await retryEvents(retrying, id, from);
-      if ("unavailable" in retried) return respondFailure(retried);
-      if ("refused" in retried) return respondError(retried.refused);
-      return respondJson(200, retried satisfies EventsRetried);
-    }
-    case "webhook_key": {
-      const ring = await keys.rotate();
-      if ("unavailable" in ring) return respondFailure(ring);
-      if ("refused" in ring) return respondError(ring.refused);
-      return respondJson(200, { kid: ring.kid } satisfies WebhookKeyRotated);
-    }
-  }
+  const resumed = await resumeWebhooks(node.access, context.clock, node.otherLife);
+  if ("unavailable" in resumed) return respondFailure(resumed);
+  if ("refused" in resumed) return respondError(resumed.refused);
+  return respondJson(200, resumed satisfies WebhooksResumed);
+}
+
+async function retry(
+  { node: { access }, context: { clock, streams, subscriptions } }:
+    & OnNode<"access">
+    & InContext<"clock" | "streams" | "subscriptions">,
+  { search }: AdminRequest,
+): Promise<Reply> {
+  const query = new URLSearchParams(search);
+  const id = `${query.get("bucket") ?? ""}/${query.get("id") ?? ""}`;
+  const from = parseOffset(query.get("from") ?? "-1");
+  if (from === undefined || from === "now") return respondError("invalid_offset");
+  const retrying = { access, clock, streams, subscriptions };
+  const retried = await retryEvents(retrying, id, from);
+  if ("unavailable" in retried) return respondFailure(retried);
+  if ("refused" in retried) return respondError(retried.refused);
+  return respondJson(200, retried satisfies EventsRetried);
+}
+
+async function rotateKey({ context: { keys } }: InContext<"keys">): Promise<Reply> {
+  const ring = await keys.rotate();
+  if ("unavailable" in ring) return respondFailure(ring);
+  if ("refused" in ring) return respondError(ring.refused);
+  return respondJson(200, { kid: ring.kid } satisfies WebhookKeyRotated);
 }

@@ -48,7 +48,7 @@ function pathsOnNodes(): string[] {
 function requests(): string[] {
   return ADMIN_ROUTES.filter(({ path }) => !(path in ROUTES)).flatMap(
     ({ path, query = "", methods }) =>
-      Object.entries(methods).map(([method, purpose]) =>
+      Object.entries(methods).map(([method, { purpose }]) =>
         `- \`${method} ${path}${query}\`: ${purpose}.`
       ),
   );

@@ -43,9 +43,9 @@ Deno.test("docs/http-api.md has both forms of each path", () => {
 });
 
 Deno.test("every admin route works at its path", () => {
-  for (const { path, kind } of ADMIN_ROUTES) {
-    const route = adminRoute(exampleOf(path), GROUPS);
-    assert.equal(typeof route === "object" && route.kind, kind, path);
+  for (const route of ADMIN_ROUTES) {
+    const match = adminRoute(exampleOf(route.path), GROUPS);
+    assert.equal(typeof match === "object" && match.route, route, route.path);
   }
 });
 

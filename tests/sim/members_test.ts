@@ -1,8 +1,8 @@
 /** Nodes that join, and requests of operators, must not cost a group its members. */
 
 import assert from "node:assert/strict";
-import { type AdminTarget, handleRoute } from "../../http/admin/handlers.ts";
-import type { AdminRoute } from "../../http/admin/routes.ts";
+import type { AdminTarget } from "../../http/admin/route.ts";
+import { adminRoute, handleRoute } from "../../http/admin/routes.ts";
 import type { JoinRequest, JoinResponse } from "../../node/placement/join.ts";
 import type { PlacementTable } from "../../node/placement/table.ts";
 import type { PeerMessage } from "../../peer/mod.ts";
@@ -71,13 +71,15 @@ async function join(
 async function operate(
   stage: ClusterStage,
   node: SimNode,
-  route: AdminRoute,
+  path: string,
   search = "",
   method = "POST",
 ): Promise<string> {
+  const match = adminRoute(`/__ursula/${path}`, GROUPS.length);
+  assert.ok(typeof match === "object");
   const reply = await stage.do(node, (runtime) => {
     const on = { nodeId: node.id, node: runtime } as unknown as AdminTarget; // all that these routes use
-    return handleRoute(on, route, { method, search });
+    return handleRoute(on, match, { method, search });
   });
   assert.ok("status" in reply);
   return reply.status === 200 ? "ok" : JSON.parse(`${reply.body}`).error.code;
@@ -87,7 +89,7 @@ async function operate(
 async function setVoters(stage: ClusterStage, group: number, voters: string): Promise<string> {
   for (;;) {
     await stage.until(() => stage.leader(group) !== undefined);
-    const route = { kind: "membership", group } as const;
+    const route = `raft/${group}/membership`;
     const code = await operate(stage, leaderOf(stage, group), route, `?voters=${voters}`);
     if (code !== "not_leader") return code;
   }
@@ -115,7 +117,7 @@ Deno.test("a node that joins through an empty one gets a new id, and all members
 Deno.test("replicas can be set through an empty node", async () => {
   const stage = await given(3);
   await restartEmpty(stage, stage.node(3));
-  assert.equal(await operate(stage, stage.node(3), { kind: "placement" }, "?replicas=3"), "ok");
+  assert.equal(await operate(stage, stage.node(3), "placement", "?replicas=3"), "ok");
   assert.deepEqual((await tableOf(stage))?.nodes.map(({ id }) => id), [1, 2, 3]);
 });
 
@@ -157,7 +159,7 @@ Deno.test("a node with the data of another cluster gets no place", async () => {
 Deno.test("a node that lost its disk before it had any group gets groups at once", async () => {
   const stage = await given(4, 3);
   const [first, fourth] = [stage.node(1), stage.node(4)];
-  const route = { kind: "node", node: 4 } as const;
+  const route = "nodes/4";
   assert.equal(await operate(stage, first, route, "", "DELETE"), "ok");
   await stage.clock.run(QUIET_MS);
   fourth.kill();
@@ -187,7 +189,7 @@ Deno.test("voters that are refused change neither the table nor the group", asyn
   assert.equal(await setVoters(stage, 1, "1,22,33"), "invalid_node");
   await unchanged();
   const [follower] = stage.followers(1);
-  const route = { kind: "membership", group: 1 } as const;
+  const route = "raft/1/membership";
   assert.equal(await operate(stage, follower, route, "?voters=1"), "not_leader");
   await unchanged();
   stage.node(3).kill();
@@ -229,7 +231,7 @@ Deno.test("a slow new voter isn't taken out again while it catches up", async ()
 Deno.test("the second node of two keeps its copy if the first is named as the voter", async () => {
   const stage = await given(2, 3);
   const first = stage.node(1);
-  const route = { kind: "node", node: 2 } as const;
+  const route = "nodes/2";
   for (const method of ["DELETE", "POST"]) {
     assert.equal(await operate(stage, first, route, "", method), "ok");
     await stage.clock.run(QUIET_MS);

@@ -1,0 +1,53 @@
+import { type ErrorCode, type LifeForgotten, parsePath } from "../../protocol/mod.ts";
+import { type Reply, respondError, respondFailure, respondJson } from "../reply.ts";
+import { type OrderingNode, runOrder } from "./orders.ts";
+import { type AdminRoute, type OnNode, type Segments, withParameters } from "./route.ts";
+
+/** This path works for streams in all buckets. */
+const STREAMS_PREFIX = "/v1/stream/";
+const LIFE = /^[0-9a-f]{1,64}$/;
+
+/** Admin routes for cold storage. */
+export const COLD_ROUTES: readonly AdminRoute[] = [
+  withParameters({
+    path: "/__ursula/flush-cold/{bucket}/{stream}",
+    takesRest: true,
+    parameters: streamIn,
+    methods: {
+      POST: {
+        purpose: "Move the data of a stream to cold storage",
+        handle: (target, { key }) => flush(target, key),
+      },
+    },
+  }),
+  withParameters({
+    path: "/__ursula/cold/lives/{life}",
+    parameters: ({ life = "" }) => LIFE.test(life) ? { life } : "not_found",
+    methods: {
+      DELETE: {
+        purpose: "[Forget a copy of the cluster](cold-storage.md#copies-of-a-cluster)",
+        handle: (target, { life }) => forget(target, life),
+      },
+    },
+  }),
+];
+
+/** Parses bucket and stream like requests of clients. */
+function streamIn({ bucket, stream }: Segments): { readonly key: string } | ErrorCode {
+  const route = parsePath(`${STREAMS_PREFIX}${bucket}/${stream}`);
+  return typeof route === "string" ? route : { key: route.key };
+}
+
+async function flush(target: OrderingNode & OnNode<"streams">, key: string): Promise<Reply> {
+  const group = await target.node.streams.findGroup(key);
+  if (group === undefined) return respondError("stream_not_found");
+  if (typeof group !== "number") return respondFailure(group);
+  return await runOrder(target, group, { order: "flush", key });
+}
+
+async function forget({ node }: OnNode<"forgetLife">, life: string): Promise<Reply> {
+  const refused = await node.forgetLife(life);
+  return refused === undefined
+    ? respondJson(200, { life } satisfies LifeForgotten)
+    : respondError(refused);
+}

@@ -1,0 +1,110 @@
+/**
+ * Gives a group an order of an operator, and turns the result into a reply.
+ *
+ * @module
+ */
+
+import { setGroup } from "../../node/placement/operate.ts";
+import {
+  type AdminError,
+  type ColdFlushed,
+  type ErrorCode,
+  ERRORS,
+  type GroupMembers,
+  type LeaderTransferred,
+  type LogPurged,
+  type RaftSnapshotTaken,
+  RETRY_AFTER,
+} from "../../protocol/mod.ts";
+import type { GroupOrder, OrderRefused, OrderResult } from "../../shard/mod.ts";
+import { nodeOf } from "../../storage/member.ts";
+import { type HeaderMap, type Reply, respondError, respondJson } from "../reply.ts";
+import type { OnNode } from "./route.ts";
+
+/** The part of a node that carries out orders. */
+export type OrderingNode = OnNode<"order" | "placements">;
+
+/** Codes whose message names the nodes that caused the error. */
+const ABOUT_NODES: readonly ErrorCode[] = [
+  "invalid_node",
+  "node_absent",
+  "node_outdated",
+  "not_caught_up",
+];
+
+const UNKNOWN = "the server does not know whether the change was applied; repeating it is safe";
+
+/** Carries out an order on the replica that this node has of the group. */
+export async function runOrder(
+  { node }: OrderingNode,
+  group: number,
+  order: GroupOrder,
+): Promise<Reply> {
+  const result = await node.order(group, order);
+  // The shard has stopped.
+  if ("unavailable" in result) {
+    const isUnknown = result.unavailable === "outcome_unknown";
+    return renderRefusal({ refused: isUnknown ? "outcome_unknown" : "shutting_down" });
+  }
+  // Leaders follow the table, so it only gets voters that the group has accepted.
+  if (order.order === "membership" && "voters" in result && node.placements !== undefined) {
+    const isKept = await setGroup(
+      node.placements,
+      group,
+      order.voters,
+      result.learners.map(nodeOf),
+    );
+    if (!isKept) return renderRefusal({ refused: "outcome_unknown" });
+  }
+  return renderOrder(group, order, result);
+}
+
+function renderOrder(
+  group: number,
+  { order }: GroupOrder,
+  result: OrderResult,
+): Reply {
+  if ("refused" in result) return renderRefusal(result);
+  return respondJson(200, resultOf(group, order, result));
+}
+
+function resultOf(group: number, order: GroupOrder["order"], result: OrderResult) {
+  if ("index" in result) {
+    return { group, index: result.index } satisfies RaftSnapshotTaken;
+  }
+  if ("firstIndex" in result) {
+    return { group, first_index: result.firstIndex } satisfies LogPurged;
+  }
+  if ("flushedBytes" in result) {
+    return { group, flushed_bytes: result.flushedBytes } satisfies ColdFlushed;
+  }
+  if ("leader" in result && result.leader !== undefined) {
+    return { group, leader_id: nodeOf(result.leader) } satisfies LeaderTransferred;
+  }
+  if ("voters" in result) {
+    const { voters, learners } = result;
+    return { group, voters: idsOf(voters), learners: idsOf(learners) } satisfies GroupMembers;
+  }
+  throw new Error(`invariant: no result of ${order}`);
+}
+
+function renderRefusal({ refused, leader, nodes }: OrderRefused): Reply {
+  const { message, status } = ERRORS[refused];
+  if (refused === "not_leader") {
+    const leader_id = leader === undefined ? null : nodeOf(leader);
+    return respondJson(
+      status,
+      { error: { code: refused, message, leader_id } } satisfies AdminError,
+    );
+  }
+  // Orders are safe to repeat, even if they were applied.
+  const headers: HeaderMap = status === 503 ? { [RETRY_AFTER]: "1" } : {};
+  if (refused === "outcome_unknown") return respondError(refused, headers, { message: UNKNOWN });
+  if (nodes === undefined || !ABOUT_NODES.includes(refused)) return respondError(refused, headers);
+  const named = `${message} (node ${nodes.join(", ")})`;
+  return respondError(refused, headers, { message: named });
+}
+
+function idsOf(members: readonly string[]): number[] {
+  return members.map(nodeOf).sort((a, b) => a - b);
+}
