@@ -1,9 +1,14 @@
 /**
  * Reports the state of a node to operators: as JSON, as Prometheus text, and to OpenTelemetry.
  *
- * `report.ts` creates the JSON. `table.ts` lists the metrics for the other two, with the position
- * of each value in the JSON, and generates `docs/metrics.md`. So a new metric needs a field in the
- * report and a row in the table.
+ * Each file in `features/` makes its part of the JSON report, and lists the metrics for the other
+ * two formats with the position of each value in that JSON. So a new metric is a field and a row in
+ * one file. Begin with a short one, such as `features/journal.ts`. `report.ts` joins the parts, and
+ * `table.ts` the rows, from which `docs/metrics.md` is generated.
+ *
+ * `readiness.ts`, `health.ts` and `warnings.ts` judge the same facts: whether the node can serve,
+ * how the cluster is, and what an operator should repair. `history.ts` keeps the recent load for the
+ * console's charts.
  *
  * @module
  */

@@ -13,7 +13,7 @@ import { PEER_PROTOCOL_VERSION } from "../../peer/mod.ts";
 import type { ShardFacts } from "../../shard/mod.ts";
 import type { NodeFacts } from "../context.ts";
 import { INSTRUMENTS, metricRows, metricsJson, metricsText } from "./mod.ts";
-import type { Histogram } from "./report.ts";
+import type { Histogram } from "./json.ts";
 import { lookUp } from "./samples.ts";
 import type { Metric } from "./metric.ts";
 import { METRICS } from "./table.ts";

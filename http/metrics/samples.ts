@@ -1,5 +1,5 @@
 import type { MetricRow } from "../../io/mod.ts";
-import type { Histogram, JsonObject } from "./report.ts";
+import type { Histogram, JsonObject } from "./json.ts";
 import type { Metric } from "./metric.ts";
 
 /** Returns the samples of a metric. A histogram has one per bucket, a sum and a count. */

@@ -1,0 +1,74 @@
+import { durationFactsOf, type ShardFacts } from "../../../shard/mod.ts";
+import { histogramOf, type JsonObject, sum } from "../json.ts";
+import { counter, gauge, histogram, type Section } from "../metric.ts";
+
+/** Metrics of each shard. */
+export const CORE_METRICS: Section = {
+  title: "Cores",
+  metrics: [
+    counter(
+      "ursula_appends_total",
+      "cores[].appends",
+      "Appends to groups that this node leads. A batch or a JSON array counts as one.",
+      "core",
+    ),
+    counter(
+      "ursula_appended_bytes_total",
+      "cores[].append_bytes",
+      "Bytes that these appends stored.",
+      "core",
+    ),
+    counter(
+      "ursula_reads_total",
+      "cores[].reads",
+      "Reads of streams, including those of live readers.",
+      "core",
+    ),
+    gauge(
+      "ursula_live_readers",
+      "cores[].live_readers",
+      "Connected live readers (SSE and long-poll).",
+      "core",
+    ),
+    gauge(
+      "ursula_mailbox_depth",
+      "cores[].mailbox_depth",
+      "Calls from the node's other cores that wait for this one.",
+      "core",
+    ),
+    histogram(
+      "ursula_event_loop_delay_seconds",
+      "cores[].event_loop_delay",
+      "How late a timer fires that is due every 20 ms: how long work waits for the core.",
+      "core",
+    ),
+    gauge(
+      "ursula_write_gap_seconds",
+      "cores[].write_gap_ms",
+      "Pause between journal writes. Above 0, other processes compete for a busy core.",
+      "core",
+    ),
+    gauge(
+      "ursula_disk_slow",
+      "cores[].disk_slow",
+      "1 if a journal write took a second or more in the last 30 s. Other nodes then take over groups.",
+      "core",
+    ),
+  ],
+};
+
+/** An element of `cores` in the JSON report. */
+export function coreReport(shard: ShardFacts, shards: readonly ShardFacts[]): JsonObject {
+  return {
+    id: shard.id,
+    // Each other shard counts its own calls that this one hasn't replied to.
+    mailbox_depth: sum(shards, ({ waitsFor }) => waitsFor[shard.id] ?? 0),
+    event_loop_delay: histogramOf(durationFactsOf([shard.loopDelay])),
+    write_gap_ms: shard.writeGapMs,
+    disk_slow: shard.diskSlow,
+    appends: shard.appends,
+    append_bytes: shard.appendBytes,
+    reads: shard.reads,
+    live_readers: shard.plane?.liveReaders.now ?? 0,
+  };
+}
