@@ -1,4 +1,4 @@
-import type { GroupMetrics, NodeMetrics } from "./node_metrics.ts";
+import type { GroupMetrics, NodeMetrics } from "./api.ts";
 
 /**
  * Counts the log entries that nodes lack, each in its slowest group. Returns them by node id.

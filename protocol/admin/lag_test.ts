@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { lagsOf } from "./lag.ts";
-import type { GroupMetrics, NodeMetrics } from "./node_metrics.ts";
+import type { GroupMetrics, NodeMetrics } from "./api.ts";
 
 function node(node_id: number, groups: readonly Partial<GroupMetrics>[]): NodeMetrics {
   const raft_groups = groups.map((group, id) => ({ id, leads: false, lag: 0, ...group }));

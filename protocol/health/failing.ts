@@ -1,4 +1,4 @@
-import type { NodeMetrics } from "../admin/node_metrics.ts";
+import type { NodeMetrics } from "../admin/api.ts";
 
 /** What a cluster does for clients, and what can fail because of their programs. */
 export type Failing = "subscriptions" | "folds";

@@ -5,7 +5,7 @@
  */
 
 import type { ClusterState, NodeState } from "./health.ts";
-import type { GroupMetrics, StalledMetrics } from "../admin/node_metrics.ts";
+import type { GroupMetrics, StalledMetrics } from "../admin/api.ts";
 
 /** A voter counts as down if the leader hasn't heard from it for longer than this. */
 const SILENT_MS_MAX = 3_000;

@@ -5,7 +5,7 @@
  * @module
  */
 
-import type { GroupMetrics } from "../admin/node_metrics.ts";
+import type { GroupMetrics } from "../admin/api.ts";
 import { named } from "./words.ts";
 
 /** A learner that lacks fewer log entries keeps up. */

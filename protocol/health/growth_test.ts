@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { growthOf } from "./growth.ts";
-import type { GroupMetrics } from "../admin/node_metrics.ts";
+import type { GroupMetrics } from "../admin/api.ts";
 
 /** A group that its first voter leads. @param match how much each learner has of 1,000 entries */
 function group(voters: readonly number[], match: Readonly<Record<number, number>> = {}) {

@@ -9,7 +9,7 @@
  * @module
  */
 
-import type { GroupMetrics, NodeMetrics } from "../admin/node_metrics.ts";
+import type { GroupMetrics, NodeMetrics } from "../admin/api.ts";
 import { type Failing, stateOfWork } from "./failing.ts";
 import { HEALTH_CODES, type HealthCode, type Severity } from "./codes.ts";
 import { recoverCommands, replaceCommands, restoreCommands, startCommands } from "./commands.ts";

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { GroupMetrics, StalledMetrics } from "../admin/node_metrics.ts";
+import type { GroupMetrics, StalledMetrics } from "../admin/api.ts";
 import { type ClusterState, type HealthMetrics, healthOf, type NodeState } from "./health.ts";
 
 /** By node id: the stores of all nodes that respond. */

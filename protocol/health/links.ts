@@ -5,7 +5,7 @@
  * @module
  */
 
-import type { NodeMetrics } from "../admin/node_metrics.ts";
+import type { NodeMetrics } from "../admin/api.ts";
 
 /** What a node reports; undefined if it hasn't answered. */
 interface Reporter {
