@@ -1,5 +1,6 @@
 import type { Worker } from "node:worker_threads";
 import { BackgroundTask, type CertifiedKey, type DiskLock, logFailure, pause } from "../io/mod.ts";
+import type { FormationProblem } from "../protocol/mod.ts";
 import { type ColdStore, openColdStore } from "../storage/cold/mod.ts";
 import {
   type LineLevel,
@@ -106,7 +107,9 @@ export class Node {
       store,
       io: parts.io,
       shared: parts.sharesPorts && config.cores > 1,
-      whyNotForm: () => shared?.claim.whyNotForm() ?? recovery?.whyNot(),
+      whyNotForm: () =>
+        shared?.claim.whyNotForm() ??
+          recovery?.whyNot().then((reason) => reason === undefined ? undefined : { reason }),
       recovers: recovery !== undefined,
       log,
       onFatal: this.#onFatal,
@@ -163,9 +166,11 @@ export class Node {
   }
 
   /** Why the cluster has not formed yet; undefined if it has, or this is unknown. */
-  get formationProblem(): string | undefined {
+  get formationProblem(): FormationProblem | undefined {
     if (this.formed) return undefined;
-    return this.#recovery?.progress ?? this.#shared?.claim.problem ?? this.#cluster.problem;
+    const progress = this.#recovery?.progress;
+    if (progress !== undefined) return { reason: progress };
+    return this.#shared?.claim.problem ?? this.#cluster.problem;
   }
 
   /** The shard in this thread, after the start. */

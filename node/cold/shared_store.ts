@@ -1,4 +1,5 @@
 import { type Clock, type LogLine, pause } from "../../io/mod.ts";
+import type { FormationProblem } from "../../protocol/mod.ts";
 import type { ColdSetup } from "../../shard/mod.ts";
 import { clustersIn, dateOfBackup } from "../../storage/backups/mod.ts";
 import {
@@ -175,17 +176,19 @@ const LATE_MS = 3_000;
 class StoreClaim {
   readonly #options: StoreClaimOptions;
   readonly #stopping = new AbortController();
-  #problem: string | undefined;
+  #problem: FormationProblem | undefined;
   #lastLogged: string | undefined;
   /** Result of the last search for older data in the store. */
-  #older: { readonly askedMs: number; readonly result: Promise<string | undefined> } | undefined;
+  #older:
+    | { readonly askedMs: number; readonly result: Promise<FormationProblem | undefined> }
+    | undefined;
 
   constructor(options: StoreClaimOptions) {
     this.#options = options;
   }
 
   /** Why this node has to wait; undefined if it doesn't, or if this is unknown. */
-  get problem(): string | undefined {
+  get problem(): FormationProblem | undefined {
     return this.#problem;
   }
 
@@ -205,7 +208,7 @@ class StoreClaim {
       // Only the store can tell whether a move is complete.
       if (isMoving && coldMoveTo === undefined) throw reason;
       // A node that has data can start without the store.
-      this.#problem = hasStarted || raftMemory ? undefined : reason.message;
+      this.#problem = hasStarted || raftMemory ? undefined : { reason: reason.message };
     }
   }
 
@@ -222,9 +225,9 @@ class StoreClaim {
       await this.check(peers());
       if (this.#problem === undefined) return;
       const isLate = clock.monotonicMs() - beganMs >= LATE_MS;
-      if (isLate && this.#problem !== this.#lastLogged) {
-        log(this.#problem, "warn");
-        this.#lastLogged = this.#problem;
+      if (isLate && this.#problem.reason !== this.#lastLogged) {
+        log(this.#problem.reason, "warn");
+        this.#lastLogged = this.#problem.reason;
       }
       await pause(clock, isLate ? ASK_LATE_MS : ASK_MS, this.#stopping.signal);
       if (this.#stopping.signal.aborted) throw new Error("the node stopped before it could start");
@@ -235,7 +238,7 @@ class StoreClaim {
    * Why no new cluster can be formed here: the store has data of one with this name, or can't tell.
    * Can be called often, because the store is only asked from time to time.
    */
-  whyNotForm(): Promise<string | undefined> {
+  whyNotForm(): Promise<FormationProblem | undefined> {
     const { clock, config: { raftMemory } } = this.#options;
     if (raftMemory) return Promise.resolve(undefined);
     const nowMs = clock.monotonicMs();
@@ -245,12 +248,12 @@ class StoreClaim {
     return this.#older.result;
   }
 
-  async #olderData(): Promise<string | undefined> {
+  async #olderData(): Promise<FormationProblem | undefined> {
     const { config: { clusterId, newCluster = "" }, cold, store, recovery } = this.#options;
     const replaced = newCluster.split(",");
     try {
-      const problem = await recovery?.whyNot();
-      if (problem !== undefined) return problem;
+      const reason = await recovery?.whyNot();
+      if (reason !== undefined) return { reason };
       const found = await this.#within((signal) => clustersIn(cold, clusterId, signal));
       const older = found.filter(({ formation: id }) =>
         id !== store.record?.id && id !== recovery?.formation && !replaced.includes(id)
@@ -262,16 +265,22 @@ class StoreClaim {
         ? "without a backup"
         : `last backup ${dateOfBackup(newest)}`;
       if (recovery !== undefined) {
-        return `${cold.name} also has data of another cluster ${clusterId} (${last}): mount its disks, ` +
+        const reason =
+          `${cold.name} also has data of another cluster ${clusterId} (${last}): mount its disks, ` +
           `or add --new-cluster ${ids} to leave it behind`;
+        return { reason };
       }
-      const recover = newest &&
-        `start with --recover latest to begin with the backup of ${dateOfBackup(newest)}`;
+      const backup = newest && dateOfBackup(newest);
+      const recover = backup && `start with --recover latest to begin with the backup of ${backup}`;
       const begin = `start with --new-cluster ${ids} to begin an empty cluster`;
       const ways = ["mount its disks", recover, begin].filter((way) => way).join(", or ");
-      return `${cold.name} has data of the cluster ${clusterId}, but this node has none: ${ways}`;
+      return {
+        reason:
+          `${cold.name} has data of the cluster ${clusterId}, but this node has none: ${ways}`,
+        backup,
+      };
     } catch (reason) {
-      if (reason instanceof ColdError) return reason.message;
+      if (reason instanceof ColdError) return { reason: reason.message };
       throw reason;
     }
   }
@@ -302,7 +311,10 @@ class StoreClaim {
   }
 
   /** Returns why the node has to wait. */
-  async #claim(peers: readonly string[], signal: AbortSignal): Promise<string | undefined> {
+  async #claim(
+    peers: readonly string[],
+    signal: AbortSignal,
+  ): Promise<FormationProblem | undefined> {
     const { config, cold, store } = this.#options;
     const { clusterId, cluster } = config;
     const { record, hasStarted, isMarked, isMoving } = store;
@@ -335,12 +347,14 @@ class StoreClaim {
     // The shards check whether its objects exist.
     if (hasStarted) return undefined;
     if (isAlone(cluster)) {
-      const reason = await this.whyNotForm();
-      if (reason !== undefined) return reason;
+      const problem = await this.whyNotForm();
+      if (problem !== undefined) return problem;
     } else if (!this.#mayBegin) {
       if (await this.#showsPeers(peers, signal)) return undefined;
-      return `${cold.name} shows no other node of this cluster; all nodes need the same bucket, root ` +
+      const reason =
+        `${cold.name} shows no other node of this cluster; all nodes need the same bucket, root ` +
         "and endpoint";
+      return { reason };
     }
     await this.#write();
   }

@@ -44,7 +44,7 @@ async function start(server: S3Server, known: Known): Promise<string | undefined
   assert.ok(shared !== undefined);
   try {
     await shared.claim.check();
-    return shared.claim.problem;
+    return shared.claim.problem?.reason;
   } finally {
     await shared.close();
   }

@@ -6,6 +6,7 @@ import {
   type PeerMessage,
   PeerPlane,
 } from "../../peer/mod.ts";
+import type { FormationProblem } from "../../protocol/mod.ts";
 import { encodeResult } from "../../shard/rpc/call_codec.ts";
 import {
   type ClusterSetup,
@@ -31,7 +32,7 @@ export interface ClusterMemberOptions {
   readonly store: Store;
   readonly io: Io;
   /** Why no new cluster can be formed; undefined if it can. */
-  readonly whyNotForm?: () => Promise<string | undefined> | undefined;
+  readonly whyNotForm?: () => Promise<FormationProblem | undefined> | undefined;
   /** Whether this node brings the data of a lost cluster. */
   readonly recovers?: boolean;
   /** Whether every shard of the node listens on the port for other nodes. */
@@ -167,16 +168,17 @@ export class ClusterMember {
   }
 
   /** Why the cluster has not formed yet. Anyone can read it, so it contains no addresses. */
-  get problem(): string | undefined {
+  get problem(): FormationProblem | undefined {
     const peers = this.connections.plane.report();
     const peer = peers.find(isOtherVersion);
-    if (peer !== undefined) return `node ${peer.nodeId} ${peer.problem?.problem}`;
+    if (peer !== undefined) return { reason: `node ${peer.nodeId} ${peer.problem?.problem}` };
     const by = peers.find(({ connected, problem }) => !connected && problem?.kind === "refused");
+    if (by === undefined) return this.#formation.problem;
     // Only the log of the other node says which, because anyone could ask.
-    return by === undefined
-      ? this.#formation.problem
-      : `node ${by.nodeId} rejects this node: it isn't in the list of that node (--raft-peer), or ` +
-        `its settings differ; the log of node ${by.nodeId} says which`;
+    const reason =
+      `node ${by.nodeId} rejects this node: it isn't in the list of that node (--raft-peer), or ` +
+      `its settings differ; the log of node ${by.nodeId} says which`;
+    return { reason };
   }
 
   /** The connected nodes. */

@@ -22,6 +22,7 @@ import { backoffMs, type Clock, type LogLine, type Random, type Timer } from "..
 import type { ClusterConfig } from "../config/mod.ts";
 import type { Store } from "./store.ts";
 import type { CallFailed, PeerInfo, PeerKind } from "../../peer/mod.ts";
+import type { FormationProblem } from "../../protocol/mod.ts";
 import { newFormationId } from "../../storage/formation_id.ts";
 import type { FormationRecord } from "../../storage/identity.ts";
 import { memberOf, nodeOf } from "../../storage/member.ts";
@@ -53,7 +54,7 @@ export interface FormationOptions {
   readonly kind: PeerKind;
   readonly io: { readonly clock: Clock; readonly random: Random };
   /** Why no new cluster can be formed even if all nodes are empty; undefined if it can. */
-  readonly whyNotForm?: (() => Promise<string | undefined> | undefined) | undefined;
+  readonly whyNotForm?: (() => Promise<FormationProblem | undefined> | undefined) | undefined;
   /** Whether this node brings the data of a lost cluster. */
   readonly recovers?: boolean;
   /** The newest command version that all these members are known to support. */
@@ -81,7 +82,7 @@ export class Formation {
   #changing: Promise<void> = Promise.resolve();
   #wait: PromiseWithResolvers<FormationRecord> | undefined;
   #isClosed = false;
-  #problem: string | undefined;
+  #problem: FormationProblem | undefined;
 
   constructor(options: FormationOptions) {
     const { cluster, io } = options;
@@ -144,7 +145,7 @@ export class Formation {
   }
 
   /** Why the cluster has not formed yet, if this node knows. */
-  get problem(): string | undefined {
+  get problem(): FormationProblem | undefined {
     return this.#isEmpty ? this.#problem : undefined;
   }
 
@@ -222,8 +223,10 @@ export class Formation {
           "lost, or this directory is an old copy, start with an empty directory",
       );
     }
-    const reason = this.#whyNotForm() ?? await this.#options.whyNotForm?.();
+    const reason = this.#whyNotForm();
     if (reason !== undefined) return this.#waitFor(reason);
+    const problem = await this.#options.whyNotForm?.();
+    if (problem !== undefined) return this.#waitFor(problem.reason, problem.backup);
     // This node may have joined a cluster in the meantime.
     if (!this.#isEmpty) return;
     const members = [store.member, ...reports.map(({ member }) => member)]
@@ -353,8 +356,8 @@ export class Formation {
     });
   }
 
-  #waitFor(reason: string): void {
-    this.#problem = reason;
+  #waitFor(reason: string, backup?: string): void {
+    this.#problem = { reason, backup };
     if (this.#isLate) this.#warnOnce(`this node belongs to no cluster yet: ${reason}`);
   }
 

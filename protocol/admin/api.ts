@@ -562,5 +562,18 @@ export interface AdminError {
     readonly message: string;
     /** For `not_leader`: the leader, if it is known. */
     readonly leader_id?: number | null;
+    /** For `not_ready`: why the cluster has not formed, if that is known. Older nodes leave it out. */
+    readonly formation?: FormationProblem;
   };
+}
+
+/** Why a node still waits for its cluster to form. */
+export interface FormationProblem {
+  /** For people. Anyone can read it, so it contains no addresses. */
+  readonly reason: string;
+  /**
+   * Set if the node has no data, but could recover from a backup in cold storage: when that was
+   * made, as a text for people.
+   */
+  readonly backup?: string | undefined;
 }
