@@ -10,6 +10,7 @@ import {
   ERRORS,
   type EventsRetried,
   type FoldList,
+  type FormationProblem,
   type GroupMembers,
   type LeaderTransferred,
   type LifeForgotten,
@@ -50,6 +51,8 @@ export interface Refusal {
   readonly code?: ErrorCode;
   /** With `not_leader`: the leader that the node knows. */
   readonly leaderId?: number;
+  /** With `not_ready`: why the cluster has not formed. */
+  readonly formation?: FormationProblem | undefined;
   /** With `producer_epoch_stale`: the current epoch. */
   readonly epoch?: number;
 }
@@ -340,8 +343,13 @@ function noResponseError(url: string, error: unknown, lateMs: number | undefined
 export function refusal(status: number, text: string, epoch?: number): CallError {
   const error = (parseObject(text) as Partial<AdminError> | undefined)?.error;
   if (error === undefined) return new CallError(`the node responded with status ${status}`, status);
-  const { code, message, leader_id } = error;
-  return new CallError(message, status, { code, leaderId: leader_id ?? undefined, epoch });
+  const { code, message, leader_id, formation } = error;
+  return new CallError(message, status, {
+    code,
+    leaderId: leader_id ?? undefined,
+    formation,
+    epoch,
+  });
 }
 
 /** The innermost cause of a failed request, such as `connection refused (os error 111)`. */

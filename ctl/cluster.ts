@@ -2,6 +2,7 @@ import type { Absence, ClusterState } from "../protocol/mod.ts";
 import { CallError, metricsAt, NodeClient } from "./client.ts";
 import { Aborted, CliError, messageOf } from "./errors.ts";
 import type { Manifest } from "./manifest.ts";
+import { formationProblemIn } from "./older_releases.ts";
 import { inParallel } from "../client/parallel.ts";
 import { pause } from "./time.ts";
 import {
@@ -82,13 +83,12 @@ export class Cluster {
   /** A view of all nodes, as the sentence of health needs it. */
   stateOf({ nodes }: ClusterView): Pick<ClusterState, "nodes"> {
     return {
-      nodes: nodes.map(({ id, metrics, absence, trouble }, at) => ({
+      nodes: nodes.map(({ id, metrics, absence, formation }, at) => ({
         id,
         host: this.nodes[at]?.address.host,
         metrics,
         absence,
-        // As `respondUnformed()` has it.
-        reason: absence === "forming" ? trouble?.replace(/^.*has not formed yet: /, "") : undefined,
+        formation,
       })),
     };
   }
@@ -153,7 +153,9 @@ async function fetchView(node: NodeClient): Promise<NodeView> {
   ]);
   if ("error" in metrics) {
     const { error } = metrics;
-    return nodeView(id, undefined, messageOf(error), undefined, absenceOf(error));
+    const view = nodeView(id, undefined, messageOf(error), undefined, absenceOf(error));
+    if (view.absence !== "forming" || !(error instanceof CallError)) return view;
+    return { ...view, formation: error.refusal.formation ?? formationProblemIn(error.message) };
   }
   if (id === UNKNOWN_ID || metrics.node_id === id) {
     return nodeView(metrics.node_id, metrics, undefined, whyNotReady);

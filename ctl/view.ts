@@ -1,4 +1,10 @@
-import { type Absence, type GroupMetrics, lagsOf, type NodeMetrics } from "../protocol/mod.ts";
+import {
+  type Absence,
+  type FormationProblem,
+  type GroupMetrics,
+  lagsOf,
+  type NodeMetrics,
+} from "../protocol/mod.ts";
 
 /** The state of a node at one time. */
 export interface NodeView {
@@ -9,6 +15,8 @@ export interface NodeView {
   readonly trouble: string | undefined;
   /** The kind of this trouble. */
   readonly absence: Absence | undefined;
+  /** Why its cluster has not formed, if it waits for that. */
+  readonly formation?: FormationProblem;
   readonly whyNotReady: string | undefined;
   /** Its groups, by their numbers. */
   readonly groups: ReadonlyMap<number, GroupMetrics>;

@@ -1,4 +1,4 @@
-import type { ErrorCode, Health } from "../../protocol/mod.ts";
+import type { ErrorCode, FormationProblem, Health } from "../../protocol/mod.ts";
 import { type Reply, respondError } from "../reply.ts";
 import { type AuditLog, changeOf } from "../audit_log.ts";
 import { ADMIN_NEED, type Credentials, type Gate, refusalOf } from "../auth/mod.ts";
@@ -25,7 +25,7 @@ export interface AdminOptions {
     }
     | undefined;
   /** Why the cluster has not formed. */
-  readonly problem?: () => string | undefined;
+  readonly problem?: () => FormationProblem | undefined;
   /** Health of the node before the cluster has formed. */
   readonly health?: () => Health;
   readonly console: boolean;

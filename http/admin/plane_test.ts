@@ -19,7 +19,7 @@ function given(result?: OrderResult | { unavailable: "stopping" } | Error) {
   } as unknown as ShardRuntime; // the parts that orders use
   const streams = () => Promise.resolve(respond(200, {}));
   const handler = createAdminHandler({
-    problem: () => "no result from node 2 yet",
+    problem: () => ({ reason: "no result from node 2 yet" }),
     serving: () => result && { nodeId: 1, node, context: {} as HttpContext, streams },
     console: true,
     hostNames: [],
@@ -104,6 +104,7 @@ Deno.test("before the cluster has formed, only /healthz works", async () => {
     const { status, text } = await ask(path, method);
     assert.equal(status, 503);
     assert.match(text, /"not_ready".*has not formed yet: no result from node 2 yet/);
+    assert.deepEqual(JSON.parse(text).error.formation, { reason: "no result from node 2 yet" });
   }
 });
 

@@ -2,6 +2,7 @@ import { BackgroundTask, type Clock, type LogLine } from "../../io/mod.ts";
 import type { ShardRuntime } from "../../node/runtime.ts";
 import {
   type ClusterState,
+  type FormationProblem,
   type Health,
   type HealthMetrics,
   healthOf,
@@ -112,10 +113,10 @@ export class HealthMonitor {
   }
 }
 
-/** Health of a node whose cluster hasn't formed. @param reason if it is known */
-export function unformedHealth(id: number, reason: string | undefined): Health {
+/** Health of a node whose cluster hasn't formed. @param formation why, if it is known */
+export function unformedHealth(id: number, formation: FormationProblem | undefined): Health {
   return healthOf({
-    nodes: [{ id, host: undefined, metrics: undefined, absence: "forming", reason }],
+    nodes: [{ id, host: undefined, metrics: undefined, absence: "forming", formation }],
   });
 }
 

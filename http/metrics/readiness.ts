@@ -1,4 +1,5 @@
 import { isOtherVersion } from "../../peer/mod.ts";
+import type { AdminError, FormationProblem } from "../../protocol/mod.ts";
 import { nodeOf } from "../../storage/member.ts";
 import { type Reply, respond, respondError } from "../reply.ts";
 import type { NodeFacts } from "../context.ts";
@@ -77,8 +78,11 @@ export function health(): Reply {
   return respond(200, { "content-type": "text/plain", "cache-control": "no-store" }, "ok\n");
 }
 
-/** Response of a node whose cluster hasn't formed. @param problem why, if it is known */
-export function respondUnformed(problem: string | undefined): Reply {
-  const why = problem === undefined ? "" : `: ${problem}`;
-  return respondError("not_ready", {}, { message: `the cluster has not formed yet${why}` });
+/** Response of a node whose cluster hasn't formed. @param formation why, if it is known */
+export function respondUnformed(formation: FormationProblem | undefined): Reply {
+  const why = formation === undefined ? "" : `: ${formation.reason}`;
+  const message = `the cluster has not formed yet${why}`;
+  const { status, headers } = respondError("not_ready");
+  const body: AdminError = { error: { code: "not_ready", message, formation } };
+  return respond(status, headers, JSON.stringify(body));
 }

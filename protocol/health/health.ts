@@ -9,7 +9,7 @@
  * @module
  */
 
-import type { GroupMetrics, NodeMetrics } from "../admin/api.ts";
+import type { FormationProblem, GroupMetrics, NodeMetrics } from "../admin/api.ts";
 import { type Failing, stateOfWork } from "./failing.ts";
 import { HEALTH_CODES, type HealthCode, type Severity } from "./codes.ts";
 import { recoverCommands, replaceCommands, restoreCommands, startCommands } from "./commands.ts";
@@ -52,7 +52,7 @@ export interface NodeState {
   /** Why there are no metrics. */
   readonly absence: Absence | undefined;
   /** Why its cluster hasn't formed yet. */
-  readonly reason?: string | undefined;
+  readonly formation?: FormationProblem | undefined;
 }
 
 /** The part of a node's metrics that its health depends on. */
@@ -80,9 +80,6 @@ export interface ClusterState {
   readonly manifest?: string;
 }
 
-/** A node without data reports a backup in the bucket like this; see `node/cold/shared_store.ts`. */
-const BACKUP = /--recover latest to begin with the backup of (.*?)(?:, or |$)/;
-
 /** Describes a cluster in one sentence. */
 export function healthOf(cluster: ClusterState): Health {
   const groups = groupsOf(cluster);
@@ -109,14 +106,14 @@ function withoutGroups(cluster: ClusterState): Health {
   const [first] = forming;
   if (first !== undefined) {
     const ids = forming.map(({ id }) => id);
-    const [, backup] = forming.map(({ reason }) => BACKUP.exec(reason ?? "")).find(Boolean) ?? [];
+    const [backup] = forming.flatMap(({ formation }) => formation?.backup ?? []);
     if (backup !== undefined) {
       const sentence = "Nothing works, and waiting doesn't help: all nodes have lost their data. " +
         `Recover the cluster from the backup of ${backup}.`;
       return say("majority_lost", sentence, ids, restoreCommands(cluster));
     }
     // The first node forms the cluster, and the others only wait for it.
-    const { reason = "it is starting" } = first;
+    const reason = first.formation?.reason ?? "it is starting";
     const down = nodes.filter(({ absence }) => absence === "down");
     const sentence =
       `Nothing works yet: ${named(ids)} ${has(ids)} no data, and the cluster has not ` +
@@ -381,7 +378,7 @@ function weakened(cluster: ClusterState, groups: readonly GroupState[]): Health 
   const [outsider] = nodes.filter(({ absence }) => absence === "forming");
   if (late.length === 0 && outsider !== undefined) {
     const sentence =
-      `Writes go on, but node ${outsider.id} can't join the cluster: ${outsider.reason}.`;
+      `Writes go on, but node ${outsider.id} can't join the cluster: ${outsider.formation?.reason}.`;
     return say("not_joined", sentence, [outsider.id]);
   }
   if (late.length === 0) return undefined;

@@ -352,3 +352,17 @@ Deno.test("healthOf() says to check the MTU if connections break again and again
   );
   assert.match(sentenceOf([1, 2], [1, 3], [2, 3]), /^Writes stop again and again: .* 1, 2 and 3 /);
 });
+
+Deno.test("healthOf() advises a recovery if a node without data names a backup", () => {
+  const healthWith = (backup: string | undefined) => {
+    const formation = { reason: "the store has data", backup };
+    return healthOf({
+      nodes: [{ id: 1, host: undefined, metrics: undefined, absence: "forming", formation }],
+    });
+  };
+  const { code, sentence } = healthWith("2026-01-02 03:04:05 UTC");
+  assert.equal(code, "majority_lost");
+  assert.match(sentence, /Recover the cluster from the backup of 2026-01-02 03:04:05 UTC\.$/);
+  assert.equal(healthWith(undefined).code, "not_formed");
+  assert.match(healthWith(undefined).sentence, /has not formed: the store has data\.$/);
+});
