@@ -40,6 +40,8 @@ export interface ErrorDetails {
   readonly offset?: string | undefined;
   /** See {@linkcode UrsulaError.results}. */
   readonly results?: readonly (Appended | UrsulaError)[] | undefined;
+  /** See {@linkcode UrsulaError.url}. */
+  readonly url?: string | undefined;
   /** The cause of this error. */
   readonly cause?: unknown;
 }
@@ -70,6 +72,8 @@ export class UrsulaError extends Error {
   declare readonly offset: string | undefined;
   /** The results of `appendBatch()` for each message. Messages without a result were not sent. */
   declare readonly results: readonly (Appended | UrsulaError)[] | undefined;
+  /** With `unreachable`: where the request was sent. Undefined if it still waited for its token. */
+  declare readonly url: string | undefined;
 
   /** For code that throws the same errors, such as a mock. */
   constructor(code: ErrorCode, message: string, details?: ErrorDetails) {

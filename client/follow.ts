@@ -175,7 +175,8 @@ export async function* batchesOf<T, S>(
       signal,
       retryMs: isConnected ? Infinity : undefined,
     }).catch((reason) => {
-      if (/no response$/.test(reason?.message)) {
+      // The request was sent, and has neither failed nor got a response.
+      if (reason?.code === "unreachable" && reason.url && !reason.cause) {
         reason.message += "; maybe a proxy holds it back until it is complete";
       }
       throw reason;

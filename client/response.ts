@@ -115,6 +115,7 @@ export async function resultOf(
       status,
       offset: received && offsetOf(received) || undefined,
       maybeApplied: isUnknown && !READS.test(method),
+      url: !status && isSent ? url : undefined,
       cause: reason,
     },
   );

@@ -30,8 +30,7 @@ export function connect(
 /** What went wrong with a request for a stream, in one line. */
 export function whyFailed(error: unknown): string {
   if (!(error instanceof UrsulaError)) return messageOf(error);
-  const { code, status, message, cause } = error;
-  const url = /^[A-Z]+ (\S+): /.exec(message)?.[1];
+  const { code, status, url, cause } = error;
   if (code === "unreachable" && url !== undefined) return noResponseText(url, cause);
   return code === "unexpected_response" && status >= 400
     ? `the node responded with status ${status}`

@@ -148,6 +148,8 @@ async function jsonOf(
 async function causeIn(stream: Messages, line: Uint8Array): Promise<string> {
   // No stream ends there, so that nothing is ever stored.
   const ifMatch = `${Number.MAX_SAFE_INTEGER}`;
-  const why = await stream.append(line, { ifMatch }).then(() => "", whyFailed);
-  return /is not valid JSON(: .*)/.exec(why)?.[1] ?? "";
+  const error: unknown = await stream.append(line, { ifMatch }).catch((reason) => reason);
+  if (!(error instanceof UrsulaError) || error.code !== "invalid_json") return "";
+  // What comes before the colon is about the body of the request, which the user hasn't seen.
+  return /: .*/.exec(whyFailed(error))?.[0] ?? "";
 }
