@@ -10,13 +10,15 @@
  */
 
 import type { FormationProblem, GroupMetrics, NodeMetrics } from "../admin/api.ts";
-import { type Failing, stateOfWork } from "./failing.ts";
 import { HEALTH_CODES, type HealthCode, type Severity } from "./codes.ts";
 import { recoverCommands, replaceCommands, restoreCommands, startCommands } from "./commands.ts";
 import { count, groupsOf, type GroupState, type VoterState } from "./groups.ts";
 import { growthOf } from "./growth.ts";
 import { areSpare, brokenLinks, haveQuorums, unstableLinks } from "./links.ts";
 import { disks, has, is, named, utc, writes } from "./words.ts";
+
+/** What a cluster does for clients, and what can fail because of their programs. */
+export type Failing = "subscriptions" | "folds";
 
 /** Health of a cluster. */
 export interface Health {
@@ -97,6 +99,23 @@ function working({ nodes }: ClusterState): Health {
   const growth = growthOf(groups, nodes.map(({ id }) => id));
   if (growth === undefined || work.failing !== undefined) return { ...say("ok", ""), ...work };
   return say(growth.isCopying ? "catching_up" : "ok", growth.sentence, growth.needed);
+}
+
+/** Says what fails although all of these nodes work. */
+function stateOfWork(nodes: readonly Pick<NodeMetrics, "subscriptions" | "folds">[]): {
+  readonly sentence: string;
+  readonly failing?: readonly Failing[];
+} {
+  const failing: Failing[] = [];
+  const isFailing = nodes.some(({ subscriptions }) => {
+    const { failing = {}, streams_failing = 0 } = subscriptions ?? {};
+    return streams_failing > 0 || Object.values(failing).some((count) => count > 0);
+  });
+  if (isFailing) failing.push("subscriptions");
+  if (nodes.some(({ folds }) => (folds?.failed ?? 0) > 0)) failing.push("folds");
+  return failing.length === 0
+    ? { sentence: "Everything works." }
+    : { sentence: `Streams work, but ${failing.join(" and ")} fail.`, failing };
 }
 
 /** No node has reported a group. */
