@@ -1,3 +1,14 @@
+/**
+ * The console: a page in the browser that shows the streams and the cluster. Begin here, where the
+ * address (`route.ts`) selects a page. `build.ts` bundles everything for the server.
+ *
+ * `pages/` has the pages and their parts, `ui/` the controls that they share, and `style/` the CSS.
+ * `api/` talks to the server. `messages/` loads the messages of a stream, `search/` looks through
+ * them, `charts/` draws the load, and `text/` parses and formats values.
+ *
+ * @module
+ */
+
 import { render } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { pollHealth } from "./api/health.ts";

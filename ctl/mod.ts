@@ -14,6 +14,10 @@
  * @module
  */
 
+// To read the code, begin with `program.ts`, which defines all commands and their options. `verbs/`
+// has what each command does. They talk to one node with `client.ts`, to all with `cluster.ts`, and
+// reach the terminal and files only through `machine.ts`, so that tests can replace these.
+
 import process from "node:process";
 import { endWithNpm } from "../io/npm.ts";
 import { requireRuntime } from "../io/runtime.ts";

@@ -2,6 +2,10 @@
  * What server and clients share: headers, offsets, error codes, and how to read paths and queries.
  * Imports no other folder and does no I/O.
  *
+ * Begin with `path.ts`, which says what a URL refers to, and `errors.ts`. `admin/` has what nodes
+ * exchange with `ursulactl` and the console, above all the paths and JSON in `admin/api.ts`.
+ * `health/` sums up the metrics of all nodes in one sentence, beginning in `health/health.ts`.
+ *
  * In comments, `protocol §5.1` is a section of the Durable Streams Protocol:
  * https://github.com/durable-streams/durable-streams/blob/main/PROTOCOL.md
  *

@@ -34,7 +34,7 @@ export interface Query {
   readonly until: string | undefined;
   /** Incarnation of the stream that the request is for. */
   readonly incarnation: string | undefined;
-  /** The same, from `offset` or `until`; see `parseEventId()`. */
+  /** The incarnation that `offset` or `until` contains, if it is the id of an event. */
   readonly offsetIncarnation: string | undefined;
   /** Lists: the start of all names. */
   readonly prefix: string | undefined;

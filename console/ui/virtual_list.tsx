@@ -63,7 +63,7 @@ interface RenderedRow<T> {
   readonly node: VNode;
 }
 
-/** See {@linkcode VirtualListProps}. */
+/** A list that only renders the rows in view, so that it can have very many. */
 export function VirtualList<T>(props: VirtualListProps<T>) {
   const { label, columns, rowCount, rowHeight, firstNumber = 0, selected, onVisible, order } =
     props;

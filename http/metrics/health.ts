@@ -125,7 +125,10 @@ export function respondHealth(health: Health | undefined): Reply {
   return respondJson(200, health ?? STARTING);
 }
 
-/** The same for everybody who can read. Leaves out commands, which contain addresses and paths. */
+/**
+ * `GET /__ursula/health` for everybody who can read. Leaves out commands, which contain addresses and
+ * paths.
+ */
 export function respondPublicHealth(health: Health | undefined): Reply {
   return respondHealth({ ...health ?? STARTING, commands: [] });
 }

@@ -10,7 +10,7 @@ import { peersOf } from "./peers.ts";
  * leader since its start, reaches a majority, and isn't shutting down. Otherwise 503 with a reason.
  *
  * If a group has no leader, the response only mentions it, because no other node would be better.
- * The same applies to a disk that is almost full, as long as the node can answer reads.
+ * It also only mentions a disk that is almost full, as long as the node can serve reads.
  */
 export function readiness(facts: NodeFacts): Reply {
   const message = whyNotReady(facts);

@@ -290,7 +290,7 @@ export interface NodeSample {
   readonly read_errors?: number;
   /** Median duration of appends, including failed ones; null if there were none. */
   readonly append_ms_p50: number | null;
-  /** 99th percentile of the same. */
+  /** 99th percentile of the durations of appends; null if there were none. */
   readonly append_ms_p99: number | null;
   /** Open long-polls and SSE responses. */
   readonly live_readers: number;

@@ -218,7 +218,7 @@ function unstable({ nodes }: ClusterState, groups: readonly GroupState[]): Healt
     quorum,
     voters: voters.map(({ id, state }) => ({ id, state: ids.includes(id) ? "up" : state })),
   }));
-  // A node that gets no long answers from any other one can't know more about them.
+  // A node that gets no long replies from any other one can't know more about them.
   const isBlind = nodes.filter(({ metrics }) => metrics).length === 1;
   const goesOn = !isBlind && haveQuorums(pairs, running);
   const effect = !goesOn

@@ -7,7 +7,7 @@
 
 import type { NodeMetrics } from "../admin/api.ts";
 
-/** What a node reports; undefined if it hasn't answered. */
+/** What a node reports; undefined if it hasn't responded. */
 interface Reporter {
   readonly id: number;
   readonly metrics: Pick<NodeMetrics, "peers"> | undefined;
