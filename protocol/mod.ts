@@ -29,6 +29,5 @@ export * from "./admin/lag.ts";
 export * from "./names.ts";
 export * from "./offset.ts";
 export * from "./path.ts";
-export * from "./admin/placement.ts";
 export * from "./query.ts";
 export * from "./timestamp.ts";
