@@ -2,13 +2,14 @@ import { BackgroundTask, type Clock, type LogLine } from "../../io/mod.ts";
 import type { ShardRuntime } from "../../node/runtime.ts";
 import {
   type ClusterState,
+  type FormationProblem,
   type Health,
   type HealthMetrics,
   healthOf,
   type NodeState,
 } from "../../protocol/mod.ts";
 import { type Reply, respondJson } from "../reply.ts";
-import { decodeReply } from "../admin/nodes.ts";
+import { decodeReply } from "../admin/forwarded_reply.ts";
 import type { NodeFacts } from "./context.ts";
 import { reportOf } from "./report.ts";
 
@@ -112,10 +113,10 @@ export class HealthMonitor {
   }
 }
 
-/** Health of a node whose cluster hasn't formed. @param reason if it is known */
-export function unformedHealth(id: number, reason: string | undefined): Health {
+/** Health of a node whose cluster hasn't formed. @param formation why, if it is known */
+export function unformedHealth(id: number, formation: FormationProblem | undefined): Health {
   return healthOf({
-    nodes: [{ id, host: undefined, metrics: undefined, absence: "forming", reason }],
+    nodes: [{ id, host: undefined, metrics: undefined, absence: "forming", formation }],
   });
 }
 
@@ -124,7 +125,10 @@ export function respondHealth(health: Health | undefined): Reply {
   return respondJson(200, health ?? STARTING);
 }
 
-/** The same for everybody who can read. Leaves out commands, which contain addresses and paths. */
+/**
+ * `GET /__ursula/health` for everybody who can read. Leaves out commands, which contain addresses and
+ * paths.
+ */
 export function respondPublicHealth(health: Health | undefined): Reply {
   return respondHealth({ ...health ?? STARTING, commands: [] });
 }

@@ -6,8 +6,6 @@
 
 import type { ErrorCode } from "../errors.ts";
 
-export type * from "./node_metrics.ts";
-
 /** All paths of the admin API begin like this. */
 export const ADMIN_PREFIX = "/__ursula";
 
@@ -90,6 +88,156 @@ export const ADMIN_PATHS = {
     }`,
 } as const;
 
+/** What the leader of a group knows about another member. */
+export interface FollowerMetrics {
+  readonly node_id: number;
+  /** Index up to which its log matches the leader's. */
+  readonly match_index: number;
+  /** Id of its store. Older nodes leave it out. */
+  readonly store_id?: string;
+  /** Time since its last message. */
+  readonly silent_ms: number;
+  /** Set if it lacks entries and doesn't catch up. Older nodes leave it out. */
+  readonly stalled?: StalledMetrics | null;
+}
+
+/** A member that runs, but doesn't catch up with its leader. */
+export interface StalledMetrics {
+  /** Number of entries that it lacks. */
+  readonly entries: number;
+  /** When it last made progress, in ms since the Unix epoch. */
+  readonly since_ms: number;
+}
+
+/** A group in the metrics of a node. Releases can add fields. */
+export interface GroupMetrics {
+  readonly id: number;
+  /** Index of the shard that has it. */
+  readonly core_id: number;
+  /** The leader, if this node knows it. */
+  readonly leader_id: number | null;
+  /** Whether this node leads it. */
+  readonly leads: boolean;
+  readonly current_term: number;
+  readonly last_log_index: number;
+  readonly committed_index: number;
+  readonly last_applied_index: number;
+  /** Time of the newest log entry, in ms since the Unix epoch. Older nodes leave it out. */
+  readonly newest_entry_ms?: number;
+  readonly voters: readonly number[];
+  readonly learners: readonly number[];
+  /** By node id: id of the store that the voter had when it joined. */
+  readonly voter_stores: Readonly<Record<string, string>>;
+  /** Id of this node's store. If it isn't the one in `voter_stores`, the node has lost its data. */
+  readonly store_id: string;
+  /** Number of missing entries, as far as this node knows. */
+  readonly lag: number;
+  /** Whether this node is a voter. */
+  readonly votes: boolean;
+  /** Whether it has caught up with a leader since its start. */
+  readonly caught_up: boolean;
+  /**
+   * Set if it takes part in nothing any more, because confirmed data was lost: on other nodes, while
+   * this one still has it, or on this node. Older nodes leave it out.
+   */
+  readonly halted?: "lost_elsewhere" | "lost_here" | null;
+  readonly hot_bytes: number;
+  readonly cold_bytes: number;
+  readonly streams: number;
+  /** Objects that it still has to copy to its own store. */
+  readonly cold_objects_lacking: number;
+  /** Other members. Only the leader reports them. */
+  readonly followers?: readonly FollowerMetrics[];
+}
+
+/** Something that an operator should know or repair. */
+export interface NodeWarning {
+  /** The subject, such as `disk` or `clock`. Several nodes can report the same warning. */
+  readonly code: string;
+  /** The affected node. It can be another one than the node that reports this. */
+  readonly node_id: number;
+  /** The problem and what to do, in one line. */
+  readonly message: string;
+}
+
+/** The settings of a node that change in several rounds of restarts. */
+export interface SettingStages {
+  /** Which secret it accepts besides its own. `one`: no other. `none`: it has no secret. */
+  readonly secret: "none" | "one" | "next" | "previous";
+  /** How it uses TLS with other nodes. */
+  readonly tls: "off" | "accept" | "prefer" | "require";
+  /** `s3://BUCKET/ROOT`, or the name of another backend. */
+  readonly cold_storage: string;
+}
+
+/** How far the objects have moved to another cold store. */
+export interface ColdMoveMetrics {
+  /** As `s3://BUCKET/ROOT`. */
+  readonly to: string;
+  /** Groups of the cluster that may have objects which are not there. */
+  readonly groups_left: number;
+  /** Nodes that aren't connected, or don't take part yet. Nothing is copied until they do. */
+  readonly waits_for: readonly number[];
+}
+
+/** Expiry of a certificate, or of the authorities that a node trusts. */
+export interface CertificateMetrics {
+  readonly expires_at_ms: number;
+  /** Whole days; negative after it has expired. */
+  readonly days_left: number;
+}
+
+/** Response of `GET metrics`, as far as clients use it. Releases can add fields. */
+export interface NodeMetrics {
+  readonly node_id: number;
+  readonly cluster_id: string;
+  readonly version: string;
+  /** Git commit of the program; null if it is unknown. Older nodes leave it out. */
+  readonly commit?: string | null;
+  /** Version of the protocol between nodes. Left out by older nodes. */
+  readonly peer_protocol?: number;
+  /** Older nodes leave it out. */
+  readonly stages?: SettingStages | null;
+  /** Bytes of the largest buckets in the groups that it leads. Older nodes leave it out. */
+  readonly buckets?: Readonly<Record<string, number>>;
+  /** Null unless it was started with `--cold-move-to`. Older nodes leave it out. */
+  readonly cold_move?: ColdMoveMetrics | null;
+  readonly uptime_ms: number;
+  /** Whether it leads as few groups as possible, see {@linkcode Maintenance}. */
+  readonly draining: boolean;
+  /** Whether it is shutting down. */
+  readonly stopping: boolean;
+  /** Older nodes leave it out. */
+  readonly warnings?: readonly NodeWarning[];
+  /** By purpose. Older nodes leave it out. */
+  readonly certificates?: Readonly<Record<string, CertificateMetrics>>;
+  /** How far its clock is ahead of the others; null without others. Older nodes leave it out. */
+  readonly clock?: { readonly ahead_ms: number } | null;
+  /** Whether its disk is almost full, so that it accepts no new data. Older nodes leave it out. */
+  readonly disk_low?: boolean;
+  /** Its shards. */
+  readonly cores?: readonly {
+    /** Whether writes to the disk have taken more than a second lately. */
+    readonly disk_slow?: boolean;
+  }[];
+  /** Connections to other nodes. */
+  readonly peers?: {
+    readonly nodes?: Readonly<
+      Record<string, { readonly connected: boolean; readonly unstable?: true }>
+    >;
+  };
+  /** The groups that the node has. */
+  readonly raft_groups: readonly GroupMetrics[];
+  /** Groups that only other nodes have; null if each should have all. Older nodes leave it out. */
+  readonly groups_elsewhere?: number | null;
+  /** Of the groups that it leads: subscriptions by type, and streams. Older nodes leave some out. */
+  readonly subscriptions?: {
+    readonly failing?: Readonly<Record<string, number>>;
+    readonly streams_failing?: number;
+  } | null;
+  readonly folds?: { readonly failed: number } | null;
+}
+
 /** The nodes of the cluster. */
 export interface NodeList {
   /** The node that responds. */
@@ -142,7 +290,7 @@ export interface NodeSample {
   readonly read_errors?: number;
   /** Median duration of appends, including failed ones; null if there were none. */
   readonly append_ms_p50: number | null;
-  /** 99th percentile of the same. */
+  /** 99th percentile of the durations of appends; null if there were none. */
   readonly append_ms_p99: number | null;
   /** Open long-polls and SSE responses. */
   readonly live_readers: number;
@@ -406,6 +554,56 @@ export interface ColdFlushed {
   readonly flushed_bytes: number;
 }
 
+/** Which nodes the cluster has, and which groups they have: `GET /__ursula/placement`. */
+export interface PlacementReport {
+  /** Voters that each group should have; null if all nodes have all groups. */
+  readonly replicas: number | null;
+  /** When the groups of a lost node get new replicas, in ms. */
+  readonly replace_after_ms: number | null;
+  /** Empty if all nodes have all groups. */
+  readonly nodes: readonly PlacedNodeReport[];
+  /** Groups that don't have the nodes that they should have, and are on their way. */
+  readonly moving: number;
+  /** What these groups are doing, the most frequent first. Older nodes don't say it. */
+  readonly moves?: readonly PlacementMove[];
+  /** Groups with fewer voters than `replicas`. */
+  readonly groups_short: number;
+  /** Groups with several voters in one zone, although there are others. */
+  readonly groups_in_one_zone: number;
+  /** As many nodes can have replicas: one for each of all groups' replicas. */
+  readonly nodes_max: number;
+}
+
+/** Groups that are on their way for the same reason. */
+export interface PlacementMove {
+  /** Such as `copying to node 4, 40 %`, `waiting for node 5` or `no progress for 2 m 0 s, because …`. */
+  readonly reason: string;
+  readonly groups: number;
+}
+
+/** A node of a {@linkcode PlacementReport}. */
+export interface PlacedNodeReport {
+  readonly node_id: number;
+  /** Its address for clients. */
+  readonly url: string;
+  readonly zone: string;
+  readonly role: "full" | "reader";
+  /**
+   * - `active`: it is in use.
+   * - `absent`: no other node reaches it.
+   * - `lost`: it was absent for too long, and others have got its groups.
+   * - `leaving`: its groups move to other nodes.
+   * - `removable`: it has no groups any more, so its machine can go.
+   */
+  readonly state: "active" | "absent" | "lost" | "leaving" | "removable";
+  /** Groups that it has now. */
+  readonly groups: number;
+  /** Groups that it should have. */
+  readonly groups_planned: number;
+  /** Groups that it leads. */
+  readonly leads: number;
+}
+
 /** JSON body of an error. */
 export interface AdminError {
   readonly error: {
@@ -414,5 +612,18 @@ export interface AdminError {
     readonly message: string;
     /** For `not_leader`: the leader, if it is known. */
     readonly leader_id?: number | null;
+    /** For `not_ready`: why the cluster has not formed, if that is known. Older nodes leave it out. */
+    readonly formation?: FormationProblem;
   };
+}
+
+/** Why a node still waits for its cluster to form. */
+export interface FormationProblem {
+  /** For people. Anyone can read it, so it contains no addresses. */
+  readonly reason: string;
+  /**
+   * Set if the node has no data, but could recover from a backup in cold storage: when that was
+   * made, as a text for people.
+   */
+  readonly backup?: string | undefined;
 }

@@ -9,14 +9,16 @@
  * @module
  */
 
-import type { GroupMetrics, NodeMetrics } from "../admin/node_metrics.ts";
-import { type Failing, stateOfWork } from "./failing.ts";
+import type { FormationProblem, GroupMetrics, NodeMetrics } from "../admin/api.ts";
 import { HEALTH_CODES, type HealthCode, type Severity } from "./codes.ts";
 import { recoverCommands, replaceCommands, restoreCommands, startCommands } from "./commands.ts";
 import { count, groupsOf, type GroupState, type VoterState } from "./groups.ts";
 import { growthOf } from "./growth.ts";
 import { areSpare, brokenLinks, haveQuorums, unstableLinks } from "./links.ts";
 import { disks, has, is, named, utc, writes } from "./words.ts";
+
+/** What a cluster does for clients, and what can fail because of their programs. */
+export type Failing = "subscriptions" | "folds";
 
 /** Health of a cluster. */
 export interface Health {
@@ -52,7 +54,7 @@ export interface NodeState {
   /** Why there are no metrics. */
   readonly absence: Absence | undefined;
   /** Why its cluster hasn't formed yet. */
-  readonly reason?: string | undefined;
+  readonly formation?: FormationProblem | undefined;
 }
 
 /** The part of a node's metrics that its health depends on. */
@@ -80,9 +82,6 @@ export interface ClusterState {
   readonly manifest?: string;
 }
 
-/** A node without data reports a backup in the bucket like this; see `node/cold/shared_store.ts`. */
-const BACKUP = /--recover latest to begin with the backup of (.*?)(?:, or |$)/;
-
 /** Describes a cluster in one sentence. */
 export function healthOf(cluster: ClusterState): Health {
   const groups = groupsOf(cluster);
@@ -102,6 +101,23 @@ function working({ nodes }: ClusterState): Health {
   return say(growth.isCopying ? "catching_up" : "ok", growth.sentence, growth.needed);
 }
 
+/** Says what fails although all of these nodes work. */
+function stateOfWork(nodes: readonly Pick<NodeMetrics, "subscriptions" | "folds">[]): {
+  readonly sentence: string;
+  readonly failing?: readonly Failing[];
+} {
+  const failing: Failing[] = [];
+  const isFailing = nodes.some(({ subscriptions }) => {
+    const { failing = {}, streams_failing = 0 } = subscriptions ?? {};
+    return streams_failing > 0 || Object.values(failing).some((count) => count > 0);
+  });
+  if (isFailing) failing.push("subscriptions");
+  if (nodes.some(({ folds }) => (folds?.failed ?? 0) > 0)) failing.push("folds");
+  return failing.length === 0
+    ? { sentence: "Everything works." }
+    : { sentence: `Streams work, but ${failing.join(" and ")} fail.`, failing };
+}
+
 /** No node has reported a group. */
 function withoutGroups(cluster: ClusterState): Health {
   const { nodes, seenFrom } = cluster;
@@ -109,14 +125,14 @@ function withoutGroups(cluster: ClusterState): Health {
   const [first] = forming;
   if (first !== undefined) {
     const ids = forming.map(({ id }) => id);
-    const [, backup] = forming.map(({ reason }) => BACKUP.exec(reason ?? "")).find(Boolean) ?? [];
+    const [backup] = forming.flatMap(({ formation }) => formation?.backup ?? []);
     if (backup !== undefined) {
       const sentence = "Nothing works, and waiting doesn't help: all nodes have lost their data. " +
         `Recover the cluster from the backup of ${backup}.`;
       return say("majority_lost", sentence, ids, restoreCommands(cluster));
     }
     // The first node forms the cluster, and the others only wait for it.
-    const { reason = "it is starting" } = first;
+    const reason = first.formation?.reason ?? "it is starting";
     const down = nodes.filter(({ absence }) => absence === "down");
     const sentence =
       `Nothing works yet: ${named(ids)} ${has(ids)} no data, and the cluster has not ` +
@@ -202,7 +218,7 @@ function unstable({ nodes }: ClusterState, groups: readonly GroupState[]): Healt
     quorum,
     voters: voters.map(({ id, state }) => ({ id, state: ids.includes(id) ? "up" : state })),
   }));
-  // A node that gets no long answers from any other one can't know more about them.
+  // A node that gets no long replies from any other one can't know more about them.
   const isBlind = nodes.filter(({ metrics }) => metrics).length === 1;
   const goesOn = !isBlind && haveQuorums(pairs, running);
   const effect = !goesOn
@@ -381,7 +397,7 @@ function weakened(cluster: ClusterState, groups: readonly GroupState[]): Health 
   const [outsider] = nodes.filter(({ absence }) => absence === "forming");
   if (late.length === 0 && outsider !== undefined) {
     const sentence =
-      `Writes go on, but node ${outsider.id} can't join the cluster: ${outsider.reason}.`;
+      `Writes go on, but node ${outsider.id} can't join the cluster: ${outsider.formation?.reason}.`;
     return say("not_joined", sentence, [outsider.id]);
   }
   if (late.length === 0) return undefined;
