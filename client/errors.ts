@@ -40,7 +40,7 @@ export interface ErrorDetails {
   readonly offset?: string | undefined;
   /** The result for each message of a batch. */
   readonly results?: readonly (Appended | UrsulaError)[] | undefined;
-  /** See {@linkcode UrsulaError.url}. */
+  /** Where a request without a response was sent. */
   readonly url?: string | undefined;
   /** The cause of this error. */
   readonly cause?: unknown;

@@ -23,7 +23,6 @@
  * @module
  */
 
-export { erasedWithinMs } from "./cold/cold.ts";
 export {
   adminProblem,
   asksForTokens,
@@ -31,16 +30,12 @@ export {
   configFromInput,
   type ConfigInput,
   isAlone,
-  isLoopback,
   memoryWarning,
 } from "./config/mod.ts";
-export { PeerConnections } from "./formation/cluster_member.ts";
-export { createLog, type Log, type LogFields } from "./log.ts";
+export { createLog, type Log } from "./log.ts";
 export { Node } from "./node.ts";
-export { withNodes } from "./placement/join.ts";
+export { withKnownNodes } from "./placement/join.ts";
 export { peersOf } from "./placement/table.ts";
 export { isInStore } from "./recovery/recovery.ts";
-export { ShardRuntime } from "./runtime.ts";
-export type { FromWorker, ToWorker } from "./shard_workers.ts";
+export type { Io, ShardRuntime } from "./runtime.ts";
 export { stagesOf } from "./stages.ts";
-export type { Webhooks } from "./subscriptions/delivery.ts";

@@ -203,7 +203,7 @@ export class Node {
       const hooks = {
         onFatal: this.#onFatal,
         log: (line: string, level: LineLevel = "info") => this.#parts.log(level, line),
-        forNode: doerOf(this.#store, this.#cluster),
+        forNode: nodeTaskHandlerOf(this.#store, this.#cluster),
       };
       const { io } = this.#parts;
       const { connections } = this.#cluster;
@@ -352,7 +352,7 @@ function placementSetupOf(config: Config): PlacementSetup {
 }
 
 /** Returns what does the tasks of a node's shards. */
-export function doerOf(
+export function nodeTaskHandlerOf(
   store: Pick<Store, "becomePartial">,
   { runs }: Pick<ClusterMember, "runs">,
 ): (task: NodeTask) => Promise<Uint8Array> {

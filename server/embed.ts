@@ -8,15 +8,18 @@ import {
   type Config,
   configFromInput,
   type ConfigInput,
+  createLog,
+  type Io,
   isAlone,
+  isInStore,
+  type Log,
   memoryWarning,
-} from "../node/config/mod.ts";
-import { createLog, type Log } from "../node/log.ts";
-import { withNodes } from "../node/placement/join.ts";
-import { peersOf } from "../node/placement/table.ts";
-import { Node } from "../node/node.ts";
-import { isInStore } from "../node/recovery/recovery.ts";
-import type { Io, ShardRuntime } from "../node/runtime.ts";
+  Node,
+  peersOf,
+  type ShardRuntime,
+  stagesOf,
+  withKnownNodes,
+} from "../node/mod.ts";
 import { ADMIN_PATHS, type Health } from "../protocol/mod.ts";
 import { type AdminOptions, createAdminHandler } from "../http/admin/mod.ts";
 import type { Reply } from "../http/reply.ts";
@@ -40,7 +43,6 @@ import type { HttpHeaders, HttpRequest } from "../http/request.ts";
 import { Samples } from "../http/metrics/history.ts";
 import { renewNetwork, Security, type SecuritySetup } from "./security.ts";
 import { type PlaneSetup, settingsOf } from "./settings.ts";
-import { stagesOf } from "../node/stages.ts";
 import { type Machine, systemMachine } from "./machine.ts";
 import type { HttpSettings } from "../http/settings.ts";
 import type { NodeIdentity } from "../http/metrics/context.ts";
@@ -163,7 +165,7 @@ async function prepareParts(
   const { auth } = security.setup;
   const gate = auth && new Gate(auth, clock, (line) => log("warn", line));
   const network = machine.networkOf(security.setup);
-  const config = await withNodes(given, { clock, random, disk, network }, lineLogOf(log));
+  const config = await withKnownNodes(given, { clock, random, disk, network }, lineLogOf(log));
   const tracer = await machine.openTracer(VERSION);
   const memoryBytes = machine.memoryBytes();
   const warning = memoryWarning(config.profile, memoryBytes);

@@ -105,5 +105,5 @@ export type { Errands, ListRange } from "./streams/questions.ts";
 export { streamFacts } from "./streams/fields.ts";
 export type { MaybePromise } from "../group/mod.ts";
 export type { LineLevel, LogLine } from "../io/mod.ts";
-export { mostOf, Rates } from "./load/rates.ts";
+export { largestKeysOf, Rates } from "./load/rates.ts";
 export { type Total, UsageLedger, type Use } from "./load/usage.ts";

@@ -1,4 +1,3 @@
-import type { ComponentChildren } from "preact";
 import { useMemo } from "preact/hooks";
 import { readBusy } from "../api/cluster.ts";
 import { isForOperators } from "../api/server.ts";
@@ -7,6 +6,7 @@ import { formatBytes, formatCount, formatGrowth, formatTime, plural } from "../t
 import { visibleLine } from "../text/visible.ts";
 import { AsideHeader } from "../ui/aside_header.tsx";
 import { Command } from "../ui/command.tsx";
+import { Fact } from "../ui/fact.tsx";
 import { useLoaded } from "../ui/loaded.ts";
 import { FoldFacts } from "./fold.tsx";
 import { Programs } from "./programs.tsx";
@@ -85,15 +85,5 @@ function BusyFacts({ name: { bucket, stream } }: { name: StreamName }) {
       <Fact name="Appends">{`${formatCount(found.appends_per_second)} per second`}</Fact>
       <Fact name="Live readers">{formatCount(found.live_readers)}</Fact>
     </>
-  );
-}
-
-/** A name with its value. */
-export function Fact({ name, children }: { name: string; children: ComponentChildren }) {
-  return (
-    <div>
-      <dt>{name}</dt>
-      <dd>{children}</dd>
-    </div>
   );
 }

@@ -8,7 +8,7 @@ import { AsideHeader } from "../ui/aside_header.tsx";
 import { useLoaded } from "../ui/loaded.ts";
 import { Placeholder } from "../ui/problem.tsx";
 import { ContentView } from "./content_view.tsx";
-import { Fact } from "./facts.tsx";
+import { Fact } from "../ui/fact.tsx";
 
 /** The fold of a stream and its progress. Shows nothing without a fold. */
 export function FoldFacts(

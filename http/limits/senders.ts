@@ -1,6 +1,6 @@
 import type { Clock } from "../../io/mod.ts";
 import type { BusySender, LimitName } from "../../protocol/mod.ts";
-import { mostOf, Rates } from "../../shard/mod.ts";
+import { largestKeysOf, Rates } from "../../shard/mod.ts";
 import { type Credentials, effectiveLimits, type Limits } from "../auth/mod.ts";
 import { Sender } from "./sender.ts";
 
@@ -104,7 +104,7 @@ export class Senders {
       }
       reasons.set(name, sums);
     }
-    return Array.from(mostOf(requests, bytes, connections, refusals), (sender) => ({
+    return Array.from(largestKeysOf(requests, bytes, connections, refusals), (sender) => ({
       sender,
       connections: connections.get(sender) ?? 0,
       requests_per_second: requests.get(sender) ?? 0,

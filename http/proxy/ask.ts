@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import { UrlPatterns, WebhookError } from "../../io/egress/mod.ts";
+import { EgressError, UrlPatterns } from "../../io/egress/mod.ts";
 import {
   CONTENT_SECURITY_POLICY,
   CONTENT_TYPE,
@@ -76,7 +76,7 @@ async function send(context: ProxyContext, exchange: Exchange): Promise<Reply> {
     const response = await proxy.upstream.send(url, sent, request.signal);
     return await respondTo(context, exchange, response, replaced);
   } catch (reason) {
-    if (!(reason instanceof WebhookError)) throw reason;
+    if (!(reason instanceof EgressError)) throw reason;
     return refuse(
       reason.kind === "timeout" ? "UPSTREAM_TIMEOUT" : "UPSTREAM_ERROR",
       reason.message,

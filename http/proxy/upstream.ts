@@ -6,11 +6,11 @@ import { createBrotliDecompress, createUnzip } from "node:zlib";
 import type { Clock } from "../../io/mod.ts";
 import {
   Destinations,
+  EgressError,
   openResponse,
   type OutgoingRequest,
   resolveHost,
   Sockets,
-  WebhookError,
 } from "../../io/egress/mod.ts";
 import type { HttpSettings } from "../settings.ts";
 
@@ -44,16 +44,16 @@ export class Upstream {
     });
   }
 
-  /** @param signal ends the request until there is a response @throws WebhookError */
+  /** @param signal ends the request until there is a response @throws EgressError */
   async send(url: URL, request: OutgoingRequest, signal: AbortSignal): Promise<UpstreamResponse> {
-    const disconnected = () => new WebhookError("aborted", "the client has disconnected");
+    const disconnected = () => new EgressError("aborted", "the client has disconnected");
     if (signal.aborted) throw disconnected();
     const sockets = new Sockets();
     const { promise: end, reject } = Promise.withResolvers<never>();
     const abort = () => reject(disconnected());
     signal.addEventListener("abort", abort);
     const timer = this.#clock.setTimer(HEADERS_MS_MAX, () => {
-      reject(new WebhookError("timeout", `no response within ${HEADERS_MS_MAX / 1000} s`));
+      reject(new EgressError("timeout", `no response within ${HEADERS_MS_MAX / 1000} s`));
     });
     const clock = this.#clock;
     const options = { destinations: this.#destinations, clock, env: process.env };
@@ -77,7 +77,7 @@ function decoded(response: IncomingMessage): Readable {
   const encoding = response.headers["content-encoding"]?.trim().toLowerCase() ?? "identity";
   if (encoding === "identity" || encoding === "") return response;
   const isKnown = /^(?:(?:x-)?gzip|deflate|br)$/.test(encoding);
-  if (!isKnown) throw new WebhookError("broken", "the response has an unknown compression");
+  if (!isKnown) throw new EgressError("broken", "the response has an unknown compression");
   const decoder = encoding === "br" ? createBrotliDecompress() : createUnzip();
   return pipeline(response, decoder, () => {});
 }

@@ -1,7 +1,7 @@
 import type { IncomingMessage } from "node:http";
 import { brotliDecompressSync, unzipSync } from "node:zlib";
 import { type ConnectionOptions, Sockets } from "./connection.ts";
-import { type Destinations, WebhookError } from "./destinations.ts";
+import { type Destinations, EgressError } from "./destinations.ts";
 import type { WebhookClient, WebhookRequest, WebhookResponse, WebhookResult } from "./mod.ts";
 import { openResponse } from "./open_response.ts";
 import { Turns } from "./turns.ts";
@@ -43,7 +43,7 @@ export class HttpWebhookClient implements WebhookClient {
         this.#turns.end(url.host);
       }
     } catch (reason) {
-      if (reason instanceof WebhookError) return { failure: reason.kind, detail: reason.message };
+      if (reason instanceof EgressError) return { failure: reason.kind, detail: reason.message };
       return { failure: "broken", detail: reason instanceof Error ? reason.message : `${reason}` };
     }
   }
@@ -55,7 +55,7 @@ export class HttpWebhookClient implements WebhookClient {
     const abort = () => reject(aborted());
     webhook.signal?.addEventListener("abort", abort);
     const timer = clock.setTimer(requestMsMax, () => {
-      reject(new WebhookError("timeout", `no complete response within ${requestMsMax / 1000} s`));
+      reject(new EgressError("timeout", `no complete response within ${requestMsMax / 1000} s`));
     });
     const sockets = new Sockets();
     try {
@@ -101,7 +101,7 @@ function read(response: IncomingMessage): Promise<WebhookResponse> {
     });
     response.on("error", () => {});
     response.on("close", () => {
-      reject(new WebhookError("broken", "the connection is closed before the end of the response"));
+      reject(new EgressError("broken", "the connection is closed before the end of the response"));
     });
   });
 }
@@ -127,6 +127,6 @@ function decoded(body: Uint8Array, encoding = "identity"): Uint8Array | undefine
   return undefined;
 }
 
-function aborted(): WebhookError {
-  return new WebhookError("aborted", "the request was aborted");
+function aborted(): EgressError {
+  return new EgressError("aborted", "the request was aborted");
 }

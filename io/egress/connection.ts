@@ -13,7 +13,7 @@ import type { Clock } from "../mod.ts";
 import { type Environment, proxyFor } from "./proxies.ts";
 import { type IpAddress, parseAddress } from "./addresses.ts";
 import { withoutDot } from "./allow_list.ts";
-import { WebhookError } from "./destinations.ts";
+import { EgressError } from "./destinations.ts";
 
 /** After this time, the next address is tried. */
 const CONNECT_MS_MAX = 5_000;
@@ -34,7 +34,7 @@ export class Sockets {
 
   /** Adds the socket that `open` creates. Throws after the end. */
   add<T extends Socket | ClientRequest>(open: () => T): T {
-    if (this.#isOver) throw new WebhookError("aborted", "the request is over");
+    if (this.#isOver) throw new EgressError("aborted", "the request is over");
     const socket = open();
     // Errors can occur when nobody listens any more, and would end the process.
     socket.on("error", () => {});
@@ -49,7 +49,7 @@ export class Sockets {
   }
 }
 
-/** Connects to one of the addresses of a URL's host, with TLS if the URL says so. @throws WebhookError */
+/** Connects to one of the addresses of a URL's host, with TLS if the URL says so. @throws EgressError */
 export async function connectTo(
   url: URL,
   addresses: readonly IpAddress[],
@@ -64,7 +64,7 @@ export async function connectTo(
       return url.protocol === "https:" ? await secure(url, socket, sockets, options) : socket;
     } catch (reason) {
       failure = reason;
-      if (!(reason instanceof WebhookError) || reason.kind !== "unreachable") throw reason;
+      if (!(reason instanceof EgressError) || reason.kind !== "unreachable") throw reason;
     }
   }
   throw failure;
@@ -99,7 +99,7 @@ async function tunnel(
   options: ConnectionOptions,
 ): Promise<Socket> {
   if (proxy === null || !/^https?:$/.test(proxy.protocol)) {
-    throw new WebhookError("unreachable", "the proxy's URL must begin with http:// or https://");
+    throw new EgressError("unreachable", "the proxy's URL must begin with http:// or https://");
   }
   const isSecure = proxy.protocol === "https:";
   const host = proxy.hostname.replace(/^\[|\]$/g, "");
@@ -119,7 +119,7 @@ async function tunnel(
         createConnection: () => socket,
       })
     );
-    const fail = (detail: string) => reject(new WebhookError("unreachable", detail));
+    const fail = (detail: string) => reject(new EgressError("unreachable", detail));
     asked.on("connect", ({ statusCode = 0 }, connected: Socket) => {
       if (statusCode >= 200 && statusCode < 300) resolve(sockets.add(() => connected));
       else fail(`the proxy responds with ${statusCode}`);
@@ -141,7 +141,7 @@ function connectTcp(
     const fail = (detail: string) => {
       timer.cancel();
       socket.destroy();
-      reject(new WebhookError("unreachable", `cannot connect: ${detail}`));
+      reject(new EgressError("unreachable", `cannot connect: ${detail}`));
     };
     const timer = clock.setTimer(CONNECT_MS_MAX, () => fail("no response"));
     socket.once("connect", () => {
@@ -172,7 +172,7 @@ function secure(
       })
     );
     const fail = (detail: string) =>
-      reject(new WebhookError("untrusted", `TLS with ${name} failed: ${detail}`));
+      reject(new EgressError("untrusted", `TLS with ${name} failed: ${detail}`));
     secured.once("secureConnect", () => resolve(secured));
     secured.once("error", ({ message }) => fail(message));
     secured.once("close", () => fail("the connection is closed"));

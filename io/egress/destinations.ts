@@ -9,9 +9,9 @@ const URL_LENGTH_MAX = 2048;
 const CHECK_MS_MAX = 5_000;
 
 /** Why a webhook can't be sent. The message becomes the detail of a {@linkcode WebhookFailure}. */
-export class WebhookError extends Error {
+export class EgressError extends Error {
   readonly kind: WebhookFailureKind;
-  override name = "WebhookError";
+  override name = "EgressError";
   constructor(kind: WebhookFailureKind, message: string) {
     super(message);
     this.kind = kind;
@@ -56,20 +56,20 @@ export class Destinations {
   async check(text: string): Promise<WebhookFailure | undefined> {
     const { promise: late, reject } = Promise.withResolvers<never>();
     const timer = this.#options.clock.setTimer(CHECK_MS_MAX, () => {
-      reject(new WebhookError("unresolved", "the name server doesn't respond"));
+      reject(new EgressError("unresolved", "the name server doesn't respond"));
     });
     try {
       await Promise.race([late, this.addressesOf(this.parse(text))]);
       return undefined;
     } catch (reason) {
-      if (!(reason instanceof WebhookError)) throw reason;
+      if (!(reason instanceof EgressError)) throw reason;
       return { failure: reason.kind, detail: reason.message };
     } finally {
       timer.cancel();
     }
   }
 
-  /** Checks everything but the addresses. @throws WebhookError */
+  /** Checks everything but the addresses. @throws EgressError */
   parse(text: string): URL {
     if (text.length > URL_LENGTH_MAX) {
       throw refused(`the URL is longer than ${URL_LENGTH_MAX} characters`);
@@ -91,7 +91,7 @@ export class Destinations {
 
   /**
    * Resolves the host, once. Returns its addresses if webhooks can reach all of them: an attacker
-   * could add a private address to a public one. @throws WebhookError
+   * could add a private address to a public one. @throws EgressError
    */
   async addressesOf(url: URL): Promise<readonly IpAddress[]> {
     const host = url.hostname.replace(/^\[|\]$/g, "");
@@ -129,10 +129,10 @@ export class Destinations {
   }
 }
 
-function refused(detail: string): WebhookError {
-  return new WebhookError("refused", detail);
+function refused(detail: string): EgressError {
+  return new EgressError("refused", detail);
 }
 
-function unresolved({ hostname }: URL): WebhookError {
-  return new WebhookError("unresolved", `no address found for ${hostname}`);
+function unresolved({ hostname }: URL): EgressError {
+  return new EgressError("unresolved", `no address found for ${hostname}`);
 }

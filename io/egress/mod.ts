@@ -73,12 +73,7 @@ export function isDelivered(result: WebhookResult): result is WebhookResponse {
 export { type WebhookAllowList, webhookAllowList } from "./allow_list.ts";
 export { HttpWebhookClient, type HttpWebhookClientOptions } from "./client.ts";
 export { type ConnectionOptions, Sockets } from "./connection.ts";
-export {
-  type DestinationOptions,
-  Destinations,
-  resolveHost,
-  WebhookError,
-} from "./destinations.ts";
+export { type DestinationOptions, Destinations, EgressError, resolveHost } from "./destinations.ts";
 export { openResponse, type OutgoingRequest } from "./open_response.ts";
 export { UrlPatterns, urlPatterns } from "./url_patterns.ts";
 export { type IpAddress, type IpRange, isIn, parseAddress, parseRange } from "./addresses.ts";

@@ -1,6 +1,6 @@
 import { type IncomingMessage, request as begin } from "node:http";
 import { type ConnectionOptions, connectTo, type Sockets } from "./connection.ts";
-import { type Destinations, WebhookError } from "./destinations.ts";
+import { type Destinations, EgressError } from "./destinations.ts";
 
 /** A request to another machine. */
 export interface OutgoingRequest {
@@ -14,7 +14,7 @@ export interface OutgoingRequest {
  * Sends a request on a connection of its own, to an address that was checked. Returns the response
  * when its headers have arrived. Doesn't follow redirects.
  *
- * @throws WebhookError if there is none
+ * @throws EgressError if there is none
  */
 export async function openResponse(
   url: URL,
@@ -40,7 +40,7 @@ export async function openResponse(
         createConnection: () => socket,
       })
     );
-    const fail = (detail: string) => reject(new WebhookError("broken", detail));
+    const fail = (detail: string) => reject(new EgressError("broken", detail));
     sent.on("response", (response) => {
       // Errors can occur before the caller listens, and would end the process.
       response.on("error", () => {});

@@ -162,7 +162,7 @@ export interface JoinIo {
  * The configuration of a node, with the cluster's nodes as they are now or were known last. A node that
  * joins a cluster also gets its id, and waits for it.
  */
-export async function withNodes(config: Config, io: JoinIo, log: LogLine): Promise<Config> {
+export async function withKnownNodes(config: Config, io: JoinIo, log: LogLine): Promise<Config> {
   const { cluster, raftMemory, dataDir } = config;
   const known = raftMemory ? undefined : await readKnownCluster(io.disk, dataDir);
   if (cluster.join === undefined) {

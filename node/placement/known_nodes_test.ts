@@ -5,7 +5,7 @@ import { SimClock } from "../../tests/sim/clock.ts";
 import { SimDisk } from "../../tests/sim/disk.ts";
 import { SimRandom } from "../../tests/sim/random.ts";
 import { configFromInput } from "../config/mod.ts";
-import { withNodes } from "./join.ts";
+import { withKnownNodes } from "./join.ts";
 import { writeKnownCluster } from "./known_nodes.ts";
 
 const IDENTITY: Identity = {
@@ -22,7 +22,7 @@ const IDENTITY: Identity = {
   hasStarted: true,
 };
 
-Deno.test("withNodes() finds nodes and bucket in the data directory while nobody answers", async () => {
+Deno.test("withKnownNodes() finds nodes and bucket in the data directory while nobody answers", async () => {
   const [clock, random] = [new SimClock(), new SimRandom(1)];
   const disk = new SimDisk({ random });
   const network: Network = {
@@ -35,7 +35,9 @@ Deno.test("withNodes() finds nodes and bucket in the data directory while nobody
   await writeIdentity(disk, "/data", IDENTITY);
   await writeKnownCluster(disk, "/data", { nodes, settings });
   const given = configFromInput({ dataDir: "/data", join: ["node-1:14437"] }, { cores: 1 });
-  const config = await clock.until(withNodes(given, { clock, random, disk, network }, () => {}));
+  const config = await clock.until(
+    withKnownNodes(given, { clock, random, disk, network }, () => {}),
+  );
   const { nodeId, clusterId, raftGroupCount, coldBackend, coldS3Bucket, cluster } = config;
   assert.deepEqual([nodeId, clusterId, raftGroupCount], [4, "prod", 16]);
   assert.deepEqual({ coldBackend, coldS3Bucket }, settings);

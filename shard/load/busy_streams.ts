@@ -2,7 +2,7 @@ import type { Clock } from "../../io/mod.ts";
 import type { BusyStreamStatus } from "../../protocol/mod.ts";
 import type { StreamKey } from "../../stream/mod.ts";
 import type { Feeds } from "../feed.ts";
-import { mostOf, Rates } from "./rates.ts";
+import { largestKeysOf, Rates } from "./rates.ts";
 
 /** Finds the streams with the most appends, bytes and live readers. */
 export class BusyStreams {
@@ -32,7 +32,7 @@ export class BusyStreams {
     const appends = this.#appends.report(), bytes = this.#bytes.report();
     if (appends === undefined || bytes === undefined) return undefined;
     const readers = this.#feeds.readers();
-    return Array.from(mostOf(appends, bytes, readers), (key) => ({
+    return Array.from(largestKeysOf(appends, bytes, readers), (key) => ({
       stream: key,
       appends_per_second: appends.get(key) ?? 0,
       bytes_per_second: bytes.get(key) ?? 0,

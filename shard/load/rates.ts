@@ -76,7 +76,7 @@ export function count(counts: Map<string, number>, name: string, amount: number)
 const LISTED_MAX = 100;
 
 /** Returns the names that are among the highest in any of the figures. */
-export function mostOf(...figures: readonly ReadonlyMap<string, number>[]): Set<string> {
+export function largestKeysOf(...figures: readonly ReadonlyMap<string, number>[]): Set<string> {
   return new Set(
     figures.flatMap((figure) =>
       [...figure].sort(([, one], [, other]) => other - one).slice(0, LISTED_MAX).map(([name]) =>

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { count, mostOf } from "./rates.ts";
+import { count, largestKeysOf } from "./rates.ts";
 
 Deno.test("count() finds the largest sums among many names with limited memory", () => {
   const counts = new Map<string, number>();
@@ -8,5 +8,5 @@ Deno.test("count() finds the largest sums among many names with limited memory",
     if (n % 50_000 === 1) count(counts, "demo/large", 10_000);
   }
   assert.ok(counts.size <= 2_000);
-  assert.deepEqual([...mostOf(counts)].slice(0, 2), ["demo/large", "demo/often"]);
+  assert.deepEqual([...largestKeysOf(counts)].slice(0, 2), ["demo/large", "demo/often"]);
 });

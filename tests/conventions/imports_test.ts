@@ -78,14 +78,7 @@ Deno.test("wrongImports() is silent when imports go down", () => {
 });
 
 Deno.test("no files import values from each other in a cycle", async () => {
-  const known = [
-    // The health check asks other nodes through the admin API, which also reports the health.
-    ["http/admin/handlers.ts", "http/admin/nodes.ts", "http/metrics/health.ts"],
-    ["console/pages/facts.tsx", "console/pages/fold.tsx"],
-  ];
-  const isKnown = (cycle: string) =>
-    known.some((paths) => cycle.split(" → ").every((path) => paths.includes(path)));
-  assert.deepEqual(importCycles(await sourceFiles()).filter((cycle) => !isKnown(cycle)), []);
+  assert.deepEqual(importCycles(await sourceFiles()), []);
 });
 
 Deno.test("importCycles() finds cycles, except through types and import()", () => {

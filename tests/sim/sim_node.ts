@@ -3,7 +3,7 @@ import type { Clock, DiskLock } from "../../io/mod.ts";
 import { ClusterMember } from "../../node/formation/cluster_member.ts";
 import type { ClusterConfig } from "../../node/config/mod.ts";
 import { coldSetupOf, prepareCold } from "../../node/cold/cold.ts";
-import { doerOf, shardSetup } from "../../node/node.ts";
+import { nodeTaskHandlerOf, shardSetup } from "../../node/node.ts";
 import { Presence } from "../../node/cold/presence.ts";
 import { type Io, ShardRuntime } from "../../node/runtime.ts";
 import { openStore, type Store } from "../../node/formation/store.ts";
@@ -380,7 +380,7 @@ export class SimNode {
       forNode: async (task: NodeTask) =>
         process.store === undefined || process.cluster === undefined
           ? new Uint8Array(0)
-          : await doerOf(process.store, process.cluster)(task),
+          : await nodeTaskHandlerOf(process.store, process.cluster)(task),
       onFatal: (reason: Error) => this.#failed(process, reason),
       log: (line: string, level?: string) => {
         this.#trace.line(`node ${this.id} says: ${line}`);
