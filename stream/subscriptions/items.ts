@@ -189,6 +189,12 @@ export class SubscriptionReader {
         cursorSet.queue?.add(stream);
       }
     }
+    // Pauses end in the order of the failures, which isn't always that of the cursors.
+    for (const { queue } of cursorSets.all()) {
+      for (const [stream, { untilMs }] of queue?.troubles ?? []) {
+        if (untilMs > 0 && queue?.leave(stream)) queue.add(stream);
+      }
+    }
     for (const [cursorSet, key, bytes] of this.#deleted) {
       const stream = streams.get(key);
       if (stream !== undefined) (cursorSet.deleted ??= new Map()).set(stream, bytes);
