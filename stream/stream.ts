@@ -72,7 +72,7 @@ export interface FoldProgress {
 /** For each input, the position after the last event with an answer: `OFFSET~INCARNATION`. */
 export type Inputs = Map<string, string>;
 
-/** Fields that most streams don't need. */
+/** Fields that most streams don't need. Each has a row in `export/stream_fields.ts`. */
 export class RareParts {
   ttlSeconds: number | undefined = undefined;
   expiresAtMs: number | undefined = undefined;
@@ -104,7 +104,8 @@ export class RareParts {
 
 /**
  * A stream. A node can have a million of them, so it has few fields. Rare ones are in `rare` and
- * hot data in `log`, and both are undefined at first.
+ * hot data in `log`, and both are undefined at first. Each field has a row in
+ * `export/stream_fields.ts`.
  */
 export class Stream {
   readonly key: StreamKey;

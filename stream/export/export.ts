@@ -9,7 +9,8 @@
 
 import { encodeCbor } from "../codec/cbor.ts";
 import type { GroupData } from "../group_data.ts";
-import { freeze, type FrozenStream, pinnedItems, streamItems, tableItems } from "./items.ts";
+import { pinnedItems, tableItems } from "./items.ts";
+import { freeze, type FrozenStream } from "./stream_fields.ts";
 import { type Item, recordOf } from "./records.ts";
 import type { ExportHook, Stream } from "../stream.ts";
 
@@ -58,7 +59,7 @@ class PieceWriter {
   }
 }
 
-/** See `GroupState.export`. */
+/** Yields the state as of the first part, even if entries are applied between the parts. */
 export function* exportState(
   state: GroupData,
   pieceBytes: number,
@@ -85,7 +86,10 @@ function* allItems(state: GroupData, streams: FrozenStreams): Generator<Item, vo
   const pinned = [...state.cold.pinned()];
   yield* tableItems(state);
   for (const range of pinned) yield* pinnedItems(range);
-  for (const frozen of streams.all()) yield* streamItems(frozen);
+  for (const { record, items } of streams.all()) {
+    yield record;
+    if (items !== undefined) yield* items;
+  }
 }
 
 function writeUint32(into: Uint8Array, at: number, value: number): void {
@@ -130,7 +134,7 @@ class FrozenStreams implements ExportHook {
     this.state.exportHook = undefined;
   }
 
-  /** See `ExportHook`. */
+  /** Copies the state of the stream unless the export already has it. */
   preserve(stream: Stream): void {
     if (stream.exportSeen === this.#number) return;
     stream.exportSeen = this.#number;
@@ -163,13 +167,15 @@ class Hash {
   }
 }
 
-/** See `GroupState.stateHash`. */
+/** Returns a 64-bit hash of the replicated state as hex. */
 export function hashState(state: GroupData): string {
   const hash = new Hash();
   const add = (item: Item) => hash.add(item instanceof Uint8Array ? item : encodeCbor(item));
   for (const item of tableItems(state)) add(item);
   for (const stream of state.streams.values()) {
-    for (const item of streamItems(freeze(stream, state.commandVersion))) add(item);
+    const { record, items = [] } = freeze(stream, state.commandVersion);
+    add(record);
+    for (const item of items) add(item);
   }
   return hash.digest();
 }

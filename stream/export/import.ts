@@ -8,10 +8,8 @@ import { decodeCbor } from "../codec/cbor.ts";
 import { COMMAND_VERSION, COMMAND_VERSION_FIRST } from "../codec/codec.ts";
 import type { ColdRange } from "../cold/ranges.ts";
 import type { PinnedRange } from "../cold/state.ts";
-import { deadlineOf } from "../write/deadlines.ts";
 import { ITEM_HEADER_BYTES, TAG_RAW, TAG_RECORD } from "./export.ts";
-import { addFold, foldReaders } from "../folds/items.ts";
-import { type Gaps, gapsAfter } from "../gaps.ts";
+import { foldReaders } from "../folds/items.ts";
 import type { GroupData } from "../group_data.ts";
 import { EXPORT_MAGIC, EXPORT_VERSION, EXPORT_VERSION_HOT } from "./items.ts";
 import { setPosition } from "../write/inputs.ts";
@@ -19,9 +17,10 @@ import { damaged } from "./layout.ts";
 import { type SlabAllocator, StreamLog } from "../hot/log.ts";
 import { Producers, unusedSince } from "../write/producers.ts";
 import { readRecord, type RecordOf, type RecordReaders, RECORDS } from "./records.ts";
-import { retainBucket, setRetention } from "../write/retention.ts";
+import { retainBucket } from "../write/retention.ts";
 import { SlabFiller } from "./slab_filler.ts";
-import { rareOf, RareParts, type Stream, updateSize } from "../stream.ts";
+import { rareOf, type Stream, updateSize } from "../stream.ts";
+import { readStream } from "./stream_fields.ts";
 import { SubscriptionReader } from "../subscriptions/items.ts";
 
 /** Maximum size of an item. Exports write much smaller ones. */
@@ -38,7 +37,7 @@ export interface ImportOptions {
   readonly recoveredFrom?: string;
   /** With `recoveredFrom`: formations of other clusters that were recovered from the same data. */
   readonly recoveredBefore?: readonly string[];
-  /** See `GroupState`. */
+  /** Keeps flushed data in memory until `cold.unpin`, for stores that each node has for itself. */
   readonly pinsFlushed?: boolean;
   readonly allocate: SlabAllocator;
 }
@@ -69,8 +68,7 @@ export interface ItemSink {
 export function readItems(bytes: Uint8Array, sink: ItemSink): number {
   let at = 0;
   while (bytes.length - at >= ITEM_HEADER_BYTES) {
-    const view = new DataView(bytes.buffer, bytes.byteOffset + at, ITEM_HEADER_BYTES);
-    const tag = view.getUint8(0), length = view.getUint32(1);
+    const tag = bytes[at], length = readUint32(bytes, at + 1);
     if (length > ITEM_BYTES_MAX) throw damaged(`an item of ${length} bytes`);
     const from = at + ITEM_HEADER_BYTES;
     if (from + length > bytes.length) break;
@@ -81,6 +79,13 @@ export function readItems(bytes: Uint8Array, sink: ItemSink): number {
     at = from + length;
   }
   return at;
+}
+
+/** A `DataView` for each item would take longer than most items do. */
+function readUint32(bytes: Uint8Array, at: number): number {
+  let value = 0;
+  for (let i = at; i < at + 4; i++) value = value * 256 + (bytes[i] ?? 0);
+  return value;
 }
 
 export function joined(a: Uint8Array, b: Uint8Array): Uint8Array {
@@ -125,7 +130,7 @@ class Builder {
         paths.add({ key, target, token, deadlineMs, linked });
       },
       errand: (errand) => paths.addErrand(errand),
-      stream: (fields) => this.#addStream(fields),
+      stream: (record) => this.#addStream(record),
       producers: ({ rows }) => {
         addProducers(state, this.#current(), rows, this.#options.recoveredFrom);
       },
@@ -269,31 +274,13 @@ class Builder {
     if (this.#stream !== undefined) updateSize(this.#stream);
   }
 
-  #addStream(fields: RecordOf<"stream">): void {
-    const { key, tail, softDeleted, rare } = fields;
-    const state = this.#state;
+  #addStream(record: unknown[]): void {
     this.#endPinned();
     this.#checkTail();
-    this.#tail = tail;
-    const bucket = state.buckets.of(key);
-    if (bucket === undefined || state.streams.has(key)) throw damaged("a stream out of place");
-    const { index, contentType, createdAtMs } = fields;
-    const stream = state.addStream(key, bucket, index, contentType, createdAtMs);
-    stream.lastWriteAtMs = fields.lastWriteAtMs;
-    stream.closed = fields.closed;
-    stream.softDeleted = softDeleted;
-    if (softDeleted) bucket.softDeleted++;
-    stream.gaps = this.#gapsOf(stream, fields.gaps);
-    if (rare !== undefined) addRare(state, stream, rare);
-    if (!softDeleted && deadlineOf(stream.rare) < Infinity) state.deadlines.add(stream);
+    const isRecovery = this.#options.recoveredFrom !== undefined;
+    const { stream, tail } = readStream(this.#state, record, isRecovery);
     this.#stream = stream;
-  }
-
-  /** Streams without bytes at the last recovery have the same gaps, so they share one object. */
-  #gapsOf({ closed, gaps: usual }: Stream, stored: Gaps): Gaps {
-    const isOpen = this.#options.recoveredFrom !== undefined && !closed;
-    const gaps = isOpen ? gapsAfter(stored, this.#tail, this.#state.recoveries.number) : stored;
-    return gaps?.length === 2 && gaps[0] === 0 && gaps[1] === usual?.[1] ? usual : gaps;
+    this.#tail = tail;
   }
 
   #addChunk(length: number, ends: Uint32Array | undefined, timeMs: number): void {
@@ -333,44 +320,6 @@ function addBucket(
   if (action !== undefined) bucket.intent = { action, version: intentVersion };
   bucket.groups = groups && [...groups];
   retainBucket(state, bucket, retention);
-}
-
-type Rare = NonNullable<RecordOf<"stream">["rare"]>;
-
-function addRare(state: GroupData, stream: Stream, fields: Rare): void {
-  const rare = stream.rare = new RareParts();
-  rare.ttlSeconds = fields.ttlSeconds;
-  rare.expiresAtMs = fields.expiresAtMs;
-  rare.touchedMs = fields.touchedMs;
-  rare.lastStreamSeq = fields.lastStreamSeq;
-  rare.earliest = fields.earliest;
-  rare.closedBy = fields.closedBy;
-  rare.link = fields.link;
-  setRetention(state, stream, fields.retention);
-  if (fields.fork !== undefined) addFork(state, stream, fields.fork);
-  if (fields.snapshot !== undefined) addSnapshot(state, stream, fields.snapshot);
-  addFold(state, stream, fields);
-}
-
-function addSnapshot(
-  { cold }: GroupData,
-  stream: Stream,
-  snapshot: NonNullable<Rare["snapshot"]>,
-): void {
-  const object = cold.objects.get(snapshot.number);
-  if (object?.length !== snapshot.length) throw damaged("a snapshot without its object");
-  cold.setSnapshot(stream, { ...snapshot, term: object.term });
-}
-
-function addFork(state: GroupData, stream: Stream, fork: NonNullable<Rare["fork"]>): void {
-  const { inheritedBytes } = fork;
-  const source = state.streams.get(fork.source);
-  if (source === undefined || source === stream) throw damaged("a fork without its source");
-  if (inheritedBytes > source.tail) throw damaged("a fork longer than its source");
-  rareOf(source).forks++;
-  rareOf(stream).fork = { ...fork, source };
-  if (inheritedBytes === 0 || source.log === undefined) return;
-  state.cold.inherit(stream, source.log, inheritedBytes);
 }
 
 /** @param start where the stream's hot data begins */

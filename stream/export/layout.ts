@@ -1,5 +1,5 @@
 /**
- * How the fields of a record become items of an array, and back, see `records.ts`.
+ * How the fields of a record become items of an array, and back.
  *
  * @module
  */
@@ -22,6 +22,8 @@ export interface Type<T> {
 }
 
 export type Types = Readonly<Record<string, Type<unknown>>>;
+/** A type for each field of `O`, also for the optional ones. */
+export type TypesOf<O> = { readonly [K in keyof Required<O>]: Type<O[K]> };
 export type ValuesOf<F> = {
   readonly [K in keyof F]: F[K] extends Rows<infer T> ? readonly T[]
     : F[K] extends Type<infer T> ? T
@@ -74,6 +76,9 @@ export function since<T>(version: number, type: Type<T>): Type<T> {
   return { ...type, since: version };
 }
 
+/** An array whose items the caller converts. */
+export const array: Type<unknown[]> = { read: arrayOf };
+
 function arrayOf(item: unknown): unknown[] {
   if (!Array.isArray(item)) throw damaged("a list is missing");
   return item;
@@ -84,9 +89,9 @@ export function list<T>({ read }: Type<T>): Type<readonly T[]> {
   return { read: (item) => arrayOf(item).map(read) };
 }
 
-/** An object, as an array of its fields. @param copy see {@linkcode Copy} */
-export function group<F extends Types>(fields: F, copy?: Copy<F>): Type<ValuesOf<F>> {
-  const layout = new Layout(fields, copy as Copy);
+/** An object, as an array of its fields. */
+export function group<F extends Types>(fields: F): Type<ValuesOf<F>> {
+  const layout = new Layout(fields);
   return {
     write: (value) => layout.write(value as Values, []),
     read: (item) => layout.read(arrayOf(item), 0) as ValuesOf<F>,
@@ -163,7 +168,8 @@ class View {
   }
 }
 
-function itemOf(value: unknown, write: Type<unknown>["write"]): unknown {
+/** Turns a value into an item of an array. */
+export function itemOf(value: unknown, write: Type<unknown>["write"]): unknown {
   return value === undefined ? null : write === undefined ? value : write(value as object);
 }
 
@@ -171,15 +177,12 @@ function itemOf(value: unknown, write: Type<unknown>["write"]): unknown {
 export class Layout {
   readonly names: readonly string[];
   readonly #types: readonly Type<unknown>[];
-  /** Number of fields that were always there. */
-  readonly #least: number;
   readonly #copy: Copy | undefined;
   readonly #View: typeof View;
 
   constructor(fields: Types, copy?: Copy) {
     this.names = Object.keys(fields);
     this.#types = Object.values(fields);
-    this.#least = this.#types.filter((type) => type.since === undefined).length;
     this.#copy = copy;
     this.#View = View.of(fields);
   }
@@ -195,7 +198,7 @@ export class Layout {
         to.push(itemOf(from[name], this.#types[i]?.write));
       }
     }
-    if (!isWhole) this.#shorten(to, start);
+    if (!isWhole) shorten(this.#types, to, start);
     return to;
   }
 
@@ -209,16 +212,19 @@ export class Layout {
     }
     return values;
   }
+}
 
-  /** Leaves out newer fields at the end, but not one of several that the same version has added. */
-  #shorten(items: unknown[], start: number): void {
-    const types = this.#types;
-    let count = types.length;
-    while (count > this.#least && items[start + count - 1] === (types[count - 1]?.absent ?? null)) {
-      count--;
-    }
-    const since = types[count - 1]?.since;
-    while (since !== undefined && types[count]?.since === since) count++;
-    while (items.length > start + count) items.pop();
+/**
+ * Leaves out newer fields at the end, but not one of several that the same version has added.
+ *
+ * @param start where the items with these types begin
+ */
+export function shorten(types: readonly Type<unknown>[], items: unknown[], start: number): void {
+  let count = types.length;
+  for (let last = types[count - 1]; last?.since !== undefined; last = types[--count - 1]) {
+    if (items[start + count - 1] !== (last.absent ?? null)) break;
   }
+  const since = types[count - 1]?.since;
+  while (since !== undefined && types[count]?.since === since) count++;
+  while (items.length > start + count) items.pop();
 }

@@ -7,18 +7,23 @@
  * To store something new, add a field to the end of its record: `since(VERSION, optional(TYPE))`,
  * with the command version that introduces it. It's left out as long as no field of this version has
  * a value, so older releases can still read the record, and old records are read without it. The
- * type checker then finds where to write and to read it, except for the functions that copy fields of
- * frequent records, which follow these fields. `stream/stored_state_test.ts` shows that all older layouts stay
- * as they are; add a command to its history.
+ * type checker then finds where to write and to read it, except for the functions that copy the fields
+ * of frequent rows. `stream/stored_state_test.ts` shows that all older layouts stay as they are; add a
+ * command to its history.
  *
  * @module
  */
 
 import type { BucketIntent } from "../write/buckets.ts";
-import type { BucketPhase, FoldSettings, Retention } from "../commands.ts";
+import type {
+  BucketPhase,
+  FoldSettings,
+  ParallelSettings,
+  ProducerStamp,
+  Retention,
+} from "../commands.ts";
 import {
   bytes,
-  type Copy,
   damaged,
   flag,
   group,
@@ -34,67 +39,39 @@ import {
   text,
   type Type,
   type Types,
+  type TypesOf,
   type Values,
   values,
   type ValuesOf,
 } from "./layout.ts";
 import type { LeasePhase } from "../outcomes.ts";
 
-const producer = { id: text, epoch: number, seq: number };
-const settings = {
+/** A request of a producer. */
+export const producer = { id: text, epoch: number, seq: number } satisfies TypesOf<ProducerStamp>;
+
+/** How a stream is folded. */
+export const foldSettings = {
   fold: text,
   contentType: text,
   takes: oneOf<FoldSettings["takes"]>(),
   storeEvery: number,
   trims: flag,
-};
+} satisfies TypesOf<FoldSettings>;
 
 /** Settings of a subscription with several leases. */
 const parallel = {
   concurrency: number,
   maxAttempts: optional(number),
   deadLetters: optional(text),
-};
-const retention: Type<Retention> = group({
-  maxAgeSeconds: optional(number),
-  maxBytes: optional(number),
-});
+} satisfies TypesOf<ParallelSettings>;
 
-/** Rare fields of a stream. */
-const rare = {
-  ttlSeconds: optional(number),
-  expiresAtMs: optional(number),
-  touchedMs: number,
-  lastStreamSeq: optional(text),
-  earliest: number,
-  closedBy: optional(group(producer)),
-  /** Where the path of a fork belongs if that is another group. */
-  link: optional(group({ home: number, token: number })),
-  fork: optional(group({
-    source: text,
-    anchor: number,
-    anchorAsked: flag,
-    subOffset: number,
-    lifetimeInherited: flag,
-    inheritedBytes: number,
-  })),
-  /** The StreamSnapshot. */
-  snapshot: since(
-    1,
-    optional(group({ offset: number, contentType: text, number, length: number, digest: text })),
-  ),
-  fold: since(4, optional(group({ version: number, ...settings }))),
-  /** The last state of the fold. */
-  stored: since(4, optional(group({ number, length: number, position: number, digest: text }))),
-  /** Why the fold can't go on. */
-  failure: since(4, optional(group({ position: number, reason: text, detail: text }))),
-  retention: since(6, optional(retention)),
-  /** The last state of a fold that the stream had before. */
-  spare: since(
-    10,
-    optional(group({ number, length: number, position: number, digest: text, fold: text })),
-  ),
-};
+/** The limits of a stream or bucket. */
+export const retention: Type<Retention> = group(
+  {
+    maxAgeSeconds: optional(number),
+    maxBytes: optional(number),
+  } satisfies TypesOf<Retention>,
+);
 
 /** A range of a stream in an object. */
 const coldRange = { from: number, to: number, number, at: number, rowBytes: number };
@@ -135,45 +112,8 @@ export const RECORDS = {
   path: record(3, { key: text, target: number, token: number, deadlineMs: number, linked: flag }),
   /** A link to remove from another group, because the fork has ended. */
   errand: record(4, { key: text, home: number, token: number }),
-  stream: record(5, {
-    key: text,
-    /** Of the entry that has created it. */
-    index: number,
-    contentType: text,
-    closed: flag,
-    softDeleted: flag,
-    tail: number,
-    createdAtMs: number,
-    lastWriteAtMs: number,
-    rare: optional(group(rare, (to, from) => {
-      to.ttlSeconds = from.ttlSeconds;
-      to.expiresAtMs = from.expiresAtMs;
-      to.touchedMs = from.touchedMs;
-      to.lastStreamSeq = from.lastStreamSeq;
-      to.earliest = from.earliest;
-      to.closedBy = from.closedBy;
-      to.link = from.link;
-      to.fork = from.fork;
-      to.snapshot = from.snapshot;
-      to.fold = from.fold;
-      to.stored = from.stored;
-      to.failure = from.failure;
-      to.retention = from.retention;
-      to.spare = from.spare;
-    })),
-    gaps: since(2, optional(list(number))),
-  }, (to, from) => {
-    to.key = from.key;
-    to.index = from.index;
-    to.contentType = from.contentType;
-    to.closed = from.closed;
-    to.softDeleted = from.softDeleted;
-    to.tail = from.tail;
-    to.createdAtMs = from.createdAtMs;
-    to.lastWriteAtMs = from.lastWriteAtMs;
-    to.rare = from.rare;
-    to.gaps = from.gaps;
-  }),
+  /** Its fields are the rows of `STREAM_FIELDS` in `stream_fields.ts`. */
+  stream: described(5),
   /** Of the last stream, as all records up to `batch`. */
   producers: record(6, {
     rows: rows(64, { ...producer, usedMs: number }, (to, from) => {
@@ -292,12 +232,12 @@ export const RECORDS = {
     bucket: text,
     version: number,
     isSettled: flag,
-    settings: optional(group(settings)),
+    settings: optional(group(foldSettings)),
   }),
 
   // Since command version 6.
   placement: record(24, { version: number, table: text }),
-  /** Of the last stream, see `stream/write/inputs.ts`. */
+  /** How far the last stream has processed each of its inputs. */
   inputs: record(25, { rows: rows(64, { input: text, position: text }) }),
   /** Of the last subscription. */
   leases: record(26, {
@@ -371,7 +311,9 @@ export type RecordName = keyof Records;
 /** The fields of a record. */
 export type RecordOf<N extends RecordName> = Records[N] extends RecordKind<infer T> ? T : never;
 
-type RowOf<N extends RecordName> = RecordOf<N> extends { readonly rows: readonly (infer T)[] } ? T
+/** The fields of each row of a record. */
+export type RowOf<N extends RecordName> = RecordOf<N> extends
+  { readonly rows: readonly (infer T)[] } ? T
   : never;
 
 /** What to do with each kind of record. */
@@ -383,7 +325,8 @@ export type Item = readonly unknown[] | Uint8Array;
 /** A kind of record. */
 interface RecordKind<T> {
   readonly number: number;
-  readonly layout: Layout;
+  /** Undefined if a description of its class has the fields. */
+  readonly layout: Layout | undefined;
   readonly rows: Rows<unknown> | undefined;
   /** Only for the type checker. */
   readonly fields?: T;
@@ -392,10 +335,14 @@ interface RecordKind<T> {
 function record<F extends Readonly<Record<string, Type<unknown> | Rows<unknown>>>>(
   number: number,
   { rows, ...fields }: F,
-  copy?: Copy<F>,
 ): RecordKind<ValuesOf<F>> {
-  const layout = new Layout(fields as Types, copy as Copy);
+  const layout = new Layout(fields as Types);
   return { number, layout, rows: rows as Rows<unknown> | undefined };
+}
+
+/** A record whose reader gets the whole array. */
+function described(number: number): RecordKind<unknown[]> {
+  return { number, layout: undefined, rows: undefined };
 }
 
 const NAMES: readonly (RecordName | undefined)[] = Object.entries(RECORDS).reduce(
@@ -409,6 +356,7 @@ const NAMES: readonly (RecordName | undefined)[] = Object.entries(RECORDS).reduc
 /** Returns a record as an array. */
 export function recordOf<N extends RecordName>(name: N, fields: RecordOf<N>): unknown[] {
   const { number, layout, rows }: RecordKind<unknown> = RECORDS[name];
+  if (layout === undefined) return fields as unknown[];
   if (rows === undefined) return layout.write(fields as Values, [number]);
   const last = (fields as { readonly rows: readonly unknown[] }).rows;
   const record = layout.write(fields as Values, [number], last.length > 0);
@@ -446,6 +394,7 @@ export function readRecord(record: unknown[], readers: RecordReaders): void {
 /** Returns the fields of a record of this kind. @throws Error if it is damaged */
 export function fieldsOf<N extends RecordName>(name: N, record: unknown[]): RecordOf<N> {
   const { layout, rows }: RecordKind<unknown> = RECORDS[name];
+  if (layout === undefined) return record as RecordOf<N>;
   const fields = layout.read(record, 1) as Record<string, unknown>;
   if (rows !== undefined) fields.rows = rows.read(record, 1 + layout.names.length);
   return fields as RecordOf<N>;

@@ -31,7 +31,8 @@ export const COMPACTING_FOLD = "state-protocol/compact";
 /** See {@linkcode storeAfter}. */
 const LARGE_STATE_BYTES = 1024 * 1024;
 
-interface BucketFold {
+/** The fold of a bucket. */
+export interface BucketFold {
   /** Index of the entry in the bucket's home group that decided on it. */
   readonly version: number;
   /** undefined if it was removed. */
@@ -47,7 +48,8 @@ export interface UnsettledFold {
   readonly settings: FoldSettings | undefined;
 }
 
-interface Module {
+/** The code of a fold that a client has uploaded. */
+export interface Module {
   readonly bytes: Uint8Array;
   /** Number of folds that use it. */
   uses: number;

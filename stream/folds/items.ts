@@ -1,5 +1,5 @@
 /**
- * The folds of a group in exports, see `stream/export/items.ts`.
+ * The folds of a group in exports. The fold of a single stream is in the record of that stream.
  *
  * @module
  */
@@ -7,14 +7,7 @@
 import type { FoldTable } from "./folds.ts";
 import type { GroupData } from "../group_data.ts";
 import { copySlices, sliceOf } from "../hot/log.ts";
-import {
-  type Item,
-  RAW_BYTES_MAX,
-  type RecordOf,
-  recordOf,
-  type RecordReaders,
-} from "../export/records.ts";
-import { rareOf, type Stream } from "../stream.ts";
+import { type Item, RAW_BYTES_MAX, recordOf, type RecordReaders } from "../export/records.ts";
 
 /** Returns the modules, in parts, and the folds of buckets. */
 export function foldItems({ modules, buckets }: FoldTable): Item[] {
@@ -41,24 +34,4 @@ export function foldReaders({ folds }: GroupData): Pick<RecordReaders, "module" 
       folds.buckets.set(bucket, fold);
     },
   };
-}
-
-/** Takes over the fold of a stream. */
-export function addFold(
-  { folds, cold }: GroupData,
-  stream: Stream,
-  { fold, stored, failure, spare }: NonNullable<RecordOf<"stream">["rare"]>,
-): void {
-  const rare = rareOf(stream);
-  if (fold !== undefined) {
-    const { version, ...settings } = fold;
-    folds.use(settings, undefined);
-    folds.own.add(stream);
-    rare.fold = { version, settings };
-  }
-  cold.setSpare(stream, spare && { ...spare, term: cold.objects.get(spare.number)?.term ?? 0 });
-  if (stored === undefined && failure === undefined) return;
-  if (stored !== undefined) cold.objects.refer(stored.number, stored.length, true);
-  const term = stored && cold.objects.get(stored.number)?.term;
-  rare.folded = { stored: stored && { ...stored, term: term ?? 0 }, failure };
 }

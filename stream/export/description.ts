@@ -1,0 +1,157 @@
+/**
+ * Descriptions of replicated objects. A description has a row for every field of a class, so a new
+ * field doesn't compile until it says what a RaftSnapshot does with it.
+ *
+ * @module
+ */
+
+import { itemOf, shorten, type Type } from "./layout.ts";
+import type { Item, RecordName } from "./records.ts";
+
+/** The names of the fields and getters of an object, without its methods. */
+export type FieldOf<O> = {
+  [K in keyof O]-?: O[K] extends (...args: never[]) => unknown ? never : K;
+}[keyof O];
+
+/** A field that has no value of its own in the record of its object. */
+export interface Unstored<Is = "derived" | "not replicated" | "elsewhere"> {
+  readonly is: Is;
+  readonly why: string;
+}
+
+/** An import computes the field from others. Tests check that it gets the same value. */
+export function derived(from: string): Unstored<"derived"> {
+  return { is: "derived", why: from };
+}
+
+/** The field can differ between replicas, so the result of a command must not depend on it. */
+export function notReplicated(why: string): Unstored<"not replicated"> {
+  return { is: "not replicated", why };
+}
+
+/** The field is stored in these records, or in one of them under another name. */
+export function inRecords(...names: readonly RecordName[]): Unstored<"elsewhere"> {
+  return { is: "elsewhere", why: names.join(", ") };
+}
+
+/** One item of a record. `O` is the object, and `C` what an import needs besides it. */
+interface Column<O, C> {
+  readonly type: Type<unknown>;
+  get(from: O): unknown;
+  set(to: O, value: unknown, context: C): void;
+}
+
+/** A field that is stored as it is. */
+interface Plain<V> {
+  readonly is: "plain";
+  readonly type: Type<V>;
+}
+
+/** A field that is converted for its record, or has records of its own. */
+interface Custom<O, C> {
+  readonly is: "custom";
+  readonly columns: readonly Column<O, C>[];
+  /**
+   * Returns what follows the record of the object. It must copy at once whatever can change, since
+   * entries are applied before the items are read.
+   */
+  readonly items?: (from: O, commandVersion: number) => Iterable<Item> | undefined;
+}
+
+/** What a RaftSnapshot does with each field of `O`. The rows are in the order of the record. */
+export type Description<O, C> = {
+  readonly [K in FieldOf<O>]: Plain<O[K]> | Custom<O, C> | Unstored<"derived" | "not replicated">;
+};
+
+/** The field is written and read as it is. Commands must replace its value, and not change it. */
+export function stored<V>(type: Type<V>): Plain<V> {
+  return { is: "plain", type };
+}
+
+/** `get` makes the stored value, and `set` takes it over, with whatever follows from it. */
+export function converted<O, C, V>(
+  type: Type<V>,
+  get: (from: O) => NoInfer<V>,
+  set: (to: O, value: NoInfer<V>, context: C) => void,
+): Custom<O, C> {
+  return { is: "custom", columns: [{ type, get, set }] };
+}
+
+/** The constructor needs the value, so an import takes it with {@linkcode Described.item}. */
+export function forConstructor<O, C, V>(type: Type<V>, get: (from: O) => NoInfer<V>): Custom<O, C> {
+  return converted(type, get, () => {});
+}
+
+/** The field takes several items of the record. */
+export function several<O, C>(...parts: readonly Custom<O, C>[]): Custom<O, C> {
+  return { is: "custom", columns: parts.flatMap(({ columns }) => columns) };
+}
+
+/** The field has records of its own, after that of its object. */
+export function following<O, C>(items: Custom<O, C>["items"]): Custom<O, C> {
+  return { is: "custom", columns: [], items };
+}
+
+/** Writes, copies and reads objects as their description says. */
+export class Described<O, C> {
+  /** The fields that have a value in the record. */
+  readonly storedFields: FieldOf<O>[] = [];
+  readonly #columns: Column<O, C>[] = [];
+  readonly #types: readonly Type<unknown>[];
+  readonly #places = new Map<FieldOf<O>, number>();
+  readonly #followers: NonNullable<Custom<O, C>["items"]>[] = [];
+
+  constructor(description: Description<O, C>) {
+    for (const name of Object.keys(description) as FieldOf<O>[]) {
+      const row: Plain<unknown> | Custom<O, C> | Unstored = description[name];
+      const place = this.#columns.length;
+      if (row.is === "plain") {
+        this.#columns.push({
+          type: row.type,
+          get: (from) => from[name],
+          set: (to, value) => void (to[name] = value as O[FieldOf<O>]),
+        });
+      } else if (row.is === "custom") {
+        this.#columns.push(...row.columns);
+        if (row.items !== undefined) this.#followers.push(row.items);
+      }
+      if (this.#columns.length === place) continue;
+      this.storedFields.push(name);
+      this.#places.set(name, place);
+    }
+    this.#types = this.#columns.map(({ type }) => type);
+  }
+
+  /** Adds the stored fields to an array. Later changes of the object don't affect it. */
+  write(from: O, to: unknown[]): unknown[] {
+    const start = to.length;
+    for (const { type, get } of this.#columns) to.push(itemOf(get(from), type.write));
+    shorten(this.#types, to, start);
+    return to;
+  }
+
+  /** Returns what follows the record, if anything. Later changes of the object don't affect it. */
+  itemsAfter(from: O, commandVersion: number): Iterable<Item> | undefined {
+    let all: Iterable<Item> | undefined;
+    for (const follower of this.#followers) {
+      const items = follower(from, commandVersion);
+      if (items !== undefined) all = all === undefined ? items : both(all, items);
+    }
+    return all;
+  }
+
+  /** Sets the fields from the items that begin at `at`. @throws Error if they are damaged */
+  read(from: readonly unknown[], at: number, to: O, context: C): void {
+    for (const { type, set } of this.#columns) set(to, type.read(from[at++]), context);
+  }
+
+  /** Returns the item of one field, from those that begin at `at`. */
+  item(from: readonly unknown[], at: number, name: FieldOf<O>): unknown {
+    return from[at + (this.#places.get(name) ?? NaN)];
+  }
+}
+
+function* both(first: Iterable<Item>, second: Iterable<Item>): Generator<Item, void, void> {
+  yield* first;
+  yield* second;
+}

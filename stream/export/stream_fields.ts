@@ -1,0 +1,291 @@
+/**
+ * What a RaftSnapshot does with each field of a stream. Writing, copying and reading a stream all
+ * follow from the two tables here.
+ *
+ * Stored rows are in the order of their record, so a new one goes after the last, as
+ * `stored(since(VERSION, optional(TYPE)))` with the command version that introduces it. Call
+ * `exportHook.preserve()` before a command changes the field, and let a step in
+ * `testing/feature_steps_test.ts` set it.
+ *
+ * @module
+ */
+
+import type { ObjectName } from "../commands.ts";
+import { type Gaps, gapsAfter } from "../gaps.ts";
+import type { GroupData } from "../group_data.ts";
+import type { StreamSnapshot } from "../outcomes.ts";
+import {
+  type FoldFailure,
+  type ForkOrigin,
+  type HomeLink,
+  rareOf,
+  RareParts,
+  type SpareState,
+  type StoredState,
+  type Stream,
+  type StreamFold,
+} from "../stream.ts";
+import { deadlineOf } from "../write/deadlines.ts";
+import { setRetention } from "../write/retention.ts";
+import {
+  converted,
+  derived,
+  Described,
+  type Description,
+  following,
+  forConstructor,
+  notReplicated,
+  several,
+  stored,
+} from "./description.ts";
+import {
+  array,
+  damaged,
+  flag,
+  group,
+  list,
+  number,
+  optional,
+  since,
+  text,
+  type TypesOf,
+  type ValuesOf,
+} from "./layout.ts";
+import { logItems } from "./log_items.ts";
+import { foldSettings, type Item, producer, RECORDS, recordsOf, retention } from "./records.ts";
+
+/** A stream while it is imported. */
+export interface ImportedStream {
+  readonly state: GroupData;
+  readonly stream: Stream;
+  /** Whether the import begins a recovered cluster. */
+  readonly isRecovery: boolean;
+  /** Where the stream must end once its data has followed. */
+  tail: number;
+}
+
+/** The table of objects has the term. */
+type WithoutTerm<T> = Omit<T, "term">;
+
+const link = { home: number, token: number } satisfies TypesOf<HomeLink>;
+const fork = {
+  source: text,
+  anchor: number,
+  anchorAsked: flag,
+  subOffset: number,
+  lifetimeInherited: flag,
+  inheritedBytes: number,
+} satisfies TypesOf<Omit<ForkOrigin, "source"> & { source: string }>;
+const snapshot = {
+  offset: number,
+  contentType: text,
+  number,
+  length: number,
+  digest: text,
+} satisfies TypesOf<WithoutTerm<StreamSnapshot>>;
+const fold = { version: number, ...foldSettings } satisfies TypesOf<
+  Omit<StreamFold, "settings"> & StreamFold["settings"]
+>;
+const storedState = { number, length: number, position: number, digest: text } satisfies TypesOf<
+  WithoutTerm<StoredState>
+>;
+const spareState = { ...storedState, fold: text } satisfies TypesOf<WithoutTerm<SpareState>>;
+const failure = { position: number, reason: text, detail: text } satisfies TypesOf<FoldFailure>;
+
+/** The fields of a stream. */
+export const STREAM_FIELDS: Description<Stream, ImportedStream> = {
+  key: forConstructor(text, (stream) => stream.key),
+  index: forConstructor(number, (stream) => stream.index),
+  type: forConstructor(text, (stream) => stream.type.text),
+  closed: stored(flag),
+  softDeleted: stored(flag),
+  tail: converted(number, (stream) => stream.tail, (_, tail, imported) => imported.tail = tail),
+  createdAtMs: forConstructor(number, (stream) => stream.createdAtMs),
+  lastWriteAtMs: stored(number),
+  rare: {
+    ...converted(optional(array), writeRare, readRare),
+    items: ({ rare }, commandVersion) => rare && RARE.itemsAfter(rare, commandVersion),
+  },
+  gaps: converted(since(2, optional(list(number))), (stream) => stream.gaps, readGaps),
+
+  log: following(({ log }) => log && logItems(log)),
+  bucket: derived("the key begins with its id"),
+  incarnation: derived("from the index and the recoveries"),
+  ended: derived("an export only has streams that exist"),
+  bytes: derived("from the tail, the earliest position and the StreamSnapshot"),
+  cachedCursorSets: notReplicated("a cache, filled by the next lookup"),
+  exportSeen: notReplicated("each replica counts its own exports"),
+};
+
+/** The fields that most streams don't need. They are one item in the record of their stream. */
+export const RARE_FIELDS: Description<RareParts, ImportedStream> = {
+  ttlSeconds: stored(optional(number)),
+  expiresAtMs: stored(optional(number)),
+  touchedMs: stored(number),
+  lastStreamSeq: stored(optional(text)),
+  earliest: stored(number),
+  closedBy: stored(optional(group(producer))),
+  link: stored(optional(group(link))),
+  fork: converted(
+    optional(group(fork)),
+    ({ fork }) => fork && { ...fork, source: fork.source.key },
+    readFork,
+  ),
+  snapshot: converted(since(1, optional(group(snapshot))), (rare) => rare.snapshot, readSnapshot),
+  fold: converted(
+    since(4, optional(group(fold))),
+    ({ fold }) => fold && { version: fold.version, ...fold.settings },
+    readFold,
+  ),
+  folded: several(
+    converted(since(4, optional(group(storedState))), (rare) => rare.folded?.stored, readState),
+    converted(since(4, optional(group(failure))), (rare) => rare.folded?.failure, readFailure),
+  ),
+  retention: converted(
+    since(6, optional(retention)),
+    (rare) => rare.retention,
+    (_, limits, { state, stream }) => setRetention(state, stream, limits),
+  ),
+  spare: converted(
+    since(10, optional(group(spareState))),
+    (rare) => rare.spare,
+    (_, spare, { state, stream }) => state.cold.setSpare(stream, spare && withTerm(state, spare)),
+  ),
+
+  producers: following(({ producers }, commandVersion) =>
+    producers && recordsOf("producers", {}, producers.inOrder(commandVersion))
+  ),
+  inputs: following(({ inputs }) =>
+    inputs &&
+    recordsOf("inputs", {}, Array.from(inputs, ([input, position]) => ({ input, position })))
+  ),
+  forks: derived("each fork counts itself at its source"),
+  queuedMs: notReplicated("the deadline queue catches up with touches when a leader asks it"),
+};
+
+const STREAM = new Described(STREAM_FIELDS);
+const RARE = new Described(RARE_FIELDS);
+
+/** The state of a stream, which later changes don't affect. */
+export interface FrozenStream {
+  readonly record: Item;
+  /** What follows the record. Can be read once. */
+  readonly items: Iterable<Item> | undefined;
+}
+
+/** Returns a stream as it is now. Its data isn't copied. */
+export function freeze(stream: Stream, commandVersion: number): FrozenStream {
+  return {
+    record: STREAM.write(stream, [RECORDS.stream.number]),
+    items: STREAM.itemsAfter(stream, commandVersion),
+  };
+}
+
+/** Adds the stream of a record to a state, still without its data. @throws Error if it is damaged */
+export function readStream(
+  state: GroupData,
+  record: unknown[],
+  isRecovery: boolean,
+): ImportedStream {
+  const key = text.read(STREAM.item(record, 1, "key"));
+  const bucket = state.buckets.of(key);
+  if (bucket === undefined || state.streams.has(key)) throw damaged("a stream out of place");
+  const stream = state.addStream(
+    key,
+    bucket,
+    number.read(STREAM.item(record, 1, "index")),
+    text.read(STREAM.item(record, 1, "type")),
+    number.read(STREAM.item(record, 1, "createdAtMs")),
+  );
+  const imported = { state, stream, isRecovery, tail: 0 };
+  STREAM.read(record, 1, stream, imported);
+  if (stream.softDeleted) bucket.softDeleted++;
+  else if (deadlineOf(stream.rare) < Infinity) state.deadlines.add(stream);
+  return imported;
+}
+
+const DEFAULTS = new RareParts();
+
+/** The time of the last touch means nothing without a TTL. */
+const WORTH_STORING = RARE.storedFields.filter((name) => name !== "touchedMs");
+
+/** Returns undefined if all fields have their defaults. */
+function writeRare({ rare }: Stream): unknown[] | undefined {
+  if (rare === undefined) return undefined;
+  return WORTH_STORING.some((name) => rare[name] !== DEFAULTS[name])
+    ? RARE.write(rare, [])
+    : undefined;
+}
+
+function readRare(stream: Stream, items: unknown[] | undefined, imported: ImportedStream): void {
+  if (items !== undefined) RARE.read(items, 0, rareOf(stream), imported);
+}
+
+/** Streams without bytes at the last recovery have the same gaps, so they share one object. */
+function readGaps(stream: Stream, before: Gaps, { state, isRecovery, tail }: ImportedStream): void {
+  const usual = state.recoveries.gaps;
+  const gaps = isRecovery && !stream.closed
+    ? gapsAfter(before, tail, state.recoveries.number)
+    : before;
+  stream.gaps = gaps?.length === 2 && gaps[0] === 0 && gaps[1] === usual?.[1] ? usual : gaps;
+}
+
+function readFork(
+  rare: RareParts,
+  origin: ValuesOf<typeof fork> | undefined,
+  { state, stream }: ImportedStream,
+): void {
+  if (origin === undefined) return;
+  const { inheritedBytes } = origin;
+  const source = state.streams.get(origin.source);
+  if (source === undefined || source === stream) throw damaged("a fork without its source");
+  if (inheritedBytes > source.tail) throw damaged("a fork longer than its source");
+  rareOf(source).forks++;
+  rare.fork = { ...origin, source };
+  if (inheritedBytes === 0 || source.log === undefined) return;
+  state.cold.inherit(stream, source.log, inheritedBytes);
+}
+
+function readSnapshot(
+  _: RareParts,
+  published: WithoutTerm<StreamSnapshot> | undefined,
+  { state, stream }: ImportedStream,
+): void {
+  if (published === undefined) return;
+  const object = state.cold.objects.get(published.number);
+  if (object?.length !== published.length) throw damaged("a snapshot without its object");
+  state.cold.setSnapshot(stream, withTerm(state, published));
+}
+
+function readFold(
+  rare: RareParts,
+  own: ValuesOf<typeof fold> | undefined,
+  { state, stream }: ImportedStream,
+): void {
+  if (own === undefined) return;
+  const { version, ...settings } = own;
+  state.folds.use(settings, undefined);
+  state.folds.own.add(stream);
+  rare.fold = { version, settings };
+}
+
+function readState(
+  rare: RareParts,
+  last: WithoutTerm<StoredState> | undefined,
+  { state }: ImportedStream,
+): void {
+  if (last === undefined) return;
+  state.cold.objects.refer(last.number, last.length, true);
+  rare.folded = { stored: withTerm(state, last), failure: undefined };
+}
+
+function readFailure(rare: RareParts, failure: FoldFailure | undefined): void {
+  if (failure !== undefined) rare.folded = { stored: rare.folded?.stored, failure };
+}
+
+function withTerm<T extends WithoutTerm<ObjectName>>(
+  { cold }: GroupData,
+  object: T,
+): T & ObjectName {
+  return { ...object, term: cold.objects.get(object.number)?.term ?? 0 };
+}

@@ -1,0 +1,160 @@
+/**
+ * Accounts for every field of the replicated objects other than streams. A field either has the same
+ * name in the record of its object (`records.ts`), or a row here. Otherwise it doesn't compile.
+ * `round_trip_test.ts` checks that an import restores all that aren't `notReplicated`, and also covers
+ * private fields, which types can't list.
+ *
+ * @module
+ */
+
+import type { Objects, ObjectView } from "../cold/objects.ts";
+import type { ColdRange } from "../cold/ranges.ts";
+import type { ColdState } from "../cold/state.ts";
+import type { BucketFold, FoldTable, Module } from "../folds/folds.ts";
+import type { GroupData } from "../group_data.ts";
+import type { SubscriptionSettings } from "../outcomes.ts";
+import type { Placement } from "../placement.ts";
+import type { FoldProgress } from "../stream.ts";
+import type { Cursor, CursorSet, Past } from "../subscriptions/cursor_set.ts";
+import type { CursorTable } from "../subscriptions/cursor_table.ts";
+import type { Queue, Retry, Trouble } from "../subscriptions/queue.ts";
+import type { Lease, Subscription, SubscriptionTable } from "../subscriptions/subscriptions.ts";
+import type { Bucket, BucketIntent, BucketTable, Tombstone } from "../write/buckets.ts";
+import type { PathEntry, Paths, UnlinkErrand } from "../write/paths.ts";
+import type { Producers, ProducerState } from "../write/producers.ts";
+import { derived, type FieldOf, inRecords, notReplicated, type Unstored } from "./description.ts";
+import type { RecordOf, RowOf } from "./records.ts";
+import type { Recoveries, Recovery } from "./recoveries.ts";
+
+/** A row for each field of `Live` that `Stored` doesn't have. */
+type Rest<Live, Stored = unknown> = Record<Exclude<FieldOf<Live>, keyof Stored>, Unstored>;
+
+type PartOfCursorSet<K extends "queue" | "past"> = NonNullable<RecordOf<"cursorSet">[K]>;
+
+const COUNTED = derived("counted while the streams are read");
+const GETTER = derived("a getter");
+const INDEX = derived("an index of the objects that were read");
+
+/** By the name of the class or interface. */
+export const TABLE_FIELDS: Readonly<Record<string, Readonly<Record<string, Unstored>>>> = {
+  GroupData: {
+    streams: inRecords("stream"),
+    buckets: inRecords("bucket", "tombstone"),
+    paths: inRecords("path", "errand"),
+    subscriptions: inRecords("subscription", "keys"),
+    cursorSets: inRecords("cursorSet", "closedCursorSet"),
+    folds: inRecords("module", "bucketFold"),
+    placement: inRecords("placement"),
+    cold: inRecords("objects", "condemned"),
+    recoveries: inRecords("head"),
+    deadlines: INDEX,
+    retention: notReplicated("tells the leader which streams to check; filled from their limits"),
+    hotBytes: COUNTED,
+    hotFootprint: COUNTED,
+    producerBytes: COUNTED,
+    contentTypes: notReplicated("only saves memory"),
+    exports: notReplicated("each replica counts its own exports"),
+    exportHook: notReplicated("belongs to an export of this replica"),
+    changed: notReplicated("for the readers of this replica"),
+  } satisfies Rest<GroupData, RecordOf<"head">>,
+  Recoveries: {
+    all: inRecords("head"),
+    gaps: derived("from the last recovery"),
+    number: GETTER,
+  } satisfies Rest<Recoveries>,
+  Recovery: {} satisfies Rest<Recovery, RowOf<"head">>,
+  Placement: {} satisfies Rest<Placement, RecordOf<"placement">>,
+
+  BucketTable: {} satisfies Rest<BucketTable>,
+  Bucket: {
+    intent: inRecords("bucket"),
+    streams: COUNTED,
+    softDeleted: COUNTED,
+    bytes: COUNTED,
+  } satisfies Rest<Bucket, RecordOf<"bucket">>,
+  BucketIntent: {} satisfies Rest<BucketIntent, RecordOf<"bucket">>,
+  Tombstone: {} satisfies Rest<Tombstone, RecordOf<"tombstone">>,
+  Paths: {} satisfies Rest<Paths>,
+  PathEntry: {} satisfies Rest<PathEntry, RecordOf<"path">>,
+  UnlinkErrand: {} satisfies Rest<UnlinkErrand, RecordOf<"errand">>,
+  Producers: { bytes: COUNTED, size: GETTER } satisfies Rest<Producers>,
+  ProducerState: {} satisfies Rest<ProducerState, RowOf<"producers">>,
+
+  ColdState: {
+    objects: inRecords("objects"),
+    pinnedBytes: derived("counted while the pinned ranges are read"),
+    nextNumber: GETTER,
+    pinsFlushed: notReplicated("an option of the node"),
+    hot: notReplicated("when this replica should flush"),
+    oldestHotMs: notReplicated("when this replica should flush"),
+    watermark: GETTER,
+  } satisfies Rest<ColdState>,
+  Objects: {
+    condemned: inRecords("condemned"),
+    liveBytes: COUNTED,
+    count: GETTER,
+    nextNumber: GETTER,
+    added: notReplicated("shows this replica whether there are new objects"),
+  } satisfies Rest<Objects, RecordOf<"condemned">>,
+  ObjectRecord: {
+    liveBytes: COUNTED,
+    references: COUNTED,
+    isSnapshot: derived("from what refers to it"),
+  } satisfies Rest<ObjectView, RowOf<"objects"> & RecordOf<"staged">>,
+  ColdRange: {} satisfies Rest<ColdRange, RowOf<"timedCold">>,
+
+  FoldTable: {
+    modules: inRecords("module"),
+    buckets: inRecords("bucketFold"),
+    own: INDEX,
+    due: INDEX,
+    failed: INDEX,
+    pressing: notReplicated("the leader finds these streams when it checks their limits"),
+    any: GETTER,
+  } satisfies Rest<FoldTable>,
+  Module: { bytes: inRecords("module"), uses: COUNTED } satisfies Rest<Module>,
+  BucketFold: {} satisfies Rest<BucketFold, RecordOf<"bucketFold">>,
+  FoldProgress: { stored: inRecords("stream"), failure: inRecords("stream") } satisfies Rest<
+    FoldProgress
+  >,
+
+  SubscriptionTable: {
+    keysVersion: inRecords("keys"),
+    size: GETTER,
+    news: notReplicated("what this replica still has to check as a leader"),
+  } satisfies Rest<SubscriptionTable, RecordOf<"keys">>,
+  Subscription: {
+    settings: inRecords("subscription"),
+    links: inRecords("subscriptionLinks"),
+    leases: inRecords("leases"),
+    change: notReplicated("without it, groups get the whole list of streams"),
+  } satisfies Rest<Subscription, RecordOf<"subscription">>,
+  SubscriptionSettings: {} satisfies Rest<SubscriptionSettings, RecordOf<"subscription">>,
+  Lease: {} satisfies Rest<Lease, RowOf<"leases">>,
+
+  CursorTable: { unreported: INDEX, backfilling: INDEX, size: GETTER } satisfies Rest<CursorTable>,
+  CursorSet: {
+    links: inRecords("cursorSetLinks"),
+    cursors: inRecords("cursors"),
+    deleted: inRecords("deletedEvents"),
+    open: derived("the cursors before the tail of their stream"),
+    bucket: GETTER,
+    waitsSinceMs: GETTER,
+    deadLetters: GETTER,
+  } satisfies Rest<CursorSet, RecordOf<"cursorSet">>,
+  Cursor: {} satisfies Rest<Cursor, RowOf<"cursors">>,
+  Past: {} satisfies Rest<Past, PartOfCursorSet<"past">>,
+  Queue: {
+    settings: inRecords("cursorSet"),
+    turns: inRecords("turns"),
+    troubles: inRecords("troubles"),
+    retries: inRecords("retries"),
+    failed: inRecords("failedEvents"),
+    free: derived("from the cursors, in their order"),
+    claims: derived("from the cursors"),
+    lost: derived("from the cursors and troubles"),
+    givenUp: GETTER,
+  } satisfies Rest<Queue, PartOfCursorSet<"queue">>,
+  Trouble: {} satisfies Rest<Trouble, RowOf<"troubles">>,
+  Retry: {} satisfies Rest<Retry, RowOf<"retries">>,
+};
