@@ -1,0 +1,198 @@
+import assert from "node:assert/strict";
+import fc from "fast-check";
+import { isLong } from "../../tests/long.ts";
+import { sinceOf } from "../codec/codec.ts";
+import { newSlab } from "../hot/log.ts";
+import { GroupState } from "../state.ts";
+import { type ColdStep, coldStep, takeColdStep } from "../testing/cold_steps_test.ts";
+import {
+  type Feature,
+  feature,
+  featureCommand,
+  featureStep,
+} from "../testing/feature_steps_test.ts";
+import { history, type Step } from "../testing/history_test.ts";
+import { liveState, MAY_DIFFER } from "../testing/live_state_test.ts";
+import { Script } from "../testing/script_test.ts";
+import { applyHistory } from "../testing/stored_history_test.ts";
+import { RARE_FIELDS, STREAM_FIELDS } from "./stream_fields.ts";
+import { TABLE_FIELDS } from "./table_fields.ts";
+
+const DESCRIPTIONS: Record<string, Record<string, { readonly is: string }>> = {
+  Stream: STREAM_FIELDS,
+  RareParts: RARE_FIELDS,
+  ...TABLE_FIELDS,
+};
+
+function imported(
+  { group, formation }: GroupState,
+  pieces: Iterable<Uint8Array>,
+): Promise<GroupState> {
+  return GroupState.import(pieces, { group, formation, pinsFlushed: true, allocate: newSlab });
+}
+
+function recovered(state: GroupState): Promise<GroupState> {
+  const { group, formation } = state;
+  const options = { group, pinsFlushed: true, allocate: newSlab };
+  return GroupState.import(state.export(), {
+    ...options,
+    formation: `${formation}g`,
+    recoveredFrom: formation,
+  });
+}
+
+/** Returns the states of `testdata/`, each also after a recovery. */
+async function fixedStates(): Promise<GroupState[]> {
+  const states = ([0, 1, 2, 3, 4, 5] as const).map((release) => {
+    const state = new GroupState({ group: 3, formation: "f", pinsFlushed: true });
+    applyHistory(state, release);
+    return state;
+  });
+  return [...states, ...await Promise.all(states.map(recovered))];
+}
+
+/**
+ * Whether a cursor set refers to a stream that it doesn't follow, or offers one without a cursor. An
+ * import can't restore that. Commands can lead there in these ways, and only a new command version
+ * may change what they do:
+ *
+ * - `retry` of an event whose stream no longer belongs to the subscription.
+ * - `open_cursors` without a stream that has no cursor, but events that were deleted or given up.
+ * - `open_cursors` with a stream for failures that another subscription's pattern has matched so far.
+ * - `backfill` of a stream whose only event is one that is processed once more.
+ */
+function hasStrayStream({ cursorSets }: GroupState): boolean {
+  return [...cursorSets.all()].some((cursorSet) => {
+    const { cursors, deleted, queue } = cursorSet;
+    const known = [...cursors.keys(), ...deleted?.keys() ?? [], ...queue?.failed.keys() ?? []];
+    return known.some((stream) => !cursorSets.of(stream).includes(cursorSet)) ||
+      [...queue?.free ?? []].some((stream) => !cursors.has(stream));
+  });
+}
+
+/** What happens after a step of the history. */
+interface Extras {
+  readonly features: readonly number[][];
+  readonly cold: ColdStep | undefined;
+}
+
+/** Returns whether the history can go on. */
+function take(
+  script: Script,
+  { waitMs, command }: Step,
+  feature: Feature,
+  extras?: Extras,
+): boolean {
+  script.stampMs += waitMs;
+  script.apply(command);
+  for (const choices of extras?.features ?? []) {
+    const next = featureCommand(script.state, feature, choices);
+    if (next === undefined || sinceOf(next) > script.state.commandVersion) continue;
+    script.apply(next);
+    if (hasStrayStream(script.state)) return false;
+  }
+  if (extras?.cold !== undefined) takeColdStep(script, extras.cold);
+  return true;
+}
+
+Deno.test("GroupState.import() restores the live objects as they were when the export began", async () => {
+  const seen = new Set<string>();
+  const extras = fc.record({
+    features: fc.array(featureStep(), { maxLength: 6 }),
+    cold: fc.option(coldStep(), { nil: undefined, freq: 2 }),
+  });
+  const given = fc.record({
+    steps: fc.noBias(history()),
+    extras: fc.noBias(fc.array(extras, { minLength: 64, maxLength: 64 })),
+    feature: feature(),
+    version: fc.noBias(fc.constantFrom(1, 4, 6, 8, 10, 10, 10, 10)),
+    recoverAt: fc.noBias(fc.nat(120)),
+    /** Number of steps during each export. */
+    overlap: fc.integer({ min: 2, max: 9 }),
+  });
+  const property = fc.asyncProperty(
+    given,
+    async ({ steps, extras, feature, version, recoverAt, overlap }) => {
+      const script = new Script();
+      script.apply({ type: "use_version", version });
+      for (let at = 0; at < steps.length + overlap; at += overlap) {
+        if (at <= recoverAt && recoverAt < at + overlap) {
+          script.state = await recovered(script.state);
+          script.state.subscriptions.restart(script.state.index);
+          script.state.cursorSets.restart();
+        }
+        const { state } = script;
+        const expected = liveState(state, seen), hash = state.stateHash();
+        // Each part has one item, so most streams change before the export gets to them.
+        const running = state.export(1);
+        const pieces = [running.next().value as Uint8Array];
+        for (const [i, step] of steps.slice(at, at + overlap).entries()) {
+          if (!take(script, step, feature, extras[at + i])) return;
+          for (let pulls = 0; pulls < i * i; pulls++) {
+            pieces.push(
+              running.next().value ?? new Uint8Array(),
+            );
+          }
+        }
+        const copy = await imported(state, [...pieces, ...running]);
+        assert.deepEqual(liveState(copy), expected);
+        assert.equal(copy.stateHash(), hash);
+      }
+    },
+  );
+  await fc.assert(property, { numRuns: isLong ? 3000 : 150 });
+
+  // A field that nothing sets could be lost unnoticed. The fixed history has those that chance can miss.
+  for (const state of await fixedStates()) liveState(state, seen);
+  const unseen = ["Stream", "RareParts", "Subscription", "CursorSet", "Queue"].flatMap((owner) =>
+    Object.keys(DESCRIPTIONS[owner] ?? {}).filter((name) => !MAY_DIFFER[owner]?.includes(name))
+      .map((name) => `${owner}.${name}`)
+  ).filter((field) => !seen.has(field));
+  assert.deepEqual(unseen, ["Stream.ended"]);
+});
+
+Deno.test("GroupState.import() restores the live objects of a state with every kind of record", async () => {
+  for (const state of await fixedStates()) {
+    assert.deepEqual(liveState(await imported(state, state.export())), liveState(state));
+  }
+});
+
+Deno.test("GroupState.import() keeps the order in which pauses end", async () => {
+  const script = new Script();
+  script.run("use 10\nset demo open 2");
+  const ids = { id: "/all", version: 1 };
+  const parallel = { concurrency: 2 };
+  script.apply({
+    type: "open_cursors",
+    ...ids,
+    revision: 1,
+    home: 3,
+    pattern: "**",
+    parallel,
+    links: [],
+  });
+  script.run("put demo/a body=a\nput demo/b body=b");
+  for (const generation of [1, 2]) {
+    script.apply({ type: "offer_streams", ...ids, generation, limit: 1 });
+    script.apply({ type: "ack", ...ids, generation, end: { as: "failed" }, acks: [] });
+    script.run("now +400");
+  }
+  // This moves the cursor of the first stream behind that of the second.
+  const incarnation = script.state.streams.get("demo/a")?.incarnation ?? "";
+  script.apply({
+    type: "retry",
+    ...ids,
+    events: [{ key: "demo/a", incarnation, from: 0, until: 1 }],
+  });
+  for (const state of [await imported(script.state, script.state.export()), script.state]) {
+    const ended = state.cursorSets.get(ids.id)?.queue?.endPauses(script.stampMs + 200);
+    assert.deepEqual(ended?.map(({ key }) => key), ["demo/a"]);
+  }
+});
+
+Deno.test("the fields that aren't replicated are those that the round trip leaves out", () => {
+  for (const [owner, rows] of Object.entries(DESCRIPTIONS)) {
+    const names = Object.keys(rows).filter((name) => rows[name]?.is === "not replicated");
+    assert.deepEqual(names, MAY_DIFFER[owner] ?? [], owner);
+  }
+});

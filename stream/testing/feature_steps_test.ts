@@ -1,0 +1,307 @@
+/**
+ * Random steps for the features whose commands must fit the state: inputs, limits, folds and
+ * subscriptions. They use the keys of `history_test.ts`.
+ *
+ * @module
+ */
+
+import fc from "fast-check";
+import type { Command } from "../commands.ts";
+import { originOf } from "../folds/folds.ts";
+import { offsetAt } from "../gaps.ts";
+import { sliceOf } from "../hot/log.ts";
+import type { GroupState } from "../state.ts";
+import type { Stream } from "../stream.ts";
+import type { Body } from "../types.ts";
+
+/** Takes one of the values; undefined without any. The choices are part of the random step. */
+type Choose = <const L extends readonly unknown[]>(...values: L) => L[number];
+
+/** Returns a command that probably has an effect, or undefined if the state has nothing for it. */
+type Maker = (state: GroupState, one: Choose) => Command | undefined;
+
+const KEYS = ["demo/a", "demo/b", "work/c", "demo/j", "work/k"];
+const IDS = ["/all", "demo/own"];
+
+function bodyOf(text: string): Body {
+  return { data: sliceOf(new TextEncoder().encode(text)) };
+}
+
+function streamOf(state: GroupState, one: Choose): Stream | undefined {
+  return one(...state.streams.values());
+}
+
+function limitsOf(one: Choose) {
+  return { maxBytes: one(undefined, 0, 1, 9), maxAgeSeconds: one(undefined, 0, 1) };
+}
+
+function foldOf(one: Choose) {
+  const fold = one("yjs", "latest-by-key", "9f".repeat(32));
+  const settings = {
+    fold,
+    contentType: "a/b",
+    takes: "all",
+    storeEvery: one(1, 9),
+    trims: one(false, false, true),
+  } as const;
+  return {
+    settings: one(settings, settings, undefined),
+    body: fold.length === 64 ? bodyOf("wasm") : undefined,
+  };
+}
+
+function foldedOf(state: GroupState, one: Choose) {
+  const stream = one(...state.streams.values().filter((each) => state.folds.of(each)));
+  const fold = stream && state.folds.of(stream);
+  if (stream === undefined || fold === undefined) return undefined;
+  const { key, incarnation, tail } = stream;
+  const position = one(tail, tail, tail >> 1);
+  return { key, incarnation, fold: fold.version, origin: originOf(stream, fold), position };
+}
+
+function parallelOf(one: Choose) {
+  const parallel = {
+    concurrency: one(1, 3),
+    maxAttempts: one(1, 2, undefined),
+    deadLetters: one("work/k", "work/k", undefined),
+  };
+  return one(parallel, parallel, undefined);
+}
+
+const append: Maker = (state, one) => {
+  const stream = streamOf(state, one);
+  if (stream === undefined) return undefined;
+  const { key, type } = stream, input = one("work/in", "work/other");
+  const step = { input, from: state.positionIn(key, input) ?? "-1", to: `${state.index}~x` };
+  const inputs = state.commandVersion >= 6 ? one(undefined, step) : undefined;
+  return {
+    type: "append",
+    key,
+    contentType: type.text,
+    closed: false,
+    body: bodyOf("12,"),
+    input: inputs,
+  };
+};
+
+const LIMITS: Maker[] = [
+  append,
+  (_, one) => ({ type: "retain", key: one(...KEYS), retention: limitsOf(one) }),
+  (_, one) => ({
+    type: "intend_bucket",
+    bucket: one("demo", "work", "else"),
+    action: one("retain", "join", "create"),
+    group: one(3, 4),
+    retention: limitsOf(one),
+  }),
+  (state, one) => {
+    const stream = streamOf(state, one);
+    return stream &&
+      {
+        type: "trim",
+        cuts: [{ key: stream.key, incarnation: stream.incarnation, to: stream.tail }],
+      };
+  },
+];
+
+const TABLES: Maker[] = [
+  (state) => ({ type: "place", version: state.placement.version, table: `${state.index}` }),
+  (state) => ({ type: "set_signing_keys", version: state.subscriptions.keysVersion, keys: "{}" }),
+  (_, one) => ({ type: "resume", beside: one("", "life") }),
+  (state, one) => ({
+    type: "stage",
+    object: { number: state.cold.nextNumber, term: 4, length: one(4, 9) },
+    at: 0,
+    body: bodyOf("part"),
+  }),
+  (_, one) => ({ type: "use_version", version: one(6, 8, 10) }),
+];
+
+const storeState: Maker = (state, one) => {
+  const folded = foldedOf(state, one);
+  const object = { number: state.cold.nextNumber, term: 5, length: 7 };
+  return folded && { type: "store_state", ...folded, object, digest: "state" };
+};
+
+const FOLDS: Maker[] = [
+  ...LIMITS,
+  (state, one) => ({ type: "fold", key: streamOf(state, one)?.key ?? "a/b", ...foldOf(one) }),
+  (state, one) => ({
+    type: "fold_bucket",
+    bucket: one("demo", "work"),
+    version: one(0, state.index),
+    ...foldOf(one),
+  }),
+  ({ folds }) => ({
+    type: "settle_fold",
+    bucket: "demo",
+    version: folds.buckets.get("demo")?.version ?? 0,
+  }),
+  storeState,
+  storeState,
+  (state, one) => {
+    const folded = foldedOf(state, one);
+    return folded && { type: "fail_fold", ...folded, reason: "trapped", detail: "unreachable" };
+  },
+];
+
+const lease: Maker = ({ subscriptions, index }, one) => {
+  const subscription = one(...subscriptions.all());
+  if (subscription === undefined) return undefined;
+  const { generation, wakeId } = one(subscription, ...subscription.leases.values());
+  const action = one("wake", "claim", "claim", "extend", "finish", "fail", "expire", "reach");
+  const isNew = action === "wake" || action === "claim";
+  return {
+    ...{ type: "lease", id: subscription.id, action, generation },
+    ...{ wakeId: isNew ? `w${index}` : wakeId, worker: "me", delayMs: 300, problem: "refused" },
+    last: one(undefined, { generation, group: 3 }),
+  };
+};
+
+const HOME: Maker[] = [
+  (_, one) => ({
+    type: "subscribe",
+    id: one(...IDS),
+    digest: "d",
+    ...one({ delivery: "webhook", url: "https://example.com/" }, {
+      delivery: "pull-wake",
+      wakeStream: "demo/wake",
+    }),
+    pattern: one(undefined, "**"),
+    leaseMs: one(100, 30_000),
+    description: one(undefined, "text"),
+    origin: "https://example.com",
+    creator: one(undefined, "ops"),
+    parallel: parallelOf(one),
+    past: one(undefined, 0),
+    links: one([], KEYS),
+  }),
+  ({ subscriptions }, one) => {
+    const subscription = one(...subscriptions.all());
+    if (subscription === undefined) return undefined;
+    const { id, version, revision } = subscription;
+    const settle = {
+      type: "settle_subscription",
+      id,
+      revision,
+      groups: one(undefined, [3, 1]),
+    } as const;
+    return one<Command[]>(
+      settle,
+      settle,
+      { type: "relink", id, links: [{ key: one(...KEYS), linked: one(true, false) }] },
+      { type: "configure", id, revision, digest: "e", leaseMs: 500, parallel: parallelOf(one) },
+      { type: "report_drained", id, version, group: one(3, 4), since: 2 },
+      { type: "unsubscribe", id },
+    );
+  },
+  ({ subscriptions, index }, one) => ({
+    type: "report_pending",
+    group: one(3, 4),
+    runs: Array.from(subscriptions.all(), ({ id, version }) => ({ id, version, since: index })),
+  }),
+  lease,
+  lease,
+];
+
+const offer: Maker = ({ cursorSets }, one) => {
+  const cursorSet = one(...cursorSets.all());
+  if (cursorSet === undefined) return undefined;
+  const { id, version, generation } = cursorSet;
+  return { type: "offer_streams", id, version, generation: generation + 1, limit: one(1, 9) };
+};
+
+const ack: Maker = ({ cursorSets }, one) => {
+  const cursorSet = one(...cursorSets.all());
+  const claim = one(...[...cursorSet?.cursors ?? []].filter(([, { claimedBy }]) => claimedBy > 0));
+  if (cursorSet === undefined || claim === undefined) return undefined;
+  const { id, version, queue } = cursorSet, [{ key, gaps }, cursor] = claim;
+  const generation = cursor.claimedBy, offset = offsetAt(gaps, cursor.offered);
+  const as = one("done", "failed", "failed", "expired", undefined);
+  return {
+    ...{ type: "ack", id, version, generation },
+    end: queue && as && { as, error: "no tea", until: one(undefined, offset) },
+    begun: one(undefined, undefined, true),
+    turn: queue?.turns.get(generation),
+    next: one(undefined, true),
+    acks: as === "done" || as === undefined ? one([], [{ key, offset }]) : [],
+  };
+};
+
+const CURSORS: Maker[] = [
+  ...[append, append, offer, offer, offer, ack, ack, ack],
+  ({ cursorSets, index }, one) => {
+    const id = one(...IDS), known = cursorSets.get(id);
+    return {
+      ...{ type: "open_cursors", id, version: known?.version ?? index, revision: index, home: 3 },
+      pattern: known === undefined ? one("**", "**", undefined) : known.pattern?.text,
+      wakeStream: known === undefined ? one(undefined, "demo/wake") : known.wakeStream,
+      parallel: one(known?.queue?.settings ?? parallelOf(one), parallelOf(one)),
+      past: known === undefined ? one(undefined, 0) : undefined,
+      links: one([], KEYS.slice(0, 4)),
+    };
+  },
+  ({ cursorSets, index }, one) => {
+    const cursorSet = one(...cursorSets.all());
+    if (cursorSet === undefined) return undefined;
+    const { id, version, revision, since, past } = cursorSet;
+    const links = [{ key: one(...KEYS.slice(0, 4)), linked: one(true, false) }];
+    const parallel = cursorSet.queue?.settings;
+    return one<Command[]>(
+      { type: "mark_reported", runs: [{ id, version, since }] },
+      { type: "relink_cursors", id, version, since: revision, revision: index, parallel, links },
+      { type: "backfill", id, version, mark: past?.mark ?? 0 },
+      { type: "end_pauses", id, version },
+      { type: "end_pauses", id, version },
+      { type: "close_cursors", id, revision: one(0, index) },
+    );
+  },
+  ({ cursorSets }, one) => {
+    const cursorSet = one(...cursorSets.all());
+    const stream = one(...cursorSet?.queue?.lost ?? []);
+    if (cursorSet === undefined || stream === undefined) return undefined;
+    const { id, version, cursors } = cursorSet, { key, incarnation, tail } = stream;
+    const from = cursors.get(stream)?.position ?? 0;
+    return { type: "give_up", id, version, key, incarnation, from, to: tail };
+  },
+  (state, one) => {
+    const stream = streamOf(state, one), cursorSet = stream && one(...state.cursorSets.of(stream));
+    if (cursorSet === undefined || stream === undefined) return undefined;
+    const { id, version } = cursorSet, { key, incarnation, gaps, tail } = stream;
+    const events = [{ key, incarnation, from: offsetAt(gaps, 0), until: offsetAt(gaps, tail) }];
+    return { type: "retry", id, version, events };
+  },
+];
+
+/** A history mostly keeps to one of these, or it would never get far in any feature. */
+const FEATURES = {
+  folds: FOLDS,
+  home: HOME,
+  cursors: [...CURSORS, ...CURSORS, ...LIMITS],
+  all: [...FOLDS, ...HOME, ...CURSORS, ...TABLES],
+};
+
+/** The name of a set of steps. */
+export type Feature = keyof typeof FEATURES;
+
+/** Any set of steps. */
+export function feature(): fc.Arbitrary<Feature> {
+  return fc.constantFrom("folds", "home", "cursors", "cursors", "all");
+}
+
+/** The choices of one step. */
+export function featureStep(): fc.Arbitrary<number[]> {
+  return fc.array(fc.noBias(fc.nat(9999)), { minLength: 12, maxLength: 12 });
+}
+
+/** Returns the command of a step, if the state has something for it. */
+export function featureCommand(
+  state: GroupState,
+  feature: Feature,
+  choices: readonly number[],
+): Command | undefined {
+  let used = 0;
+  const one: Choose = (...values) =>
+    values[(choices[used++ % choices.length] ?? 0) % values.length];
+  return one(...FEATURES[feature])(state, one);
+}
