@@ -6,7 +6,7 @@
 
 import { applyAppend } from "./write/append.ts";
 import { applyIntend, applySet, applySettle } from "./write/bucket_commands.ts";
-import { applyCondemn, applyFlush, applyForget, applyRepack } from "./cold/commands.ts";
+import { applyCondemn, applyFlush, applyForget, applyRepack } from "./cold/apply.ts";
 import type { Command, CommandOf } from "./commands.ts";
 import { applyCreate } from "./write/create.ts";
 import {
@@ -16,7 +16,7 @@ import {
   applySettleFold,
   applyStoreState,
   forgetBucketFold,
-} from "./folds/commands.ts";
+} from "./folds/apply.ts";
 import type { GroupData } from "./group_data.ts";
 import { applyDelete, applyExpire, applyTouch } from "./write/lifecycle.ts";
 import type { Outcome } from "./outcomes.ts";

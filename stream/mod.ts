@@ -78,7 +78,7 @@
  * | `stream.ts`, `write/buckets.ts`, `subscriptions/cursor_set.ts` | a stream with its bucket and subscriptions |
  * | `cold/state.ts`, `read/read.ts` | which data is in objects, and how to read it |
  * | `group_data.ts` | all tables of a group, and changes that concern several |
- * | `write/append.ts`, `write/create.ts`, `folds/commands.ts` and so on | what commands do |
+ * | `write/append.ts`, `write/create.ts`, `folds/apply.ts` and so on | what commands do |
  * | `state.ts` | {@linkcode GroupState}, with everything that other folders use |
  *
  * @module

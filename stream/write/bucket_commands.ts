@@ -6,7 +6,7 @@
 
 import type { Bucket } from "./buckets.ts";
 import type { CommandOf } from "../commands.ts";
-import { forgetBucketFold } from "../folds/commands.ts";
+import { forgetBucketFold } from "../folds/apply.ts";
 import type { GroupData } from "../group_data.ts";
 import type { Outcome } from "../outcomes.ts";
 import { changedRetention, retainBucket } from "./retention.ts";

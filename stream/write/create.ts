@@ -10,7 +10,7 @@ import { openBucket } from "./bucket_commands.ts";
 import { type Bucket, bucketOf } from "./buckets.ts";
 import type { CreateStream, ProducerStamp } from "../commands.ts";
 import { deadlineOf } from "./deadlines.ts";
-import { inheritProgress } from "../folds/commands.ts";
+import { inheritProgress } from "../folds/apply.ts";
 import { type Cut, cutAt, type CutRefusal } from "./fork_cut.ts";
 import { gapsOfFork, positionAt } from "../gaps.ts";
 import type { GroupData } from "../group_data.ts";
