@@ -5,8 +5,9 @@
  * @module
  */
 
-import type { CommandOf } from "./commands.ts";
-import type { Outcome } from "./outcomes.ts";
+import { command } from "./codec/command_kind.ts";
+import { text, uint } from "./codec/fields.ts";
+import type { Handlers } from "./commands.ts";
 import { copyText } from "./text.ts";
 
 /** The table of nodes and groups. */
@@ -19,13 +20,21 @@ export interface Placement {
 /** The state before there is a table. */
 export const NO_PLACEMENT: Placement = { version: 0, table: "" };
 
-/** Replaces the table, unless it has changed since `version`. */
-export function applyPlace(
-  state: { placement: Placement },
-  { version, table }: CommandOf<"place">,
-): Outcome {
-  if (version === state.placement.version) {
-    state.placement = { version: version + 1, table: copyText(table) };
-  }
-  return { ok: "done" };
-}
+/** The row of `COMMANDS` for the table. */
+export const PLACEMENT_COMMANDS = {
+  /**
+   * In group 0: sets the table of nodes and groups, as text. Only applied if the version is still
+   * the current one.
+   */
+  place: command(40, { version: uint }, { table: text }),
+};
+
+/** What that command does. */
+export const PLACEMENT_HANDLERS: Handlers<typeof PLACEMENT_COMMANDS> = {
+  place(state, { version, table }) {
+    if (version === state.placement.version) {
+      state.placement = { version: version + 1, table: copyText(table) };
+    }
+    return { ok: "done" };
+  },
+};

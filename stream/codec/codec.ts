@@ -7,7 +7,7 @@
  * header because there can be millions. Each is a base-128 number that starts with the low bits.
  * The header contains the size of all lengths, or 0 if the body is one message. The body comes
  * last, so that it is copied only once, into the slab where it stays. Some commands have rows
- * instead of a body, as a CBOR array. All fields are listed in `stream/commands.ts`.
+ * instead of a body, as a CBOR array. The rows of `COMMANDS` list all fields.
  *
  * ## Versions
  *

@@ -6,20 +6,29 @@
 
 import { type ColdRange, type ColdRanges, packedBytes } from "./ranges.ts";
 import type { ColdState } from "./state.ts";
-import type { CommandOf, FlushedRange, ObjectName, RepackedRange } from "../commands.ts";
+import type { CommandOf, FlushedRange, Handlers, ObjectName, RepackedRange } from "../commands.ts";
 import type { GroupData } from "../group_data.ts";
 import type { StreamLog } from "../hot/log.ts";
 import type { Outcome } from "../outcomes.ts";
 import { bytesOfRow, rowOf } from "./packed.ts";
 import type { Stream } from "../stream.ts";
+import type { COLD_COMMANDS } from "./commands.ts";
+
+/** What the commands for objects in cold storage do. */
+export const COLD_HANDLERS: Handlers<typeof COLD_COMMANDS> = {
+  flush: applyFlush,
+  repack: applyRepack,
+  condemn: applyCondemn,
+  forget: applyForget,
+};
 
 /** Replaces hot data with references to an object. */
-export function applyFlush(state: GroupData, command: CommandOf<"flush">): Outcome {
+function applyFlush(state: GroupData, command: CommandOf<"flush">): Outcome {
   return addObject(state, command, (range) => flushRange(state, command.object, range));
 }
 
 /** Replaces references to objects with references to another one. */
-export function applyRepack(state: GroupData, command: CommandOf<"repack">): Outcome {
+function applyRepack(state: GroupData, command: CommandOf<"repack">): Outcome {
   const sources = new Set(command.sources);
   return addObject(state, command, (range) => {
     return repackRange(state, command.object, sources, range);
@@ -27,7 +36,7 @@ export function applyRepack(state: GroupData, command: CommandOf<"repack">): Out
 }
 
 /** Prevents new objects with these numbers. */
-export function applyCondemn(state: GroupData, { below, numbers }: CommandOf<"condemn">): Outcome {
+function applyCondemn(state: GroupData, { below, numbers }: CommandOf<"condemn">): Outcome {
   const { cold } = state;
   cold.objects.condemn(below, numbers);
   for (const number of cold.pinnedObjects()) {
@@ -48,7 +57,7 @@ function isUseless({ objects }: ColdState, number: number, named: readonly numbe
 }
 
 /** Removes deleted objects from the state. */
-export function applyForget(state: GroupData, command: CommandOf<"forget">): Outcome {
+function applyForget(state: GroupData, command: CommandOf<"forget">): Outcome {
   for (const number of command.numbers) {
     if (state.cold.objects.forget(number)) state.cold.unpin(number);
   }

@@ -5,7 +5,7 @@
  */
 
 import type { Bucket } from "../write/buckets.ts";
-import type { CommandOf, FoldSettings, StoreState } from "../commands.ts";
+import type { CommandOf, FoldSettings, Handlers, StoreState } from "../commands.ts";
 import { foldedTo, originOf, supports } from "./folds.ts";
 import type { GroupData } from "../group_data.ts";
 import type { Outcome } from "../outcomes.ts";
@@ -14,6 +14,16 @@ import { changeFold, inheritStates } from "./spare_states.ts";
 import { earliestOf, factsOf, rareOf, refuse, Stream, type StreamFold } from "../stream.ts";
 import { copyText } from "../text.ts";
 import type { StreamKey } from "../types.ts";
+import type { FOLD_COMMANDS } from "./commands.ts";
+
+/** What the commands for folds do. */
+export const FOLD_HANDLERS: Handlers<typeof FOLD_COMMANDS> = {
+  fold: applyFold,
+  fold_bucket: applyFoldBucket,
+  settle_fold: applySettleFold,
+  store_state: applyStoreState,
+  fail_fold: applyFailFold,
+};
 
 function isSame(one: FoldSettings, other: FoldSettings): boolean {
   return one.fold === other.fold && one.storeEvery === other.storeEvery &&
@@ -25,7 +35,7 @@ function ownSettings({ fold, contentType, takes, storeEvery, trims }: FoldSettin
 }
 
 /** Adds a fold to a stream, or removes it. */
-export function applyFold(state: GroupData, command: CommandOf<"fold">): Outcome {
+function applyFold(state: GroupData, command: CommandOf<"fold">): Outcome {
   const { settings } = command;
   const { folds } = state;
   const stream = state.streamFor(command.key, command.incarnation);
@@ -53,7 +63,7 @@ export function applyFold(state: GroupData, command: CommandOf<"fold">): Outcome
 }
 
 /** Adds a fold to a bucket, or removes it. */
-export function applyFoldBucket(state: GroupData, command: CommandOf<"fold_bucket">): Outcome {
+function applyFoldBucket(state: GroupData, command: CommandOf<"fold_bucket">): Outcome {
   const { settings } = command;
   const { folds, buckets } = state;
   const bucket = buckets.get(command.bucket);
@@ -108,7 +118,7 @@ function tidy({ folds, buckets }: GroupData): void {
 }
 
 /** In the home group: all groups have this version of a bucket's fold. */
-export function applySettleFold(
+function applySettleFold(
   { folds }: GroupData,
   { bucket, version }: CommandOf<"settle_fold">,
 ): Outcome {
@@ -126,7 +136,7 @@ export function forgetBucketFold(state: GroupData, id: string): void {
 }
 
 /** Stores the state of a fold, unless there is a newer one. */
-export function applyStoreState(state: GroupData, command: StoreState): Outcome {
+function applyStoreState(state: GroupData, command: StoreState): Outcome {
   const { object, digest, position } = command;
   const { folds, cold: { objects } } = state;
   const found = findFold(state, command);
@@ -161,7 +171,7 @@ export function applyStoreState(state: GroupData, command: StoreState): Outcome 
 }
 
 /** Stores why a fold has failed. */
-export function applyFailFold(state: GroupData, command: CommandOf<"fail_fold">): Outcome {
+function applyFailFold(state: GroupData, command: CommandOf<"fail_fold">): Outcome {
   const { position, reason, detail } = command;
   const found = findFold(state, command);
   if ("outcome" in found) return found.outcome;

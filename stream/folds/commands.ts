@@ -1,0 +1,84 @@
+/**
+ * The commands for folds, with the objects in them. `apply.ts` says what they do.
+ *
+ * @module
+ */
+
+import { command } from "../codec/command_kind.ts";
+import {
+  bucket,
+  bytes,
+  flag,
+  inline,
+  key,
+  type ObjectOf,
+  oneOf,
+  optional,
+  record,
+  text,
+  uint,
+} from "../codec/fields.ts";
+import { objectName } from "../cold/commands.ts";
+
+/** How to fold a stream into a state, see `folds/folds.ts`. */
+export type FoldSettings = ObjectOf<typeof foldSettings>;
+export const foldSettings = {
+  /** The name of a built-in fold, or the digest of a module. */
+  fold: text,
+  contentType: text,
+  /** Which streams it supports. */
+  takes: oneOf("json", "bytes", "all"),
+  /** The state is stored after this many bytes of new messages. */
+  storeEvery: uint,
+  /** Whether to publish the state as a StreamSnapshot, which trims the stream. */
+  trims: flag,
+};
+
+/** The rows of `COMMANDS` for folds. */
+export const FOLD_COMMANDS = {
+  /** Starts to fold a stream, or stops it without `settings`. The body is the module, if any. */
+  fold: command(34, {
+    key,
+    incarnation: optional(text),
+    settings: optional(record(foldSettings)),
+    body: bytes,
+  }),
+
+  /** Like `fold`, for all streams of a bucket that have no own fold. */
+  fold_bucket: command(35, {
+    bucket,
+    /** Version of the change. 0 in the home group, which decides on it. */
+    version: uint,
+    settings: optional(record(foldSettings)),
+    body: bytes,
+  }),
+
+  /** In the home group: all groups have this version of the bucket's fold. */
+  settle_fold: command(36, { bucket, version: uint }),
+
+  /** Stores the state of a fold, unless there is a newer one. */
+  store_state: command(37, {
+    key,
+    incarnation: text,
+    fold: uint,
+    /** Number of the StreamSnapshot that the fold started with, see `originOf()` in `folds/folds.ts`. */
+    origin: uint,
+    /** The state contains all messages before this position. */
+    position: uint,
+    object: inline(objectName),
+    digest: text,
+  }),
+
+  /** Stores why a fold can't go on. */
+  fail_fold: command(38, {
+    key,
+    incarnation: text,
+    fold: uint,
+    origin: uint,
+    /** Start of the message that it can't fold. */
+    position: uint,
+    reason: text,
+    /** More details, in one line. */
+    detail: text,
+  }),
+};

@@ -1,0 +1,237 @@
+/**
+ * The commands for subscriptions, with the objects in them. `apply.ts` says what they do.
+ *
+ * @module
+ */
+
+import { command } from "../codec/command_kind.ts";
+import {
+  flag,
+  key,
+  list,
+  type ObjectOf,
+  oneOf,
+  optional,
+  record,
+  rest,
+  text,
+  uint,
+} from "../codec/fields.ts";
+
+/** `bucket/id`. The bucket is empty for a subscription of all buckets. */
+const subscription = key;
+
+/** New events of a group for a subscription, see `subscriptions/cursor_table.ts`. */
+export type WorkRun = ObjectOf<typeof run>;
+const run = { id: subscription, version: uint, since: uint };
+
+/** A stream that was added to a subscription by name, or removed. */
+export type LinkChange = ObjectOf<typeof linkChange>;
+export const linkChange = { key, linked: flag };
+
+/** How a subscription gives streams to several workers at a time, see `subscriptions/queue.ts`. */
+export type ParallelSettings = ObjectOf<typeof parallel>;
+const parallel = {
+  /** Maximum number of workers. */
+  concurrency: uint,
+  /** An event is given up after so many failures. Absent if it's tried for ever. */
+  maxAttempts: optional(uint),
+  /** Stream for events that were given up. */
+  deadLetters: optional(key),
+};
+
+/** The last lease of a worker that asks for another stream. */
+export type LastLease = ObjectOf<typeof lastLease>;
+const lastLease = {
+  generation: uint,
+  group: uint,
+  /** The run of that group if it has streams for further workers, and the one that has ended there. */
+  run: optional(uint),
+  over: optional(uint),
+  /** Whether the group had no stream for it. */
+  unused: optional(flag),
+};
+
+/** How a worker gives a stream back. */
+export type StreamReturn = ObjectOf<typeof streamReturn>;
+const streamReturn = {
+  /** `failed`: its next event can't be processed. `expired`: its lease has ended. */
+  as: oneOf("done", "failed", "expired"),
+  error: optional(text),
+  /** Offset of the end of the failed event, if known. */
+  until: optional(uint),
+};
+
+/** The rows of `COMMANDS` for subscriptions. */
+export const SUBSCRIPTION_COMMANDS = {
+  /** In the home group: creates a subscription, or confirms that it exists as requested. */
+  subscribe: command(20, {
+    id: subscription,
+    /** Digest of the client's settings. */
+    digest: text,
+    delivery: oneOf("webhook", "pull-wake"),
+    pattern: optional(text),
+    /** For webhooks. */
+    url: optional(text),
+    /** Stream for wake events. */
+    wakeStream: optional(key),
+    leaseMs: uint,
+    description: optional(text),
+    /** URL of this server for callbacks. */
+    origin: text,
+    /** Name of the token that has created it. Ignored before command version 5. */
+    creator: optional(text),
+    /** With several leases. Needs command version 6. */
+    parallel: optional(record(parallel)),
+    /** Includes existing messages since this group time, all with 0. Needs command version 6. */
+    past: optional(uint),
+  }, { links: rest(key) }),
+
+  /** In the home group: adds or removes streams by name. */
+  relink: command(
+    21,
+    {
+      id: subscription,
+      revision: optional(uint),
+      /** Tells groups again whether these paths are linked. Counts from command version 6 on. */
+      again: optional(flag),
+    },
+    { links: rest(record(linkChange)) },
+  ),
+
+  /** In the home group: deletes a subscription. */
+  unsubscribe: command(22, { id: subscription, revision: optional(uint) }),
+
+  /** In the home group: all groups that need this revision have it. */
+  settle_subscription: command(23, {
+    id: subscription,
+    revision: uint,
+    /** Those groups; absent if they are all. Counts from command version 6 on. */
+    groups: optional(list(uint)),
+  }),
+
+  /** In the home group: a group has new events for subscriptions. */
+  report_pending: command(24, { group: uint }, { runs: rest(record(run)) }),
+
+  /** In the home group: a group has no more events, up to this run. */
+  report_drained: command(25, { id: subscription, version: uint, group: uint, since: uint }),
+
+  /** In the home group: changes which worker has the subscription. */
+  lease: command(26, {
+    id: subscription,
+    action: oneOf("wake", "claim", "extend", "finish", "fail", "expire", "reach"),
+    generation: uint,
+    /** The current wake id, or the new one for `wake` and `claim`. */
+    wakeId: text,
+    worker: optional(text),
+    /** For `fail`: how long to wait before the next delivery. */
+    delayMs: optional(uint),
+    /** For `fail`: the reason, in one line. */
+    problem: optional(text),
+    /** For `claim` with several leases: the worker's last one, which this one replaces. */
+    last: optional(record(lastLease)),
+  }),
+
+  /** In the streams' groups: applies a revision of a subscription. */
+  open_cursors: command(27, {
+    id: subscription,
+    version: uint,
+    revision: uint,
+    home: uint,
+    pattern: optional(text),
+    wakeStream: optional(key),
+    parallel: optional(record(parallel)),
+    /** For a new subscription that includes existing messages: since this group time. */
+    past: optional(uint),
+  }, {
+    /** Streams that were added by name, if the group needs them. */
+    links: rest(key),
+  }),
+
+  /** In the streams' groups: removes a subscription. */
+  close_cursors: command(28, { id: subscription, revision: uint }),
+
+  /** In the streams' groups: the home groups know about these runs. */
+  mark_reported: command(29, {}, { runs: rest(record(run)) }),
+
+  /** In the streams' groups: returns the streams with new events for a generation. */
+  offer_streams: command(30, { id: subscription, version: uint, generation: uint, limit: uint }),
+
+  /** In the streams' groups: a generation has processed events. Offsets are the client's. */
+  ack: command(
+    31,
+    {
+      id: subscription,
+      version: uint,
+      generation: uint,
+      /** With several leases: gives the stream back. */
+      end: optional(record(streamReturn)),
+      /** With several leases: the worker begins to process the events. */
+      begun: optional(flag),
+      /** How many streams the generation has had before this one. Needs command version 8. */
+      turn: optional(uint),
+      /** The generation gets the next stream of this group. Needs command version 8. */
+      next: optional(flag),
+    },
+    { acks: rest(record({ key, offset: uint })) },
+  ),
+
+  /**
+   * In group 0: sets the cluster's signing keys, as JSON. Only applied if the version is still the
+   * current one.
+   */
+  set_signing_keys: command(32, { version: uint, keys: text }),
+
+  /** In the home groups: sends webhooks again, after a recovery or next to a copy. */
+  resume: command(33, {
+    /** The life of the other cluster, see `storage/cold/lives.ts`. Empty without one. */
+    beside: text,
+  }),
+
+  /** In the streams' groups: applies a change to the streams of a subscription. */
+  relink_cursors: command(39, {
+    id: subscription,
+    version: uint,
+    /** The previous revision. Before command version 6, groups with another one reject this. */
+    since: uint,
+    revision: uint,
+    /** For groups that don't know the subscription yet. Absent if it has a pattern: all groups do then. */
+    home: optional(uint),
+    wakeStream: optional(key),
+    parallel: optional(record(parallel)),
+    past: optional(uint),
+  }, { links: rest(record(linkChange)) }),
+
+  /** In the streams' groups: ends the pause of streams whose next event has failed. */
+  end_pauses: command(41, { id: subscription, version: uint }),
+
+  /** In the streams' groups: skips an event that is in the stream for failures now. */
+  give_up: command(42, {
+    id: subscription,
+    version: uint,
+    key,
+    incarnation: text,
+    /** Positions where the event begins and ends. */
+    from: uint,
+    to: uint,
+  }),
+
+  /** In the home group: changes the settings of a subscription, if the revision is the current one. */
+  configure: command(45, {
+    id: subscription,
+    revision: uint,
+    digest: text,
+    url: optional(text),
+    leaseMs: uint,
+    description: optional(text),
+    parallel: optional(record(parallel)),
+  }),
+
+  /** In the streams' groups: finds existing messages for a new subscription, see `past.ts`. */
+  backfill: command(46, { id: subscription, version: uint, mark: uint }),
+
+  /** In the streams' groups: lets workers have events once more. Offsets are the client's. */
+  retry: command(47, { id: subscription, version: uint }, {
+    events: rest(record({ key, incarnation: text, from: uint, until: uint })),
+  }),
+};

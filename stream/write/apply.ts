@@ -1,0 +1,73 @@
+/**
+ * Says which function applies each command for streams and buckets.
+ *
+ * @module
+ */
+
+import type { CommandOf, Handlers } from "../commands.ts";
+import type { GroupData } from "../group_data.ts";
+import type { Outcome } from "../outcomes.ts";
+import { factsOf } from "../stream.ts";
+import { copyText } from "../text.ts";
+import { forgetBucketFold } from "../folds/apply.ts";
+import { applyAppend } from "./append.ts";
+import { applyIntend, applySet, applySettle } from "./bucket_commands.ts";
+import { applyCreate } from "./create.ts";
+import { applyDelete, applyExpire, applyTouch } from "./lifecycle.ts";
+import { applyRetain, applyTrim } from "./retention.ts";
+import { applyPublish, applyStage } from "./snapshot_commands.ts";
+import type { WRITE_COMMANDS } from "./commands.ts";
+
+/** What the commands for streams, buckets, the paths of forks, StreamSnapshots and limits do. */
+export const WRITE_HANDLERS: Handlers<typeof WRITE_COMMANDS> = {
+  create: applyCreate,
+  append: applyAppend,
+  delete: applyDelete,
+  touch: applyTouch,
+  expire: applyExpire,
+  intend_bucket: applyIntend,
+  set_bucket(state, command) {
+    const outcome = applySet(state, command);
+    if (state.folds.any) forgetBucketFold(state, command.bucket);
+    return outcome;
+  },
+  settle_bucket: applySettle,
+  reserve: applyReserve,
+  link({ paths }, { key, token }) {
+    paths.link(key, token);
+    return { ok: "done" };
+  },
+  unlink({ paths }, { key, token }) {
+    paths.unlink(key, token);
+    return { ok: "done" };
+  },
+  forget_unlink({ paths }, { key, token }) {
+    paths.forgetErrand(key, token);
+    return { ok: "done" };
+  },
+  stage: applyStage,
+  publish: applyPublish,
+  retain: applyRetain,
+  trim: applyTrim,
+};
+
+/** In the home group of a fork: reserves the path. The entry's index becomes the token. */
+function applyReserve(state: GroupData, command: CommandOf<"reserve">): Outcome {
+  const { key, target, deadlineMs } = command;
+  const stream = state.streams.get(key);
+  if (stream !== undefined) {
+    return stream.softDeleted
+      ? { refused: "stream_exists" }
+      : { refused: "stream_exists", facts: factsOf(stream) };
+  }
+  const path = state.paths.get(key);
+  if (path !== undefined) {
+    return path.linked ? state.absentOutcome(key) : { refused: "path_reserved" };
+  }
+  // From command version 6 on, the group may not know the bucket. That of the source decides.
+  const isKnown = state.commandVersion >= 6 || state.buckets.of(key)?.phase === "open";
+  if (!isKnown) return { refused: "bucket_not_found" };
+  state.paths.add({ key: copyText(key), target, token: state.index, deadlineMs, linked: false });
+  if (state.commandVersion < 6) return { ok: "reserved", token: state.index };
+  return { ok: "reserved", token: state.index, isNamed: state.cursorSets.naming(key).length > 0 };
+}

@@ -1,0 +1,229 @@
+/**
+ * The commands for streams, buckets, the paths of forks, StreamSnapshots and limits,
+ * with the objects in them. `apply.ts` says what they do.
+ *
+ * @module
+ */
+
+import { command } from "../codec/command_kind.ts";
+import {
+  bucket,
+  bytes,
+  flag,
+  inline,
+  integer,
+  key,
+  list,
+  messages,
+  type ObjectOf,
+  oneOf,
+  optional,
+  record,
+  rest,
+  text,
+  uint,
+} from "../codec/fields.ts";
+import { objectName } from "../cold/commands.ts";
+
+/** Maximum number of keys in a `touch` or `expire`, so that the header isn't too large. */
+export const KEYS_PER_COMMAND_MAX = 60;
+
+const keys = list(key, KEYS_PER_COMMAND_MAX);
+
+/** Whether streams can be created in a bucket. Its home group decides this for all groups. */
+export type BucketPhase = "open" | "closed";
+const phase = oneOf<BucketPhase>("open", "closed");
+
+/** The idempotent producer of an append (protocol §5.2.1). */
+export type ProducerStamp = ObjectOf<typeof producer>;
+const producer = { id: text, epoch: uint, seq: uint };
+
+/** An append answers the events of another stream, see `write/inputs.ts`. */
+export type InputStep = ObjectOf<typeof inputStep>;
+const inputStep = {
+  input: key,
+  /** The position that the stream must have for this input. */
+  from: text,
+  to: text,
+};
+
+/** What identifies an append, without its body. */
+export type AppendId = ObjectOf<typeof appendId>;
+export const appendId = {
+  key,
+  closed: flag,
+  producer: optional(record(producer)),
+  incarnation: optional(text),
+  input: optional(record(inputStep)),
+};
+
+/**
+ * Says what the proposer of a fork has found in a cold range: `anchor` is the end of a message
+ * where this is required, and the fork ends at `end`. Valid as long as the source's incarnation
+ * exists.
+ */
+export type ForkProof = ObjectOf<typeof forkProof>;
+const forkProof = { incarnation: text, anchor: uint, end: uint };
+
+/**
+ * Proof that a fork's path is reserved in its home group.
+ *
+ * If a create has the outcome `moved`, it is sent again to the group of the fork, with the home and
+ * token of the link and the deadline 0. There it either finds the same fork or fails with
+ * `fork_too_late`. It never creates a stream in a group that its path doesn't belong to.
+ */
+export type Reservation = ObjectOf<typeof reservation>;
+const reservation = {
+  /** The group with the reservation. */
+  home: uint,
+  /** Index of the log entry with the reservation. */
+  token: uint,
+  /** Deadline for creating the fork, in ms of group time in the source's group. */
+  deadlineMs: integer,
+};
+
+/** How much is kept of a stream, or of each stream in a bucket. */
+export type Retention = ObjectOf<typeof retentionFields>;
+const retentionFields = {
+  /** Older messages are deleted. */
+  maxAgeSeconds: optional(uint),
+  /** If there are more bytes of messages, the oldest ones are deleted. */
+  maxBytes: optional(uint),
+};
+export const retention = record(retentionFields);
+
+/** The rows of `COMMANDS` for streams, buckets, the paths of forks, StreamSnapshots and limits. */
+export const WRITE_COMMANDS = {
+  /** PUT (protocol §5.1), also for forks. */
+  create: command(1, {
+    key,
+    /** As written by the client. Default: the source's type for a fork, or binary data. */
+    contentType: optional(text),
+    closed: flag,
+    body: messages,
+    ttlSeconds: optional(uint),
+    expiresAtMs: optional(integer),
+    fork: optional(record({
+      source: key,
+      /** As written by the client, see `gaps.ts`. Default: the tail of the source. */
+      offset: optional(uint),
+      /** Number of bytes or JSON messages after `offset`. */
+      subOffset: uint,
+      /** Required if the offsets are in an object, see `ColdState.proveFork`. */
+      proof: optional(record(forkProof)),
+    })),
+    /** Set if the path of the fork belongs to another group. */
+    reservation: optional(record(reservation)),
+    /** Like in an append. Ignored before command version 2, like `streamSeq`. */
+    producer: optional(record(producer)),
+    streamSeq: optional(text),
+    /**
+     * The bucket's home has noted that this group can have streams of it: if the group doesn't know the
+     * bucket yet, it does from now on. Counts from command version 6 on.
+     */
+    admission: optional(record({ group: uint, bucketVersion: uint })),
+    /** Needs command version 6. */
+    retention: optional(retention),
+    /** Replaces an open stream if the producer is newer. Needs command version 7. */
+    replaces: optional(flag),
+  }),
+
+  /** POST (protocol §5.2, §5.3). With an empty body and `closed`, only closes the stream. */
+  append: command(2, {
+    key,
+    contentType: optional(text),
+    closed: flag,
+    body: messages,
+    producer: optional(inline(producer)),
+    streamSeq: optional(text),
+    /** If-Match: the expected tail. */
+    ifMatch: optional(uint),
+    /** The expected incarnation. */
+    incarnation: optional(text),
+    /** Since command version 6. */
+    input: optional(record(inputStep)),
+  }),
+
+  /** DELETE (protocol §5.4). */
+  delete: command(3, { key, incarnation: optional(text) }),
+
+  /** Extends the TTL of streams that were read. */
+  touch: command(4, { keys }),
+
+  /** Ends those of the streams that have expired at the time of the entry. */
+  expire: command(5, { keys }),
+
+  /** In the home group: creates or deletes a bucket. Returns its new version. */
+  intend_bucket: command(6, {
+    bucket,
+    /**
+     * `join` only lets the group have streams of a bucket that exists. `retain` sets the limits of
+     * its streams, and needs command version 6.
+     */
+    action: oneOf("create", "delete", "join", "retain"),
+    /** The group that is about to get a stream of the bucket. Counts from command version 6 on. */
+    group: optional(uint),
+    /** For `retain`: the limits to change. 0 removes one. */
+    retention: optional(retention),
+  }),
+
+  /** In the groups of a bucket: changes its phase if `version` is higher than the current one. */
+  set_bucket: command(7, {
+    bucket,
+    phase,
+    version: uint,
+    /** The limits of its streams. Need command version 6. */
+    retention: optional(retention),
+  }),
+
+  /**
+   * In the home group: all groups have applied the intent with this version. With the phase
+   * `closed`, the bucket is deleted, and only its version is kept.
+   */
+  settle_bucket: command(8, { bucket, phase, version: uint }),
+
+  /** In a fork's home group: reserves its path while it is created in the group `target`. */
+  reserve: command(9, { key, target: uint, deadlineMs: integer }),
+
+  /** In a fork's home group: the fork was created, and the reservation becomes a link to it. */
+  link: command(10, { key, token: uint }),
+
+  /** In a fork's home group: removes a reservation or link with this token, if there is one. */
+  unlink: command(11, { key, token: uint }),
+
+  /** In a fork's own group: the fork has ended, and its home group has removed the link. */
+  forget_unlink: command(12, { key, token: uint }),
+
+  /**
+   * A part of an object, replicated before the object is used. Only if each node has its own store.
+   * The parts come in order, and the first one uses up the number. Unless the object is published,
+   * it will be deleted.
+   */
+  stage: command(17, {
+    object: inline(objectName),
+    /** Where the part starts in the object. */
+    at: uint,
+    body: bytes,
+  }),
+
+  /** Publishes a StreamSnapshot, which is a whole object, and trims the stream. */
+  publish: command(18, {
+    key,
+    /** As written by the client, see `gaps.ts`. The snapshot replaces all data before it. */
+    offset: uint,
+    contentType: text,
+    /** A new object, or one that was staged completely. */
+    object: inline(objectName),
+    /** Digest of the data, to recognize a repeated request. */
+    digest: text,
+    incarnation: optional(text),
+    /** The incarnation in which the offset is the end of a message, according to the proposer. */
+    provenIn: optional(text),
+  }),
+
+  /** Changes the limits of a stream. 0 removes one. */
+  retain: command(43, { key, incarnation: optional(text), retention }),
+
+  /** Deletes all data before `to`, the end of a message, from streams that have reached a limit. */
+  trim: command(44, {}, { cuts: rest(record({ key, incarnation: text, to: uint })) }),
+};
