@@ -17,6 +17,7 @@ import { Script } from "../testing/script_test.ts";
 import { applyHistory } from "../testing/stored_history_test.ts";
 import { RARE_FIELDS, STREAM_FIELDS } from "./stream_fields.ts";
 import { TABLE_FIELDS } from "./table_fields.ts";
+import type { ParallelSettings } from "../commands.ts";
 
 const DESCRIPTIONS: Record<string, Record<string, { readonly is: string }>> = {
   Stream: STREAM_FIELDS,
@@ -41,13 +42,38 @@ function recovered(state: GroupState): Promise<GroupState> {
   });
 }
 
-/** Returns the states of `testdata/`, each also after a recovery. */
+const ALL = { id: "/all", version: 1 };
+
+/** Returns a subscription with two streams whose events have failed, 400 ms apart. */
+function withFailures(parallel: ParallelSettings): Script {
+  const script = new Script();
+  script.run("use 10\nset demo open 2");
+  script.apply({
+    type: "open_cursors",
+    ...ALL,
+    revision: 1,
+    home: 3,
+    pattern: "**",
+    parallel,
+    links: [],
+  });
+  script.run("put demo/a body=a\nput demo/b body=b");
+  for (const generation of [1, 2]) {
+    script.apply({ type: "offer_streams", ...ALL, generation, limit: 1 });
+    script.apply({ type: "ack", ...ALL, generation, end: { as: "failed" }, acks: [] });
+    script.run("now +400");
+  }
+  return script;
+}
+
+/** Returns the states of `testdata/` and one with lost events, each also after a recovery. */
 async function fixedStates(): Promise<GroupState[]> {
   const states = ([0, 1, 2, 3, 4, 5] as const).map((release) => {
     const state = new GroupState({ group: 3, formation: "f", pinsFlushed: true });
     applyHistory(state, release);
     return state;
   });
+  states.push(withFailures({ concurrency: 2, maxAttempts: 1, deadLetters: "work/k" }).state);
   return [...states, ...await Promise.all(states.map(recovered))];
 }
 
@@ -158,34 +184,16 @@ Deno.test("GroupState.import() restores the live objects of a state with every k
 });
 
 Deno.test("GroupState.import() keeps the order in which pauses end", async () => {
-  const script = new Script();
-  script.run("use 10\nset demo open 2");
-  const ids = { id: "/all", version: 1 };
-  const parallel = { concurrency: 2 };
-  script.apply({
-    type: "open_cursors",
-    ...ids,
-    revision: 1,
-    home: 3,
-    pattern: "**",
-    parallel,
-    links: [],
-  });
-  script.run("put demo/a body=a\nput demo/b body=b");
-  for (const generation of [1, 2]) {
-    script.apply({ type: "offer_streams", ...ids, generation, limit: 1 });
-    script.apply({ type: "ack", ...ids, generation, end: { as: "failed" }, acks: [] });
-    script.run("now +400");
-  }
+  const script = withFailures({ concurrency: 2 });
   // This moves the cursor of the first stream behind that of the second.
   const incarnation = script.state.streams.get("demo/a")?.incarnation ?? "";
   script.apply({
     type: "retry",
-    ...ids,
+    ...ALL,
     events: [{ key: "demo/a", incarnation, from: 0, until: 1 }],
   });
   for (const state of [await imported(script.state, script.state.export()), script.state]) {
-    const ended = state.cursorSets.get(ids.id)?.queue?.endPauses(script.stampMs + 200);
+    const ended = state.cursorSets.get(ALL.id)?.queue?.endPauses(script.stampMs + 200);
     assert.deepEqual(ended?.map(({ key }) => key), ["demo/a"]);
   }
 });
