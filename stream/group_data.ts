@@ -5,7 +5,7 @@
  */
 
 import { type Bucket, BucketTable } from "./write/buckets.ts";
-import { COMMAND_VERSION_FIRST } from "./codec/codec.ts";
+import { COMMAND_VERSION_FIRST, SINCE } from "./codec/codec.ts";
 import { ColdState } from "./cold/state.ts";
 import type { FoldSettings, ProducerStamp } from "./commands.ts";
 import { DeadlineQueue } from "./write/deadlines.ts";
@@ -31,7 +31,9 @@ export class GroupData {
   /** In order of creation. */
   readonly streams: Map<StreamKey, Stream> = new Map();
   readonly buckets: BucketTable = new BucketTable((id) => {
-    if (this.commandVersion >= 6 && this.folds.buckets.has(id)) this.removeBucketFold(id);
+    if (this.commandVersion >= SINCE.bucketFoldTombstones && this.folds.buckets.has(id)) {
+      this.removeBucketFold(id);
+    }
   });
   readonly paths: Paths = new Paths();
   readonly contentTypes: ContentTypes = new ContentTypes();
@@ -112,7 +114,7 @@ export class GroupData {
     stream: Stream,
     { slab, start, end }: Slice,
     ends: Uint32Array | undefined,
-    timeMs: number = this.commandVersion < 6 ? 0 : this.stampMs,
+    timeMs: number = this.commandVersion < SINCE.messageTimes ? 0 : this.stampMs,
   ): void {
     const length = end - start;
     const log = stream.log ??= new StreamLog();
@@ -128,7 +130,9 @@ export class GroupData {
 
   /** Stores an accepted request of a producer. */
   acceptProducer(stream: Stream, producer: ProducerStamp): void {
-    const producers = rareOf(stream).producers ??= new Producers(this.commandVersion > 1);
+    const producers = rareOf(stream).producers ??= new Producers(
+      this.commandVersion >= SINCE.producersByLastUse,
+    );
     const before = producers.bytes;
     producers.accept(producer, this.stampMs, this.commandVersion);
     this.countProducerBytes(producers.bytes - before);

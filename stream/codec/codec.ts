@@ -44,6 +44,25 @@ export const COMMAND_VERSION = 10;
 /** Oldest supported command version. All commands except `use_version` are encoded with it. */
 export const COMMAND_VERSION_FIRST = 1;
 
+/** The command version since which each rule applies. Compare `state.commandVersion` with these. */
+export const SINCE = {
+  producersByLastUse: 2,
+  producerOnCreate: 2,
+  subscriptionOrigins: 5,
+  /** A group only knows the buckets that it has streams of. */
+  lazyBuckets: 6,
+  /** A group only knows the named streams whose paths belong to it. */
+  localLinks: 6,
+  bucketFoldTombstones: 6,
+  messageTimes: 6,
+  replacingStreams: 7,
+  failureTracking: 8,
+  leaseTurns: 8,
+  spareStates: 10,
+  skippingFoldFailures: 10,
+  droppingDeletedRetries: 10,
+} as const;
+
 /** Commands that do something else since command version 6. */
 const CHANGED_IN_6 = new Set<Command["type"]>([
   ...["intend_bucket", "reserve"] as const,

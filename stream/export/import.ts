@@ -5,7 +5,7 @@
  */
 
 import { decodeCbor } from "../codec/cbor.ts";
-import { COMMAND_VERSION, COMMAND_VERSION_FIRST } from "../codec/codec.ts";
+import { COMMAND_VERSION, SINCE } from "../codec/codec.ts";
 import type { ColdRange } from "../cold/ranges.ts";
 import type { PinnedRange } from "../cold/state.ts";
 import { ITEM_HEADER_BYTES, TAG_RAW, TAG_RECORD } from "./export.ts";
@@ -345,7 +345,7 @@ function addProducers(
   rows: RecordOf<"producers">["rows"],
   recoveredFrom: string | undefined,
 ): void {
-  const byLastUse = state.commandVersion > COMMAND_VERSION_FIRST;
+  const byLastUse = state.commandVersion >= SINCE.producersByLastUse;
   const producers = rareOf(stream).producers ??= new Producers(byLastUse);
   const before = producers.bytes;
   for (const { id, epoch, seq, usedMs } of rows) {

@@ -4,6 +4,7 @@
  * @module
  */
 
+import { SINCE } from "../codec/codec.ts";
 import type { Bucket } from "../write/buckets.ts";
 import type { CommandOf, FoldSettings, Handlers, StoreState } from "../commands.ts";
 import { foldedTo, originOf, supports } from "./folds.ts";
@@ -93,7 +94,7 @@ function applyFoldBucket(state: GroupData, command: CommandOf<"fold_bucket">): O
   const isOther = old?.settings === undefined || settings === undefined ||
     !isSame(old.settings, settings);
   if (isOther) state.restartFolds(bucket, old?.settings);
-  if (state.commandVersion < 6) tidy(state);
+  if (state.commandVersion < SINCE.bucketFoldTombstones) tidy(state);
   return { ok: "folding", created: settings !== undefined, version, settled: !isHome };
 }
 

@@ -10,13 +10,14 @@
  * @module
  */
 
+import { SINCE } from "../codec/codec.ts";
 import type { Command, FoldSettings } from "../commands.ts";
 import { COMPACTING_FOLD, foldedTo } from "./folds.ts";
 import type { GroupData } from "../group_data.ts";
 import { earliestOf, rareOf, retentionOf, type SpareState, type Stream } from "../stream.ts";
 
 /** The first command version with spare states. */
-export const SPARE_VERSION = 10;
+export const SPARE_VERSION: number = SINCE.spareStates;
 
 /** Call this after the fold of a stream has changed. @param before the fold that it had */
 export function changeFold(

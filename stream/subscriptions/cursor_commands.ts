@@ -4,6 +4,7 @@
  * @module
  */
 
+import { SINCE } from "../codec/codec.ts";
 import type { CommandOf } from "../commands.ts";
 import { positionAt } from "../gaps.ts";
 import type { GroupData } from "../group_data.ts";
@@ -42,7 +43,7 @@ export function applyOpenCursors(state: GroupData, command: CommandOf<"open_curs
     configure();
     cursorSets.put(cursorSet);
   }
-  if (state.commandVersion >= 8 && cursorSet.deadLetters !== deadLetters) {
+  if (state.commandVersion >= SINCE.failureTracking && cursorSet.deadLetters !== deadLetters) {
     cursorSet.queue?.forgetAll();
   }
   // The home group has forgotten what it knew, because its leases are others now.
@@ -60,7 +61,7 @@ function movedLinks(
   links: readonly StreamKey[],
   wakeStream: StreamKey | undefined,
 ): Outcome {
-  if (commandVersion < 6) return { ok: "done" };
+  if (commandVersion < SINCE.localLinks) return { ok: "done" };
   const keys = wakeStream === undefined ? links : [...links, wakeStream];
   const moved = keys.flatMap((key) => {
     const path = paths.get(key);
@@ -82,9 +83,11 @@ export function applyRelinkCursors(
   const known = cursorSets.revisionOf(id);
   const done = movedLinks(state, links.map(({ key }) => key), command.wakeStream);
   // A group can be told of several parts of a revision.
-  if (commandVersion < 6 ? revision <= known : revision < known) return done;
+  if (commandVersion < SINCE.localLinks ? revision <= known : revision < known) return done;
   const cursorSet = cursorSetFor(state, command);
-  if (cursorSet === undefined || (commandVersion < 6 && cursorSet.revision !== since)) {
+  if (
+    cursorSet === undefined || (commandVersion < SINCE.localLinks && cursorSet.revision !== since)
+  ) {
     return { refused: "subscription_not_found" };
   }
   cursorSet.revision = revision;
@@ -103,7 +106,7 @@ function cursorSetFor(
 ): CursorSet | undefined {
   const known = cursorSets.get(id);
   if (known?.version === version) return known;
-  if (home === undefined || commandVersion < 6) return undefined;
+  if (home === undefined || commandVersion < SINCE.localLinks) return undefined;
   const cursorSet = new CursorSet(copyText(id), version, home);
   cursorSet.wakeStream = wakeStream;
   configureQueue(cursorSet, parallel);

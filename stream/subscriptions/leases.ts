@@ -8,6 +8,7 @@
  * @module
  */
 
+import { SINCE } from "../codec/codec.ts";
 import type { CommandOf, LastLease } from "../commands.ts";
 import type { GroupData } from "../group_data.ts";
 import type { Outcome } from "../outcomes.ts";
@@ -72,7 +73,7 @@ export function applyToLeases(
     case "fail":
       // Several requests can fail at once.
       if (subscription.retryMs <= stampMs) {
-        failed(subscription, problem, commandVersion < 8 ? undefined : stampMs);
+        failed(subscription, problem, commandVersion < SINCE.failureTracking ? undefined : stampMs);
       } else subscription.problem = problem;
       subscription.retryMs = Math.max(subscription.retryMs, stampMs + delayMs);
       wakeAgain(subscription);

@@ -5,6 +5,7 @@
  * @module
  */
 
+import { SINCE } from "../codec/codec.ts";
 import type { CommandOf, StreamReturn } from "../commands.ts";
 import { offsetAt, positionAt } from "../gaps.ts";
 import type { GroupData } from "../group_data.ts";
@@ -29,7 +30,7 @@ export function offerOne(
   const streams = stream === undefined ? [] : [offeredOne(cursorSet, queue, stream, generation)];
   const more = queue.free.size > 0;
   if (!more) cursorSet.isOver = true;
-  const turn = commandVersion < 8 ? undefined : queue.turns.get(generation) ?? 0;
+  const turn = commandVersion < SINCE.leaseTurns ? undefined : queue.turns.get(generation) ?? 0;
   return { ok: "offered", streams, more, over: more ? 0 : cursorSet.since, turn };
 }
 
@@ -112,7 +113,7 @@ export function ackOne(
   let isLost = false;
   if (retry !== undefined) {
     isLost = ackRetry(queue, stream, retry, position, end);
-    if (isLost && state.commandVersion >= 8) queue.giveUp(stream, retry.to);
+    if (isLost && state.commandVersion >= SINCE.failureTracking) queue.giveUp(stream, retry.to);
   } else if (position > cursor.position) {
     moveTo(cursorSet, stream, cursor, position);
     queue.troubles.delete(stream);
@@ -159,7 +160,9 @@ function fail(
   { as, error, until }: StreamReturn,
 ): void {
   if (position >= stream.tail) return;
-  if (commandVersion >= 8 && queue.troubles.size === 0) queue.failingMs = stampMs;
+  if (commandVersion >= SINCE.failureTracking && queue.troubles.size === 0) {
+    queue.failingMs = stampMs;
+  }
   const trouble = queue.troubles.get(stream) ??
     { position, failures: 0, expiries: 0, error: "", end: undefined, untilMs: 0 };
   if (as === "failed") trouble.failures++;
@@ -203,7 +206,7 @@ export function applyGiveUp(
   const end = Math.min(Math.max(from, to), stream.tail);
   moveTo(cursorSet, stream, cursor, end);
   queue.troubles.delete(stream);
-  if (state.commandVersion >= 8) queue.giveUp(stream, end);
+  if (state.commandVersion >= SINCE.failureTracking) queue.giveUp(stream, end);
   else queue.givenUpElse++;
   again(state, cursorSet, queue, stream);
   return { ok: "done" };

@@ -5,6 +5,7 @@
  * @module
  */
 
+import { SINCE } from "../codec/codec.ts";
 import type { CommandOf, StreamReturn } from "../commands.ts";
 import { positionAt } from "../gaps.ts";
 import type { GroupData } from "../group_data.ts";
@@ -24,7 +25,7 @@ export function applyRetry(state: GroupData, { id, version, events }: CommandOf<
   if (cursorSet === undefined || queue === undefined) return { refused: "subscription_not_found" };
   const missing: StreamKey[] = [];
   /** Whether `givenUp` is what is given up now. */
-  const counts = state.commandVersion >= 8;
+  const counts = state.commandVersion >= SINCE.failureTracking;
   let count = queue.retries.values().reduce((sum, { length }) => sum + length, 0);
   for (const { key, incarnation, from: first, until } of events) {
     const stream = state.streams.get(key);
@@ -87,7 +88,7 @@ export function dropDeletedRetries(
   { cursorSets, commandVersion }: GroupData,
   stream: Stream,
 ): void {
-  if (commandVersion < 10 || cursorSets.size === 0) return;
+  if (commandVersion < SINCE.droppingDeletedRetries || cursorSets.size === 0) return;
   for (const cursorSet of cursorSets.of(stream)) {
     const { queue } = cursorSet;
     const retries = queue?.retries.get(stream);

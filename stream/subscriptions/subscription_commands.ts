@@ -5,6 +5,7 @@
  * @module
  */
 
+import { SINCE } from "../codec/codec.ts";
 import type { CommandOf } from "../commands.ts";
 import type { GroupData } from "../group_data.ts";
 import type { LeasePhase, Outcome } from "../outcomes.ts";
@@ -68,18 +69,20 @@ export function applySubscribe(
   if (known !== undefined) {
     if (known.settings.digest !== settings.digest) return { refused: "subscription_exists" };
     // The server may have a new address. The client has just used it.
-    if (commandVersion >= 5) known.settings = { ...known.settings, origin: settings.origin };
+    if (commandVersion >= SINCE.subscriptionOrigins) {
+      known.settings = { ...known.settings, origin: settings.origin };
+    }
     return { ok: "subscribed", created: false, subscription: viewOf(known) };
   }
   if (subscriptions.size >= SUBSCRIPTIONS_MAX) return { refused: "subscription_limit" };
   const { creator: _creator, parallel: _parallel, ...older } = settings;
-  const kept = commandVersion >= 5 ? settings : older;
+  const kept = commandVersion >= SINCE.subscriptionOrigins ? settings : older;
   const subscription = new Subscription(id, index, kept, links, stampMs);
   if (settings.parallel !== undefined) subscription.leases = new Map();
   // Higher than for any earlier subscription with this id, because generations are also producer
   // epochs.
   subscription.generation = index + recoveries.number * GENERATIONS_PER_RECOVERY;
-  if (commandVersion >= 6 && settings.pattern === undefined) {
+  if (commandVersion >= SINCE.localLinks && settings.pattern === undefined) {
     subscription.groups = new Set();
     subscription.change = { since: 0, links: links.map((key) => ({ key, linked: true })) };
   }
@@ -106,7 +109,7 @@ export function applyRelink(
   if (links.some(({ key, linked }) => linked && key === wakeStream)) {
     return { refused: "invalid_subscription" };
   }
-  const changed = again && commandVersion >= 6
+  const changed = again && commandVersion >= SINCE.localLinks
     ? links.map(({ key }) => ({ key, linked: subscription.links.has(key) }))
     : links.filter(({ key, linked }) => subscription.links.has(key) !== linked);
   const added = changed.filter(({ key, linked }) => linked && !subscription.links.has(key)).length;
@@ -258,7 +261,11 @@ export function applyLease(state: GroupData, command: CommandOf<"lease">): Outco
       break;
     case "fail":
       if (!isPresent) return FENCED;
-      failed(subscription, problem, state.commandVersion < 8 ? undefined : stampMs);
+      failed(
+        subscription,
+        problem,
+        state.commandVersion < SINCE.failureTracking ? undefined : stampMs,
+      );
       toIdle(subscription);
       subscription.retryMs = stampMs + delayMs;
       break;

@@ -4,6 +4,7 @@
  * @module
  */
 
+import { SINCE } from "../codec/codec.ts";
 import type { CommandOf, Handlers } from "../commands.ts";
 import type { GroupData } from "../group_data.ts";
 import type { Outcome } from "../outcomes.ts";
@@ -65,9 +66,10 @@ function applyReserve(state: GroupData, command: CommandOf<"reserve">): Outcome 
     return path.linked ? state.absentOutcome(key) : { refused: "path_reserved" };
   }
   // From command version 6 on, the group may not know the bucket. That of the source decides.
-  const isKnown = state.commandVersion >= 6 || state.buckets.of(key)?.phase === "open";
+  const isKnown = state.commandVersion >= SINCE.lazyBuckets ||
+    state.buckets.of(key)?.phase === "open";
   if (!isKnown) return { refused: "bucket_not_found" };
   state.paths.add({ key: copyText(key), target, token: state.index, deadlineMs, linked: false });
-  if (state.commandVersion < 6) return { ok: "reserved", token: state.index };
+  if (state.commandVersion < SINCE.localLinks) return { ok: "reserved", token: state.index };
   return { ok: "reserved", token: state.index, isNamed: state.cursorSets.naming(key).length > 0 };
 }

@@ -4,6 +4,7 @@
  * @module
  */
 
+import { SINCE } from "../codec/codec.ts";
 import type { Bucket } from "./buckets.ts";
 import type { CommandOf } from "../commands.ts";
 import { forgetBucketFold } from "../folds/apply.ts";
@@ -27,7 +28,7 @@ export function applyIntend(state: GroupData, command: CommandOf<"intend_bucket"
     buckets.intend(known, { action, version: version + 1 });
     return outcomeOf(known, version + 1, open);
   }
-  const isInAllGroups = state.commandVersion < 6;
+  const isInAllGroups = state.commandVersion < SINCE.lazyBuckets;
   if (action === "delete" || (isInAllGroups && !open)) {
     const bucket = buckets.obtain(id);
     buckets.intend(bucket, { action: action === "delete" ? action : "create", version });
@@ -95,7 +96,8 @@ export function applySettle(state: GroupData, command: CommandOf<"settle_bucket"
     } else if (action === "delete" && phase === "open") {
       buckets.intend(bucket, { action: "create", version: version + 1 });
     } else {
-      const hasSubscriptions = commandVersion >= 6 && cursorSets.ofBucket(id).size > 0;
+      const hasSubscriptions = commandVersion >= SINCE.localLinks &&
+        cursorSets.ofBucket(id).size > 0;
       buckets.intend(bucket, hasSubscriptions ? { action: "end", version } : undefined);
       bucket.phase = "closed";
       bucket.version = Math.max(bucket.version, version);
@@ -108,7 +110,9 @@ export function applySettle(state: GroupData, command: CommandOf<"settle_bucket"
   const outcome = known === undefined
     ? { ok: "bucket", phase: "closed", version: latest, existed, streams: 0 } as const
     : outcomeOf(known, latest, existed);
-  return commandVersion < 6 ? outcome : { ...outcome, isEnding: known?.intent?.action === "end" };
+  return commandVersion < SINCE.lazyBuckets
+    ? outcome
+    : { ...outcome, isEnding: known?.intent?.action === "end" };
 }
 
 function outcomeOf(bucket: Bucket, version: number, existed: boolean) {

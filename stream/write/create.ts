@@ -4,6 +4,7 @@
  * @module
  */
 
+import { SINCE } from "../codec/codec.ts";
 import { producerOutcome } from "./append.ts";
 import { noneKnown, type Unknown } from "../read/boundaries.ts";
 import { openBucket } from "./bucket_commands.ts";
@@ -68,14 +69,16 @@ export function applyCreate(state: GroupData, command: CreateStream): Outcome {
 
 /** The version of a bucket that the group learns of. It may have been deleted since the command was sent. */
 function newVersionOf(state: GroupData, { key, admission }: CreateStream): number | undefined {
-  if (admission?.group !== state.group || state.commandVersion < 6) return undefined;
+  if (admission?.group !== state.group || state.commandVersion < SINCE.lazyBuckets) {
+    return undefined;
+  }
   const { bucketVersion } = admission;
   return bucketVersion > state.buckets.versionOf(bucketOf(key)) ? bucketVersion : undefined;
 }
 
 /** Returns the producer of a create. Version 1 ignores it. */
 function producerOf(state: GroupData, command: CreateStream): ProducerStamp | undefined {
-  return state.commandVersion === 1 ? undefined : command.producer;
+  return state.commandVersion < SINCE.producerOnCreate ? undefined : command.producer;
 }
 
 function created(
@@ -91,7 +94,9 @@ function created(
 /** Confirms that an existing stream has the requested configuration, or returns a conflict. */
 function onExisting(state: GroupData, stream: Stream, command: CreateStream): Outcome {
   if (stream.softDeleted) return { refused: "stream_exists" };
-  const writer = state.commandVersion >= 7 && command.replaces ? command.producer : undefined;
+  const writer = state.commandVersion >= SINCE.replacingStreams && command.replaces
+    ? command.producer
+    : undefined;
   if (writer !== undefined) return replace(state, stream, writer);
   const { reservation } = command;
   const otherLife = reservation !== undefined && stream.rare?.link?.token !== reservation.token;
@@ -218,7 +223,7 @@ function make(
     }
   }
   stream.closed = command.closed;
-  if (state.commandVersion > 1) setWriter(state, stream, command);
+  if (state.commandVersion >= SINCE.producerOnCreate) setWriter(state, stream, command);
   if (deadlineOf(stream.rare) < Infinity) state.deadlines.add(stream);
   return stream;
 }

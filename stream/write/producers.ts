@@ -4,6 +4,7 @@
  * @module
  */
 
+import { SINCE } from "../codec/codec.ts";
 import type { ProducerStamp } from "../commands.ts";
 import { copyText } from "../text.ts";
 
@@ -96,7 +97,8 @@ export class Producers {
     const state = this.#states.get(stamp.id);
     if (state === undefined) {
       if (stamp.seq !== 0) return "producer_gap";
-      const isFull = version === 1 && this.#states.size >= FIRST_PRODUCERS_MAX &&
+      const isFull = version < SINCE.producersByLastUse &&
+        this.#states.size >= FIRST_PRODUCERS_MAX &&
         this.#longIdle(nowMs) === undefined;
       return isFull ? "producer_limit" : "accept";
     }
@@ -110,23 +112,25 @@ export class Producers {
   accept({ id, epoch, seq }: ProducerStamp, nowMs: number, version: number): void {
     const known = this.#states.get(id);
     const state = { id: known?.id ?? copyText(id), epoch, seq, usedMs: nowMs };
-    if (version > 1) this.#sort();
+    if (version >= SINCE.producersByLastUse) this.#sort();
     if (known !== undefined) {
-      if (version > 1 && state.id !== this.#newest) {
+      if (version >= SINCE.producersByLastUse && state.id !== this.#newest) {
         this.#states.delete(id);
         this.#newest = state.id;
       }
       this.#states.set(state.id, state);
       return;
     }
-    if (version === 1) this.#makeRoom(nowMs);
+    if (version < SINCE.producersByLastUse) this.#makeRoom(nowMs);
     this.add(state);
     if (this.#states.size > PRODUCERS_PER_STREAM_MAX) this.#evictOldest();
   }
 
   /** Returns all producers, in the order for exports of this version. */
   inOrder(version: number): ProducerState[] {
-    return version === 1 || this.#byLastUse ? [...this.#states.values()] : this.#sorted();
+    return version < SINCE.producersByLastUse || this.#byLastUse
+      ? [...this.#states.values()]
+      : this.#sorted();
   }
 
   /** Removes a producer according to the rules of version 1. */

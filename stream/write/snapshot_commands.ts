@@ -4,6 +4,7 @@
  * @module
  */
 
+import { SINCE } from "../codec/codec.ts";
 import { isBoundary, noneKnown } from "../read/boundaries.ts";
 import type { ObjectName, PublishSnapshot, StageObject } from "../commands.ts";
 import { positionAt } from "../gaps.ts";
@@ -65,7 +66,7 @@ export function applyPublish(state: GroupData, command: PublishSnapshot): Outcom
     if (!whole) return refuse("offset_not_boundary", stream);
   }
   // Deleting a failed fold to skip its message would let a limit delete the last good state.
-  const isSkipping = state.commandVersion >= 10 &&
+  const isSkipping = state.commandVersion >= SINCE.skippingFoldFailures &&
     offset > (stream.rare?.folded?.failure?.position ?? Infinity);
   if (folds.any && folds.of(stream)?.settings.trims && !isSkipping) {
     return refuse("fold_publishes", stream);
