@@ -45,6 +45,7 @@ import {
   type ValuesOf,
 } from "./layout.ts";
 import type { LeasePhase } from "../outcomes.ts";
+import type { DeliveryKind } from "../subscriptions/deliveries.ts";
 
 /** A request of a producer. */
 export const producer = { id: text, epoch: number, seq: number } satisfies TypesOf<ProducerStamp>;
@@ -160,7 +161,7 @@ export const RECORDS = {
     version: number,
     createdAtMs: number,
     digest: text,
-    delivery: oneOf<"webhook" | "pull-wake">(),
+    delivery: oneOf<DeliveryKind>(),
     pattern: optional(text),
     url: optional(text),
     wakeStream: optional(text),

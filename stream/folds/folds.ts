@@ -198,7 +198,14 @@ export function continueFold(folds: FoldTable, stream: Stream): void {
 
 /** Whether a fold supports the content type of a stream. */
 export function supports({ takes }: FoldSettings, { type }: Stream): boolean {
-  return takes === "all" || (takes === "json") === type.json;
+  switch (takes) {
+    case "all":
+      return true;
+    case "json":
+      return type.json;
+    case "bytes":
+      return !type.json;
+  }
 }
 
 /**

@@ -17,6 +17,7 @@ import {
   text,
   uint,
 } from "../codec/fields.ts";
+import { DELIVERY_KINDS } from "./deliveries.ts";
 
 /** `bucket/id`. The bucket is empty for a subscription of all buckets. */
 const subscription = key;
@@ -69,7 +70,7 @@ export const SUBSCRIPTION_COMMANDS = {
     id: subscription,
     /** Digest of the client's settings. */
     digest: text,
-    delivery: oneOf("webhook", "pull-wake"),
+    delivery: oneOf(...DELIVERY_KINDS),
     pattern: optional(text),
     /** For webhooks. */
     url: optional(text),

@@ -20,6 +20,7 @@ import {
   type Subscription,
   viewOf,
 } from "./subscriptions.ts";
+import { DELIVERIES } from "./deliveries.ts";
 
 const FENCED: Outcome = { refused: "subscription_fenced" };
 
@@ -54,7 +55,7 @@ export function applyToLeases(
       const name = worker || (leases.get(last?.generation ?? 0)?.worker ?? "");
       const after = last === undefined ? 0 : replace(subscription, last);
       // A receiver that asked to be left alone gets no webhook.
-      const isLate = settings.delivery === "webhook" && subscription.retryMs > stampMs;
+      const isLate = DELIVERIES[settings.delivery].pushesWork && subscription.retryMs > stampMs;
       const next = isLate ? undefined : lend(subscription, wakeId, name, after, stampMs);
       return found(subscription, next);
     }

@@ -126,7 +126,7 @@ export function ackOne(
   // After the first lease, an event can only have ended its worker if that has begun.
   const isFault = end.as === "failed" || hasBegun || !queue.troubles.has(stream);
   if (end.as !== "done" && retry === undefined && isFault) {
-    fail(state, queue, stream, cursor.position, end);
+    fail(state, queue, stream, cursor.position, end.as, end);
   }
   enqueue(cursorSet, queue, stream, cursor);
   isLost ||= queue.lost.has(stream);
@@ -152,12 +152,16 @@ function isAcked(state: GroupData, cursorSet: CursorSet, key: string, offset: nu
     positionAt(stream.gaps, offset) <= (cursor?.position ?? stream.tail);
 }
 
+/** What counts a stream that is given back without being done. */
+const COUNTED_AS = { failed: "failures", expired: "expiries" } as const;
+
 function fail(
   { commandVersion, stampMs }: GroupData,
   queue: Queue,
   stream: Stream,
   position: number,
-  { as, error, until }: StreamReturn,
+  as: Exclude<StreamReturn["as"], "done">,
+  { error, until }: StreamReturn,
 ): void {
   if (position >= stream.tail) return;
   if (commandVersion >= SINCE.failureTracking && queue.troubles.size === 0) {
@@ -165,8 +169,7 @@ function fail(
   }
   const trouble = queue.troubles.get(stream) ??
     { position, failures: 0, expiries: 0, error: "", end: undefined, untilMs: 0 };
-  if (as === "failed") trouble.failures++;
-  else trouble.expiries++;
+  trouble[COUNTED_AS[as]]++;
   trouble.error = error ?? trouble.error;
   const end = until === undefined ? 0 : Math.min(positionAt(stream.gaps, until), stream.tail);
   if (end > position) trouble.end = end;

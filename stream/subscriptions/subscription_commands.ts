@@ -21,6 +21,7 @@ import {
   toIdle,
   viewOf,
 } from "./subscriptions.ts";
+import { DELIVERIES } from "./deliveries.ts";
 
 /** Allows webhooks again. */
 export function applyResume(
@@ -239,7 +240,9 @@ export function applyLease(state: GroupData, command: CommandOf<"lease">): Outco
       break;
     case "claim":
       // Otherwise, a worker could have the same generation through a webhook.
-      if (subscription.settings.delivery === "webhook") return { refused: "invalid_subscription" };
+      if (DELIVERIES[subscription.settings.delivery].pushesWork) {
+        return { refused: "invalid_subscription" };
+      }
       // The same claim can come again if its response was lost.
       if (phase === "held" && !isOver && subscription.wakeId !== wakeId) {
         return { refused: "subscription_claimed", subscription: viewOf(subscription) };
@@ -272,12 +275,14 @@ export function applyLease(state: GroupData, command: CommandOf<"lease">): Outco
     case "reach":
       if (!isPresent) return FENCED;
       reached(subscription);
-      if (subscription.settings.delivery === "webhook") subscription.phase = "held";
+      if (DELIVERIES[subscription.settings.delivery].pushesWork) subscription.phase = "held";
       break;
     case "expire":
       if (!isPresent || !isOver) return FENCED;
       toIdle(subscription);
       break;
+    default:
+      action satisfies never;
   }
   return { ok: "subscribed", created: false, subscription: viewOf(subscription) };
 }

@@ -24,6 +24,7 @@
 import type { LinkChange } from "../commands.ts";
 import type { LeasePhase, SubscriptionSettings, SubscriptionView } from "../outcomes.ts";
 import type { StreamKey } from "../types.ts";
+import { DELIVERIES } from "./deliveries.ts";
 
 /**
  * Maximum number of subscriptions in a home group. This is the limit of the cluster, since all
@@ -150,7 +151,7 @@ export class Subscription {
 export function isWakeDue(subscription: Subscription, nowMs: number): boolean {
   const { phase, untilMs, settings, retryMs } = subscription;
   return canLend(subscription) && retryMs <= nowMs &&
-    (settings.delivery === "webhook" || phase === "idle" || untilMs <= nowMs);
+    (DELIVERIES[settings.delivery].pushesWork || phase === "idle" || untilMs <= nowMs);
 }
 
 /** Whether another worker can get a stream. */

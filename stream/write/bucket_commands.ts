@@ -34,6 +34,7 @@ export function applyIntend(state: GroupData, command: CommandOf<"intend_bucket"
     buckets.intend(bucket, { action: action === "delete" ? action : "create", version });
     return outcomeOf(bucket, version, open);
   }
+  action satisfies "create" | "join";
   const bucket = open ? known : openBucket(state, id, version);
   if (!open) bucket.groups = [];
   const { groups } = bucket;
