@@ -1,6 +1,6 @@
 import { type Route, streamIdOf } from "../../protocol/mod.ts";
 import { TimeSlices } from "../../shard/mod.ts";
-import { pathIn, type SubscriptionView } from "../../stream/mod.ts";
+import { DELIVERIES, pathIn, type SubscriptionView } from "../../stream/mod.ts";
 import { type Reply, respondFailure, respondJson } from "../reply.ts";
 import type { HttpContext } from "../context.ts";
 import type { Exchange } from "../exchange.ts";
@@ -39,7 +39,7 @@ function render(bucket: string, { id, settings, createdAtMs, failures }: Subscri
     id: streamIdOf(id),
     type: delivery,
     pattern: pattern ?? null,
-    webhook: url === undefined ? null : { url },
+    webhook: DELIVERIES[delivery].showsWebhook ? { url } : null,
     wake_stream: wakeStream === undefined ? null : pathIn(bucket, wakeStream) ?? wakeStream,
     ...parallelOf(bucket, settings),
     created_at: new Date(createdAtMs).toISOString(),

@@ -8,7 +8,7 @@
 import { DEFAULT_BUCKET, type Query, type Route, streamKeyOf } from "../../protocol/mod.ts";
 import { callbackRoot, describeStream } from "../../node/subscriptions/delivery.ts";
 import { STREAMS_PER_WAKE_MAX } from "../../node/subscriptions/subscriptions.ts";
-import { isJson, LINKS_MAX, type StreamKey } from "../../stream/mod.ts";
+import { DELIVERIES, isJson, LINKS_MAX, type StreamKey } from "../../stream/mod.ts";
 import { type Reply, respond, respondFailure, respondJson } from "../reply.ts";
 import { type Credentials, missingWritePermission, respondForbidden } from "../auth/mod.ts";
 import type { HttpContext } from "../context.ts";
@@ -238,7 +238,7 @@ async function describe(
   if (missing !== undefined) return respondForbidden(missing);
   const { url, origin } = settings;
   const root = callbackRoot(origin, context.settings.publicUrl);
-  const ring = url === undefined ? undefined : await context.keys.get();
+  const ring = DELIVERIES[settings.delivery].showsWebhook ? await context.keys.get() : undefined;
   if (ring !== undefined && "unavailable" in ring) return respondFailure(ring);
   const name = id.slice(bucket.length + 1);
   return respondJson(status, {

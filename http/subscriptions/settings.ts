@@ -2,6 +2,7 @@ import { createHash } from "node:crypto";
 import type { Settings } from "../../node/subscriptions/changes.ts";
 import {
   type Command,
+  DELIVERY_KINDS,
   isPattern,
   type ParallelSettings,
   pathIn,
@@ -38,9 +39,8 @@ export function parseSubscription(
   nowMs: number,
 ): Subscribe | Reply {
   const { type, lease_ttl_ms: leaseMs = LEASE_MS.fallback, description } = values;
-  if (type !== "webhook" && type !== "pull-wake") {
-    return NOT_VALID("type must be webhook or pull-wake");
-  }
+  const delivery = DELIVERY_KINDS.find((kind) => kind === type);
+  if (delivery === undefined) return NOT_VALID(`type must be ${DELIVERY_KINDS.join(" or ")}`);
   const pattern = typeof values["pattern"] === "string" ? trimmed(values["pattern"]) : undefined;
   const hasPattern = (values["pattern"] ?? undefined) !== undefined;
   const isValid = pattern !== undefined && pattern.length <= PATTERN_LENGTH_MAX &&
@@ -66,12 +66,15 @@ export function parseSubscription(
     return NOT_VALID(`description must be a text of up to ${TEXT_LENGTH_MAX} characters`);
   }
   const url = (values["webhook"] as Values | null | undefined)?.["url"];
-  if (type === "webhook" && typeof url !== "string") return NOT_VALID("webhook.url is required");
   const path = values["wake_stream"];
   const wakeStream = typeof path === "string" ? streamKeyOf(bucket, trimmed(path)) : undefined;
-  if (type === "pull-wake" && wakeStream === undefined) {
-    return NOT_VALID("wake_stream must be the path of a stream");
-  }
+  const target: Pick<Subscribe, "url" | "wakeStream"> | string = {
+    "webhook": typeof url === "string" ? { url } : "webhook.url is required",
+    "pull-wake": wakeStream === undefined
+      ? "wake_stream must be the path of a stream"
+      : { wakeStream },
+  }[delivery];
+  if (typeof target === "string") return NOT_VALID(target);
   if (wakeStream !== undefined && links.includes(wakeStream)) {
     return NOT_VALID("the wake stream can't be one of the streams");
   }
@@ -82,10 +85,10 @@ export function parseSubscription(
     return NOT_VALID(FAILURES_LINKED);
   }
   const described: Omit<Subscribe, "type" | "id" | "digest" | "origin" | "links"> = {
-    delivery: type,
+    delivery,
     pattern,
-    url: type === "webhook" ? url as string : undefined, // checked above
-    wakeStream: type === "pull-wake" ? wakeStream : undefined,
+    url: target.url,
+    wakeStream: target.wakeStream,
     leaseMs,
     description: isText ? description : undefined,
     parallel,

@@ -1,6 +1,6 @@
 import type { Group } from "../../group/mod.ts";
 import type { SubscriptionFacts } from "../../shard/mod.ts";
-import { isPaused } from "../../stream/mod.ts";
+import { DELIVERIES, isPaused } from "../../stream/mod.ts";
 
 /** What {@linkcode countSubscriptions} finds. */
 export type SubscriptionCounts = Omit<
@@ -31,11 +31,10 @@ export function countSubscriptions(
     const isHeldBack = isPaused(state, otherLife);
     for (const { isDeleted, failures, settings } of state.subscriptions.all()) {
       if (isDeleted) continue;
-      const isWebhook = settings.delivery === "webhook";
-      const kind = isWebhook ? counts.webhooks : counts.pullWakes;
+      const kind = { "webhook": counts.webhooks, "pull-wake": counts.pullWakes }[settings.delivery];
       kind.total++;
       if (failures > 0) kind.failing++;
-      if (isWebhook && isHeldBack) counts.paused++;
+      if (DELIVERIES[settings.delivery].leavesCluster && isHeldBack) counts.paused++;
     }
     for (const { open, waitsSinceMs, queue } of state.cursorSets.waiting()) {
       counts.streamsPending += open;

@@ -8,7 +8,7 @@ import type { Unavailable } from "../../group/mod.ts";
 import type { Clock } from "../../io/mod.ts";
 import { bucketOf, type SubscriptionStatus, type WebhooksResumed } from "../../protocol/mod.ts";
 import type { GroupAccess, ResultOf } from "../../shard/mod.ts";
-import type { SubscriptionView } from "../../stream/mod.ts";
+import { DELIVERIES, type SubscriptionView } from "../../stream/mod.ts";
 import { askAll } from "../routing/cluster.ts";
 import { submitToGroups } from "../routing/retry.ts";
 import { progressOf } from "./progress.ts";
@@ -57,7 +57,7 @@ export async function resumeWebhooks(
   if (!Array.isArray(results)) return results;
   if (results.some((result) => "refused" in result)) return { refused: "upgrade_unfinished" };
   return {
-    subscriptions: paused.flatMap((group) => homes[group]?.subscriptions ?? []).filter(isWebhook)
+    subscriptions: paused.flatMap((group) => homes[group]?.subscriptions ?? []).filter(canPause)
       .length,
     recovered: homes.some(({ isRecovered }) => isRecovered),
     beside: paused.length > 0 ? otherLife ?? null : null,
@@ -75,7 +75,7 @@ function statusOf(
   const { parallel } = settings;
   const phase = workers > 0 ? "held" : view.phase;
   const bucket = bucketOf(id);
-  const isHeldBack = isPaused && isWebhook(view);
+  const isHeldBack = isPaused && canPause(view);
   const isFailing = failures > 0 || failing > 0;
   return {
     bucket: bucket === "" ? null : bucket,
@@ -104,8 +104,8 @@ function statusOf(
 
 const STATES = { idle: "idle", waking: "waking", held: "working" } as const;
 
-function isWebhook({ settings }: SubscriptionView): boolean {
-  return settings.delivery === "webhook";
+function canPause({ settings }: SubscriptionView): boolean {
+  return DELIVERIES[settings.delivery].leavesCluster;
 }
 
 function dateText(ms: number): string {

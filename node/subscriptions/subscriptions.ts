@@ -2,7 +2,12 @@ import type { Unavailable } from "../../group/mod.ts";
 import type { Clock, Random } from "../../io/mod.ts";
 import { bucketOf } from "../../protocol/mod.ts";
 import { type GroupAccess, groupOf, type ResultOf } from "../../shard/mod.ts";
-import type { OfferedStream, StreamKey, SubscriptionView } from "../../stream/mod.ts";
+import {
+  DELIVERIES,
+  type OfferedStream,
+  type StreamKey,
+  type SubscriptionView,
+} from "../../stream/mod.ts";
 import { allGroups, askAll, isUnavailable } from "../routing/cluster.ts";
 import { submitUntilKnown } from "../routing/retry.ts";
 import { newId } from "../formation/store.ts";
@@ -144,7 +149,7 @@ export class Subscriptions {
     const { subscription } = known;
     if (subscription === undefined) return { refused: "subscription_not_found" };
     if (subscription.settings.parallel !== undefined) {
-      const isPulled = subscription.settings.delivery === "pull-wake";
+      const isPulled = !DELIVERIES[subscription.settings.delivery].pushesWork;
       return isPulled ? await this.#acquireLease(id, worker) : { refused: "invalid_subscription" };
     }
     const groups = await this.#groupsWithEvents(subscription);
@@ -152,7 +157,9 @@ export class Subscriptions {
     const wakeId = this.newWakeId();
     const claim = { type: "lease", id, action: "claim", generation: 0, wakeId, worker } as const;
     if (groups.length === 0) {
-      if (subscription.settings.delivery === "webhook") return { refused: "invalid_subscription" };
+      if (DELIVERIES[subscription.settings.delivery].pushesWork) {
+        return { refused: "invalid_subscription" };
+      }
       if (subscription.phase === "held") return { refused: "subscription_claimed", subscription };
       return { refused: "subscription_idle" };
     }

@@ -3,6 +3,7 @@ import type { Clock } from "../../io/mod.ts";
 import { isDelivered, type WebhookResult } from "../../io/egress/mod.ts";
 import type { GroupAccess } from "../../shard/mod.ts";
 import {
+  DELIVERIES,
   isWakeDue,
   type StreamReturn,
   type Subscription,
@@ -79,12 +80,12 @@ export class Wakes {
       once(`${id} ${generation}`, () => subscriptions.leases.expire(id, { ...lease, version }));
     }
     const isParallel = settings.parallel !== undefined;
-    const isWebhook = settings.delivery === "webhook";
+    const { pushesWork, leavesCluster } = DELIVERIES[settings.delivery];
     const needsNotice = phase === "waking" && untilMs > nowMs &&
       this.#sentTo(id).notified !== wakeId;
     const isDue = isParallel ? isWakeDue(subscription, nowMs) : subscription.isDue(nowMs);
-    if ((!needsNotice && !isDue) || (isWebhook && isHeldBack())) return;
-    if (!isParallel || !isWebhook) {
+    if ((!needsNotice && !isDue) || (leavesCluster && isHeldBack())) return;
+    if (!isParallel || !pushesWork) {
       const view = viewOf(subscription);
       once(id, () => this.#wake(view, nowMs));
     } else if (failures === 0 || this.#sentTo(id).open === 0) {
@@ -98,7 +99,7 @@ export class Wakes {
     const { id, phase, wakeId, untilMs, settings } = view;
     const isWaking = phase === "waking" && untilMs > nowMs;
     // A worker may have got a webhook from another node: this one sends another generation.
-    const isOwn = this.#sentTo(id).begun === wakeId || settings.delivery !== "webhook";
+    const isOwn = this.#sentTo(id).begun === wakeId || !DELIVERIES[settings.delivery].pushesWork;
     if (isWaking && isOwn) return await this.#notifyWorkers(view);
     if (phase !== "idle" && !isWaking && settings.parallel === undefined) {
       return void await this.#change(view, "expire", "");
@@ -111,13 +112,13 @@ export class Wakes {
   async #notifyWorkers(subscription: SubscriptionView): Promise<void> {
     const { subscriptions } = this.#options;
     const { id, generation, wakeId, work: groups, settings } = subscription;
-    const isWebhook = settings.delivery === "webhook";
+    const { pushesWork } = DELIVERIES[settings.delivery];
     const sent = this.#sentTo(id);
     sent.begun = wakeId;
     // A wake event only names one stream. Workers get all of them when they claim.
-    const waiting = isWebhook ? undefined : await subscriptions.firstWaiting(subscription);
+    const waiting = pushesWork ? undefined : await subscriptions.firstWaiting(subscription);
     const work = waiting ??
-      await subscriptions.offer(subscription, groups, isWebhook ? generation : 0);
+      await subscriptions.offer(subscription, groups, pushesWork ? generation : 0);
     if (isUnavailable(work)) return;
     // The events were acknowledged before, or their streams are gone. The home knows that now.
     const isOver = work.streams.length === 0;
@@ -126,11 +127,22 @@ export class Wakes {
     }
     sent.notified = wakeId;
     if (isOver) return;
-    if (isWebhook) await this.#send(work);
-    else await this.#announce(work);
+    await this.#deliver(work);
   }
 
-  async #announce({ subscription, streams }: Work): Promise<void> {
+  /** Tells a worker, in the way of its subscription. Returns the next stream that it gets, if any. */
+  #deliver(work: Work, wantsNext?: () => boolean): Promise<Work | undefined> {
+    switch (work.subscription.settings.delivery) {
+      case "webhook":
+        return this.#send(work, wantsNext);
+      case "pull-wake":
+        return this.#announce(work);
+      default:
+        return work.subscription.settings.delivery satisfies never;
+    }
+  }
+
+  async #announce({ subscription, streams }: Work): Promise<undefined> {
     this.counts.wakes++;
     const result = await this.#options.delivery.announce(subscription, streams[0]?.key);
     // A later event has woken the workers.
@@ -156,7 +168,7 @@ export class Wakes {
       once(`${id} ${generation} webhook`, async () => {
         try {
           let next: Work | undefined = work;
-          while (next !== undefined) next = await this.#send(next, isAllowed);
+          while (next !== undefined) next = await this.#deliver(next, isAllowed);
         } finally {
           sent.open--;
         }

@@ -16,11 +16,16 @@ import {
   text,
   uint,
 } from "../../stream/codec/fields.ts";
-import type { OfferedStream, PendingEvents, SubscriptionView } from "../../stream/mod.ts";
+import {
+  DELIVERY_KINDS,
+  type OfferedStream,
+  type PendingEvents,
+  type SubscriptionView,
+} from "../../stream/mod.ts";
 
 const settings: Field<SubscriptionView["settings"]> = record({
   digest: text,
-  delivery: oneOf("webhook", "pull-wake"),
+  delivery: oneOf(...DELIVERY_KINDS),
   pattern: optional(text),
   url: optional(text),
   wakeStream: optional(key),
