@@ -14,14 +14,14 @@ import type { GroupData } from "../group_data.ts";
 import { EXPORT_MAGIC, EXPORT_VERSION, EXPORT_VERSION_HOT } from "./items.ts";
 import { setPosition } from "../write/inputs.ts";
 import { damaged } from "./layout.ts";
-import { type SlabAllocator, StreamLog } from "../hot/log.ts";
+import { SLAB_BYTES, type SlabAllocator, StreamLog } from "../hot/log.ts";
 import { Producers, unusedSince } from "../write/producers.ts";
 import { readRecord, type RecordOf, type RecordReaders, RECORDS } from "./records.ts";
 import { retainBucket } from "../write/retention.ts";
-import { SlabFiller } from "./slab_filler.ts";
 import { rareOf, type Stream, updateSize } from "../stream.ts";
 import { readStream } from "./stream_fields.ts";
 import { SubscriptionReader } from "../subscriptions/items.ts";
+import type { Slab, Slice } from "../types.ts";
 
 /** Maximum size of an item. Exports write much smaller ones. */
 const ITEM_BYTES_MAX = 4 * 1024 * 1024;
@@ -94,6 +94,32 @@ export function joined(a: Uint8Array, b: Uint8Array): Uint8Array {
   both.set(a);
   both.set(b, a.length);
   return both;
+}
+
+/** Reserves memory in slabs of {@linkcode SLAB_BYTES}. Larger data gets its own slab. */
+class SlabFiller {
+  private readonly allocate: SlabAllocator;
+  #slab: Slab | undefined;
+  #used = 0;
+
+  /** @param allocate creates slabs */
+  constructor(allocate: SlabAllocator) {
+    this.allocate = allocate;
+  }
+
+  reserve(length: number): Slice {
+    if (length > SLAB_BYTES) {
+      return { slab: this.allocate(length), start: 0, end: length };
+    }
+    let slab = this.#slab;
+    if (slab === undefined || this.#used + length > slab.bytes.length) {
+      slab = this.#slab = this.allocate(SLAB_BYTES);
+      this.#used = 0;
+    }
+    const start = this.#used;
+    this.#used = start + length;
+    return { slab, start, end: start + length };
+  }
 }
 
 /** Applies the items of an export to a state, one after the other. */
