@@ -1,6 +1,6 @@
 /**
- * The Durable Streams state machine of one group: streams, their hot bytes, buckets, and the paths
- * of forks that live elsewhere.
+ * The Durable Streams state machine of one group: streams with their hot and cold data, buckets,
+ * subscriptions, folds, and the paths of forks that live elsewhere.
  *
  * Pure and deterministic: no I/O, no clock, no randomness. What goes in is the group's log, entry by
  * entry; the same entries leave the same state on every replica, which
@@ -25,7 +25,7 @@
  * - **Time** is the leader's stamp in each entry and never goes back. Between entries the leader
  *   asks {@linkcode GroupState.due} with its own group time and proposes `expire`; nothing expires
  *   by itself, so that all replicas agree. After a read it asks
- *   {@linkcode GroupState.touchWanted} and proposes `touch` where the answer is yes.
+ *   {@linkcode GroupState.touchWanted} and proposes `touch` where it returns true.
  * - **Memory.** A body is a {@linkcode Slice} of a {@linkcode Slab}, and the stream refers to it. Ask a
  *   {@linkcode ReadPlan} for its slices before the next `apply`. They stay valid.
  * - **Reads** change nothing and copy nothing.
@@ -61,25 +61,33 @@
  * store that each node has for itself, `pinsFlushed` keeps flushed bytes until
  * {@linkcode ColdState.unpin}. The whole: `CONTRIBUTING.md`, "Cold tier".
  *
- * ## Snapshots
+ * ## RaftSnapshots
  *
  * {@linkcode GroupState.export} yields the state as of its first pull, in bounded pieces, while
- * entries go on being applied; {@linkcode GroupState.import} builds a state from them that answers
- * every further entry the same.
+ * entries go on being applied; {@linkcode GroupState.import} builds a state from them that has
+ * the same result for every further entry. `export/stream_fields.ts` says what happens to each field of
+ * a stream, and `export/table_fields.ts` to those of all other objects.
  *
  * ## Where to begin reading
  *
- * A file only imports files of its own row or of those above:
+ * Begin with `stream.ts`, which is one stream, and `group_data.ts`, which has all tables of a group.
+ * Then follow an append: its row in `write/commands.ts`, and what it does in `write/append.ts`.
+ * `state.ts` adds what other folders ask of a group.
  *
- * | files | contain |
- * | --- | --- |
- * | `types.ts`, `commands.ts`, `outcomes.ts` | what goes in and comes out |
- * | `hot/log.ts`, `read/boundaries.ts`, `cold/packed.ts` | the data of a stream, in memory and in objects |
- * | `stream.ts`, `write/buckets.ts`, `subscriptions/cursor_set.ts` | a stream with its bucket and subscriptions |
- * | `cold/state.ts`, `read/read.ts` | which data is in objects, and how to read it |
- * | `group_data.ts` | all tables of a group, and changes that concern several |
- * | `write/append.ts`, `write/create.ts`, `folds/apply.ts` and so on | what commands do |
- * | `state.ts` | {@linkcode GroupState}, with everything that other folders use |
+ * A feature has the rows of its commands in `commands.ts`, and their handlers in `apply.ts`. The two
+ * files with these names here join them, and `outcomes.ts` has what commands return.
+ *
+ * | folder | holds | begin with |
+ * | --- | --- | --- |
+ * | `write/` | creating, appending and deleting; producers, forks, buckets, limits | `append.ts` |
+ * | `read/` | plans for reads: from a position, from a time, or the last messages | `read.ts` |
+ * | `hot/` | the data of a stream in memory, and JSON in stored form | `log.ts` |
+ * | `cold/` | which data is in objects, and how it is packed there | `state.ts` |
+ * | `subscriptions/` | settings and leases in the home group, cursors in the groups of streams | `subscriptions.ts`, `cursor_table.ts` |
+ * | `folds/` | which stream has which fold, and its stored states | `folds.ts` |
+ * | `codec/` | commands as bytes, and command versions | `codec.ts` |
+ * | `export/` | the state as bytes, for RaftSnapshots, hashes and recoveries | `records.ts` |
+ * | `testing/`, `testdata/` | scripts, random histories, and the exports of older releases | `script_test.ts` |
  *
  * @module
  */

@@ -176,7 +176,7 @@ export class GroupState extends GroupData {
     }));
   }
 
-  /** Returns up to where a stream has answers to the events of another one, see `write/inputs.ts`. */
+  /** Returns up to where a stream has the output for the events of another one. */
   positionIn(key: StreamKey, input: StreamKey): string | undefined {
     const stream = this.streams.get(key);
     return stream && positionIn(stream, input);

@@ -11,7 +11,7 @@ import type { Slab } from "./types.ts";
 const ALL = ["demo/a", "demo/b", "work/c", "demo/j", "work/k"];
 
 /** Returns the results of all queries. */
-function answers(script: Script): unknown {
+function results(script: Script): unknown {
   const { state, stampMs } = script;
   return {
     find: ALL.map((key) => state.find(key)),
@@ -57,7 +57,7 @@ Deno.test("an imported state behaves like the original, whenever it was exported
 
       // Read the export while the original continues.
       const hash = original.state.stateHash();
-      const atCut = answers(original);
+      const atCut = results(original);
       const resumed = new Script();
       resumed.index = original.index;
       resumed.stampMs = original.stampMs;
@@ -86,9 +86,9 @@ Deno.test("an imported state behaves like the original, whenever it was exported
         },
       });
       assert.equal(resumed.state.stateHash(), hash);
-      assert.deepEqual(answers(resumed), atCut);
+      assert.deepEqual(results(resumed), atCut);
       for (const [i, each] of after.entries()) assert.deepEqual(step(resumed, each), expected[i]);
-      assert.deepEqual(answers(resumed), answers(original));
+      assert.deepEqual(results(resumed), results(original));
       assert.deepEqual(resumed.state.changed, original.state.changed);
       endAll(original);
       endAll(resumed);
@@ -103,10 +103,10 @@ Deno.test("GroupState.apply() changes nothing for rejected or repeated commands"
       const script = new Script();
       for (const { waitMs, command } of steps) {
         script.stampMs += waitMs;
-        const before = answersBut(script);
+        const before = resultsBut(script);
         const outcome = script.apply(command);
         if ("refused" in outcome || outcome.ok === "repeated" || outcome.ok === "moved") {
-          assert.deepEqual(answersBut(script), before);
+          assert.deepEqual(resultsBut(script), before);
         }
       }
       endAll(script);
@@ -116,8 +116,8 @@ Deno.test("GroupState.apply() changes nothing for rejected or repeated commands"
 });
 
 /** Leaves out what every entry changes. */
-function answersBut(script: Script): unknown {
-  return { ...(answers(script) as object), hash: undefined, counts: undefined };
+function resultsBut(script: Script): unknown {
+  return { ...(results(script) as object), hash: undefined, counts: undefined };
 }
 
 Deno.test("GroupState.export() contains streams that are deleted meanwhile, and can be aborted", async () => {

@@ -69,7 +69,7 @@ export interface FoldProgress {
   readonly failure?: FoldFailure | undefined;
 }
 
-/** For each input, the position after the last event with an answer: `OFFSET~INCARNATION`. */
+/** For each input, the position after the last processed event: `OFFSET~INCARNATION`. */
 export type Inputs = Map<string, string>;
 
 /** Fields that most streams don't need. Each has a row in `export/stream_fields.ts`. */
@@ -92,13 +92,13 @@ export class RareParts {
   /** Earliest available position. */
   earliest = 0;
   snapshot: StreamSnapshot | undefined = undefined;
-  /** The stream's own limits, see `write/retention.ts`. */
+  /** The stream's own limits, which take precedence over those of its bucket. */
   retention: Retention | undefined = undefined;
-  /** The stream's own fold, see `folds/folds.ts`. */
+  /** The stream's own fold, which takes precedence over that of its bucket. */
   fold: StreamFold | undefined = undefined;
   /** Progress of this fold or the bucket's. */
   folded: FoldProgress | undefined = undefined;
-  /** See `folds/spare_states.ts`. */
+  /** The last state of an earlier fold, which may be the only copy of deleted messages. */
   spare: SpareState | undefined = undefined;
 }
 
@@ -133,7 +133,7 @@ export class Stream {
 
   /**
    * @param index log index of its creation, unique in its group forever
-   * @param exportSeen see the field
+   * @param exportSeen number of the last export that has started, which must not include it
    */
   constructor(
     key: StreamKey,

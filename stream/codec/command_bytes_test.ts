@@ -168,7 +168,7 @@ const entries: [name: string, command: Command, payload: string][] = [
     incarnation: "f.0.1",
   }, "00218d0102fb4279aa4b6457b0006664656d6f2f61f60000f60000f6f665662e302e3178"],
   [
-    "append that answers another stream",
+    "append with the output for another stream",
     {
       type: "append",
       key: "demo/a",

@@ -168,7 +168,7 @@ export function packRange(log: StreamLog, from: number, to: number): Slice[] {
 export interface PackedRange {
   readonly packed: Uint8Array;
   readonly rowBytes: number;
-  /** See {@linkcode ColdRange}. */
+  /** Group time when its first message was appended, in ms; 0 without one. */
   readonly firstMs: number;
 }
 

@@ -61,7 +61,7 @@ interface HotState {
 }
 
 /**
- * See `stream/mod.ts`, "Cold tier".
+ * Which data of a group is in objects, and which is on the way there.
  *
  * If each node has its own store, a reference is committed before the object is written. So a
  * replica _pins_ flushed data: it keeps the data in memory until its own copy of the object is

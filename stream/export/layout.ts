@@ -107,7 +107,7 @@ export interface Rows<T> {
   read(items: unknown[], at: number): T[];
 }
 
-/** Rows with these fields. @param copy see {@linkcode Copy} */
+/** Rows with these fields. @param copy makes frequent rows faster */
 export function rows<F extends Types>(max: number, fields: F, copy?: Copy<F>): Rows<ValuesOf<F>> {
   const layout = new Layout(fields, copy as Copy);
   const width = layout.names.length;

@@ -28,7 +28,7 @@ export const MODULE_BYTES_MAX = 64 * 1024 * 1024;
 /** The name that `state-protocol` with `compact` is stored with. Since command version 9. */
 export const COMPACTING_FOLD = "state-protocol/compact";
 
-/** See {@linkcode storeAfter}. */
+/** From this size on, a state is stored less often, because all of it is written each time. */
 const LARGE_STATE_BYTES = 1024 * 1024;
 
 /** The fold of a bucket. */

@@ -86,7 +86,7 @@ export class ChunkRow {
     return this.marks[WIDTH * i + 1] as number; // in bounds by contract
   }
 
-  /** See `StreamLog.timeOf()`. */
+  /** Returns the group time at which chunk `i` was appended, in ms; 0 without one. */
   timeOf(i: number): number {
     return this.marks[WIDTH * i + 2] as number; // in bounds by contract
   }

@@ -121,7 +121,7 @@ function isFound({ until, at, left }: Count, earliest: number, bytesMax: number)
 
 /** Finds message ends in a part of a stream. */
 interface Ends {
-  /** See {@linkcode StreamLog.retreat}. */
+  /** Goes back up to `messages` messages. Returns the new offset and how many were missing. */
   readonly retreat: (offset: number, messages: number) => { at: number; left: number };
   /** Returns the first message end at or after `offset`. */
   readonly endFrom: (offset: number) => number;

@@ -74,7 +74,7 @@ export interface ColdRead {
   readonly end?: number | undefined;
   /** Set if messages must be counted before the read starts. There are no parts yet. */
   readonly count?: ColdCount;
-  /** The same, if the time of its first message must be found. */
+  /** Set if the read starts at a time that must first be found in an object. There are no parts yet. */
   readonly seek?: ColdSeek;
 }
 

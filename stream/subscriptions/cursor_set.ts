@@ -1,5 +1,5 @@
 /**
- * The cursors of one subscription in one group, see `cursor_table.ts`.
+ * The cursors of one subscription in one group: how far it is in each stream with new events.
  *
  * @module
  */

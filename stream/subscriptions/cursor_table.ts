@@ -152,12 +152,15 @@ export class CursorTable {
     return this.#index.of(stream);
   }
 
-  /** See {@linkcode CursorIndex.naming}. */
+  /** Returns the cursor sets that name a path, as a link, or for wake events or failures. */
   naming(key: StreamKey): readonly CursorSet[] {
     return this.#index.naming(key);
   }
 
-  /** See {@linkcode CursorIndex.ofBucket}. */
+  /**
+   * Returns the cursor sets that are limited to a bucket, without keys, and those that name streams of
+   * it beside others, with these keys.
+   */
   ofBucket(bucket: string): ReadonlyMap<CursorSet, readonly StreamKey[]> {
     return this.#index.ofBucket(bucket);
   }

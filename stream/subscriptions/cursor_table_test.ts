@@ -99,11 +99,11 @@ class Pair {
   }
 
   /** Delivers a note, for the first time or again. */
-  deliver(at: number, stays: boolean, isAnswered: boolean): void {
+  deliver(at: number, stays: boolean, isConfirmed: boolean): void {
     const runs = this.notes[at % Math.max(1, this.notes.length)];
     if (runs === undefined) return;
     this.home.run({ type: "report_pending", group: 1, runs });
-    if (isAnswered) this.streams.run({ type: "mark_reported", runs });
+    if (isConfirmed) this.streams.run({ type: "mark_reported", runs });
     if (!stays) this.notes = this.notes.filter((note) => note !== runs);
   }
 
@@ -143,8 +143,8 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   fc.nat(2).map((at): Step => (pair) => pair.append(KEYS[at] ?? "")),
   fc.nat(2).map((at): Step => (pair) => pair.remake(KEYS[at] ?? "")),
   fc.constant<Step>((pair) => pair.send()),
-  fc.tuple(fc.nat(5), fc.boolean(), fc.boolean()).map(([at, stays, isAnswered]): Step => (pair) =>
-    pair.deliver(at, stays, isAnswered)
+  fc.tuple(fc.nat(5), fc.boolean(), fc.boolean()).map(([at, stays, isConfirmed]): Step => (pair) =>
+    pair.deliver(at, stays, isConfirmed)
   ),
   fc.nat(3).map((steps): Step => (pair) => pair.work(steps)),
   fc.constant<Step>((pair) => pair.streams.restart()),

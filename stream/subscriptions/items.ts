@@ -1,5 +1,5 @@
 /**
- * Subscriptions in an export, see `stream/export/items.ts`. Links and cursors come after the record that
+ * Subscriptions in an export. Links and cursors come after the record that
  * they belong to. Cursors can only be applied once all streams are read.
  *
  * @module

@@ -11,30 +11,30 @@ const ANY_NUMBER = "**";
 /** Maximum length of a pattern in a request. */
 export const PATTERN_LENGTH_MAX = 1_024;
 
-/** Segments of a pattern without `**`. */
-type Run = readonly string[];
+/** Consecutive segments of a pattern, up to the next `**`. */
+type Section = readonly string[];
 
 /** A parsed pattern. */
 export class Pattern {
   readonly text: string;
   /** The segments before the first `**`; all if there is none. */
-  readonly #head: Run;
+  readonly #head: Section;
   /** Those between one `**` and the next, unless there are none. */
-  readonly #middle: readonly Run[];
+  readonly #middle: readonly Section[];
   /** Those after the last `**`; undefined if there is none. */
-  readonly #tail: Run | undefined;
+  readonly #tail: Section | undefined;
 
   /** @param text must be valid, see {@linkcode isPattern} */
   constructor(text: string) {
     this.text = text;
-    const runs: string[][] = [[]];
+    const sections: string[][] = [[]];
     for (const segment of text.split("/")) {
-      if (segment === ANY_NUMBER) runs.push([]);
-      else runs.at(-1)?.push(segment);
+      if (segment === ANY_NUMBER) sections.push([]);
+      else sections.at(-1)?.push(segment);
     }
-    this.#head = runs.shift() ?? [];
-    this.#tail = runs.pop();
-    this.#middle = runs.filter((run) => run.length > 0);
+    this.#head = sections.shift() ?? [];
+    this.#tail = sections.pop();
+    this.#middle = sections.filter((section) => section.length > 0);
   }
 
   /** The first segment of all matching paths, or undefined if it can differ. */
@@ -57,10 +57,10 @@ export class Pattern {
     if (tail === undefined) return segments.length === head.length && isAt(head, segments, 0);
     const end = segments.length - tail.length;
     if (end < head.length || !isAt(head, segments, 0) || !isAt(tail, segments, end)) return false;
-    // The first place of each run leaves the most segments for the others.
+    // The first place of each section leaves the most segments for the others.
     let at: number | undefined = head.length;
-    for (const run of this.#middle) {
-      at = endOfFirst(run, segments, at, end);
+    for (const section of this.#middle) {
+      at = endOfFirst(section, segments, at, end);
       if (at === undefined) return false;
     }
     return true;
@@ -75,52 +75,52 @@ function segmentsOf(path: string): readonly string[] {
   return latest.segments;
 }
 
-function isAt(run: Run, segments: readonly string[], start: number): boolean {
-  for (let at = 0; at < run.length; at++) {
-    if (run[at] !== ANY && run[at] !== segments[start + at]) return false;
+function isAt(section: Section, segments: readonly string[], start: number): boolean {
+  for (let at = 0; at < section.length; at++) {
+    if (section[at] !== ANY && section[at] !== segments[start + at]) return false;
   }
   return true;
 }
 
-/** For runs up to this length, trying each start is faster than making masks. */
-const SHORT_RUN_MAX = 8;
+/** For sections up to this length, trying each start is faster than making masks. */
+const SHORT_SECTION_MAX = 8;
 
 /** Bits in each number of a mask. With more, V8 may have to allocate the numbers. */
 const WORD_BITS = 30;
 
 /**
- * Returns where the first match of a run between `from` and `end` ends, if there is one.
+ * Returns where the first match of a section between `from` and `end` ends, if there is one.
  *
- * Trying each start takes the product of both lengths. So for long runs, this follows all starts at
+ * Trying each start takes the product of both lengths. So for long sections, this follows all starts at
  * once (the Shift-And algorithm): bit `n` says that the last `n + 1` segments match the start of
- * the run.
+ * the section.
  */
 function endOfFirst(
-  run: Run,
+  section: Section,
   segments: readonly string[],
   from: number,
   end: number,
 ): number | undefined {
-  if (end - from < run.length) return undefined;
-  if (run.length <= SHORT_RUN_MAX) {
-    for (let at = from; at + run.length <= end; at++) {
-      if (isAt(run, segments, at)) return at + run.length;
+  if (end - from < section.length) return undefined;
+  if (section.length <= SHORT_SECTION_MAX) {
+    for (let at = from; at + section.length <= end; at++) {
+      if (isAt(section, segments, at)) return at + section.length;
     }
     return undefined;
   }
-  const words = Math.ceil(run.length / WORD_BITS);
+  const words = Math.ceil(section.length / WORD_BITS);
   const noBits = (): number[] => Array<number>(words).fill(0);
-  // Where the run has `*`, and where it has each other segment.
+  // Where the section has `*`, and where it has each other segment.
   const anywhere = noBits();
   const places = new Map<string, number[]>([[ANY, anywhere]]);
-  for (const [at, wanted] of run.entries()) {
+  for (const [at, wanted] of section.entries()) {
     const mask = places.get(wanted) ?? noBits();
     const word = Math.floor(at / WORD_BITS);
     mask[word] = (mask[word] ?? 0) | 1 << at % WORD_BITS;
     places.set(wanted, mask);
   }
   const matched = noBits();
-  const whole = 1 << (run.length - 1) % WORD_BITS;
+  const whole = 1 << (section.length - 1) % WORD_BITS;
   for (let at = from; at < end; at++) {
     const mask = places.get(segments[at] ?? "") ?? anywhere;
     for (let word = 0, carry = 1; word < words; word++) {

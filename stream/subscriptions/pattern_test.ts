@@ -41,13 +41,16 @@ Deno.test("matches() has the same result as a regular expression", () => {
   }));
 });
 
-Deno.test("matches() finds long runs of segments between two **", () => {
-  const run = fc.array(fc.constantFrom("a", "a", "a", "*", "b"), { maxLength: 100, size: "max" });
+Deno.test("matches() finds long sections of segments between two **", () => {
+  const section = fc.array(fc.constantFrom("a", "a", "a", "*", "b"), {
+    maxLength: 100,
+    size: "max",
+  });
   const gap = fc.array(fc.constantFrom("a", "b"), { maxLength: 4 });
-  const cases = fc.array(fc.tuple(run, gap), { minLength: 1, maxLength: 3 });
-  fc.assert(fc.property(cases, fc.nat(400), (runs, changed) => {
-    const parts = ["x", ...runs.flatMap(([run]) => ["**", ...run]), "**"];
-    const path = ["x", ...runs.flatMap(([run, gap]) => [...gap, ...run])]
+  const cases = fc.array(fc.tuple(section, gap), { minLength: 1, maxLength: 3 });
+  fc.assert(fc.property(cases, fc.nat(400), (sections, changed) => {
+    const parts = ["x", ...sections.flatMap(([section]) => ["**", ...section]), "**"];
+    const path = ["x", ...sections.flatMap(([section, gap]) => [...gap, ...section])]
       .map((part, at) => at === changed ? "c" : part === "*" ? "b" : part);
     const source = parts.filter((part, at) => part !== "**" || parts[at - 1] !== "**")
       .map((part) => part === "**" ? "(?:[^/]+/)*" : part === "*" ? "[^/]+/" : `${part}/`);
@@ -70,8 +73,8 @@ function countingPath(segments: readonly string[]) {
 }
 
 Deno.test("matches() doesn't go through a long pattern for each segment of a path", () => {
-  const run = "a/*/".repeat(100);
-  for (const text of [`**/${run}b`, `**/${run}b/**`, `${"**/a/".repeat(200)}**/b/**`]) {
+  const section = "a/*/".repeat(100);
+  for (const text of [`**/${section}b`, `**/${section}b/**`, `${"**/a/".repeat(200)}**/b/**`]) {
     const { path, counts } = countingPath(Array(500).fill("a"));
     assert.equal(new Pattern(text).matches(path), false);
     assert.ok(counts.looks <= 500, `${counts.looks} looks`);

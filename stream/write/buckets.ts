@@ -81,13 +81,13 @@ export class Bucket {
   phase: BucketPhase = "closed";
   version = 0;
   intent: BucketIntent | undefined = undefined;
-  /** See {@linkcode BucketView.groups}. */
+  /** In the home group: the other groups that can have streams of it; undefined for all. */
   groups: readonly number[] | undefined = undefined;
-  /** See {@linkcode BucketView.retention}. */
+  /** The limits of its streams, unless they have their own. */
   retention: Retention | undefined = undefined;
   streams = 0;
   softDeleted = 0;
-  /** See {@linkcode BucketView.bytes}. */
+  /** Size of its streams in this group. */
   bytes = 0;
   /** All streams and some that have ended. The first `#sorted` ones are sorted by key. */
   #members: Stream[] = [];

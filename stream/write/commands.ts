@@ -38,7 +38,7 @@ const phase = oneOf<BucketPhase>("open", "closed");
 export type ProducerStamp = ObjectOf<typeof producer>;
 const producer = { id: text, epoch: uint, seq: uint };
 
-/** An append answers the events of another stream, see `write/inputs.ts`. */
+/** Says which events of another stream an append is the output for, so that it is stored once. */
 export type InputStep = ObjectOf<typeof inputStep>;
 const inputStep = {
   input: key,

@@ -118,7 +118,7 @@ function onExisting(state: GroupData, stream: Stream, command: CreateStream): Ou
 
 /**
  * Replaces an open stream with an empty one that has the same settings. Of several processes that do
- * this for the same data, such as an answer, the producer's epoch decides which one is the newest.
+ * this for the same data, such as a model's answer, the producer's epoch decides which one is the newest.
  */
 function replace(state: GroupData, stream: Stream, producer: ProducerStamp): Outcome {
   const { closed, bucket, type, rare, tail } = stream;

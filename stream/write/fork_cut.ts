@@ -75,7 +75,10 @@ function subOffsetEnd(
   return boundary !== undefined && anchor + subOffset <= boundary ? anchor + subOffset : undefined;
 }
 
-/** See `ColdState.proveFork`. */
+/**
+ * Returns the proof that a fork needs if its offsets are in an object; or a range whose message
+ * lengths must be read first; or an error; or undefined if no proof is needed.
+ */
 export function proveCut(
   source: Stream | undefined,
   fork: NonNullable<CreateStream["fork"]>,
