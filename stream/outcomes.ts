@@ -101,7 +101,7 @@ export type Outcome =
     readonly ok: "offered";
     readonly streams: readonly OfferedStream[];
     readonly more: boolean;
-    /** Number of the run that has ended, because there were no more events. Otherwise 0. */
+    /** Number of the backlog that has ended, because there were no more events. Otherwise 0. */
     readonly over: number;
     /** How many streams the generation has had before. Absent if it can't go on to others. */
     readonly turn?: number | undefined;
@@ -110,13 +110,13 @@ export type Outcome =
     readonly ok: "acked";
     /** Streams that aren't in this group, but may be in another one. */
     readonly missing: readonly StreamKey[];
-    /** With several leases: the run, if there are streams for further workers. */
-    readonly run?: number | undefined;
+    /** With several leases: the backlog, if there are streams for further workers. */
+    readonly backlog?: number | undefined;
     /** With several leases: whether the event has failed for good. */
     readonly isLost?: boolean | undefined;
     /** The next stream of the generation. */
     readonly next?: OfferedStream | undefined;
-    /** The run that has ended with that. */
+    /** The backlog that has ended with that. */
     readonly over?: number | undefined;
     /** Whether the generation has another stream now. */
     readonly isLate?: boolean | undefined;

@@ -124,15 +124,15 @@ export class SubscriptionDriver {
   #notifyHomes(group: Group): void {
     const homes = new Map<number, WorkRun[]>();
     for (const { home, id, version, since } of group.state.cursorSets.unreported) {
-      const runs = homes.get(home) ?? [];
-      homes.set(home, [...runs, { id, version, since }]);
+      const backlogs = homes.get(home) ?? [];
+      homes.set(home, [...backlogs, { id, version, since }]);
     }
-    for (const [home, runs] of homes) {
+    for (const [home, backlogs] of homes) {
       this.#once(`${group.id}>${home}`, async () => {
         const { access, clock } = this.#options;
-        const report = { type: "report_pending", group: group.id, runs } as const;
+        const report = { type: "report_pending", group: group.id, backlogs } as const;
         if (isUnavailable(await submitUntilKnown(access, clock, home, report))) return;
-        await access.submit(group.id, { type: "mark_reported", runs });
+        await access.submit(group.id, { type: "mark_reported", backlogs });
       });
     }
   }

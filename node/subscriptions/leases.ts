@@ -155,10 +155,10 @@ export class StreamLeases {
       return this.#goOn(lease, found, result.next, result);
     }
     if (isAcked && result.isLate) return { hasMore: false };
-    const run = isAcked ? result.run : undefined;
+    const backlog = isAcked ? result.backlog : undefined;
     const lost = isAcked && result.isLost ? { isLost: true } : {};
     if (wantsNext) {
-      const next = await this.acquire(id, "", { generation, group, run });
+      const next = await this.acquire(id, "", { generation, group, backlog });
       if ("streams" in next) return { hasMore: next.more, next, ...lost };
       const isNone = "refused" in next &&
         (next.refused === "subscription_idle" || next.refused === "subscription_claimed");
@@ -166,12 +166,12 @@ export class StreamLeases {
     }
     const finished = await this.#lease(id, "finish", generation, wakeId);
     if ("created" in finished) {
-      return { hasMore: run !== undefined || finished.subscription.work.length > 0, ...lost };
+      return { hasMore: backlog !== undefined || finished.subscription.work.length > 0, ...lost };
     }
     // The request came before, and its response was lost.
     const isRepeated = "refused" in finished && finished.refused === "subscription_fenced" &&
       acks.length > 0;
-    return isRepeated ? { hasMore: run !== undefined } : finished;
+    return isRepeated ? { hasMore: backlog !== undefined } : finished;
   }
 
   /** Returns the next stream of a lease, which the home doesn't have to know. */
@@ -179,14 +179,17 @@ export class StreamLeases {
     { version, generation, wakeId, group, turn }: LeaseReference,
     found: ResultOf<"subscription"> | Unavailable,
     stream: OfferedStream,
-    { run, over }: { readonly run?: number | undefined; readonly over?: number | undefined },
+    { backlog, over }: {
+      readonly backlog?: number | undefined;
+      readonly over?: number | undefined;
+    },
   ): Acknowledgement | SubscriptionRefusal {
     // The worker repeats its request, and gets the same stream.
     if (isUnavailable(found)) return found;
     const { subscription: home } = found;
     if (home?.version !== version) return { refused: "subscription_not_found" };
     if (over !== undefined) this.#reportDrained(home.id, version, group, over);
-    const more = run !== undefined || home.work.some((other) => other !== group);
+    const more = backlog !== undefined || home.work.some((other) => other !== group);
     const subscription = { ...home, generation, wakeId, group };
     const next = turn && { ...turn, number: turn.number + 1 };
     return { hasMore: more, next: { subscription, streams: [stream], more, turn: next } };

@@ -182,9 +182,9 @@ export class Subscriptions {
         : await this.#linked(known.subscription, 0);
     });
     if (found === undefined || isUnavailable(found)) return found ?? work;
-    for (const [group, { run }] of found) {
-      if (run !== undefined) {
-        return await this.leases.acquire(id, worker, { generation: 0, group, run });
+    for (const [group, { backlog }] of found) {
+      if (backlog !== undefined) {
+        return await this.leases.acquire(id, worker, { generation: 0, group, backlog });
       }
     }
     return work;

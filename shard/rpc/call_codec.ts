@@ -95,7 +95,7 @@ const OUTCOMES: ReadonlyMap<unknown, Field<unknown>> = new Map(Object.entries({
   }),
   acked: record({
     missing: list(text),
-    run: optional(uint),
+    backlog: optional(uint),
     isLost: optional(flag),
     next: optional(offeredStream),
     over: optional(uint),

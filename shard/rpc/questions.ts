@@ -256,7 +256,7 @@ export const QUESTIONS = {
     record({
       open: uint,
       streams: list(offeredStream),
-      run: optional(uint),
+      backlog: optional(uint),
       ...progress,
     }),
     ({ state, time }, { id, limit, prefix }) =>

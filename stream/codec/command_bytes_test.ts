@@ -11,7 +11,7 @@ const STAMP_MS = 1_763_700_000_123;
 const object = { number: 7, term: 3, length: 300 };
 const range = { key: "demo/a", incarnation: "f.0.1", from: 0, to: 256, at: 9 };
 
-const run = { id: "demo/w", version: 5, since: 6 };
+const backlog = { id: "demo/w", version: 5, since: 6 };
 const settings = {
   fold: "yjs",
   contentType: "text/plain",
@@ -320,7 +320,7 @@ const entries: [name: string, command: Command, payload: string][] = [
   ],
   [
     "report_pending",
-    { type: "report_pending", group: 3, runs: [run] },
+    { type: "report_pending", group: 3, backlogs: [backlog] },
     "000e84011818fb4279aa4b6457b0000381836664656d6f2f770506",
   ],
   [
@@ -353,7 +353,7 @@ const entries: [name: string, command: Command, payload: string][] = [
   ],
   [
     "mark_reported",
-    { type: "mark_reported", runs: [run] },
+    { type: "mark_reported", backlogs: [backlog] },
     "000d8301181dfb4279aa4b6457b00081836664656d6f2f770506",
   ],
   [
@@ -485,7 +485,7 @@ const entries: [name: string, command: Command, payload: string][] = [
       generation: 0,
       wakeId: "w",
       worker: "me",
-      last: { generation: 7, group: 3, run: 9, over: 8, unused: true },
+      last: { generation: 7, group: 3, backlog: 9, over: 8, unused: true },
     },
     "00288b01181afb4279aa4b6457b0006664656d6f2f7765636c61696d006177626d65f6f6850703090801",
   ],

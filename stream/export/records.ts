@@ -180,7 +180,7 @@ export const RECORDS = {
     failures: number,
     retryMs: number,
     problem: text,
-    /** Pairs of a group and a run. */
+    /** Pairs of a group and the number of its backlog. */
     work: list(number),
     over: list(number),
     creator: since(5, optional(text)),

@@ -22,9 +22,9 @@ import { DELIVERY_KINDS } from "./deliveries.ts";
 /** `bucket/id`. The bucket is empty for a subscription of all buckets. */
 const subscription = key;
 
-/** New events of a group for a subscription, see `subscriptions/cursor_table.ts`. */
-export type WorkRun = ObjectOf<typeof run>;
-const run = { id: subscription, version: uint, since: uint };
+/** A backlog: a group has new events for a subscription, since the entry with the index `since`. */
+export type WorkRun = ObjectOf<typeof backlog>;
+const backlog = { id: subscription, version: uint, since: uint };
 
 /** A stream that was added to a subscription by name, or removed. */
 export type LinkChange = ObjectOf<typeof linkChange>;
@@ -46,8 +46,8 @@ export type LastLease = ObjectOf<typeof lastLease>;
 const lastLease = {
   generation: uint,
   group: uint,
-  /** The run of that group if it has streams for further workers, and the one that has ended there. */
-  run: optional(uint),
+  /** The backlog of that group if it has streams for further workers, and the one that has ended there. */
+  backlog: optional(uint),
   over: optional(uint),
   /** Whether the group had no stream for it. */
   unused: optional(flag),
@@ -112,9 +112,9 @@ export const SUBSCRIPTION_COMMANDS = {
   }),
 
   /** In the home group: a group has new events for subscriptions. */
-  report_pending: command(24, { group: uint }, { runs: rest(record(run)) }),
+  report_pending: command(24, { group: uint }, { backlogs: rest(record(backlog)) }),
 
-  /** In the home group: a group has no more events, up to this run. */
+  /** In the home group: a group has no more events, up to this backlog. */
   report_drained: command(25, { id: subscription, version: uint, group: uint, since: uint }),
 
   /** In the home group: changes which worker has the subscription. */
@@ -152,8 +152,8 @@ export const SUBSCRIPTION_COMMANDS = {
   /** In the streams' groups: removes a subscription. */
   close_cursors: command(28, { id: subscription, revision: uint }),
 
-  /** In the streams' groups: the home groups know about these runs. */
-  mark_reported: command(29, {}, { runs: rest(record(run)) }),
+  /** In the streams' groups: the home groups know about these backlogs. */
+  mark_reported: command(29, {}, { backlogs: rest(record(backlog)) }),
 
   /** In the streams' groups: returns the streams with new events for a generation. */
   offer_streams: command(30, { id: subscription, version: uint, generation: uint, limit: uint }),

@@ -129,12 +129,12 @@ export function applyCloseCursors(
   return { ok: "done" };
 }
 
-/** The home group knows about these runs. */
+/** The home group knows about these backlogs. */
 export function applyMarkReported(
   { cursorSets }: GroupData,
-  { runs }: CommandOf<"mark_reported">,
+  { backlogs }: CommandOf<"mark_reported">,
 ): Outcome {
-  for (const { id, version, since } of runs) {
+  for (const { id, version, since } of backlogs) {
     const cursorSet = cursorSets.get(id);
     if (cursorSet?.version !== version || cursorSet.since !== since) continue;
     cursorSet.isReported = true;
@@ -145,7 +145,7 @@ export function applyMarkReported(
 
 /**
  * Gives streams with new events to a generation, starting with those that have waited longest.
- * Without any, the run ends, and the next event starts another one.
+ * Without any, the backlog ends, and the next event starts another one.
  *
  * If a generation asks again, it gets no additional streams. Its worker could otherwise get another
  * stream with the same key. Generation 0 only peeks.

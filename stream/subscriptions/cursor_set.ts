@@ -56,15 +56,15 @@ export class CursorSet {
   deleted: Map<Stream, number> | undefined = undefined;
   /** Number of streams with new events. */
   open = 0;
-  /** Index of the entry that has started the last run, or 0. */
+  /** Index of the entry that has started the last backlog, or 0. */
   since = 0;
   /** Group time when a generation last got streams. */
   offeredMs = 0;
   /** The last generation that got streams. */
   generation = 0;
-  /** Whether the last run has ended. */
+  /** Whether the last backlog has ended. */
   isOver = true;
-  /** Whether the home group knows about the run. */
+  /** Whether the home group knows about the backlog. */
   isReported = false;
   /** With several leases. */
   queue: Queue | undefined = undefined;

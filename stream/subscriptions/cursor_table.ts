@@ -7,12 +7,12 @@
  * bucket's streams are named, because a bucket is deleted together with its subscriptions.
  *
  * A group informs the subscription's home group when it gets the first new events. It only does so
- * again after the home group knows that there are no more. This is a _run_. Its number is the index
- * of the entry that has started it, so that old messages can be recognized:
+ * again after the home group knows that there are no more. The events in between are a _backlog_. Its
+ * number is the index of the entry that has started it, so that old messages can be recognized:
  *
  * ```text
- * append ──► a run begins ──► `report_pending` in the home ──► `mark_reported` here
- * the home wakes a worker ──► `offer_streams` here: cursors, or the run is over
+ * append ──► a backlog begins ──► `report_pending` in the home ──► `mark_reported` here
+ * the home wakes a worker ──► `offer_streams` here: cursors, or the backlog is over
  * ```
  *
  * @module
@@ -33,10 +33,10 @@ export class CursorTable {
   /** Revisions of deleted subscriptions, the oldest first. */
   readonly #gone = new Map<string, { readonly revision: number; readonly stampMs: number }>();
   readonly #index = new CursorIndex();
-  /** Cursor sets with a run that the home group doesn't know about. */
+  /** Cursor sets with a backlog that the home group doesn't know about. */
   readonly unreported = new Set<CursorSet>();
-  /** Cursor sets with a current run, and some others. */
-  readonly #running = new Set<CursorSet>();
+  /** Cursor sets with a current backlog, and some others. */
+  readonly #withBacklog = new Set<CursorSet>();
   /** Cursor sets that still look for existing messages. */
   readonly backfilling = new Set<CursorSet>();
 
@@ -56,10 +56,10 @@ export class CursorTable {
 
   /** Returns cursor sets with new events. */
   *waiting(): Iterable<CursorSet> {
-    for (const cursorSet of this.#running) {
+    for (const cursorSet of this.#withBacklog) {
       // With several leases, workers can have all streams.
       if (cursorSet.queue === undefined ? cursorSet.isOver : cursorSet.open === 0) {
-        this.#running.delete(cursorSet);
+        this.#withBacklog.delete(cursorSet);
       } else if (cursorSet.open > 0) yield cursorSet;
     }
   }
@@ -116,7 +116,7 @@ export class CursorTable {
     if (cursorSet === undefined) return;
     this.#index.remove(cursorSet);
     this.unreported.delete(cursorSet);
-    this.#running.delete(cursorSet);
+    this.#withBacklog.delete(cursorSet);
     this.backfilling.delete(cursorSet);
   }
 
@@ -141,9 +141,9 @@ export class CursorTable {
   /** Called when all cursor sets were read from an export. */
   restored(): void {
     for (const cursorSet of this.#byId.values()) {
-      if (cursorSet.open > 0) this.#running.add(cursorSet);
+      if (cursorSet.open > 0) this.#withBacklog.add(cursorSet);
       if (cursorSet.isOver) continue;
-      this.#running.add(cursorSet);
+      this.#withBacklog.add(cursorSet);
       if (!cursorSet.isReported) this.unreported.add(cursorSet);
     }
   }
@@ -207,7 +207,7 @@ export class CursorTable {
     if (known === undefined) cursors.set(stream, cursor);
     cursorSet.open++;
     if (queue !== undefined) {
-      this.#running.add(cursorSet);
+      this.#withBacklog.add(cursorSet);
       // Its worker gets these events, too, or gives it back.
       if (cursor.claimedBy !== 0) return;
       enqueue(cursorSet, queue, stream, cursor);
@@ -215,14 +215,14 @@ export class CursorTable {
     this.begin(cursorSet, index);
   }
 
-  /** Begins a run unless there is one. */
+  /** Begins a backlog unless there is one. */
   begin(cursorSet: CursorSet, index: number): void {
     if (!cursorSet.isOver) return;
     cursorSet.since = index;
     cursorSet.isOver = false;
     cursorSet.isReported = false;
     this.unreported.add(cursorSet);
-    this.#running.add(cursorSet);
+    this.#withBacklog.add(cursorSet);
   }
 
   /** Called before the data of a stream before `position` is deleted. No cursor stays there. */

@@ -91,20 +91,20 @@ class Pair {
 
   /** Sends a note to the home group. */
   send(): void {
-    const runs = Array.from(
+    const backlogs = Array.from(
       this.streams.state.cursorSets.unreported,
       ({ id, version, since }) => ({ id, version, since }),
     );
-    if (runs.length > 0) this.notes.push(runs);
+    if (backlogs.length > 0) this.notes.push(backlogs);
   }
 
   /** Delivers a note, for the first time or again. */
   deliver(at: number, stays: boolean, isConfirmed: boolean): void {
-    const runs = this.notes[at % Math.max(1, this.notes.length)];
-    if (runs === undefined) return;
-    this.home.run({ type: "report_pending", group: 1, runs });
-    if (isConfirmed) this.streams.run({ type: "mark_reported", runs });
-    if (!stays) this.notes = this.notes.filter((note) => note !== runs);
+    const backlogs = this.notes[at % Math.max(1, this.notes.length)];
+    if (backlogs === undefined) return;
+    this.home.run({ type: "report_pending", group: 1, backlogs });
+    if (isConfirmed) this.streams.run({ type: "mark_reported", backlogs });
+    if (!stays) this.notes = this.notes.filter((note) => note !== backlogs);
   }
 
   /** A worker takes a wake, and continues for some steps before it crashes. */

@@ -215,9 +215,9 @@ function subscriptionOf(fields: RecordOf<"subscription">): Subscription {
     ...(past !== undefined && { past }),
   };
   const subscription = new Subscription(id, version, settings, [], createdAtMs);
-  for (const [runs, pairs] of [[subscription.work, work], [subscription.over, over]] as const) {
+  for (const [backlogs, pairs] of [[subscription.work, work], [subscription.over, over]] as const) {
     for (let i = 0; i < pairs.length; i += 2) {
-      runs.set(pairs[i] as number, pairs[i + 1] as number); // pairs
+      backlogs.set(pairs[i] as number, pairs[i + 1] as number); // pairs
     }
   }
   if (parallel !== undefined) subscription.leases = new Map();

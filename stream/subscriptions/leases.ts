@@ -97,10 +97,10 @@ function end(subscription: Subscription, generation: number): void {
 /** Ends the last lease of a worker that asks for another stream. Returns what the next one follows. */
 function replace(
   subscription: Subscription,
-  { generation, group, run = 0, over = 0, unused = false }: LastLease,
+  { generation, group, backlog = 0, over = 0, unused = false }: LastLease,
 ): number {
   const after = unused ? subscription.leases.get(generation)?.after ?? 0 : generation;
-  subscription.markPending(group, run);
+  subscription.markPending(group, backlog);
   if (over > 0) subscription.markDrained(group, over);
   subscription.leases.delete(generation);
   return after;
@@ -115,10 +115,10 @@ function lend(
 ): Lease | undefined {
   const [next] = subscription.work;
   if (next === undefined || !canLend(subscription)) return undefined;
-  const [group, run] = next;
+  const [group, backlog] = next;
   // The other groups come first next time.
   subscription.work.delete(group);
-  subscription.work.set(group, run);
+  subscription.work.set(group, backlog);
   const generation = ++subscription.generation;
   const untilMs = stampMs + subscription.settings.leaseMs;
   const lease = { generation, wakeId, worker, group, after, untilMs, isOver: false };

@@ -12,8 +12,8 @@ export interface LinkedStreams {
   readonly open: number;
   /** Some streams: first those that fail, have new events, or were added by name, then others. */
   readonly streams: readonly OfferedStream[];
-  /** With several leases: the run, if there are streams for further workers. */
-  readonly run?: number | undefined;
+  /** With several leases: the backlog, if there are streams for further workers. */
+  readonly backlog?: number | undefined;
   /** The others are those of {@linkcode PendingEvents}, unless nobody wants a list of streams. */
   readonly failing?: number | undefined;
   readonly givenUp?: number | undefined;
@@ -66,12 +66,12 @@ export function linkedStreams(
       if (!stream.softDeleted && cursorSet.matches(stream.key)) add(stream);
     }
   }
-  const run = cursorSet.queue !== undefined && cursorSet.queue.free.size > 0
+  const backlog = cursorSet.queue !== undefined && cursorSet.queue.free.size > 0
     ? cursorSet.since
     : undefined;
   // A wake event only needs one stream.
   const more = limit > 1 && { ...countMessages(state, cursorSet), ...failuresIn(cursorSet.queue) };
-  return { open: cursorSet.open, streams: [...found.values()], run, ...more };
+  return { open: cursorSet.open, streams: [...found.values()], backlog, ...more };
 }
 
 /** The new events of a subscription in a group. */

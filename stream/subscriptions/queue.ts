@@ -9,7 +9,7 @@
  *
  * The home group counts the workers, and this group decides who has a stream. It only gives one to a
  * generation that is higher than all before. So a delayed offer can't take a stream for a lease that
- * has ended. A run (see `cursor_table.ts`) lasts as long as there are free streams.
+ * has ended. The backlog that the home group knows of lasts as long as there are free streams.
  *
  * A generation that gives its stream back can get the next one in the same step. The home group doesn't
  * have to know that. The number of its _turn_ tells repeated requests about an earlier stream.

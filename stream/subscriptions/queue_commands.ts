@@ -82,7 +82,7 @@ function offeredOne(
 
 /**
  * Moves the cursor of the stream that a generation has, and gives the stream back with `end`. Returns
- * the run if there are free streams then.
+ * the backlog if there are free streams then.
  */
 export function ackOne(
   state: GroupData,
@@ -136,7 +136,7 @@ export function ackOne(
   const rest = following && { next: offeredOne(cursorSet, queue, following, generation) };
   if (queue.free.size > 0) {
     state.cursorSets.begin(cursorSet, state.index);
-    return { ...acked, ...rest, run: cursorSet.since };
+    return { ...acked, ...rest, backlog: cursorSet.since };
   }
   if (following === undefined || cursorSet.isOver) return { ...acked, ...rest };
   cursorSet.isOver = true;

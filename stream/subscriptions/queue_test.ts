@@ -58,11 +58,11 @@ class Given {
   }
 
   tell(): void {
-    const runs = Array.from(this.state.cursorSets.unreported, ({ id, version, since }) => {
+    const backlogs = Array.from(this.state.cursorSets.unreported, ({ id, version, since }) => {
       return { id, version, since };
     });
-    this.run({ type: "report_pending", group: 0, runs });
-    this.run({ type: "mark_reported", runs });
+    this.run({ type: "report_pending", group: 0, backlogs });
+    this.run({ type: "mark_reported", backlogs });
   }
 
   /** Gives a worker a lease. */

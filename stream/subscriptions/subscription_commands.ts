@@ -197,9 +197,9 @@ export function applySettleSubscription(
 /** A group has new events for subscriptions. */
 export function applyReportPending(
   { subscriptions }: GroupData,
-  { group, runs }: CommandOf<"report_pending">,
+  { group, backlogs }: CommandOf<"report_pending">,
 ): Outcome {
-  for (const { id, version, since } of runs) {
+  for (const { id, version, since } of backlogs) {
     const subscription = subscriptions.change(id);
     if (subscription?.version !== version) continue;
     if (subscription.markPending(group, since)) wakeAgain(subscription);
@@ -207,7 +207,7 @@ export function applyReportPending(
   return { ok: "done" };
 }
 
-/** A group has no more events of a run. */
+/** A group has no more events of a backlog. */
 export function applyReportDrained(
   { subscriptions }: GroupData,
   { id, version, group, since }: CommandOf<"report_drained">,

@@ -97,9 +97,9 @@ export class Subscription {
   problem = "";
   /** Group time of the first of them. Only since command version 8. */
   failingMs: number | undefined = undefined;
-  /** Groups with new events, and the number of their run. */
+  /** Groups with new events, and the number of their backlog. */
   readonly work = new Map<number, number>();
-  /** Finished runs by group. Later messages about them are ignored. */
+  /** Finished backlogs by group. Later messages about them are ignored. */
   readonly over = new Map<number, number>();
   /** By generation. Only with `concurrency`; the fields above say who has the whole subscription. */
   leases: Map<number, Lease> = NO_LEASES;
@@ -131,19 +131,19 @@ export class Subscription {
     return this.work.size > 0 && this.retryMs <= nowMs;
   }
 
-  /** A group has new events since this run. Returns whether that is news. */
-  markPending(group: number, run: number): boolean {
+  /** A group has new events since this backlog. Returns whether that is news. */
+  markPending(group: number, backlog: number): boolean {
     const { work, over } = this;
-    if (run <= Math.max(work.get(group) ?? 0, over.get(group) ?? 0)) return false;
-    work.set(group, run);
+    if (backlog <= Math.max(work.get(group) ?? 0, over.get(group) ?? 0)) return false;
+    work.set(group, backlog);
     return true;
   }
 
-  /** A group has no more events, up to this run. */
-  markDrained(group: number, run: number): void {
+  /** A group has no more events, up to this backlog. */
+  markDrained(group: number, backlog: number): void {
     const { work, over } = this;
-    if ((work.get(group) ?? 0) <= run) work.delete(group);
-    over.set(group, Math.max(over.get(group) ?? 0, run));
+    if ((work.get(group) ?? 0) <= backlog) work.delete(group);
+    over.set(group, Math.max(over.get(group) ?? 0, backlog));
   }
 }
 

@@ -198,7 +198,7 @@ const HOME: Maker[] = [
   ({ subscriptions, index }, one) => ({
     type: "report_pending",
     group: one(3, 4),
-    runs: Array.from(subscriptions.all(), ({ id, version }) => ({ id, version, since: index })),
+    backlogs: Array.from(subscriptions.all(), ({ id, version }) => ({ id, version, since: index })),
   }),
   lease,
   lease,
@@ -248,7 +248,7 @@ const CURSORS: Maker[] = [
     const links = [{ key: one(...KEYS.slice(0, 4)), linked: one(true, false) }];
     const parallel = cursorSet.queue?.settings;
     return one<Command[]>(
-      { type: "mark_reported", runs: [{ id, version, since }] },
+      { type: "mark_reported", backlogs: [{ id, version, since }] },
       { type: "relink_cursors", id, version, since: revision, revision: index, parallel, links },
       { type: "backfill", id, version, mark: past?.mark ?? 0 },
       { type: "end_pauses", id, version },

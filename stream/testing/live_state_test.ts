@@ -43,7 +43,7 @@ const PRIVATE: Readonly<Record<string, string>> = {
   BucketTable: "buckets changing tombstones onForgotten listed sorted",
   ColdRanges: "numbers count",
   ColdState: "pinned heirs",
-  CursorTable: "byId gone index running",
+  CursorTable: "byId gone index withBacklog",
   DeadlineQueue: "idle dated",
   FoldTable: "moduleBytes",
   Objects: "records condemned watermark highest",

@@ -169,7 +169,7 @@ const LATER: Step[] = [
     links: [],
   },
   append("demo/text", "event"),
-  { type: "report_pending", group: 3, runs: [{ id: "demo/hook", version: 35, since: 39 }] },
+  { type: "report_pending", group: 3, backlogs: [{ id: "demo/hook", version: 35, since: 39 }] },
   {
     type: "lease",
     id: "demo/hook",
@@ -266,8 +266,8 @@ const SHARING: Step[] = [
   append("demo/fork", "second"),
   append("demo/trimmed", "third"),
   (state) => {
-    const runs = [{ id: SHARED, version: versionOf(state), since: 3 }];
-    return { type: "report_pending", group: 3, runs };
+    const backlogs = [{ id: SHARED, version: versionOf(state), since: 3 }];
+    return { type: "report_pending", group: 3, backlogs };
   },
   { type: "lease", id: SHARED, action: "claim", generation: 0, wakeId: "w3", worker: "me" },
   ...fail(7, "failed"),
