@@ -79,15 +79,15 @@
  *
  * | folder | holds | begin with |
  * | --- | --- | --- |
- * | `write/` | creating, appending and deleting; producers, forks, buckets, limits | `append.ts` |
- * | `read/` | plans for reads: from a position, from a time, or the last messages | `read.ts` |
- * | `hot/` | the data of a stream in memory, and JSON in stored form | `log.ts` |
- * | `cold/` | which data is in objects, and how it is packed there | `state.ts` |
- * | `subscriptions/` | settings and leases in the home group, cursors in the groups of streams | `subscriptions.ts`, `cursor_table.ts` |
- * | `folds/` | which stream has which fold, and its stored states | `folds.ts` |
- * | `codec/` | commands as bytes, and command versions | `codec.ts` |
- * | `export/` | the state as bytes, for RaftSnapshots, hashes and recoveries | `records.ts` |
- * | `testing/`, `testdata/` | scripts, random histories, and the exports of older releases | `script_test.ts` |
+ * | `write/` | creating, appending and deleting; producers, forks, buckets, limits | `write/append.ts` |
+ * | `read/` | plans for reads: from a position, from a time, or the last messages | `read/read.ts` |
+ * | `hot/` | the data of a stream in memory, and JSON in stored form | `hot/log.ts` |
+ * | `cold/` | which data is in objects, and how it is packed there | `cold/state.ts` |
+ * | `subscriptions/` | settings and leases in the home group, cursors in the groups of streams | `subscriptions/subscriptions.ts`, `subscriptions/cursor_table.ts` |
+ * | `folds/` | which stream has which fold, and its stored states | `folds/folds.ts` |
+ * | `codec/` | commands as bytes, and command versions | `codec/codec.ts` |
+ * | `export/` | the state as bytes, for RaftSnapshots, hashes and recoveries | `export/records.ts` |
+ * | `testing/`, `testdata/` | scripts, random histories, and the exports of older releases | `testing/script_test.ts` |
  *
  * @module
  */
