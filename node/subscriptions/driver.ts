@@ -1,7 +1,7 @@
 import type { Group } from "../../group/mod.ts";
 import { BackgroundTask, logFailure, type LogLine } from "../../io/mod.ts";
 import type { GroupAccess, SubscriptionFacts } from "../../shard/mod.ts";
-import { isPaused, type WorkRun } from "../../stream/mod.ts";
+import { type Backlog, isPaused } from "../../stream/mod.ts";
 import { isUnavailable } from "../routing/cluster.ts";
 import { submitUntilKnown } from "../routing/retry.ts";
 import type { Streams } from "../streams/streams.ts";
@@ -122,17 +122,17 @@ export class SubscriptionDriver {
 
   /** Tells the homes of subscriptions that the group has new events. */
   #notifyHomes(group: Group): void {
-    const homes = new Map<number, WorkRun[]>();
+    const homes = new Map<number, Backlog[]>();
     for (const { home, id, version, since } of group.state.cursorSets.unreported) {
-      const runs = homes.get(home) ?? [];
-      homes.set(home, [...runs, { id, version, since }]);
+      const backlogs = homes.get(home) ?? [];
+      homes.set(home, [...backlogs, { id, version, since }]);
     }
-    for (const [home, runs] of homes) {
+    for (const [home, backlogs] of homes) {
       this.#once(`${group.id}>${home}`, async () => {
         const { access, clock } = this.#options;
-        const report = { type: "report_pending", group: group.id, runs } as const;
+        const report = { type: "report_pending", group: group.id, backlogs } as const;
         if (isUnavailable(await submitUntilKnown(access, clock, home, report))) return;
-        await access.submit(group.id, { type: "mark_reported", runs });
+        await access.submit(group.id, { type: "mark_reported", backlogs });
       });
     }
   }

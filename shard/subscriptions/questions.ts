@@ -9,7 +9,7 @@ import {
   text,
   uint,
 } from "../../stream/codec/fields.ts";
-import { isPaused, linkChange, linkedStreams, pendingIn, viewOf } from "../../stream/mod.ts";
+import { isPaused, linkChange, linkedStreams, pendingIn, SINCE, viewOf } from "../../stream/mod.ts";
 import { toLeader } from "../rpc/question.ts";
 import { bucketView } from "../streams/fields.ts";
 import { offeredStream, pendingEvents, progress, subscription } from "./fields.ts";
@@ -35,7 +35,7 @@ export const SUBSCRIPTION_QUESTIONS = {
       const found = subscriptions.get(id);
       const links = brief ? [] : [...found?.links ?? []];
       const { isSettled, change } = found ?? {};
-      const isLocal = commandVersion >= 6;
+      const isLocal = commandVersion >= SINCE.localLinks;
       const subscription = found && failingSince(time, viewOf(found));
       return { subscription, links, isSpread: isSettled, change, isLocal };
     },

@@ -28,10 +28,11 @@ export const MODULE_BYTES_MAX = 64 * 1024 * 1024;
 /** The name that `state-protocol` with `compact` is stored with. Since command version 9. */
 export const COMPACTING_FOLD = "state-protocol/compact";
 
-/** See {@linkcode storeAfter}. */
+/** From this size on, a state is stored less often, because all of it is written each time. */
 const LARGE_STATE_BYTES = 1024 * 1024;
 
-interface BucketFold {
+/** The fold of a bucket. */
+export interface BucketFold {
   /** Index of the entry in the bucket's home group that decided on it. */
   readonly version: number;
   /** undefined if it was removed. */
@@ -47,7 +48,8 @@ export interface UnsettledFold {
   readonly settings: FoldSettings | undefined;
 }
 
-interface Module {
+/** The code of a fold that a client has uploaded. */
+export interface Module {
   readonly bytes: Uint8Array;
   /** Number of folds that use it. */
   uses: number;
@@ -196,7 +198,14 @@ export function continueFold(folds: FoldTable, stream: Stream): void {
 
 /** Whether a fold supports the content type of a stream. */
 export function supports({ takes }: FoldSettings, { type }: Stream): boolean {
-  return takes === "all" || (takes === "json") === type.json;
+  switch (takes) {
+    case "all":
+      return true;
+    case "json":
+      return type.json;
+    case "bytes":
+      return !type.json;
+  }
 }
 
 /**

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import type { Command, WorkRun } from "../commands.ts";
+import type { Backlog, Command } from "../commands.ts";
 import { newSlab, sliceOf } from "../hot/log.ts";
 import type { Outcome } from "../outcomes.ts";
 import { GroupState } from "../state.ts";
@@ -41,7 +41,7 @@ class Pair {
   readonly home = new Replica(0);
   readonly streams = new Replica(1);
   /** Notes on their way to the home group. */
-  notes: (readonly WorkRun[])[] = [];
+  notes: (readonly Backlog[])[] = [];
 
   constructor(pattern = "bucket/*") {
     const created = this.home.run({
@@ -91,20 +91,20 @@ class Pair {
 
   /** Sends a note to the home group. */
   send(): void {
-    const runs = Array.from(
+    const backlogs = Array.from(
       this.streams.state.cursorSets.unreported,
       ({ id, version, since }) => ({ id, version, since }),
     );
-    if (runs.length > 0) this.notes.push(runs);
+    if (backlogs.length > 0) this.notes.push(backlogs);
   }
 
   /** Delivers a note, for the first time or again. */
-  deliver(at: number, stays: boolean, isAnswered: boolean): void {
-    const runs = this.notes[at % Math.max(1, this.notes.length)];
-    if (runs === undefined) return;
-    this.home.run({ type: "report_pending", group: 1, runs });
-    if (isAnswered) this.streams.run({ type: "mark_reported", runs });
-    if (!stays) this.notes = this.notes.filter((note) => note !== runs);
+  deliver(at: number, stays: boolean, isConfirmed: boolean): void {
+    const backlogs = this.notes[at % Math.max(1, this.notes.length)];
+    if (backlogs === undefined) return;
+    this.home.run({ type: "report_pending", group: 1, backlogs });
+    if (isConfirmed) this.streams.run({ type: "mark_reported", backlogs });
+    if (!stays) this.notes = this.notes.filter((note) => note !== backlogs);
   }
 
   /** A worker takes a wake, and continues for some steps before it crashes. */
@@ -143,8 +143,8 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   fc.nat(2).map((at): Step => (pair) => pair.append(KEYS[at] ?? "")),
   fc.nat(2).map((at): Step => (pair) => pair.remake(KEYS[at] ?? "")),
   fc.constant<Step>((pair) => pair.send()),
-  fc.tuple(fc.nat(5), fc.boolean(), fc.boolean()).map(([at, stays, isAnswered]): Step => (pair) =>
-    pair.deliver(at, stays, isAnswered)
+  fc.tuple(fc.nat(5), fc.boolean(), fc.boolean()).map(([at, stays, isConfirmed]): Step => (pair) =>
+    pair.deliver(at, stays, isConfirmed)
   ),
   fc.nat(3).map((steps): Step => (pair) => pair.work(steps)),
   fc.constant<Step>((pair) => pair.streams.restart()),

@@ -1,5 +1,5 @@
 /**
- * Subscriptions in an export, see `stream/export/items.ts`. Links and cursors come after the record that
+ * Subscriptions in an export. Links and cursors come after the record that
  * they belong to. Cursors can only be applied once all streams are read.
  *
  * @module
@@ -189,6 +189,12 @@ export class SubscriptionReader {
         cursorSet.queue?.add(stream);
       }
     }
+    // Pauses end in the order of the failures, which isn't always that of the cursors.
+    for (const { queue } of cursorSets.all()) {
+      for (const [stream, { untilMs }] of queue?.troubles ?? []) {
+        if (untilMs > 0 && queue?.leave(stream)) queue.add(stream);
+      }
+    }
     for (const [cursorSet, key, bytes] of this.#deleted) {
       const stream = streams.get(key);
       if (stream !== undefined) (cursorSet.deleted ??= new Map()).set(stream, bytes);
@@ -209,9 +215,9 @@ function subscriptionOf(fields: RecordOf<"subscription">): Subscription {
     ...(past !== undefined && { past }),
   };
   const subscription = new Subscription(id, version, settings, [], createdAtMs);
-  for (const [runs, pairs] of [[subscription.work, work], [subscription.over, over]] as const) {
+  for (const [backlogs, pairs] of [[subscription.work, work], [subscription.over, over]] as const) {
     for (let i = 0; i < pairs.length; i += 2) {
-      runs.set(pairs[i] as number, pairs[i + 1] as number); // pairs
+      backlogs.set(pairs[i] as number, pairs[i + 1] as number); // pairs
     }
   }
   if (parallel !== undefined) subscription.leases = new Map();

@@ -8,6 +8,7 @@
  * @module
  */
 
+import { SINCE } from "../codec/codec.ts";
 import type { CommandOf, LastLease } from "../commands.ts";
 import type { GroupData } from "../group_data.ts";
 import type { Outcome } from "../outcomes.ts";
@@ -19,6 +20,7 @@ import {
   type Subscription,
   viewOf,
 } from "./subscriptions.ts";
+import { DELIVERIES } from "./deliveries.ts";
 
 const FENCED: Outcome = { refused: "subscription_fenced" };
 
@@ -53,7 +55,7 @@ export function applyToLeases(
       const name = worker || (leases.get(last?.generation ?? 0)?.worker ?? "");
       const after = last === undefined ? 0 : replace(subscription, last);
       // A receiver that asked to be left alone gets no webhook.
-      const isLate = settings.delivery === "webhook" && subscription.retryMs > stampMs;
+      const isLate = DELIVERIES[settings.delivery].pushesWork && subscription.retryMs > stampMs;
       const next = isLate ? undefined : lend(subscription, wakeId, name, after, stampMs);
       return found(subscription, next);
     }
@@ -72,7 +74,7 @@ export function applyToLeases(
     case "fail":
       // Several requests can fail at once.
       if (subscription.retryMs <= stampMs) {
-        failed(subscription, problem, commandVersion < 8 ? undefined : stampMs);
+        failed(subscription, problem, commandVersion < SINCE.failureTracking ? undefined : stampMs);
       } else subscription.problem = problem;
       subscription.retryMs = Math.max(subscription.retryMs, stampMs + delayMs);
       wakeAgain(subscription);
@@ -95,10 +97,10 @@ function end(subscription: Subscription, generation: number): void {
 /** Ends the last lease of a worker that asks for another stream. Returns what the next one follows. */
 function replace(
   subscription: Subscription,
-  { generation, group, run = 0, over = 0, unused = false }: LastLease,
+  { generation, group, backlog = 0, over = 0, unused = false }: LastLease,
 ): number {
   const after = unused ? subscription.leases.get(generation)?.after ?? 0 : generation;
-  subscription.markPending(group, run);
+  subscription.markPending(group, backlog);
   if (over > 0) subscription.markDrained(group, over);
   subscription.leases.delete(generation);
   return after;
@@ -113,10 +115,10 @@ function lend(
 ): Lease | undefined {
   const [next] = subscription.work;
   if (next === undefined || !canLend(subscription)) return undefined;
-  const [group, run] = next;
+  const [group, backlog] = next;
   // The other groups come first next time.
   subscription.work.delete(group);
-  subscription.work.set(group, run);
+  subscription.work.set(group, backlog);
   const generation = ++subscription.generation;
   const untilMs = stampMs + subscription.settings.leaseMs;
   const lease = { generation, wakeId, worker, group, after, untilMs, isOver: false };

@@ -5,6 +5,7 @@
  * @module
  */
 
+import { SINCE } from "../codec/codec.ts";
 import type { CommandOf, StreamReturn } from "../commands.ts";
 import { offsetAt, positionAt } from "../gaps.ts";
 import type { GroupData } from "../group_data.ts";
@@ -29,7 +30,7 @@ export function offerOne(
   const streams = stream === undefined ? [] : [offeredOne(cursorSet, queue, stream, generation)];
   const more = queue.free.size > 0;
   if (!more) cursorSet.isOver = true;
-  const turn = commandVersion < 8 ? undefined : queue.turns.get(generation) ?? 0;
+  const turn = commandVersion < SINCE.leaseTurns ? undefined : queue.turns.get(generation) ?? 0;
   return { ok: "offered", streams, more, over: more ? 0 : cursorSet.since, turn };
 }
 
@@ -81,7 +82,7 @@ function offeredOne(
 
 /**
  * Moves the cursor of the stream that a generation has, and gives the stream back with `end`. Returns
- * the run if there are free streams then.
+ * the backlog if there are free streams then.
  */
 export function ackOne(
   state: GroupData,
@@ -112,7 +113,7 @@ export function ackOne(
   let isLost = false;
   if (retry !== undefined) {
     isLost = ackRetry(queue, stream, retry, position, end);
-    if (isLost && state.commandVersion >= 8) queue.giveUp(stream, retry.to);
+    if (isLost && state.commandVersion >= SINCE.failureTracking) queue.giveUp(stream, retry.to);
   } else if (position > cursor.position) {
     moveTo(cursorSet, stream, cursor, position);
     queue.troubles.delete(stream);
@@ -125,7 +126,7 @@ export function ackOne(
   // After the first lease, an event can only have ended its worker if that has begun.
   const isFault = end.as === "failed" || hasBegun || !queue.troubles.has(stream);
   if (end.as !== "done" && retry === undefined && isFault) {
-    fail(state, queue, stream, cursor.position, end);
+    fail(state, queue, stream, cursor.position, end.as, end);
   }
   enqueue(cursorSet, queue, stream, cursor);
   isLost ||= queue.lost.has(stream);
@@ -151,19 +152,24 @@ function isAcked(state: GroupData, cursorSet: CursorSet, key: string, offset: nu
     positionAt(stream.gaps, offset) <= (cursor?.position ?? stream.tail);
 }
 
+/** What counts a stream that is given back without being done. */
+const COUNTED_AS = { failed: "failures", expired: "expiries" } as const;
+
 function fail(
   { commandVersion, stampMs }: GroupData,
   queue: Queue,
   stream: Stream,
   position: number,
-  { as, error, until }: StreamReturn,
+  as: Exclude<StreamReturn["as"], "done">,
+  { error, until }: StreamReturn,
 ): void {
   if (position >= stream.tail) return;
-  if (commandVersion >= 8 && queue.troubles.size === 0) queue.failingMs = stampMs;
+  if (commandVersion >= SINCE.failureTracking && queue.troubles.size === 0) {
+    queue.failingMs = stampMs;
+  }
   const trouble = queue.troubles.get(stream) ??
     { position, failures: 0, expiries: 0, error: "", end: undefined, untilMs: 0 };
-  if (as === "failed") trouble.failures++;
-  else trouble.expiries++;
+  trouble[COUNTED_AS[as]]++;
   trouble.error = error ?? trouble.error;
   const end = until === undefined ? 0 : Math.min(positionAt(stream.gaps, until), stream.tail);
   if (end > position) trouble.end = end;
@@ -203,7 +209,7 @@ export function applyGiveUp(
   const end = Math.min(Math.max(from, to), stream.tail);
   moveTo(cursorSet, stream, cursor, end);
   queue.troubles.delete(stream);
-  if (state.commandVersion >= 8) queue.giveUp(stream, end);
+  if (state.commandVersion >= SINCE.failureTracking) queue.giveUp(stream, end);
   else queue.givenUpElse++;
   again(state, cursorSet, queue, stream);
   return { ok: "done" };

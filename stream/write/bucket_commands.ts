@@ -4,9 +4,10 @@
  * @module
  */
 
+import { SINCE } from "../codec/codec.ts";
 import type { Bucket } from "./buckets.ts";
 import type { CommandOf } from "../commands.ts";
-import { forgetBucketFold } from "../folds/commands.ts";
+import { forgetBucketFold } from "../folds/apply.ts";
 import type { GroupData } from "../group_data.ts";
 import type { Outcome } from "../outcomes.ts";
 import { changedRetention, retainBucket } from "./retention.ts";
@@ -27,12 +28,13 @@ export function applyIntend(state: GroupData, command: CommandOf<"intend_bucket"
     buckets.intend(known, { action, version: version + 1 });
     return outcomeOf(known, version + 1, open);
   }
-  const isInAllGroups = state.commandVersion < 6;
+  const isInAllGroups = state.commandVersion < SINCE.lazyBuckets;
   if (action === "delete" || (isInAllGroups && !open)) {
     const bucket = buckets.obtain(id);
     buckets.intend(bucket, { action: action === "delete" ? action : "create", version });
     return outcomeOf(bucket, version, open);
   }
+  action satisfies "create" | "join";
   const bucket = open ? known : openBucket(state, id, version);
   if (!open) bucket.groups = [];
   const { groups } = bucket;
@@ -95,7 +97,8 @@ export function applySettle(state: GroupData, command: CommandOf<"settle_bucket"
     } else if (action === "delete" && phase === "open") {
       buckets.intend(bucket, { action: "create", version: version + 1 });
     } else {
-      const hasSubscriptions = commandVersion >= 6 && cursorSets.ofBucket(id).size > 0;
+      const hasSubscriptions = commandVersion >= SINCE.localLinks &&
+        cursorSets.ofBucket(id).size > 0;
       buckets.intend(bucket, hasSubscriptions ? { action: "end", version } : undefined);
       bucket.phase = "closed";
       bucket.version = Math.max(bucket.version, version);
@@ -108,7 +111,9 @@ export function applySettle(state: GroupData, command: CommandOf<"settle_bucket"
   const outcome = known === undefined
     ? { ok: "bucket", phase: "closed", version: latest, existed, streams: 0 } as const
     : outcomeOf(known, latest, existed);
-  return commandVersion < 6 ? outcome : { ...outcome, isEnding: known?.intent?.action === "end" };
+  return commandVersion < SINCE.lazyBuckets
+    ? outcome
+    : { ...outcome, isEnding: known?.intent?.action === "end" };
 }
 
 function outcomeOf(bucket: Bucket, version: number, existed: boolean) {
