@@ -63,7 +63,7 @@ const producer = optional(record({ epoch: uint, seq: uint }));
 const appended = record({ facts: streamFacts, producer });
 
 /** The fields of each outcome of a command, by `ok`. */
-const OUTCOMES: ReadonlyMap<unknown, Field<unknown>> = new Map(Object.entries({
+export const OUTCOMES: ReadonlyMap<unknown, Field<unknown>> = new Map(Object.entries({
   created: appended,
   existed: appended,
   appended,

@@ -5,7 +5,7 @@ import type { RunningShard } from "../running_shard.ts";
 import type { Shard } from "../shard.ts";
 
 /** Checks a value that another node has sent. */
-export type Validator = Pick<Field<unknown>, "accepts">;
+export type Validator = Pick<Field<unknown>, "accepts" | "parts">;
 
 /** The part of a running shard that most questions need. */
 export type WithShard = Pick<RunningShard, "shard">;

@@ -17,6 +17,8 @@ export interface Field<T> {
   /** @param left number of remaining items in the array; missing ones were left out */
   read(from: HeaderReader, left: number): T;
   accepts(value: unknown): boolean;
+  /** The named fields inside. Questions and results travel between nodes with these names. */
+  readonly parts?: Fields | undefined;
 }
 
 /** Fields by name, in the order of the encoding. */
@@ -159,9 +161,10 @@ export const messages: Field<Body | undefined> = {
 
 /** An optional field: `null` if it is undefined, followed by a 0 for each further item. */
 export function optional<T>(field: Field<T>): Field<T | undefined> {
-  const { width } = field;
+  const { width, parts } = field;
   return {
     width,
+    parts,
     write(value, out) {
       if (value !== undefined) return field.write(value, out);
       out.none();
@@ -194,6 +197,7 @@ export function inline<F extends Fields>(fields: F): InlineField<ObjectOf<F>> {
   });
   return {
     width,
+    parts: fields,
     count(value) {
       const object = value as Record<string, unknown>;
       return entries.reduce(
@@ -225,6 +229,7 @@ export function record<F extends Fields>(fields: F): Field<ObjectOf<F>> {
   const { width, write, read, accepts } = inline(fields);
   return {
     width: 1,
+    parts: fields,
     write(value, out) {
       const head = out.at;
       out.array(width);
@@ -245,6 +250,7 @@ export function record<F extends Fields>(fields: F): Field<ObjectOf<F>> {
 export function rest<T>(field: Field<T>, max: number = Infinity): Field<readonly T[]> {
   return {
     width: Infinity,
+    parts: field.parts,
     write(values, out) {
       for (const value of values) field.write(value, out);
     },
@@ -266,6 +272,7 @@ export function list<T>(field: Field<T>, max?: number): Field<readonly T[]> {
   const { write, read, accepts } = rest(field, max);
   return {
     width: 1,
+    parts: field.parts,
     write(values, out) {
       out.array(values.length);
       write(values, out);
