@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { OUTCOMES } from "./call_codec.ts";
-import type { Check, Question } from "./question.ts";
+import type { Question, Validator } from "./question.ts";
 import { QUESTIONS } from "./questions.ts";
 
 type Sent = Pick<Question<never, never>, "by"> & {
-  readonly sent?: Record<"fields" | "result", Check>;
+  readonly sent?: Record<"fields" | "result", Validator>;
 };
 
 /** The names in a field, with those of nested fields in braces. */
-function namesIn({ parts }: Check): string {
+function namesIn({ parts }: Validator): string {
   if (parts === undefined) return "";
   const names = Object.entries(parts).map(([name, part]) => name + namesIn(part));
   return `{${names.sort().join(" ")}}`;
