@@ -30,6 +30,8 @@ class PieceWriter {
   private readonly pieceBytes: number;
   #piece: Uint8Array;
   #used = 0;
+  /** Number of items so far. */
+  items = 0;
 
   constructor(pieceBytes: number) {
     this.pieceBytes = pieceBytes;
@@ -48,6 +50,7 @@ class PieceWriter {
     writeUint32(this.#piece, this.#used + 1, content.length);
     this.#piece.set(content, this.#used + ITEM_HEADER_BYTES);
     this.#used += needed;
+    this.items++;
     return full;
   }
 
@@ -67,13 +70,16 @@ export function* exportState(
   const writer = new PieceWriter(pieceBytes);
   const streams = new FrozenStreams(state);
   try {
-    let items = 0;
-    for (const item of allItems(state, streams)) {
-      const full = writer.add(item);
-      items++;
-      if (full !== undefined) yield full;
+    let full: Uint8Array | undefined;
+    for (const item of itemsBeforeStreams(state)) if ((full = writer.add(item))) yield full;
+    // There are millions of these items, and another generator around them would be slow.
+    for (const stream of streams.all) {
+      const { record, items } = streams.take(stream);
+      if ((full = writer.add(record))) yield full;
+      if (items === undefined) continue;
+      for (const item of items) if ((full = writer.add(item))) yield full;
     }
-    const full = writer.add(recordOf("end", { items }));
+    full = writer.add(recordOf("end", { items: writer.items }));
     if (full !== undefined) yield full;
     yield writer.take();
   } finally {
@@ -81,15 +87,11 @@ export function* exportState(
   }
 }
 
-/** Returns the pinned ranges and tables as of the first call, then the streams. */
-function* allItems(state: GroupData, streams: FrozenStreams): Generator<Item, void, void> {
+/** Returns the tables and the pinned ranges as of the first call. */
+function* itemsBeforeStreams(state: GroupData): Generator<Item, void, void> {
   const pinned = [...state.cold.pinned()];
   yield* tableItems(state);
   for (const range of pinned) yield* pinnedItems(range);
-  for (const { record, items } of streams.all()) {
-    yield record;
-    if (items !== undefined) yield* items;
-  }
 }
 
 function writeUint32(into: Uint8Array, at: number, value: number): void {
@@ -107,7 +109,8 @@ class FrozenStreams implements ExportHook {
   private readonly state: GroupData;
   readonly #number: number;
   readonly #version: number;
-  readonly #streams: Stream[];
+  /** The streams at the start, in order of creation. */
+  readonly all: readonly Stream[];
   readonly #early = new Map<Stream, FrozenStream>();
 
   /** Installs itself as the hook that is called before a stream changes. */
@@ -116,18 +119,16 @@ class FrozenStreams implements ExportHook {
     if (state.exportHook !== undefined) throw new Error("another export is running");
     this.#number = ++state.exports;
     this.#version = state.commandVersion;
-    this.#streams = [...state.streams.values()];
+    this.all = [...state.streams.values()];
     state.exportHook = this;
   }
 
-  /** Returns the state of each stream at the start, in order of creation. */
-  *all(): Generator<FrozenStream, void, void> {
-    for (const stream of this.#streams) {
-      const early = this.#early.get(stream);
-      this.#early.delete(stream);
-      stream.exportSeen = this.#number;
-      yield early ?? freeze(stream, this.#version);
-    }
+  /** Returns the state that a stream had at the start. Only call this once per stream. */
+  take(stream: Stream): FrozenStream {
+    const early = stream.exportSeen === this.#number ? this.#early.get(stream) : undefined;
+    if (early !== undefined) this.#early.delete(stream);
+    stream.exportSeen = this.#number;
+    return early ?? freeze(stream, this.#version);
   }
 
   close(): void {
