@@ -1,11 +1,12 @@
 import assert from "node:assert/strict";
 import { OUTCOMES } from "./call_codec.ts";
-import type { Question, Validator } from "./question.ts";
+import type { Validator } from "./question.ts";
 import { QUESTIONS } from "./questions.ts";
 
-type Sent = Pick<Question<never, never>, "by"> & {
+interface Row {
+  readonly handle: unknown;
   readonly sent?: Record<"fields" | "result", Validator>;
-};
+}
 
 /** The names in a field, with those of nested fields in braces. */
 function namesIn({ parts }: Validator): string {
@@ -15,7 +16,7 @@ function namesIn({ parts }: Validator): string {
 }
 
 Deno.test("questions and results keep the names that nodes of other releases read", async () => {
-  const questions = Object.entries<Sent>(QUESTIONS).flatMap(([name, { sent }]) =>
+  const questions = Object.entries<Row>(QUESTIONS).flatMap(([name, { sent }]) =>
     sent === undefined
       ? []
       : [`question ${name} ${namesIn(sent.fields)} -> ${namesIn(sent.result)}`]
