@@ -31,14 +31,16 @@ interface Kept {
   readonly reducer: Reducer;
 }
 
+/** Loaded when this thread first needs it. */
+let yjs: Yjs | undefined;
+
 /** Makes reducers of the folds that the server has. */
 export class Builtins {
   readonly #kept = new Recent<Kept>(KEPT_BYTES_MAX);
-  #yjs: Yjs | undefined;
 
   /** Loads what the fold needs. Call it before {@linkcode open}. */
   async load(fold: BuiltinFold): Promise<void> {
-    if (fold === "yjs") this.#yjs ??= await import("yjs");
+    if (fold === "yjs") yjs ??= await import("yjs");
   }
 
   /** Returns a reducer that starts with a state. */
@@ -61,8 +63,8 @@ export class Builtins {
       case "totals-by-key":
         return new TotalsByKey(state);
       case "yjs":
-        if (this.#yjs === undefined) throw new Error("invariant: yjs is loaded");
-        return new YjsReducer(this.#yjs, state);
+        if (yjs === undefined) throw new Error("invariant: yjs is loaded");
+        return new YjsReducer(yjs, state);
     }
   }
 
