@@ -36,6 +36,7 @@ export { createLog, type Log } from "./log.ts";
 export { Node } from "./node.ts";
 export { withKnownNodes } from "./placement/join.ts";
 export { peersOf } from "./placement/table.ts";
+export type { Probe } from "./probe.ts";
 export { isInStore } from "./recovery/recovery.ts";
 export type { Io, ShardRuntime } from "./runtime.ts";
 export { stagesOf } from "./stages.ts";

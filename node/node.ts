@@ -20,6 +20,7 @@ import {
 } from "./cold/cold.ts";
 import { type Config, isAlone } from "./config/mod.ts";
 import type { Log } from "./log.ts";
+import type { Probe } from "./probe.ts";
 import { Recovery } from "./recovery/recovery.ts";
 import { commonSettingsOf } from "./placement/common_settings.ts";
 import { RETRY_PAUSE_MS } from "./routing/retry.ts";
@@ -49,6 +50,8 @@ export interface NodeParts {
    * Called once if the node can't continue, for example after a failed write or if a worker died.
    */
   readonly onFatal: (reason: Error) => void;
+  /** Only set in a simulation. */
+  readonly probe?: Probe | undefined;
 }
 
 /** How often to check whether old data was deleted. */
@@ -90,6 +93,7 @@ export class Node {
     this.#onFatal = (reason) => {
       if (failed || this.#ended) return;
       failed = true;
+      parts.probe?.onFatal(reason);
       parts.onFatal(reason);
     };
     this.#config = config;
@@ -111,6 +115,7 @@ export class Node {
         shared?.claim.whyNotForm() ??
           recovery?.whyNot().then((reason) => reason === undefined ? undefined : { reason }),
       recovers: recovery !== undefined,
+      commandVersion: parts.probe?.commandVersion,
       log,
       onFatal: this.#onFatal,
     });
@@ -130,7 +135,9 @@ export class Node {
    */
   static async open(given: Config, parts: NodeParts): Promise<Node> {
     const log = (line: string, level: LineLevel = "info") => parts.log(level, line);
-    const store = await openStore(given, parts.io, parts.bootId, log);
+    const journalCount = parts.probe?.journalCount;
+    const store = await openStore({ ...given, journalCount }, parts.io, parts.bootId, log);
+    parts.probe?.onOpen(store);
     let coldLock: DiskLock | undefined;
     let shared: SharedStore | undefined;
     let config = given;
@@ -192,7 +199,9 @@ export class Node {
       await this.#recover(peers);
       const place = coldPlaceOf(this.#config, this.#store);
       if (place !== undefined) this.#parts.log("info", `cold objects are stored in ${place}`);
-      const coldSetup = coldSetupOf(this.#config, this.#store, this.#cluster.setup.processId);
+      const { io, probe } = this.#parts;
+      const usual = coldSetupOf(this.#config, this.#store, this.#cluster.setup.processId);
+      const coldSetup = usual && (probe?.tuneCold(usual) ?? usual);
       if (coldSetup !== undefined) {
         await this.#store.refersTo(coldSetup.backend.kind, coldSetup.move !== undefined);
         await this.#shared?.show(coldSetup, peers, () => this.#cluster.company);
@@ -201,14 +210,16 @@ export class Node {
       const setupOf = (index: number) => ({ ...this.#setup(index), cold: coldSetup, backups });
       const lines = await this.#workers.start(setupOf, this.#parts.extra);
       const hooks = {
+        ...probe?.hooks,
         onFatal: this.#onFatal,
         log: (line: string, level: LineLevel = "info") => this.#parts.log(level, line),
         forNode: nodeTaskHandlerOf(this.#store, this.#cluster),
       };
-      const { io } = this.#parts;
+      const setup = probe?.tuneShard(setupOf(0)) ?? setupOf(0);
       const { connections } = this.#cluster;
-      const runtime = await ShardRuntime.start(setupOf(0), io, lines, hooks, connections);
+      const runtime = await ShardRuntime.start(setup, io, lines, hooks, connections);
       this.#runtime = runtime;
+      probe?.onStarted(runtime);
       await this.#shared?.claim.adopt();
       await this.#store.started();
       await this.#monitorOldData();
@@ -330,8 +341,15 @@ export class Node {
 
   #setup(index: number): Omit<ShardSetup, "cold"> {
     const { cores, raftGroupCount, fsync } = this.#config;
+    const { journalCount, formation, member, founders, directory, hasStarted } = this.#store;
     return {
-      ...shardSetup(this.#store, this.#cluster),
+      journalCount,
+      formation,
+      member,
+      voters: founders,
+      directory,
+      hasStarted,
+      cluster: this.#cluster.setup,
       index,
       ownerCount: ownersOf(cores),
       groupCount: raftGroupCount,
@@ -352,7 +370,7 @@ function placementSetupOf(config: Config): PlacementSetup {
 }
 
 /** Returns what does the tasks of a node's shards. */
-export function nodeTaskHandlerOf(
+function nodeTaskHandlerOf(
   store: Pick<Store, "becomePartial">,
   { runs }: Pick<ClusterMember, "runs">,
 ): (task: NodeTask) => Promise<Uint8Array> {
@@ -362,19 +380,5 @@ export function nodeTaskHandlerOf(
     if (task.task === "give_up_data") await runs.giveUpData();
     if (task.task === "compare_runs") return runs.handleCall(task.from, task.runs);
     return new Uint8Array(0);
-  };
-}
-
-/** The part of a shard's setup that comes from the data directory and the cluster. */
-export function shardSetup(store: Store, cluster: ClusterMember) {
-  const { journalCount, formation, member, founders, directory, hasStarted } = store;
-  return {
-    journalCount,
-    formation,
-    member,
-    voters: founders,
-    directory,
-    hasStarted,
-    cluster: cluster.setup,
   };
 }

@@ -31,7 +31,7 @@ import {
   type ShardSetup,
   UsageLedger,
 } from "../shard/mod.ts";
-import { ColdError } from "../storage/cold/mod.ts";
+import { ColdError, type ColdIo } from "../storage/cold/mod.ts";
 import { memberOf, nodeOf } from "../storage/member.ts";
 import { type Backups, backupsOf } from "./backups/backups.ts";
 import { Buckets } from "./streams/buckets.ts";
@@ -63,6 +63,8 @@ export interface Io {
   readonly tracer?: Tracer | undefined;
   /** Undefined if the node sends no webhooks. */
   readonly webhooks?: Webhooks | undefined;
+  /** Opens another cold store than the real one, for the simulator. */
+  readonly openCold?: ColdIo["openCold"];
   /** Runs folds. The default uses a thread of its own. */
   readonly foldExecutor?: FoldEngine | undefined;
 }

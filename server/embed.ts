@@ -119,7 +119,7 @@ export async function startNode(
   let security: Security | undefined;
   let node: Node | undefined;
   try {
-    security = await Security.open(config, machine.clock, log);
+    security = await Security.open(config, machine.clock, log, machine.files);
     const parts = await prepareParts(config, log, machine, security);
     const onFatal = (reason: Error): void => embedded.fail(reason);
     node = await openNode(parts, onFatal);
@@ -170,11 +170,11 @@ async function prepareParts(
   const memoryBytes = machine.memoryBytes();
   const warning = memoryWarning(config.profile, memoryBytes);
   if (warning !== undefined) log("warn", warning);
-  const settings = settingsOf(config, memoryBytes);
+  const settings = settingsOf(config, memoryBytes, machine.totalMemoryBytes());
   const audit = auditLogOf(settings, config.nodeId, clock, lineLogOf(log));
   await audit?.check();
   const webhooks = machine.webhooksOf(settings, clock);
-  const io = { clock, random, disk, network, tracer, webhooks };
+  const io = { clock, random, disk, network, tracer, webhooks, ...machine.probe?.io };
   const handles = new FileHandleMonitor(clock, machine.handleUse);
   const identity = {
     nodeId: config.nodeId,
@@ -219,6 +219,7 @@ function openNode(parts: Parts, onFatal: (reason: Error) => void): Promise<Node>
     spawn: machine.spawn,
     extra,
     onFatal,
+    probe: machine.probe,
   });
 }
 
@@ -386,6 +387,7 @@ class EmbeddedNode implements UrsulaNode {
     if (this.#ending !== undefined) return;
     this.#runtime = runtime;
     this.#plane = plane;
+    this.#machine.probe?.onServing(runtime);
     await this.#listenEverywhere();
   }
 

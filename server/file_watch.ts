@@ -1,9 +1,19 @@
-import { stat } from "node:fs/promises";
+import { readFile, stat } from "node:fs/promises";
 import { BackgroundTask, type Clock, logFailure } from "../io/mod.ts";
 import type { Log } from "../node/log.ts";
 
 /** How often to check the files. */
 const POLL_MS = 500;
+
+/** Access to files that operators write. */
+export interface SettingsFiles {
+  readonly read: (path: string) => Promise<Uint8Array>;
+  /** Returns a text that changes when the file does, also if it is missing. */
+  readonly versionOf: (path: string) => Promise<string>;
+}
+
+/** The files of the real machine. */
+export const systemFiles: SettingsFiles = { read: (path) => readFile(path), versionOf };
 
 /** Files that belong together, and what to do when they change. */
 export interface WatchedFiles<T> {
@@ -24,6 +34,7 @@ export interface WatchedFiles<T> {
 export class FileWatch<T> {
   readonly #files: WatchedFiles<T>;
   readonly #log: Log;
+  readonly #source: SettingsFiles;
   #content: T;
   /** The last version that was read. */
   #seen = "";
@@ -33,7 +44,8 @@ export class FileWatch<T> {
   #reading: Promise<unknown> = Promise.resolve();
   readonly #task: BackgroundTask;
 
-  constructor(files: WatchedFiles<T>, clock: Clock, log: Log) {
+  constructor(files: WatchedFiles<T>, clock: Clock, log: Log, source: SettingsFiles = systemFiles) {
+    this.#source = source;
     this.#files = files;
     this.#content = files.content;
     this.#log = log;
@@ -63,7 +75,8 @@ export class FileWatch<T> {
    * the files are still the same at the next check.
    */
   async #poll(): Promise<void> {
-    const version = await versionOf(this.#files.paths(this.#content));
+    const paths = this.#files.paths(this.#content);
+    const version = (await Promise.all(paths.map(this.#source.versionOf))).join(";");
     // The first check always reads the files, because they may have changed since the node has
     // started.
     if (version === this.#seen) return;
@@ -110,15 +123,12 @@ interface Outcome {
   readonly problem?: string;
 }
 
-/** Identifies a version of the files. Follows links, because Kubernetes replaces them. */
-async function versionOf(paths: readonly string[]): Promise<string> {
-  const versions = paths.map(async (path) => {
-    try {
-      const { mtimeMs, size, ino } = await stat(path);
-      return `${mtimeMs} ${size} ${ino}`;
-    } catch {
-      return "none";
-    }
-  });
-  return (await Promise.all(versions)).join(";");
+/** Follows links, because Kubernetes replaces them. */
+async function versionOf(path: string): Promise<string> {
+  try {
+    const { mtimeMs, size, ino } = await stat(path);
+    return `${mtimeMs} ${size} ${ino}`;
+  } catch {
+    return "none";
+  }
 }

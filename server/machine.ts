@@ -1,3 +1,4 @@
+import { totalmem } from "node:os";
 import { Worker } from "node:worker_threads";
 import { SystemClock } from "../io/clock.ts";
 import { findCommit } from "../io/commit.ts";
@@ -15,9 +16,11 @@ import type { Clock, Disk, Network, Random } from "../io/mod.ts";
 import { systemRandom } from "../io/random.ts";
 import { canSharePort } from "../io/socket.ts";
 import { exportMetrics, openTracer } from "../io/telemetry.ts";
+import type { Probe } from "../node/mod.ts";
 import type { Webhooks } from "../node/subscriptions/delivery.ts";
 import type { HttpSettings } from "../http/settings.ts";
 import { listen } from "../http/transport/mod.ts";
+import { type SettingsFiles, systemFiles } from "./file_watch.ts";
 import { networkOf, type SecuritySetup } from "./security.ts";
 import { webhooksOf } from "./webhooks.ts";
 
@@ -27,10 +30,12 @@ export interface Machine {
   readonly clock: Clock & { close(): void };
   readonly random: Random;
   readonly disk: Disk;
+  /** Has the auth file. */
+  readonly files: SettingsFiles;
   /** Creates the network for other nodes, which depends on the certificates. */
   readonly networkOf: (security: SecuritySetup) => Network;
-  /** Creates the client for webhooks. */
-  readonly webhooksOf: (settings: HttpSettings, clock: Clock) => Webhooks;
+  /** Creates the client for webhooks; undefined if the machine sends none. */
+  readonly webhooksOf: (settings: HttpSettings, clock: Clock) => Webhooks | undefined;
   /** Starts an HTTP server, for clients or for operators. */
   readonly listen: typeof listen;
   /** The open connections of clients; undefined if they can't be closed one by one. */
@@ -41,6 +46,8 @@ export interface Machine {
   readonly spawn: () => Worker;
   /** Bytes of memory that the process can use. */
   readonly memoryBytes: () => number;
+  /** Bytes of memory of the whole machine. If the process can use less, it watches its heap. */
+  readonly totalMemoryBytes: () => number;
   /** Id of this boot of the machine; empty if it is unknown. */
   readonly bootId: () => string;
   /** Git commit of the program; null if it is unknown. */
@@ -50,6 +57,8 @@ export interface Machine {
   readonly handleUse: () => HandleUse | undefined;
   readonly openTracer: typeof openTracer;
   readonly exportMetrics: typeof exportMetrics;
+  /** Only a simulated machine has one. */
+  readonly probe?: Probe;
 }
 
 /** The real machine, with a new clock. Each node needs its own, because it closes the clock. */
@@ -58,6 +67,7 @@ export function systemMachine(): Machine {
     clock: new SystemClock(),
     random: systemRandom,
     disk: systemDisk,
+    files: systemFiles,
     networkOf,
     webhooksOf,
     listen,
@@ -65,6 +75,7 @@ export function systemMachine(): Machine {
     canSharePort,
     spawn: () => new Worker(new URL("./worker.ts", import.meta.url)),
     memoryBytes: availableMemoryBytes,
+    totalMemoryBytes: totalmem,
     bootId,
     commit: findCommit,
     usage: processUsage,

@@ -30,7 +30,7 @@ import {
   readCertifiedKey,
   readClusterKey,
 } from "../http/transport/certificates.ts";
-import { FileWatch, type WatchedFiles } from "./file_watch.ts";
+import { FileWatch, type SettingsFiles, systemFiles, type WatchedFiles } from "./file_watch.ts";
 
 const DAY_MS = 86_400_000;
 
@@ -78,12 +78,13 @@ export class Security {
     setup: SecuritySetup,
     clock: Clock,
     log: Log,
+    source: SettingsFiles,
   ) {
     this.#hosts = hosts;
     this.#setup = setup;
     this.#clock = clock;
     this.#log = log;
-    this.#fileWatches = this.#watchFiles(files);
+    this.#fileWatches = this.#watchFiles(files, source);
     this.#certificateCheck = new BackgroundTask({
       step: () => this.#checkCertificates(),
       onError: logFailure((line) => log("error", line), "cannot check the certificates"),
@@ -93,17 +94,27 @@ export class Security {
     this.#checkAuth();
   }
 
-  /** Reads the files. @throws Error with the path and the problem */
-  static async open(config: Config, clock: Clock, log: Log): Promise<Security> {
+  /**
+   * Reads the files.
+   *
+   * @param source has the auth file; certificates always come from the real machine
+   * @throws Error with the path and the problem
+   */
+  static async open(
+    config: Config,
+    clock: Clock,
+    log: Log,
+    source: SettingsFiles = systemFiles,
+  ): Promise<Security> {
     const files = filesOf(config);
     const { auth, tls, cluster } = files;
     const setup = {
-      auth: auth === undefined ? undefined : await readAuthTexts(auth),
+      auth: auth === undefined ? undefined : await readAuthTexts(auth, source.read),
       tls: tls && await readCertifiedKey(tls),
       cluster: cluster && await readClusterKey(cluster),
       clusterMode: config.clusterTlsMode,
     };
-    return new Security(files, hostsOf(config), setup, clock, log);
+    return new Security(files, hostsOf(config), setup, clock, log, source);
   }
 
   /** Current content of the files. */
@@ -139,16 +150,16 @@ export class Security {
     this.#onRenew = () => Promise.resolve();
   }
 
-  #watchFiles({ auth, tls, cluster }: Files): AnyFileWatch[] {
+  #watchFiles({ auth, tls, cluster }: Files, source: SettingsFiles): AnyFileWatch[] {
     const { setup } = this;
     const watches: AnyFileWatch[] = [];
     const watch = <T>(files: WatchedFiles<T>) =>
-      watches.push(new FileWatch(files, this.#clock, this.#log));
+      watches.push(new FileWatch(files, this.#clock, this.#log, source));
     if (auth !== undefined && setup.auth !== undefined) {
       watch({
         loaded: `auth file ${auth}: changes are loaded`,
         content: setup.auth,
-        read: () => readAuthTexts(auth),
+        read: () => readAuthTexts(auth, source.read),
         paths: (texts) => authPaths(auth, texts),
         isSame: isSameAuth,
         use: (texts) => this.#renew({ auth: texts }),

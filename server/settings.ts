@@ -16,8 +16,12 @@ const OUTGOING_PART_OF_MEMORY = 1 / 16;
 /** Maximum bytes of untaken responses. If all clients take them at once, they are copied again. */
 const OUTGOING_BYTES_MAX = 256 << 20;
 
-/** The settings of each shard. */
-export function settingsOf(config: Config, memoryBytes: number): HttpSettings {
+/** The settings of each shard, for a process that can use `memoryBytes` of `totalBytes`. */
+export function settingsOf(
+  config: Config,
+  memoryBytes: number,
+  totalBytes: number = totalmem(),
+): HttpSettings {
   const shards = config.cores;
   return {
     longPollTimeoutMs: config.longPollTimeoutMs,
@@ -39,7 +43,7 @@ export function settingsOf(config: Config, memoryBytes: number): HttpSettings {
       config.maxSnapshotBytes + config.maxAppendBytes,
       config.maxBodyBytesInFlight / shards,
     ),
-    memoryBytesMax: memoryBytes < totalmem() ? memoryBytes : undefined,
+    memoryBytesMax: memoryBytes < totalBytes ? memoryBytes : undefined,
     outgoingBytesMax: Math.min(OUTGOING_BYTES_MAX, memoryBytes * OUTGOING_PART_OF_MEMORY) / shards,
     auditLog: config.auditLog && resolve(config.auditLog),
     logRequests: config.logRequests,

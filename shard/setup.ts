@@ -169,7 +169,7 @@ export interface ShardIo {
   /** Undefined if there is no tracing. */
   readonly tracer?: Tracer | undefined;
   /** Opens another cold store than the real one, for the simulator. */
-  readonly openCold?: (backend: ColdBackend) => Promise<ColdStore>;
+  readonly openCold?: ((backend: ColdBackend) => Promise<ColdStore>) | undefined;
 }
 
 /** Proposes a command to a group, wherever its leader is. Returns false if it is too early for that. */

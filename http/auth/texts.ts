@@ -11,15 +11,17 @@ import { parseAuthFile } from "./auth_file.ts";
 import { AuthFileError } from "./field_reader.ts";
 import { parseKeySet } from "./issuers.ts";
 
+type ReadFile = (path: string) => Promise<Uint8Array>;
+
 /** Reads and checks the files. @throws AuthFileError that names the file, and the line or field */
-export async function readAuthTexts(path: string): Promise<AuthTexts> {
-  const text = await textOf("auth file", path);
+export async function readAuthTexts(path: string, read: ReadFile = readFile): Promise<AuthTexts> {
+  const text = await textOf("auth file", path, read);
   const { issuers } = within("auth file", path, () => parseAuthFile(text));
   const keyFiles = new Map<string, string>();
   for (const { keys } of issuers) {
     if (!("file" in keys)) continue;
     const place = resolve(dirname(path), keys.file);
-    const keyText = await textOf("JWKS file", place);
+    const keyText = await textOf("JWKS file", place, read);
     within("JWKS file", place, () => parseKeySet(keyText));
     keyFiles.set(keys.file, keyText);
   }
@@ -37,10 +39,10 @@ export function isSameAuth(one: AuthTexts, other: AuthTexts): boolean {
     one.keyFiles.entries().every(([file, text]) => other.keyFiles.get(file) === text);
 }
 
-async function textOf(what: string, path: string): Promise<string> {
+async function textOf(what: string, path: string, read: ReadFile): Promise<string> {
   let text: string;
   try {
-    text = decodeText(await readFile(path));
+    text = decodeText(await read(path));
   } catch (reason) {
     const detail = reason instanceof Error ? reason.message : String(reason);
     throw new AuthFileError(`cannot read the ${what} ${path}: ${detail}`);

@@ -95,6 +95,10 @@ export interface Store {
 /** Options that a store depends on. Without `coldBackend`, the backend isn't checked. */
 export type StoreConfig =
   & Partial<Pick<Config, "coldBackend" | "restored">>
+  & {
+    /** Journals of a new store. By default, there is one for each shard that has groups. */
+    readonly journalCount?: number | undefined;
+  }
   & Pick<
     Config,
     | "raftMemory"
@@ -354,7 +358,7 @@ function fixedBy(config: StoreConfig) {
   return {
     clusterId: config.clusterId,
     groupCount: config.raftGroupCount,
-    journalCount: Math.min(ownersOf(config.cores), config.raftGroupCount),
+    journalCount: Math.min(config.journalCount ?? ownersOf(config.cores), config.raftGroupCount),
   };
 }
 

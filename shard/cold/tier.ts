@@ -62,9 +62,9 @@ export class ColdTier {
 
   /** Opens the store without a request to it. @throws RangeError if the setup is invalid */
   static async open(setup: ColdSetup, io: ShardIo): Promise<ColdTier> {
-    const open = io.openCold ?? openColdStore;
-    const store = await open(setup.backend, io);
-    const move = setup.move && new ColdMove(await open(setup.move.to, io), setup.formation);
+    const store = await openColdStore(setup.backend, io);
+    const move = setup.move &&
+      new ColdMove(await openColdStore(setup.move.to, io), setup.formation);
     return new ColdTier(setup, move ? new MovingStore(store, move.target) : store, move, io);
   }
 

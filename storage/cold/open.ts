@@ -21,6 +21,8 @@ export interface ColdIo {
   readonly clock: Clock;
   readonly disk: Disk;
   readonly random: Random;
+  /** Opens another store than the real one, for the simulator. */
+  readonly openCold?: ((backend: ColdBackend) => Promise<ColdStore>) | undefined;
 }
 
 /**
@@ -29,6 +31,7 @@ export interface ColdIo {
  * @throws RangeError if the options aren't valid
  */
 export async function openColdStore(backend: ColdBackend, io: ColdIo): Promise<ColdStore> {
+  if (io.openCold !== undefined) return await io.openCold(backend);
   switch (backend.kind) {
     case "memory":
       return new MemoryColdStore();
