@@ -5,9 +5,9 @@
  */
 
 import type { Group, ReadResult } from "../../group/mod.ts";
-import type { ShardRuntime } from "../../node/runtime.ts";
+import type { ConfigInput, ShardRuntime } from "../../node/mod.ts";
 import { SimClock } from "./clock.ts";
-import { sharedBucket, type SimBucket } from "./cold_store.ts";
+import { sharedBucket, type SimBucket, SimBuckets } from "./cold_store.ts";
 import { SimNetwork } from "./network.ts";
 import { type ClusterPlan, drawPlan, type Plan } from "./plan.ts";
 import { SimRandom } from "./random.ts";
@@ -23,9 +23,10 @@ const LOOK_MS = 5;
 export class ClusterStage {
   readonly clock = new SimClock();
   readonly network: SimNetwork;
-  readonly nodes: readonly SimNode[];
+  readonly nodes: SimNode[] = [];
   /** The shared object store, if there is one. */
   readonly bucket: SimBucket | undefined;
+  readonly #makeNode: (id: number) => SimNode;
 
   /**
    * @param seed of all random durations
@@ -60,10 +61,20 @@ export class ClusterStage {
     const hooks = { onGroup: () => {}, onUp: () => {} };
     const { clock, network } = this;
     const bucket = this.bucket = sharedBucket(whole.cold, { clock, random: new SimRandom(seed) });
-    this.nodes = Array.from({ length: whole.nodes }, (_, at) => {
-      const world = { clock, network, random: random.fork(), trace, bucket };
-      return new SimNode(at + 1, whole, world, hooks);
-    });
+    const buckets = new SimBuckets({ clock, random: new SimRandom(seed), latencyMsMax: 1 });
+    this.#makeNode = (id) => {
+      const world = { clock, network, random: random.fork(), trace, bucket, buckets };
+      return new SimNode(id, whole, world, hooks);
+    };
+    while (this.nodes.length < whole.nodes) this.addMachine();
+  }
+
+  /** Adds a machine with an empty disk, without starting it. */
+  addMachine(options: ConfigInput = {}): SimNode {
+    const node = this.#makeNode(this.nodes.length + 1);
+    node.options = options;
+    this.nodes.push(node);
+    return node;
   }
 
   /** Starts all nodes, and waits until every group has a leader. */

@@ -4,9 +4,10 @@
  * @module
  */
 
-import type { NodeColdConfig } from "../../node/cold/cold.ts";
+import type { Config, ConfigInput } from "../../node/mod.ts";
 import type { ColdSetup } from "../../shard/mod.ts";
 import type { LivesTiming } from "../../storage/cold/mod.ts";
+import { BUCKET_NAME } from "./cold_store.ts";
 import type { ColdPlan, Plan } from "./plan.ts";
 
 /**
@@ -29,39 +30,30 @@ function keepsMs({ keepsMs, latencyMsMax }: ColdPlan): number {
 /** Directory for objects on the disk of a node with its own store. */
 export const COLD_ROOT = "/data/cold";
 
-/** Returns the options that an operator would set. */
-export function coldConfig({ cold, cluster, journals }: Plan): NodeColdConfig {
-  const isShared = cold?.kind === "shared";
-  const own = cluster?.memory === true ? "memory" : "fs";
-  const coldBackend = cold === undefined ? "none" : isShared ? "s3" : own;
-  return {
-    cores: journals,
-    coldBackend,
-    coldRoot: coldBackend === "fs" ? COLD_ROOT : undefined,
-    // The simulated store is opened under this name.
-    coldS3Bucket: isShared ? "simulated" : undefined,
-    coldS3Region: undefined,
-    coldS3Endpoint: undefined,
-    coldS3AddressingStyle: undefined,
-    coldS3Encryption: undefined,
-    coldS3EncryptionKey: undefined,
-    coldS3AccessKeyId: undefined,
-    coldS3SecretAccessKey: undefined,
-    coldS3SessionToken: undefined,
-    coldFlushIntervalMs: cold?.flushIntervalMs ?? 0,
-    coldFlushMinHotBytes: cold?.flushMinHotBytes ?? 0,
-    coldFlushMaxBytes: cold?.flushMaxBytes ?? 0,
-    coldFlushMaxConcurrency: (cold?.flushesMax ?? 0) * journals,
-    coldMaxHotBytesPerGroup: cold?.hotBytesPerGroupMax ?? 0,
-    coldCacheBytes: cold?.cacheBytesMax ?? 0,
-    bootstrapMaxAgeMs: cold === undefined ? 0 : keepsMs(cold),
+/** Returns the options that say where objects are. */
+export function coldPlace({ cold, cluster }: Plan): ConfigInput {
+  if (cold === undefined) return { coldBackend: "none" };
+  if (cold.kind === "shared") return { coldBackend: "s3", coldS3Bucket: BUCKET_NAME };
+  return { coldBackend: cluster?.memory === true ? "memory" : "fs" };
+}
+
+/** Returns the sizes and times of the cold tier. Many are smaller than an operator can set. */
+export function coldSizes({ cold }: Plan): Partial<Config> {
+  return cold === undefined ? {} : {
+    coldFlushIntervalMs: cold.flushIntervalMs,
+    coldFlushMinHotBytes: cold.flushMinHotBytes,
+    coldFlushMaxBytes: cold.flushMaxBytes,
+    coldFlushMaxConcurrency: cold.flushesMax,
+    coldMaxHotBytesPerGroup: cold.hotBytesPerGroupMax,
+    coldCacheBytes: cold.cacheBytesMax,
+    bootstrapMaxAgeMs: keepsMs(cold),
   };
 }
 
 /** Adds the intervals of checks, which aren't options. */
-export function withTiming(setup: ColdSetup | undefined, { cold }: Plan): ColdSetup | undefined {
-  const { presence } = setup ?? {};
-  return setup && {
+export function withTiming(setup: ColdSetup, { cold }: Plan): ColdSetup {
+  const { presence } = setup;
+  return {
     ...setup,
     timing: cold?.timing,
     presence: presence && { ...presence, timing: cold && livesTiming(cold) },

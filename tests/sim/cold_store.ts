@@ -23,6 +23,9 @@ const SLOW_MS_MAX = 4_000;
 /** Keys per page of a listing. There are few, so that a lot happens between two pages. */
 const PAGE_KEYS_MAX = 4;
 
+/** The name of the bucket that a plan with a shared store uses. */
+export const BUCKET_NAME = "simulated";
+
 /** Callbacks for changes of objects. */
 export interface ColdLook {
   /** An object is stored completely and durably. `sum` is equal for the same bytes. */
@@ -50,6 +53,8 @@ export interface SimBucketOptions {
   /** Maximum time for a request, and also for its response, without problems. */
   readonly latencyMsMax: number;
   readonly look?: ColdLook;
+  /** The bucket and the root, as a URL. */
+  readonly name?: string;
 }
 
 /** Returns the shared store of all nodes, or undefined if there is none. */
@@ -61,10 +66,27 @@ export function sharedBucket(
   return new SimBucket({ ...options, latencyMsMax: plan.latencyMsMax });
 }
 
+/** Further places for objects, such as the target of a move. Each has its own objects and faults. */
+export class SimBuckets {
+  readonly #options: SimBucketOptions;
+  readonly #places = new Map<string, SimBucket>();
+
+  constructor(options: SimBucketOptions) {
+    this.#options = options;
+  }
+
+  /** Returns the place with a name like `s3://bucket` or `s3://bucket/root`. It begins empty. */
+  at(name: string): SimBucket {
+    const place = this.#places.get(name) ?? new SimBucket({ ...this.#options, name });
+    this.#places.set(name, place);
+    return place;
+  }
+}
+
 /** The objects and current problems of the store. */
 export class SimBucket {
   readonly options: SimBucketOptions;
-  readonly name = "s3://simulated";
+  readonly name: string;
   readonly faults: BucketFaults = {
     isDown: false,
     isFull: false,
@@ -82,6 +104,7 @@ export class SimBucket {
 
   constructor(options: SimBucketOptions) {
     this.options = options;
+    this.name = options.name ?? `s3://${BUCKET_NAME}`;
   }
 
   /** Returns all keys in order. */

@@ -20,7 +20,7 @@ Deno.test("SimBucket.open() returns a store that receives requests of dead proce
   let isAnswered = false;
   bucket.open(1, process).put(KEY, BYTES.length, [BYTES]).then(() => isAnswered = true);
   await clock.run(0);
-  process.kill();
+  process.close();
   await clock.run(1_000);
   assert.equal(isAnswered, false);
   const found = await clock.until(bucket.open(2, clock).get(KEY, 10, 20));

@@ -48,7 +48,7 @@ Deno.test("MachineClock.resume() runs no timers of dead processes", async () => 
   process.setTimer(1, () => runs++);
   machine.pause();
   await clock.run(5);
-  process.kill();
+  process.close();
   machine.resume();
   await clock.run(5);
   assert.equal(runs, 0);

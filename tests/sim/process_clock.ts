@@ -15,7 +15,7 @@ export class ProcessClock implements Clock {
   }
 
   /** No timer of this process runs from now on. */
-  kill(): void {
+  close(): void {
     this.#dead = true;
   }
 

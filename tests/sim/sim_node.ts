@@ -1,31 +1,35 @@
 import type { Group } from "../../group/mod.ts";
-import type { Clock, DiskLock } from "../../io/mod.ts";
-import { ClusterMember } from "../../node/formation/cluster_member.ts";
-import type { ClusterConfig } from "../../node/config/mod.ts";
-import { coldSetupOf, prepareCold } from "../../node/cold/cold.ts";
-import { nodeTaskHandlerOf, shardSetup } from "../../node/node.ts";
-import { Presence } from "../../node/cold/presence.ts";
-import { type Io, ShardRuntime } from "../../node/runtime.ts";
-import { openStore, type Store } from "../../node/formation/store.ts";
+import type { Clock } from "../../io/mod.ts";
+import { foldersOf } from "../../node/cold/cold.ts";
+import type { Store } from "../../node/formation/store.ts";
+import type { LogLevel } from "../../node/log.ts";
+import type { ConfigInput, Io, Probe, ShardRuntime } from "../../node/mod.ts";
 import type { Webhooks } from "../../node/subscriptions/delivery.ts";
-import type { ColdSetup, NodeTask, PlacementSetup, ShardIo, ShardSetup } from "../../shard/mod.ts";
-import { type ColdBackend, type ColdStore, openColdStore } from "../../storage/cold/mod.ts";
+import { startNode, type UrsulaNode } from "../../server/embed.ts";
+import type { Machine } from "../../server/machine.ts";
+import {
+  type ColdBackend,
+  type ColdIo,
+  type ColdStore,
+  openColdStore,
+} from "../../storage/cold/mod.ts";
 import type { GroupState } from "../../stream/mod.ts";
 import type { RecordLog, StoredGroup } from "../../storage/types.ts";
 import type { SimClock } from "./clock.ts";
-import { COLD_ROOT, coldConfig, withTiming } from "./cold_setup.ts";
-import type { ColdLook, SimBucket } from "./cold_store.ts";
+import { COLD_ROOT, withTiming } from "./cold_setup.ts";
+import type { ColdLook, SimBucket, SimBuckets } from "./cold_store.ts";
 import { SimDisk } from "./disk.ts";
+import { foldsInThisThread } from "./fold_thread.ts";
+import type { SimHost, SimServer } from "./host.ts";
 import { MachineClock } from "./machine_clock.ts";
 import { SimNetwork } from "./network.ts";
+import { configOf, withSizes } from "./node_setup.ts";
 import type { Plan } from "./plan.ts";
+import { SimPort } from "./port.ts";
 import { ProcessClock } from "./process_clock.ts";
 import type { SimRandom } from "./random.ts";
 import type { Trace } from "./trace.ts";
 import { WatchedStore } from "./watched_store.ts";
-
-/** The data directory of a node. */
-export const DATA_DIRECTORY = "/data";
 
 /** The result of a call if its process died before the response. */
 export interface Lost {
@@ -39,10 +43,7 @@ const IMPATIENT = Symbol("the caller waits no longer");
 const DIED = Symbol("the process has died");
 /** How long a replica can hear from no leader. */
 const SILENT_MS_MAX = 1_000;
-const PEER_PORT = 14437;
-const HOT_BYTES_MAX = 64 * 1024 * 1024;
-/** Time between backups. It is short because a run only takes a minute. */
-const BACKUP_MS = 2_000;
+const MEMORY_BYTES = 4 * 2 ** 30;
 
 /** Callbacks of a {@linkcode SimNode}. */
 export interface SimNodeHooks {
@@ -54,6 +55,8 @@ export interface SimNodeHooks {
   readonly onStart?: (node: SimNode) => void;
   /** The process can't continue. */
   readonly onFatal?: (node: SimNode, reason: Error) => void;
+  /** A process logs a line. */
+  readonly onLine?: (node: SimNode, level: LogLevel, line: string) => void;
   /** The log of some groups is open. */
   readonly onLog?: (
     node: SimNode,
@@ -66,7 +69,7 @@ export interface SimNodeHooks {
   readonly onStore?: (node: SimNode, store: ColdStore) => ColdStore;
   /** Returns the receiver of a process's webhooks. */
   readonly webhooks?: (clock: Clock) => Webhooks;
-  /** Returns what folds streams in a process. */
+  /** Returns what folds streams in a process. By default, the real folds run in this thread. */
   readonly foldExecutor?: (clock: Clock) => Io["foldExecutor"];
   /** The server is running, but has no requests yet. */
   readonly onUp: (runtime: ShardRuntime) => void;
@@ -78,14 +81,12 @@ interface Process {
   readonly died: Promise<typeof DIED>;
   readonly groups: Group[];
   readonly die: () => void;
-  store: Store | undefined;
-  coldLock: DiskLock | undefined;
-  /** The cold store without wrappers. */
+  readonly ports: Map<number, SimPort>;
+  /** Undefined until `startNode()` has returned. */
+  node: UrsulaNode | undefined;
+  /** The store of the cold tier, without wrappers. */
   cold: ColdStore | undefined;
-  cluster: ClusterMember | undefined;
-  presence: Presence | undefined;
   runtime: ShardRuntime | undefined;
-  fatal: Error | undefined;
   ending: boolean;
 }
 
@@ -97,6 +98,8 @@ export interface SimNodeWorld {
   readonly network: SimNetwork;
   /** The shared object store, or undefined if there is none. */
   readonly bucket?: SimBucket | undefined;
+  /** All other buckets and roots that options can name. */
+  readonly buckets?: SimBuckets | undefined;
   /** Maximum time by which a blocked node is ahead of others. Nodes compare their clocks. */
   readonly blockMsMax?: number;
 }
@@ -105,16 +108,16 @@ export interface SimNodeWorld {
 export const WALL_OFFSET_MS: number = Date.UTC(2026, 0, 1);
 
 /** A machine with a disk. The server runs on it as one process after the other. */
-export class SimNode {
+export class SimNode implements SimHost {
+  /** The number of the machine. Its node can have another id. */
   readonly id: number;
   disk: SimDisk;
   readonly machine: MachineClock;
-  /** Formation of the data directory, or empty before it is opened. */
-  formation = "";
-  /** The complete id, which is the prefix of object keys. */
-  formationId = "";
-  /** Node and store as the id of a member. It is empty before the store is opened. */
-  member = "";
+  readonly hostname: string;
+  /** Options for the next start, which are laid over those of the plan. */
+  options: ConfigInput = {};
+  /** Files that an operator has written, such as an auth file, by their absolute paths. */
+  readonly files: Map<string, string> = new Map();
   /** Number of processes that were started. */
   lives = 0;
   /** Whether the node has lost its data and wasn't replaced yet. */
@@ -132,7 +135,10 @@ export class SimNode {
   readonly #trace: Trace;
   readonly #hooks: SimNodeHooks;
   readonly #bucket: SimBucket | undefined;
+  readonly #buckets: SimBuckets | undefined;
   #process: Process | undefined;
+  /** The data directory that was opened last. */
+  #store: Store | undefined;
   #wake: (() => void)[] = [];
   #resumed: (() => void)[] = [];
 
@@ -144,6 +150,7 @@ export class SimNode {
     disk?: SimDisk,
   ) {
     this.id = id;
+    this.hostname = SimNetwork.hostname(id);
     this.#plan = plan;
     this.machine = new MachineClock(world.clock, WALL_OFFSET_MS);
     this.#clock = world.clock;
@@ -152,6 +159,7 @@ export class SimNode {
     this.#trace = world.trace;
     this.#hooks = hooks;
     this.#bucket = world.bucket;
+    this.#buckets = world.buckets;
     this.disk = disk ?? new SimDisk({
       random: world.random.fork(),
       clock: this.machine,
@@ -190,17 +198,29 @@ export class SimNode {
     return this.#process?.cold;
   }
 
-  /** Where groups should be; undefined if all nodes have all of them. */
-  get #placement(): PlacementSetup | undefined {
-    const { replicas, placed } = this.#plan.cluster ?? {};
-    if (placed === undefined) return undefined;
-    const nodes = Array.from({ length: this.#plan.nodes }, (_, at) => {
-      const hostname = SimNetwork.hostname(at + 1);
-      return { nodeId: at + 1, hostname, port: PEER_PORT, url: `http://${hostname}:4437` };
-    });
-    const { zones, replaceAfterMs } = placed;
-    const zone = `zone-${this.id % zones}`;
-    return { nodes, zone, role: "full", replicas, replaceAfterMs, settings: {} };
+  /** The id in the cluster, as of the last start. Undefined before the first one has got that far. */
+  get nodeId(): number | undefined {
+    return this.#store?.nodeId;
+  }
+
+  /** Formation of the data directory, or empty before it has one. */
+  get formation(): string {
+    return this.#store?.record === undefined ? "" : this.#store.formation;
+  }
+
+  /** The complete id, which is the prefix of object keys. */
+  get formationId(): string {
+    return this.#store?.record?.id ?? "";
+  }
+
+  /** Node and store as the id of a member. It is empty before the store is opened. */
+  get member(): string {
+    return this.#store?.member ?? "";
+  }
+
+  serverAt(port: number): SimServer | undefined {
+    const server = this.#process?.ports.get(port);
+    return server?.isOpen ? server : undefined;
   }
 
   /** Whether the node has its own copy of an object, which survives the process. */
@@ -221,7 +241,8 @@ export class SimNode {
   }
 
   /**
-   * Starts a process.
+   * Starts a process, and resolves when it serves clients or has ended. Its ports open earlier if
+   * it has to wait for its cluster to form.
    *
    * @throws the server's error if it can't start. The process has ended then.
    */
@@ -234,18 +255,14 @@ export class SimNode {
     this.#trace.line(`node ${this.id} starts, life ${this.lives}`);
     this.#hooks.onStart?.(this);
     const started = await Promise.race([
-      this.#boot(process).catch((reason) => ({ reason })),
+      this.#run(process).catch((reason) => ({ reason })),
       process.died,
     ]);
     if (started === DIED) return;
     if (started !== undefined) {
       const { reason } = started;
       this.#trace.line(`node ${this.id} does not start: ${describe(reason)}`);
-      process.cluster?.close();
-      process.coldLock?.release();
-      process.store?.release();
-      this.#network.kill(this.id);
-      this.#end(process);
+      this.#exit(process);
       throw reason;
     }
     this.#trace.line(`node ${this.id} is up`);
@@ -330,18 +347,15 @@ export class SimNode {
     for (const wake of waiting) wake();
   }
 
+  /** Stops the process as `SIGTERM` does. One that doesn't listen yet is killed. */
   async stop(): Promise<void> {
     const process = this.#process;
-    if (process?.runtime === undefined) return;
+    if (process === undefined) return;
+    if (process.node === undefined) return this.kill();
     this.#trace.line(`node ${this.id} stops`);
     process.ending = true;
-    await Promise.race([this.#stopAll(process.runtime, process), process.died]);
-    if (this.#process !== process) return;
-    await Promise.race([process.store?.close(), process.died]);
-    if (this.#process !== process) return;
-    this.disk = this.disk.kill();
-    this.#network.kill(this.id);
-    this.#end(process);
+    await Promise.race([process.node.close(), process.died]);
+    this.#exit(process);
   }
 
   /** Resolves when the machine isn't paused. */
@@ -357,170 +371,143 @@ export class SimNode {
     });
   }
 
-  /** Stops everything in the same order as a real node. */
-  async #stopAll(runtime: ShardRuntime, { cluster, presence }: Process): Promise<void> {
-    await runtime.handOver();
-    await runtime.stop();
-    await cluster?.close();
-    await presence?.stop();
-  }
-
-  async #boot(process: Process): Promise<undefined> {
-    const { groups, journals, fsync, segmentBytes, snapshotLogBytesMin, cluster } = this.#plan;
-    const io: Io & Required<Pick<ShardIo, "openCold">> = {
-      openCold: (backend) => this.#openCold(process, backend, io),
-      clock: process.clock,
-      random: this.#random.fork(),
-      disk: this.disk,
-      network: this.#network.of(this.id),
-      webhooks: this.#hooks.webhooks?.(process.clock),
-      foldExecutor: this.#hooks.foldExecutor?.(process.clock),
-    };
-    const hooks = {
-      forNode: async (task: NodeTask) =>
-        process.store === undefined || process.cluster === undefined
-          ? new Uint8Array(0)
-          : await nodeTaskHandlerOf(process.store, process.cluster)(task),
-      onFatal: (reason: Error) => this.#failed(process, reason),
-      log: (line: string, level?: string) => {
-        this.#trace.line(`node ${this.id} says: ${line}`);
-        // Background tasks survive bugs, but a simulation must not.
-        if (level === "error" && line.endsWith("will try again")) hooks.onFatal(new Error(line));
-      },
-      onGroup: (group: Group) => {
-        process.groups.push(group);
-        this.#hooks.onGroup(this, group);
-      },
-      onState: (state: GroupState) => this.#hooks.onState?.(this, state),
-      onLog: (log: RecordLog, stored: ReadonlyMap<number, StoredGroup> | undefined) => {
-        this.#hooks.onLog?.(this, log, stored);
-      },
-    };
-    const config = {
-      ...coldConfig(this.#plan),
-      raftMemory: cluster?.memory ?? false,
-      dataDir: DATA_DIRECTORY,
-      cores: journals,
-      raftGroupCount: groups,
-      clusterId: "simulated",
-      nodeId: cluster === undefined ? 1 : this.id,
-      cluster: this.#clusterConfig(),
-      fsync: fsync ? "always" : "never",
-      readLease: cluster?.readLease ?? true,
-    } as const;
-    const store = await openStore(config, io, "boot", hooks.log);
-    process.store = store;
-    if (config.coldBackend === "fs") {
-      const lock = await prepareCold(config, store, io, (_, line) => hooks.log(line));
-      process.coldLock = lock;
-    }
-    const { onFatal, log } = hooks;
-    const { commandVersion } = this;
-    const parts = { config, cluster: config.cluster, store, io, commandVersion, log, onFatal };
-    const member = process.cluster = new ClusterMember({ ...parts, shared: false });
-    await member.listen();
-    if (await member.isOldCopy()) {
-      store.release();
-      return await this.#boot(process);
-    }
-    await member.formed();
-    if (config.coldBackend !== "none") await store.refersTo(config.coldBackend);
-    this.formation = store.formation;
-    this.formationId = store.record?.id ?? "";
-    this.member = store.member;
-    const { processId } = member.setup;
-    const cold = withTiming(coldSetupOf(config, store, processId), this.#plan);
-    if (cold !== undefined) await this.#showPresence(process, cold, store, hooks.log);
-    const setup: ShardSetup = {
-      ...shardSetup(store, member),
-      index: 0,
-      ownerCount: 1,
-      groupCount: groups,
-      fsync,
-      hotBytesMax: this.#plan.hotBytesMax ?? HOT_BYTES_MAX,
-      cold,
-      segmentBytes,
-      snapshotLogBytesMin,
-      snapshotPieceBytes: this.#plan.snapshotPieceBytes,
-      largeBodyBytes: this.#plan.largeBodyBytes,
-      messageBytesMax: this.#plan.messageBytesMax,
-      ...(cluster && { retainedBytesMax: cluster.retainedBytesMax }),
-      decodeOwn: true,
-      placement: this.#placement,
-      ...cold?.backend.kind === "s3" && store.record !== undefined && {
-        backups: {
-          formation: store.record.id,
-          clusterId: "sim",
-          version: "0",
-          intervalMs: BACKUP_MS,
-        },
-      },
-    };
-    const { connections } = member;
-    const runtime = await ShardRuntime.start(setup, io, [undefined], hooks, connections);
-    await store.started();
-    if (this.#process !== process) return undefined;
-    this.#hooks.onUp(runtime);
+  /** Does what the program does. Resolves when the node serves clients. */
+  async #run(process: Process): Promise<undefined> {
+    const config = configOf(this.id, this.#plan, this.options);
+    const serving = Promise.withResolvers<ShardRuntime>();
+    const log = (level: LogLevel, line: string) => this.#log(process, level, line);
+    const node = await startNode(config, log, this.#machineOf(process, serving.resolve));
+    process.node = node;
+    await node.listen();
+    await node.listenAdmin();
+    const runtime = await Promise.race([serving.promise, node.closed]);
+    if (runtime instanceof Error) throw runtime;
+    // It was stopped before its cluster had formed.
+    if (runtime === undefined) await process.died;
     process.runtime = runtime;
-    return undefined;
   }
 
-  /** Tells other users of a bucket about the process, like a real node. */
-  async #showPresence(
-    process: Process,
-    { formation, presence }: ColdSetup,
-    data: Store,
-    log: (line: string) => void,
-  ): Promise<void> {
-    if (this.#bucket === undefined || presence === undefined) return;
-    const { clock, cluster } = process;
-    process.presence = new Presence({
-      store: this.#bucket.open(this.id, clock),
-      formation,
-      ...presence,
-      peers: () => cluster?.connections.plane.processes ?? [],
-      company: cluster && (() => cluster.company),
-      belongsTo: (lives) => data.livedIn(lives),
-    }, presence.past);
-    await process.presence.start(clock, log, presence.timing?.showMs ?? 0);
+  #log(process: Process, level: LogLevel, line: string): void {
+    if (this.#process !== process) return;
+    // A stack names the callers of the simulation, which aren't part of a run.
+    this.#trace.line(`node ${this.id} says: ${line.split(/\n\s+at /, 1)[0]}`);
+    this.#hooks.onLine?.(this, level, line);
+    // Background tasks survive bugs, but a simulation must not.
+    if (level === "error" && line.endsWith("will try again")) {
+      this.#failed(process, new Error(line));
+    }
   }
 
-  async #openCold(process: Process, backend: ColdBackend, io: Io): Promise<ColdStore> {
-    const store = this.#bucket !== undefined
-      ? this.#bucket.open(this.id, process.clock)
-      : await openColdStore(backend, io);
-    const look = this.#bucket === undefined ? this.#hooks.coldLook?.(this) : undefined;
+  #machineOf(process: Process, onServing: Probe["onServing"]): Machine {
+    const { clock } = process;
+    const io = { clock, random: this.#random.fork(), disk: this.disk };
+    const network = this.#network.of(this.id);
+    return {
+      ...io,
+      files: {
+        read: (path) => {
+          const text = this.files.get(path);
+          if (text === undefined) return Promise.reject(new Error("no such file"));
+          return Promise.resolve(new TextEncoder().encode(text));
+        },
+        versionOf: (path) => Promise.resolve(this.files.get(path) ?? "none"),
+      },
+      networkOf: () => network,
+      webhooksOf: () => this.#hooks.webhooks?.(clock),
+      listen: (handle, options) => {
+        const port = new SimPort(handle, options, clock, () => this.#awake(process));
+        process.ports.set(options.port, port);
+        return Promise.resolve(port);
+      },
+      connections: () => undefined,
+      canSharePort: () => false,
+      spawn: () => {
+        throw new Error("a simulated node has only one shard");
+      },
+      memoryBytes: () => MEMORY_BYTES,
+      totalMemoryBytes: () => MEMORY_BYTES,
+      bootId: () => "boot",
+      commit: () => null,
+      usage: () => ({ residentBytes: 0, cpuMs: 0, handles: undefined }),
+      handleUse: () => undefined,
+      openTracer: () => Promise.resolve(undefined),
+      exportMetrics: () => Promise.resolve(),
+      probe: this.#probeOf(process, io, onServing),
+    };
+  }
+
+  #probeOf(process: Process, io: ColdIo, onServing: Probe["onServing"]): Probe {
+    const [plan, hooks] = [this.#plan, this.#hooks];
+    /** The backend of the cold tier. A node also opens stores for checks and for its presence. */
+    let tier: ColdBackend | undefined;
+    return {
+      io: {
+        openCold: async (backend) => {
+          const store = await this.#openCold(backend, io);
+          return backend === tier ? this.#watchCold(process, store) : store;
+        },
+        foldExecutor: hooks.foldExecutor?.(io.clock) ?? foldsInThisThread(io.clock),
+      },
+      journalCount: plan.journals,
+      commandVersion: this.commandVersion,
+      tuneCold: (setup) => {
+        tier = setup.backend;
+        return withTiming(setup, plan);
+      },
+      tuneShard: (setup) => withSizes(setup, plan),
+      hooks: {
+        onGroup: (group) => {
+          process.groups.push(group);
+          hooks.onGroup(this, group);
+        },
+        onState: (state) => hooks.onState?.(this, state),
+        onLog: (log, stored) => hooks.onLog?.(this, log, stored),
+      },
+      onOpen: (store) => {
+        if (this.#process === process) this.#store = store;
+      },
+      onStarted: (runtime) => {
+        if (this.#process === process) hooks.onUp(runtime);
+      },
+      onServing,
+      onFatal: (reason) => this.#failed(process, reason),
+    };
+  }
+
+  async #openCold(backend: ColdBackend, io: ColdIo): Promise<ColdStore> {
+    if (backend.kind !== "s3") return await openColdStore(backend, io);
+    const name = [`s3://${backend.bucket}`, ...foldersOf(backend.root)].join("/");
+    const bucket = name === this.#bucket?.name ? this.#bucket : this.#buckets?.at(name);
+    if (bucket === undefined) throw new Error(`${name} needs a world with buckets`);
+    return bucket.open(this.id, io.clock);
+  }
+
+  #watchCold(process: Process, store: ColdStore): ColdStore {
+    const look = store.isShared ? undefined : this.#hooks.coldLook?.(this);
     process.cold = look === undefined ? store : new WatchedStore(store, look);
     return this.#hooks.onStore?.(this, process.cold) ?? process.cold;
   }
 
-  #clusterConfig(): ClusterConfig {
-    const peers = Array.from({ length: this.#plan.nodes }, (_, at) => {
-      const hostname = SimNetwork.hostname(at + 1);
-      return { nodeId: at + 1, hostname, port: PEER_PORT, url: `http://${hostname}` };
-    });
-    const listen = { hostname: SimNetwork.hostname(this.id), port: PEER_PORT };
-    return { nodeId: this.id, peers, listen, initMembership: true, secret: "shared" };
-  }
-
   #failed(process: Process, reason: Error): void {
-    if (process.fatal !== undefined || this.#process !== process) return;
-    process.fatal = reason;
-    process.ending = true;
+    if (this.#process !== process) return;
     this.fatal = reason;
     this.#trace.line(`node ${this.id} can't go on: ${reason.message}`);
     this.#hooks.onFatal?.(this, reason);
-    process.runtime?.abandon();
-    process.cluster?.close();
-    process.store?.release();
-    this.#network.kill(this.id);
+    this.#exit(process);
+  }
+
+  /** Ends a process that the machine outlives, unless it has ended already. */
+  #exit(process: Process): void {
+    if (this.#process !== process) return;
     this.disk = this.disk.kill();
+    this.#network.kill(this.id);
     this.#end(process);
   }
 
   #end(process: Process | undefined): void {
     if (process === undefined) return;
-    process.clock.kill();
+    process.clock.close();
+    for (const port of process.ports.values()) port.close();
     this.#process = undefined;
     process.die();
   }
@@ -534,13 +521,10 @@ function newProcess(clock: ProcessClock): Process {
     died,
     die,
     groups: [],
-    store: undefined,
-    coldLock: undefined,
+    ports: new Map(),
+    node: undefined,
     cold: undefined,
-    presence: undefined,
-    cluster: undefined,
     runtime: undefined,
-    fatal: undefined,
     ending: false,
   };
 }

@@ -26,7 +26,7 @@ import { ClusterWatch } from "./cluster_watch.ts";
 import type { SimDisk } from "./disk.ts";
 import { auditBackups, auditObjects, auditOrphans } from "./cold_audit.ts";
 import { troubleCold } from "./cold_faults.ts";
-import { sharedBucket } from "./cold_store.ts";
+import { sharedBucket, SimBuckets } from "./cold_store.ts";
 import { ColdWatch } from "./cold_watch.ts";
 import { strike } from "./faults.ts";
 import { Folding } from "./folds.ts";
@@ -110,7 +110,9 @@ class Simulation implements ClusterWorld {
   readonly writes = new Writes();
   readonly ledger = new Ledger(this.writes);
   readonly namespace: Namespace;
-  readonly nodes: readonly SimNode[];
+  readonly nodes: SimNode[];
+  /** Buckets besides that of the plan. */
+  readonly buckets: SimBuckets;
   readonly book = new Map<string, BookEntry>();
   readonly readers = new Set<LiveReader>();
   draining = false;
@@ -167,6 +169,8 @@ class Simulation implements ClusterWorld {
     const { subscriptions = 0, folds = 0 } = this.plan;
     this.#subscribers = new Subscribers(this, new SimRandom(seed), subscriptions);
     this.#folding = new Folding(this, new SimRandom(seed), folds);
+    const latencyMsMax = this.plan.cold?.latencyMsMax ?? 1;
+    this.buckets = new SimBuckets({ clock: this.clock, random: new SimRandom(seed), latencyMsMax });
     this.nodes = Array.from({ length: nodes }, (_, at) => this.#makeNode(at + 1));
   }
 
@@ -227,6 +231,13 @@ class Simulation implements ClusterWorld {
     await node.start();
     if (!node.running) throw new Violation("progress", `node ${node.id} ends: ${node.fatal}`);
     if (isLone) this.#replicas.recovered(node.groups);
+  }
+
+  /** Adds a machine with an empty disk. Set its options, and start it. */
+  addMachine(): SimNode {
+    const node = this.#makeNode(this.nodes.length + 1);
+    this.nodes.push(node);
+    return node;
   }
 
   mayJump(node: SimNode): boolean {
@@ -295,11 +306,11 @@ class Simulation implements ClusterWorld {
   }
 
   #makeNode(id: number): SimNode {
-    const { clock, network, trace } = this;
+    const { clock, network, trace, buckets } = this;
     const cold = this.#cold;
     const bucket = cold?.bucket;
     const random = this.#random.fork();
-    const world = { clock, network, trace, bucket, random, blockMsMax: BLOCK_MS_MAX };
+    const world = { clock, network, trace, bucket, buckets, random, blockMsMax: BLOCK_MS_MAX };
     const node = new SimNode(id, this.plan, world, {
       onGroup: (node, group) => {
         this.#options.onGroup?.(group);
@@ -314,7 +325,7 @@ class Simulation implements ClusterWorld {
         this.fail(new Violation("life", `node ${node.id} ends: ${reason.message}`));
       },
       webhooks: (clock) => this.#subscribers.webhooks(clock),
-      foldExecutor: (clock) => this.#folding.foldExecutor(clock),
+      foldExecutor: (clock) => this.plan.folds ? this.#folding.foldExecutor(clock) : undefined,
       onUp: (runtime) => this.#options.onUp?.(runtime),
       coldLook: cold && ((node) => cold.look(node.id)),
       onStore: this.#options.onStore,

@@ -1,0 +1,79 @@
+/**
+ * The configuration of a simulated node.
+ *
+ * @module
+ */
+
+import { type Config, configFromInput, type ConfigInput } from "../../node/mod.ts";
+import type { ShardSetup } from "../../shard/mod.ts";
+import { coldPlace, coldSizes } from "./cold_setup.ts";
+import { ADMIN_PORT, CLIENT_PORT } from "./host.ts";
+import { SimNetwork } from "./network.ts";
+import type { Plan } from "./plan.ts";
+
+/** The data directory of a node. */
+export const DATA_DIRECTORY = "/data";
+/** The port for other nodes, which `--join` names. */
+export const PEER_PORT = 14437;
+
+const HOT_BYTES_MAX = 64 * 1024 * 1024;
+/** Time between backups. It is short because a run only takes a minute. */
+const BACKUP_MS = 2_000;
+
+/** Returns the value of `--raft-peer` for machines whose node ids are their own ids. */
+export function peerList(machines: readonly number[]): string[] {
+  return machines.map((id) => `${id}=http://${SimNetwork.hostname(id)}:${CLIENT_PORT}`);
+}
+
+/**
+ * Returns the configuration of a machine: that of the plan, with `options` laid over it. An option
+ * that is set to undefined has the product's default.
+ *
+ * @throws ConfigError if the options are wrong
+ */
+export function configOf(machine: number, plan: Plan, options: ConfigInput): Config {
+  const hostname = SimNetwork.hostname(machine);
+  const { cluster } = plan;
+  const { placed, replicas } = cluster ?? {};
+  const all = Array.from({ length: plan.nodes }, (_, at) => at + 1);
+  const raftPeers = options.raftPeers ??
+    (cluster === undefined || options.join !== undefined ? [] : peerList(all));
+  const config = configFromInput({
+    listen: { hostname, port: CLIENT_PORT },
+    adminListen: { hostname: "127.0.0.1", port: ADMIN_PORT },
+    adminHosts: [hostname],
+    dataDir: DATA_DIRECTORY,
+    clusterId: "simulated",
+    clusterSecret: "the secret of all simulated nodes",
+    raftGroupCount: plan.groups,
+    raftMemory: cluster?.memory ?? false,
+    fsync: plan.fsync ? "always" : "never",
+    readLease: cluster?.readLease ?? true,
+    backupIntervalMs: BACKUP_MS,
+    // Unless groups are placed, the simulation moves them itself, and a table would move them back.
+    ...placed && { replicas, zone: `zone-${machine % placed.zones}` },
+    ...raftPeers.length > 0 && { raftPeers, nodeId: machine, raftInitMembership: true },
+    ...!("coldBackend" in options) && coldPlace(plan),
+    ...options,
+    cores: 1,
+  }, { cores: 1 });
+  const small = { ...coldSizes(plan), ...placed && { replaceAfterMs: placed.replaceAfterMs } };
+  const unset = Object.entries(small).filter(([key]) => !(key in options));
+  return { ...config, ...Object.fromEntries(unset) };
+}
+
+/** Adds the sizes of the plan that aren't options. */
+export function withSizes(setup: ShardSetup, plan: Plan): ShardSetup {
+  const { segmentBytes, snapshotLogBytesMin, snapshotPieceBytes, cluster } = plan;
+  return {
+    ...setup,
+    hotBytesMax: plan.hotBytesMax ?? HOT_BYTES_MAX,
+    segmentBytes,
+    snapshotLogBytesMin,
+    snapshotPieceBytes,
+    largeBodyBytes: plan.largeBodyBytes,
+    messageBytesMax: plan.messageBytesMax,
+    ...cluster && { retainedBytesMax: cluster.retainedBytesMax },
+    decodeOwn: true,
+  };
+}
