@@ -10,14 +10,18 @@ import { Violation } from "./violation.ts";
 
 const SEEDS_MAX = 12;
 
-/** Runs seeds until one fails, and returns the message. */
-async function noticed(onGroup: (group: Group) => void): Promise<string> {
+/**
+ * Runs seeds until one fails, and returns the message.
+ *
+ * @param first skips seeds in which another rule finds the bug first
+ */
+async function noticed(onGroup: (group: Group) => void, first = 1): Promise<string> {
   const plan = (drawn: Plan): Plan => ({
     ...onlySubscriptions(3)(drawn),
     faults: ["stop"],
     thinkMsMax: 20,
   });
-  for (let seed = 1; seed <= SEEDS_MAX; seed++) {
+  for (let seed = first; seed < first + SEEDS_MAX; seed++) {
     const { failure } = await simulate(seed, { nodes: 1, plan, onGroup });
     if (failure === undefined) continue;
     assert.ok(failure instanceof Violation, String(failure.stack));
@@ -75,12 +79,15 @@ Deno.test("the checker finds a group that forgets acknowledgements", async () =>
 });
 
 Deno.test("the checker finds a home group that accepts acknowledgements of old workers", async () => {
-  const found = await noticed(replacing((command, { state }) => {
-    const isAck = command.type === "lease" && ["extend", "finish"].includes(command.action);
-    const present = isAck ? state.subscriptions.get(command.id) : undefined;
-    if (!isAck || present === undefined) return command;
-    return { ...command, generation: present.generation, wakeId: present.wakeId };
-  }));
+  const found = await noticed(
+    replacing((command, { state }) => {
+      const isAck = command.type === "lease" && ["extend", "finish"].includes(command.action);
+      const present = isAck ? state.subscriptions.get(command.id) : undefined;
+      if (!isAck || present === undefined) return command;
+      return { ...command, generation: present.generation, wakeId: present.wakeId };
+    }),
+    13,
+  );
   assert.match(found, /^subscriptions: .* (acknowledged|takes an acknowledgement) after/);
 });
 
