@@ -4,8 +4,8 @@ import { pause } from "./time.ts";
 /** How long to ask after the first failure. */
 const TROUBLE_MS_MAX = 20_000;
 const RETRY_MS = 500;
-/** Lets each caller start with another node. */
-let turn = 0;
+/** Lets each caller start with another node. By the first node, so each command counts by itself. */
+const turns = new WeakMap<NodeClient, number>();
 
 /**
  * Asks one node after another, until one responds.
@@ -19,8 +19,11 @@ export async function askInTurn<T>(
   mayHelp = (error: CallError): boolean => error.isTransient,
 ): Promise<T> {
   let untilMs: number | undefined;
+  const first = nodes[0] as NodeClient; // a manifest has at least one
   for (let failures = 0;;) {
-    const node = nodes[turn++ % nodes.length] as NodeClient; // a manifest has at least one
+    const turn = turns.get(first) ?? 0;
+    turns.set(first, turn + 1);
+    const node = nodes[turn % nodes.length] ?? first;
     try {
       return await ask(node);
     } catch (error) {
