@@ -1,8 +1,8 @@
 /**
  * Backups in a bucket or a folder, read as a server reads them, without a running cluster.
  *
- * The only part of ursulactl that uses the server's code. Import it when it is needed, because it
- * takes long to load.
+ * The only part of ursulactl that uses the server's code. `Machine.backupStores()` imports it when
+ * it is needed, because it takes long to load.
  *
  * @module
  */
@@ -14,7 +14,7 @@ import { coldBackendOf } from "../node/cold/cold.ts";
 import { resolveConfig } from "../node/config/mod.ts";
 import { type NamedBackup, S3_URL } from "../protocol/mod.ts";
 import { clustersIn, listBackups, readManifest, verifyBackup } from "../storage/backups/mod.ts";
-import { type ColdBackend, openColdStore } from "../storage/cold/mod.ts";
+import { type ColdBackend, type ColdStore, openColdStore } from "../storage/cold/mod.ts";
 import { messageOf, UsageError } from "./errors.ts";
 import type { Machine } from "./machine.ts";
 
@@ -31,19 +31,23 @@ export interface BucketOptions {
 /** Some defaults depend on the machine, but none that matter here. */
 const ANY_MACHINE = { cores: 1 };
 
-/** Backups in one place. */
-export class BackupStore implements Disposable {
-  readonly #clock = new SystemClock();
-  readonly #store: ReturnType<typeof openColdStore>;
+/** Opens a folder or a bucket. The clock is closed when the store is no longer needed. */
+export type OpenStore = (backend: ColdBackend, clock: SystemClock) => Promise<ColdStore>;
 
-  private constructor(backend: ColdBackend) {
-    const io = { clock: this.#clock, disk: systemDisk, random: systemRandom };
-    this.#store = openColdStore(backend, io);
+const openOwnStore: OpenStore = (backend, clock) =>
+  openColdStore(backend, { clock, disk: systemDisk, random: systemRandom });
+
+/** The places with backups that a machine can reach. */
+export class BackupStores {
+  readonly #open: OpenStore;
+
+  constructor(open: OpenStore = openOwnStore) {
+    this.#open = open;
   }
 
   /** A folder that was copied from a bucket, or made by `backup --to`. */
-  static inFolder(root: string): BackupStore {
-    return new BackupStore({ kind: "fs", root });
+  inFolder(root: string): BackupStore {
+    return new BackupStore(this.#open, { kind: "fs", root });
   }
 
   /**
@@ -52,7 +56,7 @@ export class BackupStore implements Disposable {
    * @param url such as `s3://ursula/prod`
    * @throws {UsageError}
    */
-  static async inBucket(
+  async inBucket(
     machine: Machine,
     url: string | undefined,
     options: BucketOptions,
@@ -80,10 +84,20 @@ export class BackupStore implements Disposable {
       const { config } = await resolveConfig({ flags, env, readFile, machine: ANY_MACHINE });
       const backend = coldBackendOf(config);
       if (backend === undefined) throw new Error("invariant: a bucket has a backend");
-      return new BackupStore(backend);
+      return new BackupStore(this.#open, backend);
     } catch (error) {
       throw new UsageError(messageOf(error));
     }
+  }
+}
+
+/** Backups in one place. */
+export class BackupStore implements Disposable {
+  readonly #clock = new SystemClock();
+  readonly #store: Promise<ColdStore>;
+
+  constructor(open: OpenStore, backend: ColdBackend) {
+    this.#store = open(backend, this.#clock);
   }
 
   /** All backups, the newest first, and what is wrong with those that can't be read. */

@@ -1,3 +1,5 @@
+import type { BackupStores } from "./backup_store.ts";
+
 /** Standard output or standard error. */
 export interface Output {
   /** A person looks at it. */
@@ -45,6 +47,8 @@ export interface Machine {
   env(name: string): string | undefined;
   readTextFile(path: string): Promise<string>;
   readonly files: Files;
+  /** For reading backups without a cluster. */
+  backupStores(): Promise<BackupStores>;
   /**
    * Runs a command with `sh -c` and returns its exit code. Its output goes to standard error.
    * Processes that it leaves running don't delay the result.

@@ -108,6 +108,7 @@ export const ownMachine: Machine = {
   env: (name) => process.env[name],
   readTextFile: async (path) => decodeText(await readFile(path)),
   files: ownFiles,
+  backupStores: async () => new (await import("./backup_store.ts")).BackupStores(),
   shell(command) {
     return new Promise((resolve, reject) => {
       const child = spawn("sh", ["-c", 'exec sh -c "$1" >&2', "sh", command], {

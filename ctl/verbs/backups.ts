@@ -93,7 +93,7 @@ async function verifyFolder(context: Context, path: string): Promise<readonly st
   const copied = backups.filter(({ manifest }) => manifest.objects === undefined);
   if (copied.length > 0) {
     // These are copies of a bucket. What they need is in the states of their groups.
-    using store = (await import("../backup_store.ts")).BackupStore.inFolder(path);
+    using store = (await context.machine.backupStores()).inFolder(path);
     for (const backup of copied) problems.push(...await store.verify(backup, progressOf(context)));
   }
   const files = new Map(
@@ -138,8 +138,8 @@ async function backupsInBucket(
   place: string | undefined,
   options: BucketOptions,
 ): Promise<BackupSummary[]> {
-  const { BackupStore } = await import("../backup_store.ts");
-  using store = await BackupStore.inBucket(context.machine, place, options);
+  const stores = await context.machine.backupStores();
+  using store = await stores.inBucket(context.machine, place, options);
   const { backups, problems } = await store.list();
   for (const problem of problems) await context.screen.note(problem);
   if (backups.length === 0) throw noBackups(place ?? "the bucket");
@@ -152,9 +152,9 @@ async function verifyInBucket(
   options: BucketOptions,
 ): Promise<readonly string[]> {
   const { machine, screen } = context;
-  const { BackupStore } = await import("../backup_store.ts");
+  const stores = await machine.backupStores();
   const [, formation, id] = BACKUP_NAME.exec(place ?? "") ?? [];
-  using store = await BackupStore.inBucket(machine, id === undefined ? place : undefined, options);
+  using store = await stores.inBucket(machine, id === undefined ? place : undefined, options);
   const { backups, problems } = await store.list();
   const chosen = backups.find((backup) =>
     (id === undefined || backup.id === id) &&

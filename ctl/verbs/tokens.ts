@@ -1,4 +1,5 @@
-import { createHash, randomBytes } from "node:crypto";
+import { Buffer } from "node:buffer";
+import { createHash } from "node:crypto";
 import type { TokenStatus } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
 import { CliError, UsageError } from "../errors.ts";
@@ -65,7 +66,8 @@ function cellsOf({ name, type, id, since, last_used }: TokenStatus): string[] {
 
 async function make(screen: Screen, name: string | undefined): Promise<void> {
   if (name === undefined) throw new UsageError("tokens new needs a name");
-  const token = randomBytes(TOKEN_BYTES).toString("base64url");
+  const bytes = crypto.getRandomValues(new Uint8Array(TOKEN_BYTES));
+  const token = Buffer.from(bytes).toString("base64url");
   const sha256 = createHash("sha256").update(token).digest("hex");
   const entry = { name, sha256, scopes: ["read"], buckets: ["*"] };
   await screen.result({ token, entry });

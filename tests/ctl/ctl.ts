@@ -35,15 +35,14 @@ export interface CtlResult {
   readonly stderr: string;
 }
 
-/** Runs a command line. */
-export async function ctl(args: readonly string[], options: CtlOptions = {}): Promise<CtlResult> {
-  const { stdin = "", env = {}, terminal = false } = options;
+/** Standard output and error, and what was written to them so far. */
+export function capturedOutput(options: CtlOptions) {
   const written = { stdout: "", stderr: "" };
   const output = (name: "stdout" | "stderr"): Output => {
     const decoder = new TextDecoder();
     let bytes = 0;
     return {
-      isTerminal: terminal,
+      isTerminal: options.terminal ?? false,
       columns: 80,
       write(piece) {
         bytes += piece.length;
@@ -56,15 +55,22 @@ export async function ctl(args: readonly string[], options: CtlOptions = {}): Pr
       },
     };
   };
+  return { stdout: output("stdout"), stderr: output("stderr"), written };
+}
+
+/** Runs a command line. */
+export async function ctl(args: readonly string[], options: CtlOptions = {}): Promise<CtlResult> {
+  const { stdin = "", env = {} } = options;
+  const { written, ...outputs } = capturedOutput(options);
   const listeners = new Set<() => void>();
   const exits: number[] = [];
   const machine: Machine = {
     stdin: typeof stdin === "string" ? new Blob([stdin]).stream() : stdin,
-    stdout: output("stdout"),
-    stderr: output("stderr"),
+    ...outputs,
     env: (name) => env[name],
     readTextFile: (path) => Deno.readTextFile(path),
     files: { ...ownMachine.files, ...options.files },
+    backupStores: ownMachine.backupStores,
     shell: options.shell ?? ownMachine.shell,
     onInterrupt(listener) {
       listeners.add(listener);
