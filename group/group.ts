@@ -481,6 +481,7 @@ export class Group {
   /** Replaces log and state with a RaftSnapshot. */
   #installSnapshot(mark: SnapshotMark, state: GroupState | undefined): void {
     if (state === undefined) throw new Error("invariant: Raft installs what arrived");
+    // mark: a replica replaces its state with a RaftSnapshot
     this.#log.putSnapshotMark(this.id, mark.index, mark.term, true);
     this.state = state;
     this.logBytes = 0;

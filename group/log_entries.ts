@@ -236,6 +236,10 @@ export class PendingProposals {
     const pending = this.#pending.slice(this.#resolved);
     this.#resolved = 0;
     this.#pending = pending.filter((one) => !isHopeless(one));
-    for (const one of pending) if (isHopeless(one)) one.done(UNKNOWN);
+    for (const one of pending) {
+      if (!isHopeless(one)) continue;
+      // mark: a proposal is given up with an unknown outcome
+      one.done(UNKNOWN);
+    }
   }
 }

@@ -225,6 +225,7 @@ export class Node {
     const recovery = this.#recovery;
     if (recovery === undefined) {
       if (hasStarted || record?.voters === undefined) return;
+      // mark: a node refuses to start in the middle of a recovery
       throw new Error("this node has not finished its recovery; start it with --recover again");
     }
     // In a cluster, the node that forms it recovers the data, and the others get it from there.

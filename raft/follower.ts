@@ -23,6 +23,7 @@ export function onAppend<P extends Payload>(core: Core<P>, message: Append<P>): 
     log.contradicts(message.prevIndex, message.prevTerm) ||
     (isOld && entries.some(({ index, term }) => log.contradicts(index, term)))
   ) {
+    // mark: a follower halts because its leader lacks a committed entry
     return core.halt("lost_elsewhere");
   }
   if (lastNew <= log.committed) {
@@ -79,7 +80,10 @@ function reject<P extends Payload>(core: Core<P>, message: Append<P>): void {
 export function onCommit<P extends Payload>(core: Core<P>, message: Commit | Heartbeat): void {
   core.heard(message.from);
   // A leader knows what this member has acknowledged in its term.
-  if (message.commit > core.log.last) return core.halt("lost_here");
+  if (message.commit > core.log.last) {
+    // mark: a follower halts because it has lost entries that it acknowledged
+    return core.halt("lost_here");
+  }
   core.log.commit(message.commit);
 }
 
@@ -115,6 +119,7 @@ export function onSnapshot<P extends Payload>(core: Core<P>, message: InstallSna
   const { log, outbox, dropped } = core;
   const { mark } = message;
   if (dropped === undefined && log.isLostIn(mark)) {
+    // mark: a follower halts because a RaftSnapshot lacks a committed entry
     return core.halt("lost_elsewhere");
   }
   if (!needsSnapshot(core, mark)) {

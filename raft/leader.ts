@@ -56,6 +56,7 @@ function recoverLostAppends<P extends Payload>(core: Core<P>, progress: Progress
   if (progress.state === "probe") {
     progress.probing = false;
   } else if (progress.state === "replicate" && stuck && progress.inflights.entries > 0) {
+    // mark: a leader probes a follower whose appends were lost
     probeLoss(core, progress);
   }
   core.replicationWanted = true;

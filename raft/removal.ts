@@ -81,7 +81,10 @@ export function onMembershipResponse<P extends Payload>(
   if (core.role === "leader" || core.dropped !== undefined) return;
   if (isMember(mark.membership, core.id)) return;
   const { log } = core;
-  if (log.isLostIn(mark)) return core.halt("lost_elsewhere");
+  if (log.isLostIn(mark)) {
+    // mark: a removed replica halts instead of dropping entries that the others lack
+    return core.halt("lost_elsewhere");
+  }
   const isCurrent = mark.index >= log.committed && log.isUpToDate(mark.index, mark.term);
   if (complete && isCurrent && !log.installing) {
     core.becomeFollower(Math.max(term, core.term), undefined);
@@ -97,6 +100,7 @@ export function onMembershipResponse<P extends Payload>(
 export function drop<P extends Payload>(core: Core<P>): boolean {
   const { leaving, log, outbox } = core;
   if (leaving === undefined) return false;
+  // mark: a removed replica drops its copy
   core.leaving = core.newer = undefined;
   log.restore({ ...leaving, dropped: true });
   outbox.install(log.snapshot);

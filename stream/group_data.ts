@@ -162,6 +162,7 @@ export class GroupData {
 
   /** Hides a stream that still has forks (protocol §4.2). */
   softDelete(stream: Stream): void {
+    // mark: a deleted stream stays for its forks
     this.exportHook?.preserve(stream);
     this.cursorSets.ended(stream);
     this.changed.add(stream.key);

@@ -199,6 +199,7 @@ async function checkFiles(
   for (const { key } of groups.flatMap(({ files }) => files)) {
     // Some stores list new files only after a while.
     if (found.has(key) || await store.stat(key, signal) !== undefined) continue;
+    // mark: a new backup is withdrawn because one of its files is gone
     await store.delete(manifestKey(formation, id), signal);
     throw new Error(`${key} was deleted in the meantime`);
   }

@@ -147,6 +147,7 @@ export class Backups {
     if (this.#removed.has(id)) return true;
     const { signal } = this.#task;
     if (await store.stat(manifestKey(formation, id), signal) === undefined) return false;
+    // mark: an operator deletes a backup
     await store.delete(manifestKey(formation, id), signal);
     this.#removed.add(id);
     // Its states may be in use by a backup that is being made.

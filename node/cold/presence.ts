@@ -196,6 +196,7 @@ export class Presence {
         -Infinity;
     for (const { id, seenMs, processes } of lives) {
       if (isOld(seenMs)) {
+        // mark: a copy of the cluster that has long been silent is forgotten
         await forgetLife(store, formation, id, signal);
         continue;
       }

@@ -62,6 +62,7 @@ export async function moveAway(
   log: LogLine,
 ): Promise<void> {
   const snapshots = Array.from({ length: journalCount }, (_, at) => `snapshots/${at}`);
+  // mark: a node sets its data aside
   await setAside(disk, directory, ["journal", ...snapshots], IDENTITY_FILE, folder);
   log(`${directory}: ${detail}, and its old files are in ${folder}`, "warn");
 }

@@ -132,6 +132,7 @@ export class ProcessRuns {
   /** Ends the process, because its data is an old copy. @param originalWroteMs if it is known */
   async giveUpData(originalWroteMs = 0): Promise<void> {
     if (this.#isClosed) return;
+    // mark: a running node finds that its data is an old copy
     await this.#options.store.becomeOldCopy(originalWroteMs);
     this.#options.onFatal(
       new Error("its data is an old copy; start it again, and it gets the data of the others"),

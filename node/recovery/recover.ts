@@ -56,6 +56,7 @@ const NAMED_MAX = 20;
  * @throws Error if a state can't be read; the directory can be used for another attempt then
  */
 export async function recover(source: RecoverySource, target: RecoveryTarget): Promise<void> {
+  // mark: a cluster is recovered
   const { clock, log } = target;
   const shortId = (formation: string) => formation.slice(0, FORMATION_LETTERS);
   const tables: SharedTables[] = [];
@@ -115,6 +116,7 @@ async function read(group: number, target: RecoveryTarget): Promise<GroupState> 
 function dropUnpublished({ cold }: GroupState): void {
   for (const { number, references, staged } of [...cold.objects.all()]) {
     if (references > 0 || staged === undefined) continue;
+    // mark: a recovery drops an object that was never published
     cold.objects.condemn(0, [number]);
     cold.objects.forget(number);
     cold.unpin(number);

@@ -270,6 +270,9 @@ async function namesIn(disk: Disk, folder: string): Promise<string[]> {
 async function removeOld(disk: Disk, snapshots: string): Promise<void> {
   for (const journal of await namesIn(disk, snapshots)) {
     const folder = `${snapshots}/${journal}`;
-    for (const name of await namesIn(disk, folder)) await disk.remove(`${folder}/${name}`);
+    for (const name of await namesIn(disk, folder)) {
+      // mark: a recovery removes an old RaftSnapshot
+      await disk.remove(`${folder}/${name}`);
+    }
   }
 }

@@ -143,7 +143,10 @@ export class Forks {
 
   /** Removes the links of forks that have ended in a group. One delete can end several forks. */
   async removeLinks(group: number, errands: readonly UnlinkErrand[]): Promise<void> {
-    for (const { key, token } of errands) await this.#unlink(key, token, group);
+    for (const { key, token } of errands) {
+      // mark: the sweep removes the link to a fork
+      await this.#unlink(key, token, group);
+    }
   }
 
   /**

@@ -83,9 +83,13 @@ export class Sweep {
     // request might find the next change, and couldn't report the outcome of its own.
     const abandoned = [...changes].filter(([name]) => before?.has(name));
     while (abandoned.length > 0) {
+      // mark: the sweep finishes a change that a node has abandoned
       await Promise.all(abandoned.splice(0, CHANGES_AT_ONCE).map(([, finish]) => finish()));
     }
-    for (const reservation of reservations) await forks.finishReservation(reservation);
+    for (const reservation of reservations) {
+      // mark: the sweep finishes the reservation of a fork
+      await forks.finishReservation(reservation);
+    }
     await forks.removeLinks(id, unlinks);
     await buckets.removeLeftovers(leftovers);
   }

@@ -73,6 +73,7 @@ export class DeadLetters {
       if (signal.aborted || !group.leads) return;
       const problem = await this.#giveUp(group, cursorSet, queue, stream);
       if (problem === undefined) {
+        // mark: events of a subscription are given up
         this.#problems.delete(cursorSet.id);
         continue;
       }
@@ -80,6 +81,7 @@ export class DeadLetters {
       if (this.#problems.get(cursorSet.id) !== problem) {
         log(`events of ${cursorSet.id} can't be given up: ${problem}`, "warn");
       }
+      // mark: events of a subscription can't be given up
       this.#problems.set(cursorSet.id, problem);
       isWaiting = true;
       // The other streams have events of their own, but the same stream for failures.

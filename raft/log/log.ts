@@ -184,6 +184,7 @@ export class Log<P extends Payload> {
 
   /** Removes the entries from `index` on, because another leader has replaced them. */
   truncate(index: number): void {
+    // mark: a replica cuts off entries that were never committed
     invariant(index > this.committed, "committed entries stay");
     invariant(index >= this.first, "what is cut off lies in memory");
     this.#window.length = this.#ends.length = this.#head + index - this.first;

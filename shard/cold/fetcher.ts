@@ -227,6 +227,7 @@ export class ColdFetcher {
     const known = objects.get(object.number);
     const sinceMs = known === undefined ? -Infinity : known.unreferencedMs ?? Infinity;
     if (sinceMs > group.nowMs - tier.setup.keepsMs) return;
+    // mark: an object that was condemned while it was fetched is deleted
     await tier.store.delete(objectKey(object));
   }
 

@@ -126,6 +126,7 @@ export class OtherUsers {
     return await within(this.#store, this.#clock, FORGET_MS_MAX, async (signal) => {
       await this.refresh(signal, true);
       if (!this.others.some(({ id }) => id === life)) return false;
+      // mark: an operator has a copy of the cluster forgotten
       await forgetLife(this.#store, this.#formation, life, signal);
       await this.refresh(signal, true);
       return true;

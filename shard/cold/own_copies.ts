@@ -205,8 +205,10 @@ export class OwnCopies implements ColdJob {
     // Until it is repaired, it counts as missing, so that it is fetched later if this fails.
     stored.remove(key);
     if (!await this.#fetcher.fetch(object)) {
+      // mark: no other node sends a damaged object
       return await this.#isLost(object) ? "lost" : "out_of_reach";
     }
+    // mark: a damaged object is repaired from another node
     log(
       `${key} was damaged or missing on this node; replaced it with a copy from another node`,
       "warn",

@@ -203,6 +203,7 @@ export async function deleteObjects(
       try {
         const { users } = tier;
         if (users !== undefined && !await users.mayDelete(next.value, signal)) continue;
+        // mark: an object is deleted
         await tier.store.delete(objectKey(next.value), signal);
       } catch (reason) {
         failed = true;

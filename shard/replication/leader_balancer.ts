@@ -203,9 +203,11 @@ export class LeaderBalancer {
       const stay = (id: MemberId) => nodeOf(id) !== nodeOf(member);
       const change = { voters: voters.filter(stay), learners: [...learners.filter(stay), present] };
       if (group.outdated(change).length > 0) {
+        // mark: a member is not replaced because its node runs an older release
         this.#warnOutdated(nodeOf(member));
         continue;
       }
+      // mark: a leader replaces a member that came back without its data
       this.#outdated.delete(nodeOf(member));
       return group.changeMembership(change) === undefined;
     }
@@ -215,6 +217,7 @@ export class LeaderBalancer {
       if (known?.state !== "replicate") continue;
       if (commitIndex - known.match > LEARNER_LAG_ENTRIES_MAX) continue;
       if (this.#learners?.hasAllObjects(group, learner, nowMs) === false) continue;
+      // mark: the replacement of a member becomes a voter
       const change = {
         voters: [...voters, learner],
         learners: learners.filter((id) => id !== learner),

@@ -78,8 +78,12 @@ export class Removals {
     await prepare();
     const state = emptyState(group.id, setup);
     const scheduler = schedulerOf(group.id);
-    if (scheduler === undefined) group.drop(state);
-    else await scheduler.drop(group, state);
+    if (scheduler === undefined) {
+      // mark: a replica without RaftSnapshots on disk is dropped
+      group.drop(state);
+    } else {
+      await scheduler.drop(group, state);
+    }
     if (group.core.dropped) this.#dropped++;
   }
 }

@@ -50,6 +50,7 @@ export class BackupPruner {
     }
     const replaced = [...manifests].filter(([, { kept }]) => !kept).slice(BACKUPS_KEPT);
     for (const [id] of replaced) {
+      // mark: an old backup is deleted
       await store.delete(manifestKey(this.#formation, id), signal);
       manifests.delete(id);
     }
@@ -72,8 +73,10 @@ export class BackupPruner {
       for (const key of left) {
         const storedMs = this.#unnamed.get(key) ??
           (await this.#store.stat(key, signal))?.modifiedMs ?? Infinity;
-        if (nowMs - storedMs > this.#stateMs) await this.#store.delete(key, signal);
-        else unnamed.set(key, storedMs);
+        if (nowMs - storedMs > this.#stateMs) {
+          // mark: a state that no backup names is deleted
+          await this.#store.delete(key, signal);
+        } else unnamed.set(key, storedMs);
       }
     };
     await Promise.all(Array.from({ length: REQUESTS_MAX }, check));

@@ -71,7 +71,10 @@ export class ColdMove {
 
   /** Notes that these groups may have objects that are not in the target. */
   async forget(groups: Iterable<number>, signal: AbortSignal): Promise<void> {
-    for (const group of groups) await this.target.delete(this.#key(group), signal);
+    for (const group of groups) {
+      // mark: a move of cold storage forgets that a group was complete
+      await this.target.delete(this.#key(group), signal);
+    }
   }
 
   /** Stores an object in the target. */

@@ -74,7 +74,10 @@ async function findSegments({ disk, directory, journal }: JournalPlace): Promise
   for (const name of await disk.list(directory)) {
     const sequence = sequenceOf(journal, name);
     if (sequence !== undefined) sequences.push(sequence);
-    if (isSpare(journal, name)) await disk.remove(`${directory}/${name}`);
+    if (isSpare(journal, name)) {
+      // mark: a leftover spare file of a journal is removed
+      await disk.remove(`${directory}/${name}`);
+    }
   }
   sequences.sort((one, other) => one - other);
   for (const [at, sequence] of sequences.entries()) {

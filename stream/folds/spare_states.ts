@@ -42,7 +42,10 @@ export function inheritStates(state: GroupData, fork: Stream, source: Stream): v
 /** Call this after messages were deleted. */
 export function tidySpare({ cold }: GroupData, stream: Stream): void {
   const spare = stream.rare?.spare;
-  if (spare !== undefined && spare.position < earliestOf(stream)) cold.setSpare(stream, undefined);
+  if (spare !== undefined && spare.position < earliestOf(stream)) {
+    // mark: a spare state is dropped because messages after it were deleted
+    cold.setSpare(stream, undefined);
+  }
 }
 
 /**

@@ -124,6 +124,7 @@ export class Queue {
   /** An event is given up. @param to where it ends */
   giveUp(stream: Stream, to: number): void {
     if (this.#failedCount === FAILED_MAX) {
+      // mark: a queue has too many failures to remember another one
       this.givenUpElse++;
       return;
     }
