@@ -71,6 +71,8 @@ const LONG = ["tests/long"];
 /** Ten minutes of load, and time for starting and for comparing all data. */
 const SOAK = { alone: true, minutesMax: 30 } as const;
 
+/** The simulator with fixed seeds, so that the result only depends on the code. */
+const SIM = ["tests/sim/run.ts", "--from", "1"];
 /** Simulates clusters whose groups are on some of the nodes. */
 const PLACED = ["--nodes", "6", "--replicas", "3"];
 
@@ -107,8 +109,8 @@ export function stages(isLong: boolean): Stage[] {
     { ...tests("http", 2, HTTP), args: TEST, modules: isLong ? undefined : 6 },
     tests("clusters", 2, CLUSTERS),
     { ...tests("simulated", 2, SIMULATED), modules: 4 },
-    program("sim", "tests/sim/run.ts", "--seeds", seeds, "--jobs", "2"),
-    program("sim-replicas", "tests/sim/run.ts", "--seeds", placed, "--jobs", "2", ...PLACED),
+    program("sim", ...SIM, "--seeds", seeds, "--jobs", "2"),
+    program("sim-replicas", ...SIM, "--seeds", placed, "--jobs", "2", ...PLACED),
     tests("install", 1, INSTALL),
     tests("node", 2, NODE),
     program("conformance", "tests/conformance/run.ts", ...conformance),

@@ -1,6 +1,7 @@
 /**
  * Runs many seeds: `deno run -A tests/sim/run.ts --seeds 200 [--from 1]`. To repeat one of them:
- * `--seed 123 [--verbose]`.
+ * `--seed 123 [--verbose]`. Without `--from` or `--seed`, the seeds are new. `--marks` lists the
+ * marked branches that no seed has reached.
  *
  * `--nodes 3` sets the number of nodes for every run. `--subscriptions 3` sets the number of
  * simultaneous subscriptions, without other clients. `--folds 3` does the same for streams with
@@ -11,7 +12,9 @@
  * @module
  */
 
+import { randomInt } from "node:crypto";
 import { runJobs } from "./jobs.ts";
+import { unreachedLine, watchMarks } from "./marks.ts";
 import {
   onlyFolds,
   onlySubscriptions,
@@ -27,15 +30,18 @@ const PROGRESS_EVERY = 100;
 const EXTRAS_EVERY = 4;
 /** Slower seeds are reported. */
 const SLOW_MS = 10_000;
+/** New seeds begin below this. Only the low 32 bits of a seed count. */
+const FIRST_SEED_MAX = 2 ** 31;
 
 const FLAGS =
-  "--seeds, --from, --seed, --nodes, --subscriptions, --folds, --replicas, --jobs, --verbose";
+  "--seeds, --from, --seed, --nodes, --subscriptions, --folds, --replicas, --jobs, --verbose, --marks";
 
 /** The options of the command line. */
 interface Options {
   readonly first: number;
   readonly count: number;
   readonly verbose: boolean;
+  readonly marks: boolean;
   readonly nodes: number | undefined;
   readonly subscriptions: number | undefined;
   readonly folds: number | undefined;
@@ -44,7 +50,7 @@ interface Options {
 }
 
 function parse(args: readonly string[]): Options {
-  let first = 1;
+  let first: number | undefined;
   let count = 200;
   let verbose = false;
   let nodes: number | undefined;
@@ -58,6 +64,7 @@ function parse(args: readonly string[]): Options {
       verbose = true;
       continue;
     }
+    if (flag === "--marks") continue;
     if (!FLAGS.split(", ").includes(`${flag}`)) {
       throw new Error(`unknown flag ${flag}; there are ${FLAGS}`);
     }
@@ -72,7 +79,9 @@ function parse(args: readonly string[]): Options {
     else if (flag === "--replicas") replicas = value;
     else jobs = value;
   }
-  return { first, count, verbose, nodes, subscriptions, folds, replicas, jobs };
+  if (first === undefined) console.log(`first seed ${first = randomInt(FIRST_SEED_MAX)}`);
+  const marks = args.includes("--marks");
+  return { first, count, verbose, marks, nodes, subscriptions, folds, replicas, jobs };
 }
 
 /** The first rejected promise that the server hasn't handled. */
@@ -88,11 +97,12 @@ async function main(options: Options): Promise<number> {
     ? undefined
     : onlyFolds(folds);
   if (jobs > 1) {
-    const failed = await runJobs(jobs, first, count, flags);
+    const failed = await runJobs(jobs, first, count, options.marks ? [...flags, "--marks"] : flags);
     console.log(`${count - failed} passed, ${failed} failed`);
     return failed === 0 ? 0 : 1;
   }
   const print = verbose ? (line: string) => console.log(line) : undefined;
+  const unreached = options.marks ? await watchMarks() : undefined;
   const beganMs = performance.now();
   let failed = 0;
   for (let seed = first; seed < first + count; seed++) {
@@ -121,6 +131,7 @@ async function main(options: Options): Promise<number> {
       console.log(`${done} seeds, ${failed} failed, ${seconds.toFixed(0)} s`);
     }
   }
+  for (const mark of await unreached?.() ?? []) console.log(unreachedLine(mark));
   console.log(`${count - failed} passed, ${failed} failed`);
   return failed === 0 ? 0 : 1;
 }
