@@ -1,0 +1,32 @@
+import type { ConfigInput } from "../../../node/config/mod.ts";
+import type { SimClock } from "../clock.ts";
+import type { SimRandom } from "../random.ts";
+import type { Trace } from "../trace.ts";
+
+/** A run as the users of a feature see it. They reach the nodes with the global `fetch`. */
+export interface FeatureWorld {
+  readonly clock: SimClock;
+  readonly trace: Trace;
+  /** Client URLs of the machines that users know of now. Some may be down or wiped. */
+  readonly urls: readonly string[];
+  /** Whether the run is ending. Users complete what they do, and begin nothing new. */
+  readonly draining: boolean;
+  /** Ends the run with an error that can't be thrown. */
+  fail(error: unknown): void;
+}
+
+/** A feature that a seed can switch on: one row of `FEATURES`. */
+export interface Feature {
+  /** Options that all nodes need for it. */
+  readonly options?: ConfigInput;
+  /** Creates its users. They must only use streams that no other feature does. */
+  readonly users: (world: FeatureWorld, random: SimRandom) => FeatureUsers;
+}
+
+/** The users of a feature in one run. */
+export interface FeatureUsers {
+  /** Uses the feature, and resolves once the world is draining. Faults can last for many minutes. */
+  run(): Promise<void>;
+  /** Checks the result, after the faults have ended. @throws Violation */
+  audit(): Promise<void>;
+}
