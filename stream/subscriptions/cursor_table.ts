@@ -183,12 +183,8 @@ export class CursorTable {
     index: number,
     stampMs: number,
   ): void {
-    const cursor = cursorSet.cursors.get(stream);
-    if (cursor === undefined && position < stream.tail) {
+    if (!cursorSet.cursors.has(stream) && position < stream.tail) {
       this.#open(cursorSet, stream, position, index, stampMs);
-    } else if (cursor?.claimedBy === 0 && cursor.position >= stream.tail) {
-      // Its worker was faster.
-      cursorSet.cursors.delete(stream);
     }
   }
 

@@ -7,11 +7,12 @@
  * @module
  */
 
+import { SINCE } from "../codec/codec.ts";
 import type { CommandOf } from "../commands.ts";
 import type { GroupData } from "../group_data.ts";
 import type { Outcome } from "../outcomes.ts";
 import type { Stream } from "../stream.ts";
-import type { Past } from "./cursor_set.ts";
+import type { CursorSet, Past } from "./cursor_set.ts";
 import { beginningFor } from "./cursor_table.ts";
 
 /** Number of streams to look at for one command. */
@@ -44,8 +45,16 @@ export function applyBackfill(
       from !== undefined && !stream.softDeleted && state.cursorSets.of(stream).includes(cursorSet)
     ) {
       state.cursorSets.beginAt(cursorSet, stream, from, state.index, state.stampMs);
+      dropIdleCursor(state, cursorSet, stream);
     }
     past.mark = stream.index;
   }
   return { ok: "done" };
+}
+
+/** Removes a cursor that only says that a worker was faster than the search. */
+function dropIdleCursor({ commandVersion }: GroupData, cursorSet: CursorSet, stream: Stream): void {
+  if (commandVersion >= SINCE.retriesDuringBackfill && cursorSet.queue?.retries.has(stream)) return;
+  const cursor = cursorSet.cursors.get(stream);
+  if (cursor?.claimedBy === 0 && cursor.position >= stream.tail) cursorSet.cursors.delete(stream);
 }

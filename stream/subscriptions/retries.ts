@@ -14,6 +14,7 @@ import { earliestOf, type Stream } from "../stream.ts";
 import type { StreamKey } from "../types.ts";
 import { EXPIRIES_MORE, type Queue, type Retry } from "./queue.ts";
 import { enqueue } from "./cursor_set.ts";
+import { beginningFor } from "./cursor_table.ts";
 
 /** Maximum number for a subscription in a group. */
 const RETRIES_MAX = 10_000;
@@ -43,6 +44,11 @@ export function applyRetry(state: GroupData, { id, version, events }: CommandOf<
     count++;
     if (counts) queue.takeBack(stream, to);
     queue.retries.set(stream, [...retries, { from, to, claimedBy: 0, expiries: 0 }]);
+    // A cursor at the tail would say that the existing messages are processed.
+    const beginning = beginningFor(cursorSet, stream);
+    if (beginning !== undefined && state.commandVersion >= SINCE.retriesDuringBackfill) {
+      state.cursorSets.beginAt(cursorSet, stream, beginning, state.index, state.stampMs);
+    }
     const cursor = cursorSet.cursors.get(stream) ??
       { position: stream.tail, claimedBy: 0, offered: 0, sinceMs: state.stampMs };
     if (cursor.claimedBy === 0) enqueue(cursorSet, queue, stream, cursor);

@@ -1,0 +1,79 @@
+import assert from "node:assert/strict";
+import type { CommandOf } from "../commands.ts";
+import { newSlab } from "../hot/log.ts";
+import { GroupState } from "../state.ts";
+import { liveState } from "../testing/live_state_test.ts";
+import { Script } from "../testing/script_test.ts";
+
+const OWN = { id: "/own", version: 1 };
+const KEY = "demo/a";
+
+/** A group with a stream of two bytes, and steps for a subscription with several leases. */
+function given(commandVersion: number) {
+  const script = new Script();
+  script.run(`use ${commandVersion}\nset demo open 2\nput ${KEY} body=ab`);
+  let generation = 0;
+  const open = (settings: Partial<CommandOf<"open_cursors">>) => {
+    const revision = script.state.index;
+    const defaults = { ...OWN, revision, home: 3, links: [], parallel: { concurrency: 2 } };
+    script.apply({ type: "open_cursors", ...defaults, ...settings });
+  };
+  /** Asks for the first byte once more. Returns whether that was accepted. */
+  const retry = (): boolean => {
+    const incarnation = script.state.streams.get(KEY)?.incarnation ?? "";
+    const events = [{ key: KEY, incarnation, from: 0, until: 1 }];
+    const result = script.apply({ type: "retry", ...OWN, events });
+    return "missing" in result && result.missing.length === 0;
+  };
+  /** Lets workers process all that they can get. Returns what that was. */
+  const work = (): string[] => {
+    const offer = { type: "offer_streams", ...OWN, generation: ++generation, limit: 1 } as const;
+    const result = script.apply(offer);
+    const [stream] = "ok" in result && result.ok === "offered" ? result.streams : assert.fail();
+    if (stream === undefined) return [];
+    const acks = [{ key: stream.key, offset: stream.tail }];
+    script.apply({ type: "ack", ...OWN, generation, end: { as: "done" }, acks });
+    return [`${stream.key} ${stream.acked}-${stream.tail}`, ...work()];
+  };
+  return { script, open, retry, work };
+}
+
+function imported(state: GroupState): Promise<GroupState> {
+  const { group, formation } = state;
+  const options = { group, formation, pinsFlushed: true, allocate: newSlab };
+  return GroupState.import(state.export(), options);
+}
+
+async function assertRestorable({ state }: Script): Promise<void> {
+  assert.deepEqual(liveState(await imported(state)), liveState(state));
+}
+
+type Given = ReturnType<typeof given>;
+
+function retryBeforeBackfill({ script, open, retry, work }: Given): void {
+  open({ pattern: "**", past: 0 });
+  script.run(`post ${KEY} body=c`);
+  work();
+  retry();
+  script.apply({ type: "backfill", ...OWN, mark: 0 });
+  script.run("put demo/b body=b");
+}
+
+for (const version of [9, 10]) {
+  const isNew = version === 10;
+
+  Deno.test(`backfill only keeps a stream with a retry since version 10: ${version}`, async () => {
+    const group = given(version);
+    retryBeforeBackfill(group);
+    if (isNew) await assertRestorable(group.script);
+    assert.deepEqual(group.work(), isNew ? ["demo/a 0-1", "demo/b 0-1"] : []);
+  });
+
+  Deno.test(`existing messages only outlast an early retry since version 10: ${version}`, () => {
+    const { script, open, retry, work } = given(version);
+    open({ pattern: "**", past: 0 });
+    retry();
+    script.apply({ type: "backfill", ...OWN, mark: 0 });
+    assert.deepEqual(work(), isNew ? ["demo/a 0-1", "demo/a 0-2"] : []);
+  });
+}
