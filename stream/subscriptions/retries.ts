@@ -19,7 +19,10 @@ import { beginningFor } from "./cursor_table.ts";
 /** Maximum number for a subscription in a group. */
 const RETRIES_MAX = 10_000;
 
-/** Lets workers have events again. Returns the streams that have ended, or have lost these events. */
+/**
+ * Lets workers have events again. Returns the streams that have ended, have lost these events, or don't
+ * belong to the subscription: whoever can write to the stream for failures can name any stream there.
+ */
 export function applyRetry(state: GroupData, { id, version, events }: CommandOf<"retry">): Outcome {
   const cursorSet = state.cursorSets.get(id);
   const queue = cursorSet?.version === version ? cursorSet.queue : undefined;
@@ -27,13 +30,15 @@ export function applyRetry(state: GroupData, { id, version, events }: CommandOf<
   const missing: StreamKey[] = [];
   /** Whether `givenUp` is what is given up now. */
   const counts = state.commandVersion >= SINCE.failureTracking;
+  const takesAnyStream = state.commandVersion < SINCE.retryingOwnStreams;
   let count = queue.retries.values().reduce((sum, { length }) => sum + length, 0);
   for (const { key, incarnation, from: first, until } of events) {
     const stream = state.streams.get(key);
     const from = positionAt(stream?.gaps, first), to = positionAt(stream?.gaps, until);
     const isSame = stream?.incarnation === incarnation;
     const isThere = isSame && !stream.softDeleted &&
-      from >= earliestOf(stream) && from < to && to <= stream.tail;
+      from >= earliestOf(stream) && from < to && to <= stream.tail &&
+      (takesAnyStream || state.cursorSets.of(stream).includes(cursorSet));
     if (!isThere || count >= RETRIES_MAX) {
       if (!isThere && counts) queue.takeBack(isSame ? stream : undefined, to);
       missing.push(key);

@@ -76,4 +76,11 @@ for (const version of [9, 10]) {
     script.apply({ type: "backfill", ...OWN, mark: 0 });
     assert.deepEqual(work(), isNew ? ["demo/a 0-1", "demo/a 0-2"] : []);
   });
+
+  Deno.test(`retry only refuses a stream of others since version 10: ${version}`, () => {
+    const { open, retry, work } = given(version);
+    open({ links: ["demo/other"] });
+    assert.equal(retry(), !isNew);
+    assert.deepEqual(work(), isNew ? [] : ["demo/a 0-1"]);
+  });
 }
