@@ -26,7 +26,7 @@
  * | 7 | Workers can say that they begin to process events. From then on, other leases only count once for an event. A producer can replace an open stream. |
  * | 8 | Subscriptions count the events that are given up now, instead of all that ever were, and remember since when something fails. A lease can go on to the next stream of its group. |
  * | 9 | A fold can compact a stream. |
- * | 10 | A stored state that may be the only copy of deleted messages outlasts the binding of its fold, and forks inherit it. A snapshot can skip the message at which a fold that trims has failed. An event isn't processed once more after it was deleted. A retry and the search for existing messages keep each other's events. Only events of a subscription's own streams are processed once more. |
+ * | 10 | A stored state that may be the only copy of deleted messages outlasts the binding of its fold, and forks inherit it. A snapshot can skip the message at which a fold that trims has failed. An event isn't processed once more after it was deleted. A retry and the search for existing messages keep each other's events. Only events of a subscription's own streams are processed once more. A subscription forgets all about a stream that no longer belongs to it. |
  *
  * @module
  */
@@ -63,12 +63,13 @@ export const SINCE = {
   droppingDeletedRetries: 10,
   retriesDuringBackfill: 10,
   retryingOwnStreams: 10,
+  droppingStrays: 10,
 } as const;
 
 /** Commands that do something else since command version 6. */
 const CHANGED_IN_6 = new Set<Command["type"]>([
   ...["intend_bucket", "reserve"] as const,
-  ...["subscribe", "relink", "unsubscribe", "open_cursors", "relink_cursors"] as const,
+  ...["subscribe", "relink", "unsubscribe"] as const,
 ]);
 
 function isNewIn7(command: Command): boolean | undefined {
@@ -99,6 +100,8 @@ const CHANGED_IN_10 = new Set<Command["type"]>([
   "store_state",
   "fail_fold",
   "retry",
+  "relink_cursors",
+  "open_cursors",
   "backfill",
 ]);
 

@@ -15,7 +15,7 @@ import type { StreamKey } from "../types.ts";
 import { Pattern } from "./pattern.ts";
 import { ackOne, offerOne } from "./queue_commands.ts";
 import { configureQueue, type Cursor, CursorSet, isAhead, moveTo, offered } from "./cursor_set.ts";
-import { dropCursor } from "./cursor_table.ts";
+import { dropStrays, takeOver, unlessLinked } from "./strays.ts";
 
 /** Applies a new subscription, or a change to one. */
 export function applyOpenCursors(state: GroupData, command: CommandOf<"open_cursors">): Outcome {
@@ -37,12 +37,14 @@ export function applyOpenCursors(state: GroupData, command: CommandOf<"open_curs
   if (cursorSet !== known && command.past !== undefined) {
     cursorSet.past = { mark: 0, end: state.index, sinceMs: command.past };
   }
-  if (cursorSet === known) {
-    cursorSets.change(cursorSet, configure);
-  } else {
-    configure();
-    cursorSets.put(cursorSet);
-  }
+  takeOver(state, [wakeStream, parallel?.deadLetters], () => {
+    if (cursorSet === known) {
+      cursorSets.change(cursorSet, configure);
+    } else {
+      configure();
+      cursorSets.put(cursorSet);
+    }
+  });
   if (state.commandVersion >= SINCE.failureTracking && cursorSet.deadLetters !== deadLetters) {
     cursorSet.queue?.forgetAll();
   }
@@ -51,7 +53,7 @@ export function applyOpenCursors(state: GroupData, command: CommandOf<"open_curs
     cursorSet.isOver = true;
     cursorSets.begin(cursorSet, state.index);
   }
-  for (const stream of cursorSet.cursors.keys()) unlessLinked(state, cursorSet, stream);
+  dropStrays(state, cursorSet);
   return done;
 }
 
@@ -101,9 +103,10 @@ export function applyRelinkCursors(
 
 /** The cursor set of a subscription that a group may not know yet. */
 function cursorSetFor(
-  { cursorSets, commandVersion, index }: GroupData,
+  state: GroupData,
   { id, version, home, wakeStream, parallel, past }: CommandOf<"relink_cursors">,
 ): CursorSet | undefined {
+  const { cursorSets, commandVersion, index } = state;
   const known = cursorSets.get(id);
   if (known?.version === version) return known;
   if (home === undefined || commandVersion < SINCE.localLinks) return undefined;
@@ -111,13 +114,8 @@ function cursorSetFor(
   cursorSet.wakeStream = wakeStream;
   configureQueue(cursorSet, parallel);
   if (past !== undefined) cursorSet.past = { mark: 0, end: index, sinceMs: past };
-  cursorSets.put(cursorSet);
+  takeOver(state, [wakeStream, parallel?.deadLetters], () => cursorSets.put(cursorSet));
   return cursorSet;
-}
-
-/** Removes the cursor of a stream that doesn't belong to the subscription any more. */
-function unlessLinked({ cursorSets }: GroupData, cursorSet: CursorSet, stream: Stream): void {
-  if (!cursorSets.of(stream).includes(cursorSet)) dropCursor(cursorSet, stream);
 }
 
 /** Removes a deleted subscription. */

@@ -59,6 +59,36 @@ function retryBeforeBackfill({ script, open, retry, work }: Given): void {
   script.run("put demo/b body=b");
 }
 
+const FAILURES = { concurrency: 2, maxAttempts: 1, deadLetters: "demo/failures" };
+const OTHER = { id: "/other", version: 1 };
+
+/** Ways in which another subscription takes the stream away from patterns. */
+const TAKEOVERS: Record<string, (group: Given) => void> = {
+  "for failures": ({ open }) => open({ ...OTHER, parallel: { ...FAILURES, deadLetters: KEY } }),
+  "for wake events": ({ open }) => open({ ...OTHER, wakeStream: KEY }),
+  "for wake events, with its first link": ({ script }) => {
+    const change = { since: 0, revision: 1, home: 3, wakeStream: KEY, links: [] };
+    script.apply({ type: "relink_cursors", ...OTHER, ...change });
+  },
+};
+
+/** Unlinks two streams without cursors: an event of one was given up, and one of the other deleted. */
+function unlinkAfterLosses({ script, open }: Given): void {
+  open({ links: [KEY], parallel: FAILURES });
+  script.run(`post ${KEY} body=cd`);
+  const event = { key: KEY, incarnation: script.state.streams.get(KEY)?.incarnation ?? "" };
+  script.apply({ type: "offer_streams", ...OWN, generation: 1, limit: 1 });
+  script.apply({ type: "ack", ...OWN, generation: 1, end: { as: "failed" }, acks: [] });
+  script.apply({ type: "give_up", ...OWN, ...event, from: 2, to: 4 });
+  script.run("put demo/b");
+  open({ links: [KEY, "demo/b"], parallel: FAILURES });
+  script.run("post demo/b body=ab");
+  script.apply({ type: "retain", key: "demo/b", retention: { maxBytes: 1 } });
+  const incarnation = script.state.streams.get("demo/b")?.incarnation ?? "";
+  script.apply({ type: "trim", cuts: [{ key: "demo/b", incarnation, to: 2 }] });
+  open({ links: [], parallel: FAILURES });
+}
+
 for (const version of [9, 10]) {
   const isNew = version === 10;
 
@@ -82,5 +112,22 @@ for (const version of [9, 10]) {
     open({ links: ["demo/other"] });
     assert.equal(retry(), !isNew);
     assert.deepEqual(work(), isNew ? [] : ["demo/a 0-1"]);
+  });
+
+  for (const [name, takeOver] of Object.entries(TAKEOVERS)) {
+    Deno.test(`a stream ${name} only loses its cursors since version 10: ${version}`, () => {
+      const group = given(version);
+      group.open({ pattern: "**", parallel: FAILURES });
+      group.script.run(`post ${KEY} body=c`);
+      takeOver(group);
+      assert.deepEqual(group.work(), isNew ? [] : ["demo/a 2-3"]);
+    });
+  }
+
+  Deno.test(`open_cursors only forgets all about unlinked streams since version 10: ${version}`, () => {
+    const group = given(version);
+    unlinkAfterLosses(group);
+    const { deleted, queue } = group.script.state.cursorSets.get(OWN.id) ?? assert.fail();
+    assert.deepEqual([deleted?.size, queue?.givenUp], isNew ? [0, 0] : [1, 1]);
   });
 }

@@ -1,0 +1,54 @@
+/**
+ * A _stray_ is a stream that a cursor set refers to, but that doesn't belong to its subscription. The
+ * cursor set doesn't learn when such a stream grows or ends, so a replica that imports it would get
+ * another state than one that has applied the log.
+ *
+ * @module
+ */
+
+import { SINCE } from "../codec/codec.ts";
+import type { GroupData } from "../group_data.ts";
+import type { Stream } from "../stream.ts";
+import type { StreamKey } from "../types.ts";
+import type { CursorSet } from "./cursor_set.ts";
+import { dropCursor } from "./cursor_table.ts";
+
+/** Removes the cursor of a stream that doesn't belong to the subscription any more. */
+export function unlessLinked(
+  { cursorSets }: GroupData,
+  cursorSet: CursorSet,
+  stream: Stream,
+): void {
+  if (!cursorSets.of(stream).includes(cursorSet)) dropCursor(cursorSet, stream);
+}
+
+/** Call this after a change that can have taken any stream from a cursor set. */
+export function dropStrays(state: GroupData, cursorSet: CursorSet): void {
+  const { cursors, deleted, queue } = cursorSet;
+  const tables = state.commandVersion < SINCE.droppingStrays
+    ? [cursors]
+    : [cursors, deleted, queue?.failed];
+  for (const table of tables) {
+    for (const stream of table?.keys() ?? []) unlessLinked(state, cursorSet, stream);
+  }
+}
+
+/**
+ * Makes a change that gives a subscription its streams for wake events and failures. The patterns of
+ * other subscriptions can lose these streams, see `CursorIndex`.
+ */
+export function takeOver(
+  state: GroupData,
+  keys: readonly (StreamKey | undefined)[],
+  change: () => void,
+): void {
+  const before = keys.flatMap((key) => {
+    const stream = key === undefined ? undefined : state.streams.get(key);
+    return stream === undefined ? [] : [{ stream, cursorSets: state.cursorSets.of(stream) }];
+  });
+  change();
+  if (state.commandVersion < SINCE.droppingStrays) return;
+  for (const { stream, cursorSets } of before) {
+    for (const cursorSet of cursorSets) unlessLinked(state, cursorSet, stream);
+  }
+}
