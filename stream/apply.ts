@@ -4,6 +4,7 @@
  * @module
  */
 
+import { SINCE } from "./codec/codec.ts";
 import { COLD_HANDLERS } from "./cold/apply.ts";
 import type { Command, COMMANDS, Handlers } from "./commands.ts";
 import { FOLD_HANDLERS } from "./folds/apply.ts";
@@ -11,6 +12,7 @@ import type { GroupData } from "./group_data.ts";
 import type { Outcome } from "./outcomes.ts";
 import { PLACEMENT_HANDLERS } from "./placement.ts";
 import { SUBSCRIPTION_HANDLERS } from "./subscriptions/apply.ts";
+import { repairCursorSets } from "./subscriptions/strays.ts";
 import { WRITE_HANDLERS } from "./write/apply.ts";
 
 const HANDLERS: Handlers<typeof COMMANDS> = {
@@ -20,6 +22,9 @@ const HANDLERS: Handlers<typeof COMMANDS> = {
   ...FOLD_HANDLERS,
   ...PLACEMENT_HANDLERS,
   use_version(state, { version }) {
+    if (state.commandVersion < SINCE.droppingStrays && version >= SINCE.droppingStrays) {
+      repairCursorSets(state);
+    }
     // The leader may not know that an earlier leader has already written the same command.
     state.commandVersion = Math.max(state.commandVersion, version);
     return { ok: "done" };

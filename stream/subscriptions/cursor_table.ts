@@ -138,7 +138,7 @@ export class CursorTable {
     }
   }
 
-  /** Called when all cursor sets were read from an export. */
+  /** Called when all cursor sets were read from an export, or repaired. */
   restored(): void {
     for (const cursorSet of this.#byId.values()) {
       if (cursorSet.open > 0) this.#withBacklog.add(cursorSet);

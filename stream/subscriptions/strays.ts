@@ -12,6 +12,7 @@ import type { Stream } from "../stream.ts";
 import type { StreamKey } from "../types.ts";
 import type { CursorSet } from "./cursor_set.ts";
 import { dropCursor } from "./cursor_table.ts";
+import type { Queue } from "./queue.ts";
 
 /** Removes the cursor of a stream that doesn't belong to the subscription any more. */
 export function unlessLinked(
@@ -50,5 +51,44 @@ export function takeOver(
   if (state.commandVersion < SINCE.droppingStrays) return;
   for (const { stream, cursorSets } of before) {
     for (const cursorSet of cursorSets) unlessLinked(state, cursorSet, stream);
+  }
+}
+
+/**
+ * Removes the strays that earlier command versions allow. What an import derives from the cursors is
+ * derived again, so that replicas agree whether or not they have begun with a RaftSnapshot.
+ */
+export function repairCursorSets(state: GroupData): void {
+  const { cursorSets } = state;
+  for (const cursorSet of cursorSets.all()) {
+    const { cursors, deleted, queue } = cursorSet;
+    for (const table of [cursors, deleted, queue?.failed, queue?.retries]) {
+      for (const stream of table?.keys() ?? []) {
+        const isGone = stream.ended || stream.softDeleted;
+        if (!isGone && cursorSets.of(stream).includes(cursorSet)) continue;
+        dropCursor(cursorSet, stream);
+        // A retry can be in the queue without a cursor.
+        queue?.remove(stream, 0);
+      }
+    }
+    if (queue !== undefined) repairQueue(cursorSet, queue, state.stampMs);
+    cursorSet.open = 0;
+    for (const [{ tail }, { position }] of cursors) if (position < tail) cursorSet.open++;
+    if ((queue?.free.size ?? cursorSet.open) > 0) cursorSets.begin(cursorSet, state.index);
+  }
+  cursorSets.restored();
+}
+
+function repairQueue({ cursors }: CursorSet, queue: Queue, stampMs: number): void {
+  for (const stream of queue.retries.keys()) {
+    if (cursors.has(stream)) continue;
+    cursors.set(stream, { position: stream.tail, claimedBy: 0, offered: 0, sinceMs: stampMs });
+  }
+  for (const [stream, { position, claimedBy }] of cursors) {
+    if (claimedBy === 0 && (position < stream.tail || queue.retries.has(stream))) queue.add(stream);
+  }
+  // An import keeps the turn of a worker whose stream has ended.
+  for (const generation of queue.turns.keys()) {
+    if (!queue.claims.has(generation)) queue.turns.delete(generation);
   }
 }

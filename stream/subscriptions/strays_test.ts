@@ -131,3 +131,49 @@ for (const version of [9, 10]) {
     assert.deepEqual([deleted?.size, queue?.givenUp], isNew ? [0, 0] : [1, 1]);
   });
 }
+
+/** Histories that leave strays before version 10, and what workers get after the move to it. */
+const DAMAGES: Record<string, [(group: Given) => void, string[]]> = {
+  "a retry without a cursor": [retryBeforeBackfill, ["demo/b 0-1", "demo/a 0-1"]],
+  "a deleted stream without a cursor": [(group) => {
+    retryBeforeBackfill(group);
+    group.script.apply({ type: "delete", key: KEY });
+  }, ["demo/b 0-1"]],
+  "a stream of others that has grown": [({ script, open, retry }) => {
+    open({});
+    retry();
+    script.run(`post ${KEY} body=c`);
+  }, []],
+  "a stream that has grown before it was linked": [({ script, open, retry }) => {
+    open({});
+    retry();
+    script.run(`post ${KEY} body=c`);
+    open({ links: [KEY] });
+  }, ["demo/a 0-1", "demo/a 2-3"]],
+  "a deleted stream that a worker has in its second turn": [({ script, open, retry }) => {
+    open({ links: ["demo/b"] });
+    script.run("put demo/b body=b");
+    retry();
+    script.apply({ type: "offer_streams", ...OWN, generation: 1, limit: 1 });
+    const acks = [{ key: "demo/b", offset: 1 }];
+    script.apply({ type: "ack", ...OWN, generation: 1, end: { as: "done" }, next: true, acks });
+    script.apply({ type: "delete", key: KEY });
+  }, []],
+  "losses of unlinked streams": [(group) => {
+    unlinkAfterLosses(group);
+    for (const key of [KEY, "demo/b"]) group.script.apply({ type: "delete", key });
+  }, []],
+};
+
+for (const [name, [damage, expected]] of Object.entries(DAMAGES)) {
+  Deno.test(`version 10 repairs ${name}, on a live and on an imported replica`, async () => {
+    const group = given(9), { script } = group;
+    damage(group);
+    const copy = await imported(script.state);
+    script.run("use 10");
+    copy.apply({ type: "use_version", version: 10 }, script.state.index, script.state.stampMs);
+    assert.deepEqual(liveState(copy), liveState(script.state));
+    await assertRestorable(script);
+    assert.deepEqual(group.work(), expected);
+  });
+}
