@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { parseOffset } from "../../protocol/mod.ts";
+import { formatOffset, parseOffset } from "../../protocol/mod.ts";
 import { appendOf, createOf } from "../../tests/fixtures/commands.ts";
 import { DONE, givenSubscriptions } from "../../tests/fixtures/subscriptions.ts";
 import { retryEvents } from "./retry.ts";
@@ -67,5 +67,17 @@ Deno.test("other messages in the stream for failures don't matter, however long 
   await note("x".repeat(600_000));
   await fail("demo/b");
   assert.deepEqual(await retryAll(), { events: 2, gone: 0, got: ["a", "b"] });
+  driver.stop();
+});
+
+Deno.test("a message in the stream for failures can't give workers a stream of others", async () => {
+  const { clock, streams, driver, write, note, retryAll } = await given();
+  await write("demo/private/a");
+  const request = { key: "demo/private/a", from: "start", maxBytes: 1, touch: false } as const;
+  const read = await clock.until(Promise.resolve(streams.read(request)));
+  const { incarnation, tail } = "plan" in read ? read.plan.facts : assert.fail();
+  const event = { incarnation, offset: formatOffset(0), end_offset: formatOffset(tail) };
+  await note({ subscription: "workers", stream: "private/a", ...event });
+  assert.deepEqual(await retryAll(), { events: 0, gone: 1, got: [] });
   driver.stop();
 });
