@@ -202,8 +202,8 @@ export class CursorTable {
     cursor.sinceMs = stampMs;
     if (known === undefined) cursors.set(stream, cursor);
     cursorSet.open++;
+    this.#withBacklog.add(cursorSet);
     if (queue !== undefined) {
-      this.#withBacklog.add(cursorSet);
       // Its worker gets these events, too, or gives it back.
       if (cursor.claimedBy !== 0) return;
       enqueue(cursorSet, queue, stream, cursor);

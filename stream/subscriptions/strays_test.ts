@@ -177,3 +177,15 @@ for (const [name, [damage, expected]] of Object.entries(DAMAGES)) {
     assert.deepEqual(group.work(), expected);
   });
 }
+
+Deno.test("waiting() finds new events of a backlog that began with `concurrency`", async () => {
+  const { script, open, retry } = given(10);
+  const waiting = () => Array.from(script.state.cursorSets.waiting(), ({ id }) => id);
+  open({ pattern: "**" });
+  retry();
+  assert.deepEqual(waiting(), []);
+  open({ pattern: "**", parallel: undefined });
+  script.run(`post ${KEY} body=c`);
+  assert.deepEqual(waiting(), [OWN.id]);
+  await assertRestorable(script);
+});
