@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { isLong } from "../../tests/long.ts";
-import { sinceOf } from "../codec/codec.ts";
+import { SINCE, sinceOf } from "../codec/codec.ts";
 import { newSlab } from "../hot/log.ts";
 import { GroupState } from "../state.ts";
 import { type ColdStep, coldStep, takeColdStep } from "../testing/cold_steps_test.ts";
@@ -79,13 +79,7 @@ async function fixedStates(): Promise<GroupState[]> {
 
 /**
  * Whether a cursor set refers to a stream that it doesn't follow, or offers one without a cursor. An
- * import can't restore that. Commands can lead there in these ways, and only a new command version
- * may change what they do:
- *
- * - `retry` of an event whose stream no longer belongs to the subscription.
- * - `open_cursors` without a stream that has no cursor, but events that were deleted or given up.
- * - `open_cursors` with a stream for failures that another subscription's pattern has matched so far.
- * - `backfill` of a stream whose only event is one that is processed once more.
+ * import can't restore that. Only earlier command versions lead there, see `subscriptions/strays.ts`.
  */
 function hasStrayStream({ cursorSets }: GroupState): boolean {
   return [...cursorSets.all()].some((cursorSet) => {
@@ -102,23 +96,24 @@ interface Extras {
   readonly cold: ColdStep | undefined;
 }
 
-/** Returns whether the history can go on. */
 function take(
   script: Script,
   { waitMs, command }: Step,
   feature: Feature,
   extras?: Extras,
-): boolean {
+): void {
   script.stampMs += waitMs;
   script.apply(command);
   for (const choices of extras?.features ?? []) {
     const next = featureCommand(script.state, feature, choices);
     if (next === undefined || sinceOf(next) > script.state.commandVersion) continue;
     script.apply(next);
-    if (hasStrayStream(script.state)) return false;
+    if (script.state.commandVersion < SINCE.droppingStrays && hasStrayStream(script.state)) {
+      script.apply({ type: "use_version", version: SINCE.droppingStrays });
+    }
+    assert.ok(!hasStrayStream(script.state), `${next.type} has left a stray`);
   }
   if (extras?.cold !== undefined) takeColdStep(script, extras.cold);
-  return true;
 }
 
 Deno.test("GroupState.import() restores the live objects as they were when the export began", async () => {
@@ -153,7 +148,7 @@ Deno.test("GroupState.import() restores the live objects as they were when the e
         const running = state.export(1);
         const pieces = [running.next().value as Uint8Array];
         for (const [i, step] of steps.slice(at, at + overlap).entries()) {
-          if (!take(script, step, feature, extras[at + i])) return;
+          take(script, step, feature, extras[at + i]);
           for (let pulls = 0; pulls < i * i; pulls++) {
             pieces.push(
               running.next().value ?? new Uint8Array(),

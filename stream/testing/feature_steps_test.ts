@@ -63,7 +63,7 @@ function parallelOf(one: Choose) {
   const parallel = {
     concurrency: one(1, 3),
     maxAttempts: one(1, 2, undefined),
-    deadLetters: one("work/k", "work/k", undefined),
+    deadLetters: one("work/k", "work/k", "demo/b", undefined),
   };
   return one(parallel, parallel, undefined);
 }
@@ -235,7 +235,7 @@ const CURSORS: Maker[] = [
     return {
       ...{ type: "open_cursors", id, version: known?.version ?? index, revision: index, home: 3 },
       pattern: known === undefined ? one("**", "**", undefined) : known.pattern?.text,
-      wakeStream: known === undefined ? one(undefined, "demo/wake") : known.wakeStream,
+      wakeStream: known === undefined ? one(undefined, "demo/wake", "demo/a") : known.wakeStream,
       parallel: one(known?.queue?.settings ?? parallelOf(one), parallelOf(one)),
       past: known === undefined ? one(undefined, 0) : undefined,
       links: one([], KEYS.slice(0, 4)),
@@ -265,7 +265,7 @@ const CURSORS: Maker[] = [
     return { type: "give_up", id, version, key, incarnation, from, to: tail };
   },
   (state, one) => {
-    const stream = streamOf(state, one), cursorSet = stream && one(...state.cursorSets.of(stream));
+    const stream = streamOf(state, one), cursorSet = one(...state.cursorSets.all());
     if (cursorSet === undefined || stream === undefined) return undefined;
     const { id, version } = cursorSet, { key, incarnation, gaps, tail } = stream;
     const events = [{ key, incarnation, from: offsetAt(gaps, 0), until: offsetAt(gaps, tail) }];
