@@ -138,7 +138,7 @@ export class CursorTable {
     }
   }
 
-  /** Called when all cursor sets were read from an export. */
+  /** Called when all cursor sets were read from an export, or repaired. */
   restored(): void {
     for (const cursorSet of this.#byId.values()) {
       if (cursorSet.open > 0) this.#withBacklog.add(cursorSet);
@@ -183,12 +183,8 @@ export class CursorTable {
     index: number,
     stampMs: number,
   ): void {
-    const cursor = cursorSet.cursors.get(stream);
-    if (cursor === undefined && position < stream.tail) {
+    if (!cursorSet.cursors.has(stream) && position < stream.tail) {
       this.#open(cursorSet, stream, position, index, stampMs);
-    } else if (cursor?.claimedBy === 0 && cursor.position >= stream.tail) {
-      // Its worker was faster.
-      cursorSet.cursors.delete(stream);
     }
   }
 
@@ -206,8 +202,8 @@ export class CursorTable {
     cursor.sinceMs = stampMs;
     if (known === undefined) cursors.set(stream, cursor);
     cursorSet.open++;
+    this.#withBacklog.add(cursorSet);
     if (queue !== undefined) {
-      this.#withBacklog.add(cursorSet);
       // Its worker gets these events, too, or gives it back.
       if (cursor.claimedBy !== 0) return;
       enqueue(cursorSet, queue, stream, cursor);
