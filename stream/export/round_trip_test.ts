@@ -161,7 +161,9 @@ Deno.test("GroupState.import() restores the live objects as they were when the e
       }
     },
   );
-  await fc.assert(property, { numRuns: isLong ? 3000 : 150 });
+  // Shrinking these histories takes many minutes, and a failure prints its seed anyway.
+  const runs = isLong ? { numRuns: 3000 } : { numRuns: 150, seed: 1 };
+  await fc.assert(property, { ...runs, endOnFailure: true });
 
   // A field that nothing sets could be lost unnoticed. The fixed history has those that chance can miss.
   for (const state of await fixedStates()) liveState(state, seen);
