@@ -16,11 +16,11 @@
  * @module
  */
 
-import type { UrsulaNode } from "./server/embed.ts";
+import type { UrsulaNode } from "./server/ursula_node.ts";
 import { requireRuntime } from "./io/runtime.ts";
 import type { ConfigInput } from "./node/config/mod.ts";
 
-export type { ListenAddress, UrsulaNode } from "./server/embed.ts";
+export type { ListenAddress, UrsulaNode } from "./server/ursula_node.ts";
 export type {
   ClusterConfig,
   ClusterPeer,

@@ -43,6 +43,7 @@ import type { HttpHeaders, HttpRequest } from "../http/request.ts";
 import { Samples } from "../http/metrics/history.ts";
 import { renewNetwork, Security, type SecuritySetup } from "./security.ts";
 import { type PlaneSetup, settingsOf } from "./settings.ts";
+import type { ListenAddress, UrsulaNode } from "./ursula_node.ts";
 import { type Machine, systemMachine } from "./machine.ts";
 import type { HttpSettings } from "../http/settings.ts";
 import type { NodeIdentity } from "../http/metrics/context.ts";
@@ -55,44 +56,6 @@ export const VERSION: string = config.version;
 const LEADERS_MS_MAX = 500;
 /** How long a new node waits for leaders: its groups must first elect them, or add it. */
 const FIRST_LEADERS_MS_MAX = 5_000;
-
-/** Address of a node. */
-export interface ListenAddress {
-  /** URL with the scheme, host and port. */
-  readonly url: string;
-  /** IP address. */
-  readonly hostname: string;
-  /** Port. */
-  readonly port: number;
-}
-
-/** A node in this process. */
-export interface UrsulaNode {
-  /**
-   * Handles a request of the Durable Streams Protocol. Pass it to `Deno.serve`, or call it from a
-   * router. Don't change the bytes of response bodies, because they can be the node's own memory.
-   */
-  readonly fetch: (request: Request) => Promise<Response>;
-  /** Resolves when the node has stopped. If it couldn't continue, the value is the reason. */
-  readonly closed: Promise<Error | undefined>;
-  /** Listens at the configured or another address. @throws if it is in use */
-  listen(address?: { readonly hostname?: string; readonly port?: number }): Promise<ListenAddress>;
-  /**
-   * Starts the admin API, which can change the cluster, at the configured or another address.
-   *
-   * @throws if it is in use, or not on loopback and without an auth file
-   */
-  listenAdmin(address?: { readonly hostname?: string; readonly port?: number }): Promise<
-    ListenAddress
-  >;
-  /**
-   * Reads the auth file and the certificates again, like the program after `SIGHUP`. If they are
-   * wrong, this logs an error, and the node keeps using the previous ones. Never rejects.
-   */
-  reload(): Promise<void>;
-  /** Finishes all requests, makes their data durable and stops. Can be called repeatedly. */
-  close(): Promise<void>;
-}
 
 /** Starts a node in this program, with defaults for missing options. It logs to standard error. */
 export async function createNode(input: ConfigInput = {}): Promise<UrsulaNode> {

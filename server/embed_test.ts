@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { cp, readdir } from "node:fs/promises";
 import { startS3 } from "../tests/cold/s3_servers.ts";
 import { eventually } from "../tests/http/expect.ts";
-import { createNode, type UrsulaNode } from "./embed.ts";
+import { createNode } from "./embed.ts";
+import type { UrsulaNode } from "./ursula_node.ts";
 import { authFileOf } from "../tests/fixtures/tokens.ts";
 
 const TYPE = { "content-type": "text/plain" };

@@ -15,7 +15,8 @@ import { asksForTokens, type Config } from "../node/config/mod.ts";
 import { readCommandLine } from "../node/config/cli.ts";
 import { createLog, type Log } from "../node/log.ts";
 import { decodeText } from "../protocol/mod.ts";
-import { type ListenAddress, startNode, type UrsulaNode, VERSION } from "./embed.ts";
+import { startNode, VERSION } from "./embed.ts";
+import type { ListenAddress, UrsulaNode } from "./ursula_node.ts";
 import { exit, exitWithin } from "./exit.ts";
 import { StandardError } from "./standard_error.ts";
 

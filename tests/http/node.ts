@@ -5,7 +5,8 @@
  * @module
  */
 
-import { startNode, type UrsulaNode } from "../../server/embed.ts";
+import { startNode } from "../../server/embed.ts";
+import type { UrsulaNode } from "../../server/ursula_node.ts";
 import { parseFlags } from "../../node/config/cli.ts";
 import { resolveConfig } from "../../node/config/resolve.ts";
 import { createLog } from "../../node/log.ts";

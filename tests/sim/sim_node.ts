@@ -5,7 +5,8 @@ import type { Store } from "../../node/formation/store.ts";
 import type { LogLevel } from "../../node/log.ts";
 import type { ConfigInput, Io, Probe, ShardRuntime } from "../../node/mod.ts";
 import type { Webhooks } from "../../node/subscriptions/delivery.ts";
-import { startNode, type UrsulaNode } from "../../server/embed.ts";
+import { startNode } from "../../server/embed.ts";
+import type { UrsulaNode } from "../../server/ursula_node.ts";
 import type { Machine } from "../../server/machine.ts";
 import {
   type ColdBackend,
