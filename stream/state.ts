@@ -45,8 +45,8 @@ export interface ListedStream {
 }
 
 /**
- * The replicated state of a group, with everything that other folders ask or tell it. See `mod.ts` for
- * how to use it. Replicated data only changes in {@linkcode GroupState.apply}.
+ * The replicated state of a group, with everything that other folders ask or tell it.
+ * Replicated data only changes in {@linkcode GroupState.apply}.
  */
 export class GroupState extends GroupData {
   /** Number of streams, including soft-deleted ones. */

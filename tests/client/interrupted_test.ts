@@ -39,7 +39,7 @@ async function shown(name: string): Promise<{ text: string; restarts: number }> 
   }
 }
 
-/** The same for a page that follows a pattern. */
+/** Reads like a page that follows a pattern. */
 async function followed(pattern: string): Promise<string> {
   let text = "";
   let known: string | undefined;

@@ -19,7 +19,7 @@ export interface Stage {
   readonly name: string;
   /** Arguments for `deno`. */
   readonly args: readonly string[];
-  /** See {@linkcode Tally}. */
+  /** How it reports its result. */
   readonly tally: Tally;
   /** Directories of its test files. They are the last arguments. */
   readonly folders?: readonly string[];

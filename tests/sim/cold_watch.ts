@@ -66,13 +66,13 @@ export class ColdWatch implements ReplicaLook {
     };
   }
 
-  /** See {@linkcode ReplicaLook}. */
+  /** A replica is the first one that has applied a command. */
   applied: ReplicaLook["applied"] = (group, command, state) => {
     const [node] = this.#world.nodes();
     this.objects.applied(group, command, state, node?.formationId ?? "");
   };
 
-  /** See {@linkcode ReplicaLook}. */
+  /** A replica has started, or has loaded a RaftSnapshot. */
   began: ReplicaLook["began"] = (group, state) => {
     const { cold } = state;
     const unpin = cold.unpin.bind(cold);

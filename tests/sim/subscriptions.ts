@@ -28,7 +28,7 @@ const PATTERNS: readonly (readonly [string, RegExp])[] = [
   ["*", /^_default\/[^/]+$/],
   ["**", /^/],
 ];
-/** The same for subscriptions of the bucket `subs`. */
+/** Patterns of subscriptions in the bucket `subs`, and the keys that they match. */
 const PATTERNS_IN_BUCKET: readonly (readonly [string, RegExp])[] = [
   ["*", /^subs\/[^/]+$/],
   ["**", /^subs\//],
