@@ -1,3 +1,4 @@
+import { SINCE } from "../stream/mod.ts";
 import { FoldExecutor } from "../folds/mod.ts";
 import type { Clock, Disk, LogLine, Network, Random, Tracer } from "../io/mod.ts";
 import type { Group, Unavailable } from "../group/mod.ts";
@@ -163,7 +164,11 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
     this.keys = new KeyStore(access, clock, random);
     this.subscriptions = new Subscriptions(access, clock, random, streams);
     this.#foldExecutor = io.foldExecutor ?? new FoldExecutor(io);
-    this.folds = new Folds(access, clock, streams, this.#foldExecutor);
+    const hasOlderNodes = (): boolean =>
+      peers.nodes.some((id) =>
+        (peers.peer(id)?.commandVersions.max ?? Infinity) < SINCE.spareStates
+      );
+    this.folds = new Folds(access, clock, streams, this.#foldExecutor, hasOlderNodes);
 
     // What runs without a request.
     const executor = this.#foldExecutor;

@@ -1,3 +1,4 @@
+import { bucketOf } from "../../protocol/mod.ts";
 import {
   BUILTIN_FOLDS,
   type BuiltinFold,
@@ -44,15 +45,19 @@ export class Folds {
   readonly #clock: Clock;
   readonly #streams: Pick<Streams, "findGroup">;
   readonly #executor: Pick<FoldExecutor, "check">;
+  readonly #hasOlderNodes: () => boolean;
   /** By bucket: the last change that some groups don't have, and those that have it. */
   readonly #propagating = new Map<string, { version: number; groups: Set<number> }>();
 
+  /** @param hasOlderNodes whether a node with a release from before spare states is connected */
   constructor(
     access: GroupAccess,
     clock: Clock,
     streams: Pick<Streams, "findGroup">,
     executor: Pick<FoldExecutor, "check">,
+    hasOlderNodes: () => boolean = () => false,
   ) {
+    this.#hasOlderNodes = hasOlderNodes;
     this.#access = access;
     this.#clock = clock;
     this.#streams = streams;
@@ -72,7 +77,8 @@ export class Folds {
   ): Promise<FoldChangeResult> {
     const group = await this.#groupOf(key);
     if (typeof group !== "number") return group;
-    return foldingOf(
+    const refusal = this.#hasOlderNodes() ? await this.#refuseMove(group, key, request) : undefined;
+    return refusal ?? foldingOf(
       await this.#submit(group, { type: "fold", key, incarnation, ...how(request) }),
     );
   }
@@ -108,6 +114,24 @@ export class Folds {
     const group = await this.#groupOf(question.key);
     if (typeof group !== "number") return group;
     return await this.#access.ask(group, "state", question);
+  }
+
+  /**
+   * Refuses to move a fold between a stream and its bucket if its state may be the only copy of deleted
+   * messages. A leader of this release decides that itself, but an older one would drop the state.
+   */
+  async #refuseMove(
+    group: number,
+    key: StreamKey,
+    request: FoldRequest | undefined,
+  ): Promise<FoldChangeResult | undefined> {
+    const found = await this.#access.ask(group, "state", { key, touch: false, wantsState: false });
+    if (isUnavailable(found)) return found;
+    const { facts, folded } = found;
+    if (facts === undefined || folded?.isBucket !== (request !== undefined)) return undefined;
+    if (facts.earliest === 0 && facts.retention === undefined) return undefined;
+    const ofBucket = await this.bucketFold(bucketOf(key));
+    return isUnavailable(ofBucket) ? ofBucket : ofBucket && { refused: "upgrade_unfinished" };
   }
 
   /** If there is no stream, its home group knows whether there was one. */
