@@ -308,7 +308,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     fallbackText: "none",
     help: "URLs that /v1/proxy can send requests to",
     details:
-      "`*` stands for any text, as in `https://api.openai.com/*`, and all other characters for themselves.",
+      "`*` stands for any text, as in `https://api.openai.com/*`, and all other characters for themselves. A URL without a query allows any query.",
     repeatable: true,
   },
   ...SECURITY_OPTIONS,
