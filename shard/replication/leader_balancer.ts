@@ -351,6 +351,8 @@ export function transferTargetOf(
 export class LeaderChanges {
   readonly #log: LogLine;
   #known: ReadonlyMap<number, MemberId | undefined> = new Map();
+  /** The groups that had no leader at the last check. */
+  readonly #vacant = new Set<number>();
 
   constructor(log: LogLine) {
     this.#log = log;
@@ -364,7 +366,11 @@ export class LeaderChanges {
     const before = this.#known;
     const known = this.#known = new Map<number, MemberId | undefined>();
     for (const group of groups) {
-      const { leader, membership: { voters, learners } } = group.status();
+      const { leader: current, membership: { voters, learners } } = group.status();
+      // A planned transfer leaves a group without a leader for a moment, which is no reason to warn.
+      const leader = current ?? (this.#vacant.has(group.id) ? undefined : before.get(group.id));
+      if (current === undefined) this.#vacant.add(group.id);
+      else this.#vacant.delete(group.id);
       // A replica that was removed hears no more of the group.
       if (!voters.includes(group.member) && !learners.includes(group.member)) continue;
       if (!before.has(group.id) || before.get(group.id) !== leader) changed++;

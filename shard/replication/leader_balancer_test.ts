@@ -377,6 +377,21 @@ Deno.test("LeaderChanges tells in one line what changed since the last check", (
   ]);
 });
 
+Deno.test("LeaderChanges doesn't warn of the moment in which a leadership is handed over", () => {
+  const lines: string[] = [];
+  const changes = new LeaderChanges((line, level = "info") => lines.push(`${level} ${line}`));
+  const membership = { voters: ["1.a"], learners: [] };
+  for (const leader of ["1.a", undefined, "2.b", undefined, undefined, undefined]) {
+    const group = { id: 0, member: "1.a", status: () => ({ leader, membership }) };
+    changes.check([group as unknown as Group]); // all it uses
+  }
+  assert.deepEqual(lines, [
+    "info leaders changed in 1 of 1 groups: node 1 leads 1",
+    "info leaders changed in 1 of 1 groups: node 2 leads 1",
+    "warn leaders changed in 1 of 1 groups: 1 have no leader",
+  ]);
+});
+
 Deno.test("moveTowards() names the leader, and alone changes the members from then on", () => {
   const { group, done } = given({ id: 0 });
   const balancer = new LeaderBalancer(peersWith({ 2: "b", 3: "a" }), true);
