@@ -121,6 +121,8 @@ export interface Plan {
   readonly subscriptions?: number;
   /** Number of streams with folds. @default 0 */
   readonly folds?: number;
+  /** Names of rows of `FEATURES`. They need the real folds and webhooks, so not with the two above. */
+  readonly features?: readonly string[];
   readonly buckets: readonly string[];
   /** Number of streams per client, and of shared ones. */
   readonly ownStreams: number;

@@ -29,6 +29,7 @@ import { troubleCold } from "./cold_faults.ts";
 import { sharedBucket, SimBuckets } from "./cold_store.ts";
 import { ColdWatch } from "./cold_watch.ts";
 import { strike } from "./faults.ts";
+import { FeatureRun } from "./features/run.ts";
 import { Folding } from "./folds.ts";
 import type { LiveReader } from "./live_reader.ts";
 import { establish } from "./membership_faults.ts";
@@ -65,8 +66,8 @@ export interface SimulationOptions {
   readonly nodes?: number;
   /** Receives every line of the trace immediately. */
   readonly print?: (line: string) => void;
-  /** Replaces the plan of the seed. */
-  readonly plan?: (drawn: Plan) => Plan;
+  /** Replaces the plan of the seed. Its random numbers change nothing else in the run. */
+  readonly plan?: (drawn: Plan, random: SimRandom) => Plan;
   /** Called for each new group, before the checkers use it. Tests add bugs here. */
   readonly onGroup?: (group: Group) => void;
   /** Returns the cold store that a node uses. Tests add bugs here. */
@@ -127,6 +128,8 @@ class Simulation implements ClusterWorld {
   readonly #cold: ColdWatch | undefined;
   readonly #subscribers: Subscribers;
   readonly #folding: Folding;
+  /** Undefined if the plan has none. */
+  readonly #features: FeatureRun | undefined;
   #clients: Promise<void>[] = [];
   #failure: Error | undefined;
   readonly #waiting = new Set<{ left: number; over: () => boolean; resolve: () => void }>();
@@ -138,8 +141,9 @@ class Simulation implements ClusterWorld {
 
   constructor(seed: number, options: SimulationOptions) {
     this.#random = new SimRandom(seed);
-    const drawn = drawPlan(this.#random.fork(), options.nodes);
-    this.plan = options.plan?.(drawn) ?? drawn;
+    const planning = this.#random.fork();
+    const drawn = drawPlan(planning, options.nodes);
+    this.plan = options.plan?.(drawn, planning.fork()) ?? drawn;
     const { nodes, cluster } = this.plan;
     this.trace = new Trace(this.clock, options.print);
     this.trace.line(JSON.stringify(this.plan));
@@ -166,7 +170,8 @@ class Simulation implements ClusterWorld {
         watch.undecided.add(over, () => this.clock.monotonicMs(), decided);
       }),
     });
-    const { subscriptions = 0, folds = 0 } = this.plan;
+    const { subscriptions = 0, folds = 0, features } = this.plan;
+    this.#features = features && new FeatureRun(this, planning.fork(), features);
     this.#subscribers = new Subscribers(this, new SimRandom(seed), subscriptions);
     this.#folding = new Folding(this, new SimRandom(seed), folds);
     const latencyMsMax = this.plan.cold?.latencyMsMax ?? 1;
@@ -184,20 +189,25 @@ class Simulation implements ClusterWorld {
       return client;
     });
     const publishers = this.#publish();
-    for (const others of [this.#subscribers.run(), this.#folding.run()]) {
+    const features = this.#features;
+    for (const others of [this.#subscribers.run(), this.#folding.run(), features?.run()]) {
+      if (others === undefined) continue;
       others.catch((error) => this.fail(error));
       this.#clients.push(others);
     }
+    if (features !== undefined) await this.#drive(features.warm());
     const cold = troubleCold(this, this.#cold?.bucket, this.#random.fork());
     cold.catch((error) => this.fail(error));
     await this.#strike(random);
     await this.#drive(cold);
     await this.#drive(this.events(random.below(500)));
+    if (features !== undefined) await this.#drive(features.used());
     this.draining = true;
     await this.#drive(Promise.all(this.#clients));
     for (const node of this.serving) await this.#drive(proveProgress(this, node, `n${node.id}`));
     await this.#drive(this.#subscribers.settle(), TROUBLE_MS_MAX);
     await this.#drive(this.#folding.settle(), TROUBLE_MS_MAX);
+    await this.#auditFeatures();
     await this.#drive(pause(this, SETTLE_MS));
     this.#checkDecided();
     this.namespace.settle();
@@ -206,10 +216,12 @@ class Simulation implements ClusterWorld {
     await this.#drive(auditObjects(this), TROUBLE_MS_MAX);
     await this.#drive(auditBackups(this), TROUBLE_MS_MAX);
     if (this.plan.cold?.sweepsOut) await this.#drive(auditOrphans(this));
+    if (features !== undefined) await this.#drive(features.endCalm());
     await this.#turnOver(publishers);
   }
 
   end(): void {
+    this.#features?.end();
     for (const node of this.nodes) {
       if (node.running) node.kill();
       this.trace.disk(node.disk);
@@ -324,12 +336,14 @@ class Simulation implements ClusterWorld {
         if (reason instanceof DiskError) return;
         this.fail(new Violation("life", `node ${node.id} ends: ${reason.message}`));
       },
-      webhooks: (clock) => this.#subscribers.webhooks(clock),
+      onLine: (node, level, line) => this.#features?.onLine(node, level, line),
+      webhooks: (clock) => (this.#features?.receiver ?? this.#subscribers).webhooks(clock),
       foldExecutor: (clock) => this.plan.folds ? this.#folding.foldExecutor(clock) : undefined,
       onUp: (runtime) => this.#options.onUp?.(runtime),
       coldLook: cold && ((node) => cold.look(node.id)),
       onStore: this.#options.onStore,
     });
+    this.#features?.equip(node);
     const { skewMsMax = 0 } = this.plan.cluster ?? {};
     if (skewMsMax > 0) {
       node.machine.wallOffsetMs += Math.round((2 * world.random.next() - 1) * skewMsMax);
@@ -352,6 +366,10 @@ class Simulation implements ClusterWorld {
     for (const node of this.serving) {
       for (const publisher of publishers) await this.#drive(publisher.audit(node));
     }
+  }
+
+  async #auditFeatures(): Promise<void> {
+    if (this.#features !== undefined) await this.#drive(this.#features.audit(), TROUBLE_MS_MAX);
   }
 
   async #strike(random: SimRandom): Promise<void> {
@@ -413,6 +431,7 @@ class Simulation implements ClusterWorld {
     for (const node of nodes) await this.#drive(readAll(this, node));
     await this.#auditPublished(publishers);
     await this.#drive(this.#folding.audit(), TROUBLE_MS_MAX);
+    await this.#auditFeatures();
     await this.#all(this.nodes, (node) => node.stop());
   }
 
@@ -461,6 +480,7 @@ class Simulation implements ClusterWorld {
     } else {
       this.#watch.look(this.nodes, nowMs, this.#troubles > 0);
     }
+    this.#features?.check();
     const failure = this.#replicas.failure ?? this.#cold?.objects.failure ?? this.#failure;
     if (failure !== undefined) throw failure;
   }

@@ -13,13 +13,20 @@ export interface FeatureWorld {
   readonly draining: boolean;
   /** Ends the run with an error that can't be thrown. */
   fail(error: unknown): void;
+  /** Returns a URL whose webhooks reach `handle`. Without this, users subscribe no webhooks. */
+  receive?(handle: (request: Request) => Promise<Response>): string;
 }
 
 /** A feature that a seed can switch on: one row of `FEATURES`. */
 export interface Feature {
   /** Options that all nodes need for it. */
   readonly options?: ConfigInput;
-  /** Creates its users. They must only use streams that no other feature does. */
+  /** Files that all nodes need for it, by their absolute paths. */
+  readonly files?: Readonly<Record<string, string>>;
+  /**
+   * Creates its users. All features with the same `world` object share their streams, so create all
+   * users before you run the first.
+   */
   readonly users: (world: FeatureWorld, random: SimRandom) => FeatureUsers;
 }
 
@@ -27,6 +34,6 @@ export interface Feature {
 export interface FeatureUsers {
   /** Uses the feature, and resolves once the world is draining. Faults can last for many minutes. */
   run(): Promise<void>;
-  /** Checks the result, after the faults have ended. @throws Violation */
+  /** Checks the result, after the faults have ended. It can be repeated. @throws Violation */
   audit(): Promise<void>;
 }

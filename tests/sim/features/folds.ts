@@ -1,0 +1,132 @@
+/**
+ * Folds on streams and on their bucket. All folds of a run are of one kind, so each can continue from
+ * the state of any other.
+ *
+ * @module
+ */
+
+import type { Fold } from "../../../client/mod.ts";
+import { oneOf } from "../plan.ts";
+import { unless } from "./caller.ts";
+import type { History, Settings } from "./history.ts";
+import { CHECKSUM, POISON, ROWS } from "./kinds.ts";
+import { withoutLimits } from "./limits.ts";
+import { BUCKET, type Scene, type Trait } from "./scene.ts";
+import { publish } from "./snapshots.ts";
+
+/** Every stream has a fold, which the owner binds again and moves between stream and bucket. */
+export function folds(scene: Scene): Trait {
+  const { random } = scene;
+  const ofBucket = () => scene.owner.ursula.bucket(BUCKET).fold;
+
+  async function bind(target: Settings, fold: Fold): Promise<void> {
+    const { isSettled } = target.owner;
+    const compact = scene.compacts && scene.kind === ROWS && random.chance(0.7) || undefined;
+    const setting = fold.set(scene.kind.fold, {
+      snapshotEvery: oneOf(random, [1, 100, 400, undefined]),
+      trim: scene.trims && !compact && random.chance(0.6),
+      compact,
+    });
+    // A late request can have bound the previous one again.
+    await (isSettled ? setting : unless(/fold_exists/, setting));
+    target.hasFold = true;
+  }
+
+  async function unbind(target: Settings, fold: Fold): Promise<void> {
+    target.hasFold = false;
+    await fold.delete();
+  }
+
+  async function rebindStream(history: History): Promise<void> {
+    const { fold } = history.stream;
+    const hadFold = history.hasFold;
+    if (hadFold) await unbind(history, fold);
+    if (!hadFold || !scene.hasFold) await bind(history, fold);
+  }
+
+  async function rebindBucket(): Promise<void> {
+    if (scene.hasFold) await unbind(scene, ofBucket());
+    await bind(scene, ofBucket());
+  }
+
+  const usesBucket = random.chance(0.5);
+  return {
+    begin: () => usesBucket ? rebindBucket() : Promise.resolve(),
+    async onStream(history) {
+      if (!scene.hasFold || random.chance(0.3)) await bind(history, history.stream.fold);
+    },
+    actions: {
+      "get the state": checkFold,
+      // With a fold on the bucket, the stream is never without one.
+      "bind its fold again": (history) =>
+        scene.hasFold
+          ? rebindStream(history)
+          : withoutLimits(scene, [history], () => rebindStream(history)),
+      ...usesBucket && {
+        "bind the bucket's fold again": () => withoutLimits(scene, scene.living, rebindBucket),
+      },
+    },
+    async audit() {
+      for (const history of scene.living) await checkFold(history);
+    },
+  };
+}
+
+/** Folds may publish their states as snapshots. */
+export function trimmingFolds(scene: Scene): Trait {
+  scene.add(folds);
+  scene.trims = true;
+  return {};
+}
+
+/** Readers from the beginning may get rows. */
+export function compactingFolds(scene: Scene): Trait {
+  scene.add(folds);
+  if (scene.kind !== CHECKSUM) scene.kind = ROWS;
+  scene.compacts = true;
+  async function readRows(history: History): Promise<void> {
+    if (scene.kind !== ROWS || !(await history.stream.fold.info())?.compact) return;
+    for await (const { messages, offset } of history.stream.open({ live: false }).batches()) {
+      if (history.isSettled) {
+        history.checkState(ROWS.stateOf(messages), history.countBefore(offset));
+      }
+      return;
+    }
+  }
+  return { actions: { "read the rows": readRows } };
+}
+
+/** Some messages let the fold fail, until the owner skips them with a snapshot. */
+export function failingFolds(scene: Scene): Trait {
+  scene.add(folds);
+  scene.kind = CHECKSUM;
+
+  /** Skips the message at which the fold has failed. Returns false if there is none. */
+  async function repair(history: History): Promise<boolean> {
+    const failed = await checkFold(history);
+    if (failed !== undefined) await publish(history, failed + 1);
+    return failed !== undefined;
+  }
+
+  return {
+    actions: {
+      async poison(history) {
+        if (history.poisoned === Infinity) await scene.append(history, [POISON]);
+        else if (scene.random.chance(0.3)) await repair(history);
+      },
+    },
+    async audit() {
+      for (const history of scene.living) while (await repair(history));
+    },
+  };
+}
+
+/** Checks the state of a stream. If its fold has failed, returns the number of that message. */
+async function checkFold(history: History): Promise<number | undefined> {
+  const { stored, stream } = history;
+  // A late request can have deleted the fold.
+  const found = await (history.isSettled ? stream.state() : unless(/fold_not/, stream.state()));
+  if (found === undefined) return undefined;
+  history.checkFolded(found, stored);
+  return found.error === undefined ? undefined : history.countBefore(found.offset);
+}

@@ -1,0 +1,52 @@
+/**
+ * The features that a seed can switch on.
+ *
+ * @module
+ */
+
+import type { Feature, FeatureWorld } from "./feature.ts";
+import { compactingFolds, failingFolds, folds, trimmingFolds } from "./folds.ts";
+import { erasures, forks, replacements } from "./lifecycle.ts";
+import { limits } from "./limits.ts";
+import { mistakes, trespasses } from "./mistakes.ts";
+import { follower, readers } from "./readers.ts";
+import { Scene, type TraitOf } from "./scene.ts";
+import { snapshots } from "./snapshots.ts";
+import { loneWorkers, parallelWorkers, webhooks } from "./subscriptions.ts";
+import { AUTH_FILE } from "./tokens.ts";
+
+const scenes = new WeakMap<FeatureWorld, Scene>();
+
+/** All features, by their names. */
+export const FEATURES: Readonly<Record<string, Feature>> = {
+  limits: row(limits),
+  snapshots: row(snapshots),
+  folds: row(folds),
+  trim: row(trimmingFolds),
+  compact: row(compactingFolds),
+  failing_folds: row(failingFolds),
+  forks: row(forks),
+  replace: row(replacements),
+  lone_workers: row(loneWorkers),
+  parallel_workers: row(parallelWorkers),
+  webhooks: row(webhooks),
+  follow: row(follower),
+  erase: row(erasures, { options: { eraseIntervalMs: 3_000 } }),
+  tokens: row(trespasses, {
+    options: { authFile: "/auth.json" },
+    files: { "/auth.json": AUTH_FILE },
+  }),
+};
+
+/** Returns a feature that adds a trait to the scene of its world. */
+function row(trait: TraitOf, needs: Omit<Feature, "users"> = {}): Feature {
+  return {
+    ...needs,
+    users(world, random) {
+      const scene = scenes.get(world) ?? new Scene(world, random);
+      scenes.set(world, scene);
+      for (const one of [readers, mistakes, trait]) scene.add(one);
+      return scene;
+    },
+  };
+}

@@ -1,0 +1,136 @@
+import type { LogLevel } from "../../../node/log.ts";
+import { Elections } from "../check/elections.ts";
+import type { SimClock } from "../clock.ts";
+import { simulateGlobals } from "../globals.ts";
+import { CLIENT_PORT } from "../host.ts";
+import { SimHttp } from "../http.ts";
+import type { SimRandom } from "../random.ts";
+import type { SimNode } from "../sim_node.ts";
+import type { Trace } from "../trace.ts";
+import { Violation } from "../violation.ts";
+import { pause, type World } from "../world.ts";
+import { Caller } from "./caller.ts";
+import type { Feature, FeatureUsers, FeatureWorld } from "./feature.ts";
+import { FEATURES } from "./mod.ts";
+import { isCalm } from "./plan.ts";
+import { Receiver } from "./receiver.ts";
+
+/** Limits delete messages once a second, so users need some time before the faults, and in all. */
+const WARM_MS = 3_000;
+const USED_MS = 12_000;
+/** How often a connection of a user breaks, in a run with faults. */
+const LOST_CHANCE = 0.005;
+/** The errors that faults of disks and stores explain. */
+const EXPECTED_ERRORS = /^the node cannot continue|is damaged/;
+
+/** The features of a plan in a simulation, and the rules that hold for all of them. */
+export class FeatureRun implements FeatureWorld {
+  readonly clock: SimClock;
+  readonly trace: Trace;
+  readonly receiver: Receiver;
+  readonly #world: World;
+  readonly #random: SimRandom;
+  readonly #features: readonly Feature[];
+  readonly #elections = new Elections();
+  #users: readonly FeatureUsers[] = [];
+  #globals: Disposable | undefined;
+  #beganMs = 0;
+  /** Whether the nodes have started, and no fault has happened or will. */
+  #isCalm = false;
+
+  constructor(world: World, random: SimRandom, names: readonly string[]) {
+    this.clock = world.clock;
+    this.trace = world.trace;
+    this.receiver = new Receiver(world);
+    this.#world = world;
+    this.#random = random;
+    this.#features = names.map((name) => {
+      const feature = FEATURES[name];
+      if (feature === undefined) throw new Error(`there is no feature ${name}`);
+      return feature;
+    });
+  }
+
+  get urls(): string[] {
+    return this.#world.nodes.map(({ hostname }) => `http://${hostname}:${CLIENT_PORT}`);
+  }
+
+  get draining(): boolean {
+    return this.#world.draining;
+  }
+
+  fail(error: unknown): void {
+    this.#world.fail(error);
+  }
+
+  receive(handle: (request: Request) => Promise<Response>): string {
+    return this.receiver.receive(handle);
+  }
+
+  /** Gives a machine the options and files that the features need. */
+  equip(node: SimNode): void {
+    for (const { options, files = {} } of this.#features) {
+      node.options = { ...node.options, ...options };
+      for (const [path, text] of Object.entries(files)) node.files.set(path, text);
+    }
+  }
+
+  /** Lets the users work until the run is draining. Globals are simulated until {@linkcode end}. */
+  async run(): Promise<void> {
+    const { clock, trace } = this;
+    const random = this.#random;
+    const hostOf = (name: string) => this.#world.nodes.find(({ hostname }) => hostname === name);
+    const http = new SimHttp({ clock, trace, hostOf, random: random.fork() });
+    http.observers.add(({ method, url }) => ({ status, code }) => {
+      if (status === 500) this.fail(new Violation("features", `${method} ${url} gets 500 ${code}`));
+    });
+    this.#isCalm = isCalm(this.#world.plan);
+    if (!this.#isCalm) http.faults.lostRequest = http.faults.lostResponse = LOST_CHANCE;
+    this.#globals = simulateGlobals({ clock, random: random.fork(), fetch: http.fetch });
+    this.#beganMs = clock.monotonicMs();
+    this.#users = this.#features.map((feature) => feature.users(this, random.fork()));
+    await Promise.all(this.#users.map((users) => users.run()));
+  }
+
+  /** Resolves when faults can begin. */
+  warm(): Promise<void> {
+    return pause(this.#world, WARM_MS);
+  }
+
+  /** Resolves when the run can begin to drain. */
+  used(): Promise<void> {
+    return pause(this.#world, this.#beganMs + USED_MS - this.clock.monotonicMs());
+  }
+
+  /** Call this for each line that a node logs. */
+  onLine(node: SimNode, level: LogLevel, line: string): void {
+    const isWrong = this.#isCalm
+      ? level === "warn" || level === "error"
+      : level === "error" && !EXPECTED_ERRORS.test(line);
+    if (isWrong) this.fail(new Violation("log", `node ${node.id} says: ${line}`));
+  }
+
+  /** Call this after every event. */
+  check(): void {
+    if (this.#isCalm) { for (const { groups } of this.#world.nodes) this.#elections.check(groups); }
+  }
+
+  /** Checks what the users have left, after the faults have ended. */
+  async audit(): Promise<void> {
+    await Promise.all(this.#users.map((users) => users.audit()));
+  }
+
+  /** Checks the health of a run without faults. Call this before its nodes are stopped. */
+  async endCalm(): Promise<void> {
+    for (const url of this.#isCalm ? this.urls : []) {
+      const response = await new Caller(this, "operator").connect([url]).send("/__ursula/health");
+      const health = await response.text();
+      if (!health.includes("Everything works")) throw new Violation("calm", `${url}: ${health}`);
+    }
+    this.#isCalm = false;
+  }
+
+  end(): void {
+    this.#globals?.[Symbol.dispose]();
+  }
+}

@@ -1,0 +1,129 @@
+/**
+ * Subscriptions to all streams of a scene, and their workers.
+ *
+ * @module
+ */
+
+import type { Events, SubscribeOptions } from "../../../client/mod.ts";
+import { ADMIN_PATHS } from "../../../protocol/mod.ts";
+import { ADMIN_PORT, CLIENT_PORT } from "../host.ts";
+import { Violation } from "../violation.ts";
+import { Caller, unless } from "./caller.ts";
+import { Progress } from "./progress.ts";
+import { BUCKET, type Scene, type Trait } from "./scene.ts";
+
+const WORKERS = 2;
+const LEASE_MS = 3_000;
+/** Workers are sometimes so slow that their next events are deleted. */
+const NAP_CHANCE = 0.2;
+const NAP_MS_MAX = 2_000;
+/** The client refuses a signature whose time is off by more. */
+const SIGNED_MS_MAX = 300_000;
+
+/** One worker at a time gets all streams. */
+export function loneWorkers(scene: Scene): Trait {
+  return pulled(scene, "lone", undefined);
+}
+
+/** Workers get one stream each. */
+export function parallelWorkers(scene: Scene): Trait {
+  return pulled(scene, "parallel", 3);
+}
+
+/** The nodes call a worker. */
+export function webhooks(scene: Scene): Trait {
+  const { world } = scene;
+  const subscriber = new Subscriber(scene, "webhook");
+  const caller = new Caller(world, "worker");
+  /** Whether the clock of a node is so wrong that its webhooks are refused. */
+  let isRefusing = false;
+  const webhook = world.receive?.(async (request) => {
+    const signedMs = 1000 * parseInt(request.headers.get("webhook-signature")?.slice(2) ?? "");
+    if (Math.abs(Date.now() - signedMs) > SIGNED_MS_MAX - LEASE_MS) {
+      isRefusing = true;
+      return new Response(null, { status: 503 });
+    }
+    const wake = await caller.ursula.webhook(request);
+    await unless(/FENCED|TOKEN_/, wake.process(subscriber.handle));
+    return new Response();
+  });
+  if (webhook === undefined) return {};
+  return {
+    begin: () => subscriber.create({ webhook }, scene.random.chance(0.5) ? 2 : undefined),
+    actions: { "look at the webhook": () => subscriber.look() },
+    audit: () => isRefusing ? subscriber.look() : subscriber.audit(),
+  };
+}
+
+function pulled(scene: Scene, id: string, concurrency: number | undefined): Trait {
+  const subscriber = new Subscriber(scene, id);
+  return {
+    async begin() {
+      const wakeStream = `wakes/${id}`;
+      await scene.clerk.ursula.stream(wakeStream).create();
+      await subscriber.create({ wakeStream }, concurrency);
+      for (let count = 0; count < WORKERS; count++) {
+        const { ursula } = new Caller(scene.world, "worker");
+        const onError = (error: unknown) => {
+          if (error instanceof Violation) scene.world.fail(error);
+        };
+        const options = { signal: scene.signal, concurrency, onError };
+        scene.spawn(ursula.subscription(id).work(subscriber.handle, options));
+      }
+    },
+    actions: { [`look at the subscription ${id}`]: () => subscriber.look() },
+    audit: () => subscriber.audit(),
+  };
+}
+
+/** What all kinds of subscriptions have in common. */
+class Subscriber {
+  readonly #scene: Scene;
+  readonly #id: string;
+  readonly #progress: Progress;
+  readonly #operator: Caller;
+
+  constructor(scene: Scene, id: string) {
+    this.#scene = scene;
+    this.#id = id;
+    this.#progress = new Progress(scene, `the subscription ${id}`, true);
+    this.#operator = new Caller(scene.world, "operator");
+  }
+
+  /** The client's own method always sets a concurrency. */
+  async create({ webhook, wakeStream }: SubscribeOptions, concurrency?: number): Promise<void> {
+    const { clerk } = this.#scene;
+    const body = JSON.stringify({
+      type: webhook === undefined ? "pull-wake" : "webhook",
+      pattern: `${BUCKET}/*`,
+      webhook: webhook && { url: webhook },
+      wake_stream: wakeStream,
+      lease_ttl_ms: LEASE_MS,
+      concurrency,
+    });
+    await clerk.connect().put(`/v1/stream/__ds/subscriptions/${this.#id}`, { body });
+  }
+
+  readonly handle = async (events: Events): Promise<void> => {
+    const scene = this.#scene;
+    this.#progress.got(events.stream, events);
+    if (!scene.world.draining && scene.random.chance(NAP_CHANCE)) await scene.pause(NAP_MS_MAX);
+  };
+
+  /** Reads the subscription as its owner does, and lists it as an operator does. */
+  async look(): Promise<void> {
+    const { clerk, world } = this.#scene;
+    if (await clerk.ursula.subscription(this.#id).info() === undefined) {
+      throw new Violation("features", `the subscription ${this.#id} is gone`);
+    }
+    const urls = world.urls.map((url) => url.replace(`:${CLIENT_PORT}`, `:${ADMIN_PORT}`));
+    const list = await (await this.#operator.connect(urls).send(ADMIN_PATHS.subscriptions)).text();
+    if (list.includes(`"${this.#id}"`)) return;
+    throw new Violation("features", `the subscription ${this.#id} isn't in the list: ${list}`);
+  }
+
+  async audit(): Promise<void> {
+    await this.#progress.audit();
+    await this.look();
+  }
+}

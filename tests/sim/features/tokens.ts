@@ -1,0 +1,30 @@
+/**
+ * Tokens with limits. Users always send their tokens, which nodes ignore without an auth file.
+ *
+ * @module
+ */
+
+import { createHash } from "node:crypto";
+
+const ALL = { scopes: ["read", "write"], buckets: ["*"] };
+
+/** What each token may do. A token is its own name. */
+const RIGHTS = {
+  operator: { ...ALL, scopes: ["read", "write", "admin"] },
+  owner: ALL,
+  writer: { ...ALL, limits: { requests: "10/s", bytes: "4KiB/1s" } },
+  reader: { ...ALL, scopes: ["read"], limits: { requests: "20/s", connections: 6 } },
+  worker: { ...ALL, limits: { requests: "40/s" } },
+  /** It finds every bucket full. */
+  pauper: { ...ALL, limits: { bucket_bytes: "1KiB" } },
+};
+
+/** The token `operator` may do everything. */
+export type Token = keyof typeof RIGHTS;
+
+/** The auth file with all tokens. */
+export const AUTH_FILE: string = JSON.stringify({
+  tokens: Object.entries(RIGHTS).map(([name, rights]) => (
+    { name, sha256: createHash("sha256").update(name).digest("hex"), ...rights }
+  )),
+});
