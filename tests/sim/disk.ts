@@ -343,7 +343,8 @@ class SimFile implements DiskFile {
   }
 
   syncSync(): void {
-    if (this.disk.dead) return;
+    // A process can die in the middle of an event. The rest of it must not take this for a success.
+    if (this.disk.dead) throw new DiskError("failed", this.path, "the process has died");
     const failure = this.disk.failing("sync", this.path);
     if (failure) {
       this.inode.dropUnsynced();

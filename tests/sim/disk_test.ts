@@ -126,3 +126,11 @@ Deno.test("SimDisk.failAt() lets the given operation fail", async () => {
   disk.rot("/a", 0, 2);
   assert.deepEqual(disk.content("/a"), new Uint8Array([7]));
 });
+
+Deno.test("SimDisk lets no blocking sync succeed after its process has died", async () => {
+  const disk = newDisk(1);
+  const file = await disk.open("/a", { create: true });
+  disk.kill();
+  file.writeSync(new Uint8Array([1]), 0);
+  assert.throws(() => file.syncSync(), /has died/);
+});
