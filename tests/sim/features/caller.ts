@@ -1,32 +1,21 @@
 import { connect, type Connection } from "../../../client/connection.ts";
-import { Ursula, UrsulaError } from "../../../client/mod.ts";
+import { type ConnectOptions, Ursula, UrsulaError } from "../../../client/mod.ts";
 import type { FeatureWorld } from "./feature.ts";
 import type { Token } from "./tokens.ts";
 
 /** A program with a token, which repeats each request until it has a definite response. */
 export class Caller {
+  readonly ursula: Ursula;
   /** The stream that its requests are for. A late one must not reach the next of the same name. */
   incarnation: string | undefined;
   readonly #world: FeatureWorld;
   readonly #token: Token;
-  #client: { readonly urls: string; readonly ursula: Ursula } | undefined;
   #undecided = 0;
 
   constructor(world: FeatureWorld, token: Token) {
     this.#world = world;
     this.#token = token;
-  }
-
-  /** The client, for the machines that users know of now. */
-  get ursula(): Ursula {
-    const { urls } = this.#world;
-    if (this.#client?.urls !== urls.join()) {
-      this.#client = {
-        urls: urls.join(),
-        ursula: new Ursula(this.#shuffled(urls), this.#options()),
-      };
-    }
-    return this.#client.ursula;
+    this.ursula = new Ursula(rotated(world.urls), this.#options());
   }
 
   /** Whether none of its changes to settings can still take effect, after later ones. */
@@ -36,25 +25,27 @@ export class Caller {
 
   /** For requests that the client has no method for. */
   connect(urls: readonly string[] = this.#world.urls): Connection {
-    return connect(this.#shuffled(urls), this.#options());
+    return connect(rotated(urls), this.#options());
   }
 
-  /** Lets programs begin with different nodes. */
-  #shuffled(urls: readonly string[]): string[] {
-    const first = Math.floor(Math.random() * urls.length);
-    return [...urls.slice(first), ...urls.slice(0, first)];
+  #options(): ConnectOptions {
+    const known = this.#world.urls.join();
+    const fetch: typeof globalThis.fetch = (target, init = {}) => {
+      const { urls } = this.#world;
+      const url = new URL(`${target}`);
+      // A client keeps its URLs, but users learn of machines that come and go.
+      if (urls.join() !== known) url.hostname = new URL(rotated(urls)[0] ?? url).hostname;
+      return this.#send(url, init);
+    };
+    return { token: this.#token, retryMs: Infinity, fetch };
   }
 
-  #options() {
-    return { token: this.#token, retryMs: Infinity, fetch: this.#fetch };
-  }
-
-  readonly #fetch: typeof fetch = async (url, init: RequestInit = {}) => {
+  async #send(url: URL, init: RequestInit): Promise<Response> {
     const headers = new Headers(init.headers);
     if (this.incarnation !== undefined && !headers.has("stream-incarnation")) {
       headers.set("stream-incarnation", this.incarnation);
     }
-    const isSetting = /PUT|PATCH|DELETE/.test(init.method ?? "") && !/\/snapshot\//.test(`${url}`);
+    const isSetting = /PUT|PATCH|DELETE/.test(init.method ?? "") && !/\/snapshot\//.test(url.href);
     if (!isSetting) return await fetch(url, { ...init, headers });
     this.#undecided++;
     const response = await fetch(url, { ...init, headers }).catch((error) => {
@@ -63,7 +54,13 @@ export class Caller {
     });
     if (response.ok || !/outcome_unknown/.test(await response.clone().text())) this.#undecided--;
     return response;
-  };
+  }
+}
+
+/** Lets programs begin with different nodes. */
+function rotated(urls: readonly string[]): string[] {
+  const first = Math.floor(Math.random() * urls.length);
+  return [...urls.slice(first), ...urls.slice(0, first)];
 }
 
 /** Returns undefined after an error of the client with one of these codes. */
