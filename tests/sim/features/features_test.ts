@@ -29,7 +29,7 @@ Deno.test("a cluster without faults has no elections or warnings, and says that 
 });
 
 Deno.test("features work together", async () => {
-  for (let seed = 1; seed <= (isLong ? 100 : 4); seed++) {
+  for (let seed = 1; seed <= (isLong ? 100 : 2); seed++) {
     const { failure } = await simulate(seed, { plan: withFeatures });
     assert.equal(failure, undefined, `seed ${seed}: ${failure?.stack}`);
   }

@@ -39,6 +39,8 @@ export class History implements Settings {
   wasLimited = false;
   /** Whether a limit may have deleted messages that no fold has seen. */
   hasLost = false;
+  /** Whether it is known which settings it has begun with. */
+  hasKnownStart = true;
   /** Whether a user has begun to delete or replace it. */
   isEnded = false;
 
@@ -60,7 +62,7 @@ export class History implements Settings {
 
   /** Whether its settings are known to be those that were sent last. */
   get isSettled(): boolean {
-    return this.owner.isSettled && this.#bucket.owner.isSettled;
+    return this.hasKnownStart && this.owner.isSettled && this.#bucket.owner.isSettled;
   }
 
   /** Whether its states must have all messages. A late request can leave a limit without a fold. */
@@ -91,6 +93,13 @@ export class History implements Settings {
     const count = this.#positions.indexOf(Number(offset));
     if (count < 0) throw this.violation(`no message ends at ${offset}`);
     return count;
+  }
+
+  /** Asks the nodes how many messages are deleted. */
+  async countDeleted(): Promise<number> {
+    const { headers } = await this.owner.connect().send(`/${this.name}`, { method: "HEAD" });
+    const offsets = ["earliest", "snapshot"].map((name) => headers.get(`stream-${name}-offset`));
+    return this.countBefore(`${Math.max(...offsets.map(Number))}`);
   }
 
   stateAfter(count: number): unknown {

@@ -41,6 +41,7 @@ export function replacements(scene: Scene): Trait {
     const history = scene.draft(old.name);
     history.limits = old.limits;
     // A request that was late for the old stream can have left other limits.
+    history.hasKnownStart = old.isSettled;
     if (!old.isSettled && old.wasLimited) history.limit();
     await scene.clerk.connect().send(`/${old.name}`, {
       method: "PUT",

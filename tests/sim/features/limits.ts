@@ -5,8 +5,10 @@
  */
 
 import type { Retention } from "../../../client/mod.ts";
+import { pause } from "../../../io/mod.ts";
 import { oneOf } from "../plan.ts";
 import { History } from "./history.ts";
+import { POISON } from "./kinds.ts";
 import { BUCKET, type Scene, type Trait } from "./scene.ts";
 
 const NONE: Retention = { maxAgeSeconds: 0, maxBytes: 0 };
@@ -18,6 +20,12 @@ const LIMITS: readonly (Retention | undefined)[] = [
   { maxAgeSeconds: 3, maxBytes: 150 },
 ];
 
+/** Without faults, limits hold after this time. */
+const HELD_MS = 20_000;
+const LOOK_MS = 500;
+/** In cold storage, a stream can be a quarter larger than its limit. */
+const SLACK = 1.25;
+
 /** The owner sets and removes limits. */
 export function limits(scene: Scene): Trait {
   const { random } = scene;
@@ -26,6 +34,9 @@ export function limits(scene: Scene): Trait {
     actions: {
       "limit the stream": change,
       ...random.chance(0.5) && { "limit the bucket": () => change(scene) },
+    },
+    async audit() {
+      for (const history of scene.living) await awaitLimits(scene, history);
     },
   };
 }
@@ -41,6 +52,25 @@ export async function withoutLimits(
   for (const target of limited) await setLimits(scene, target, undefined);
   await work();
   for (const [at, target] of limited.entries()) await setLimits(scene, target, before[at]);
+}
+
+/** Waits until a stream has no more messages than its limits allow, unless its fold has failed. */
+async function awaitLimits(scene: Scene, history: History): Promise<void> {
+  if (!history.isSettled || history.messages.includes(POISON)) return;
+  const { clock } = scene.world;
+  const { maxAgeSeconds, maxBytes = Infinity } = { ...scene.limits, ...history.limits };
+  const { stored } = history;
+  for (const untilMs = clock.monotonicMs() + HELD_MS;; await pause(clock, LOOK_MS)) {
+    const deleted = await history.countDeleted();
+    const bytes = Number(history.offsetAfter(stored)) - Number(history.offsetAfter(deleted));
+    const fits = bytes <= SLACK * maxBytes || deleted === stored - 1;
+    if (maxAgeSeconds === undefined ? fits : deleted === stored) return;
+    if (clock.monotonicMs() < untilMs) continue;
+    const limits = JSON.stringify({ maxAgeSeconds, maxBytes });
+    throw history.violation(
+      `it keeps ${stored - deleted} messages of ${bytes} bytes with ${limits}`,
+    );
+  }
 }
 
 async function setLimits(

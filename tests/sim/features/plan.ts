@@ -9,7 +9,7 @@ import type { SimRandom } from "../random.ts";
 import { FEATURES } from "./mod.ts";
 
 /** With many more, features would get in each other's way. */
-const FEATURE_CHANCE = 0.35;
+const FEATURE_CHANCE = 0.4;
 const CALM_CHANCE = 0.15;
 /** Other clients are slow, which leaves the time of a run to the features. */
 const THINK_MS_MAX = 400;

@@ -55,10 +55,10 @@ export class Progress {
     const untilMs = clock.monotonicMs() + ARRIVED_MS;
     for (const history of living) {
       const [skipped = 0, { stored }] = [this.#skipped.get(history), history];
-      if (skipped > 0 && skipped > await deletedOf(history)) {
+      if (skipped > 0 && skipped > await history.countDeleted()) {
         throw history.violation(`${this.#who} misses messages before ${skipped} that still exist`);
       }
-      while (this.#countOf(history) < stored && await deletedOf(history) < stored) {
+      while (this.#countOf(history) < stored && await history.countDeleted() < stored) {
         if (clock.monotonicMs() > untilMs) {
           throw history.violation(`${this.#who} only gets ${this.#countOf(history)} of ${stored}`);
         }
@@ -77,11 +77,4 @@ export class Progress {
     return named.find(({ owner }) => owner.incarnation === incarnation) ??
       named.find(({ owner }) => owner.incarnation === undefined);
   }
-}
-
-/** Asks how many messages a stream has deleted. */
-async function deletedOf(history: History): Promise<number> {
-  const { headers } = await history.owner.connect().send(`/${history.name}`, { method: "HEAD" });
-  const offsets = ["earliest", "snapshot"].map((name) => headers.get(`stream-${name}-offset`));
-  return history.countBefore(`${Math.max(0, ...offsets.map(Number))}`);
 }
