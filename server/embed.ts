@@ -121,9 +121,13 @@ export async function startNode(
   try {
     security = await Security.open(config, machine.clock, log, machine.files);
     const parts = await prepareParts(config, log, machine, security);
-    const onFatal = (reason: Error): void => embedded.fail(reason);
-    node = await openNode(parts, onFatal);
+    // A node already writes while it opens, so it can fail before there is anything to end.
+    let failure: Error | undefined;
+    let onFatal = (reason: Error): void => void (failure ??= reason);
+    node = await openNode(parts, (reason) => onFatal(reason));
+    if (failure !== undefined) throw failure;
     const embedded = new EmbeddedNode(parts, node);
+    onFatal = (reason) => embedded.fail(reason);
     const hasFormed = node.formed;
     const serving = beginServing(parts, node, embedded);
     // If the cluster has to form first, the node already responds that it isn't ready.
