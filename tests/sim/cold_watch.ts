@@ -68,7 +68,8 @@ export class ColdWatch implements ReplicaLook {
 
   /** See {@linkcode ReplicaLook}. */
   applied: ReplicaLook["applied"] = (group, command, state) => {
-    const [node] = this.#world.nodes();
+    // A node that starts without data doesn't know the formation yet.
+    const node = this.#world.nodes().find(({ formationId }) => formationId !== "");
     this.objects.applied(group, command, state, node?.formationId ?? "");
   };
 
