@@ -99,7 +99,8 @@ export class FoldTable {
       stream.tail - from >= storeAfter(stream, fold);
     if (isDue) this.due.add(stream);
     else this.due.delete(stream);
-    if (progress?.failure !== undefined) this.failed.add(stream);
+    // Nobody can repair the fold of a deleted stream, which stays as long as its forks do.
+    if (progress?.failure !== undefined && !stream.softDeleted) this.failed.add(stream);
     else if (this.failed.size > 0) this.failed.delete(stream);
   }
 

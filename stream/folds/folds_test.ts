@@ -135,6 +135,18 @@ Deno.test("groups only apply newer folds of a bucket, and settle them when all g
   assert.equal(log.state.folds.of(log.stream), undefined);
 });
 
+Deno.test("the fold of a deleted stream doesn't count as failed, even if a fork remains", () => {
+  const log = new Log();
+  log.bind(SETTINGS);
+  log.do(appendOf(KEY, "abc"));
+  log.fail(0);
+  assert.equal(log.state.folds.failed.size, 1);
+  log.do({ type: "create", key: "demo/fork", closed: false, fork: { source: KEY, subOffset: 0 } });
+  log.do({ type: "delete", key: KEY });
+  assert.ok(log.stream.softDeleted);
+  assert.equal(log.state.folds.failed.size, 0);
+});
+
 Deno.test("a bucket loses its fold if it is created again, but not if a delete fails", () => {
   const log = new Log();
   log.bindBucket(SETTINGS);
