@@ -11,6 +11,8 @@ export interface FeatureWorld {
   readonly urls: readonly string[];
   /** Whether the run is ending. Users complete what they do, and begin nothing new. */
   readonly draining: boolean;
+  /** Whether the clock of a machine has been wrong, which can delay limits of age. @default false */
+  readonly hadWrongClock?: boolean;
   /** Ends the run with an error that can't be thrown. */
   fail(error: unknown): void;
   /** Returns a URL whose webhooks reach `handle`. Without this, users subscribe no webhooks. */

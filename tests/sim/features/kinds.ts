@@ -4,6 +4,7 @@
  * @module
  */
 
+import { isDeepStrictEqual } from "node:util";
 import type { BuiltinFold } from "../../../client/mod.ts";
 import { moduleWith } from "../../folds/modules.ts";
 
@@ -78,7 +79,7 @@ export const ROWS: Kind = {
   },
   stateOf(changes) {
     const pairs = (changes as Pair[]).map(({ key, value = null }) => ({ key, value }));
-    return pairs.length === 0 ? {} : { row: latestOf(pairs) };
+    return plainState({ row: latestOf(pairs) });
   },
 };
 
@@ -113,5 +114,7 @@ export const CHECKSUM: Kind = {
 
 /** Returns a state in the form of {@linkcode Kind.stateOf}. A compacted one is a list of changes. */
 export function plainState(state: unknown): unknown {
+  // Whether a table without rows is there depends on how the state came about.
+  if (isDeepStrictEqual(state, { row: {} })) return {};
   return Array.isArray(state) ? ROWS.stateOf(state.filter((item) => item?.key)) : state;
 }

@@ -57,14 +57,14 @@ export async function withoutLimits(
 /** Waits until a stream has no more messages than its limits allow, unless its fold has failed. */
 async function awaitLimits(scene: Scene, history: History): Promise<void> {
   if (!history.isSettled || history.messages.includes(POISON)) return;
-  const { clock } = scene.world;
+  const { clock, hadWrongClock } = scene.world;
   const { maxAgeSeconds, maxBytes = Infinity } = { ...scene.limits, ...history.limits };
   const { stored } = history;
   for (const untilMs = clock.monotonicMs() + HELD_MS;; await pause(clock, LOOK_MS)) {
     const deleted = await history.countDeleted();
     const bytes = Number(history.offsetAfter(stored)) - Number(history.offsetAfter(deleted));
     const fits = bytes <= SLACK * maxBytes || deleted === stored - 1;
-    if (maxAgeSeconds === undefined ? fits : deleted === stored) return;
+    if (maxAgeSeconds === undefined || hadWrongClock ? fits : deleted === stored) return;
     if (clock.monotonicMs() < untilMs) continue;
     const limits = JSON.stringify({ maxAgeSeconds, maxBytes });
     throw history.violation(

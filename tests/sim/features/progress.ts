@@ -49,8 +49,8 @@ export class Progress {
     this.#skipped.set(history, from);
   }
 
-  /** Waits until everything has arrived that isn't deleted. */
-  async audit(): Promise<void> {
+  /** Waits until everything has arrived that isn't deleted, or until it can't arrive any more. */
+  async audit(isCutOff = () => false): Promise<void> {
     const { world: { clock }, living } = this.#scene;
     const untilMs = clock.monotonicMs() + ARRIVED_MS;
     for (const history of living) {
@@ -59,6 +59,7 @@ export class Progress {
         throw history.violation(`${this.#who} misses messages before ${skipped} that still exist`);
       }
       while (this.#countOf(history) < stored && await history.countDeleted() < stored) {
+        if (isCutOff()) return;
         if (clock.monotonicMs() > untilMs) {
           throw history.violation(`${this.#who} only gets ${this.#countOf(history)} of ${stored}`);
         }

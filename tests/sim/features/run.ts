@@ -5,7 +5,7 @@ import { simulateGlobals } from "../globals.ts";
 import { CLIENT_PORT } from "../host.ts";
 import { SimHttp } from "../http.ts";
 import type { SimRandom } from "../random.ts";
-import type { SimNode } from "../sim_node.ts";
+import { type SimNode, WALL_OFFSET_MS } from "../sim_node.ts";
 import type { Trace } from "../trace.ts";
 import { Violation } from "../violation.ts";
 import { pause, type World } from "../world.ts";
@@ -20,6 +20,8 @@ const WARM_MS = 3_000;
 const USED_MS = 12_000;
 /** How often a connection of a user breaks, in a run with faults. */
 const LOST_CHANCE = 0.005;
+/** A clock that is off by more has jumped. */
+const SKEW_MS_MAX = 1_000;
 /** The errors that faults of disks and stores explain. */
 const EXPECTED_ERRORS = /^the node cannot continue|is damaged/;
 
@@ -28,6 +30,7 @@ export class FeatureRun implements FeatureWorld {
   readonly clock: SimClock;
   readonly trace: Trace;
   readonly receiver: Receiver;
+  hadWrongClock = false;
   readonly #world: World;
   readonly #random: SimRandom;
   readonly #features: readonly Feature[];
@@ -112,6 +115,9 @@ export class FeatureRun implements FeatureWorld {
 
   /** Call this after every event. */
   check(): void {
+    this.hadWrongClock ||= this.#world.nodes.some(({ machine }) =>
+      Math.abs(machine.wallOffsetMs - WALL_OFFSET_MS) > SKEW_MS_MAX
+    );
     if (this.#isCalm) { for (const { groups } of this.#world.nodes) this.#elections.check(groups); }
   }
 

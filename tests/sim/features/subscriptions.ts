@@ -51,7 +51,7 @@ export function webhooks(scene: Scene): Trait {
   return {
     begin: () => subscriber.create({ webhook }, scene.random.chance(0.5) ? 2 : undefined),
     actions: { "look at the webhook": () => subscriber.look() },
-    audit: () => isRefusing ? subscriber.look() : subscriber.audit(),
+    audit: () => subscriber.audit(() => isRefusing),
   };
 }
 
@@ -122,8 +122,8 @@ class Subscriber {
     throw new Violation("features", `the subscription ${this.#id} isn't in the list: ${list}`);
   }
 
-  async audit(): Promise<void> {
-    await this.#progress.audit();
+  async audit(isCutOff?: () => boolean): Promise<void> {
+    await this.#progress.audit(isCutOff);
     await this.look();
   }
 }
