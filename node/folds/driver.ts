@@ -152,6 +152,8 @@ export class FoldDriver {
       bytes: () => ({ parts: () => [state] }),
       command: (object) => ({ type: "store_state", object, ...folded }),
     });
+    // Leaderships also move without any fault, and the next leader stores the state.
+    if ("unavailable" in result && result.unavailable === "not_leader") return;
     if ("unavailable" in result) throw new Error(result.unavailable);
     if (!("ok" in result) || result.ok !== "published") return;
     this.#stored++;

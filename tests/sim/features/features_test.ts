@@ -28,6 +28,11 @@ Deno.test("a cluster without faults has no elections or warnings, and says that 
   assert.equal(failure, undefined, failure?.stack);
 });
 
+Deno.test("a state that is due while its group gets another leader causes no warning", async () => {
+  const { failure } = await simulate(240, { plan: withFeatures });
+  assert.equal(failure, undefined, failure?.stack);
+});
+
 Deno.test("features work together", async () => {
   for (let seed = 1; seed <= (isLong ? 100 : 2); seed++) {
     const { failure } = await simulate(seed, { plan: withFeatures });
