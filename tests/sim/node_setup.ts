@@ -36,8 +36,8 @@ export function configOf(machine: number, plan: Plan, options: ConfigInput): Con
   const { cluster } = plan;
   const { placed, replicas } = cluster ?? {};
   const all = Array.from({ length: plan.nodes }, (_, at) => at + 1);
-  const raftPeers = options.raftPeers ??
-    (cluster === undefined || options.join !== undefined ? [] : peerList(all));
+  const isListed = cluster !== undefined && options.join === undefined && !("raftPeers" in options);
+  const raftPeers = options.raftPeers ?? (isListed ? peerList(all) : []);
   const config = configFromInput({
     listen: { hostname, port: CLIENT_PORT },
     adminListen: { hostname: "127.0.0.1", port: ADMIN_PORT },
