@@ -9,12 +9,16 @@
  * `--jobs 2` distributes the seeds to this number of processes. If a flag is repeated, the last one
  * is used.
  *
+ * One seed in four has an operator, unless one of those flags shapes the runs. `--operator` gives
+ * every seed one. `--show NAME` or `--show all` stops excusing `operator/known_faults.ts`.
+ *
  * @module
  */
 
 import { randomInt } from "node:crypto";
 import { runJobs } from "./jobs.ts";
 import { unreachedLine, watchMarks } from "./marks.ts";
+import { simulateOperator } from "./operator/simulation.ts";
 import {
   onlyFolds,
   onlySubscriptions,
@@ -26,15 +30,17 @@ import {
 import { simulate } from "./simulation.ts";
 
 const PROGRESS_EVERY = 100;
-/** One in this number of runs also has subscriptions, and another one folds. */
+/** One in this number of runs also has subscriptions, another one folds, and a third an operator. */
 const EXTRAS_EVERY = 4;
+const WITH_OPERATOR = 3;
 /** Slower seeds are reported. */
 const SLOW_MS = 10_000;
 /** New seeds begin below this. Only the low 32 bits of a seed count. */
 const FIRST_SEED_MAX = 2 ** 31;
 
 const FLAGS =
-  "--seeds, --from, --seed, --nodes, --subscriptions, --folds, --replicas, --jobs, --verbose, --marks";
+  "--seeds, --from, --seed, --nodes, --subscriptions, --folds, --replicas, --jobs, --verbose, --marks, " +
+  "--operator, --show";
 
 /** The options of the command line. */
 interface Options {
@@ -42,6 +48,8 @@ interface Options {
   readonly count: number;
   readonly verbose: boolean;
   readonly marks: boolean;
+  readonly operator: boolean;
+  readonly show: string | undefined;
   readonly nodes: number | undefined;
   readonly subscriptions: number | undefined;
   readonly folds: number | undefined;
@@ -58,13 +66,19 @@ function parse(args: readonly string[]): Options {
   let folds: number | undefined;
   let replicas: number | undefined;
   let jobs = 1;
+  let show: string | undefined;
   for (let at = 0; at < args.length; at++) {
     const flag = args[at];
     if (flag === "--verbose") {
       verbose = true;
       continue;
     }
-    if (flag === "--marks") continue;
+    if (flag === "--marks" || flag === "--operator") continue;
+    if (flag === "--show") {
+      show = args[++at];
+      if (show === undefined) throw new Error("--show takes the name of a known fault, or all");
+      continue;
+    }
     if (!FLAGS.split(", ").includes(`${flag}`)) {
       throw new Error(`unknown flag ${flag}; there are ${FLAGS}`);
     }
@@ -80,17 +94,20 @@ function parse(args: readonly string[]): Options {
     else jobs = value;
   }
   if (first === undefined) console.log(`first seed ${first = randomInt(FIRST_SEED_MAX)}`);
-  const marks = args.includes("--marks");
-  return { first, count, verbose, marks, nodes, subscriptions, folds, replicas, jobs };
+  const [marks, operator] = [args.includes("--marks"), args.includes("--operator")];
+  const shape = { nodes, subscriptions, folds, replicas };
+  return { first, count, verbose, marks, operator, show, jobs, ...shape };
 }
 
 /** The first rejected promise that the server hasn't handled. */
 let stray: unknown;
 
 async function main(options: Options): Promise<number> {
-  const { first, count, verbose, nodes, subscriptions, folds, replicas, jobs } = options;
-  const flags = Object.entries({ nodes, subscriptions, folds, replicas })
+  const { first, count, verbose, nodes, subscriptions, folds, replicas, jobs, show } = options;
+  const flags = Object.entries({ nodes, subscriptions, folds, replicas, show })
     .flatMap(([name, value]) => value === undefined ? [] : [`--${name}`, `${value}`]);
+  if (options.operator) flags.push("--operator");
+  const isShaped = (nodes ?? subscriptions ?? folds ?? replicas) !== undefined;
   const only = subscriptions !== undefined
     ? onlySubscriptions(subscriptions)
     : folds === undefined
@@ -113,7 +130,10 @@ async function main(options: Options): Promise<number> {
       const whole = extra?.(drawn) ?? drawn;
       return replicas === undefined ? whole : withReplicas(replicas)(whole);
     };
-    const { failure, tail, digest } = await simulate(seed, { print, nodes, plan });
+    const hasOperator = options.operator || (!isShaped && seed % EXTRAS_EVERY === WITH_OPERATOR);
+    const { failure, tail, digest } = hasOperator
+      ? await simulateOperator(seed, { print, nodes, show })
+      : await simulate(seed, { print, nodes, plan });
     const reason = stray ?? failure;
     if (reason !== undefined) {
       failed++;

@@ -1,0 +1,79 @@
+/**
+ * Joins the checkers of one cluster. A recovery begins another cluster, with new ones.
+ *
+ * @module
+ */
+
+import { ADMIN_PATHS } from "../../../protocol/mod.ts";
+import type { SeenRequest, SeenResponse } from "../http.ts";
+import { Violation } from "../violation.ts";
+import { CopyChecker } from "./check_copies.ts";
+import { HealthChecker } from "./check_health.ts";
+import { RefusalChecker } from "./check_refusals.ts";
+import type { Excuses } from "./known_faults.ts";
+import { MemberWatch } from "./members.ts";
+import { memberRequestOf } from "./requests.ts";
+import type { Site } from "./site.ts";
+
+const SAMPLE_MS = 250;
+
+/** Everything that must hold for members. */
+export class Checks {
+  readonly members: MemberWatch;
+  readonly copies: CopyChecker;
+  readonly health: HealthChecker;
+  readonly #refusals: RefusalChecker;
+  readonly #site: Site;
+  #sampleMs = 0;
+
+  /** @param listed number of nodes with which the cluster forms */
+  constructor(site: Site, excuses: Excuses, listed: number) {
+    this.#site = site;
+    this.members = new MemberWatch(site);
+    this.copies = new CopyChecker(site, this.members, excuses, listed);
+    this.health = new HealthChecker(site, this.members, this.copies, excuses);
+    this.#refusals = new RefusalChecker(site, this.members, excuses);
+  }
+
+  /** Call this after every event. @throws Violation */
+  look(): void {
+    this.members.look();
+    if (this.#site.nowMs < this.#sampleMs) return;
+    this.#sampleMs = this.#site.nowMs + SAMPLE_MS;
+    this.copies.sample();
+    this.health.sample();
+    this.#refusals.sample();
+    this.#checkIds();
+  }
+
+  /**
+   * A request arrives. Returns what to call with the response.
+   *
+   * @param isIntended whether the operator has chosen its numbers, rather than a program
+   */
+  arrived(seen: SeenRequest, isIntended: boolean): (response: SeenResponse) => void {
+    const { method, url } = seen;
+    const request = memberRequestOf(seen);
+    const refused = request && this.#refusals.arrived(seen, request);
+    const asked = request && isIntended ? this.copies.asked(request) : undefined;
+    return (response) => {
+      refused?.(response);
+      asked?.(response);
+      if (response.status === 500) {
+        this.#site.fail(new Violation("requests", `${method} ${url} got 500 ${response.code}`));
+      }
+      if (url.pathname === ADMIN_PATHS.maintenance && response.status === 200) {
+        this.health.drained(url.hostname, method === "POST");
+      }
+    };
+  }
+
+  #checkIds(): void {
+    const serving = this.#site.machines.filter(({ runtime }) => runtime !== undefined);
+    for (const { id, nodeId } of serving) {
+      const other = serving.find((other) => other.nodeId === nodeId && other.id !== id);
+      if (other === undefined) continue;
+      throw new Violation("ids", `machines ${id} and ${other.id} both run as node ${nodeId}`);
+    }
+  }
+}

@@ -1,0 +1,112 @@
+/**
+ * What happens to machines while the operator works.
+ *
+ * @module
+ */
+
+import { ADMIN_PATHS } from "../../../protocol/mod.ts";
+import { oneOf } from "../plan.ts";
+import type { SimNode } from "../sim_node.ts";
+import type { Operator, Step } from "./operator.ts";
+import { peerAddress } from "./site.ts";
+
+/** Longer than the 10 seconds after which nodes and moves give up on a node. */
+const LONG_MS = 14_000;
+
+/** The faults. Each ends by itself, or when the operator becomes careful. */
+export const FAULTS: Readonly<Record<string, Step>> = {
+  "a machine is off": {
+    weight: 3,
+    run: (operator) => outage(operator, operator.anyNode()),
+  },
+  "a machine is cut off": {
+    weight: 1,
+    when: ({ site }) => site.http.unreachable.size === 0,
+    async run(operator) {
+      const { site } = operator;
+      const machine = operator.recent = operator.anyNode();
+      for (const { id } of site.machines) if (id !== machine.id) site.network.cut(machine.id, id);
+      site.http.unreachable.add(machine.hostname);
+      await site.until(() => operator.isCareful, outageMs(operator));
+      site.network.heal();
+      site.http.unreachable.clear();
+    },
+  },
+  "a disk is lost": {
+    weight: 6,
+    when: ({ nodes }) => nodes.length > 1,
+    async run(operator) {
+      const machine = operator.anyNode();
+      if (!loseDisk(operator, machine)) return;
+      await operator.site.pause(operator.random.next() * 2_000);
+      if (!operator.site.retired.has(machine)) operator.site.start(machine);
+      await operator.site.until(() => operator.site.isUp(machine), 5_000);
+    },
+  },
+  "connections of programs break": {
+    weight: 1,
+    async run(operator) {
+      const { site } = operator;
+      Object.assign(site.http.faults, { lostRequest: 0.1, lostResponse: 0.1 });
+      await site.until(() => operator.isCareful, LONG_MS);
+      Object.assign(site.http.faults, { lostRequest: 0, lostResponse: 0 });
+    },
+  },
+};
+
+/** Ends a machine's server, and starts it again later. */
+export async function outage(
+  operator: Operator,
+  machine: SimNode,
+  ms = outageMs(operator),
+): Promise<void> {
+  const { site, random } = operator;
+  operator.recent = machine;
+  if (!machine.running) return;
+  await oneOf(random, [() => machine.kill(), () => machine.cutPower(), () => machine.stop()])();
+  // What is still off when the faults end has to be started on the advice of `status`.
+  if (await site.until(() => operator.isCareful, ms)) return;
+  if (!site.retired.has(machine)) site.start(machine);
+}
+
+/** Lets a leader change at one of the operator's next requests, so between two of them. */
+export function ambush(operator: Operator): void {
+  const { site, random } = operator;
+  let left = 1 + random.below(4 * operator.nodes.length);
+  operator.onRequest = (machine) => {
+    if (--left !== 0 || operator.isCareful) return;
+    site.clock.defer(() => {
+      const path = ADMIN_PATHS.transfer(operator.anyGroup(), operator.typed());
+      const trouble = random.chance(0.7)
+        ? outage(operator, machine, random.next() * 1_000)
+        : operator.request("POST", path, machine);
+      trouble.catch((error) => site.fail(error));
+    });
+  };
+}
+
+/** Stops a machine and empties its disk, unless that would cost a majority. Returns whether it did. */
+export function loseDisk(operator: Operator, machine: SimNode): boolean {
+  const { site, checks: { members, copies }, excuses } = operator;
+  const isLost = (member: string) => (site.holderOf(member) ?? machine) === machine;
+  const groups = [...members.groups.keys()];
+  const quorums = groups.flatMap((group) => members.quorumsOf(group));
+  if (quorums.some((voters) => 2 * voters.filter(isLost).length >= voters.length)) return false;
+  // A learner may be about to become one of very few voters.
+  if (groups.some((group) => copies.floorOf(group) < 3)) return false;
+  const isSecond = quorums.some((voters) => voters.filter(isLost).length > 1);
+  if (isSecond && excuses.covers("two_lost_disks")) return false;
+  operator.recent = machine;
+  if (machine.running) machine.cutPower();
+  machine.wipe();
+  // The first server would begin a new cluster, and the node that another has joined may be gone.
+  if (machine.options.raftPeers === undefined) {
+    const join = operator.nodes.filter((other) => other !== machine).map(peerAddress);
+    machine.options = { ...machine.options, join };
+  }
+  return true;
+}
+
+function outageMs({ random, site }: Operator): number {
+  return oneOf(random, [2_000, LONG_MS, site.plan.replaceAfterMs + LONG_MS]);
+}

@@ -1,0 +1,84 @@
+/**
+ * Faults that the product has today. By default, a run avoids each situation, or excuses exactly
+ * that violation. `--show NAME` or `--show all` lets them fail. Delete a row with its fix.
+ *
+ * @module
+ */
+
+import type { Trace } from "../trace.ts";
+
+/** Each `seed` fails with `deno task sim --operator --seed SEED --show NAME`. */
+export const KNOWN_FAULTS = {
+  given_up_without_successor: {
+    seed: 0,
+    what: "After --replace-after, a node loses its groups although no other can take them.",
+  },
+  lost_disk_counts: {
+    seed: 0,
+    what: "A change counts a member whose disk is lost as a copy, and lets a real one go.",
+  },
+  refused_after_learners: {
+    seed: 0,
+    what: "A request for voters adds them as learners, and then gets not_leader or node_absent.",
+  },
+  refused_after_proposal: {
+    seed: 0,
+    what: "A leader proposes the voters, stops leading, and says not_leader. They take effect.",
+  },
+  fine_without_learner: {
+    seed: 0,
+    what: '"Everything works" although a node without a vote is down or empty.',
+  },
+  fine_after_election: {
+    seed: 0,
+    what: '"Everything works" for some seconds after an election, although a voter is empty.',
+  },
+  fine_with_few_voters: {
+    seed: 0,
+    what: '"Everything works" although a group has fewer voters than it should.',
+  },
+  fine_while_drained: {
+    seed: 0,
+    what: '"Everything works" although a node was left drained.',
+  },
+  waits_for_learner: {
+    seed: 0,
+    what: "status waits for copies, and doesn't say that a node without a vote is down or empty.",
+  },
+  two_lost_disks: {
+    seed: 0,
+    what: "With two empty voters in a group, replace-node gives up on each because of the other.",
+  },
+  id_of_removed_node: {
+    seed: 0,
+    what: "A new machine gets the id of a removed one, which has it too if it boots again.",
+  },
+} as const satisfies Record<string, { readonly seed: number; readonly what: string }>;
+
+/** A row of {@linkcode KNOWN_FAULTS}. */
+export type KnownFault = keyof typeof KNOWN_FAULTS;
+
+/** Decides which known faults a run puts up with. */
+export class Excuses {
+  /** The faults that the run has met or avoided. */
+  readonly used = new Set<KnownFault>();
+  readonly #shown: string | undefined;
+  readonly #trace: Trace;
+
+  /** @param shown a fault that isn't excused, or `all` */
+  constructor(shown: string | undefined, trace: Trace) {
+    if (shown !== undefined && shown !== "all" && !(shown in KNOWN_FAULTS)) {
+      throw new Error(`${shown} isn't known; there are ${Object.keys(KNOWN_FAULTS).join(", ")}`);
+    }
+    this.#shown = shown;
+    this.#trace = trace;
+  }
+
+  /** Call this only in the situation of the fault. Returns whether to excuse or avoid it. */
+  covers(fault: KnownFault | undefined): boolean {
+    if (fault === undefined || this.#shown === fault || this.#shown === "all") return false;
+    if (!this.used.has(fault)) this.#trace.line(`known fault: ${fault}`);
+    this.used.add(fault);
+    return true;
+  }
+}

@@ -1,0 +1,143 @@
+/**
+ * One run with an operator. Commands and faults follow each other and overlap, while users append
+ * and read. Then the advice of `status` has to repair the cluster, and all data has to be there.
+ *
+ * @module
+ */
+
+import type { Feature, FeatureUsers } from "../features/feature.ts";
+import { simulateGlobals } from "../globals.ts";
+import { peerList } from "../node_setup.ts";
+import { SimRandom } from "../random.ts";
+import type { Outcome } from "../simulation.ts";
+import { Violation } from "../violation.ts";
+import { repair } from "./advice.ts";
+import { COMMANDS } from "./commands.ts";
+import { ambush, FAULTS } from "./faults.ts";
+import { Excuses, type KnownFault } from "./known_faults.ts";
+import { Operator, type Step } from "./operator.ts";
+import { drawOperatorPlan } from "./plan.ts";
+import { Site } from "./site.ts";
+import { Writer } from "./users.ts";
+
+const WRITERS = 2;
+/** Besides the longest outage, no step takes longer. */
+const STEP_MS_MAX = 300_000;
+/** Maximum number of events without time passing. More mean an endless loop. */
+const EVENTS_AT_ONCE_MAX = 20_000;
+
+/** Changes for a run. */
+export interface OperatorOptions {
+  /** Number of nodes at the beginning. By default, it depends on the seed. */
+  readonly nodes?: number;
+  /** Receives every line of the trace immediately. */
+  readonly print?: (line: string) => void;
+  /** A known fault that isn't excused, or `all`. */
+  readonly show?: string;
+  /** Features to use meanwhile. With any, there is no recovery, since they expect to lose nothing. */
+  readonly features?: readonly Feature[];
+}
+
+/** Runs the simulation with an operator for a seed. */
+export async function simulateOperator(
+  seed: number,
+  { nodes, print, show, features = [] }: OperatorOptions = {},
+): Promise<Outcome & { readonly excused: readonly KnownFault[] }> {
+  const random = new SimRandom(seed);
+  const plan = drawOperatorPlan(random.fork(), nodes);
+  const site = new Site(plan, random.fork(), print);
+  const { clock, trace, http } = site;
+  trace.line(JSON.stringify(plan));
+  for (const { options } of features) site.options = { ...site.options, ...options };
+  const excuses = new Excuses(show, trace);
+  using _globals = simulateGlobals({ clock, random: random.fork(), fetch: http.fetch });
+  const writers = Array.from(
+    { length: WRITERS },
+    (_, at) => new Writer(site, random.fork(), `writers/${at}`),
+  );
+  const users = [...writers, ...features.map(({ users }) => users(site, random.fork()))];
+  const operator = new Operator(site, random.fork(), excuses, writers);
+  const steps = Object.entries({ ...COMMANDS, ...FAULTS })
+    .filter(([name]) => features.length === 0 || name !== "recover from a backup")
+    // Each seed does without some rows, so that the others meet more often.
+    .filter(([name]) => name === "status" || random.chance(0.8));
+  await drive(operator, run(operator, steps, users)).catch((error) => site.fail(error));
+  const { failure } = site;
+  if (failure !== undefined) trace.line(`failed: ${failure.message}`);
+  for (const machine of site.machines) {
+    if (machine.running) machine.kill();
+    trace.disk(machine.disk);
+  }
+  const tail = trace.tail();
+  return { seed, plan, digest: trace.digest(), failure, tail, excused: [...excuses.used] };
+}
+
+async function run(
+  operator: Operator,
+  steps: readonly [string, Step][],
+  users: readonly FeatureUsers[],
+): Promise<void> {
+  const { site, random } = operator;
+  const inBackground = (work: Promise<unknown>) => work.catch((error) => site.fail(error));
+  const ids = Array.from({ length: site.plan.nodes }, (_, at) => at + 1);
+  const raftPeers = ids.length > 1 ? peerList(ids) : undefined;
+  const first = ids.map(() => site.addMachine({ raftPeers }));
+  await Promise.all(first.map((machine) => machine.start()));
+  const using = users.map((user) => inBackground(user.run()));
+  await site.pause(2_000);
+  const begun: Promise<unknown>[] = [];
+  const calmDown = async () => {
+    operator.isCareful = true;
+    await Promise.all(begun);
+    await repair(operator);
+  };
+  for (let count = 0; count < site.plan.steps; count++) {
+    const [name, step] = choose(operator, steps);
+    site.trace.line(`step: ${name}`);
+    if (step.isProcedure) {
+      await calmDown();
+      await step.run(operator);
+      operator.isCareful = false;
+      continue;
+    }
+    if (random.chance(0.4)) ambush(operator);
+    const work = inBackground(step.run(operator));
+    begun.push(work);
+    // Otherwise, the next step begins while this one goes on.
+    if (random.chance(0.65)) await work;
+    await site.pause(random.next() * (random.chance(0.3) ? 8_000 : 1_000));
+    if (random.chance(0.3)) await operator.status();
+  }
+  site.trace.line("the faults end");
+  await calmDown();
+  site.draining = true;
+  await Promise.all(using);
+  for (const user of users) await user.audit();
+}
+
+function choose(operator: Operator, steps: readonly [string, Step][]): [string, Step] {
+  const possible = steps.filter(([, { when }]) => when?.(operator) ?? true);
+  let left = operator.random.next() * possible.reduce((sum, [, { weight }]) => sum + weight, 0);
+  const chosen = possible.find(([, { weight }]) => (left -= weight) < 0);
+  if (chosen === undefined) throw new Error("invariant: some step is always possible");
+  return chosen;
+}
+
+/** Runs events until `work` has completed, and checks the cluster after each. */
+async function drive(operator: Operator, work: Promise<void>): Promise<void> {
+  const { site } = operator;
+  const limitMs = site.plan.steps * (STEP_MS_MAX + site.plan.replaceAfterMs);
+  let isOver = false;
+  work.catch((error) => site.fail(error)).then(() => isOver = true);
+  let [nowMs, events] = [0, 0];
+  while (!isOver && site.failure === undefined) {
+    if (!await site.clock.step()) await site.clock.run(1);
+    if (site.nowMs !== nowMs) [nowMs, events] = [site.nowMs, 0];
+    if (++events > EVENTS_AT_ONCE_MAX) {
+      throw new Violation("progress", `${events} events without time going by`);
+    }
+    if (nowMs > limitMs) throw new Violation("progress", `the run isn't over after ${limitMs} ms`);
+    operator.checks.look();
+    if (site.replicas.failure !== undefined) throw site.replicas.failure;
+  }
+}

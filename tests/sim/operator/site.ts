@@ -1,0 +1,147 @@
+/**
+ * The machines of a run with an operator, and what can be done to them by hand.
+ *
+ * @module
+ */
+
+import { pause } from "../../../io/mod.ts";
+import type { ConfigInput } from "../../../node/mod.ts";
+import { SimClock } from "../clock.ts";
+import { ReplicaChecker } from "../check/replicas.ts";
+import { SimBuckets } from "../cold_store.ts";
+import type { FeatureWorld } from "../features/feature.ts";
+import { ADMIN_PORT, CLIENT_PORT } from "../host.ts";
+import { SimHttp } from "../http.ts";
+import { SimNetwork } from "../network.ts";
+import { PEER_PORT } from "../node_setup.ts";
+import type { SimRandom } from "../random.ts";
+import { describe, SimNode } from "../sim_node.ts";
+import { Trace } from "../trace.ts";
+import { Violation } from "../violation.ts";
+import { type OperatorPlan, optionsOf } from "./plan.ts";
+
+/** How often somebody looks who waits for something. */
+const LOOK_MS = 50;
+
+/** All machines, and the networks between them and their users. */
+export class Site implements FeatureWorld {
+  readonly plan: OperatorPlan;
+  readonly clock = new SimClock();
+  readonly trace: Trace;
+  readonly network: SimNetwork;
+  readonly http: SimHttp;
+  /** Only watches the first cluster, since a recovered one doesn't begin with an empty log. */
+  readonly replicas = new ReplicaChecker();
+  /** Every machine that there has ever been. */
+  readonly machines: SimNode[] = [];
+  /** Machines that the operator has taken out of service. */
+  readonly retired = new Set<SimNode>();
+  /** The options and the release with which a new machine is set up. */
+  options: ConfigInput;
+  commandVersion: number | undefined;
+  isRecovered = false;
+  draining = false;
+  failure: Error | undefined;
+  readonly #random: SimRandom;
+  readonly #buckets: SimBuckets;
+
+  constructor(plan: OperatorPlan, random: SimRandom, print?: (line: string) => void) {
+    const { clock } = this;
+    const trace = this.trace = new Trace(clock, print);
+    this.plan = plan;
+    this.options = optionsOf(plan);
+    this.commandVersion = plan.commandVersion;
+    this.#random = random;
+    const latencyMsMax = plan.cluster?.latencyMsMax;
+    this.network = new SimNetwork({ clock, random: random.fork(), latencyMsMax });
+    this.#buckets = new SimBuckets({ clock, random: random.fork(), latencyMsMax: 20 });
+    const hostOf = (name: string) => this.at(name);
+    this.http = new SimHttp({ clock, random: random.fork(), hostOf, trace, latencyMsMax });
+  }
+
+  get nowMs(): number {
+    return this.clock.monotonicMs();
+  }
+
+  /** The machines that should run. */
+  get inService(): SimNode[] {
+    return this.machines.filter((machine) => !this.retired.has(machine));
+  }
+
+  get urls(): string[] {
+    return this.inService.map(clientUrl);
+  }
+
+  at(hostname: string): SimNode | undefined {
+    return this.machines.find((machine) => machine.hostname === hostname);
+  }
+
+  /** The machine whose disk has a member's data. Undefined if that is lost. */
+  holderOf(member: string): SimNode | undefined {
+    return this.machines.find((machine) => !machine.isWiped && machine.member === member);
+  }
+
+  /** Whether a machine serves, and isn't cut off. */
+  isUp(machine: SimNode | undefined): boolean {
+    return machine?.runtime !== undefined && !this.http.unreachable.has(machine.hostname);
+  }
+
+  /** Adds a machine with an empty disk, without starting it. */
+  addMachine(options: ConfigInput): SimNode {
+    const { clock, network, trace, replicas } = this;
+    const world = { clock, network, trace, buckets: this.#buckets, random: this.#random.fork() };
+    const machine = new SimNode(this.machines.length + 1, this.plan, world, {
+      onGroup: ({ formation }, group) => this.isRecovered || replicas.attach(group, formation),
+      onState: ({ formation }, state) => this.isRecovered || replicas.replaying(state, formation),
+      onFatal: ({ id }, reason) => this.fail(new Violation("life", `machine ${id}: ${reason}`)),
+      // From now on, `member` names the new store.
+      onUp: () => machine.isWiped = false,
+    });
+    machine.options = { ...this.options, ...options };
+    machine.commandVersion = this.commandVersion;
+    this.machines.push(machine);
+    return machine;
+  }
+
+  /** Starts a machine's server unless it runs. It may have to wait long for its cluster. */
+  start(machine: SimNode): void {
+    if (machine.running) return;
+    machine.start().catch((reason) => {
+      this.fail(new Violation("life", `machine ${machine.id} doesn't start: ${describe(reason)}`));
+    });
+  }
+
+  /** Does what `systemctl restart` does. */
+  async restart(machine: SimNode): Promise<void> {
+    await machine.stop();
+    if (!this.retired.has(machine)) this.start(machine);
+  }
+
+  pause(ms: number): Promise<void> {
+    return pause(this.clock, ms);
+  }
+
+  /** Waits until something holds, for `limitMs` at most. Returns whether it does. */
+  async until(holds: () => boolean, limitMs: number): Promise<boolean> {
+    const endMs = this.nowMs + limitMs;
+    while (!holds() && this.nowMs < endMs) await this.pause(LOOK_MS);
+    return holds();
+  }
+
+  fail(error: unknown): void {
+    this.failure ??= error instanceof Error ? error : new Error(String(error));
+  }
+}
+
+export function clientUrl({ hostname }: SimNode): string {
+  return `http://${hostname}:${CLIENT_PORT}`;
+}
+
+export function adminUrl({ hostname }: SimNode): string {
+  return `http://${hostname}:${ADMIN_PORT}`;
+}
+
+/** The value of `--join` that names a machine. */
+export function peerAddress({ hostname }: SimNode): string {
+  return `${hostname}:${PEER_PORT}`;
+}
