@@ -116,12 +116,11 @@ export class CopyChecker {
     }
   }
 
-  /** Whether the table has given up these members, and has too few nodes left. */
+  /** Whether the table does without these members, and has too few nodes since it gave one up. */
   #areGivenUp(members: readonly string[]): boolean {
     const { nodes = [], replicas = 0 } = this.#members.table ?? {};
-    const isLost = (member: string) =>
-      nodes.some(({ id, state }) => id === nodeOf(member) && state === "lost");
-    return members.every(isLost) &&
-      nodes.filter(({ state }) => state === "active").length < replicas;
+    const active = nodes.filter(({ state }) => state === "active").map(({ id }) => id);
+    return nodes.some(({ state }) => state === "lost") && active.length < replicas &&
+      members.every((member) => !active.includes(nodeOf(member)));
   }
 }

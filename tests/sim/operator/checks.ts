@@ -69,9 +69,11 @@ export class Checks {
   }
 
   #checkIds(): void {
-    const serving = this.#site.machines.filter(({ runtime }) => runtime !== undefined);
-    for (const { id, nodeId } of serving) {
-      const other = serving.find((other) => other.nodeId === nodeId && other.id !== id);
+    const named = this.#site.machines.filter(({ running, nodeId }) =>
+      running && nodeId !== undefined
+    );
+    for (const { id, nodeId } of named) {
+      const other = named.find((other) => other.nodeId === nodeId && other.id !== id);
       if (other === undefined) continue;
       throw new Violation("ids", `machines ${id} and ${other.id} both run as node ${nodeId}`);
     }

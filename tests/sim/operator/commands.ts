@@ -6,6 +6,7 @@
 
 import { ADMIN_PATHS } from "../../../protocol/mod.ts";
 import { oneOf } from "../plan.ts";
+import { restartEmpty } from "./faults.ts";
 import type { Operator, Step } from "./operator.ts";
 import { bootRemoved, join, moveColdStorage, recover, removeNode, upgrade } from "./procedures.ts";
 
@@ -56,6 +57,16 @@ export const COMMANDS: Readonly<Record<string, Step>> = {
       operator.ctl(
         `replace-node --node ${operator.typed(oneOf(operator.random, emptyNodes(operator)))}`,
       ),
+  },
+  "replace a disk": {
+    weight: 5,
+    when: hasSeveral,
+    async run(operator) {
+      const machine = operator.anyNode();
+      if (await restartEmpty(operator, machine)) {
+        await operator.ctl(`replace-node --node ${operator.typed(machine)}`);
+      }
+    },
   },
   "replace-node of any node": {
     weight: 0.5,

@@ -33,15 +33,9 @@ export const FAULTS: Readonly<Record<string, Step>> = {
     },
   },
   "a disk is lost": {
-    weight: 6,
+    weight: 5,
     when: ({ nodes }) => nodes.length > 1,
-    async run(operator) {
-      const machine = operator.anyNode();
-      if (!loseDisk(operator, machine)) return;
-      await operator.site.pause(operator.random.next() * 2_000);
-      if (!operator.site.retired.has(machine)) operator.site.start(machine);
-      await operator.site.until(() => operator.site.isUp(machine), 5_000);
-    },
+    run: (operator) => restartEmpty(operator, operator.anyNode()),
   },
   "connections of programs break": {
     weight: 1,
@@ -69,24 +63,43 @@ export async function outage(
   if (!site.retired.has(machine)) site.start(machine);
 }
 
-/** Lets a leader change at one of the operator's next requests, so between two of them. */
+/** Short troubles that only matter if they fall between two requests of a command. */
+const AMBUSHES: readonly ((operator: Operator, machine: SimNode) => Promise<unknown>)[] = [
+  (operator, machine) => outage(operator, machine, operator.random.next() * 1_000),
+  (operator, machine) =>
+    operator.request("POST", ADMIN_PATHS.transfer(operator.anyGroup(), operator.typed()), machine),
+  async ({ site }) => {
+    site.http.faults.lostResponse = 1;
+    await site.pause(site.http.options.latencyMsMax ?? 1);
+    site.http.faults.lostResponse = 0;
+  },
+];
+
+/** Prepares a short trouble for one of the operator's next requests. */
 export function ambush(operator: Operator): void {
   const { site, random } = operator;
+  // One look at the cluster takes two requests for each node.
   let left = 1 + random.below(4 * operator.nodes.length);
   operator.onRequest = (machine) => {
     if (--left !== 0 || operator.isCareful) return;
     site.clock.defer(() => {
-      const path = ADMIN_PATHS.transfer(operator.anyGroup(), operator.typed());
-      const trouble = random.chance(0.7)
-        ? outage(operator, machine, random.next() * 1_000)
-        : operator.request("POST", path, machine);
-      trouble.catch((error) => site.fail(error));
+      oneOf(random, AMBUSHES)(operator, machine).catch((error) => site.fail(error));
     });
   };
 }
 
+/** Lets a machine come back with an empty disk, if the cluster can bear it. Returns whether it did. */
+export async function restartEmpty(operator: Operator, machine: SimNode): Promise<boolean> {
+  const { site, random } = operator;
+  if (!loseDisk(operator, machine)) return false;
+  await site.pause(random.next() * 2_000);
+  if (!site.retired.has(machine)) site.start(machine);
+  await site.until(() => site.isUp(machine), 5_000);
+  return true;
+}
+
 /** Stops a machine and empties its disk, unless that would cost a majority. Returns whether it did. */
-export function loseDisk(operator: Operator, machine: SimNode): boolean {
+function loseDisk(operator: Operator, machine: SimNode): boolean {
   const { site, checks: { members, copies }, excuses } = operator;
   const isLost = (member: string) => (site.holderOf(member) ?? machine) === machine;
   const groups = [...members.groups.keys()];

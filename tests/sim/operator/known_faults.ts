@@ -11,7 +11,7 @@ import type { Trace } from "../trace.ts";
 export const KNOWN_FAULTS = {
   given_up_without_successor: {
     seed: 0,
-    what: "After --replace-after, a node loses its groups although no other can take them.",
+    what: "After --replace-after, a node is given up although none can take its place.",
   },
   lost_disk_counts: {
     seed: 0,

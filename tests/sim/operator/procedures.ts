@@ -10,7 +10,7 @@ import { oneOf } from "../plan.ts";
 import type { SimNode } from "../sim_node.ts";
 import { Violation } from "../violation.ts";
 import { Checks } from "./checks.ts";
-import { loseDisk, outage } from "./faults.ts";
+import { outage, restartEmpty } from "./faults.ts";
 import type { Operator } from "./operator.ts";
 import { peerAddress } from "./site.ts";
 
@@ -26,8 +26,9 @@ export async function join(operator: Operator): Promise<void> {
   await site.until(() => members.has(machine), JOIN_MS);
   if (operator.isCareful || !random.chance(0.3)) return await site.pause(random.next() * JOIN_MS);
   await site.pause(random.next() * 1_000);
-  if (!random.chance(0.3) || !loseDisk(operator, machine)) return await outage(operator, machine);
-  if (!site.retired.has(machine)) site.start(machine);
+  if (!random.chance(0.3) || !await restartEmpty(operator, machine)) {
+    await outage(operator, machine);
+  }
 }
 
 /** Moves a node's groups away, stops it, and has the others forget it. */

@@ -100,7 +100,7 @@ async function run(
       operator.isCareful = false;
       continue;
     }
-    if (random.chance(0.4)) ambush(operator);
+    if (random.chance(0.6)) ambush(operator);
     const work = inBackground(step.run(operator));
     begun.push(work);
     // Otherwise, the next step begins while this one goes on.
