@@ -31,7 +31,10 @@ export async function followAdvice(operator: Operator): Promise<void> {
     sentence = health?.sentence ?? "";
     const command = health?.commands[tried % health.commands.length];
     if (command !== undefined) await obey(operator, command);
-    else if (health?.code === "catching_up" && tried >= STUCK_LOOKS) await helpLearners(operator);
+    else if (health?.code === "catching_up" && tried >= STUCK_LOOKS) {
+      if (isLeftAlone(operator) && operator.excuses.covers("waits_for_nothing")) return;
+      await helpLearners(operator);
+    }
     await site.pause(LOOK_MS);
   }
   throw new Violation("advice", `after ${REPAIR_MS} ms of following it, status says: ${sentence}`);
@@ -50,6 +53,12 @@ async function obey(operator: Operator, command: string): Promise<unknown> {
   }
   await site.restart(machine);
   await site.until(() => site.isUp(machine), START_MS);
+}
+
+/** Whether no group has anywhere to go, and one has a single voter because it was told to. */
+function isLeftAlone({ checks: { members, copies } }: Operator): boolean {
+  return members.groups.every((_, group) => members.isAtRest(group)) &&
+    members.groups.some(({ voters }, group) => voters.length === 1 && copies.floorOf(group) === 1);
 }
 
 /** Does what `status` should advise for nodes that don't vote. */

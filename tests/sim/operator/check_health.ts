@@ -12,9 +12,11 @@ import type { MemberWatch } from "./members.ts";
 import type { Site } from "./site.ts";
 
 /** Within this time, nodes notice a problem, and groups that can move have begun to. */
-const NOTICED_MS = 12_000;
+export const NOTICED_MS = 12_000;
 /** For about this long, a new leader takes every member for one that it has heard from. */
 const NEW_LEADER_MS = 4_000;
+/** After this time, the only voter of a group leads it. */
+const START_MS = 3_000;
 
 /** Something that an operator would want to know. */
 interface Problem {
@@ -80,7 +82,15 @@ export class HealthChecker {
       nodeId !== undefined && !leaving.some(({ id }) => id === nodeId)
     );
     for (const [group, { voters, learners }] of this.#members.groups.entries()) {
-      if (!this.#members.leaderOf(group)) yield { text: `group ${group} has no leader` };
+      if (!this.#members.leaderOf(group)) {
+        const [only] = voters.length === 1 ? voters : [];
+        const machine = site.holderOf(only ?? "");
+        const isStarting = machine?.running && site.nowMs - site.startedMs(machine) < START_MS;
+        yield {
+          text: `group ${group} has no leader`,
+          known: isStarting ? "fine_while_starting" : undefined,
+        };
+      }
       for (const member of [...voters, ...learners]) {
         // The others already hear from a node that is still starting.
         const holder = site.holderOf(member);

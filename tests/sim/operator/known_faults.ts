@@ -33,6 +33,10 @@ export const KNOWN_FAULTS = {
     seed: 0,
     what: '"Everything works" for some seconds after an election, although a voter is empty.',
   },
+  fine_while_starting: {
+    seed: 0,
+    what: '"Everything works" while the only voter of a group still starts, and doesn\'t lead.',
+  },
   fine_with_few_voters: {
     seed: 0,
     what: '"Everything works" although a group has fewer voters than it should.',
@@ -44,6 +48,10 @@ export const KNOWN_FAULTS = {
   waits_for_learner: {
     seed: 0,
     what: "status waits for copies, and doesn't say that a node without a vote is down or empty.",
+  },
+  waits_for_nothing: {
+    seed: 0,
+    what: "status waits for copies for ever if set-voters has left a group one voter.",
   },
   two_lost_disks: {
     seed: 0,

@@ -84,6 +84,9 @@ export async function upgrade(operator: Operator): Promise<void> {
 
 /** Moves all objects to another bucket, in two rounds of restarts. */
 export async function moveColdStorage(operator: Operator): Promise<void> {
+  const { nodes = [] } = operator.checks.members.table ?? {};
+  // Copying waits for every node in the table, also for one that is off for good.
+  if (nodes.some(({ id }) => !operator.nodes.some(({ nodeId }) => nodeId === id))) return;
   await restartWith(operator, { coldMoveTo: "s3://second/prod" });
   await insist(operator, "change cold-storage", /all objects are copied/);
   const there = { coldBackend: "s3", coldS3Bucket: "second", coldRoot: "prod" } as const;

@@ -11,7 +11,8 @@ import { peerList } from "../node_setup.ts";
 import { SimRandom } from "../random.ts";
 import type { Outcome } from "../simulation.ts";
 import { Violation } from "../violation.ts";
-import { repair } from "./advice.ts";
+import { followAdvice, repair } from "./advice.ts";
+import { NOTICED_MS } from "./check_health.ts";
 import { COMMANDS } from "./commands.ts";
 import { ambush, FAULTS } from "./faults.ts";
 import { Excuses, type KnownFault } from "./known_faults.ts";
@@ -89,13 +90,13 @@ async function run(
   const calmDown = async () => {
     operator.isCareful = true;
     await Promise.all(begun);
-    await repair(operator);
   };
   for (let count = 0; count < site.plan.steps; count++) {
     const [name, step] = choose(operator, steps);
     site.trace.line(`step: ${name}`);
     if (step.isProcedure) {
       await calmDown();
+      await repair(operator);
       await step.run(operator);
       operator.isCareful = false;
       continue;
@@ -110,6 +111,10 @@ async function run(
   }
   site.trace.line("the faults end");
   await calmDown();
+  await followAdvice(operator);
+  // Whatever is still wrong has to last for some time before `status` can be held to it.
+  await site.pause(NOTICED_MS);
+  await repair(operator);
   site.draining = true;
   await Promise.all(using);
   for (const user of users) await user.audit();

@@ -44,6 +44,7 @@ export class Site implements FeatureWorld {
   failure: Error | undefined;
   readonly #random: SimRandom;
   readonly #buckets: SimBuckets;
+  readonly #startedMs = new Map<SimNode, number>();
 
   constructor(plan: OperatorPlan, random: SimRandom, print?: (line: string) => void) {
     const { clock } = this;
@@ -86,11 +87,17 @@ export class Site implements FeatureWorld {
     return machine?.runtime !== undefined && !this.http.unreachable.has(machine.hostname);
   }
 
+  /** When the last process on a machine began. */
+  startedMs(machine: SimNode): number {
+    return this.#startedMs.get(machine) ?? 0;
+  }
+
   /** Adds a machine with an empty disk, without starting it. */
   addMachine(options: ConfigInput): SimNode {
     const { clock, network, trace, replicas } = this;
     const world = { clock, network, trace, buckets: this.#buckets, random: this.#random.fork() };
-    const machine = new SimNode(this.machines.length + 1, this.plan, world, {
+    const machine: SimNode = new SimNode(this.machines.length + 1, this.plan, world, {
+      onStart: () => this.#startedMs.set(machine, this.nowMs),
       onGroup: ({ formation }, group) => this.isRecovered || replicas.attach(group, formation),
       onState: ({ formation }, state) => this.isRecovered || replicas.replaying(state, formation),
       onFatal: ({ id }, reason) => this.fail(new Violation("life", `machine ${id}: ${reason}`)),
