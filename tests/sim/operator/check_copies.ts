@@ -107,6 +107,10 @@ export class CopyChecker {
       if (isPadded && this.#excuses.covers("lost_disk_counts")) continue;
       const gone = old.filter((member) => isKept(member) && !now.includes(member));
       if (this.#areGivenUp(gone) && this.#excuses.covers("given_up_without_successor")) continue;
+      const wanted = this.#members.table?.groups[group];
+      const isUnwanted = (member: string) =>
+        before.learners.includes(member) && wanted?.includes(nodeOf(member)) === false;
+      if (has > 1 && gone.every(isUnwanted) && this.#excuses.covers("third_copy_dropped")) continue;
       const change = `from ${describeMembers(before)} to ${describeMembers(after)}`;
       const detail = `group ${group} goes from ${had} ${what} to ${has}, unasked: ${change}`;
       this.#site.fail(new Violation("copies", detail));

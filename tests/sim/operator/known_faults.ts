@@ -7,61 +7,69 @@
 
 import type { Trace } from "../trace.ts";
 
-/** Each `seed` fails with `deno task sim --operator --seed SEED --show NAME`. */
+/** Each `seed` fails with `deno task sim --operator --seed SEED --show NAME`, if one is known. */
 export const KNOWN_FAULTS = {
   given_up_without_successor: {
-    seed: 0,
+    seed: 67,
     what: "After --replace-after, a node is given up although none can take its place.",
   },
   lost_disk_counts: {
-    seed: 0,
+    seed: 4,
     what: "A change counts a member whose disk is lost as a copy, and lets a real one go.",
   },
+  third_copy_dropped: {
+    seed: 160,
+    what: "A leader drops a complete learner as incomplete if an order kept it from looking.",
+  },
+  copy_of_itself: {
+    seed: 119,
+    what: "After quick restarts, a node is taken for a copy of itself, and doesn't start.",
+  },
   refused_after_learners: {
-    seed: 0,
+    seed: 50,
     what: "A request for voters adds them as learners, and then gets not_leader or node_absent.",
   },
   refused_after_proposal: {
-    seed: 0,
+    seed: 86,
     what: "A leader proposes the voters, stops leading, and says not_leader. They take effect.",
   },
   fine_without_learner: {
-    seed: 0,
+    seed: 139,
     what: '"Everything works" although a node without a vote is down or empty.',
   },
   fine_after_election: {
-    seed: 0,
+    seed: 115,
     what: '"Everything works" for some seconds after an election, although a voter is empty.',
   },
   fine_while_starting: {
-    seed: 0,
+    seed: 31,
     what: '"Everything works" while the only voter of a group still starts, and doesn\'t lead.',
   },
   fine_with_few_voters: {
-    seed: 0,
+    seed: 144,
     what: '"Everything works" although a group has fewer voters than it should.',
   },
   fine_while_drained: {
-    seed: 0,
+    seed: 113,
     what: '"Everything works" although a node was left drained.',
   },
   waits_for_learner: {
-    seed: 0,
+    seed: 49,
     what: "status waits for copies, and doesn't say that a node without a vote is down or empty.",
   },
   waits_for_nothing: {
-    seed: 0,
+    seed: 25,
     what: "status waits for copies for ever if set-voters has left a group one voter.",
   },
   two_lost_disks: {
-    seed: 0,
+    seed: 144,
     what: "With two empty voters in a group, replace-node gives up on each because of the other.",
   },
   id_of_removed_node: {
-    seed: 0,
+    seed: undefined,
     what: "A new machine gets the id of a removed one, which has it too if it boots again.",
   },
-} as const satisfies Record<string, { readonly seed: number; readonly what: string }>;
+} as const satisfies Record<string, { readonly seed: number | undefined; readonly what: string }>;
 
 /** A row of {@linkcode KNOWN_FAULTS}. */
 export type KnownFault = keyof typeof KNOWN_FAULTS;

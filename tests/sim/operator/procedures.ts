@@ -62,10 +62,10 @@ export async function retire(operator: Operator, machine: SimNode): Promise<void
 
 /** A machine that was removed boots again, with its old disk. */
 export async function bootRemoved(operator: Operator): Promise<void> {
-  const { site, excuses, checks: { members } } = operator;
+  const { site, excuses } = operator;
   const machine = oneOf(operator.random, [...site.retired]);
-  const isForgotten = !members.table?.nodes.some(({ store }) => machine.member.endsWith(store));
-  if (isForgotten && excuses.covers("id_of_removed_node")) return;
+  const isTaken = operator.nodes.some(({ nodeId }) => nodeId === machine.nodeId);
+  if (isTaken && excuses.covers("id_of_removed_node")) return;
   site.retired.delete(machine);
   machine.options = { ...machine.options, ...site.options };
   machine.commandVersion = site.commandVersion;

@@ -15,7 +15,7 @@ import { followAdvice, repair } from "./advice.ts";
 import { NOTICED_MS } from "./check_health.ts";
 import { COMMANDS } from "./commands.ts";
 import { ambush, FAULTS } from "./faults.ts";
-import { Excuses, type KnownFault } from "./known_faults.ts";
+import type { KnownFault } from "./known_faults.ts";
 import { Operator, type Step } from "./operator.ts";
 import { drawOperatorPlan } from "./plan.ts";
 import { Site } from "./site.ts";
@@ -46,11 +46,10 @@ export async function simulateOperator(
 ): Promise<Outcome & { readonly excused: readonly KnownFault[] }> {
   const random = new SimRandom(seed);
   const plan = drawOperatorPlan(random.fork(), nodes);
-  const site = new Site(plan, random.fork(), print);
-  const { clock, trace, http } = site;
+  const site = new Site(plan, random.fork(), print, show);
+  const { clock, trace, http, excuses } = site;
   trace.line(JSON.stringify(plan));
   for (const { options } of features) site.options = { ...site.options, ...options };
-  const excuses = new Excuses(show, trace);
   using _globals = simulateGlobals({ clock, random: random.fork(), fetch: http.fetch });
   const writers = Array.from(
     { length: WRITERS },
