@@ -9,13 +9,16 @@
  * `--jobs 2` distributes the seeds to this number of processes. If a flag is repeated, the last one
  * is used.
  *
- * One seed in four has an operator, unless one of those flags shapes the runs. `--operator` gives
- * every seed one. `--show NAME` or `--show all` stops excusing `operator/known_faults.ts`.
+ * One seed in five has an operator and another one features, unless one of those flags shapes the
+ * runs. `--operator` and `--features` give them to every seed. `--show NAME` or `--show all` stops excusing `operator/known_faults.ts`.
  *
  * @module
  */
 
 import { randomInt } from "node:crypto";
+import type { Feature } from "./features/feature.ts";
+import { FEATURES } from "./features/mod.ts";
+import { drawFeatures, withFeatures } from "./features/plan.ts";
 import { runJobs } from "./jobs.ts";
 import { unreachedLine, watchMarks } from "./marks.ts";
 import { simulateOperator } from "./operator/simulation.ts";
@@ -27,12 +30,16 @@ import {
   withReplicas,
   withSubscriptions,
 } from "./plan.ts";
+import { SimRandom } from "./random.ts";
 import { simulate } from "./simulation.ts";
 
 const PROGRESS_EVERY = 100;
-/** One in this number of runs also has subscriptions, another one folds, and a third an operator. */
-const EXTRAS_EVERY = 4;
-const WITH_OPERATOR = 3;
+/** What seeds have in addition to clients and faults, in turn. */
+const EXTRAS = ["subscriptions", "nothing", "folds", "operator", "features"] as const;
+const PLANS: Record<string, (plan: Plan) => Plan> = {
+  subscriptions: withSubscriptions,
+  folds: withFolds,
+};
 /** Slower seeds are reported. */
 const SLOW_MS = 10_000;
 /** New seeds begin below this. Only the low 32 bits of a seed count. */
@@ -40,7 +47,7 @@ const FIRST_SEED_MAX = 2 ** 31;
 
 const FLAGS =
   "--seeds, --from, --seed, --nodes, --subscriptions, --folds, --replicas, --jobs, --verbose, --marks, " +
-  "--operator, --show";
+  "--operator, --features, --show";
 
 /** The options of the command line. */
 interface Options {
@@ -49,6 +56,7 @@ interface Options {
   readonly verbose: boolean;
   readonly marks: boolean;
   readonly operator: boolean;
+  readonly features: boolean;
   readonly show: string | undefined;
   readonly nodes: number | undefined;
   readonly subscriptions: number | undefined;
@@ -73,7 +81,7 @@ function parse(args: readonly string[]): Options {
       verbose = true;
       continue;
     }
-    if (flag === "--marks" || flag === "--operator") continue;
+    if (flag === "--marks" || flag === "--operator" || flag === "--features") continue;
     if (flag === "--show") {
       show = args[++at];
       if (show === undefined) throw new Error("--show takes the name of a known fault, or all");
@@ -95,8 +103,16 @@ function parse(args: readonly string[]): Options {
   }
   if (first === undefined) console.log(`first seed ${first = randomInt(FIRST_SEED_MAX)}`);
   const [marks, operator] = [args.includes("--marks"), args.includes("--operator")];
+  const features = args.includes("--features");
   const shape = { nodes, subscriptions, folds, replicas };
-  return { first, count, verbose, marks, operator, show, jobs, ...shape };
+  return { first, count, verbose, marks, operator, features, show, jobs, ...shape };
+}
+
+/** The features for a run with an operator, whose commands have no token. */
+function featuresOf(seed: number): Feature[] {
+  return drawFeatures(new SimRandom(seed)).filter((name) => name !== "tokens").flatMap((name) =>
+    FEATURES[name] ?? []
+  );
 }
 
 /** The first rejected promise that the server hasn't handled. */
@@ -107,6 +123,7 @@ async function main(options: Options): Promise<number> {
   const flags = Object.entries({ nodes, subscriptions, folds, replicas, show })
     .flatMap(([name, value]) => value === undefined ? [] : [`--${name}`, `${value}`]);
   if (options.operator) flags.push("--operator");
+  if (options.features) flags.push("--features");
   const isShaped = (nodes ?? subscriptions ?? folds ?? replicas) !== undefined;
   const only = subscriptions !== undefined
     ? onlySubscriptions(subscriptions)
@@ -125,14 +142,22 @@ async function main(options: Options): Promise<number> {
   for (let seed = first; seed < first + count; seed++) {
     stray = undefined;
     const seedBeganMs = performance.now();
-    const extra = only ?? [withSubscriptions, undefined, withFolds][seed % EXTRAS_EVERY];
-    const plan = (drawn: Plan) => {
-      const whole = extra?.(drawn) ?? drawn;
+    const extra = EXTRAS[seed % EXTRAS.length] ?? "nothing";
+    const isChosen = options.operator || options.features || isShaped;
+    const hasOperator = options.operator || (!isChosen && extra === "operator");
+    const hasFeatures = options.features || (!isChosen && extra === "features");
+    const plan = (drawn: Plan, random: SimRandom) => {
+      const change = hasFeatures ? withFeatures : only ?? PLANS[extra];
+      const whole = change?.(drawn, random) ?? drawn;
       return replicas === undefined ? whole : withReplicas(replicas)(whole);
     };
-    const hasOperator = options.operator || (!isShaped && seed % EXTRAS_EVERY === WITH_OPERATOR);
     const { failure, tail, digest } = hasOperator
-      ? await simulateOperator(seed, { print, nodes, show })
+      ? await simulateOperator(seed, {
+        print,
+        nodes,
+        show,
+        features: hasFeatures ? featuresOf(seed) : [],
+      })
       : await simulate(seed, { print, nodes, plan });
     const reason = stray ?? failure;
     if (reason !== undefined) {
