@@ -21,18 +21,6 @@ import {
   type StreamKey,
   versionFor,
 } from "../stream/mod.ts";
-import {
-  AS_IS,
-  type CommandResult,
-  type Completion,
-  factsRead,
-  type MaybePromise,
-  NO_LEADER,
-  type ReadRequest,
-  type ReadResult,
-  readState,
-  type Unavailable,
-} from "./results.ts";
 import { type BootstrapRequest, type BootstrapResult, Bootstraps } from "./bootstraps.ts";
 import { CommandVersions } from "./command_versions.ts";
 import { Deadlines, GroupTime, QUIET_TICK_MS } from "./group_time.ts";
@@ -49,6 +37,18 @@ import {
 } from "./log_entries.ts";
 import { DROP_VERSION, type GroupCore, type GroupOptions, RAFT_TIMING } from "./options.ts";
 import { ReadIndex } from "./read_index.ts";
+import {
+  AS_IS,
+  type CommandResult,
+  type Completion,
+  factsRead,
+  type MaybePromise,
+  NO_LEADER,
+  type ReadRequest,
+  type ReadResult,
+  readState,
+  type Unavailable,
+} from "./results.ts";
 import { SnapshotExports, type SnapshotSource } from "./snapshot_source.ts";
 import { type Watcher, Watches } from "./watch.ts";
 import type { RaftMessage } from "./wire.ts";

@@ -1,5 +1,4 @@
 import { decode as decodeCbor, encode as encodeCbor } from "cbor-x";
-import type { CommandResult } from "./results.ts";
 import type { Entry, MemberId, Membership } from "../raft/mod.ts";
 import { type RecordLog, ROOM_BEFORE, type StoredEntry } from "../storage/types.ts";
 import {
@@ -11,6 +10,7 @@ import {
   type Slice,
   sliceOf,
 } from "../stream/mod.ts";
+import type { CommandResult } from "./results.ts";
 
 /**
  * The body of a command that isn't in the log yet, in memory that the log can use as it is: there is

@@ -1,8 +1,8 @@
 import type { Clock } from "../io/mod.ts";
 import type { Raft, ReadIndexResult } from "../raft/mod.ts";
-import type { MaybePromise, Unavailable } from "./results.ts";
 import type { CommandPayload } from "./log_entries.ts";
 import { SILENT_MS_MAX } from "./options.ts";
+import type { MaybePromise, Unavailable } from "./results.ts";
 
 /** Timeout of a read that waits for its proof. */
 const TIMEOUT_MS = 5_000;

@@ -10,9 +10,9 @@ import {
   type Slice,
   type StreamKey,
 } from "../stream/mod.ts";
+import { factsOf, type StreamFacts } from "../stream/mod.ts";
 import type { Group } from "./group.ts";
 import type { GroupTime } from "./group_time.ts";
-import { factsOf, type StreamFacts } from "../stream/mod.ts";
 
 /** A value, or a promise if something has to be asked first. */
 export type MaybePromise<T> = T | Promise<T>;

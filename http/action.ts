@@ -6,9 +6,9 @@
 
 import type { Query, Route } from "../protocol/mod.ts";
 import type { MaybePromise } from "../shard/mod.ts";
-import type { Reply } from "./reply.ts";
 import type { Need } from "./auth/mod.ts";
 import type { Exchange } from "./exchange.ts";
+import type { Reply } from "./reply.ts";
 import type { HttpHeaders } from "./request.ts";
 import type { Precondition } from "./streams/write_request.ts";
 

@@ -1,7 +1,7 @@
 import { ALLOWED_REQUEST_HEADERS, EXPOSED_HEADERS } from "../protocol/mod.ts";
 import { type HeaderMap, varyBy } from "./reply.ts";
-import type { HttpSettings } from "./settings.ts";
 import type { HttpRequest } from "./request.ts";
+import type { HttpSettings } from "./settings.ts";
 
 const METHODS = "GET, HEAD, PUT, POST, PATCH, DELETE, OPTIONS";
 /** Valid header names in a preflight request, in lower case (Fetch, 3.2.2). */

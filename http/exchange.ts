@@ -5,21 +5,21 @@
  */
 
 import type { Clock, Span } from "../io/mod.ts";
-import { Durations, type MaybePromise, type TrafficFacts } from "../shard/mod.ts";
-import { CACHE_CONTROL, ERROR_CODES, ERRORS, PRODUCER_ID } from "../protocol/mod.ts";
 import type { LogFields } from "../node/log.ts";
-import { type HeaderMap, type Reply, respondError, respondFailure } from "./reply.ts";
+import { CACHE_CONTROL, ERROR_CODES, ERRORS, PRODUCER_ID } from "../protocol/mod.ts";
+import { Durations, type MaybePromise, type TrafficFacts } from "../shard/mod.ts";
 import type { Credentials } from "./auth/mod.ts";
 import type { Cors } from "./cors.ts";
-import { visibleError } from "./live/event_source.ts";
 import type { Addresses } from "./limits/address.ts";
 import type { Usage } from "./limits/usage.ts";
-import { type Outgoing, REPLY_BYTES_MIN } from "./transport/outgoing.ts";
+import { visibleError } from "./live/event_source.ts";
+import { type HeaderMap, type Reply, respondError, respondFailure } from "./reply.ts";
 import type { HttpRequest } from "./request.ts";
+import { NO_FIELDS, type WriteFields } from "./streams/write_request.ts";
+import { type Outgoing, REPLY_BYTES_MIN } from "./transport/outgoing.ts";
 import { SharedBody } from "./transport/shared_body.ts";
 import type { Arrival, StalledClients } from "./transport/stalled_clients.ts";
 import { whereOf, whoOf } from "./who.ts";
-import { NO_FIELDS, type WriteFields } from "./streams/write_request.ts";
 import { documentError, isForDocument } from "./yjs/errors.ts";
 
 /** Types of requests in metrics. */

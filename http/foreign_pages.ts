@@ -7,8 +7,8 @@
 
 import { hostname, networkInterfaces } from "node:os";
 import { isLoopback } from "../node/config/mod.ts";
-import type { HttpSettings } from "./settings.ts";
 import type { HttpRequest } from "./request.ts";
+import type { HttpSettings } from "./settings.ts";
 
 /**
  * Whether a request comes from a page of another machine that `--cors-origin` doesn't contain.

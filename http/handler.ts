@@ -11,20 +11,20 @@ import {
   type Route,
 } from "../protocol/mod.ts";
 import type { Action } from "./action.ts";
-import { type Reply, respond, respondError, RETRY_AFTER_SECONDS } from "./reply.ts";
 import { refusalOf, type Visitor } from "./auth/mod.ts";
 import { consolePath } from "./console/mod.ts";
-import type { HttpContext } from "./plane_context.ts";
-import type { HttpSettings } from "./settings.ts";
 import { Cors } from "./cors.ts";
 import { Exchange, type ExchangeServices, OPERATION } from "./exchange.ts";
 import { isForeignPage } from "./foreign_pages.ts";
+import type { HttpContext } from "./plane_context.ts";
+import { type Reply, respond, respondError, RETRY_AFTER_SECONDS } from "./reply.ts";
 import type { HttpRequest } from "./request.ts";
 import { LoggedExchange, type RequestLog } from "./request_log.ts";
 import { actionOf, methodsOf, needsOf, operationOf, RouteCache } from "./routes.ts";
+import type { HttpSettings } from "./settings.ts";
+import { readFields, refusePrecondition } from "./streams/write_request.ts";
 import { SharedBody } from "./transport/shared_body.ts";
 import type { Arrival } from "./transport/stalled_clients.ts";
-import { readFields, refusePrecondition } from "./streams/write_request.ts";
 
 const ADMIN_PREFIX = "/__ursula/";
 const NO_ADMIN =

@@ -1,7 +1,7 @@
 import type { Clock } from "../io/mod.ts";
 import type { LogFields } from "../node/log.ts";
-import type { Reply } from "./reply.ts";
 import { Exchange, type ExchangeServices } from "./exchange.ts";
+import type { Reply } from "./reply.ts";
 import type { HttpRequest } from "./request.ts";
 import type { Arrival } from "./transport/stalled_clients.ts";
 import { whoOf } from "./who.ts";

@@ -1,7 +1,6 @@
 import type { Worker } from "node:worker_threads";
 import { BackgroundTask, type CertifiedKey, type DiskLock, logFailure, pause } from "../io/mod.ts";
 import type { FormationProblem } from "../protocol/mod.ts";
-import { type ColdStore, openColdStore } from "../storage/cold/mod.ts";
 import {
   type LineLevel,
   type NodeTask,
@@ -9,7 +8,7 @@ import {
   type PlacementSetup,
   type ShardSetup,
 } from "../shard/mod.ts";
-import { ClusterMember } from "./formation/cluster_member.ts";
+import { type ColdStore, openColdStore } from "../storage/cold/mod.ts";
 import {
   backupSetupOf,
   coldBackendOf,
@@ -18,17 +17,18 @@ import {
   prepareCold,
   prepareMove,
 } from "./cold/cold.ts";
-import { type Config, isAlone } from "./config/mod.ts";
-import type { Log } from "./log.ts";
-import type { Probe } from "./probe.ts";
-import { Recovery } from "./recovery/recovery.ts";
-import { commonSettingsOf } from "./placement/common_settings.ts";
-import { RETRY_PAUSE_MS } from "./routing/retry.ts";
-import { type Io, ShardRuntime } from "./runtime.ts";
 import { SharedStore } from "./cold/shared_store.ts";
-import { ShardWorkers } from "./shard_workers.ts";
+import { type Config, isAlone } from "./config/mod.ts";
+import { ClusterMember } from "./formation/cluster_member.ts";
 import { oldDataIn, restoredIn } from "./formation/old_data.ts";
 import { openStore, type Store } from "./formation/store.ts";
+import type { Log } from "./log.ts";
+import { commonSettingsOf } from "./placement/common_settings.ts";
+import type { Probe } from "./probe.ts";
+import { Recovery } from "./recovery/recovery.ts";
+import { RETRY_PAUSE_MS } from "./routing/retry.ts";
+import { type Io, ShardRuntime } from "./runtime.ts";
+import { ShardWorkers } from "./shard_workers.ts";
 
 /** What a node needs in addition to its configuration. */
 export interface NodeParts {

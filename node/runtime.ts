@@ -1,7 +1,6 @@
-import { SINCE } from "../stream/mod.ts";
 import { FoldExecutor } from "../folds/mod.ts";
-import type { Clock, Disk, LogLine, Network, Random, Tracer } from "../io/mod.ts";
 import type { Group, Unavailable } from "../group/mod.ts";
+import type { Clock, Disk, LogLine, Network, Random, Tracer } from "../io/mod.ts";
 import type { PeerInfo, PeerMessage, PeerReport } from "../peer/mod.ts";
 import { type BusyStreamList, mergeBusy } from "../protocol/mod.ts";
 import type { MemberId } from "../raft/mod.ts";
@@ -34,25 +33,26 @@ import {
 } from "../shard/mod.ts";
 import { ColdError, type ColdIo } from "../storage/cold/mod.ts";
 import { memberOf, nodeOf } from "../storage/member.ts";
+import { SINCE } from "../stream/mod.ts";
 import { type Backups, backupsOf } from "./backups/backups.ts";
-import { Buckets } from "./streams/buckets.ts";
-import { type Cluster, isUnavailable } from "./routing/cluster.ts";
-import { connectShard } from "./routing/shard_routing.ts";
 import { Drivers } from "./drivers.ts";
 import { Folds } from "./folds/folds.ts";
-import { Forks } from "./streams/forks.ts";
 import type { PeerConnections, PeerReceiver } from "./formation/cluster_member.ts";
-import { Listings } from "./streams/listing.ts";
-import { RecentRefusals } from "./recent_refusals.ts";
 import { Placement } from "./placement/placement.ts";
 import type { FirstTable, Placements } from "./placement/placements.ts";
-import { StreamSnapshots } from "./streams/stream_snapshots.ts";
+import { RecentRefusals } from "./recent_refusals.ts";
+import { type Cluster, isUnavailable } from "./routing/cluster.ts";
+import { connectShard } from "./routing/shard_routing.ts";
 import { Signals } from "./signals/signals.ts";
+import { Buckets } from "./streams/buckets.ts";
+import { Forks } from "./streams/forks.ts";
+import { LargestBuckets } from "./streams/largest_buckets.ts";
+import { Listings } from "./streams/listing.ts";
+import { StreamSnapshots } from "./streams/stream_snapshots.ts";
 import { Streams } from "./streams/streams.ts";
 import type { Webhooks } from "./subscriptions/delivery.ts";
 import { KeyStore } from "./subscriptions/key_store.ts";
 import { Subscriptions } from "./subscriptions/subscriptions.ts";
-import { LargestBuckets } from "./streams/largest_buckets.ts";
 
 /** I/O that a shard needs. */
 export interface Io {

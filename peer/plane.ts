@@ -1,7 +1,7 @@
 import type { NetworkAddress, NetworkListener, Timer } from "../io/mod.ts";
+import { AcceptedConnections } from "./accepted.ts";
 import { CLOSE_MS_MAX, SILENT_TICKS_MAX, TICK_MS } from "./bounds.ts";
 import { type PeerProblem, type PlaneContext, Problems } from "./context.ts";
-import { AcceptedConnections } from "./accepted.ts";
 import { Link, NOT_SENT } from "./link.ts";
 import type { Session } from "./session.ts";
 import type {

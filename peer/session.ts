@@ -2,9 +2,9 @@ import { type Clock, type Connection, NetworkError } from "../io/mod.ts";
 import { INTERLEAVED_PROTOCOL, PING_TICKS_MAX, REPORT_BYTES, SILENT_TICKS_MAX } from "./bounds.ts";
 import { commonProtocol, sameFormation } from "./compatibility.ts";
 import type { PlaneContext } from "./context.ts";
+import { FrameSender } from "./frame_sender.ts";
 import { FORMED, FrameReader, PING, ProtocolViolation, READ } from "./frames.ts";
 import { decodeId, type Hello, processOf } from "./handshake.ts";
-import { FrameSender } from "./frame_sender.ts";
 import type { PeerInfo, PeerSelf, Versions } from "./types.ts";
 
 const encoder = new TextEncoder();

@@ -1,5 +1,28 @@
-import config from "../deno.json" with { type: "json" };
 import { resolve } from "node:path";
+import config from "../deno.json" with { type: "json" };
+import { type AdminOptions, createAdminHandler } from "../http/admin/mod.ts";
+import { type AuditLog, auditLogOf } from "../http/audit_log.ts";
+import { Gate, refusalOf, TokenDays } from "../http/auth/mod.ts";
+import { handleConsole } from "../http/console/mod.ts";
+import type { Handler } from "../http/handler.ts";
+import { passOn } from "../http/location.ts";
+import type { NodeIdentity } from "../http/metrics/context.ts";
+import { respondPublicHealth, unformedHealth } from "../http/metrics/health.ts";
+import { Samples } from "../http/metrics/history.ts";
+import { INSTRUMENTS } from "../http/metrics/mod.ts";
+import { health, respondUnformed } from "../http/metrics/readiness.ts";
+import { ClientPlane } from "../http/plane.ts";
+import type { Reply } from "../http/reply.ts";
+import type { HttpHeaders, HttpRequest } from "../http/request.ts";
+import type { LogRequest } from "../http/request_log.ts";
+import { needsOf, routeOf } from "../http/routes.ts";
+import type { HttpSettings } from "../http/settings.ts";
+import {
+  FileHandleMonitor,
+  type Listener,
+  type ListenOptions,
+  responseOf,
+} from "../http/transport/mod.ts";
 import { availableCores } from "../io/machine.ts";
 import { formatHostPort, type LogLine, type Network } from "../io/mod.ts";
 import {
@@ -21,33 +44,10 @@ import {
   withKnownNodes,
 } from "../node/mod.ts";
 import { ADMIN_PATHS, type Health } from "../protocol/mod.ts";
-import { type AdminOptions, createAdminHandler } from "../http/admin/mod.ts";
-import type { Reply } from "../http/reply.ts";
-import { type AuditLog, auditLogOf } from "../http/audit_log.ts";
-import { Gate, refusalOf, TokenDays } from "../http/auth/mod.ts";
-import { handleConsole } from "../http/console/mod.ts";
-import {
-  FileHandleMonitor,
-  type Listener,
-  type ListenOptions,
-  responseOf,
-} from "../http/transport/mod.ts";
-import type { Handler } from "../http/handler.ts";
-import { respondPublicHealth, unformedHealth } from "../http/metrics/health.ts";
-import { passOn } from "../http/location.ts";
-import { needsOf, routeOf } from "../http/routes.ts";
-import { INSTRUMENTS } from "../http/metrics/mod.ts";
-import { ClientPlane } from "../http/plane.ts";
-import { health, respondUnformed } from "../http/metrics/readiness.ts";
-import type { HttpHeaders, HttpRequest } from "../http/request.ts";
-import { Samples } from "../http/metrics/history.ts";
+import { type Machine, systemMachine } from "./machine.ts";
 import { renewNetwork, Security, type SecuritySetup } from "./security.ts";
 import { type PlaneSetup, settingsOf } from "./settings.ts";
 import type { ListenAddress, UrsulaNode } from "./ursula_node.ts";
-import { type Machine, systemMachine } from "./machine.ts";
-import type { HttpSettings } from "../http/settings.ts";
-import type { NodeIdentity } from "../http/metrics/context.ts";
-import type { LogRequest } from "../http/request_log.ts";
 
 /** The version of this package. */
 export const VERSION: string = config.version;

@@ -1,5 +1,7 @@
 import { totalmem } from "node:os";
 import { Worker } from "node:worker_threads";
+import type { HttpSettings } from "../http/settings.ts";
+import { listen } from "../http/transport/mod.ts";
 import { SystemClock } from "../io/clock.ts";
 import { findCommit } from "../io/commit.ts";
 import { type Connections, ownConnections } from "../io/connections.ts";
@@ -18,8 +20,6 @@ import { canSharePort } from "../io/socket.ts";
 import { exportMetrics, openTracer } from "../io/telemetry.ts";
 import type { Probe } from "../node/mod.ts";
 import type { Webhooks } from "../node/subscriptions/delivery.ts";
-import type { HttpSettings } from "../http/settings.ts";
-import { listen } from "../http/transport/mod.ts";
 import { type SettingsFiles, systemFiles } from "./file_watch.ts";
 import { networkOf, type SecuritySetup } from "./security.ts";
 import { webhooksOf } from "./webhooks.ts";

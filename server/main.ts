@@ -11,14 +11,14 @@ import { availableCores } from "../io/machine.ts";
 import { noProxyOf } from "../io/mod.ts";
 import { endWithNpm } from "../io/npm.ts";
 import { isDeno } from "../io/runtime.ts";
-import { asksForTokens, type Config } from "../node/config/mod.ts";
 import { readCommandLine } from "../node/config/cli.ts";
+import { asksForTokens, type Config } from "../node/config/mod.ts";
 import { createLog, type Log } from "../node/log.ts";
 import { decodeText } from "../protocol/mod.ts";
 import { startNode, VERSION } from "./embed.ts";
-import type { ListenAddress, UrsulaNode } from "./ursula_node.ts";
 import { exit, exitWithin } from "./exit.ts";
 import { StandardError } from "./standard_error.ts";
+import type { ListenAddress, UrsulaNode } from "./ursula_node.ts";
 
 /** Exit code of a node that could not start, or has a bug. It can be started again. */
 const EXIT_FAILED = 1;

@@ -1,15 +1,4 @@
 import { resolve } from "node:path";
-import { tcpNetwork } from "../io/tcp.ts";
-import {
-  BackgroundTask,
-  type CertifiedKey,
-  type Clock,
-  logFailure,
-  type Network,
-} from "../io/mod.ts";
-import { type TlsMode, TlsNetwork } from "../io/tls.ts";
-import { type Config, isAlone } from "../node/config/mod.ts";
-import type { Log } from "../node/log.ts";
 import {
   authFileWarnings,
   authPaths,
@@ -30,6 +19,17 @@ import {
   readCertifiedKey,
   readClusterKey,
 } from "../http/transport/certificates.ts";
+import {
+  BackgroundTask,
+  type CertifiedKey,
+  type Clock,
+  logFailure,
+  type Network,
+} from "../io/mod.ts";
+import { tcpNetwork } from "../io/tcp.ts";
+import { type TlsMode, TlsNetwork } from "../io/tls.ts";
+import { type Config, isAlone } from "../node/config/mod.ts";
+import type { Log } from "../node/log.ts";
 import { FileWatch, type SettingsFiles, systemFiles, type WatchedFiles } from "./file_watch.ts";
 
 const DAY_MS = 86_400_000;

@@ -1,12 +1,12 @@
 import { totalmem } from "node:os";
 import { resolve } from "node:path";
-import { asksForTokens, type Config, isLoopback } from "../node/config/mod.ts";
-import { ownersOf } from "../shard/mod.ts";
+import { liveReadersMax } from "../http/live/mod.ts";
 import type { NodeIdentity } from "../http/metrics/context.ts";
 import type { HttpSettings } from "../http/settings.ts";
-import type { SecuritySetup } from "./security.ts";
-import { liveReadersMax } from "../http/live/mod.ts";
 import { erasedWithinMs } from "../node/cold/cold.ts";
+import { asksForTokens, type Config, isLoopback } from "../node/config/mod.ts";
+import { ownersOf } from "../shard/mod.ts";
+import type { SecuritySetup } from "./security.ts";
 
 /** Maximum number of webhooks that a node sends at the same time. One host gets a quarter of them. */
 const WEBHOOKS_MAX = 512;

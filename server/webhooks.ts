@@ -1,8 +1,8 @@
-import type { Clock } from "../io/mod.ts";
 import process from "node:process";
-import { Destinations, HttpWebhookClient, resolveHost } from "../io/egress/mod.ts";
-import type { Webhooks } from "../node/subscriptions/delivery.ts";
 import type { HttpSettings } from "../http/settings.ts";
+import { Destinations, HttpWebhookClient, resolveHost } from "../io/egress/mod.ts";
+import type { Clock } from "../io/mod.ts";
+import type { Webhooks } from "../node/subscriptions/delivery.ts";
 
 /** Creates the client for webhooks from the settings. */
 export function webhooksOf(

@@ -5,27 +5,27 @@
  */
 
 import { type MessagePort, parentPort } from "node:worker_threads";
-import { ownConnections } from "../io/connections.ts";
-import { SystemClock } from "../io/clock.ts";
-import { systemDisk } from "../io/disk.ts";
-import { systemRandom } from "../io/random.ts";
-import { tcpNetwork } from "../io/tcp.ts";
-import { handleUse, processUsage } from "../io/machine.ts";
-import type { LineLevel, Network } from "../io/mod.ts";
-import { openTracer } from "../io/telemetry.ts";
-import type { FromWorker, ToWorker } from "../node/shard_workers.ts";
-import type { LogFields } from "../node/log.ts";
-import { PeerConnections } from "../node/formation/cluster_member.ts";
-import { ShardRuntime } from "../node/runtime.ts";
-import { PEER_KINDS } from "../shard/mod.ts";
-import { memberOf } from "../storage/member.ts";
-import type { PlaneSetup } from "./settings.ts";
 import { auditLogOf } from "../http/audit_log.ts";
 import { Gate } from "../http/auth/mod.ts";
+import { ClientPlane } from "../http/plane.ts";
 import { type CertificateFacts, expiriesOf } from "../http/transport/certificates.ts";
 import { FileHandleMonitor, listen, type Listener } from "../http/transport/mod.ts";
+import { SystemClock } from "../io/clock.ts";
+import { ownConnections } from "../io/connections.ts";
+import { systemDisk } from "../io/disk.ts";
+import { handleUse, processUsage } from "../io/machine.ts";
+import type { LineLevel, Network } from "../io/mod.ts";
+import { systemRandom } from "../io/random.ts";
+import { tcpNetwork } from "../io/tcp.ts";
+import { openTracer } from "../io/telemetry.ts";
+import { PeerConnections } from "../node/formation/cluster_member.ts";
+import type { LogFields } from "../node/log.ts";
+import { ShardRuntime } from "../node/runtime.ts";
+import type { FromWorker, ToWorker } from "../node/shard_workers.ts";
+import { PEER_KINDS } from "../shard/mod.ts";
+import { memberOf } from "../storage/member.ts";
 import { networkOf, renewNetwork, type SecuritySetup } from "./security.ts";
-import { ClientPlane } from "../http/plane.ts";
+import type { PlaneSetup } from "./settings.ts";
 import { webhooksOf } from "./webhooks.ts";
 
 const port = parentPort as MessagePort;

@@ -1,10 +1,10 @@
 import type { Group } from "../group/mod.ts";
-import type { HaltReason } from "../raft/mod.ts";
 import type { PeerProblem, PeerReport } from "../peer/mod.ts";
 import type { BusyStreamList, Health, LimitName } from "../protocol/mod.ts";
+import type { HaltReason } from "../raft/mod.ts";
+import type { Journal } from "../storage/journal/mod.ts";
 import type { ColdFacts, ColdTrouble } from "./cold/facts.ts";
 import type { ColdWork } from "./cold/work.ts";
-import type { Journal } from "../storage/journal/mod.ts";
 import type { Stalled, StalledFollowers } from "./replication/stalled_followers.ts";
 
 /** What a leader knows about another member. */

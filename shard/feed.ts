@@ -1,8 +1,8 @@
 import { bucketWatch, joinSlices, type LiveEvent } from "../group/mod.ts";
 import { bucketOf } from "../protocol/mod.ts";
 import type { StreamFacts, StreamKey } from "../stream/mod.ts";
-import type { GroupAccess } from "./group_access.ts";
 import { DenseList, type Slot } from "./dense_list.ts";
+import type { GroupAccess } from "./group_access.ts";
 
 /** New data of a stream for all live readers on this shard. It is rendered once for all of them. */
 export class FeedBatch {

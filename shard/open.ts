@@ -12,42 +12,42 @@ import {
   type VersionOf,
 } from "../group/mod.ts";
 import type { Clock, LogLine } from "../io/mod.ts";
-import { type Journal, MemoryLog } from "../storage/journal/mod.ts";
-import type { RaftSnapshots } from "../storage/raft_snapshots/mod.ts";
 import { ColdError, within } from "../storage/cold/mod.ts";
 import { firstCommandVersion } from "../storage/formation_id.ts";
+import { type Journal, MemoryLog } from "../storage/journal/mod.ts";
 import { nodeOf } from "../storage/member.ts";
+import type { RaftSnapshots } from "../storage/raft_snapshots/mod.ts";
 import { COMMAND_VERSION } from "../stream/mod.ts";
-import { AgreedClock, OwnClock } from "./wall_clock.ts";
-import { RaftSnapshotReceiver, RaftSnapshotSender } from "./replication/raft_snapshot_transfer.ts";
-import { LeaderBalancer } from "./replication/leader_balancer.ts";
+import { shardOf } from "./assignment.ts";
+import { openGroupBackups } from "./backups/open_backups.ts";
 import { BootstrapReads } from "./cold/bootstrap_reads.ts";
 import { ColdCounters } from "./cold/facts.ts";
 import type { OwnCopies } from "./cold/own_copies.ts";
-import { openGroupBackups } from "./backups/open_backups.ts";
 import { Sweeper } from "./cold/sweeper.ts";
 import { ColdTier } from "./cold/tier.ts";
 import { ColdWork } from "./cold/work.ts";
+import { journalFactsOf } from "./facts.ts";
 import { CoreContention, Lane } from "./lane.ts";
+import { loadReplicas, openFiles } from "./lane_files.ts";
 import { DiskPace, DiskSpace } from "./load/disk.ts";
 import { Durations } from "./load/durations.ts";
-import { Heartbeats } from "./replication/heartbeats.ts";
-import { journalFactsOf } from "./facts.ts";
-import { shardOf } from "./assignment.ts";
-import { Orders } from "./replication/orders.ts";
-import { Removals } from "./replication/removals.ts";
-import { commandVersionOf, connectedMember, type Peers } from "./rpc/peers.ts";
-import { EarlyBodies, WAITING_BYTES_MAX } from "./rpc/early_bodies.ts";
-import { RaftOutbox } from "./replication/raft_outbox.ts";
-import { loadReplicas, openFiles } from "./lane_files.ts";
 import { afterSnapshot } from "./replica.ts";
-import type { ShardHooks, ShardIo, ShardSetup } from "./setup.ts";
-import { type ClusterParts, Shard } from "./shard.ts";
+import { Heartbeats } from "./replication/heartbeats.ts";
+import { LeaderBalancer } from "./replication/leader_balancer.ts";
+import { Orders } from "./replication/orders.ts";
+import { RaftOutbox } from "./replication/raft_outbox.ts";
 import {
   RaftSnapshotScheduler,
   SNAPSHOT_LOG_BYTES_MIN,
 } from "./replication/raft_snapshot_scheduler.ts";
+import { RaftSnapshotReceiver, RaftSnapshotSender } from "./replication/raft_snapshot_transfer.ts";
+import { Removals } from "./replication/removals.ts";
 import { StalledFollowers } from "./replication/stalled_followers.ts";
+import { EarlyBodies, WAITING_BYTES_MAX } from "./rpc/early_bodies.ts";
+import { commandVersionOf, connectedMember, type Peers } from "./rpc/peers.ts";
+import type { ShardHooks, ShardIo, ShardSetup } from "./setup.ts";
+import { type ClusterParts, Shard } from "./shard.ts";
+import { AgreedClock, OwnClock } from "./wall_clock.ts";
 
 /** A shard and the files that it has open. */
 export interface OpenShard {

@@ -1,10 +1,10 @@
 import type { Group, Unavailable } from "../group/mod.ts";
 import type { ShardFacts, ShardPlane } from "./facts.ts";
 import type { FoldedState, FoldQuestion } from "./folds/fields.ts";
+import type { UsageLedger } from "./load/usage.ts";
 import type { NodeTask } from "./setup.ts";
 import type { Shard } from "./shard.ts";
 import type { ShardSignals } from "./signals.ts";
-import type { UsageLedger } from "./load/usage.ts";
 
 /** A shard and what runs on it. Together, they handle all questions. */
 export interface RunningShard {

@@ -14,35 +14,35 @@ import {
 import { type Clock, type LogLine, pause, type Random, type Timer } from "../io/mod.ts";
 import { isSoleVoter, type MemberId } from "../raft/mod.ts";
 import type { Command, ObjectName, StreamFacts, StreamKey } from "../stream/mod.ts";
-import { Elections } from "./replication/elections.ts";
-import { factsOf, type GroupFacts, type JournalFacts, type ShardOwnFacts } from "./facts.ts";
+import type { GroupBackups } from "./backups/group_backups.ts";
+import type { BootstrapReads } from "./cold/bootstrap_reads.ts";
 import type { ColdTrouble } from "./cold/facts.ts";
-import { Admission } from "./load/admission.ts";
-import { addsBytes, HotBytes } from "./load/hot_bytes.ts";
-import { Durations } from "./load/durations.ts";
+import { checkRange, pinnedRange } from "./cold/object_bytes.ts";
+import { ObjectNumbers } from "./cold/object_numbers.ts";
+import { ownResult } from "./cold/ranges.ts";
+import type { Sweeper } from "./cold/sweeper.ts";
+import type { ColdWork } from "./cold/work.ts";
+import { factsOf, type GroupFacts, type JournalFacts, type ShardOwnFacts } from "./facts.ts";
 import { GroupTicks } from "./group_ticks.ts";
+import type { CoreContention, Lane } from "./lane.ts";
+import { Admission } from "./load/admission.ts";
+import type { DiskPace, DiskRoom } from "./load/disk.ts";
+import { Durations } from "./load/durations.ts";
+import { addsBytes, HotBytes } from "./load/hot_bytes.ts";
+import { Elections } from "./replication/elections.ts";
+import type { Heartbeats } from "./replication/heartbeats.ts";
+import { type LeaderBalancer, LeaderChanges } from "./replication/leader_balancer.ts";
+import type { Orders } from "./replication/orders.ts";
 import type { RaftSnapshotScheduler } from "./replication/raft_snapshot_scheduler.ts";
 import type {
   RaftSnapshotReceiver,
   RaftSnapshotSender,
 } from "./replication/raft_snapshot_transfer.ts";
-import type { Heartbeats } from "./replication/heartbeats.ts";
 import type { Removals } from "./replication/removals.ts";
 import type { StalledFollowers } from "./replication/stalled_followers.ts";
 import type { EarlyBodies } from "./rpc/early_bodies.ts";
-import { type LeaderBalancer, LeaderChanges } from "./replication/leader_balancer.ts";
-import type { BootstrapReads } from "./cold/bootstrap_reads.ts";
-import { ownResult } from "./cold/ranges.ts";
-import type { GroupBackups } from "./backups/group_backups.ts";
-import { ObjectNumbers } from "./cold/object_numbers.ts";
-import { checkRange, pinnedRange } from "./cold/object_bytes.ts";
-import type { Sweeper } from "./cold/sweeper.ts";
-import type { ColdWork } from "./cold/work.ts";
-import type { CoreContention, Lane } from "./lane.ts";
-import type { DiskPace, DiskRoom } from "./load/disk.ts";
-import type { Orders } from "./replication/orders.ts";
-import type { Wall } from "./wall_clock.ts";
 import type { ShardHooks, Submit } from "./setup.ts";
+import type { Wall } from "./wall_clock.ts";
 
 /** How often deadlines, elections and limits are checked. */
 const TICK_MS = 20;

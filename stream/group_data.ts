@@ -4,25 +4,25 @@
  * @module
  */
 
-import { type Bucket, BucketTable } from "./write/buckets.ts";
 import { COMMAND_VERSION_FIRST, SINCE } from "./codec/codec.ts";
 import { ColdState } from "./cold/state.ts";
 import type { FoldSettings, ProducerStamp } from "./commands.ts";
-import { DeadlineQueue } from "./write/deadlines.ts";
+import { Recoveries } from "./export/recoveries.ts";
 import { FoldTable } from "./folds/folds.ts";
-import { inputBytes } from "./write/inputs.ts";
+import { changeFold } from "./folds/spare_states.ts";
 import { overheadOf, StreamLog } from "./hot/log.ts";
 import type { Outcome } from "./outcomes.ts";
-import { Paths } from "./write/paths.ts";
 import { NO_PLACEMENT, type Placement } from "./placement.ts";
-import { Producers } from "./write/producers.ts";
-import { Recoveries } from "./export/recoveries.ts";
-import { RetentionQueue } from "./write/retention_queue.ts";
-import { changeFold } from "./folds/spare_states.ts";
 import { ContentTypes, type ExportHook, rareOf, refuse, Stream, updateSize } from "./stream.ts";
-import { SubscriptionTable } from "./subscriptions/subscriptions.ts";
 import { CursorTable } from "./subscriptions/cursor_table.ts";
+import { SubscriptionTable } from "./subscriptions/subscriptions.ts";
 import type { Slice, StreamKey } from "./types.ts";
+import { type Bucket, BucketTable } from "./write/buckets.ts";
+import { DeadlineQueue } from "./write/deadlines.ts";
+import { inputBytes } from "./write/inputs.ts";
+import { Paths } from "./write/paths.ts";
+import { Producers } from "./write/producers.ts";
+import { RetentionQueue } from "./write/retention_queue.ts";
 
 /** The tables and counters of a group. {@linkcode GroupState} adds what others do with them. */
 export class GroupData {

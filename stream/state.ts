@@ -5,24 +5,24 @@
  */
 
 import { applyCommand } from "./apply.ts";
-import type { BucketView } from "./write/buckets.ts";
 import type { Command } from "./commands.ts";
-import { deadlineOf } from "./write/deadlines.ts";
 import { EXPORT_PIECE_BYTES, exportState, hashState } from "./export/export.ts";
+import { type ImportOptions, importState } from "./export/import.ts";
 import { positionAt } from "./gaps.ts";
 import { GroupData } from "./group_data.ts";
-import { type ImportOptions, importState } from "./export/import.ts";
-import { positionIn } from "./write/inputs.ts";
-import { type LastMessages, planLast } from "./read/last.ts";
-import { touchWanted } from "./write/lifecycle.ts";
-import { type MessagePlan, readMessages } from "./read/messages.ts";
 import type { Outcome, StreamFacts, StreamSnapshot } from "./outcomes.ts";
-import type { PathEntry, UnlinkErrand } from "./write/paths.ts";
+import { type LastMessages, planLast } from "./read/last.ts";
+import { type MessagePlan, readMessages } from "./read/messages.ts";
 import { planRead, type ReadRefusal } from "./read/read.ts";
 import type { ReadFrom, ReadPlan } from "./read/read_plan.ts";
-import { factsOf, type HomeLink } from "./stream.ts";
 import { planSince, type Since } from "./read/times.ts";
+import { factsOf, type HomeLink } from "./stream.ts";
 import type { Refusal, StreamKey } from "./types.ts";
+import type { BucketView } from "./write/buckets.ts";
+import { deadlineOf } from "./write/deadlines.ts";
+import { positionIn } from "./write/inputs.ts";
+import { touchWanted } from "./write/lifecycle.ts";
+import type { PathEntry, UnlinkErrand } from "./write/paths.ts";
 
 /** A path whose stream is in another group, or will be. */
 export interface MovedPath {

@@ -4,15 +4,15 @@
  * @module
  */
 
-import type { Bucket } from "./write/buckets.ts";
 import type { FoldSettings, ObjectName, ProducerStamp, Retention } from "./commands.ts";
 import type { Gaps } from "./gaps.ts";
 import type { StreamLog } from "./hot/log.ts";
 import type { Outcome, StreamFacts, StreamSnapshot } from "./outcomes.ts";
-import type { Producers } from "./write/producers.ts";
 import type { CachedCursorSets } from "./subscriptions/cursor_set.ts";
 import { copyText } from "./text.ts";
 import type { Refusal, StreamKey } from "./types.ts";
+import type { Bucket } from "./write/buckets.ts";
+import type { Producers } from "./write/producers.ts";
 
 /** The source of a fork (protocol §4.2). */
 export interface ForkOrigin {

@@ -1,5 +1,5 @@
-import { isUnavailable } from "../../node/routing/cluster.ts";
 import { describePlacement, setLeaving, setReplicas } from "../../node/placement/operate.ts";
+import { isUnavailable } from "../../node/routing/cluster.ts";
 import { ERRORS, type Maintenance, type NodeList, parseDecimal } from "../../protocol/mod.ts";
 import { type Reply, respondError, respondFailure, respondJson } from "../reply.ts";
 import {

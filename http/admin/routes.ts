@@ -6,6 +6,12 @@
 
 import { ADMIN_PREFIX, ALLOW, type ErrorCode } from "../../protocol/mod.ts";
 import { type Reply, respondError } from "../reply.ts";
+import { BACKUP_ROUTES } from "./backups.ts";
+import { COLD_ROUTES } from "./cold.ts";
+import { FOLD_ROUTES } from "./folds.ts";
+import { MONITORING_ROUTES } from "./monitoring.ts";
+import { PLACEMENT_ROUTES } from "./placement.ts";
+import { RAFT_ROUTES } from "./raft.ts";
 import {
   type AdminAction,
   type AdminRequest,
@@ -14,12 +20,6 @@ import {
   parseNodeId,
   type Segments,
 } from "./route.ts";
-import { BACKUP_ROUTES } from "./backups.ts";
-import { COLD_ROUTES } from "./cold.ts";
-import { FOLD_ROUTES } from "./folds.ts";
-import { MONITORING_ROUTES } from "./monitoring.ts";
-import { PLACEMENT_ROUTES } from "./placement.ts";
-import { RAFT_ROUTES } from "./raft.ts";
 import { SUBSCRIPTION_ROUTES } from "./subscriptions.ts";
 import { TOKEN_ROUTES } from "./tokens.ts";
 import { UPGRADE_ROUTES } from "./upgrade.ts";

@@ -5,8 +5,8 @@
  */
 
 import { Buffer } from "node:buffer";
-import { duration } from "../../node/config/kinds.ts";
 import { UrlPatterns, urlPatterns } from "../../io/egress/mod.ts";
+import { duration } from "../../node/config/kinds.ts";
 import { DuplicateKey, parseJsonc } from "../../protocol/mod.ts";
 import { AuthFileError, FieldReader } from "./field_reader.ts";
 import { readLimits, type TokenLimits } from "./limits.ts";

@@ -1,6 +1,6 @@
 import type { JSONWebKeySet, JWTPayload, JWTVerifyGetKey, JWTVerifyOptions } from "jose";
-import type { Clock } from "../../io/mod.ts";
 import { UrlPatterns, urlPatterns } from "../../io/egress/mod.ts";
+import type { Clock } from "../../io/mod.ts";
 import { type IssuerEntry, parseText } from "./auth_file.ts";
 import { AuthFileError } from "./field_reader.ts";
 import { readLimits, type TokenLimits, within } from "./limits.ts";

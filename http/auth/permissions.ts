@@ -5,8 +5,8 @@
  */
 
 import type { UrlPatterns } from "../../io/egress/mod.ts";
-import type { Right, StreamRights } from "./stream_rights.ts";
 import type { TokenLimits } from "./limits.ts";
+import type { Right, StreamRights } from "./stream_rights.ts";
 
 /** Scopes of tokens. None includes another. */
 export const SCOPES = ["read", "write", "admin"] as const;

@@ -9,10 +9,10 @@ import {
   IF_NONE_MATCH,
 } from "../../protocol/mod.ts";
 import { accepts } from "../accept.ts";
-import { type HeaderMap, type Reply, respond, respondError } from "../reply.ts";
-import { compressed } from "../transport/compress.ts";
 import { matchesEtag } from "../etag.ts";
+import { type HeaderMap, type Reply, respond, respondError } from "../reply.ts";
 import type { HttpHeaders, HttpRequest } from "../request.ts";
+import { compressed } from "../transport/compress.ts";
 import { SharedBody } from "../transport/shared_body.ts";
 import files from "./page.json" with { type: "json" };
 

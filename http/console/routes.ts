@@ -1,8 +1,8 @@
 import { EVERYBODY, type Routes } from "../action.ts";
+import type { SharedContext } from "../context.ts";
+import { OPERATION } from "../exchange.ts";
 import { respondError } from "../reply.ts";
 import { consoleFile } from "./files.ts";
-import { OPERATION } from "../exchange.ts";
-import type { SharedContext } from "../context.ts";
 
 /** The route of the console's files. */
 export const CONSOLE_ROUTES: Routes<Pick<SharedContext, "settings">> = {

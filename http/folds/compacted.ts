@@ -16,9 +16,9 @@ import {
 } from "../../stream/mod.ts";
 import { type Reply, respondError } from "../reply.ts";
 import { jsonArray } from "../transport/client_bytes.ts";
+import { SharedBody } from "../transport/shared_body.ts";
 import type { FoldsContext } from "./context.ts";
 import { findFold } from "./folds.ts";
-import { SharedBody } from "../transport/shared_body.ts";
 
 /** The beginning of a compacted stream. */
 export interface Compacted {

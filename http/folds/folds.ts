@@ -39,6 +39,10 @@ import {
   offsetAt,
   type Refusal,
 } from "../../stream/mod.ts";
+import { matchesEtag } from "../etag.ts";
+import type { Exchange } from "../exchange.ts";
+import { parseObject } from "../json_object.ts";
+import { isBeyondTail, offsetText } from "../offsets.ts";
 import {
   CLIENT_DATA_CSP,
   type Failure,
@@ -53,13 +57,9 @@ import {
   respondJson,
   tailHeaders,
 } from "../reply.ts";
-import type { FoldsContext } from "./context.ts";
-import type { Exchange } from "../exchange.ts";
-import { parseObject } from "../json_object.ts";
-import { isBeyondTail, offsetText } from "../offsets.ts";
-import { matchesEtag } from "../etag.ts";
 import { incarnationOf } from "../streams/read_request.ts";
 import { snapshotBytes } from "../streams/snapshots.ts";
+import type { FoldsContext } from "./context.ts";
 
 const WASM = "application/wasm";
 /** Default of `snapshot_every`. */

@@ -1,10 +1,10 @@
-import { MANAGE, READ, type Routes } from "../action.ts";
-import { OPERATION } from "../exchange.ts";
-import { deleteFold, getFold, getState, putFold } from "./folds.ts";
-import type { FoldsContext } from "./context.ts";
 import { CONTENT_TYPE, type Query } from "../../protocol/mod.ts";
 import { isJson } from "../../stream/mod.ts";
+import { MANAGE, READ, type Routes } from "../action.ts";
+import { OPERATION } from "../exchange.ts";
 import type { HttpHeaders } from "../request.ts";
+import type { FoldsContext } from "./context.ts";
+import { deleteFold, getFold, getState, putFold } from "./folds.ts";
 
 /** Routes of the folds of streams and buckets, and of their states. */
 export const FOLD_ROUTES: Routes<FoldsContext> = {

@@ -1,7 +1,7 @@
 import { type Clock, Recent } from "../../io/mod.ts";
 import { isUnavailable } from "../../node/routing/cluster.ts";
-import type { Listings } from "../../node/streams/listing.ts";
 import { withDeadline } from "../../node/routing/retry.ts";
+import type { Listings } from "../../node/streams/listing.ts";
 import type { MaybePromise } from "../../shard/mod.ts";
 
 const KNOWN_MAX = 16_384;

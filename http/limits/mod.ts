@@ -25,18 +25,18 @@ import {
   STREAM_INPUT,
 } from "../../protocol/mod.ts";
 import type { Admission, GroupAccess, MaybePromise } from "../../shard/mod.ts";
-import { type Reply, respondError } from "../reply.ts";
 import type { Limits } from "../auth/mod.ts";
-import type { BodyReader } from "../transport/body.ts";
 import { type Exchange, OPERATION } from "../exchange.ts";
-import type { TaskQueue } from "./task_queue.ts";
+import { type Reply, respondError } from "../reply.ts";
 import { isTrue } from "../streams/write_request.ts";
+import type { BodyReader } from "../transport/body.ts";
 import { Addresses } from "./address.ts";
 import { BucketSizes } from "./bucket_sizes.ts";
 import { BYTES_PER_COST, Fairness, type SenderShare } from "./fairness.ts";
 import { Reports } from "./reports.ts";
 import type { Sender } from "./sender.ts";
 import { type Identity, Senders } from "./senders.ts";
+import type { TaskQueue } from "./task_queue.ts";
 import { type Counters, Usage } from "./usage.ts";
 
 /** If bodies of this size wait for their response, the shard counts as overloaded. */

@@ -6,9 +6,9 @@
 
 import { bucketOf } from "../../protocol/mod.ts";
 import { type CreateStream, isJson, positionAt, type StreamKey } from "../../stream/mod.ts";
-import { type Reply, respondFailure } from "../reply.ts";
 import type { SharedContext } from "../context.ts";
 import type { Exchange } from "../exchange.ts";
+import { type Reply, respondFailure } from "../reply.ts";
 
 const NO_DATA = { from: "now", maxBytes: 0, touch: false } as const;
 

@@ -1,6 +1,6 @@
 import { type Clock, pause, type Random, type Timer } from "../../io/mod.ts";
-import { isUnavailable } from "../../node/routing/cluster.ts";
 import { newId } from "../../node/formation/store.ts";
+import { isUnavailable } from "../../node/routing/cluster.ts";
 import type { GroupAccess, MaybePromise, Total, Use } from "../../shard/mod.ts";
 import type { Sender } from "./sender.ts";
 

@@ -1,11 +1,11 @@
 import type { Clock } from "../../io/mod.ts";
 import type { MaybePromise } from "../../shard/mod.ts";
-import type { TaskQueue } from "./task_queue.ts";
 import type { BucketSizes, Release } from "./bucket_sizes.ts";
 import { BYTES_PER_COST, type SenderShare, SENT_BYTES_PER_COST } from "./fairness.ts";
 import type { Reports } from "./reports.ts";
 import type { Sender } from "./sender.ts";
 import type { Senders } from "./senders.ts";
+import type { TaskQueue } from "./task_queue.ts";
 
 /** What all requests of a shard count with. */
 export interface Counters {

@@ -1,9 +1,9 @@
 import type { Clock, Timer } from "../../io/mod.ts";
 import { DenseList, type Feed, type Slot } from "../../shard/mod.ts";
-import { type Cursor, cursorAfter } from "./cursor.ts";
-import type { FileHandleMonitor } from "../transport/handle_monitor.ts";
-import type { Usage } from "../limits/usage.ts";
 import { type Share, TaskQueue } from "../limits/task_queue.ts";
+import type { Usage } from "../limits/usage.ts";
+import type { FileHandleMonitor } from "../transport/handle_monitor.ts";
+import { type Cursor, cursorAfter } from "./cursor.ts";
 
 /** Minimum time before a client reconnects after an error. */
 const RETRY_MS = 1_000;

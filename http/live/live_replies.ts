@@ -8,10 +8,10 @@ import {
   STREAM_UP_TO_DATE,
 } from "../../protocol/mod.ts";
 import type { ReadPlan, StreamKey } from "../../stream/mod.ts";
-import { type HeaderMap, type Reply, respond, respondError, respondFailure } from "../reply.ts";
-import type { LiveContext } from "./context.ts";
 import { offsetText, truncationHeaders } from "../offsets.ts";
+import { type HeaderMap, type Reply, respond, respondError, respondFailure } from "../reply.ts";
 import type { ReadParams } from "../streams/read_request.ts";
+import type { LiveContext } from "./context.ts";
 import type { Cursor } from "./cursor.ts";
 
 /** Response of a live read without data. @param cursor undefined if there will be no more data */

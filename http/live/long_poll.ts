@@ -1,7 +1,9 @@
-import { CACHE_CONTROL, ETAG, STREAM_CURSOR, STREAM_TRUNCATED_OFFSET } from "../../protocol/mod.ts";
 import type { Timer } from "../../io/mod.ts";
+import { CACHE_CONTROL, ETAG, STREAM_CURSOR, STREAM_TRUNCATED_OFFSET } from "../../protocol/mod.ts";
 import type { Feed, FeedBatch, FeedReader, Slot } from "../../shard/mod.ts";
 import type { ReadPlan, StreamFacts, StreamKey } from "../../stream/mod.ts";
+import type { Exchange } from "../exchange.ts";
+import { truncationHeaders } from "../offsets.ts";
 import {
   type HeaderMap,
   NO_TRANSFORM,
@@ -10,18 +12,6 @@ import {
   respondError,
   respondFailure,
 } from "../reply.ts";
-import type { LiveContext } from "./context.ts";
-import {
-  isRevoked,
-  msUntilTokenExpires,
-  mustReportStart,
-  type ReadParams,
-} from "../streams/read_request.ts";
-import { type Cursor, isMarked, markedCursorAfter, markOf } from "./cursor.ts";
-import { respondEnded, respondNothing } from "./live_replies.ts";
-import type { Exchange } from "../exchange.ts";
-import { truncationHeaders } from "../offsets.ts";
-import type { LiveReader } from "./live_readers.ts";
 import {
   cachedForAWhile,
   etagOf,
@@ -29,8 +19,18 @@ import {
   replyPlanOf,
   respondLong,
 } from "../streams/read_reply.ts";
-import { SharedBody } from "../transport/shared_body.ts";
+import {
+  isRevoked,
+  msUntilTokenExpires,
+  mustReportStart,
+  type ReadParams,
+} from "../streams/read_request.ts";
 import { clientBytes, jsonArray } from "../transport/client_bytes.ts";
+import { SharedBody } from "../transport/shared_body.ts";
+import type { LiveContext } from "./context.ts";
+import { type Cursor, isMarked, markedCursorAfter, markOf } from "./cursor.ts";
+import type { LiveReader } from "./live_readers.ts";
+import { respondEnded, respondNothing } from "./live_replies.ts";
 
 /**
  * A wait is long once the live readers were checked this many times, after 0.5 to 1 s. Shorter ones

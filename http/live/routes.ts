@@ -1,7 +1,7 @@
 import { READ_CHECKED_BY_ROUTE, type Routes } from "../action.ts";
 import { OPERATION } from "../exchange.ts";
-import { readLive } from "./multiplex/mod.ts";
 import type { MultiplexContext } from "./multiplex/context.ts";
+import { readLive } from "./multiplex/mod.ts";
 
 /** Routes that follow many streams. A live read of one stream is a `GET` of that stream. */
 export const LIVE_ROUTES: Routes<MultiplexContext> = {

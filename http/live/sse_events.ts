@@ -1,9 +1,9 @@
 import { Buffer } from "node:buffer";
 import { CONTENT_TYPE, formatEventId } from "../../protocol/mod.ts";
 import type { HeaderMap } from "../reply.ts";
-import { JsonLines } from "./json_lines.ts";
-import type { Cursor } from "./cursor.ts";
 import type { HttpHeaders } from "../request.ts";
+import type { Cursor } from "./cursor.ts";
+import { JsonLines } from "./json_lines.ts";
 
 /** How events contain the bytes of a stream (protocol §5.8). */
 export type DataForm = "text" | "json" | "base64";

@@ -11,16 +11,27 @@ import {
 } from "../../protocol/mod.ts";
 import type { Feed, FeedBatch, FeedReader, Slot } from "../../shard/mod.ts";
 import type { ReadPlan, StreamFacts, StreamKey } from "../../stream/mod.ts";
-import type { LiveContext } from "./context.ts";
-import type { LiveReader } from "./live_readers.ts";
 import { offsetText, truncationHeaders } from "../offsets.ts";
+import {
+  CLIENT_DATA_CSP,
+  type HeaderMap,
+  NO_TRANSFORM,
+  type Reply,
+  respond,
+  respondError,
+} from "../reply.ts";
+import type { HttpRequest } from "../request.ts";
 import {
   isRevoked,
   msUntilTokenExpires,
   mustReportStart,
   type ReadParams,
 } from "../streams/read_request.ts";
+import { readOn } from "../transport/client_bytes.ts";
+import type { LiveContext } from "./context.ts";
 import { type Cursor, cursorAfter } from "./cursor.ts";
+import type { LiveReader } from "./live_readers.ts";
+import { respondEnded, respondNothing } from "./live_replies.ts";
 import {
   ALIVE,
   controlEvent,
@@ -46,17 +57,6 @@ import {
   TextReader,
   WHOLE,
 } from "./sse_text.ts";
-import { readOn } from "../transport/client_bytes.ts";
-import {
-  CLIENT_DATA_CSP,
-  type HeaderMap,
-  NO_TRANSFORM,
-  type Reply,
-  respond,
-  respondError,
-} from "../reply.ts";
-import { respondEnded, respondNothing } from "./live_replies.ts";
-import type { HttpRequest } from "../request.ts";
 
 /** If more bytes than this wait for a reader, it gets no new ones until it has read them. */
 const QUEUE_BYTES_MAX = 256 * 1024;

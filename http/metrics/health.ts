@@ -8,8 +8,8 @@ import {
   healthOf,
   type NodeState,
 } from "../../protocol/mod.ts";
-import { type Reply, respondJson } from "../reply.ts";
 import { decodeReply } from "../admin/forwarded_reply.ts";
+import { type Reply, respondJson } from "../reply.ts";
 import type { NodeFacts } from "./context.ts";
 import { reportOf } from "./report.ts";
 

@@ -14,8 +14,8 @@
  */
 
 import type { MetricInstrument, MetricRow } from "../../io/mod.ts";
-import { type Reply, respond, respondJson } from "../reply.ts";
 import type { Credentials } from "../auth/mod.ts";
+import { type Reply, respond, respondJson } from "../reply.ts";
 import type { NodeFacts } from "./context.ts";
 import { reportOf } from "./report.ts";
 import { samplesOf } from "./samples.ts";

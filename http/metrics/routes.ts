@@ -1,9 +1,9 @@
 import { EVERYBODY, READ_OR_ADMIN, type Routes } from "../action.ts";
 import { OPERATION } from "../exchange.ts";
-import { respondPublicHealth } from "./health.ts";
-import { health, readiness } from "./readiness.ts";
-import { metricsJson, metricsText } from "./mod.ts";
 import type { MetricsContext } from "./context.ts";
+import { respondPublicHealth } from "./health.ts";
+import { metricsJson, metricsText } from "./mod.ts";
+import { health, readiness } from "./readiness.ts";
 
 /** Routes of health checks and metrics. */
 export const METRICS_ROUTES: Routes<MetricsContext> = {

@@ -1,10 +1,10 @@
 import { Buffer } from "node:buffer";
 import type { KeyRing } from "../../node/subscriptions/keys.ts";
-import { type Reply, respondError, respondFailure } from "../reply.ts";
 import { type Credentials, type Need, refusalOf } from "../auth/mod.ts";
-import type { ProxyContext } from "./context.ts";
 import type { Exchange } from "../exchange.ts";
+import { type Reply, respondError, respondFailure } from "../reply.ts";
 import type { HttpHeaders } from "../request.ts";
+import type { ProxyContext } from "./context.ts";
 import { refuse } from "./refusals.ts";
 
 /** How long a signed URL is valid, and how long a stored response is kept after it was last read. */

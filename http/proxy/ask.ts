@@ -8,6 +8,10 @@ import {
   RETRY_AFTER,
   STREAM_REPLACE,
 } from "../../protocol/mod.ts";
+import { DELETE } from "../action.ts";
+import { refusalOf } from "../auth/mod.ts";
+import type { Exchange } from "../exchange.ts";
+import { locationOf } from "../location.ts";
 import {
   CLIENT_DATA_CSP,
   type HeaderMap,
@@ -18,13 +22,9 @@ import {
   respondError,
   respondFailure,
 } from "../reply.ts";
-import { DELETE } from "../action.ts";
-import { refusalOf } from "../auth/mod.ts";
-import type { ProxyContext } from "./context.ts";
-import type { Exchange } from "../exchange.ts";
-import { locationOf } from "../location.ts";
 import type { HttpHeaders } from "../request.ts";
 import { admit, checkSignature, mayReach, RESPONSE_SECONDS, signedQuery } from "./access.ts";
+import type { ProxyContext } from "./context.ts";
 import { forPages, keyOf, typeWith, UPSTREAM_CONTENT_TYPE, UPSTREAM_STATUS } from "./fields.ts";
 import { refuse } from "./refusals.ts";
 import { startOf, type UpstreamResponse } from "./upstream.ts";

@@ -4,8 +4,8 @@ import type { StreamKey } from "../../stream/mod.ts";
 import type { HttpSettings } from "../settings.ts";
 import { copyResponse } from "./copy.ts";
 import { Upstream, type UpstreamResponse } from "./upstream.ts";
-import { WriterMonitor } from "./writer_monitor.ts";
 import { ResponseWriter } from "./writer.ts";
+import { WriterMonitor } from "./writer_monitor.ts";
 
 /** Maximum number of connections of a shard. Each has up to 64 KiB that aren't in a stream yet. */
 const CONNECTIONS_MAX = 1_000;

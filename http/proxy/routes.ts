@@ -1,8 +1,8 @@
 import { EVERYBODY, type Routes } from "../action.ts";
 import { OPERATION } from "../exchange.ts";
-import { abort, describe, read, remove } from "./stored_response.ts";
 import { ask } from "./ask.ts";
 import type { ProxyContext } from "./context.ts";
+import { abort, describe, read, remove } from "./stored_response.ts";
 
 /** The requests of the proxy, which check tokens and signatures themselves. */
 export const PROXY_ROUTES: Routes<ProxyContext> = {

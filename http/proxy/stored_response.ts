@@ -1,12 +1,12 @@
 import type { Query, Route } from "../../protocol/mod.ts";
 import { DELETE, READ } from "../action.ts";
-import { type Reply, respond, respondError, respondFailure } from "../reply.ts";
-import type { ProxyContext } from "./context.ts";
-import { remove as removeStream } from "../streams/create.ts";
 import type { Exchange } from "../exchange.ts";
+import { type Reply, respond, respondError, respondFailure } from "../reply.ts";
+import { remove as removeStream } from "../streams/create.ts";
 import { head } from "../streams/head.ts";
 import { read as readStream } from "../streams/read.ts";
 import { admit, checkSignature, paramsOf } from "./access.ts";
+import type { ProxyContext } from "./context.ts";
 import { fieldsOf, forPages } from "./fields.ts";
 import { refuse } from "./refusals.ts";
 import { change } from "./writer.ts";

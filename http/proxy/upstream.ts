@@ -3,7 +3,6 @@ import process from "node:process";
 import type { Readable } from "node:stream";
 import { pipeline } from "node:stream";
 import { createBrotliDecompress, createUnzip } from "node:zlib";
-import type { Clock } from "../../io/mod.ts";
 import {
   Destinations,
   EgressError,
@@ -12,6 +11,7 @@ import {
   resolveHost,
   Sockets,
 } from "../../io/egress/mod.ts";
+import type { Clock } from "../../io/mod.ts";
 import type { HttpSettings } from "../settings.ts";
 
 /** Longest time until the headers of a response arrive. */

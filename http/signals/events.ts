@@ -1,19 +1,9 @@
 import type { Signal, SignalFailure, SignalListener } from "../../node/signals/signals.ts";
 import { CACHE_CONTROL, CONTENT_SECURITY_POLICY, ERRORS } from "../../protocol/mod.ts";
 import type { Slot } from "../../shard/mod.ts";
-import {
-  CLIENT_DATA_CSP,
-  NO_TRANSFORM,
-  type Reply,
-  respond,
-  respondError,
-  respondFailure,
-} from "../reply.ts";
-import type { SignalsContext } from "./context.ts";
-import { isEventSource } from "../live/event_source.ts";
 import type { Exchange } from "../exchange.ts";
+import { isEventSource } from "../live/event_source.ts";
 import type { LiveReader } from "../live/live_readers.ts";
-import { isRevoked, msUntilTokenExpires } from "../streams/read_request.ts";
 import {
   ALIVE,
   DataEvent,
@@ -24,6 +14,16 @@ import {
   opening,
   retryLine,
 } from "../live/sse_events.ts";
+import {
+  CLIENT_DATA_CSP,
+  NO_TRANSFORM,
+  type Reply,
+  respond,
+  respondError,
+  respondFailure,
+} from "../reply.ts";
+import { isRevoked, msUntilTokenExpires } from "../streams/read_request.ts";
+import type { SignalsContext } from "./context.ts";
 
 /** If more bytes than this wait for a client, it misses signals until it has read them. */
 const QUEUE_BYTES_MAX = 64 * 1024;

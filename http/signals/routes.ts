@@ -1,9 +1,9 @@
 import { READ, type Routes, SIGNAL } from "../action.ts";
-import { respondError } from "../reply.ts";
 import { OPERATION } from "../exchange.ts";
+import { respondError } from "../reply.ts";
+import type { SignalsContext } from "./context.ts";
 import { respondSignals } from "./events.ts";
 import { isTooLong, LONG_CHANNEL, sendSignal } from "./send.ts";
-import type { SignalsContext } from "./context.ts";
 
 /** Routes of signals, by pattern. */
 export const SIGNAL_ROUTES: Routes<SignalsContext> = {

@@ -2,9 +2,9 @@ import { isUtf8 } from "node:buffer";
 import { SIGNAL_BYTES_MAX } from "../../node/signals/signals.ts";
 import { CONTENT_TYPE, type Route, utf8Length } from "../../protocol/mod.ts";
 import { isJson, mediaType } from "../../stream/mod.ts";
+import type { Exchange } from "../exchange.ts";
 import { type Reply, respond, respondBodyError, respondError } from "../reply.ts";
 import type { SignalsContext } from "./context.ts";
-import type { Exchange } from "../exchange.ts";
 import { respondSignalFailure } from "./events.ts";
 
 /** Maximum length of a channel's name in UTF-8. */

@@ -1,9 +1,10 @@
 import type { ErrorCode, Query, Route } from "../../protocol/mod.ts";
 import { type AppendStream, type Body, offsetAt, type StreamFacts } from "../../stream/mod.ts";
-import { type Reply, respondBodyError, respondError, respondFailure } from "../reply.ts";
 import { missingWritePermission, respondForbidden } from "../auth/mod.ts";
 import type { SharedContext } from "../context.ts";
 import type { Exchange } from "../exchange.ts";
+import { type Reply, respondBodyError, respondError, respondFailure } from "../reply.ts";
+import { respondAppended, unexpectedResult } from "./write_reply.ts";
 import {
   type AppendParams,
   contentTypeProblem,
@@ -12,7 +13,6 @@ import {
   parseAppend,
   storedBody,
 } from "./write_request.ts";
-import { respondAppended, unexpectedResult } from "./write_reply.ts";
 
 /**
  * Handles `POST`, which appends data, closes the stream, or does both (protocol §5.2, §5.3).

@@ -24,6 +24,8 @@ import {
   type ProducerStamp,
   type StreamFacts,
 } from "../../stream/mod.ts";
+import type { SharedContext } from "../context.ts";
+import type { Exchange } from "../exchange.ts";
 import {
   type Failure,
   type HeaderMap,
@@ -36,12 +38,10 @@ import {
   respondFailure,
   tailHeaders,
 } from "../reply.ts";
-import { respondAppended, unexpectedResult } from "./write_reply.ts";
-import { compressed } from "../transport/compress.ts";
-import type { SharedContext } from "../context.ts";
-import type { Exchange } from "../exchange.ts";
-import { markLength } from "./json_cause.ts";
 import type { HttpHeaders, HttpRequest } from "../request.ts";
+import { compressed } from "../transport/compress.ts";
+import { markLength } from "./json_cause.ts";
+import { respondAppended, unexpectedResult } from "./write_reply.ts";
 import {
   headerProblem,
   invalidJson,

@@ -12,6 +12,9 @@ import {
   STREAM_UP_TO_DATE,
 } from "../../protocol/mod.ts";
 import { DEFAULT_CONTENT_TYPE, type ReadPlan, type StreamKey } from "../../stream/mod.ts";
+import type { SharedContext } from "../context.ts";
+import type { Exchange } from "../exchange.ts";
+import { offsetText } from "../offsets.ts";
 import {
   CLIENT_DATA_CSP,
   type HeaderMap,
@@ -21,13 +24,10 @@ import {
   respondFailure,
   tailHeaders,
 } from "../reply.ts";
-import type { SnapshotsContext } from "./context.ts";
-import type { Exchange } from "../exchange.ts";
-import { CHUNK_BYTES, MultipartMessages } from "./multipart.ts";
-import { offsetText } from "../offsets.ts";
-import { parseRead } from "./read_request.ts";
 import type { StalledClients } from "../transport/stalled_clients.ts";
-import type { SharedContext } from "../context.ts";
+import type { SnapshotsContext } from "./context.ts";
+import { CHUNK_BYTES, MultipartMessages } from "./multipart.ts";
+import { parseRead } from "./read_request.ts";
 
 /** Length of the line break before each boundary. The first one has none. */
 const LINE_BREAK_BYTES = 2;

@@ -1,3 +1,6 @@
+import type { Unavailable } from "../../group/mod.ts";
+import type { Clock } from "../../io/mod.ts";
+import type { Listing } from "../../node/streams/listing.ts";
 import {
   bucketOf,
   type ErrorCode,
@@ -7,17 +10,14 @@ import {
   type Query,
   type Route,
 } from "../../protocol/mod.ts";
-import type { Unavailable } from "../../group/mod.ts";
-import type { Clock } from "../../io/mod.ts";
-import type { Listing } from "../../node/streams/listing.ts";
 import { type ListRange, TimeSlices } from "../../shard/mod.ts";
 import { type ListedStream, offsetAt } from "../../stream/mod.ts";
-import { coversBucket, type Credentials, respondForbidden } from "../auth/mod.ts";
-import { type Reply, respond, respondError, respondFailure, respondJson } from "../reply.ts";
 import { changeOf } from "../audit_log.ts";
-import type { BucketsContext } from "./context.ts";
+import { coversBucket, type Credentials, respondForbidden } from "../auth/mod.ts";
 import type { Exchange } from "../exchange.ts";
+import { type Reply, respond, respondError, respondFailure, respondJson } from "../reply.ts";
 import { pathOf } from "../request_log.ts";
+import type { BucketsContext } from "./context.ts";
 import { parseRetention } from "./retention.ts";
 
 /** Browsers and crawlers request these automatically. They aren't buckets. */

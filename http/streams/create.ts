@@ -1,3 +1,4 @@
+import type { CommandResult } from "../../group/mod.ts";
 import {
   bucketOf,
   CONTENT_TYPE,
@@ -19,13 +20,17 @@ import {
   STREAM_REPLACE,
   STREAM_TTL,
 } from "../../protocol/mod.ts";
-import type { CommandResult } from "../../group/mod.ts";
 import {
   type CreateStream,
   DEFAULT_CONTENT_TYPE,
   type StreamFacts,
   type StreamKey,
 } from "../../stream/mod.ts";
+import { missingWritePermission, respondForbidden } from "../auth/mod.ts";
+import type { SharedContext } from "../context.ts";
+import type { Exchange } from "../exchange.ts";
+import { refuseFork } from "../limits/new_streams.ts";
+import { locationOf } from "../location.ts";
 import {
   type Reply,
   type RequestProblem,
@@ -35,15 +40,10 @@ import {
   respondFailure,
   tailHeaders,
 } from "../reply.ts";
-import { unexpectedResult } from "./write_reply.ts";
-import { missingWritePermission, respondForbidden } from "../auth/mod.ts";
-import type { SharedContext } from "../context.ts";
-import type { Exchange } from "../exchange.ts";
-import { refuseFork } from "../limits/new_streams.ts";
-import { locationOf } from "../location.ts";
-import { incarnationOf } from "./read_request.ts";
 import type { HttpHeaders, HttpRequest } from "../request.ts";
+import { incarnationOf } from "./read_request.ts";
 import { parseRetention, retentionHeaders } from "./retention.ts";
+import { unexpectedResult } from "./write_reply.ts";
 import {
   contentTypeProblem,
   headerProblem,

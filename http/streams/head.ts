@@ -15,6 +15,9 @@ import {
   STREAM_TTL,
 } from "../../protocol/mod.ts";
 import { positionAt, type ReadPlan } from "../../stream/mod.ts";
+import type { SharedContext } from "../context.ts";
+import type { Exchange } from "../exchange.ts";
+import { isBeyondTail, offsetText, truncationHeaders } from "../offsets.ts";
 import {
   type HeaderMap,
   headerSafe,
@@ -24,15 +27,12 @@ import {
   respondFailure,
   tailHeaders,
 } from "../reply.ts";
+import type { HttpRequest } from "../request.ts";
+import { bodyBytes } from "../transport/client_bytes.ts";
 import { mayCompress } from "../transport/compress.ts";
-import type { SharedContext } from "../context.ts";
-import type { Exchange } from "../exchange.ts";
-import { isBeyondTail, offsetText, truncationHeaders } from "../offsets.ts";
 import { incarnationOf, mustReportStart, parseRead, type ReadParams } from "./read_request.ts";
 import { retentionHeaders } from "./retention.ts";
 import { parseInputPath } from "./stream_input.ts";
-import { bodyBytes } from "../transport/client_bytes.ts";
-import type { HttpRequest } from "../request.ts";
 
 import {
   etagOf,

@@ -1,3 +1,4 @@
+import { compactedFacts, cutSlices, joinSlices } from "../../group/mod.ts";
 import {
   CACHE_CONTROL,
   ETAG,
@@ -6,9 +7,15 @@ import {
   type Route,
   STREAM_CURSOR,
 } from "../../protocol/mod.ts";
-import { compactedFacts, cutSlices, joinSlices } from "../../group/mod.ts";
 import type { MaybePromise } from "../../shard/mod.ts";
 import { type ReadPlan, sliceOf, type StreamFacts, type StreamKey } from "../../stream/mod.ts";
+import { matchesEtag } from "../etag.ts";
+import type { Exchange } from "../exchange.ts";
+import { findCompacted, planOf } from "../folds/compacted.ts";
+import { cursorAfter } from "../live/cursor.ts";
+import { longPoll } from "../live/long_poll.ts";
+import { CATCH_UP_BYTES, serverSentEvents } from "../live/sse_reader.ts";
+import { isBeyondTail } from "../offsets.ts";
 import {
   type HeaderMap,
   type Reply,
@@ -18,21 +25,13 @@ import {
   respondFailure,
   varyBy,
 } from "../reply.ts";
-import { respondParts } from "./bootstrap.ts";
-import { findCompacted, planOf } from "../folds/compacted.ts";
-import { compressed, mayCompress } from "../transport/compress.ts";
-import type { ReadContext } from "./context.ts";
-import type { Exchange } from "../exchange.ts";
-import { longPoll } from "../live/long_poll.ts";
-import { isBeyondTail } from "../offsets.ts";
-import { REPLY_BYTES_MIN } from "../transport/outgoing.ts";
-import { parseRead, type ReadParams } from "./read_request.ts";
-import { cursorAfter } from "../live/cursor.ts";
-import { CATCH_UP_BYTES, serverSentEvents } from "../live/sse_reader.ts";
-import { SharedBody } from "../transport/shared_body.ts";
-import { clientBytes } from "../transport/client_bytes.ts";
 import type { HttpRequest } from "../request.ts";
-import { matchesEtag } from "../etag.ts";
+import { clientBytes } from "../transport/client_bytes.ts";
+import { compressed, mayCompress } from "../transport/compress.ts";
+import { REPLY_BYTES_MIN } from "../transport/outgoing.ts";
+import { SharedBody } from "../transport/shared_body.ts";
+import { respondParts } from "./bootstrap.ts";
+import type { ReadContext } from "./context.ts";
 import {
   cachedForAWhile,
   etagOf,
@@ -43,6 +42,7 @@ import {
   respondLong,
   wantsParts,
 } from "./read_reply.ts";
+import { parseRead, type ReadParams } from "./read_request.ts";
 
 /** Entity tag of a response that ends before the end of the stream. */
 const PART_TAG = /:p"/;

@@ -15,7 +15,6 @@ import {
   STREAM_NEXT_OFFSET,
   STREAM_UP_TO_DATE,
 } from "../../protocol/mod.ts";
-import { accepts } from "../accept.ts";
 import {
   type LastMessages,
   offsetAt,
@@ -23,13 +22,14 @@ import {
   type StreamFacts,
   type StreamKey,
 } from "../../stream/mod.ts";
-import { CLIENT_DATA_CSP, type HeaderMap, type Reply, respond, varyBy } from "../reply.ts";
-import { PARTS_TYPE } from "./bootstrap.ts";
+import { accepts } from "../accept.ts";
 import type { SharedContext } from "../context.ts";
 import { offsetText, truncationHeaders } from "../offsets.ts";
-import { mustReportStart, type ReadParams } from "./read_request.ts";
-import { bodyBytes, stretchBody } from "../transport/client_bytes.ts";
+import { CLIENT_DATA_CSP, type HeaderMap, type Reply, respond, varyBy } from "../reply.ts";
 import type { HttpHeaders, HttpRequest } from "../request.ts";
+import { bodyBytes, stretchBody } from "../transport/client_bytes.ts";
+import { PARTS_TYPE } from "./bootstrap.ts";
+import { mustReportStart, type ReadParams } from "./read_request.ts";
 
 /** For data that never changes (protocol §10.1). */
 const CACHE_FOR_A_WHILE = "public, max-age=60, stale-while-revalidate=300";

@@ -16,10 +16,10 @@ import {
 } from "../../protocol/mod.ts";
 import type { LastMessages, ReadFrom } from "../../stream/mod.ts";
 import type { Credentials } from "../auth/mod.ts";
-import { isEventSource } from "../live/event_source.ts";
-import type { HttpHeaders } from "../request.ts";
 import type { Usage } from "../limits/usage.ts";
 import { type Cursor, parseCursor } from "../live/cursor.ts";
+import { isEventSource } from "../live/event_source.ts";
+import type { HttpHeaders } from "../request.ts";
 
 /** Maximum length of a response, except for longer messages and `max_bytes=all`. */
 export const RESPONSE_BYTES_MAX = 4 * 1024 * 1024;

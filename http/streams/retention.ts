@@ -12,6 +12,8 @@ import {
   STREAM_MAX_BYTES,
 } from "../../protocol/mod.ts";
 import type { Retention } from "../../stream/mod.ts";
+import type { SharedContext } from "../context.ts";
+import type { Exchange } from "../exchange.ts";
 import {
   type Reply,
   type RequestProblem,
@@ -19,11 +21,9 @@ import {
   respondError,
   respondFailure,
 } from "../reply.ts";
-import { unexpectedResult } from "./write_reply.ts";
-import type { SharedContext } from "../context.ts";
-import type { Exchange } from "../exchange.ts";
-import { incarnationOf } from "./read_request.ts";
 import type { HttpHeaders } from "../request.ts";
+import { incarnationOf } from "./read_request.ts";
+import { unexpectedResult } from "./write_reply.ts";
 
 /** Removes a limit. */
 const NONE = "none";

@@ -10,17 +10,17 @@ import {
   type Routes,
   SNAPSHOT,
 } from "../action.ts";
+import { OPERATION } from "../exchange.ts";
 import { append } from "./append.ts";
 import { appendBatch } from "./append_batch.ts";
 import { bootstrap } from "./bootstrap.ts";
 import { createBucket, deleteBucket, describeBucket, listBuckets, listStreams } from "./buckets.ts";
+import type { StreamsContext } from "./context.ts";
 import { create, remove } from "./create.ts";
-import { OPERATION } from "../exchange.ts";
 import { head } from "./head.ts";
 import { read } from "./read.ts";
 import { changeStream } from "./retention.ts";
 import { deleteSnapshot, locateSnapshot, publishSnapshot, readSnapshot } from "./snapshots.ts";
-import type { StreamsContext } from "./context.ts";
 
 /**
  * Routes of streams, their snapshots, and buckets. `/v1/stream/{path}` is another form of

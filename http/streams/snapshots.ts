@@ -31,6 +31,10 @@ import {
   type StreamFacts,
   type StreamSnapshot,
 } from "../../stream/mod.ts";
+import { matchesEtag } from "../etag.ts";
+import type { Exchange } from "../exchange.ts";
+import { childOf } from "../location.ts";
+import { offsetText } from "../offsets.ts";
 import {
   CLIENT_DATA_CSP,
   type HeaderMap,
@@ -41,15 +45,11 @@ import {
   respondFailure,
   tailHeaders,
 } from "../reply.ts";
-import { unexpectedResult } from "./write_reply.ts";
-import type { SnapshotsContext } from "./context.ts";
-import type { Exchange } from "../exchange.ts";
-import { childOf } from "../location.ts";
-import { offsetText } from "../offsets.ts";
-import type { Outgoing } from "../transport/outgoing.ts";
-import { matchesEtag } from "../etag.ts";
-import { incarnationOf } from "./read_request.ts";
 import type { HttpHeaders, HttpRequest } from "../request.ts";
+import type { Outgoing } from "../transport/outgoing.ts";
+import type { SnapshotsContext } from "./context.ts";
+import { incarnationOf } from "./read_request.ts";
+import { unexpectedResult } from "./write_reply.ts";
 import { contentTypeProblem, isMediaType } from "./write_request.ts";
 
 /** Part of a digest in the entity tag, which is 96 bits. */

@@ -4,6 +4,7 @@
  * @module
  */
 
+import type { CommandResult } from "../../group/mod.ts";
 import {
   PRODUCER_EPOCH,
   PRODUCER_SEQ,
@@ -11,10 +12,9 @@ import {
   STREAM_INCARNATION,
   STREAM_NEXT_OFFSET,
 } from "../../protocol/mod.ts";
-import type { CommandResult } from "../../group/mod.ts";
 import type { AppendStream } from "../../stream/mod.ts";
-import type { HeaderMap, Reply } from "../reply.ts";
 import { offsetText } from "../offsets.ts";
+import type { HeaderMap, Reply } from "../reply.ts";
 
 /** Creates the response for a successful append. */
 export function respondAppended(

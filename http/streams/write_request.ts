@@ -29,8 +29,8 @@ import {
   sliceOf,
 } from "../../stream/mod.ts";
 import { type Reply, type RequestProblem, respondError } from "../reply.ts";
-import { explainJson, markLength } from "./json_cause.ts";
 import type { HttpHeaders } from "../request.ts";
+import { explainJson, markLength } from "./json_cause.ts";
 import { parseInput } from "./stream_input.ts";
 
 /** Maximum length of `Content-Type` in bytes. It is stored and sent with every response. */

@@ -1,8 +1,8 @@
 import type { Webhooks } from "../../node/subscriptions/delivery.ts";
 import type { KeyStore } from "../../node/subscriptions/key_store.ts";
 import type { Subscriptions } from "../../node/subscriptions/subscriptions.ts";
-import type { SharedContext } from "../context.ts";
 import type { GroupAccess } from "../../shard/mod.ts";
+import type { SharedContext } from "../context.ts";
 
 /** What the routes of subscriptions use. */
 export interface SubscriptionsContext extends SharedContext {

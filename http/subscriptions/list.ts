@@ -1,9 +1,9 @@
 import { type Route, streamIdOf } from "../../protocol/mod.ts";
 import { TimeSlices } from "../../shard/mod.ts";
 import { DELIVERIES, pathIn, type SubscriptionView } from "../../stream/mod.ts";
+import type { Exchange } from "../exchange.ts";
 import { type Reply, respondFailure, respondJson } from "../reply.ts";
 import type { SubscriptionsContext } from "./context.ts";
-import type { Exchange } from "../exchange.ts";
 import { parallelOf } from "./requests.ts";
 import { missingPermissionFor } from "./rights.ts";
 

@@ -5,17 +5,17 @@
  * @module
  */
 
-import { DEFAULT_BUCKET, type Query, type Route, streamKeyOf } from "../../protocol/mod.ts";
 import { callbackRoot, describeStream } from "../../node/subscriptions/delivery.ts";
 import { STREAMS_PER_WAKE_MAX } from "../../node/subscriptions/subscriptions.ts";
+import { DEFAULT_BUCKET, type Query, type Route, streamKeyOf } from "../../protocol/mod.ts";
 import { DELIVERIES, isJson, LINKS_MAX, type StreamKey } from "../../stream/mod.ts";
-import { type Reply, respond, respondFailure, respondJson } from "../reply.ts";
 import { type Credentials, missingWritePermission, respondForbidden } from "../auth/mod.ts";
-import type { SubscriptionsContext } from "./context.ts";
 import type { Exchange } from "../exchange.ts";
 import { refuseNewStream } from "../limits/new_streams.ts";
 import { locationOf } from "../location.ts";
+import { type Reply, respond, respondFailure, respondJson } from "../reply.ts";
 import type { HttpRequest } from "../request.ts";
+import type { SubscriptionsContext } from "./context.ts";
 import {
   NOT_VALID,
   parallelOf,

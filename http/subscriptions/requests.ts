@@ -5,15 +5,15 @@
  * @module
  */
 
-import { type ErrorCode, ERRORS, streamKeyOf } from "../../protocol/mod.ts";
 import type { SubscriptionRefusal } from "../../node/subscriptions/changes.ts";
 import { describeStream } from "../../node/subscriptions/delivery.ts";
 import type { Work } from "../../node/subscriptions/subscriptions.ts";
+import { type ErrorCode, ERRORS, streamKeyOf } from "../../protocol/mod.ts";
 import { pathIn, type StreamKey, type SubscriptionView } from "../../stream/mod.ts";
-import { type Reply, respondBodyError, respondFailure, respondJson } from "../reply.ts";
-import type { SubscriptionsContext } from "./context.ts";
 import { parseObject } from "../json_object.ts";
+import { type Reply, respondBodyError, respondFailure, respondJson } from "../reply.ts";
 import type { HttpRequest } from "../request.ts";
+import type { SubscriptionsContext } from "./context.ts";
 
 const BODY_BYTES_MAX = 1 << 20;
 const STREAMS_PER_REQUEST_MAX = 1_000;

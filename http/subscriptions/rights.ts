@@ -1,7 +1,7 @@
 import { bucketOf, DEFAULT_BUCKET } from "../../protocol/mod.ts";
 import type { StreamKey } from "../../stream/mod.ts";
-import { type Reply, respondFailure } from "../reply.ts";
 import { coversBucket, type Credentials, respondForbidden } from "../auth/mod.ts";
+import { type Reply, respondFailure } from "../reply.ts";
 import type { SubscriptionsContext } from "./context.ts";
 
 /** The token that has created a subscription, as it is stored. */

@@ -5,8 +5,8 @@ import {
   WRITE_CHECKED_BY_ROUTE,
 } from "../action.ts";
 import { OPERATION } from "../exchange.ts";
+import type { SubscriptionsContext } from "./context.ts";
 import { listSubscriptions } from "./list.ts";
-import { acknowledge, claim, release, retry } from "./work.ts";
 import {
   changeSubscription,
   deleteSubscription,
@@ -16,7 +16,7 @@ import {
   unlinkStream,
   webhookKeys,
 } from "./manage.ts";
-import type { SubscriptionsContext } from "./context.ts";
+import { acknowledge, claim, release, retry } from "./work.ts";
 
 /** Routes of subscriptions, for those who manage them and for their workers. */
 export const SUBSCRIPTION_ROUTES: Routes<SubscriptionsContext> = {

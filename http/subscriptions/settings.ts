@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
 import type { Settings } from "../../node/subscriptions/changes.ts";
+import { parseSince, streamKeyOf } from "../../protocol/mod.ts";
 import {
   type Command,
   DELIVERY_KINDS,
@@ -10,7 +11,6 @@ import {
   type StreamKey,
   type SubscriptionView,
 } from "../../stream/mod.ts";
-import { parseSince, streamKeyOf } from "../../protocol/mod.ts";
 import type { Reply } from "../reply.ts";
 import {
   NOT_VALID,

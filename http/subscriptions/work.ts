@@ -5,13 +5,6 @@
  * @module
  */
 
-import {
-  type EventsRetried,
-  parseEventId,
-  parseOffset,
-  type Route,
-  streamKeyOf,
-} from "../../protocol/mod.ts";
 import type { Unavailable } from "../../group/mod.ts";
 import type { KeyRing } from "../../node/subscriptions/keys.ts";
 import { leaseOf, type LeaseReference } from "../../node/subscriptions/leases.ts";
@@ -28,11 +21,18 @@ import {
   type TokenPurpose,
   writeToken,
 } from "../../node/subscriptions/tokens.ts";
+import {
+  type EventsRetried,
+  parseEventId,
+  parseOffset,
+  type Route,
+  streamKeyOf,
+} from "../../protocol/mod.ts";
 import type { StreamReturn } from "../../stream/mod.ts";
-import { type Reply, respond, respondFailure, respondJson } from "../reply.ts";
-import type { SubscriptionsContext } from "./context.ts";
 import type { Exchange } from "../exchange.ts";
+import { type Reply, respond, respondFailure, respondJson } from "../reply.ts";
 import type { HttpRequest } from "../request.ts";
+import type { SubscriptionsContext } from "./context.ts";
 import {
   NOT_VALID,
   readJson,

@@ -1,7 +1,7 @@
 import { type Clock, pause, type Timer } from "../../io/mod.ts";
 import { type ErrorCode, parseDecimal } from "../../protocol/mod.ts";
-import { Blocks, copiedPieces, type Gathered, Joined, type PieceReader } from "./body_pieces.ts";
 import type { HttpRequest } from "../request.ts";
+import { Blocks, copiedPieces, type Gathered, Joined, type PieceReader } from "./body_pieces.ts";
 
 /** Maximum announced length of bodies that are read at once. */
 const WHOLE_BODY_BYTES_MAX = 64 * 1024;

@@ -4,10 +4,10 @@
  * @module
  */
 
-import { type Backoff, backoffMs } from "../../io/mod.ts";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { createSecureServer, type Http2SecureServer, type ServerHttp2Session } from "node:http2";
 import type { AddressInfo, Socket } from "node:net";
+import { type Backoff, backoffMs } from "../../io/mod.ts";
 import type { Handler } from "../handler.ts";
 import { send } from "./nodejs_reply.ts";
 import { NodejsRequest } from "./nodejs_request.ts";

@@ -1,9 +1,9 @@
 import { type Backoff, backoffMs, type CertifiedKey, type LogLine } from "../../io/mod.ts";
 import { canSharePort } from "../../io/socket.ts";
 import { tcpNetwork } from "../../io/tcp.ts";
+import type { Handler } from "../handler.ts";
 import { isSameKey } from "./certificates.ts";
 import type { FileHandleMonitor } from "./handle_monitor.ts";
-import type { Handler } from "../handler.ts";
 import { type HttpServer, serve } from "./server.ts";
 
 /** How to listen. */

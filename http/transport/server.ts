@@ -6,8 +6,8 @@
 
 import type { CertifiedKey } from "../../io/mod.ts";
 import { isDeno } from "../../io/runtime.ts";
-import { serveOnDeno } from "./deno_server.ts";
 import type { Handler } from "../handler.ts";
+import { serveOnDeno } from "./deno_server.ts";
 import { serveOnNodejs } from "./nodejs_server.ts";
 
 /** How to listen. */

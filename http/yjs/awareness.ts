@@ -23,6 +23,10 @@ import {
 import type { MaybePromise } from "../../shard/mod.ts";
 import { DEFAULT_CONTENT_TYPE } from "../../stream/mod.ts";
 import { type Access, CREATE, SIGNAL } from "../action.ts";
+import { missingPermission, respondForbidden } from "../auth/mod.ts";
+import { type Exchange, OPERATION } from "../exchange.ts";
+import { refuseNewStream } from "../limits/new_streams.ts";
+import { DataEvent, joinBytes } from "../live/sse_events.ts";
 import {
   type HeaderMap,
   type Reply,
@@ -31,14 +35,10 @@ import {
   respondFailure,
   respondJson,
 } from "../reply.ts";
-import { missingPermission, respondForbidden } from "../auth/mod.ts";
-import type { YjsContext } from "./context.ts";
-import { type Exchange, OPERATION } from "../exchange.ts";
-import { refuseNewStream } from "../limits/new_streams.ts";
-import { msUntilTokenExpires } from "../streams/read_request.ts";
-import { sendSignal } from "../signals/send.ts";
 import { onceForAll, respondSignalFailure, respondSignals } from "../signals/events.ts";
-import { DataEvent, joinBytes } from "../live/sse_events.ts";
+import { sendSignal } from "../signals/send.ts";
+import { msUntilTokenExpires } from "../streams/read_request.ts";
+import type { YjsContext } from "./context.ts";
 
 /** The only name that each document has from the beginning. */
 const DEFAULT = "default";

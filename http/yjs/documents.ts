@@ -19,18 +19,18 @@ import {
 import type { MaybePromise } from "../../shard/mod.ts";
 import { positionAt } from "../../stream/mod.ts";
 import { CREATE, READ } from "../action.ts";
-import { CLIENT_DATA_CSP, type Reply, respond, respondError } from "../reply.ts";
-import { append } from "../streams/append.ts";
 import { missingPermission, missingWritePermission, respondForbidden } from "../auth/mod.ts";
-import type { YjsContext } from "./context.ts";
-import { create } from "../streams/create.ts";
+import { matchesEtag } from "../etag.ts";
 import type { Exchange } from "../exchange.ts";
 import { findFold, type Found, stateHeaders, STORE_EVERY } from "../folds/folds.ts";
 import { offsetText } from "../offsets.ts";
+import { CLIENT_DATA_CSP, type Reply, respond, respondError } from "../reply.ts";
+import { append } from "../streams/append.ts";
+import { create } from "../streams/create.ts";
 import { head } from "../streams/head.ts";
 import { read } from "../streams/read.ts";
-import { matchesEtag } from "../etag.ts";
 import { incarnationOf } from "../streams/read_request.ts";
+import type { YjsContext } from "./context.ts";
 
 /** Asks for the URL of the snapshot. */
 const SNAPSHOT = "snapshot";

@@ -7,12 +7,12 @@ import {
   READ,
   type Routes,
 } from "../action.ts";
-import { remove } from "../streams/create.ts";
 import { OPERATION } from "../exchange.ts";
+import { remove } from "../streams/create.ts";
 import { head } from "../streams/head.ts";
 import { handleAwareness } from "./awareness.ts";
-import { appendUpdates, createDocument, readDocument } from "./documents.ts";
 import type { YjsContext } from "./context.ts";
+import { appendUpdates, createDocument, readDocument } from "./documents.ts";
 
 /** Requests with `?awareness=NAME` aren't for the document itself, and their bodies aren't stored. */
 function isForDocument(query: Query): boolean {

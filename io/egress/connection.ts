@@ -10,10 +10,10 @@ import { type ClientRequest, request } from "node:http";
 import { connect, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
 import type { Clock } from "../mod.ts";
-import { type Environment, proxyFor } from "./proxies.ts";
 import { type IpAddress, parseAddress } from "./addresses.ts";
 import { withoutDot } from "./allow_list.ts";
 import { EgressError } from "./destinations.ts";
+import { type Environment, proxyFor } from "./proxies.ts";
 
 /** After this time, the next address is tried. */
 const CONNECT_MS_MAX = 5_000;

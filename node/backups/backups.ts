@@ -16,8 +16,8 @@ import {
   verifyBackup,
 } from "../../storage/backups/mod.ts";
 import { ColdError, type Life } from "../../storage/cold/mod.ts";
-import { type BackupParts, makeBackup, type NewBackup } from "./backup_round.ts";
 import { Operations } from "../operations.ts";
+import { type BackupParts, makeBackup, type NewBackup } from "./backup_round.ts";
 import { StoredFiles } from "./stored_files.ts";
 
 /** How often a node checks at most whether a backup is due, and whether it has to make it. */

@@ -22,8 +22,8 @@ import {
 } from "../../storage/cold/mod.ts";
 import { COLD_FOLDER, lockDirectory } from "../../storage/identity.ts";
 import type { Config } from "../config/mod.ts";
-import type { Log } from "../log.ts";
 import type { Store } from "../formation/store.ts";
+import type { Log } from "../log.ts";
 
 /** The options of the cold tier. */
 export type NodeColdConfig =

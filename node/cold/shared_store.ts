@@ -14,12 +14,12 @@ import {
   within,
   writeMark,
 } from "../../storage/cold/mod.ts";
-import { coldBackendOf } from "./cold.ts";
 import { type Config, isAlone } from "../config/mod.ts";
-import { type ConnectedNodes, Presence } from "./presence.ts";
+import type { Store } from "../formation/store.ts";
 import { Recovery } from "../recovery/recovery.ts";
 import type { Io } from "../runtime.ts";
-import type { Store } from "../formation/store.ts";
+import { coldBackendOf } from "./cold.ts";
+import { type ConnectedNodes, Presence } from "./presence.ts";
 
 /** How long a request to the store can take. */
 const RESPONSE_MS_MAX = 5_000;

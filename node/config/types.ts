@@ -4,8 +4,8 @@
  * @module
  */
 
-import type { CorsOrigin, HostPort, RaftPeer } from "./kinds.ts";
 import type { S3AddressingStyle, S3Encryption } from "../../storage/cold/mod.ts";
+import type { CorsOrigin, HostPort, RaftPeer } from "./kinds.ts";
 
 /** Presets for sizes of machines. */
 export type ProfileName = "tiny" | "small" | "standard" | "large";

@@ -1,4 +1,3 @@
-import { bucketOf } from "../../protocol/mod.ts";
 import {
   BUILTIN_FOLDS,
   type BuiltinFold,
@@ -7,6 +6,7 @@ import {
 } from "../../folds/mod.ts";
 import type { CommandResult, Unavailable } from "../../group/mod.ts";
 import type { Clock } from "../../io/mod.ts";
+import { bucketOf } from "../../protocol/mod.ts";
 import { type FoldedState, type FoldQuestion, type GroupAccess, groupOf } from "../../shard/mod.ts";
 import {
   type Command,
@@ -16,9 +16,9 @@ import {
   type StreamKey,
   type UnsettledFold,
 } from "../../stream/mod.ts";
-import { findBucket } from "../streams/buckets.ts";
 import { isUnavailable } from "../routing/cluster.ts";
 import { submitToGroups, submitUntilKnown } from "../routing/retry.ts";
+import { findBucket } from "../streams/buckets.ts";
 import type { Streams } from "../streams/streams.ts";
 
 /** How a client wants streams to be folded. */

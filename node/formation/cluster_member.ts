@@ -7,22 +7,22 @@ import {
   PeerPlane,
 } from "../../peer/mod.ts";
 import type { FormationProblem } from "../../protocol/mod.ts";
-import { encodeResult } from "../../shard/rpc/call_codec.ts";
 import {
   type ClusterSetup,
   commandVersionOf,
   PEER_KINDS,
   UNORDERED_KINDS,
 } from "../../shard/mod.ts";
+import { encodeResult } from "../../shard/rpc/call_codec.ts";
 import { memberOf, nodeOf } from "../../storage/member.ts";
 import { COMMAND_VERSION, COMMAND_VERSION_FIRST } from "../../stream/mod.ts";
 import { coldStoreOf, type NodeColdConfig } from "../cold/cold.ts";
-import { type ClusterConfig, type Config, type HostPort, isAlone } from "../config/mod.ts";
-import { encodeReport, Formation } from "./formation.ts";
 import type { ConnectedNodes } from "../cold/presence.ts";
+import { type ClusterConfig, type Config, type HostPort, isAlone } from "../config/mod.ts";
 import { rememberNodes } from "../placement/known_nodes.ts";
-import { ProcessRuns } from "./runs.ts";
 import type { Io } from "../runtime.ts";
+import { encodeReport, Formation } from "./formation.ts";
+import { ProcessRuns } from "./runs.ts";
 import { newId, type Store } from "./store.ts";
 
 /** Options of {@linkcode ClusterMember}. */

@@ -19,14 +19,14 @@
  */
 
 import { backoffMs, type Clock, type LogLine, type Random, type Timer } from "../../io/mod.ts";
-import type { ClusterConfig } from "../config/mod.ts";
-import type { Store } from "./store.ts";
 import type { CallFailed, PeerInfo, PeerKind } from "../../peer/mod.ts";
 import type { FormationProblem } from "../../protocol/mod.ts";
 import { newFormationId } from "../../storage/formation_id.ts";
 import type { FormationRecord } from "../../storage/identity.ts";
 import { memberOf, nodeOf } from "../../storage/member.ts";
 import { decodeCbor, encodeCbor } from "../../stream/codec/cbor.ts";
+import type { ClusterConfig } from "../config/mod.ts";
+import type { Store } from "./store.ts";
 
 /** Pause between two requests to a peer. */
 const ASK_MS = 100;

@@ -1,5 +1,7 @@
 import { Buffer } from "node:buffer";
 import type { Disk, LogLine, Random } from "../../io/mod.ts";
+import { ownersOf } from "../../shard/mod.ts";
+import { newFormationId } from "../../storage/formation_id.ts";
 import {
   checkIdentity,
   type FormationRecord,
@@ -11,11 +13,9 @@ import {
   readIdentity,
   writeIdentity,
 } from "../../storage/identity.ts";
-import { newFormationId } from "../../storage/formation_id.ts";
 import { memberOf, replacementOf } from "../../storage/member.ts";
 import type { ProcessRun } from "../../storage/runs.ts";
 import { COMMAND_VERSION } from "../../stream/mod.ts";
-import { ownersOf } from "../../shard/mod.ts";
 import { type Config, isAlone } from "../config/mod.ts";
 import { moveAway, whyNotUse } from "./old_data.ts";
 

@@ -18,7 +18,6 @@ import { ANY_NODE, GUEST, type PeerInfo, PeerPlane } from "../../peer/mod.ts";
 import { PEER_KINDS } from "../../shard/mod.ts";
 import { type Identity, readIdentity } from "../../storage/identity.ts";
 import { COMMAND_VERSION, COMMAND_VERSION_FIRST } from "../../stream/mod.ts";
-import { isUnavailable } from "../routing/cluster.ts";
 import {
   type ClusterPeer,
   type Config,
@@ -28,6 +27,7 @@ import {
 } from "../config/mod.ts";
 import { OPTIONS } from "../config/options.ts";
 import { newId } from "../formation/store.ts";
+import { isUnavailable } from "../routing/cluster.ts";
 import { type CommonSettings, withCommonSettings } from "./common_settings.ts";
 import { readKnownCluster } from "./known_nodes.ts";
 import type { FirstTable, Placements } from "./placements.ts";

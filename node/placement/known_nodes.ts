@@ -6,8 +6,8 @@
  */
 
 import { type Disk, DiskError } from "../../io/mod.ts";
-import { replaceFile } from "../../storage/identity.ts";
 import type { PeerAddress } from "../../peer/mod.ts";
+import { replaceFile } from "../../storage/identity.ts";
 import type { ClusterPeer } from "../config/mod.ts";
 import type { CommonSettings } from "./common_settings.ts";
 

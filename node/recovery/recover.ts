@@ -11,13 +11,13 @@ import {
   putObject,
 } from "../../storage/cold/mod.ts";
 import { RaftSnapshots } from "../../storage/raft_snapshots/mod.ts";
-import { GroupState, newSlab } from "../../stream/mod.ts";
 import {
   applyReconciliation,
   reconcile,
   type SharedTables,
   sharedTables,
 } from "../../stream/export/reconcile.ts";
+import { GroupState, newSlab } from "../../stream/mod.ts";
 import type { RecoverySource } from "./source.ts";
 
 /** Where the recovered data goes. */

@@ -18,9 +18,9 @@ import {
   redirectNode,
   type ResultOf,
 } from "../../shard/mod.ts";
-import type { Command, StreamFacts, StreamKey } from "../../stream/mod.ts";
 import { decodeQuestion, decodeSubmit, encodeResult } from "../../shard/rpc/call_codec.ts";
 import { encodeValue } from "../../shard/rpc/sent_values.ts";
+import type { Command, StreamFacts, StreamKey } from "../../stream/mod.ts";
 import { Forwarder, type ForwarderOptions, REDIRECTS_MAX } from "./forwarder.ts";
 import { LargeBodies, type LargeBodiesOptions } from "./large_bodies.ts";
 import { RETRY_PAUSE_MS, RETRY_TIMEOUT_MS, withDeadline } from "./retry.ts";

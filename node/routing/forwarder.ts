@@ -1,8 +1,5 @@
 import type { CommandResult } from "../../group/mod.ts";
 import type { Clock, LogLine, Span, Timer, Tracer } from "../../io/mod.ts";
-import { decodeResult, encodeQuestion, encodeSubmit } from "../../shard/rpc/call_codec.ts";
-import type { SentBody } from "./large_bodies.ts";
-import { RETRY_PAUSE_MS, RETRY_TIMEOUT_MS } from "./retry.ts";
 import type { CallFailed, CallOptions, PeerInfo } from "../../peer/mod.ts";
 import {
   type Admission,
@@ -14,7 +11,10 @@ import {
   redirectNode,
   type Replicas,
 } from "../../shard/mod.ts";
+import { decodeResult, encodeQuestion, encodeSubmit } from "../../shard/rpc/call_codec.ts";
 import { type Command, encodeHeader } from "../../stream/mod.ts";
+import type { SentBody } from "./large_bodies.ts";
+import { RETRY_PAUSE_MS, RETRY_TIMEOUT_MS } from "./retry.ts";
 
 /** The part of {@linkcode PeerPlane} that forwarding needs. */
 export interface PeerCalls {

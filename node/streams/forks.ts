@@ -6,8 +6,6 @@ import type {
   Unavailable,
 } from "../../group/mod.ts";
 import type { Clock } from "../../io/mod.ts";
-import { retryWhile, submitUntilKnown } from "../routing/retry.ts";
-import { SubscriptionChanges } from "../subscriptions/changes.ts";
 import { type GroupAccess, groupOf } from "../../shard/mod.ts";
 import type {
   AppendStream,
@@ -21,6 +19,8 @@ import type {
   StreamKey,
   UnlinkErrand,
 } from "../../stream/mod.ts";
+import { retryWhile, submitUntilKnown } from "../routing/retry.ts";
+import { SubscriptionChanges } from "../subscriptions/changes.ts";
 
 /** Longest time between reserving a fork's path and creating the fork, in group time. */
 const RESERVATION_MS = 10_000;

@@ -1,8 +1,8 @@
 import type { MaybePromise, Unavailable } from "../../group/mod.ts";
 import type { GroupAccess, ListRange } from "../../shard/mod.ts";
 import { compareUtf8, type ListedStream, type Retention } from "../../stream/mod.ts";
-import { findBucket } from "./buckets.ts";
 import { allGroups, isUnavailable } from "../routing/cluster.ts";
+import { findBucket } from "./buckets.ts";
 
 /** One page of a listing. */
 export interface Listing<T> {

@@ -18,8 +18,8 @@ import type {
   StreamKey,
   StreamSnapshot,
 } from "../../stream/mod.ts";
-import { completeLink, findLink, isMoved, isStreamMissing, type Moved } from "./forks.ts";
 import { retryWhile, submitUntilKnown } from "../routing/retry.ts";
+import { completeLink, findLink, isMoved, isStreamMissing, type Moved } from "./forks.ts";
 
 /** No object has this name. A publish with it is checked like any other, but can't succeed. */
 const NO_OBJECT: ObjectName = { number: 0, term: 0, length: 0 };

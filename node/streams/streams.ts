@@ -28,10 +28,10 @@ import type {
   StreamFacts,
   StreamKey,
 } from "../../stream/mod.ts";
+import { retryWhile } from "../routing/retry.ts";
 import type { Buckets, MissingBucket } from "./buckets.ts";
 import { completeLink, type Forks, isMoved, type Moved } from "./forks.ts";
 import { NewStreams } from "./new_streams.ts";
-import { retryWhile } from "../routing/retry.ts";
 
 /** The leader can change while a watch begins, but rarely more often than this. */
 const WATCH_TRIES_MAX = 3;

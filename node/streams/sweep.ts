@@ -2,10 +2,10 @@ import type { Group } from "../../group/mod.ts";
 import { BackgroundTask, type Clock, logFailure, type LogLine } from "../../io/mod.ts";
 import type { GroupAccess } from "../../shard/mod.ts";
 import { type BucketView, type GroupState, viewOf } from "../../stream/mod.ts";
-import type { Buckets } from "./buckets.ts";
 import type { Folds } from "../folds/folds.ts";
-import type { Forks } from "./forks.ts";
 import type { SubscriptionChanges } from "../subscriptions/changes.ts";
+import type { Buckets } from "./buckets.ts";
+import type { Forks } from "./forks.ts";
 
 /** Pause between two sweeps. */
 const SWEEP_MS = 1_000;

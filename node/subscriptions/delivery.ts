@@ -5,13 +5,13 @@
  */
 
 import type { CommandResult, Unavailable } from "../../group/mod.ts";
-import { type Backoff, backoffMs, type Clock, type Random, type Timer } from "../../io/mod.ts";
 import {
   isDelivered,
   type WebhookClient,
   type WebhookFailure,
   type WebhookResult,
 } from "../../io/egress/mod.ts";
+import { type Backoff, backoffMs, type Clock, type Random, type Timer } from "../../io/mod.ts";
 import { bucketOf, ERRORS, formatOffset } from "../../protocol/mod.ts";
 import type { OfferedStream, StreamKey, SubscriptionView } from "../../stream/mod.ts";
 import { pathIn, sliceOf } from "../../stream/mod.ts";

@@ -8,9 +8,9 @@ import {
   type StreamKey,
   type SubscriptionView,
 } from "../../stream/mod.ts";
+import { newId } from "../formation/store.ts";
 import { allGroups, askAll, isUnavailable } from "../routing/cluster.ts";
 import { submitUntilKnown } from "../routing/retry.ts";
-import { newId } from "../formation/store.ts";
 import type { Streams } from "../streams/streams.ts";
 import {
   refusalOf,
@@ -20,8 +20,8 @@ import {
   type SubscriptionRefusal,
 } from "./changes.ts";
 import { StreamLeases } from "./leases.ts";
-import type { LeaseTurn } from "./tokens.ts";
 import { type Progress, progressOf } from "./progress.ts";
+import type { LeaseTurn } from "./tokens.ts";
 
 /** Most streams that a worker gets at a time. */
 export const STREAMS_PER_WAKE_MAX = 1_000;

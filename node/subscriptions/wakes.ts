@@ -1,6 +1,6 @@
 import type { CommandResult, Group, Unavailable } from "../../group/mod.ts";
-import type { Clock } from "../../io/mod.ts";
 import { isDelivered, type WebhookResult } from "../../io/egress/mod.ts";
+import type { Clock } from "../../io/mod.ts";
 import type { GroupAccess } from "../../shard/mod.ts";
 import {
   DELIVERIES,

@@ -4,8 +4,8 @@
  * @module
  */
 
-import type { ClusterState, NodeState } from "./health.ts";
 import type { GroupMetrics, StalledMetrics } from "../admin/api.ts";
+import type { ClusterState, NodeState } from "./health.ts";
 
 /** A voter counts as down if the leader hasn't heard from it for longer than this. */
 const SILENT_MS_MAX = 3_000;

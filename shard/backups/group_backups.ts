@@ -29,9 +29,9 @@ import { decodeHeader, HEADER_BYTES } from "../../storage/cold/object.ts";
 import { nodeOf } from "../../storage/member.ts";
 import { integer, list, oneOf, optional, record, text, uint } from "../../stream/codec/fields.ts";
 import type { Field, ObjectOf } from "../../stream/codec/fields.ts";
-import { TimeSlices } from "../time_slices.ts";
 import { leadsNow } from "../cold/new_object.ts";
 import type { OtherUsers } from "../cold/other_users.ts";
+import { TimeSlices } from "../time_slices.ts";
 import type { OwnBackups } from "./own_backups.ts";
 import { StateFiles } from "./state_files.ts";
 

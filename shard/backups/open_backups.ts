@@ -1,10 +1,10 @@
 import type { LogLine } from "../../io/mod.ts";
 import { FsColdStore, MemoryColdStore } from "../../storage/cold/mod.ts";
+import { HeldStore } from "../cold/held_store.ts";
+import type { ColdTier } from "../cold/tier.ts";
 import type { ShardIo, ShardSetup } from "../setup.ts";
 import { GroupBackups } from "./group_backups.ts";
-import { HeldStore } from "../cold/held_store.ts";
 import { OwnBackups } from "./own_backups.ts";
-import type { ColdTier } from "../cold/tier.ts";
 
 /** Folder in the data directory for backups of a node without cold storage. */
 const FOLDER = "backups";

@@ -1,5 +1,5 @@
-import { backoffMs, type Clock, pause, type Random } from "../../io/mod.ts";
 import { createHash } from "node:crypto";
+import { backoffMs, type Clock, pause, type Random } from "../../io/mod.ts";
 import type { BackupFile } from "../../protocol/mod.ts";
 import { type StateName, statePartKey } from "../../storage/backups/mod.ts";
 import { ColdError, type ColdStore } from "../../storage/cold/mod.ts";

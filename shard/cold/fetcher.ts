@@ -11,9 +11,9 @@ import {
 } from "../../storage/cold/mod.ts";
 import type { ObjectName } from "../../stream/mod.ts";
 import { PEER_KINDS, type Peers } from "../rpc/peers.ts";
+import { Semaphore } from "../semaphore.ts";
 import { isNeeded, MissingObjects, type StoredObjects } from "./own_store.ts";
 import { encodeRequest, PART_BYTES_MAX } from "./requests.ts";
-import { Semaphore } from "../semaphore.ts";
 import type { ColdTier } from "./tier.ts";
 
 /** Missing objects that are fetched at the same time. Each has at most 2 MiB in flight. */

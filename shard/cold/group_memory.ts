@@ -1,7 +1,7 @@
 import type { Group } from "../../group/mod.ts";
+import type { LogLine } from "../../io/mod.ts";
 import type { Command, GroupState, StageObject } from "../../stream/mod.ts";
 import { addsBytes } from "../load/hot_bytes.ts";
-import type { LogLine } from "../../io/mod.ts";
 import type { ColdCounters } from "./facts.ts";
 
 /** Largest StreamSnapshot with the default of `--max-snapshot-bytes`. */

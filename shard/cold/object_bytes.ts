@@ -1,4 +1,5 @@
 import type { Unavailable } from "../../group/mod.ts";
+import type { LogLine } from "../../io/mod.ts";
 import {
   ColdError,
   type ColdObject,
@@ -6,7 +7,6 @@ import {
   unlessAborted,
 } from "../../storage/cold/mod.ts";
 import { type ColdState, copySlices, type ObjectName, type Slice } from "../../stream/mod.ts";
-import type { LogLine } from "../../io/mod.ts";
 
 /** Most bytes of an object in one result of `fetch`: a block of the reader. */
 export const FETCH_BYTES_MAX = 1 << 20;

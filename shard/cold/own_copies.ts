@@ -12,6 +12,7 @@ import {
 import { nodeOf } from "../../storage/member.ts";
 import type { ObjectName, Slice } from "../../stream/mod.ts";
 import { connectedMember, type Peers } from "../rpc/peers.ts";
+import { Semaphore } from "../semaphore.ts";
 import { ColdFetcher } from "./fetcher.ts";
 import type { ColdJob } from "./jobs.ts";
 import { isDamage, type RepairOutcome } from "./object_bytes.ts";
@@ -25,7 +26,6 @@ import {
   REPLY_NO,
   REPLY_YES,
 } from "./requests.ts";
-import { Semaphore } from "../semaphore.ts";
 import type { ColdTier } from "./tier.ts";
 
 /**

@@ -19,6 +19,7 @@ import {
   sliceOf,
   type TimeRuns,
 } from "../../stream/mod.ts";
+import { Semaphore } from "../semaphore.ts";
 import type { ColdCounters } from "./facts.ts";
 import {
   failureOf,
@@ -40,7 +41,6 @@ import {
   ownResult,
   RangeRows,
 } from "./ranges.ts";
-import { Semaphore } from "../semaphore.ts";
 import type { ColdTier } from "./tier.ts";
 
 /**

@@ -17,8 +17,8 @@ import type { ColdCounters } from "./facts.ts";
 import { HeldStore } from "./held_store.ts";
 import type { Repair } from "./object_bytes.ts";
 import type { ObjectNumbers } from "./object_numbers.ts";
-import { StoredObjects, TrackedStore } from "./own_store.ts";
 import { GuardedStore, OtherUsers } from "./other_users.ts";
+import { StoredObjects, TrackedStore } from "./own_store.ts";
 
 /** The cold tier of a shard: its store, and the one reader with its cache. */
 export class ColdTier {

@@ -3,6 +3,7 @@ import type { MemberId } from "../../raft/mod.ts";
 import type { Command, StreamKey } from "../../stream/mod.ts";
 import type { HotBytes } from "../load/hot_bytes.ts";
 import type { Peers } from "../rpc/peers.ts";
+import { MovedObjects, RecoveredObjects } from "./copied_objects.ts";
 import { type ColdFacts, coldFactsOf, type ColdTrouble } from "./facts.ts";
 import { type FlushedNow, Flusher } from "./flusher.ts";
 import { GroupMemory } from "./group_memory.ts";
@@ -14,9 +15,8 @@ import { OwnCopies } from "./own_copies.ts";
 import { PinnedWriter } from "./pinned_writer.ts";
 import { isProvable, Proofs } from "./proofs.ts";
 import { ColdReads } from "./reads.ts";
-import { REPLY_NO } from "./requests.ts";
-import { MovedObjects, RecoveredObjects } from "./copied_objects.ts";
 import { RemovedObjects } from "./removed_objects.ts";
+import { REPLY_NO } from "./requests.ts";
 import { Sweeper } from "./sweeper.ts";
 import { type ColdParts, StoreHealth } from "./tier.ts";
 

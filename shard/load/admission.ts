@@ -1,7 +1,7 @@
 import type { CommandResult } from "../../group/mod.ts";
 import type { Clock, LogLine } from "../../io/mod.ts";
-import type { BoundFacts } from "../facts.ts";
 import type { Command } from "../../stream/mod.ts";
+import type { BoundFacts } from "../facts.ts";
 import { addsBytes } from "./hot_bytes.ts";
 
 /** Writes are refused if all of them wait longer than this. Default of `--max-append-wait`. */

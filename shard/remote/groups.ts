@@ -3,11 +3,11 @@ import type { Clock, LogLine, Random } from "../../io/mod.ts";
 import type { StreamFacts, StreamKey } from "../../stream/mod.ts";
 import type { BootstrapReads } from "../cold/bootstrap_reads.ts";
 import type { ColdReads } from "../cold/reads.ts";
-import { Semaphore } from "../semaphore.ts";
 import type { Peers } from "../rpc/peers.ts";
 import type { FieldsOf, QuestionName, ResultOf } from "../rpc/questions.ts";
-import { SENT_BYTES_MAX } from "../streams/read_questions.ts";
 import { readNameOf, SharedReads } from "../rpc/shared_reads.ts";
+import { Semaphore } from "../semaphore.ts";
+import { SENT_BYTES_MAX } from "../streams/read_questions.ts";
 import { Replicas } from "./replicas.ts";
 import { type OwnReplicas, RemoteWatches } from "./watches.ts";
 

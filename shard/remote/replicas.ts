@@ -1,7 +1,7 @@
 import type { Unavailable } from "../../group/mod.ts";
 import type { Clock, LogLine } from "../../io/mod.ts";
-import type { MemberId } from "../../raft/mod.ts";
 import type { PeerPlane } from "../../peer/mod.ts";
+import type { MemberId } from "../../raft/mod.ts";
 import { nodeOf } from "../../storage/member.ts";
 import { decodeQuestionResult, encodeQuestion } from "../rpc/call_codec.ts";
 import { PEER_KINDS, REPLICA_PROTOCOL } from "../rpc/peers.ts";

@@ -2,9 +2,8 @@ import type { LiveEvent, Watcher } from "../../group/mod.ts";
 import { BackgroundTask, type Clock, logFailure, type LogLine } from "../../io/mod.ts";
 import type { PeerInfo } from "../../peer/mod.ts";
 import { copySlices, sliceOf, type StreamFacts, type StreamKey } from "../../stream/mod.ts";
-import { decodeValue, encodeValue, MalformedCall } from "../rpc/sent_values.ts";
 import { PEER_KINDS } from "../rpc/peers.ts";
-import type { OwnReplicas } from "./watches.ts";
+import { decodeValue, encodeValue, MalformedCall } from "../rpc/sent_values.ts";
 import {
   EVENTS_BYTES_MAX,
   followCall,
@@ -16,6 +15,7 @@ import {
   type WatchEvent,
   type WatchReply,
 } from "./watch_codec.ts";
+import type { OwnReplicas } from "./watches.ts";
 
 /** A node that asks for nothing for this long doesn't follow any more. */
 const IDLE_MS_MAX = 5_000;

@@ -12,7 +12,6 @@
  * @module
  */
 
-import type { StreamFacts } from "../../stream/mod.ts";
 import {
   byteString,
   type Field,
@@ -25,6 +24,7 @@ import {
   text,
   uint,
 } from "../../stream/codec/fields.ts";
+import type { StreamFacts } from "../../stream/mod.ts";
 import { streamFacts } from "../streams/fields.ts";
 
 /** How often a channel without events says that it works. */

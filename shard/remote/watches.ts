@@ -1,8 +1,8 @@
 import type { MaybePromise, ReadRequest, ReadResult, Watcher } from "../../group/mod.ts";
 import { backoffMs, type Clock, type LogLine, pause, type Random } from "../../io/mod.ts";
 import type { StreamFacts, StreamKey } from "../../stream/mod.ts";
-import { Semaphore } from "../semaphore.ts";
 import type { Peers } from "../rpc/peers.ts";
+import { Semaphore } from "../semaphore.ts";
 import { Channel } from "./channel.ts";
 import type { Replicas } from "./replicas.ts";
 import { WatchedStream } from "./watched_stream.ts";

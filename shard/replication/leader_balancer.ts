@@ -1,11 +1,11 @@
 import type { Group } from "../../group/mod.ts";
 import type { LogLine } from "../../io/mod.ts";
 import type { MemberId, RaftStatus } from "../../raft/mod.ts";
+import { hasReplaced, nodeOf, replaces } from "../../storage/member.ts";
 import type { DiskPace } from "../load/disk.ts";
+import { connectedMember, type Peers } from "../rpc/peers.ts";
 import { canLead, LEARNER_LAG_ENTRIES_MAX, type LearnersSource, SILENT_MS_MAX } from "./members.ts";
 import { type MoveProgress, Moves, type Obstacle, type Place } from "./moves.ts";
-import { connectedMember, type Peers } from "../rpc/peers.ts";
-import { hasReplaced, nodeOf, replaces } from "../../storage/member.ts";
 
 /**
  * How long a node leads a group before it gives it back, and how long the target must have been

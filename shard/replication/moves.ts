@@ -1,8 +1,8 @@
 import { DROP_VERSION, type Group } from "../../group/mod.ts";
 import type { MemberId, RaftStatus } from "../../raft/mod.ts";
 import { nodeOf } from "../../storage/member.ts";
-import { areSame, canLead, isSettled, type LearnersSource, mayVote } from "./members.ts";
 import { connectedMember, type Peers } from "../rpc/peers.ts";
+import { areSame, canLead, isSettled, type LearnersSource, mayVote } from "./members.ts";
 
 /** Groups of a shard that get new replicas at the same time. Others wait. */
 const COPYING_MAX = 4;

@@ -2,11 +2,11 @@ import type { Group } from "../../group/mod.ts";
 import { type Clock, pause } from "../../io/mod.ts";
 import type { ErrorCode } from "../../protocol/mod.ts";
 import type { MemberId, MembershipChange, RaftStatus } from "../../raft/mod.ts";
+import { nodeOf } from "../../storage/member.ts";
+import type { StreamKey } from "../../stream/mod.ts";
 import type { ColdWork } from "../cold/work.ts";
 import { areSame, canLead, isSettled, type LearnersSource, mayVote } from "./members.ts";
 import type { RaftSnapshotScheduler } from "./raft_snapshot_scheduler.ts";
-import { nodeOf } from "../../storage/member.ts";
-import type { StreamKey } from "../../stream/mod.ts";
 
 /** What an operator can order this node's replica of a group to do. */
 export type GroupOrder =

@@ -15,11 +15,11 @@ import {
 } from "../../group/mod.ts";
 import { type Clock, DiskError, type LogLine } from "../../io/mod.ts";
 import type { MemberId } from "../../raft/mod.ts";
-import { connectedMember, PEER_KINDS, type Peers } from "../rpc/peers.ts";
-import { importState, storedMark } from "../replica.ts";
-import type { ShardSetup } from "../setup.ts";
 import { nodeOf } from "../../storage/member.ts";
 import type { RaftSnapshotMark, RaftSnapshots } from "../../storage/raft_snapshots/mod.ts";
+import { importState, storedMark } from "../replica.ts";
+import { connectedMember, PEER_KINDS, type Peers } from "../rpc/peers.ts";
+import type { ShardSetup } from "../setup.ts";
 
 /** A request of a group's Raft core to send a RaftSnapshot. */
 export type SnapshotMessage = Extract<RaftMessage, { type: "snapshot" }>;

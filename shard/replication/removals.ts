@@ -1,9 +1,9 @@
 import type { Group } from "../../group/mod.ts";
 import type { Clock, LogLine } from "../../io/mod.ts";
 import type { MemberId } from "../../raft/mod.ts";
-import type { RaftSnapshotScheduler } from "./raft_snapshot_scheduler.ts";
 import { emptyState } from "../replica.ts";
 import type { ShardSetup } from "../setup.ts";
+import type { RaftSnapshotScheduler } from "./raft_snapshot_scheduler.ts";
 
 /** How long a replica hears from no leader until others are asked for the members, and how often. */
 const SILENT_MS = 15_000;

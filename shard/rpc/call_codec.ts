@@ -10,9 +10,6 @@
  */
 
 import type { CommandResult, Unavailable } from "../../group/mod.ts";
-import { type FieldsOf, type QuestionName, questionOf, type ResultOf } from "./questions.ts";
-import { streamFacts } from "../streams/fields.ts";
-import { offeredStream, subscription } from "../subscriptions/fields.ts";
 import { CborReader, CborWriter } from "../../stream/codec/cbor.ts";
 import {
   type Field,
@@ -34,6 +31,9 @@ import {
   retention,
   type StreamFacts,
 } from "../../stream/mod.ts";
+import { streamFacts } from "../streams/fields.ts";
+import { offeredStream, subscription } from "../subscriptions/fields.ts";
+import { type FieldsOf, type QuestionName, questionOf, type ResultOf } from "./questions.ts";
 import { encodeValue, MalformedCall, readValue } from "./sent_values.ts";
 
 /** A command and its group. */

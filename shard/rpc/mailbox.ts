@@ -21,13 +21,13 @@ import {
   type StreamFacts,
   type StreamKey,
 } from "../../stream/mod.ts";
-import { proposeAdmitted } from "../load/admission.ts";
-import { decodeResult, encodeResult } from "./call_codec.ts";
 import type { GroupAccess } from "../group_access.ts";
-import type { Line } from "./line.ts";
-import { type FieldsOf, type QuestionName, questionOf, type ResultOf } from "./questions.ts";
+import { proposeAdmitted } from "../load/admission.ts";
 import type { OwnReplicas } from "../remote/watches.ts";
 import type { Shard } from "../shard.ts";
+import { decodeResult, encodeResult } from "./call_codec.ts";
+import type { Line } from "./line.ts";
+import { type FieldsOf, type QuestionName, questionOf, type ResultOf } from "./questions.ts";
 
 /**
  * Most bytes of reads in one parcel, without the beginnings of others, because both shards copy

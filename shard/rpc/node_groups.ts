@@ -8,18 +8,18 @@ import {
   type Watcher,
 } from "../../group/mod.ts";
 import type { MemberId } from "../../raft/mod.ts";
-import { groupOfTransfer } from "../replication/raft_snapshot_transfer.ts";
+import type { Command, StreamFacts, StreamKey } from "../../stream/mod.ts";
 import { groupOfRequest } from "../cold/requests.ts";
-import { groupOfBody } from "./early_bodies.ts";
-import type { Mailbox, ServedGroups } from "./mailbox.ts";
-import { PEER_KINDS } from "./peers.ts";
-import { type FieldsOf, type QuestionName, questionOf, type ResultOf } from "./questions.ts";
+import { RemoteGroups, type RemoteGroupsOptions } from "../remote/groups.ts";
+import { groupOfTransfer } from "../replication/raft_snapshot_transfer.ts";
 import type { RunningShard } from "../running_shard.ts";
 import type { Shard } from "../shard.ts";
-import { readNameOf, SharedReads } from "./shared_reads.ts";
-import type { Command, StreamFacts, StreamKey } from "../../stream/mod.ts";
+import { groupOfBody } from "./early_bodies.ts";
+import type { Mailbox, ServedGroups } from "./mailbox.ts";
 import { replicaWithLeader, serves } from "./own_replicas.ts";
-import { RemoteGroups, type RemoteGroupsOptions } from "../remote/groups.ts";
+import { PEER_KINDS } from "./peers.ts";
+import { type FieldsOf, type QuestionName, questionOf, type ResultOf } from "./questions.ts";
+import { readNameOf, SharedReads } from "./shared_reads.ts";
 
 /** By kind: the calls of other nodes that only their group can decode. */
 const FROM_PEERS = new Map(

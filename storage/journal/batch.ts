@@ -4,10 +4,10 @@
  * @module
  */
 
+import type { Slice as SharedSlice } from "../../stream/types.ts";
 import { aligned, SLAB_BYTES } from "./format.ts";
 import { RECORD_HEADER_BYTES, sealRecord } from "./record.ts";
 import type { Segment } from "./segment.ts";
-import type { Slice as SharedSlice } from "../../stream/types.ts";
 import { Slab, type Slice } from "./slab.ts";
 import { putWriteHeader, WRITE_HEADER_BYTES } from "./write_header.ts";
 

@@ -2,6 +2,7 @@ import type { Random } from "../../io/mod.ts";
 import type { Slice } from "../../stream/types.ts";
 import type { ReadableLog, StoredEntry, StoredEntryKind, StoredGroup } from "../types.ts";
 import { WriteBatch } from "./batch.ts";
+import { POINT_STRIDE_BYTES } from "./entry_index.ts";
 import {
   ALIGNMENT_BYTES,
   FIRST_SEGMENT_BYTES,
@@ -9,21 +10,20 @@ import {
   SEGMENT_BYTES_MIN,
   SHORT_SEGMENT_BYTES,
 } from "./format.ts";
-import { POINT_STRIDE_BYTES } from "./entry_index.ts";
 import { GroupTrack } from "./group_track.ts";
 import { segmentName } from "./names.ts";
+import type { JournalOptions, JournalUsage } from "./options.ts";
+import { ReadBack } from "./read_back.ts";
 import { RECORD_HEADER_BYTES, RECORD_PAYLOAD_BYTES_MAX, recordBytes } from "./record.ts";
 import type { RecordHeader } from "./record.ts";
 import { ENTRY_COPIED, entryKindId } from "./records/entry.ts";
 import { encodeVote, HARD_STATE_KIND } from "./records/hard_state.ts";
 import { SNAPSHOT_MARK_DISCARDS, SNAPSHOT_MARK_KIND } from "./records/snapshot_mark.ts";
-import type { JournalOptions, JournalUsage } from "./options.ts";
-import { ReadBack } from "./read_back.ts";
 import { recover, type Recovered } from "./recovery.ts";
 import { Retention } from "./retention.ts";
+import { Segment } from "./segment.ts";
 import { beginningOf, headerOf, restatementOf } from "./segment_beginning.ts";
 import { SegmentMaker } from "./segment_maker.ts";
-import { Segment } from "./segment.ts";
 import { SegmentWriter } from "./segment_writer.ts";
 import { WRITE_HEADER_BYTES } from "./write_header.ts";
 

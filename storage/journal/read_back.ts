@@ -12,9 +12,9 @@ import { type Disk, DiskError, type DiskFile } from "../../io/mod.ts";
 import type { StoredEntry } from "../types.ts";
 import { JournalDamaged } from "./damaged.ts";
 import type { EntryPlace } from "./entry_index.ts";
+import { Gathering } from "./gathering.ts";
 import type { GroupTrack } from "./group_track.ts";
 import { claimedLength, RECORD_HEADER_BYTES, recordBytes, recordSum } from "./record.ts";
-import { Gathering } from "./gathering.ts";
 import type { Segment } from "./segment.ts";
 import { Slab } from "./slab.ts";
 

@@ -9,8 +9,8 @@ import type { GroupTrack } from "./group_track.ts";
 import { RECORD_HEADER_BYTES, recordBytes, sealRecord } from "./record.ts";
 import { encodeVote, HARD_STATE_KIND } from "./records/hard_state.ts";
 import { SNAPSHOT_MARK_KIND } from "./records/snapshot_mark.ts";
-import { putSegmentHeader, SEGMENT_HEADER_BYTES } from "./segment_header.ts";
 import type { Segment } from "./segment.ts";
+import { putSegmentHeader, SEGMENT_HEADER_BYTES } from "./segment_header.ts";
 import { Slab } from "./slab.ts";
 import { WRITE_HEADER_BYTES } from "./write_header.ts";
 

@@ -31,12 +31,12 @@
  * @module
  */
 
-import { CborWriter } from "./cbor.ts";
 import { type AppendStream, type Command, type CommandKind, COMMANDS } from "../commands.ts";
-import { HeaderReader, malformed } from "./fields.ts";
 import { COMPACTING_FOLD } from "../folds/folds.ts";
 import { rowBytesOf, writeLengths } from "../hot/message_ends.ts";
 import type { Body, Slab } from "../types.ts";
+import { CborWriter } from "./cbor.ts";
+import { HeaderReader, malformed } from "./fields.ts";
 
 /** Newest command version that this release supports. */
 export const COMMAND_VERSION = 10;

@@ -5,9 +5,9 @@
  * @module
  */
 
-import { CborReader, type CborWriter } from "./cbor.ts";
 import { readLengths, rowBytesOf } from "../hot/message_ends.ts";
 import type { Body, Slab, StreamKey } from "../types.ts";
+import { CborReader, type CborWriter } from "./cbor.ts";
 
 /** A type of field. `T` includes undefined if the field is optional. */
 export interface Field<T> {

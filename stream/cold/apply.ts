@@ -4,15 +4,15 @@
  * @module
  */
 
-import { type ColdRange, type ColdRanges, packedBytes } from "./ranges.ts";
-import type { ColdState } from "./state.ts";
 import type { CommandOf, FlushedRange, Handlers, ObjectName, RepackedRange } from "../commands.ts";
 import type { GroupData } from "../group_data.ts";
 import type { StreamLog } from "../hot/log.ts";
 import type { Outcome } from "../outcomes.ts";
-import { bytesOfRow, rowOf } from "./packed.ts";
 import type { Stream } from "../stream.ts";
 import type { COLD_COMMANDS } from "./commands.ts";
+import { bytesOfRow, rowOf } from "./packed.ts";
+import { type ColdRange, type ColdRanges, packedBytes } from "./ranges.ts";
+import type { ColdState } from "./state.ts";
 
 /** What the commands for objects in cold storage do. */
 export const COLD_HANDLERS: Handlers<typeof COLD_COMMANDS> = {

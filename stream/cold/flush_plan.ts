@@ -6,10 +6,10 @@
 
 import type { FlushedRange } from "../commands.ts";
 import type { StreamLog } from "../hot/log.ts";
-import { bytesOfRow, packRange, rowOf } from "./packed.ts";
-import { PackedRanges } from "./packed_ranges.ts";
 import type { Stream } from "../stream.ts";
 import type { Slice, StreamKey } from "../types.ts";
+import { bytesOfRow, packRange, rowOf } from "./packed.ts";
+import { PackedRanges } from "./packed_ranges.ts";
 
 /** Default size of a range. Finding a message needs the message lengths of its whole range. */
 export const RANGE_BYTES_MAX = 1024 * 1024;

@@ -9,9 +9,9 @@
  * @module
  */
 
-import { type ColdRange, packedBytes } from "./ranges.ts";
 import type { ObjectName } from "../commands.ts";
 import type { ColdPiece } from "../read/read_plan.ts";
+import { type ColdRange, packedBytes } from "./ranges.ts";
 
 /** The state of an object. */
 export interface ObjectView extends ObjectName {

@@ -5,8 +5,8 @@
  */
 
 import { sliceOf, type StreamLog } from "../hot/log.ts";
-import { encodeRow, packRange, rowOf } from "./packed.ts";
 import type { Slice } from "../types.ts";
+import { encodeRow, packRange, rowOf } from "./packed.ts";
 
 /** Zeros are written in parts of this size. */
 const ZEROS_BYTES = 64 * 1024;

@@ -5,16 +5,11 @@
  * @module
  */
 
-import { isBoundary, type KnownEnds, noneKnown } from "../read/boundaries.ts";
-import { type ColdRange, packedBytes } from "./ranges.ts";
 import type { CreateStream, ForkProof } from "../commands.ts";
-import { type FlushOptions, type FlushPlan, HotQueue, planFlush } from "./flush_plan.ts";
-import { type CutRefusal, proveCut } from "../write/fork_cut.ts";
 import { positionAt } from "../gaps.ts";
 import { StreamLog } from "../hot/log.ts";
-import { Objects, type ObjectView, pieceOf } from "./objects.ts";
 import type { StreamSnapshot } from "../outcomes.ts";
-import { packedObject, PackedRanges, type PlacedRange } from "./packed_ranges.ts";
+import { isBoundary, type KnownEnds, noneKnown } from "../read/boundaries.ts";
 import type { ColdPiece } from "../read/read_plan.ts";
 import {
   earliestOf,
@@ -25,6 +20,11 @@ import {
   type Stream,
 } from "../stream.ts";
 import type { Slice, StreamKey } from "../types.ts";
+import { type CutRefusal, proveCut } from "../write/fork_cut.ts";
+import { type FlushOptions, type FlushPlan, HotQueue, planFlush } from "./flush_plan.ts";
+import { Objects, type ObjectView, pieceOf } from "./objects.ts";
+import { packedObject, PackedRanges, type PlacedRange } from "./packed_ranges.ts";
+import { type ColdRange, packedBytes } from "./ranges.ts";
 
 /** Number of streams and ranges that {@linkcode ColdState.ranges} checks per step. */
 const SCANNED_PER_STEP = 1_000;

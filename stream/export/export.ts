@@ -9,10 +9,10 @@
 
 import { encodeCbor } from "../codec/cbor.ts";
 import type { GroupData } from "../group_data.ts";
-import { pinnedItems, tableItems } from "./items.ts";
-import { freeze, type FrozenStream } from "./stream_fields.ts";
-import { type Item, recordOf } from "./records.ts";
 import type { ExportHook, Stream } from "../stream.ts";
+import { pinnedItems, tableItems } from "./items.ts";
+import { type Item, recordOf } from "./records.ts";
+import { freeze, type FrozenStream } from "./stream_fields.ts";
 
 /** Size of a part. Only a larger single record exceeds it. */
 export const EXPORT_PIECE_BYTES = 256 * 1024;

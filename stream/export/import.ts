@@ -8,20 +8,20 @@ import { decodeCbor } from "../codec/cbor.ts";
 import { COMMAND_VERSION, SINCE } from "../codec/codec.ts";
 import type { ColdRange } from "../cold/ranges.ts";
 import type { PinnedRange } from "../cold/state.ts";
-import { ITEM_HEADER_BYTES, TAG_RAW, TAG_RECORD } from "./export.ts";
 import { foldReaders } from "../folds/items.ts";
 import type { GroupData } from "../group_data.ts";
-import { EXPORT_MAGIC, EXPORT_VERSION, EXPORT_VERSION_HOT } from "./items.ts";
-import { setPosition } from "../write/inputs.ts";
-import { damaged } from "./layout.ts";
 import { SLAB_BYTES, type SlabAllocator, StreamLog } from "../hot/log.ts";
-import { Producers, unusedSince } from "../write/producers.ts";
-import { readRecord, type RecordOf, type RecordReaders, RECORDS } from "./records.ts";
-import { retainBucket } from "../write/retention.ts";
 import { rareOf, type Stream, updateSize } from "../stream.ts";
-import { readStream } from "./stream_fields.ts";
 import { SubscriptionReader } from "../subscriptions/items.ts";
 import type { Slab, Slice } from "../types.ts";
+import { setPosition } from "../write/inputs.ts";
+import { Producers, unusedSince } from "../write/producers.ts";
+import { retainBucket } from "../write/retention.ts";
+import { ITEM_HEADER_BYTES, TAG_RAW, TAG_RECORD } from "./export.ts";
+import { EXPORT_MAGIC, EXPORT_VERSION, EXPORT_VERSION_HOT } from "./items.ts";
+import { damaged } from "./layout.ts";
+import { readRecord, type RecordOf, type RecordReaders, RECORDS } from "./records.ts";
+import { readStream } from "./stream_fields.ts";
 
 /** Maximum size of an item. Exports write much smaller ones. */
 const ITEM_BYTES_MAX = 4 * 1024 * 1024;

@@ -8,13 +8,13 @@
  */
 
 import { COMMAND_VERSION_FIRST } from "../codec/codec.ts";
+import type { Objects } from "../cold/objects.ts";
 import type { PinnedRange } from "../cold/state.ts";
 import { foldItems } from "../folds/items.ts";
 import type { GroupData } from "../group_data.ts";
-import type { Objects } from "../cold/objects.ts";
+import { subscriptionItems } from "../subscriptions/items.ts";
 import { chunkItems } from "./log_items.ts";
 import { type Item, recordOf, recordsOf } from "./records.ts";
-import { subscriptionItems } from "../subscriptions/items.ts";
 
 /** Latest version of the format. Required after a recovery, because of its gaps in streams. */
 export const EXPORT_VERSION = 4;

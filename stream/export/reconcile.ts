@@ -20,9 +20,9 @@
 
 import type { BucketPhase } from "../commands.ts";
 import type { GroupData } from "../group_data.ts";
+import type { StreamKey } from "../types.ts";
 import { applyDelete } from "../write/lifecycle.ts";
 import type { PathEntry } from "../write/paths.ts";
-import type { StreamKey } from "../types.ts";
 
 /** A fork whose path belongs to another group. */
 interface LinkedFork {

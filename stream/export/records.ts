@@ -14,7 +14,6 @@
  * @module
  */
 
-import type { BucketIntent } from "../write/buckets.ts";
 import type {
   BucketPhase,
   FoldSettings,
@@ -22,6 +21,9 @@ import type {
   ProducerStamp,
   Retention,
 } from "../commands.ts";
+import type { LeasePhase } from "../outcomes.ts";
+import type { DeliveryKind } from "../subscriptions/deliveries.ts";
+import type { BucketIntent } from "../write/buckets.ts";
 import {
   bytes,
   damaged,
@@ -44,8 +46,6 @@ import {
   values,
   type ValuesOf,
 } from "./layout.ts";
-import type { LeasePhase } from "../outcomes.ts";
-import type { DeliveryKind } from "../subscriptions/deliveries.ts";
 
 /** A request of a producer. */
 export const producer = { id: text, epoch: number, seq: number } satisfies TypesOf<ProducerStamp>;

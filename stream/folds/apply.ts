@@ -5,17 +5,17 @@
  */
 
 import { SINCE } from "../codec/codec.ts";
-import type { Bucket } from "../write/buckets.ts";
 import type { CommandOf, FoldSettings, Handlers, StoreState } from "../commands.ts";
-import { foldedTo, originOf, supports } from "./folds.ts";
 import type { GroupData } from "../group_data.ts";
 import type { Outcome } from "../outcomes.ts";
-import { adoptObject, publishSnapshot } from "../write/snapshot_commands.ts";
-import { changeFold, inheritStates } from "./spare_states.ts";
 import { earliestOf, factsOf, rareOf, refuse, Stream, type StreamFold } from "../stream.ts";
 import { copyText } from "../text.ts";
 import type { StreamKey } from "../types.ts";
+import type { Bucket } from "../write/buckets.ts";
+import { adoptObject, publishSnapshot } from "../write/snapshot_commands.ts";
 import type { FOLD_COMMANDS } from "./commands.ts";
+import { foldedTo, originOf, supports } from "./folds.ts";
+import { changeFold, inheritStates } from "./spare_states.ts";
 
 /** What the commands for folds do. */
 export const FOLD_HANDLERS: Handlers<typeof FOLD_COMMANDS> = {

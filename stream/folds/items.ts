@@ -4,10 +4,10 @@
  * @module
  */
 
-import type { FoldTable } from "./folds.ts";
+import { type Item, RAW_BYTES_MAX, recordOf, type RecordReaders } from "../export/records.ts";
 import type { GroupData } from "../group_data.ts";
 import { copySlices, sliceOf } from "../hot/log.ts";
-import { type Item, RAW_BYTES_MAX, recordOf, type RecordReaders } from "../export/records.ts";
+import type { FoldTable } from "./folds.ts";
 
 /** Returns the modules, in parts, and the folds of buckets. */
 export function foldItems({ modules, buckets }: FoldTable): Item[] {

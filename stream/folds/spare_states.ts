@@ -12,9 +12,9 @@
 
 import { SINCE } from "../codec/codec.ts";
 import type { Command, FoldSettings } from "../commands.ts";
-import { COMPACTING_FOLD, foldedTo } from "./folds.ts";
 import type { GroupData } from "../group_data.ts";
 import { earliestOf, rareOf, retentionOf, type SpareState, type Stream } from "../stream.ts";
+import { COMPACTING_FOLD, foldedTo } from "./folds.ts";
 
 /** The first command version with spare states. */
 export const SPARE_VERSION: number = SINCE.spareStates;

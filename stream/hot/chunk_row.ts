@@ -4,8 +4,8 @@
  * @module
  */
 
-import { countUpTo } from "./message_ends.ts";
 import type { Slab } from "../types.ts";
+import { countUpTo } from "./message_ends.ts";
 
 export const ROW_BITS = 9;
 

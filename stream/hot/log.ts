@@ -4,10 +4,10 @@
  * @module
  */
 
-import { ChunkRow, ROW_BITS, ROW_CHUNKS } from "./chunk_row.ts";
 import { ColdRanges } from "../cold/ranges.ts";
-import { countUpTo, retreatEnds } from "./message_ends.ts";
 import type { Slab, Slice } from "../types.ts";
+import { ChunkRow, ROW_BITS, ROW_CHUNKS } from "./chunk_row.ts";
+import { countUpTo, retreatEnds } from "./message_ends.ts";
 
 /** Memory for an append besides its data: its chunk, and the header of its log entry. */
 const CHUNK_OVERHEAD_BYTES = 128;

@@ -5,14 +5,14 @@
  * @module
  */
 
-import { type FindPinned, nextBoundary, segmentAt } from "./boundaries.ts";
+import { type Objects, pieceOf } from "../cold/objects.ts";
 import type { ColdState } from "../cold/state.ts";
 import type { StreamLog } from "../hot/log.ts";
 import { countUpTo, retreatEnds } from "../hot/message_ends.ts";
-import { type Objects, pieceOf } from "../cold/objects.ts";
+import { earliestOf, factsOf, type Stream } from "../stream.ts";
+import { type FindPinned, nextBoundary, segmentAt } from "./boundaries.ts";
 import { planCount, planRead, planUpTo, type ReadRefusal } from "./read.ts";
 import type { ColdCount, ColdPiece, Count, ReadFrom, ReadPlan } from "./read_plan.ts";
-import { earliestOf, factsOf, type Stream } from "../stream.ts";
 
 /** Requests the newest messages before a position instead of the next ones after it. */
 export interface LastMessages {

@@ -4,16 +4,16 @@
  * @module
  */
 
-import { type Segment, segments } from "./boundaries.ts";
+import { pieceOf } from "../cold/objects.ts";
+import type { TimeRuns } from "../cold/packed.ts";
 import type { ColdState } from "../cold/state.ts";
 import { countUpTo } from "../hot/message_ends.ts";
-import { pieceOf } from "../cold/objects.ts";
 import type { StreamFacts } from "../outcomes.ts";
-import type { TimeRuns } from "../cold/packed.ts";
-import type { ReadRefusal } from "./read.ts";
-import type { ColdPiece } from "./read_plan.ts";
 import { earliestOf, factsOf, type Stream } from "../stream.ts";
 import type { Slice } from "../types.ts";
+import { type Segment, segments } from "./boundaries.ts";
+import type { ReadRefusal } from "./read.ts";
+import type { ColdPiece } from "./read_plan.ts";
 
 /** A part of a stream in memory. */
 export interface HotMessages {

@@ -5,6 +5,13 @@
  * @module
  */
 
+import { type Objects, pieceOf } from "../cold/objects.ts";
+import type { ColdState } from "../cold/state.ts";
+import type { StreamLog } from "../hot/log.ts";
+import { countUpTo } from "../hot/message_ends.ts";
+import type { StreamFacts, StreamSnapshot } from "../outcomes.ts";
+import { beginningOf, earliestOf, factsOf, type Stream } from "../stream.ts";
+import type { Refusal, Slice } from "../types.ts";
 import {
   type FindPinned,
   lastBoundary,
@@ -13,14 +20,7 @@ import {
   segmentAt,
   segments,
 } from "./boundaries.ts";
-import type { ColdState } from "../cold/state.ts";
-import type { StreamLog } from "../hot/log.ts";
-import { countUpTo } from "../hot/message_ends.ts";
-import { type Objects, pieceOf } from "../cold/objects.ts";
-import type { StreamFacts, StreamSnapshot } from "../outcomes.ts";
 import type { ColdCount, ColdPiece, ColdRead, ColdSeek, ReadFrom, ReadPlan } from "./read_plan.ts";
-import { beginningOf, earliestOf, factsOf, type Stream } from "../stream.ts";
-import type { Refusal, Slice } from "../types.ts";
 
 /**
  * A part of a log. Looks up its slices only when they are needed, since readers may already have

@@ -5,14 +5,14 @@
  * @module
  */
 
+import { pieceOf } from "../cold/objects.ts";
+import type { TimeRuns } from "../cold/packed.ts";
 import type { ColdRange } from "../cold/ranges.ts";
 import type { ColdState } from "../cold/state.ts";
 import type { StreamLog } from "../hot/log.ts";
-import { pieceOf } from "../cold/objects.ts";
-import type { TimeRuns } from "../cold/packed.ts";
+import { earliestOf, type Stream } from "../stream.ts";
 import { planRead, planSeek, type ReadRefusal } from "./read.ts";
 import type { ColdSeek, ReadPlan } from "./read_plan.ts";
-import { earliestOf, type Stream } from "../stream.ts";
 
 /** Begins a read at the first message that was appended at a time or later. */
 export interface Since {

@@ -5,6 +5,7 @@
  */
 
 import type { Handlers } from "../commands.ts";
+import type { SUBSCRIPTION_COMMANDS } from "./commands.ts";
 import {
   applyAck,
   applyCloseCursors,
@@ -28,7 +29,6 @@ import {
   applySubscribe,
   applyUnsubscribe,
 } from "./subscription_commands.ts";
-import type { SUBSCRIPTION_COMMANDS } from "./commands.ts";
 
 /** What the commands for subscriptions do. */
 export const SUBSCRIPTION_HANDLERS: Handlers<typeof SUBSCRIPTION_COMMANDS> = {

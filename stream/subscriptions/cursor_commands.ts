@@ -12,9 +12,9 @@ import type { Outcome } from "../outcomes.ts";
 import type { Stream } from "../stream.ts";
 import { copyText } from "../text.ts";
 import type { StreamKey } from "../types.ts";
+import { configureQueue, type Cursor, CursorSet, isAhead, moveTo, offered } from "./cursor_set.ts";
 import { Pattern } from "./pattern.ts";
 import { ackOne, offerOne } from "./queue_commands.ts";
-import { configureQueue, type Cursor, CursorSet, isAhead, moveTo, offered } from "./cursor_set.ts";
 import { dropStrays, takeOver, unlessLinked } from "./strays.ts";
 
 /** Applies a new subscription, or a change to one. */

@@ -7,11 +7,11 @@
  * @module
  */
 
-import { bucketOf } from "../write/buckets.ts";
 import type { Stream } from "../stream.ts";
 import type { StreamKey } from "../types.ts";
-import { bucketIn } from "./pattern.ts";
+import { bucketOf } from "../write/buckets.ts";
 import { type CachedCursorSets, type CursorSet, streamIdOf } from "./cursor_set.ts";
+import { bucketIn } from "./pattern.ts";
 
 /** Number of changes to store. Streams that have missed more search again. */
 const CHANGES_MAX = 256;

@@ -4,11 +4,11 @@
  * @module
  */
 
-import { bucketOf } from "../write/buckets.ts";
 import type { ParallelSettings } from "../commands.ts";
 import { offsetAt } from "../gaps.ts";
 import type { Stream } from "../stream.ts";
 import type { StreamKey } from "../types.ts";
+import { bucketOf } from "../write/buckets.ts";
 import type { Pattern } from "./pattern.ts";
 import { Queue } from "./queue.ts";
 

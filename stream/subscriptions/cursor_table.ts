@@ -18,11 +18,11 @@
  * @module
  */
 
-import { earliestOf, type Stream } from "../stream.ts";
 import { olderThan } from "../read/times.ts";
+import { earliestOf, type Stream } from "../stream.ts";
 import type { StreamKey } from "../types.ts";
-import { CursorSet, enqueue, isAhead } from "./cursor_set.ts";
 import { CursorIndex } from "./cursor_index.ts";
+import { CursorSet, enqueue, isAhead } from "./cursor_set.ts";
 
 /** How long the revision of a deleted subscription is stored, in ms of group time. */
 const TOMBSTONE_MS = 3_600_000;

@@ -6,7 +6,6 @@
  */
 
 import type { ParallelSettings } from "../commands.ts";
-import type { GroupData } from "../group_data.ts";
 import {
   type Item,
   type RecordOf,
@@ -14,11 +13,12 @@ import {
   type RecordReaders,
   recordsOf,
 } from "../export/records.ts";
+import type { GroupData } from "../group_data.ts";
 import type { StreamKey } from "../types.ts";
+import { type Cursor, CursorSet } from "./cursor_set.ts";
 import { Pattern } from "./pattern.ts";
 import { Queue, type Retry, type Trouble } from "./queue.ts";
 import { Subscription } from "./subscriptions.ts";
-import { type Cursor, CursorSet } from "./cursor_set.ts";
 
 /** Returns all records, or none without subscriptions. */
 export function* subscriptionItems(

@@ -12,6 +12,7 @@ import { SINCE } from "../codec/codec.ts";
 import type { CommandOf, LastLease } from "../commands.ts";
 import type { GroupData } from "../group_data.ts";
 import type { Outcome } from "../outcomes.ts";
+import { DELIVERIES } from "./deliveries.ts";
 import {
   canLend,
   failed,
@@ -20,7 +21,6 @@ import {
   type Subscription,
   viewOf,
 } from "./subscriptions.ts";
-import { DELIVERIES } from "./deliveries.ts";
 
 const FENCED: Outcome = { refused: "subscription_fenced" };
 

@@ -1,6 +1,6 @@
-import { bucketOf } from "../write/buckets.ts";
 import type { GroupData } from "../group_data.ts";
 import type { StreamKey } from "../types.ts";
+import { bucketOf } from "../write/buckets.ts";
 import { bucketIn } from "./pattern.ts";
 
 /** A subscription whose bucket was deleted. */

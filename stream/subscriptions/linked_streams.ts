@@ -2,9 +2,9 @@ import type { GroupData } from "../group_data.ts";
 import type { OfferedStream } from "../outcomes.ts";
 import type { Stream } from "../stream.ts";
 import type { StreamKey } from "../types.ts";
+import { type CursorSet, offered } from "./cursor_set.ts";
 import { countMessages, type MessageCounts } from "./message_counts.ts";
 import type { Queue } from "./queue.ts";
-import { type CursorSet, offered } from "./cursor_set.ts";
 
 /** The streams of a subscription in a group. */
 export interface LinkedStreams {

@@ -4,13 +4,13 @@
  * @module
  */
 
-import { segments } from "../read/boundaries.ts";
 import type { ColdRange } from "../cold/ranges.ts";
 import type { GroupData } from "../group_data.ts";
 import { rowBytesOf } from "../hot/message_ends.ts";
+import { segments } from "../read/boundaries.ts";
 import { earliestOf, type Stream } from "../stream.ts";
-import { retryOf } from "./retries.ts";
 import type { CursorSet } from "./cursor_set.ts";
+import { retryOf } from "./retries.ts";
 
 /** Messages of a subscription in a group. */
 export interface MessageCounts {

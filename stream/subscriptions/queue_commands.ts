@@ -11,9 +11,9 @@ import { offsetAt, positionAt } from "../gaps.ts";
 import type { GroupData } from "../group_data.ts";
 import type { OfferedStream, Outcome } from "../outcomes.ts";
 import type { Stream } from "../stream.ts";
+import { type CursorSet, enqueue, moveTo } from "./cursor_set.ts";
 import { pauseMsOf, type Queue } from "./queue.ts";
 import { ackRetry, retryOf } from "./retries.ts";
-import { type CursorSet, enqueue, moveTo } from "./cursor_set.ts";
 
 /** Gives the next free stream to a generation, see `applyOfferStreams()`. Generation 0 only peeks. */
 export function offerOne(

@@ -12,9 +12,9 @@ import type { GroupData } from "../group_data.ts";
 import type { Outcome } from "../outcomes.ts";
 import { earliestOf, type Stream } from "../stream.ts";
 import type { StreamKey } from "../types.ts";
-import { EXPIRIES_MORE, type Queue, type Retry } from "./queue.ts";
 import { enqueue } from "./cursor_set.ts";
 import { beginningFor } from "./cursor_table.ts";
+import { EXPIRIES_MORE, type Queue, type Retry } from "./queue.ts";
 
 /** Maximum number for a subscription in a group. */
 const RETRIES_MAX = 10_000;

@@ -9,6 +9,7 @@ import { SINCE } from "../codec/codec.ts";
 import type { CommandOf } from "../commands.ts";
 import type { GroupData } from "../group_data.ts";
 import type { LeasePhase, Outcome } from "../outcomes.ts";
+import { DELIVERIES } from "./deliveries.ts";
 import { applyToLeases, wakeAgain } from "./leases.ts";
 import {
   failed,
@@ -21,7 +22,6 @@ import {
   toIdle,
   viewOf,
 } from "./subscriptions.ts";
-import { DELIVERIES } from "./deliveries.ts";
 
 /** Allows webhooks again. */
 export function applyResume(

@@ -9,13 +9,13 @@ import { bodyOf } from "../codec/codec.ts";
 import type { AppendId, AppendStream, ProducerStamp } from "../commands.ts";
 import { offsetAt } from "../gaps.ts";
 import type { GroupData } from "../group_data.ts";
-import { isAnswered, refuseInput, setPosition } from "./inputs.ts";
 import { messageEnds } from "../hot/message_ends.ts";
 import type { Outcome } from "../outcomes.ts";
-import { Producers } from "./producers.ts";
 import { factsOf, rareOf, refuse, sameMediaType, type Stream } from "../stream.ts";
 import { compareUtf8, copyText } from "../text.ts";
 import type { Body } from "../types.ts";
+import { isAnswered, refuseInput, setPosition } from "./inputs.ts";
+import { Producers } from "./producers.ts";
 
 /** Checks an append, and changes the stream only if there is no error. */
 export function applyAppend(state: GroupData, command: AppendStream): Outcome {

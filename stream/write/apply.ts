@@ -6,18 +6,18 @@
 
 import { SINCE } from "../codec/codec.ts";
 import type { CommandOf, Handlers } from "../commands.ts";
+import { forgetBucketFold } from "../folds/apply.ts";
 import type { GroupData } from "../group_data.ts";
 import type { Outcome } from "../outcomes.ts";
 import { factsOf } from "../stream.ts";
 import { copyText } from "../text.ts";
-import { forgetBucketFold } from "../folds/apply.ts";
 import { applyAppend } from "./append.ts";
 import { applyIntend, applySet, applySettle } from "./bucket_commands.ts";
+import type { WRITE_COMMANDS } from "./commands.ts";
 import { applyCreate } from "./create.ts";
 import { applyDelete, applyExpire, applyTouch } from "./lifecycle.ts";
 import { applyRetain, applyTrim } from "./retention.ts";
 import { applyPublish, applyStage } from "./snapshot_commands.ts";
-import type { WRITE_COMMANDS } from "./commands.ts";
 
 /** What the commands for streams, buckets, the paths of forks, StreamSnapshots and limits do. */
 export const WRITE_HANDLERS: Handlers<typeof WRITE_COMMANDS> = {

@@ -5,11 +5,11 @@
  */
 
 import { SINCE } from "../codec/codec.ts";
-import type { Bucket } from "./buckets.ts";
 import type { CommandOf } from "../commands.ts";
 import { forgetBucketFold } from "../folds/apply.ts";
 import type { GroupData } from "../group_data.ts";
 import type { Outcome } from "../outcomes.ts";
+import type { Bucket } from "./buckets.ts";
 import { changedRetention, retainBucket } from "./retention.ts";
 
 /** In the home group: starts to create or delete a bucket, one change at a time. */

@@ -5,19 +5,13 @@
  */
 
 import { SINCE } from "../codec/codec.ts";
-import { producerOutcome } from "./append.ts";
-import { noneKnown, type Unknown } from "../read/boundaries.ts";
-import { openBucket } from "./bucket_commands.ts";
-import { type Bucket, bucketOf } from "./buckets.ts";
 import type { CreateStream, ProducerStamp } from "../commands.ts";
-import { deadlineOf } from "./deadlines.ts";
 import { inheritProgress } from "../folds/apply.ts";
-import { type Cut, cutAt, type CutRefusal } from "./fork_cut.ts";
 import { gapsOfFork, positionAt } from "../gaps.ts";
 import type { GroupData } from "../group_data.ts";
 import { messageEnds } from "../hot/message_ends.ts";
 import type { Outcome } from "../outcomes.ts";
-import { changedRetention, setRetention } from "./retention.ts";
+import { noneKnown, type Unknown } from "../read/boundaries.ts";
 import {
   DEFAULT_CONTENT_TYPE,
   earliestOf,
@@ -30,6 +24,12 @@ import {
   updateSize,
 } from "../stream.ts";
 import { copyText } from "../text.ts";
+import { producerOutcome } from "./append.ts";
+import { openBucket } from "./bucket_commands.ts";
+import { type Bucket, bucketOf } from "./buckets.ts";
+import { deadlineOf } from "./deadlines.ts";
+import { type Cut, cutAt, type CutRefusal } from "./fork_cut.ts";
+import { changedRetention, setRetention } from "./retention.ts";
 
 /** Applies a PUT. Checks an existing stream, the path, the bucket, and the source of a fork. */
 export function applyCreate(state: GroupData, command: CreateStream): Outcome {

@@ -4,6 +4,10 @@
  * @module
  */
 
+import type { CreateStream, ForkProof } from "../commands.ts";
+import { positionAt } from "../gaps.ts";
+import { StreamLog } from "../hot/log.ts";
+import type { StreamFacts } from "../outcomes.ts";
 import {
   advance,
   endBehind,
@@ -12,10 +16,6 @@ import {
   noneKnown,
   type Unknown,
 } from "../read/boundaries.ts";
-import type { CreateStream, ForkProof } from "../commands.ts";
-import { positionAt } from "../gaps.ts";
-import { StreamLog } from "../hot/log.ts";
-import type { StreamFacts } from "../outcomes.ts";
 import { earliestOf, factsOf, type Stream } from "../stream.ts";
 import type { Refusal } from "../types.ts";
 

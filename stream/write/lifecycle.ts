@@ -5,10 +5,10 @@
  */
 
 import type { CommandOf, DeleteStream } from "../commands.ts";
-import { coarseIntervalMs, deadlineOf } from "./deadlines.ts";
 import type { GroupData } from "../group_data.ts";
 import type { Outcome } from "../outcomes.ts";
 import { Stream } from "../stream.ts";
+import { coarseIntervalMs, deadlineOf } from "./deadlines.ts";
 
 /** Deletes a stream, or hides it if it still has forks. */
 export function applyDelete(state: GroupData, command: DeleteStream): Outcome {

@@ -8,14 +8,14 @@
  * @module
  */
 
-import type { Bucket } from "./buckets.ts";
 import type { CommandOf, Retention } from "../commands.ts";
 import { continueFold, isStuck, neededFrom } from "../folds/folds.ts";
+import { tidySpare } from "../folds/spare_states.ts";
 import type { GroupData } from "../group_data.ts";
 import type { Outcome } from "../outcomes.ts";
-import { tidySpare } from "../folds/spare_states.ts";
 import { earliestOf, factsOf, rareOf, retentionOf, Stream, updateSize } from "../stream.ts";
 import { dropDeletedRetries } from "../subscriptions/retries.ts";
+import type { Bucket } from "./buckets.ts";
 
 /** Changes the limits of a stream. */
 export function applyRetain(state: GroupData, command: CommandOf<"retain">): Outcome {

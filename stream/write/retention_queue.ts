@@ -7,13 +7,13 @@
  * @module
  */
 
-import { endBehind, isBoundary, lastBoundary, noneKnown, segmentAt } from "../read/boundaries.ts";
 import type { TrimStreams } from "../commands.ts";
 import { type FoldTable, isStuck, neededFrom } from "../folds/folds.ts";
 import { Heap } from "../heap.ts";
+import { endBehind, isBoundary, lastBoundary, noneKnown, segmentAt } from "../read/boundaries.ts";
 import type { LastMessages } from "../read/last.ts";
-import { earliestOf, retentionOf, type Stream } from "../stream.ts";
 import { olderThan, type Since } from "../read/times.ts";
+import { earliestOf, retentionOf, type Stream } from "../stream.ts";
 import type { StreamKey } from "../types.ts";
 
 /** Where to cut a stream: everything before `to` is deleted. */

@@ -5,14 +5,14 @@
  */
 
 import { SINCE } from "../codec/codec.ts";
-import { isBoundary, noneKnown } from "../read/boundaries.ts";
+import type { Objects } from "../cold/objects.ts";
 import type { ObjectName, PublishSnapshot, StageObject } from "../commands.ts";
+import { tidySpare } from "../folds/spare_states.ts";
 import { positionAt } from "../gaps.ts";
 import type { GroupData } from "../group_data.ts";
 import { StreamLog } from "../hot/log.ts";
-import type { Objects } from "../cold/objects.ts";
 import type { Outcome, StreamSnapshot } from "../outcomes.ts";
-import { tidySpare } from "../folds/spare_states.ts";
+import { isBoundary, noneKnown } from "../read/boundaries.ts";
 import { earliestOf, factsOf, rareOf, refuse, Stream, updateSize } from "../stream.ts";
 import { dropDeletedRetries } from "../subscriptions/retries.ts";
 import { copyText } from "../text.ts";

@@ -14,6 +14,7 @@
 
 import { CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE } from "../../../protocol/mod.ts";
 import { TimeSlices } from "../../../shard/mod.ts";
+import { type Exchange, OPERATION } from "../../exchange.ts";
 import {
   CLIENT_DATA_CSP,
   NO_TRANSFORM,
@@ -22,16 +23,15 @@ import {
   respondBodyError,
   respondError,
 } from "../../reply.ts";
-import type { MultiplexContext } from "./context.ts";
 import { isEventSource } from "../event_source.ts";
-import { type Exchange, OPERATION } from "../../exchange.ts";
 import { eventHeaders } from "../sse_events.ts";
-import { BODY_STREAMS_MAX, parseLiveParams, URL_STREAMS_MAX } from "./request.ts";
+import type { MultiplexContext } from "./context.ts";
 import { BODY_LIMITS, HEADER_LIMITS, ONE_ID_LIMITS } from "./matches.ts";
 import { shortMark } from "./places.ts";
 import type { Wanted } from "./reader.ts";
-import { mayRead } from "./rights.ts";
+import { BODY_STREAMS_MAX, parseLiveParams, URL_STREAMS_MAX } from "./request.ts";
 import { EventList, EventStream } from "./response.ts";
+import { mayRead } from "./rights.ts";
 
 /** Maximum size of a POST. It is enough for a thousand of the longest names, encoded, with offsets. */
 const BODY_BYTES_MAX = 4 * 1024 * 1024;

@@ -10,22 +10,22 @@ import {
   type ReadPlan,
   type StreamKey,
 } from "../../../stream/mod.ts";
+import { readBeginning } from "../../folds/compacted.ts";
+import type { Usage } from "../../limits/usage.ts";
+import { isBeyondTail, offsetText } from "../../offsets.ts";
 import type { Failure } from "../../reply.ts";
 import { readOn } from "../../transport/client_bytes.ts";
-import type { MultiplexContext } from "./context.ts";
 import { ABSENT } from "../event_source.ts";
 import type { LiveReader } from "../live_readers.ts";
-import { isBeyondTail, offsetText } from "../../offsets.ts";
 import { LINE_BYTES } from "../sse_events.ts";
 import { listenTo, type NamedChannel } from "./channels.ts";
+import type { MultiplexContext } from "./context.ts";
 import { type Control, controlEvent, dataEvent, errorOf, LongEvent, placeText } from "./events.ts";
 import { FollowedStream, type FollowedStreams, type NamedStream } from "./followed.ts";
 import { findMatches, type MatchesReader, nameOf, type Search } from "./matches.ts";
 import { mayRead } from "./rights.ts";
 import { StreamSet } from "./stream_set.ts";
 import { EventWriter, type Outlet } from "./writer.ts";
-import type { Usage } from "../../limits/usage.ts";
-import { readBeginning } from "../../folds/compacted.ts";
 
 /** How often to look for a stream that doesn't exist. */
 const MISSING_RETRY_MS = 2_000;

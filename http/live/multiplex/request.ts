@@ -11,11 +11,11 @@ import {
   STREAM_KEY_BYTES_MAX,
 } from "../../../protocol/mod.ts";
 import type { TimeSlices } from "../../../shard/mod.ts";
+import { isPattern, Pattern, PATTERN_LENGTH_MAX } from "../../../stream/mod.ts";
+import type { HttpHeaders } from "../../request.ts";
 import { isTooLong, LONG_CHANNEL } from "../../signals/send.ts";
 import { CHANNEL_MARK, type NamedChannel } from "./channels.ts";
 import type { NamedStream } from "./followed.ts";
-import { isPattern, Pattern, PATTERN_LENGTH_MAX } from "../../../stream/mod.ts";
-import type { HttpHeaders } from "../../request.ts";
 import { nameOf } from "./matches.ts";
 import { parsePlaces, type Places } from "./places.ts";
 

@@ -1,6 +1,6 @@
-import type { MultiplexContext } from "./context.ts";
 import { isRevoked, msUntilTokenExpires } from "../../streams/read_request.ts";
 import { ALIVE, joinBytes, KEEP_ALIVE, opening, retryLine } from "../sse_events.ts";
+import type { MultiplexContext } from "./context.ts";
 import { controlEvent, jsonOf } from "./events.ts";
 import { StreamsReader, type Wanted } from "./reader.ts";
 import type { Outlet } from "./writer.ts";

@@ -1,8 +1,8 @@
 import { PEER_PROTOCOL_VERSION } from "../../../peer/mod.ts";
 import { HEALTH_CODES } from "../../../protocol/mod.ts";
 import { nodeOf } from "../../../storage/member.ts";
-import type { NodeFacts } from "../context.ts";
 import { daysUntil } from "../../transport/certificates.ts";
+import type { NodeFacts } from "../context.ts";
 import { type JsonObject, sum } from "../json.ts";
 import { counter, gauge, type Section } from "../metric.ts";
 import { clocksOf, isMismatched, peersOf } from "../peers.ts";
