@@ -55,13 +55,15 @@ export async function simulateOperator(
     { length: WRITERS },
     (_, at) => new Writer(site, random.fork(), `writers/${at}`),
   );
-  const users = [...writers, ...features.map(({ users }) => users(site, random.fork()))];
+  // Users of features connect when they are created, so the first machines have to exist by then.
+  const createUsers =
+    () => [...writers, ...features.map(({ users }) => users(site, random.fork()))];
   const operator = new Operator(site, random.fork(), excuses, writers);
   const steps = Object.entries({ ...COMMANDS, ...FAULTS })
     .filter(([name]) => features.length === 0 || name !== "recover from a backup")
     // Each seed does without some rows, so that the others meet more often.
     .filter(([name]) => name === "status" || random.chance(0.8));
-  await drive(operator, run(operator, steps, users)).catch((error) => site.fail(error));
+  await drive(operator, run(operator, steps, createUsers)).catch((error) => site.fail(error));
   const { failure } = site;
   if (failure !== undefined) trace.line(`failed: ${failure.message}`);
   for (const machine of site.machines) {
@@ -75,7 +77,7 @@ export async function simulateOperator(
 async function run(
   operator: Operator,
   steps: readonly [string, Step][],
-  users: readonly FeatureUsers[],
+  createUsers: () => readonly FeatureUsers[],
 ): Promise<void> {
   const { site, random } = operator;
   const inBackground = (work: Promise<unknown>) => work.catch((error) => site.fail(error));
@@ -83,6 +85,7 @@ async function run(
   const raftPeers = ids.length > 1 ? peerList(ids) : undefined;
   const first = ids.map(() => site.addMachine({ raftPeers }));
   await Promise.all(first.map((machine) => machine.start()));
+  const users = createUsers();
   const using = users.map((user) => inBackground(user.run()));
   await site.pause(2_000);
   const begun: Promise<unknown>[] = [];
