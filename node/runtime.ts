@@ -12,6 +12,7 @@ import {
   type GroupAccess,
   type GroupFacts,
   type GroupOrder,
+  hasPeerBefore,
   type LineEnd,
   type Mailbox,
   type NodeGroups,
@@ -164,10 +165,7 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
     this.keys = new KeyStore(access, clock, random);
     this.subscriptions = new Subscriptions(access, clock, random, streams);
     this.#foldExecutor = io.foldExecutor ?? new FoldExecutor(io);
-    const hasOlderNodes = (): boolean =>
-      peers.nodes.some((id) =>
-        (peers.peer(id)?.commandVersions.max ?? Infinity) < SINCE.spareStates
-      );
+    const hasOlderNodes = (): boolean => hasPeerBefore(peers, SINCE.spareStates);
     this.folds = new Folds(access, clock, streams, this.#foldExecutor, hasOlderNodes);
 
     // What runs without a request.

@@ -75,6 +75,7 @@ export {
   BODY_PROTOCOL,
   commandVersionOf,
   connectedMember,
+  hasPeerBefore,
   OPERATE_PROTOCOL,
   PEER_KINDS,
   type Peers,

@@ -1,7 +1,13 @@
 import type { Group } from "../../group/mod.ts";
 import { BackgroundTask, type Clock, logFailure, type LogLine } from "../../io/mod.ts";
 import type { PeerPlane } from "../../peer/mod.ts";
-import { type LeaderBalancer, type MoveProgress, PEER_KINDS, type Place } from "../../shard/mod.ts";
+import {
+  hasPeerBefore,
+  type LeaderBalancer,
+  type MoveProgress,
+  PEER_KINDS,
+  type Place,
+} from "../../shard/mod.ts";
 import { memberOf, nodeOf, replaces, storeOf } from "../../storage/member.ts";
 import { COMMANDS } from "../../stream/mod.ts";
 import { type ClusterPeer, isAnyHost } from "../config/mod.ts";
@@ -91,7 +97,7 @@ export class PlacementDriver {
   async #reconcile(): Promise<boolean> {
     const { placements, groups, clock, isHeld } = this.#options;
     // There can't be a table yet, and older releases would complain about the question.
-    if (this.#hasOlderPeers) return false;
+    if (hasPeerBefore(this.#options.peers, COMMANDS.place.since)) return false;
     // An order that ends while the table is being read may not be in it yet.
     const held = groups.filter(({ id }) => isHeld?.(id));
     const table = await placements.read();
@@ -147,13 +153,6 @@ export class PlacementDriver {
       this.#known = "";
       return peers.setPeers([...others, ...nodes]);
     }
-  }
-
-  get #hasOlderPeers(): boolean {
-    const { peers } = this.#options;
-    return peers.nodes.some((id) =>
-      (peers.peer(id)?.commandVersions.max ?? Infinity) < COMMANDS.place.since
-    );
   }
 
   /** Where a group should be; undefined if the table doesn't say. */

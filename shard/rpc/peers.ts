@@ -94,3 +94,13 @@ export const UNORDERED_KINDS = [
   PEER_KINDS.OPERATE,
   PEER_KINDS.BODY,
 ];
+
+/** Whether a connected node runs a release that doesn't know this command version. */
+export function hasPeerBefore(
+  peers: Pick<PeerPlane, "nodes" | "peer">,
+  commandVersion: number,
+): boolean {
+  return peers.nodes.some((id) =>
+    (peers.peer(id)?.commandVersions.max ?? Infinity) < commandVersion
+  );
+}
