@@ -74,7 +74,7 @@ async function helpLearners(operator: Operator): Promise<void> {
 /** Follows the advice, and also starts the machines that it does not mention. */
 export async function repair(operator: Operator): Promise<void> {
   const { site, checks: { members: { table } } } = operator;
-  // Whoever has had a node forgotten switches its machine off.
+  // The operator switches a machine off once the cluster has forgotten its node.
   for (const machine of operator.nodes) {
     if (table?.nodes.some(({ id }) => id === machine.nodeId) === false) {
       await retire(operator, machine);

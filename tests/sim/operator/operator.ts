@@ -51,7 +51,7 @@ export class Operator {
       const verb = this.#verbs.get(request.sender);
       const machine = site.at(request.url.hostname);
       if (verb !== undefined && machine !== undefined) this.onRequest(machine);
-      // Whoever replaces a node doesn't ask for fewer voters.
+      // `replace-node` gives no permission to lower the number of voters.
       return this.checks.arrived(request, verb !== "replace-node");
     });
   }
