@@ -33,6 +33,7 @@ export {
   memoryWarning,
 } from "./config/mod.ts";
 export { createLog, type Log } from "./log.ts";
+export { type MemoryBudget, memoryBudgetOf } from "./memory_budget.ts";
 export { Node } from "./node.ts";
 export { withKnownNodes } from "./placement/join.ts";
 export { peersOf } from "./placement/table.ts";

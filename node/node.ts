@@ -23,6 +23,7 @@ import { ClusterMember } from "./formation/cluster_member.ts";
 import { oldDataIn, restoredIn } from "./formation/old_data.ts";
 import { openStore, type Store } from "./formation/store.ts";
 import type { Log } from "./log.ts";
+import type { MemoryBudget } from "./memory_budget.ts";
 import { commonSettingsOf } from "./placement/common_settings.ts";
 import type { Probe } from "./probe.ts";
 import { Recovery } from "./recovery/recovery.ts";
@@ -36,8 +37,7 @@ export interface NodeParts {
   readonly version: string;
   readonly io: Io;
   readonly log: Log;
-  /** Bytes of memory that the process can use. */
-  readonly memoryBytes: number;
+  readonly memory: MemoryBudget;
   /** Id of this boot of the machine; empty if it is unknown. */
   readonly bootId: string;
   /** Whether several shards can listen on one port. */
@@ -56,9 +56,6 @@ export interface NodeParts {
 
 /** How often to check whether old data was deleted. */
 const OLD_DATA_MS = 60_000;
-
-/** The part of the process's memory limit for streams. */
-const HOT_PART_OF_MEMORY = 1 / 4;
 
 /**
  * A node. It first opens its data directory and the connections to other nodes. Once the cluster
@@ -200,7 +197,8 @@ export class Node {
       const place = coldPlaceOf(this.#config, this.#store);
       if (place !== undefined) this.#parts.log("info", `cold objects are stored in ${place}`);
       const { io, probe } = this.#parts;
-      const usual = coldSetupOf(this.#config, this.#store, this.#cluster.setup.processId);
+      const config = { ...this.#config, coldCacheBytes: this.#parts.memory.coldCacheBytes };
+      const usual = coldSetupOf(config, this.#store, this.#cluster.setup.processId);
       const coldSetup = usual && (probe?.tuneCold(usual) ?? usual);
       if (coldSetup !== undefined) {
         await this.#store.refersTo(coldSetup.backend.kind, coldSetup.move !== undefined);
@@ -343,6 +341,8 @@ export class Node {
   #setup(index: number): Omit<ShardSetup, "cold"> {
     const { cores, raftGroupCount, fsync } = this.#config;
     const { journalCount, formation, member, founders, directory, hasStarted } = this.#store;
+    const { memory } = this.#parts;
+    const shareOf = (bytes: number) => Math.floor(bytes / Math.min(ownersOf(cores), journalCount));
     return {
       journalCount,
       formation,
@@ -355,7 +355,8 @@ export class Node {
       ownerCount: ownersOf(cores),
       groupCount: raftGroupCount,
       fsync: fsync === "always",
-      hotBytesMax: Math.floor(this.#parts.memoryBytes * HOT_PART_OF_MEMORY / ownersOf(cores)),
+      hotBytesMax: shareOf(memory.hotBytes),
+      foldBytesMax: shareOf(memory.foldBytes),
       appendWaitMsMax: this.#config.maxAppendWaitMs,
       eraseMs: this.#config.eraseIntervalMs || undefined,
       decodeOwn: false,

@@ -5,6 +5,7 @@ import { SimDisk } from "../tests/sim/disk.ts";
 import { SimNetwork } from "../tests/sim/network.ts";
 import { SimRandom } from "../tests/sim/random.ts";
 import { type Config, configFromInput } from "./config/mod.ts";
+import { memoryBudgetOf } from "./memory_budget.ts";
 import { Node } from "./node.ts";
 
 const CONFIG = configFromInput({ dataDir: "/data", cores: 1, raftGroupCount: 2 }, { cores: 1 });
@@ -19,7 +20,7 @@ function machine() {
       version: "0.0.0",
       io: { clock, random, disk, network: new SimNetwork({ clock, random }).of(1) },
       log: () => {},
-      memoryBytes: 1 << 30,
+      memory: memoryBudgetOf(config, 1 << 30),
       bootId: "boot",
       sharesPorts: false,
       spawn: () => assert.fail("one core needs no worker"),

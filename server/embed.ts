@@ -36,6 +36,8 @@ import {
   isAlone,
   isInStore,
   type Log,
+  type MemoryBudget,
+  memoryBudgetOf,
   memoryWarning,
   Node,
   peersOf,
@@ -112,7 +114,7 @@ interface Parts {
   readonly log: Log;
   readonly machine: Machine;
   readonly io: Io;
-  readonly memoryBytes: number;
+  readonly memory: MemoryBudget;
   readonly settings: HttpSettings;
   readonly identity: NodeIdentity;
   readonly security: Security;
@@ -134,10 +136,10 @@ async function prepareParts(
   const network = machine.networkOf(security.setup);
   const config = await withKnownNodes(given, { clock, random, disk, network }, lineLogOf(log));
   const tracer = await machine.openTracer(VERSION);
-  const memoryBytes = machine.memoryBytes();
-  const warning = memoryWarning(config.profile, memoryBytes);
+  const memory = memoryBudgetOf(config, machine.memoryBytes());
+  const warning = memoryWarning(config.profile, memory.totalBytes);
   if (warning !== undefined) log("warn", warning);
-  const settings = settingsOf(config, memoryBytes, machine.totalMemoryBytes());
+  const settings = settingsOf(config, memory, machine.totalMemoryBytes());
   const audit = auditLogOf(settings, config.nodeId, clock, lineLogOf(log));
   await audit?.check();
   const webhooks = machine.webhooksOf(settings, clock);
@@ -155,7 +157,7 @@ async function prepareParts(
     log,
     machine,
     io,
-    memoryBytes,
+    memory,
     settings,
     identity,
     security,
@@ -167,7 +169,7 @@ async function prepareParts(
 
 /** Opens the data directory and the connections to other nodes. */
 function openNode(parts: Parts, onFatal: (reason: Error) => void): Promise<Node> {
-  const { config, log, machine, io, memoryBytes, settings, identity, security } = parts;
+  const { config, log, machine, io, memory, settings, identity, security } = parts;
   const extra: PlaneSetup = {
     settings,
     identity,
@@ -180,7 +182,7 @@ function openNode(parts: Parts, onFatal: (reason: Error) => void): Promise<Node>
     version: VERSION,
     io,
     log,
-    memoryBytes,
+    memory,
     bootId: machine.bootId(),
     sharesPorts: machine.canSharePort(),
     spawn: machine.spawn,

@@ -1,26 +1,21 @@
 import { totalmem } from "node:os";
 import { resolve } from "node:path";
-import { liveReadersMax } from "../http/live/mod.ts";
 import type { NodeIdentity } from "../http/metrics/context.ts";
 import type { HttpSettings } from "../http/settings.ts";
 import { erasedWithinMs } from "../node/cold/cold.ts";
 import { asksForTokens, type Config, isLoopback } from "../node/config/mod.ts";
+import type { MemoryBudget } from "../node/mod.ts";
 import { ownersOf } from "../shard/mod.ts";
 import type { SecuritySetup } from "./security.ts";
 
 /** Maximum number of webhooks that a node sends at the same time. One host gets a quarter of them. */
 const WEBHOOKS_MAX = 512;
 
-/** Maximum part of the memory for large responses that clients haven't taken yet. */
-const OUTGOING_PART_OF_MEMORY = 1 / 16;
-/** Maximum bytes of untaken responses. If all clients take them at once, they are copied again. */
-const OUTGOING_BYTES_MAX = 256 << 20;
-
-/** The settings of each shard, for a process that can use `memoryBytes` of `totalBytes`. */
+/** The settings of each shard, on a machine with `machineBytes` of memory. */
 export function settingsOf(
   config: Config,
-  memoryBytes: number,
-  totalBytes: number = totalmem(),
+  memory: MemoryBudget,
+  machineBytes: number = totalmem(),
 ): HttpSettings {
   const shards = config.cores;
   return {
@@ -41,10 +36,10 @@ export function settingsOf(
       config.maxAppendBytes,
       config.maxBatchBytes,
       config.maxSnapshotBytes + config.maxAppendBytes,
-      config.maxBodyBytesInFlight / shards,
+      memory.bodyBytes / shards,
     ),
-    memoryBytesMax: memoryBytes < totalBytes ? memoryBytes : undefined,
-    outgoingBytesMax: Math.min(OUTGOING_BYTES_MAX, memoryBytes * OUTGOING_PART_OF_MEMORY) / shards,
+    memoryBytesMax: memory.totalBytes < machineBytes ? memory.totalBytes : undefined,
+    outgoingBytesMax: memory.outgoingBytes / shards,
     auditLog: config.auditLog && resolve(config.auditLog),
     logRequests: config.logRequests,
     webhooks: {
@@ -60,7 +55,7 @@ export function settingsOf(
     },
     trustedProxies: config.trustedProxies,
     proxyAllow: config.proxyAllow,
-    liveReadersMax: Math.ceil(liveReadersMax(config.maxLiveReaders, memoryBytes) / shards),
+    liveReadersMax: Math.ceil(memory.liveReaders / shards),
   };
 }
 

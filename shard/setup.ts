@@ -139,6 +139,8 @@ export interface ShardSetup {
   readonly fsync: boolean;
   /** Limit for bytes of streams in this shard's memory. */
   readonly hotBytesMax: number;
+  /** Limit for the heap of this shard's thread for folds, in bytes. Undefined in tests. */
+  readonly foldBytesMax?: number;
   /** Writes are refused if all of them wait longer than this. */
   readonly appendWaitMsMax?: number;
   /**

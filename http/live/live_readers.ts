@@ -19,16 +19,6 @@ const CHECKS_PER_TURN = 200;
 /** How often to check live reads whose client hasn't taken its data yet. */
 const ROOM_MS = 10;
 
-/** Memory of a waiting reader. Most of it is the buffer that Deno allocates for its response. */
-const READER_BYTES = 68 * 1024;
-/** The part of the memory that readers can use. */
-const PART_OF_MEMORY = 1 / 2;
-
-/** How many live readers a node can have. @param max `--max-live-readers` */
-export function liveReadersMax(max: number, memoryBytes: number): number {
-  return Math.min(max, Math.ceil(memoryBytes * PART_OF_MEMORY / READER_BYTES));
-}
-
 /** A live read with timers. */
 export interface LiveReader {
   /** Counts for its sender. Undefined at the admin address. */

@@ -8,5 +8,5 @@
  * @module
  */
 
-export { LiveReaders, liveReadersMax } from "./live_readers.ts";
+export { LiveReaders } from "./live_readers.ts";
 export { LIVE_ROUTES } from "./routes.ts";

@@ -116,6 +116,15 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     fallbackText: "all available",
     help: "CPU cores to use",
   },
+  maxMemoryBytes: {
+    flag: "max-memory",
+    group: "Node",
+    kind: kinds.size(MiB, 4096 * GiB),
+    fallback: undefined,
+    fallbackText: "all available",
+    help: "Memory to use",
+    details: "Set it if the node shares its machine or container with other programs.",
+  },
   raftGroupCount: {
     flag: "raft-group-count",
     group: "Node",

@@ -27,6 +27,8 @@ export interface OptionValues {
   readonly profile: ProfileName | "none";
   /** CPU cores to use. With more than 1, the others run in workers. */
   readonly cores: number;
+  /** Memory to use, in bytes. Default: that of the machine, or the limit of the container. */
+  readonly maxMemoryBytes: number | undefined;
   /** Raft groups for all streams. Can't be changed once there is data. */
   readonly raftGroupCount: number;
   /** Name of the cluster. Can't be changed once there is data. */

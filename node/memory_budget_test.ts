@@ -1,0 +1,34 @@
+import assert from "node:assert/strict";
+import { configFromInput, type ConfigInput } from "./config/mod.ts";
+import { memoryBudgetOf } from "./memory_budget.ts";
+
+const MiB = 2 ** 20;
+const GiB = 2 ** 30;
+
+function budgetOf(input: ConfigInput, availableBytes: number) {
+  return memoryBudgetOf(configFromInput(input, { cores: 1 }), availableBytes);
+}
+
+Deno.test("memoryBudgetOf() takes the lower of the option and the machine's memory", () => {
+  assert.equal(budgetOf({}, GiB).totalBytes, GiB);
+  assert.equal(budgetOf({ maxMemoryBytes: 256 * MiB }, GiB).totalBytes, 256 * MiB);
+  assert.equal(budgetOf({ maxMemoryBytes: 4 * GiB }, GiB).totalBytes, GiB);
+});
+
+Deno.test("memoryBudgetOf() gives live readers half of the memory at most", () => {
+  assert.equal(budgetOf({}, 64 * GiB).liveReaders, 100_000);
+  assert.equal(budgetOf({}, GiB).liveReaders, 7_711);
+});
+
+Deno.test("memoryBudgetOf() lowers defaults to fit a small machine, but not chosen values", () => {
+  const usual = budgetOf({}, 256 * MiB);
+  assert.deepEqual([usual.bodyBytes, usual.coldCacheBytes], [64 * MiB, 16 * MiB]);
+  const chosen = budgetOf({ maxBodyBytesInFlight: 200 * MiB, coldCacheBytes: 50 * MiB }, 256 * MiB);
+  assert.deepEqual([chosen.bodyBytes, chosen.coldCacheBytes], [200 * MiB, 50 * MiB]);
+});
+
+Deno.test("memoryBudgetOf() leaves the values of a profile alone on its machine", () => {
+  const { bodyBytes, coldCacheBytes, liveReaders } = budgetOf({ profile: "tiny" }, 256 * MiB);
+  assert.deepEqual([bodyBytes, coldCacheBytes, liveReaders], [16 * MiB, 8 * MiB, 1000]);
+  assert.ok(budgetOf({}, 4 * GiB).foldBytes >= 1_280 * MiB, "the largest document can be folded");
+});
