@@ -1,5 +1,5 @@
 /**
- * What a route can do, and what a token needs for it.
+ * A row of the table of routes: what a request does, and the facts from which `guards.ts` checks it.
  *
  * @module
  */
@@ -19,22 +19,34 @@ export type Access = Pick<Need, "scopes" | "rights">;
 export interface Action<Context> {
   /** For the documentation, with links to its sections. */
   readonly purpose: string;
-  /** Permissions for the bucket and stream in the path. */
-  readonly access: Access;
+  /**
+   * Whose data it touches: the permissions for the bucket and stream in the path. A function if its
+   * protocol has other credentials; it sets those of the exchange, and returns the refusal, if any.
+   */
+  readonly access:
+    | Access
+    | ((context: Context, exchange: Exchange, route: Route) => Promise<Reply | undefined>);
+  /**
+   * What it stores for its sender:
+   *
+   * - `body`: its body, at its path. It is refused if there is no room.
+   * - `elsewhere`: something whose place or size only the handler learns, which then asks the limiter.
+   * - `nothing`: at most settings of a fixed size, which a full bucket accepts.
+   */
+  readonly stores: "nothing" | "body" | "elsewhere";
+  /**
+   * How long it stays open. With `long`, and with `if live` and the parameter `live`, it takes one of
+   * its sender's connections.
+   */
+  readonly open: "briefly" | "if live" | "long";
   /** Type of request for metrics. */
   readonly operation: number;
-  /**
-   * Whether it adds its body to the bucket in the path, which may be full. A function if that depends
-   * on the request.
-   */
-  readonly storesBody?: true | ((query: Query, headers: HttpHeaders) => boolean);
-  /**
-   * `none` for health checks, and for the end of work that was counted when it began. `own` if the route
-   * checks the token, and then applies the limits of its sender.
-   */
-  readonly limits?: "none" | "own";
+  /** `none` for health checks, and for the end of work that was counted when it began. */
+  readonly limits?: "none";
   /** The precondition that `handle` checks. Writes with any other one are refused. */
-  readonly precondition?: Precondition;
+  readonly precondition?: Precondition | "ignored";
+  /** Another row for some of its requests. Parameters select a whole row, and never lift a guard. */
+  readonly variant?: Variant<Context>;
   /** Returns the response, or undefined if it uses the exchange itself. */
   readonly handle: (
     context: Context,
@@ -42,6 +54,13 @@ export interface Action<Context> {
     route: Route,
     query: Query,
   ) => MaybePromise<Reply> | void;
+}
+
+/** A row that a parameter or header selects. */
+export interface Variant<Context> extends Omit<Action<Context>, "purpose" | "variant"> {
+  /** What its requests have, such as `?awareness`. */
+  readonly name: string;
+  readonly isAsked: (query: Query, headers: HttpHeaders) => boolean;
 }
 
 /** Methods, in the order of `Allow`. */
@@ -67,8 +86,6 @@ export const DELETE: Access = { scopes: ["write"], rights: ["delete"] };
 export const SNAPSHOT: Access = { scopes: ["write"], rights: ["snapshot"] };
 /** Signals change nothing, but others see them. */
 export const SIGNAL: Access = { scopes: ["write"], rights: ["signal"] };
-/** The handler checks whether a request needs the right to append or to signal. */
-export const APPEND_OR_SIGNAL: Access = { scopes: ["write"], rights: ["append", "signal"] };
 export const MANAGE: Access = { scopes: ["write"], rights: ["manage"] };
 /** The route itself checks the rights for streams. */
 export const READ_CHECKED_BY_ROUTE: Access = { scopes: ["read"], rights: [] };

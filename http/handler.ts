@@ -1,6 +1,5 @@
 import type { Tracer } from "../io/mod.ts";
 import {
-  ALLOW,
   CONTENT_TYPE,
   EMPTY_QUERY,
   ERRORS,
@@ -10,19 +9,16 @@ import {
   RETRY_AFTER,
   type Route,
 } from "../protocol/mod.ts";
-import type { Action } from "./action.ts";
-import { refusalOf, type Visitor } from "./auth/mod.ts";
 import { consolePath } from "./console/mod.ts";
 import { Cors } from "./cors.ts";
 import { Exchange, type ExchangeServices, OPERATION } from "./exchange.ts";
-import { isForeignPage } from "./foreign_pages.ts";
+import { guard, operationOf } from "./guards.ts";
 import type { HttpContext } from "./plane_context.ts";
 import { type Reply, respond, respondError, RETRY_AFTER_SECONDS } from "./reply.ts";
 import type { HttpRequest } from "./request.ts";
 import { LoggedExchange, type RequestLog } from "./request_log.ts";
-import { actionOf, methodsOf, needsOf, operationOf, RouteCache } from "./routes.ts";
+import { actionOf, RouteCache, unsupported } from "./routes.ts";
 import type { HttpSettings } from "./settings.ts";
-import { readFields, refusePrecondition } from "./streams/write_request.ts";
 import { SharedBody } from "./transport/shared_body.ts";
 import type { Arrival } from "./transport/stalled_clients.ts";
 
@@ -131,76 +127,11 @@ function dispatch(context: HttpContext, routes: RouteCache, exchange: Exchange):
     const message = route === "not_found" && path.startsWith(ADMIN_PREFIX) ? NO_ADMIN : undefined;
     return exchange.reply(respondError(route, {}, { message }));
   }
-  const action = actionOf(route, exchange.method);
-  exchange.operation = operationOf(action, query.live);
-  if (context.tracer !== undefined) trace(context.tracer, context, exchange, route);
-  const { gate } = context;
-  if (gate === undefined) return limit(context, exchange, route, query, action);
-  exchange.hasSecretUrl = query.token !== undefined;
-  const { headers } = exchange.request;
-  const needs = needsOf(route, exchange.method, headers);
-  if (needs.length === 0) return limit(context, exchange, route, query, action);
-  const judge = (visitor: Visitor) => {
-    if (typeof visitor !== "string") exchange.credentials = visitor;
-    limit(context, exchange, route, query, action, refusalOf(visitor, needs));
-  };
-  const visitor = gate.identify(headers, query.token);
-  if (!(visitor instanceof Promise)) return judge(visitor);
-  visitor.then(judge).catch((reason) => exchange.fail(reason));
-}
-
-/**
- * Serves a request when the limits of its sender allow it.
- *
- * @param refusal the response if its token doesn't allow it. Such requests count, too
- */
-function limit(
-  context: HttpContext,
-  exchange: Exchange,
-  route: Route,
-  query: Query,
-  action: Action<HttpContext> | undefined,
-  refusal?: Reply,
-): void {
-  const { limiter } = context;
-  if (limiter?.concerns(exchange) !== true || action?.limits === "own") {
-    return refusal ? exchange.reply(refusal) : serve(context, exchange, route, query, action);
+  const action = actionOf(route, exchange.method) ?? unsupported(route, exchange.method);
+  if (context.tracer !== undefined) {
+    trace(context.tracer, context, exchange, route, operationOf(action, query.live));
   }
-  if (refusal !== undefined) {
-    return limiter.admit(exchange, { isRefused: true }, () => exchange.reply(refusal));
-  }
-  const stores = action?.storesBody === true ||
-    action?.storesBody?.(query, exchange.request.headers);
-  const purpose = { bucket: stores ? route.bucket : undefined, isFree: action?.limits === "none" };
-  limiter.admit(exchange, purpose, () => serve(context, exchange, route, query, action));
-}
-
-function serve(
-  context: HttpContext,
-  exchange: Exchange,
-  route: Route,
-  query: Query,
-  action: Action<HttpContext> | undefined,
-): void {
-  if (exchange.method !== "GET" && exchange.method !== "HEAD") {
-    const { request, arrival } = exchange;
-    const { origin } = exchange.fields = readFields(request.headers);
-    const { refusesForeignPages, corsOrigins } = context.settings;
-    // If another program contains the node, it decides itself which requests to accept.
-    // A POST for many streams only reads.
-    const mayChange = exchange.operation !== OPERATION.sse;
-    if (origin !== undefined && refusesForeignPages && arrival !== undefined && mayChange) {
-      if (isForeignPage(request, origin, corsOrigins)) {
-        return exchange.reply(respondError("origin_forbidden"));
-      }
-    }
-  }
-  if (action === undefined) {
-    return exchange.reply(respondError("method_not_allowed", { [ALLOW]: methodsOf(route) }));
-  }
-  const reply = refusePrecondition(exchange.fields, action.precondition) ??
-    action.handle(context, exchange, route, query);
-  if (reply !== undefined) exchange.replyWith(reply);
+  guard(context, exchange, route, query, action);
 }
 
 const APPENDS: readonly number[] = [OPERATION.append, OPERATION.append_batch];
@@ -212,8 +143,9 @@ function trace(
   { streams }: HttpContext,
   exchange: Exchange,
   { key }: Route,
+  operation: number,
 ): void {
-  const { operation, request } = exchange;
+  const { request } = exchange;
   const isAppend = APPENDS.includes(operation);
   if (!isAppend && !READS.includes(operation)) return;
   const length = isAppend ? request.headers.get("content-length") : null;

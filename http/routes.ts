@@ -5,16 +5,8 @@
  * @module
  */
 
+import { ALLOW, type ErrorCode, parsePath, type Route } from "../protocol/mod.ts";
 import {
-  bucketOf,
-  type ErrorCode,
-  parsePath,
-  parseStreamReference,
-  type Route,
-  STREAM_FORKED_FROM,
-} from "../protocol/mod.ts";
-import {
-  type Access,
   type Action,
   EVERYBODY,
   METHODS,
@@ -26,10 +18,12 @@ import type { Need } from "./auth/mod.ts";
 import { CONSOLE_ROUTES } from "./console/mod.ts";
 import { OPERATION } from "./exchange.ts";
 import { FOLD_ROUTES } from "./folds/mod.ts";
+import { needsFor } from "./guards.ts";
 import { LIVE_ROUTES } from "./live/mod.ts";
 import { METRICS_ROUTES } from "./metrics/routes.ts";
 import type { HttpContext } from "./plane_context.ts";
 import { PROXY_ROUTES } from "./proxy/mod.ts";
+import { respondError } from "./reply.ts";
 import type { HttpHeaders } from "./request.ts";
 import { SIGNAL_ROUTES } from "./signals/mod.ts";
 import { STREAM_ROUTES } from "./streams/mod.ts";
@@ -96,46 +90,30 @@ export function actionOf({ pattern }: Route, method: string): Action<HttpContext
   }
 }
 
-/** Type of a request for metrics. Live reads have types of their own. */
-export function operationOf(
-  action: Action<HttpContext> | undefined,
-  live: string | undefined,
-): number {
-  if (action === undefined) return OPERATION.other;
-  const { operation } = action;
-  if (operation === OPERATION.sse && live === "long-poll") return OPERATION.long_poll;
-  if (operation !== OPERATION.read || live === undefined) return operation;
-  return live === "sse" ? OPERATION.sse : OPERATION.long_poll;
-}
-
-/** Returns the supported methods for `Allow`. */
-export function methodsOf(route: Route): string {
-  return [...METHODS.filter((method) => actionOf(route, method)), "OPTIONS"].join(", ");
-}
-
 /**
- * What a token needs for a request; empty if it needs none. Unsupported methods also need a token,
- * so that others don't learn which ones a path supports.
+ * The row for a method that the path doesn't support. It also needs a token, so that others don't
+ * learn which ones a path supports.
  */
-export function needsOf(route: Route, method: string, headers: HttpHeaders): Need[] {
-  const action = actionOf(route, method);
-  const { scopes, rights } = action?.access ?? accessOf(route, method);
-  if (scopes.length === 0) return [];
-  // Subscriptions also have keys, but no stream.
-  const stream = route.key || undefined;
-  const need = { scopes, bucket: route.bucket || undefined, rights, stream };
-  // A fork contains the data of its source. If the header isn't valid, the request fails later.
-  const from = action?.operation === OPERATION.create ? headers.get(STREAM_FORKED_FROM) : null;
-  const source = from === null ? undefined : parseStreamReference(from);
-  return source === undefined
-    ? [need]
-    : [need, { ...READ, bucket: bucketOf(source), stream: source }];
+export function unsupported(route: Route, method: string): Omit<Action<HttpContext>, "purpose"> {
+  const allow = [...METHODS.filter((method) => actionOf(route, method)), "OPTIONS"].join(", ");
+  return {
+    access: accessOf(route, method),
+    stores: "nothing",
+    open: "briefly",
+    operation: OPERATION.other,
+    precondition: "ignored",
+    handle: () => respondError("method_not_allowed", { [ALLOW]: allow }),
+  };
 }
 
-/** Permissions for a method that the path doesn't support. */
-function accessOf({ bucket, pattern }: Route, method: string): Access {
+function accessOf({ bucket, pattern }: Route, method: string): Action<HttpContext>["access"] {
   if (bucket === "") return ROUTES[pattern]?.GET?.access ?? EVERYBODY;
   return method === "GET" || method === "HEAD" ? READ : WRITE_CHECKED_BY_ROUTE;
+}
+
+/** What a token needs for a request; empty if it needs none. */
+export function needsOf(route: Route, method: string, headers: HttpHeaders): Need[] {
+  return needsFor(actionOf(route, method) ?? unsupported(route, method), route, headers);
 }
 
 /** Number of paths in the cache, a power of two. */

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import type { Route } from "../protocol/mod.ts";
-import { actionOf, joinRoutes, operationOf, RouteCache, routeOf } from "./routes.ts";
+import { actionOf, joinRoutes, RouteCache, routeOf, unsupported } from "./routes.ts";
 import { OPERATIONS } from "./exchange.ts";
+import { operationOf } from "./guards.ts";
 
 /** More than fit into the cache, so that many share a slot. */
 const PATHS = 100_000;
@@ -35,7 +36,8 @@ Deno.test("operationOf() returns the type of a request", () => {
     ["constructor", "/", undefined, "other"],
   ];
   for (const [method, path, live, name] of rows) {
-    const found = operationOf(actionOf(routeTo(path), method), live);
+    const route = routeTo(path);
+    const found = operationOf(actionOf(route, method) ?? unsupported(route, method), live);
     assert.equal(OPERATIONS[found], name, `${method} ${path} ${live}`);
   }
 });

@@ -10,6 +10,8 @@ export const CONSOLE_ROUTES: Routes<Pick<SharedContext, "settings">> = {
     GET: {
       purpose: "[Get a file of the console](#web-pages)",
       access: EVERYBODY,
+      stores: "nothing",
+      open: "briefly",
       operation: OPERATION.other,
       handle: ({ settings }, { request }, { offset: name }) =>
         settings.console ? consoleFile(name, request) : respondError("not_found"),

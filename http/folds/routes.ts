@@ -1,10 +1,20 @@
-import { CONTENT_TYPE, type Query } from "../../protocol/mod.ts";
+import { CONTENT_TYPE } from "../../protocol/mod.ts";
 import { isJson } from "../../stream/mod.ts";
-import { MANAGE, READ, type Routes } from "../action.ts";
+import { MANAGE, READ, type Routes, type Variant } from "../action.ts";
 import { OPERATION } from "../exchange.ts";
-import type { HttpHeaders } from "../request.ts";
 import type { FoldsContext } from "./context.ts";
 import { deleteFold, getFold, getState, putFold } from "./folds.ts";
+
+/** Without a module, there is nothing to store. A full bucket accepts such folds, which can make room. */
+const BUILT_IN: Variant<FoldsContext> = {
+  name: "built-in",
+  isAsked: (_query, headers) => isJson(headers.get(CONTENT_TYPE) ?? ""),
+  access: MANAGE,
+  stores: "nothing",
+  open: "briefly",
+  operation: OPERATION.fold,
+  handle: putFold,
+};
 
 /** Routes of the folds of streams and buckets, and of their states. */
 export const FOLD_ROUTES: Routes<FoldsContext> = {
@@ -12,19 +22,25 @@ export const FOLD_ROUTES: Routes<FoldsContext> = {
     PUT: {
       purpose: "[Fold a stream into a state](#folds)",
       access: MANAGE,
+      stores: "body",
+      open: "briefly",
       operation: OPERATION.fold,
-      storesBody: hasModule,
       handle: putFold,
+      variant: BUILT_IN,
     },
     GET: {
       purpose: "[See how far the fold is](#folds)",
       access: READ,
+      stores: "nothing",
+      open: "briefly",
       operation: OPERATION.fold,
       handle: getFold,
     },
     DELETE: {
       purpose: "[End that](#folds)",
       access: MANAGE,
+      stores: "nothing",
+      open: "briefly",
       operation: OPERATION.fold,
       handle: deleteFold,
     },
@@ -33,6 +49,8 @@ export const FOLD_ROUTES: Routes<FoldsContext> = {
     GET: {
       purpose: "[Get the state of a stream](#folds)",
       access: READ,
+      stores: "nothing",
+      open: "briefly",
       operation: OPERATION.state,
       handle: getState,
     },
@@ -41,26 +59,27 @@ export const FOLD_ROUTES: Routes<FoldsContext> = {
     PUT: {
       purpose: "[Fold all streams of a bucket](#folds)",
       access: MANAGE,
+      stores: "body",
+      open: "briefly",
       operation: OPERATION.fold,
-      storesBody: hasModule,
       handle: putFold,
+      variant: BUILT_IN,
     },
     GET: {
       purpose: "[Get the fold of a bucket](#folds)",
       access: READ,
+      stores: "nothing",
+      open: "briefly",
       operation: OPERATION.fold,
       handle: getFold,
     },
     DELETE: {
       purpose: "[End that](#folds)",
       access: MANAGE,
+      stores: "nothing",
+      open: "briefly",
       operation: OPERATION.fold,
       handle: deleteFold,
     },
   },
 };
-
-/** Whether a request for a fold brings a module. A full bucket accepts built-in folds, which can make room. */
-function hasModule(_query: Query, headers: HttpHeaders): boolean {
-  return !isJson(headers.get(CONTENT_TYPE) ?? "");
-}

@@ -21,12 +21,13 @@ import {
   type LimitName,
   parseDecimal,
   RETRY_AFTER,
+  type Route,
   STREAM_CLOSED,
   STREAM_INPUT,
 } from "../../protocol/mod.ts";
 import type { Admission, GroupAccess, MaybePromise } from "../../shard/mod.ts";
 import type { Limits } from "../auth/mod.ts";
-import { type Exchange, OPERATION } from "../exchange.ts";
+import type { Exchange } from "../exchange.ts";
 import { type Reply, respondError } from "../reply.ts";
 import { isTrue } from "../streams/write_request.ts";
 import type { BodyReader } from "../transport/body.ts";
@@ -48,8 +49,10 @@ const REFUSED_COST = 16;
 
 /** What a request is for. */
 export interface Purpose {
-  /** The bucket that gets its body, or a new stream. */
-  readonly bucket?: string | undefined;
+  /** The stream or bucket that gets its body. */
+  readonly target?: Pick<Route, "bucket" | "key"> | undefined;
+  /** Whether it takes one of its sender's connections. */
+  readonly staysOpen?: boolean | undefined;
   /** Whether no limit applies. It still takes turns with others of its kind. */
   readonly isFree?: boolean | undefined;
   /** Whether its token was refused. */
@@ -102,11 +105,11 @@ export class Limiter {
     return this.#fairness.isContested(this.#options.clock.monotonicMs());
   }
 
-  /** Whether a request has to pass {@linkcode Limiter.admit}. This costs next to nothing. */
+  /** Whether a brief request has to pass {@linkcode Limiter.admit}. This costs next to nothing. */
   concerns(exchange: Exchange): boolean {
     const { senders } = this.#counters;
     return senders.identityOf(exchange.credentials).isLimited || this.#isBusy(exchange.startMs) ||
-      senders.requests.isCounting || isLive(exchange);
+      senders.requests.isCounting;
   }
 
   /** Calls `goOn` when the request can be handled, or refuses it. */
@@ -115,7 +118,7 @@ export class Limiter {
     const { senders } = this.#counters;
     const identity = senders.identityOf(exchange.credentials);
     const isBusy = this.#isBusy(nowMs);
-    const hasShare = isBusy || isLive(exchange);
+    const hasShare = isBusy || purpose.staysOpen;
     const address = identity.isPerAddress || (hasShare && !identity.isUser)
       ? this.addresses.networkOf(request.headers, arrival)
       : "";
@@ -123,7 +126,7 @@ export class Limiter {
     const share = hasShare ? this.#shareOf(identity, sender, address, purpose, nowMs) : undefined;
     const usage = exchange.usage = new Usage(this.#counters, sender, share);
     const needsLength = isBusy || sender.bytes !== undefined || senders.bytes.isCounting ||
-      (purpose.bucket !== undefined && sender.limits.bucketBytes !== undefined);
+      (purpose.target !== undefined && sender.limits.bucketBytes !== undefined);
     const bytes = needsLength ? this.#lengthOf(exchange, usage, purpose) : 0;
     const refusal = purpose.isFree ? undefined : this.#checkRates(usage, bytes ?? 0, nowMs);
     let cost = purpose.isRefused ? REFUSED_COST : 1;
@@ -137,7 +140,7 @@ export class Limiter {
     this.#fairness.wait(share, cost, (isInTime) => {
       if (refusal !== undefined) return exchange.reply(refusal);
       if (!isInTime) return exchange.reply(this.#refuse(sender, "fair_share"));
-      usage.begin(isLive(exchange) ? 0 : cost);
+      usage.begin(purpose.staysOpen ? 0 : cost);
       try {
         this.#reserve(exchange, usage, purpose, bytes, goOn);
       } catch (reason) {
@@ -185,7 +188,7 @@ export class Limiter {
    * The announced length of a body. Without one, its bytes are counted while they arrive, and have to
    * fit into the bucket in the end.
    */
-  #lengthOf({ method, request }: Exchange, usage: Usage, { bucket }: Purpose): number | undefined {
+  #lengthOf({ method, request }: Exchange, usage: Usage, { target }: Purpose): number | undefined {
     if (method === "GET" || method === "HEAD") return 0;
     const { bodies } = this.#options;
     const length = parseDecimal(request.headers.get("content-length") ?? "");
@@ -195,7 +198,7 @@ export class Limiter {
     bodies.count(request, {
       onBytes: (bytes) => usage.addUnannounced(bytes, true),
       onEnd: async (length) => {
-        const refusal = bucket && await this.refuseBytes(usage, bucket, length);
+        const refusal = target && await this.refuseBytes(usage, target.bucket, length);
         return refusal ? "bucket_full" : undefined;
       },
     });
@@ -215,22 +218,21 @@ export class Limiter {
   #reserve(
     exchange: Exchange,
     usage: Usage,
-    { bucket, isRefused }: Purpose,
+    { target, staysOpen: isConnection }: Purpose,
     bytes: number | undefined,
     goOn: () => void,
   ): void {
     const { sender } = usage;
     const { bucketBytes } = sender.limits;
     const { reports } = this.#counters;
-    const isConnection = isLive(exchange) && !isRefused;
     let hasRoom: MaybePromise<boolean>;
     if (isConnection) {
       hasRoom = reports.open(sender, exchange.startMs);
-    } else if (bucket === undefined || bucketBytes === undefined) {
+    } else if (target === undefined || bucketBytes === undefined) {
       return goOn();
     } else {
       if (bytes === 0 && canOnlyClose(exchange)) return goOn();
-      hasRoom = usage.reserve(bucket, bytes ?? 0);
+      hasRoom = usage.reserve(target.bucket, bytes ?? 0);
     }
     const decide = (hasRoom: boolean) => {
       if (hasRoom && isConnection) usage.hold();
@@ -258,10 +260,6 @@ export class Limiter {
 function canOnlyClose({ method, request: { headers } }: Exchange): boolean {
   return method === "POST" &&
     (!headers.has(STREAM_INPUT) || isTrue(headers.get(STREAM_CLOSED) ?? undefined));
-}
-
-function isLive({ operation }: Exchange): boolean {
-  return operation === OPERATION.sse || operation === OPERATION.long_poll;
 }
 
 function refusalOf({ name, limits }: Sender, limit: LimitName): Reply {

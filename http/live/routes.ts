@@ -9,12 +9,16 @@ export const LIVE_ROUTES: Routes<MultiplexContext> = {
     GET: {
       purpose: "[Read many streams](#many-streams-at-once) with one live response",
       access: READ_CHECKED_BY_ROUTE,
+      stores: "nothing",
+      open: "long",
       operation: OPERATION.sse,
       handle: readLive,
     },
     POST: {
       purpose: "[The same](#many-streams-at-once) for longer lists",
       access: READ_CHECKED_BY_ROUTE,
+      stores: "nothing",
+      open: "long",
       operation: OPERATION.sse,
       handle: readLive,
     },

@@ -11,6 +11,8 @@ export const METRICS_ROUTES: Routes<MetricsContext> = {
     GET: {
       purpose: "[Check whether the process is up](#health-and-metrics)",
       access: EVERYBODY,
+      stores: "nothing",
+      open: "briefly",
       operation: OPERATION.healthz,
       limits: "none",
       handle: health,
@@ -20,6 +22,8 @@ export const METRICS_ROUTES: Routes<MetricsContext> = {
     GET: {
       purpose: "[Check whether the node is ready](#health-and-metrics)",
       access: EVERYBODY,
+      stores: "nothing",
+      open: "briefly",
       operation: OPERATION.readyz,
       limits: "none",
       handle: ({ facts }) => facts().then(readiness),
@@ -29,6 +33,8 @@ export const METRICS_ROUTES: Routes<MetricsContext> = {
     GET: {
       purpose: "[Metrics for Prometheus](#health-and-metrics)",
       access: READ_OR_ADMIN,
+      stores: "nothing",
+      open: "briefly",
       operation: OPERATION.metrics,
       handle: async ({ facts }, { credentials }) => metricsText(await facts(), credentials),
     },
@@ -37,6 +43,8 @@ export const METRICS_ROUTES: Routes<MetricsContext> = {
     GET: {
       purpose: "[Metrics as JSON](#health-and-metrics)",
       access: READ_OR_ADMIN,
+      stores: "nothing",
+      open: "briefly",
       operation: OPERATION.metrics,
       handle: async ({ facts }, { credentials }) => metricsJson(await facts(), credentials),
     },
@@ -45,6 +53,8 @@ export const METRICS_ROUTES: Routes<MetricsContext> = {
     GET: {
       purpose: "[How the cluster is, in one sentence](#health-and-metrics)",
       access: READ_OR_ADMIN,
+      stores: "nothing",
+      open: "briefly",
       operation: OPERATION.metrics,
       handle: ({ facts }) => facts().then(({ health }) => respondPublicHealth(health)),
     },

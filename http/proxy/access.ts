@@ -1,10 +1,13 @@
 import { Buffer } from "node:buffer";
 import type { KeyRing } from "../../node/subscriptions/keys.ts";
+import { type Route, streamIdOf } from "../../protocol/mod.ts";
+import { DELETE, READ } from "../action.ts";
 import { type Credentials, type Need, refusalOf } from "../auth/mod.ts";
 import type { Exchange } from "../exchange.ts";
 import { type Reply, respondError, respondFailure } from "../reply.ts";
 import type { HttpHeaders } from "../request.ts";
 import type { ProxyContext } from "./context.ts";
+import { forPages } from "./fields.ts";
 import { refuse } from "./refusals.ts";
 
 /** How long a signed URL is valid, and how long a stored response is kept after it was last read. */
@@ -17,12 +20,42 @@ export function paramsOf({ request }: Exchange): URLSearchParams {
   return new URLSearchParams(start < 0 ? "" : url.slice(start));
 }
 
+/** Returns why a request isn't allowed, if it isn't. */
+type Check = (
+  context: ProxyContext,
+  exchange: Exchange,
+  route: Route,
+) => Promise<Reply | undefined>;
+
+/** Asking needs a token. The URLs that it can reach are checked with those of the server. */
+export const mayAsk: Check = (context, exchange) =>
+  checkToken(context, exchange, [{ scopes: ["write"], rights: [] }]);
+
+/** Reading needs the signed URL, or a token. */
+export const mayRead: Check = (context, exchange, route) =>
+  (paramsOf(exchange).has("signature") ? checkSignedUrl : mayDescribe)(context, exchange, route);
+
+/** Metadata needs a token. */
+export const mayDescribe: Check = (context, exchange, { bucket, key }) =>
+  checkToken(context, exchange, [{ ...READ, bucket, stream: key }]);
+
+/** Checks the signed URL of a request. */
+export const checkSignedUrl: Check = (context, exchange, { key }) => {
+  exchange.extraHeaders = forPages();
+  return checkSignature(context, exchange, streamIdOf(key));
+};
+
+/** Deleting needs a token. */
+export const mayDelete: Check = (context, exchange, { bucket, key }) =>
+  checkToken(context, exchange, [{ ...DELETE, bucket, stream: key }]);
+
 /** Checks an access token. The official client sends it in the URL. Returns why it isn't enough. */
-export async function admit(
+async function checkToken(
   { gate }: ProxyContext,
   exchange: Exchange,
   needs: readonly Need[],
 ): Promise<Reply | undefined> {
+  exchange.extraHeaders = forPages();
   if (gate === undefined) return undefined;
   const secret = paramsOf(exchange).get("secret");
   exchange.hasSecretUrl = secret !== null;

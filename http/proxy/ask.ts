@@ -23,9 +23,9 @@ import {
   respondFailure,
 } from "../reply.ts";
 import type { HttpHeaders } from "../request.ts";
-import { admit, checkSignature, mayReach, RESPONSE_SECONDS, signedQuery } from "./access.ts";
+import { checkSignature, mayReach, RESPONSE_SECONDS, signedQuery } from "./access.ts";
 import type { ProxyContext } from "./context.ts";
-import { forPages, keyOf, typeWith, UPSTREAM_CONTENT_TYPE, UPSTREAM_STATUS } from "./fields.ts";
+import { keyOf, typeWith, UPSTREAM_CONTENT_TYPE, UPSTREAM_STATUS } from "./fields.ts";
 import { refuse } from "./refusals.ts";
 import { startOf, type UpstreamResponse } from "./upstream.ts";
 import { endOf } from "./writer.ts";
@@ -41,16 +41,7 @@ const NOT_FORWARDED =
   /^(?:connection|keep-alive|proxy-.*|te|trailers?|transfer-encoding|upgrade|expect|host|forwarded|x-forwarded-for|cookie|authorization|accept-encoding|content-length|stream-replace|upstream-(?:url|method|authorization))$/;
 
 /** `POST /v1/proxy`: sends a request, and stores the response while it arrives. */
-export function ask(context: ProxyContext, exchange: Exchange): void {
-  exchange.extraHeaders = forPages();
-  admit(context, exchange, [{ scopes: ["write"], rights: [] }]).then((refusal) => {
-    const goOn = () => exchange.replyWith(refusal ?? send(context, exchange));
-    if (context.limiter?.concerns(exchange) !== true) return goOn();
-    context.limiter.admit(exchange, { isRefused: refusal !== undefined }, goOn);
-  }).catch((reason) => exchange.fail(reason));
-}
-
-async function send(context: ProxyContext, exchange: Exchange): Promise<Reply> {
+export async function ask(context: ProxyContext, exchange: Exchange): Promise<Reply> {
   const { request } = exchange;
   const { headers } = request;
   const target = headers.get("upstream-url");

@@ -1,13 +1,12 @@
 import type { Query, Route } from "../../protocol/mod.ts";
-import { DELETE, READ } from "../action.ts";
 import type { Exchange } from "../exchange.ts";
 import { type Reply, respond, respondError, respondFailure } from "../reply.ts";
 import { remove as removeStream } from "../streams/create.ts";
 import { head } from "../streams/head.ts";
 import { read as readStream } from "../streams/read.ts";
-import { admit, checkSignature, paramsOf } from "./access.ts";
+import { checkSignedUrl, paramsOf } from "./access.ts";
 import type { ProxyContext } from "./context.ts";
-import { fieldsOf, forPages } from "./fields.ts";
+import { fieldsOf } from "./fields.ts";
 import { refuse } from "./refusals.ts";
 import { change } from "./writer.ts";
 
@@ -33,12 +32,7 @@ async function begin(
   exchange: Exchange,
   route: Route,
 ): Promise<Reply | undefined> {
-  exchange.extraHeaders = forPages();
-  const { key, bucket } = route;
-  const refusal = paramsOf(exchange).has("signature")
-    ? await checkSignature(context, exchange, idOf(route))
-    : await admit(context, exchange, [{ ...READ, bucket, stream: key }]);
-  if (refusal !== undefined) return refusal;
+  const { key } = route;
   const found = await context.streams.read({ key, from: "now", maxBytes: 0, touch: false });
   if (!("plan" in found)) return respondFailure(found);
   const { facts } = found.plan;
@@ -48,10 +42,6 @@ async function begin(
   if (!facts.closed) context.proxy.monitorWriter(key, facts.incarnation, readMs);
 }
 
-function idOf({ key, bucket }: Route): string {
-  return key.slice(bucket.length + 1);
-}
-
 /** `HEAD /v1/proxy/{id}` */
 export async function describe(
   context: ProxyContext,
@@ -59,10 +49,7 @@ export async function describe(
   route: Route,
   query: Query,
 ): Promise<Reply> {
-  exchange.extraHeaders = forPages();
-  const { key, bucket } = route;
-  const refusal = await admit(context, exchange, [{ ...READ, bucket, stream: key }]);
-  if (refusal !== undefined) return refusal;
+  const { key } = route;
   const found = await context.streams.read({ key, from: "now", maxBytes: 0, touch: false });
   if ("plan" in found) exchange.extraHeaders = fieldsOf(found.plan.facts);
   return await head(context, exchange, route, query);
@@ -74,8 +61,7 @@ export async function abort(
   exchange: Exchange,
   route: Route,
 ): Promise<Reply> {
-  exchange.extraHeaders = forPages();
-  const refusal = await checkSignature(context, exchange, idOf(route));
+  const refusal = await checkSignedUrl(context, exchange, route);
   if (refusal !== undefined) return refusal;
   if (paramsOf(exchange).get("action") !== "abort") return refuse("INVALID_ACTION");
   const { key } = route;
@@ -95,10 +81,6 @@ export async function remove(
   route: Route,
   query: Query,
 ): Promise<Reply> {
-  exchange.extraHeaders = forPages();
-  const { key, bucket } = route;
-  const refusal = await admit(context, exchange, [{ ...DELETE, bucket, stream: key }]);
-  if (refusal !== undefined) return refusal;
   const reply = await removeStream(context, exchange, route, query);
   return reply.status === 404 ? respond(204, {}) : reply;
 }

@@ -11,12 +11,16 @@ export const SIGNAL_ROUTES: Routes<SignalsContext> = {
     POST: {
       purpose: "[Send a signal](#signals)",
       access: SIGNAL,
+      stores: "nothing",
+      open: "briefly",
       operation: OPERATION.signal,
       handle: sendSignal,
     },
     GET: {
       purpose: "[Listen to signals](#signals)",
       access: READ,
+      stores: "nothing",
+      open: "long",
       operation: OPERATION.sse,
       handle: (context, exchange, { key, offset: channel }) =>
         isTooLong(channel)

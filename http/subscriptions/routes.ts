@@ -24,6 +24,8 @@ export const SUBSCRIPTION_ROUTES: Routes<SubscriptionsContext> = {
     GET: {
       purpose: "[List subscriptions that the token covers](#subscriptions)",
       access: READ_CHECKED_BY_ROUTE,
+      stores: "nothing",
+      open: "briefly",
       operation: OPERATION.subscription,
       handle: listSubscriptions,
     },
@@ -32,24 +34,32 @@ export const SUBSCRIPTION_ROUTES: Routes<SubscriptionsContext> = {
     PUT: {
       purpose: "[Create a subscription](#subscriptions)",
       access: WRITE_CHECKED_BY_ROUTE,
+      stores: "elsewhere",
+      open: "briefly",
       operation: OPERATION.subscription,
       handle: putSubscription,
     },
     PATCH: {
       purpose: "[Change its settings](#subscriptions)",
       access: WRITE_CHECKED_BY_ROUTE,
+      stores: "elsewhere",
+      open: "briefly",
       operation: OPERATION.subscription,
       handle: changeSubscription,
     },
     GET: {
       purpose: "[Get a subscription and its streams](#subscriptions)",
       access: READ_CHECKED_BY_ROUTE,
+      stores: "nothing",
+      open: "briefly",
       operation: OPERATION.subscription,
       handle: getSubscription,
     },
     DELETE: {
       purpose: "[Delete a subscription](#subscriptions)",
       access: WRITE_CHECKED_BY_ROUTE,
+      stores: "nothing",
+      open: "briefly",
       operation: OPERATION.subscription,
       handle: deleteSubscription,
     },
@@ -58,6 +68,8 @@ export const SUBSCRIPTION_ROUTES: Routes<SubscriptionsContext> = {
     POST: {
       purpose: "[Add streams by name](#subscriptions)",
       access: WRITE_CHECKED_BY_ROUTE,
+      stores: "nothing",
+      open: "briefly",
       operation: OPERATION.subscription,
       handle: linkStreams,
     },
@@ -66,6 +78,8 @@ export const SUBSCRIPTION_ROUTES: Routes<SubscriptionsContext> = {
     DELETE: {
       purpose: "[Remove a stream that was added by name](#subscriptions)",
       access: WRITE_CHECKED_BY_ROUTE,
+      stores: "nothing",
+      open: "briefly",
       operation: OPERATION.subscription,
       handle: unlinkStream,
     },
@@ -74,6 +88,8 @@ export const SUBSCRIPTION_ROUTES: Routes<SubscriptionsContext> = {
     POST: {
       purpose: "[Get streams with new events](#subscriptions)",
       access: WRITE_CHECKED_BY_ROUTE,
+      stores: "nothing",
+      open: "briefly",
       operation: OPERATION.subscription,
       handle: claim,
     },
@@ -82,6 +98,8 @@ export const SUBSCRIPTION_ROUTES: Routes<SubscriptionsContext> = {
     POST: {
       purpose: "[Acknowledge events, with the token of the claim](#subscriptions)",
       access: EVERYBODY,
+      stores: "nothing",
+      open: "briefly",
       operation: OPERATION.subscription,
       limits: "none",
       handle: acknowledge("claim"),
@@ -91,6 +109,8 @@ export const SUBSCRIPTION_ROUTES: Routes<SubscriptionsContext> = {
     POST: {
       purpose: "[Give up a claim, with its token](#subscriptions)",
       access: EVERYBODY,
+      stores: "nothing",
+      open: "briefly",
       operation: OPERATION.subscription,
       limits: "none",
       handle: release,
@@ -100,6 +120,8 @@ export const SUBSCRIPTION_ROUTES: Routes<SubscriptionsContext> = {
     POST: {
       purpose: "[Process events once more that were given up](#subscriptions)",
       access: WRITE_CHECKED_BY_ROUTE,
+      stores: "nothing",
+      open: "briefly",
       operation: OPERATION.subscription,
       handle: retry,
     },
@@ -108,6 +130,8 @@ export const SUBSCRIPTION_ROUTES: Routes<SubscriptionsContext> = {
     POST: {
       purpose: "[Acknowledge events, with the token of the webhook](#subscriptions)",
       access: EVERYBODY,
+      stores: "nothing",
+      open: "briefly",
       operation: OPERATION.subscription,
       limits: "none",
       handle: acknowledge("callback"),
@@ -117,6 +141,8 @@ export const SUBSCRIPTION_ROUTES: Routes<SubscriptionsContext> = {
     GET: {
       purpose: "[Get the public keys of webhooks](#subscriptions)",
       access: EVERYBODY,
+      stores: "nothing",
+      open: "briefly",
       operation: OPERATION.subscription,
       handle: webhookKeys,
     },

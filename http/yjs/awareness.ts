@@ -13,17 +13,17 @@ import {
   CACHE_CONTROL,
   CONTENT_TYPE,
   formatOffset,
+  IF_NONE_MATCH,
   type Query,
   type Route,
   STREAM_CURSOR,
   STREAM_NEXT_OFFSET,
   STREAM_SSE_DATA_ENCODING,
   STREAM_UP_TO_DATE,
+  streamKeyOf,
 } from "../../protocol/mod.ts";
-import type { MaybePromise } from "../../shard/mod.ts";
 import { DEFAULT_CONTENT_TYPE } from "../../stream/mod.ts";
-import { type Access, CREATE, SIGNAL } from "../action.ts";
-import { missingPermission, respondForbidden } from "../auth/mod.ts";
+import { CREATE, DELETE, READ, SIGNAL, type Variant } from "../action.ts";
 import { type Exchange, OPERATION } from "../exchange.ts";
 import { refuseNewStream } from "../limits/new_streams.ts";
 import { DataEvent, joinBytes } from "../live/sse_events.ts";
@@ -36,12 +36,14 @@ import {
   respondJson,
 } from "../reply.ts";
 import { onceForAll, respondSignalFailure, respondSignals } from "../signals/events.ts";
-import { sendSignal } from "../signals/send.ts";
-import { msUntilTokenExpires } from "../streams/read_request.ts";
+import { isTooLong, LONG_CHANNEL, sendSignal } from "../signals/send.ts";
+import { isRevoked, msUntilTokenExpires } from "../streams/read_request.ts";
 import type { YjsContext } from "./context.ts";
 
 /** The only name that each document has from the beginning. */
 const DEFAULT = "default";
+const NOT_IN_PATHS = /\0|(?:^|\/)\.\.?(?:\/|$)/;
+const NO_NAME = "the name of an awareness must be valid as a part of its document's path";
 /** How long a created name is known. */
 const CREATED_SECONDS = 3_600;
 /** Signals have no offsets, but responses of the protocol do. */
@@ -54,37 +56,79 @@ const HEADERS: Readonly<HeaderMap> = {
   [CACHE_CONTROL]: "no-store",
 };
 
-/** Handles a request with `?awareness=NAME`. */
-export function handleAwareness(
+/** Handles a request whose route has the name of the channel as its `offset`. */
+type Handle = (
   context: YjsContext,
   exchange: Exchange,
-  route: Route,
-  { awareness: name = DEFAULT, live }: Query,
-): MaybePromise<Reply> {
-  const { key } = route;
-  const channel = { ...route, offset: name };
-  switch (exchange.method) {
-    case "POST":
-      exchange.operation = OPERATION.signal;
-      return refuse(exchange, route, SIGNAL) ?? send(context, exchange, channel);
-    case "PUT":
-      return refuse(exchange, route, CREATE) ?? create(context, exchange, key, name);
-    case "DELETE":
-      return remove(context, key, name);
-    // It doesn't count as a live read, so it must not wait like one.
-    case "HEAD":
-      return find(context, key);
-  }
-  if (live === "sse") return follow(context, exchange, channel);
-  if (live === "long-poll") return poll(context, exchange, channel);
-  return begin(context, channel);
+  channel: Route,
+  query: Query,
+) => Promise<Reply>;
+
+/** The rows for requests with `?awareness=NAME`, by method. */
+export const AWARENESS: Readonly<
+  Record<"PUT" | "POST" | "GET" | "HEAD" | "DELETE", Variant<YjsContext>>
+> = {
+  PUT: {
+    ...named(create),
+    access: CREATE,
+    stores: "elsewhere",
+    open: "briefly",
+    operation: OPERATION.create,
+    precondition: IF_NONE_MATCH,
+  },
+  POST: {
+    ...named(send),
+    access: SIGNAL,
+    stores: "nothing",
+    open: "briefly",
+    operation: OPERATION.signal,
+  },
+  GET: {
+    ...named(read),
+    access: READ,
+    stores: "nothing",
+    open: "if live",
+    operation: OPERATION.read,
+  },
+  HEAD: {
+    ...named((context, _exchange, { key }) => find(context, key)),
+    access: READ,
+    stores: "nothing",
+    open: "briefly",
+    operation: OPERATION.head,
+  },
+  DELETE: {
+    ...named(remove),
+    access: DELETE,
+    stores: "nothing",
+    open: "briefly",
+    operation: OPERATION.delete,
+  },
+};
+
+/** The part of a row that finds and checks the name. It can become a part of a stream's path. */
+function named(handle: Handle): Pick<Variant<YjsContext>, "name" | "isAsked" | "handle"> {
+  return {
+    name: "?awareness",
+    isAsked: ({ awareness }) => awareness !== undefined,
+    handle: (context, exchange, route, query) => {
+      const { awareness: name = DEFAULT } = query;
+      if (isTooLong(name)) return respondError("path_too_long", {}, { message: LONG_CHANNEL });
+      return NOT_IN_PATHS.test(name)
+        ? respondError("invalid_path", {}, { message: NO_NAME })
+        : handle(context, exchange, { ...route, offset: name }, query);
+    },
+  };
 }
 
-/** Other methods of the same path need other rights. */
-function refuse({ credentials }: Exchange, route: Route, access: Access): Reply | undefined {
-  const { bucket, key: stream } = route;
-  const missing = credentials && missingPermission(credentials, { ...access, bucket, stream });
-  return missing === undefined ? undefined : respondForbidden(missing);
+function read(
+  context: YjsContext,
+  exchange: Exchange,
+  channel: Route,
+  { live }: Query,
+): Promise<Reply> {
+  if (live === "sse") return follow(context, exchange, channel);
+  return live === "long-poll" ? poll(context, exchange, channel) : begin(context, channel);
 }
 
 async function send(context: YjsContext, exchange: Exchange, channel: Route): Promise<Reply> {
@@ -142,13 +186,15 @@ async function find({ streams }: YjsContext, key: string): Promise<Reply> {
 async function create(
   context: YjsContext,
   exchange: Exchange,
-  key: string,
-  name: string,
+  { key, offset: name }: Route,
 ): Promise<Reply> {
   const found = await find(context, key);
   if (found.status !== 200 || name === DEFAULT) return found;
   const full = await refuseNewStream(context, exchange, createdKey(key, name));
   if (full !== undefined) return full;
+  // Nobody could delete a stream that has no path.
+  const hasPath = streamKeyOf("", createdKey(key, name)) !== undefined;
+  if (!hasPath) return respondError("invalid_path", {}, { message: NO_NAME });
   const result = await context.streams.create({
     type: "create",
     key: createdKey(key, name),
@@ -160,7 +206,11 @@ async function create(
   return respond(result.ok === "created" ? 201 : 200, { ...HEADERS });
 }
 
-async function remove(context: YjsContext, key: string, name: string): Promise<Reply> {
+async function remove(
+  context: YjsContext,
+  _exchange: Exchange,
+  { key, offset: name }: Route,
+): Promise<Reply> {
   const found = await find(context, key);
   if (found.status !== 200) return found;
   if (name === DEFAULT) return respond(204, {});
@@ -209,7 +259,8 @@ async function poll(
     Math.min(settings.longPollTimeoutMs, msUntilTokenExpires({ credentials }, clock));
   const slot = liveReaders.add({
     usage,
-    onTime: (nowMs) => void (nowMs >= endsAtMs && stop()),
+    onTime: (nowMs) =>
+      void ((nowMs >= endsAtMs || isRevoked({ credentials, usage }, nowMs)) && stop()),
     onRoom: () => {},
     onShutdown: stop,
   });

@@ -1,31 +1,11 @@
-import { IF_MATCH, IF_NONE_MATCH, type Query, YJS_PATTERN } from "../../protocol/mod.ts";
-import {
-  type Action,
-  APPEND_OR_SIGNAL,
-  CREATE_OR_READ,
-  DELETE,
-  READ,
-  type Routes,
-} from "../action.ts";
+import { IF_MATCH, IF_NONE_MATCH, YJS_PATTERN } from "../../protocol/mod.ts";
+import { APPEND, CREATE_OR_READ, DELETE, READ, type Routes } from "../action.ts";
 import { OPERATION } from "../exchange.ts";
 import { remove } from "../streams/create.ts";
 import { head } from "../streams/head.ts";
-import { handleAwareness } from "./awareness.ts";
+import { AWARENESS } from "./awareness.ts";
 import type { YjsContext } from "./context.ts";
 import { appendUpdates, createDocument, readDocument } from "./documents.ts";
-
-/** Requests with `?awareness=NAME` aren't for the document itself, and their bodies aren't stored. */
-function isForDocument(query: Query): boolean {
-  return query.awareness === undefined;
-}
-
-type Handle = Action<YjsContext>["handle"];
-
-/** Uses `handle` for requests about the document, and `handleAwareness()` for the others. */
-function either(handle: Handle): Handle {
-  return (context, exchange, route, query) =>
-    (isForDocument(query) ? handle : handleAwareness)(context, exchange, route, query);
-}
 
 /** Documents for `YjsProvider`. */
 export const YJS_ROUTES: Routes<YjsContext> = {
@@ -33,36 +13,49 @@ export const YJS_ROUTES: Routes<YjsContext> = {
     PUT: {
       purpose: "[Create a Yjs document](folds.md#yjs-documents), or check that it exists",
       access: CREATE_OR_READ,
+      stores: "body",
+      open: "briefly",
       operation: OPERATION.create,
       precondition: IF_NONE_MATCH,
-      storesBody: isForDocument,
-      handle: either(createDocument),
+      handle: createDocument,
+      variant: AWARENESS.PUT,
     },
     POST: {
       purpose: "[Append updates](folds.md#yjs-documents)",
-      access: APPEND_OR_SIGNAL,
+      access: APPEND,
+      stores: "body",
+      open: "briefly",
       operation: OPERATION.append,
       precondition: IF_MATCH,
-      storesBody: isForDocument,
-      handle: either(appendUpdates),
+      handle: appendUpdates,
+      variant: AWARENESS.POST,
     },
     GET: {
       purpose: "[Read the document or its updates](folds.md#yjs-documents)",
       access: READ,
+      stores: "nothing",
+      open: "if live",
       operation: OPERATION.read,
-      handle: either(readDocument),
+      handle: readDocument,
+      variant: AWARENESS.GET,
     },
     HEAD: {
       purpose: "[Get metadata](#get-metadata)",
       access: READ,
+      stores: "nothing",
+      open: "briefly",
       operation: OPERATION.head,
-      handle: either(head),
+      handle: head,
+      variant: AWARENESS.HEAD,
     },
     DELETE: {
       purpose: "[Delete the document](#delete-a-stream)",
       access: DELETE,
+      stores: "nothing",
+      open: "briefly",
       operation: OPERATION.delete,
-      handle: either(remove),
+      handle: remove,
+      variant: AWARENESS.DELETE,
     },
   },
 };

@@ -1,0 +1,160 @@
+/**
+ * The checks between a request and its handler. They follow from the request's row in the table of
+ * routes, so a route can't forget one:
+ *
+ * ```text
+ * token ───► rights ───► limits ─────────► origin ───► precondition ───► handler
+ * 401        403         429, 503, 507     403         400
+ * ```
+ *
+ * `tests/http/guards_test.ts` tries all of them on every route.
+ *
+ * @module
+ */
+
+import {
+  bucketOf,
+  parseStreamReference,
+  type Query,
+  type Route,
+  STREAM_FORKED_FROM,
+} from "../protocol/mod.ts";
+import { type Action, READ } from "./action.ts";
+import { type Need, refusalOf, type Visitor } from "./auth/mod.ts";
+import type { SharedContext } from "./context.ts";
+import { type Exchange, OPERATION } from "./exchange.ts";
+import { isForeignPage } from "./foreign_pages.ts";
+import { type Reply, respondError } from "./reply.ts";
+import type { HttpHeaders } from "./request.ts";
+import { readFields, refusePrecondition } from "./streams/write_request.ts";
+
+/** What the guards use of a row or its variant. */
+type Row<Context> = Omit<Action<Context>, "purpose">;
+
+/**
+ * Leads a request through all guards to its handler. The response goes to the exchange.
+ *
+ * A route that carries several requests calls this for each of them, with an exchange of its own.
+ *
+ * @param row the request's row in the table of routes
+ * @param sender who has sent it, if that is known already; otherwise its token is checked
+ */
+export function guard<Context extends SharedContext>(
+  context: Context,
+  exchange: Exchange,
+  route: Route,
+  query: Query,
+  row: Row<Context>,
+  sender?: Visitor,
+): void {
+  const { variant } = row;
+  const action = variant?.isAsked(query, exchange.request.headers) ? variant : row;
+  exchange.operation = operationOf(action, query.live);
+  const { gate } = context;
+  if (gate !== undefined) exchange.hasSecretUrl = query.token !== undefined;
+  const { access } = action;
+  if (typeof access === "function") {
+    return void access(context, exchange, route)
+      .then((refusal) => limit(context, exchange, route, query, action, refusal))
+      .catch((reason) => exchange.fail(reason));
+  }
+  if (gate === undefined || access.scopes.length === 0) {
+    return limit(context, exchange, route, query, action);
+  }
+  const { headers } = exchange.request;
+  const judge = (visitor: Visitor) => {
+    if (typeof visitor !== "string") exchange.credentials = visitor;
+    const refusal = refusalOf(visitor, needsFor(action, route, headers));
+    limit(context, exchange, route, query, action, refusal);
+  };
+  const visitor = sender ?? gate.identify(headers, query.token);
+  if (!(visitor instanceof Promise)) return judge(visitor);
+  visitor.then(judge).catch((reason) => exchange.fail(reason));
+}
+
+/** Type of a request for metrics. Live reads have types of their own. */
+export function operationOf(
+  { operation }: Pick<Action<never>, "operation">,
+  live: string | undefined,
+): number {
+  if (operation === OPERATION.sse && live === "long-poll") return OPERATION.long_poll;
+  if (operation !== OPERATION.read || live === undefined) return operation;
+  return live === "sse" ? OPERATION.sse : OPERATION.long_poll;
+}
+
+/** What a token needs for a request; empty if it needs none, or the row has its own check. */
+export function needsFor(
+  { access, operation }: Pick<Action<never>, "access" | "operation">,
+  route: Route,
+  headers: HttpHeaders,
+): Need[] {
+  if (typeof access === "function" || access.scopes.length === 0) return [];
+  const { scopes, rights } = access;
+  // Subscriptions also have keys, but no stream.
+  const stream = route.key || undefined;
+  const need = { scopes, bucket: route.bucket || undefined, rights, stream };
+  // A fork contains the data of its source. If the header isn't valid, the request fails later.
+  const from = operation === OPERATION.create ? headers.get(STREAM_FORKED_FROM) : null;
+  const source = from === null ? undefined : parseStreamReference(from);
+  return source === undefined
+    ? [need]
+    : [need, { ...READ, bucket: bucketOf(source), stream: source }];
+}
+
+/**
+ * Serves a request when the limits of its sender allow it.
+ *
+ * @param refusal the response if its token doesn't allow it. Such requests count, too
+ */
+function limit<Context extends SharedContext>(
+  context: Context,
+  exchange: Exchange,
+  route: Route,
+  query: Query,
+  action: Row<Context>,
+  refusal?: Reply,
+): void {
+  const { limiter } = context;
+  const { open, stores } = action;
+  const staysOpen = open === "long" || (open === "if live" && query.live !== undefined);
+  if (limiter === undefined || !(staysOpen || limiter.concerns(exchange))) {
+    return refusal ? exchange.reply(refusal) : serve(context, exchange, route, query, action);
+  }
+  if (refusal !== undefined) {
+    return limiter.admit(exchange, { isRefused: true }, () => exchange.reply(refusal));
+  }
+  const purpose = {
+    target: stores === "body" ? route : undefined,
+    staysOpen,
+    isFree: action.limits === "none",
+  };
+  limiter.admit(exchange, purpose, () => serve(context, exchange, route, query, action));
+}
+
+function serve<Context extends SharedContext>(
+  context: Context,
+  exchange: Exchange,
+  route: Route,
+  query: Query,
+  action: Row<Context>,
+): void {
+  if (exchange.method !== "GET" && exchange.method !== "HEAD") {
+    const { request, arrival } = exchange;
+    const { origin } = exchange.fields = readFields(request.headers);
+    const { refusesForeignPages, corsOrigins } = context.settings;
+    // If another program contains the node, it decides itself which requests to accept.
+    // A POST for many streams only reads.
+    const mayChange = exchange.operation !== OPERATION.sse;
+    if (origin !== undefined && refusesForeignPages && arrival !== undefined && mayChange) {
+      if (isForeignPage(request, origin, corsOrigins)) {
+        return exchange.reply(respondError("origin_forbidden"));
+      }
+    }
+  }
+  const { precondition } = action;
+  const refusal = precondition === "ignored"
+    ? undefined
+    : refusePrecondition(exchange.fields, precondition);
+  const reply = refusal ?? action.handle(context, exchange, route, query);
+  if (reply !== undefined) exchange.replyWith(reply);
+}
