@@ -80,6 +80,7 @@ export type ServerErrorCode =
   | "invalid_timeout"
   | "invalid_ttl"
   | "invalid_until"
+  | "invalid_update"
   | "invalid_voters"
   | "json_too_deep"
   | "keys_unavailable"

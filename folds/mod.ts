@@ -21,4 +21,5 @@ export * from "./bounds.ts";
 export { FoldExecutor, type FoldExecutorOptions } from "./executor.ts";
 export { ModuleRefusal } from "./module_reader.ts";
 export * from "./types.ts";
+export { checkMessage as checkYjsMessage } from "./builtin/yjs_updates.ts";
 export { storedChanges } from "./builtin/compacted_changes.ts";

@@ -297,6 +297,7 @@ const TABLE = {
 
   // Folds.
   invalid_fold: refused(400, "the fold is not valid"),
+  invalid_update: refused(400, "a Yjs update is cut off or can't be read"),
   fold_not_found: refused(404, "there is no fold for this stream or bucket"),
   fold_exists: refused(409, "there is another fold; delete it first"),
   fold_limit: refused(409, "there are too many different modules; delete folds that use them"),

@@ -1,5 +1,6 @@
 import type * as Y from "yjs";
 import { FoldError, type Reducer, UnreadableMessage } from "../reducer.ts";
+import { checkMessage, checkUpdate, faultOf } from "./yjs_updates.ts";
 
 /** The package `yjs`. It is only loaded when a stream needs it. */
 export type Yjs = typeof Y;
@@ -21,6 +22,10 @@ export class YjsReducer implements Reducer {
     this.#yjs = yjs;
     this.#document = new yjs.Doc();
     if (state.length === 0) return;
+    const fault = faultOf(checkUpdate(state));
+    if (fault !== undefined) {
+      throw new FoldError("invalid_state", `the state isn't a Yjs update: ${fault}`);
+    }
     try {
       yjs.applyUpdate(this.#document, state);
     } catch {
@@ -29,8 +34,8 @@ export class YjsReducer implements Reducer {
   }
 
   fold(message: Uint8Array): boolean {
-    const updates = updatesIn(message);
-    if (updates === undefined) return false;
+    const updates: Uint8Array[] = [];
+    if (faultOf(checkMessage(message, (one) => updates.push(one))) !== undefined) return false;
     try {
       this.#yjs.transact(this.#document, () => {
         for (const update of updates) this.#yjs.applyUpdate(this.#document, update);
@@ -49,22 +54,4 @@ export class YjsReducer implements Reducer {
       throw new UnreadableMessage();
     }
   }
-}
-
-/** The updates of a message; undefined if their lengths are wrong. */
-function updatesIn(message: Uint8Array): Uint8Array[] | undefined {
-  const updates: Uint8Array[] = [];
-  for (let at = 0; at < message.length;) {
-    let length = 0, scale = 1, byte: number | undefined;
-    do {
-      byte = message[at++];
-      if (byte === undefined) return;
-      length += (byte & 0x7f) * scale;
-      scale *= 128;
-    } while (byte >= 0x80);
-    if (length > message.length - at) return;
-    updates.push(message.subarray(at, at + length));
-    at += length;
-  }
-  return updates;
 }

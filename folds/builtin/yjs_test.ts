@@ -68,7 +68,12 @@ Deno.test("yjs skips messages that it can't read", () => {
   const reducer = new YjsReducer(Y, EMPTY);
   assert.equal(reducer.fold(Uint8Array.of(5, 1, 2)), false);
   assert.equal(reducer.fold(Uint8Array.of(0x80)), false);
-  assert.throws(() => reducer.fold(Uint8Array.of(3, 1, 200, 1)), UnreadableMessage);
+  assert.equal(reducer.fold(Uint8Array.of(3, 1, 200, 1)), false);
+  // It announces 33 million changes, for which Yjs would make room.
+  assert.equal(reducer.fold(Uint8Array.of(7, 1, 255, 255, 255, 15, 1, 12)), false);
+  // It is whole, but names a change as its neighbor that comes after it.
+  const misplaced = Uint8Array.of(1, 1, 1, 0, 0x84, 1, 5, 1, 97, 0);
+  assert.throws(() => reducer.fold(framed(misplaced)), UnreadableMessage);
   assert.throws(() => new YjsReducer(Y, Uint8Array.of(1, 200, 1)), /the state isn't a Yjs update/);
 });
 

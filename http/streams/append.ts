@@ -1,4 +1,5 @@
-import type { ErrorCode, Query, Route } from "../../protocol/mod.ts";
+import type { Query, Route } from "../../protocol/mod.ts";
+import type { MaybePromise } from "../../shard/mod.ts";
 import { type AppendStream, type Body, offsetAt, type StreamFacts } from "../../stream/mod.ts";
 import { missingWritePermission, respondForbidden } from "../auth/mod.ts";
 import type { SharedContext } from "../context.ts";
@@ -14,6 +15,9 @@ import {
   storedBody,
 } from "./write_request.ts";
 
+/** Checks a body before it is stored. Returns the response if it must not be. */
+export type BodyCheck = (bytes: Uint8Array) => MaybePromise<Reply | undefined>;
+
 /**
  * Handles `POST`, which appends data, closes the stream, or does both (protocol §5.2, §5.3).
  *
@@ -25,6 +29,7 @@ export function append(
   exchange: Exchange,
   route: Route,
   query: Query,
+  check?: BodyCheck,
 ): Reply | void {
   const { fields, request } = exchange;
   const { settings } = context;
@@ -35,13 +40,17 @@ export function append(
   }
   context.bodies.readThen(request, settings.appendBytesMax, (bytes) => {
     try {
-      const command = commandOf(bytes, params, route, query, settings.appendBytesMax);
+      if (typeof bytes === "string") {
+        return exchange.reply(respondBodyError(bytes, settings.appendBytesMax));
+      }
+      const command = commandOf(bytes, params, route, query);
       if ("status" in command) return exchange.reply(command);
       const { body, closed } = command;
       const appends = body !== undefined || command.input !== undefined;
       const missing = missingWritePermission(exchange.credentials, route.key, appends, closed);
-      if (missing !== undefined) exchange.reply(respondForbidden(missing));
-      else submit(context, exchange, command, bytes.length);
+      if (missing !== undefined) return exchange.reply(respondForbidden(missing));
+      if (check === undefined) return submit(context, exchange, command, bytes.length);
+      submitChecked(context, exchange, command, bytes, check).catch((why) => exchange.fail(why));
     } catch (reason) {
       exchange.fail(reason);
     }
@@ -49,13 +58,11 @@ export function append(
 }
 
 function commandOf(
-  bytes: Uint8Array | ErrorCode,
+  bytes: Uint8Array,
   params: AppendParams,
   route: Route,
   query: Query,
-  bytesMax: number,
 ): AppendStream | Reply {
-  if (typeof bytes === "string") return respondBodyError(bytes, bytesMax);
   const { contentType, closed, producer, streamSeq, ifMatch, input } = params;
   let body: Body | undefined;
   if (bytes.length > 0) {
@@ -83,6 +90,24 @@ function commandOf(
     incarnation: query.incarnation ?? params.incarnation,
     input,
   };
+}
+
+async function submitChecked(
+  context: SharedContext,
+  exchange: Exchange,
+  command: AppendStream,
+  bytes: Uint8Array,
+  check: BodyCheck,
+): Promise<void> {
+  const { bodies } = context;
+  bodies.bytesInFlight += bytes.length;
+  try {
+    const refusal = await check(bytes);
+    if (refusal !== undefined) exchange.reply(refusal);
+    else submit(context, exchange, command, bytes.length);
+  } finally {
+    bodies.bytesInFlight -= bytes.length;
+  }
 }
 
 function submit(

@@ -41,6 +41,7 @@ import {
   tailHeaders,
 } from "../reply.ts";
 import type { HttpHeaders, HttpRequest } from "../request.ts";
+import type { BodyCheck } from "./append.ts";
 import { incarnationOf } from "./read_request.ts";
 import { parseRetention, retentionHeaders } from "./retention.ts";
 import { unexpectedResult } from "./write_reply.ts";
@@ -63,6 +64,7 @@ export async function create(
   exchange: Exchange,
   route: Route,
   query: Query,
+  check?: BodyCheck,
 ): Promise<Reply> {
   const { credentials, fields, request } = exchange;
   const params = parseCreate(request, fields, context.settings);
@@ -81,6 +83,8 @@ export async function create(
   const entered = admission.enter();
   let decided = false;
   try {
+    const refusal = check && await check(bytes);
+    if (refusal !== undefined) return refusal;
     const reply = await createWith(context, exchange, route, query, params, bytes);
     decided = reply.status < 500;
     return reply;

@@ -5,6 +5,7 @@
  * @module
  */
 
+import { checkYjsMessage } from "../../folds/mod.ts";
 import {
   CACHE_CONTROL,
   CONTENT_SECURITY_POLICY,
@@ -16,15 +17,15 @@ import {
   type Query,
   type Route,
 } from "../../protocol/mod.ts";
-import type { MaybePromise } from "../../shard/mod.ts";
-import { positionAt } from "../../stream/mod.ts";
+import { type MaybePromise, TimeSlices } from "../../shard/mod.ts";
+import { isJson, positionAt } from "../../stream/mod.ts";
 import { CREATE, READ } from "../action.ts";
 import { missingPermission, missingWritePermission, respondForbidden } from "../auth/mod.ts";
 import { matchesEtag } from "../etag.ts";
 import type { Exchange } from "../exchange.ts";
 import { findFold, type Found, stateHeaders, STORE_EVERY } from "../folds/folds.ts";
 import { offsetText } from "../offsets.ts";
-import { CLIENT_DATA_CSP, type Reply, respond, respondError } from "../reply.ts";
+import { CLIENT_DATA_CSP, type Reply, respond, respondError, respondFailure } from "../reply.ts";
 import { append } from "../streams/append.ts";
 import { create } from "../streams/create.ts";
 import { head } from "../streams/head.ts";
@@ -58,7 +59,8 @@ export async function createDocument(
     const reply = await head(context, exchange, route, query);
     return reply.status === 404 ? respondForbidden(missing) : reply;
   }
-  const reply = await create(context, exchange, route, query);
+  const check = (bytes: Uint8Array) => refuseUpdates(context, exchange, bytes);
+  const reply = await create(context, exchange, route, query, check);
   if (reply.status < 300) await addFold(context, key);
   return reply;
 }
@@ -85,11 +87,40 @@ export function appendUpdates(
   exchange.fields = { ...fields, closed: undefined };
   const length = request.headers.get("content-length");
   const isEmpty = length === "0" || (length === null && request.body === null);
-  if (!isClosing || !isEmpty) return append(context, exchange, route, query);
+  if (!isClosing || !isEmpty) {
+    return append(context, exchange, route, query, async (bytes) => {
+      const refusal = await refuseUpdates(context, exchange, bytes);
+      if (refusal === undefined) return undefined;
+      // The protocol wants 404 for a missing document, whatever the body is.
+      const asked = { key: route.key, from: "now", maxBytes: 0, touch: false } as const;
+      const found = await context.streams.read(asked);
+      return "refused" in found ? respondFailure(found) : refusal;
+    });
+  }
   const missing = missingWritePermission(exchange.credentials, route.key, true, false);
   if (missing !== undefined) return respondForbidden(missing);
   return head(context, exchange, route, query)
     .then((reply) => reply.status < 300 ? respond(204, reply.headers) : reply);
+}
+
+/**
+ * Refuses updates that aren't whole. Providers get many in one body, and stop at the first that they
+ * can't read, so it would hide the later edits of others.
+ */
+async function refuseUpdates(
+  { clock }: YjsContext,
+  { fields }: Exchange,
+  bytes: Uint8Array,
+): Promise<Reply | undefined> {
+  // A stream of JSON can't be a document, so the rules of streams apply.
+  if (isJson(fields.contentType ?? "")) return undefined;
+  const check = checkYjsMessage(bytes), slices = new TimeSlices(clock);
+  let step = check.next();
+  for (; !step.done; step = check.next()) if (slices.isOver) await slices.rest();
+  if (step.value === undefined) return undefined;
+  const message = `nothing was stored, because ${step.value}; send whole Yjs updates in the ` +
+    "format V1, each after its length as a variable-length integer";
+  return respondError("invalid_update", {}, { message });
 }
 
 /**

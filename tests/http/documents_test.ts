@@ -180,6 +180,27 @@ Deno.test("errors have the codes of the Yjs protocol", async () => {
   assertStatus(await api.get(path), 404);
 });
 
+Deno.test("an update that isn't whole is refused with its cause, and nothing is stored", async () => {
+  const path = "/v1/yjs/notes/docs/cut";
+  const doc = new Y.Doc();
+  doc.getText("text").insert(0, "whole");
+  const whole = framed(Y.encodeStateAsUpdate(doc));
+  const cut = Uint8Array.of(...whole, ...whole.subarray(0, 6));
+  const parts = { headers: { "content-type": BYTES }, body: cut };
+  assertStatus(await api.send("PUT", path, parts), 400);
+  assertStatus(await api.send("PUT", path), 201);
+  for (const body of [cut, Uint8Array.of(7, 1, 255, 255, 255, 15, 1, 12)]) {
+    const { status, text } = await api.post(path, BYTES, body);
+    assert.equal(status, 400);
+    assert.match(
+      JSON.parse(text).error.message,
+      /update \d, at byte \d+, is cut off: it announces/,
+    );
+  }
+  assert.equal((await api.get(path)).text, "");
+  assertStatus(await api.post(path, BYTES, whole), 204);
+});
+
 /** Without cursors, which need another right. */
 const ALONE = { awareness: undefined };
 
