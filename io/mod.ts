@@ -185,6 +185,10 @@ export interface NetworkAddress {
 export interface Network {
   /** Opens a connection. Fails with `unreachable` if nobody accepts it. Has no own timeout. */
   connect(address: NetworkAddress): Promise<Connection>;
+  /** Like `connect()`, but with TLS even if that doesn't use it yet. Missing without a certificate. */
+  connectWithTls?(address: NetworkAddress): Promise<Connection>;
+  /** Why others can't accept this end's certificate, such as `has expired`; undefined if none is known. */
+  readonly certificateProblem?: string | undefined;
   /**
    * Accepts connections until the listener is closed. Fails with `in_use` if the address is taken.
    * @param shared whether several listeners of this program can share the address, and its
@@ -233,8 +237,8 @@ export interface NetworkListener extends NetworkAddress {
   close(): Promise<void>;
 }
 
-/** Why a network operation failed. */
-export type NetworkErrorCode = "unreachable" | "in_use" | "broken" | "failed";
+/** Why a network operation failed. `untrusted`: the other end's certificate was refused. */
+export type NetworkErrorCode = "unreachable" | "untrusted" | "in_use" | "broken" | "failed";
 
 /** A failed network operation. */
 export class NetworkError extends Error {

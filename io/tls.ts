@@ -6,6 +6,7 @@
  * @module
  */
 
+import { Buffer } from "node:buffer";
 import { X509Certificate } from "node:crypto";
 import {
   createServer as createTcpServer,
@@ -26,13 +27,12 @@ const HANDSHAKE_MS_MAX = 2_000;
 const VERSION = "TLSv1.3";
 /** The first byte of every TLS connection: a record of the handshake. */
 const TLS_BEGINS = 22;
-/** Error codes for expired certificates and unknown authorities. */
-const CERTIFICATE_ERRORS: readonly string[] = [
-  "CERT_HAS_EXPIRED",
-  "CERT_NOT_YET_VALID",
-  "UNABLE_TO_VERIFY_LEAF_SIGNATURE",
-  "UNABLE_TO_GET_ISSUER_CERT_LOCALLY",
-];
+/** The error codes of OpenSSL and Node for a certificate that can't be verified. */
+const CERTIFICATE_ERROR = /CERT|SIGNATURE|INVALID_PURPOSE|INVALID_CA/;
+const NO_TLS = "it ended the TLS handshake; check that it has --cluster-tls-cert";
+/** Object identifiers in DER: the extension "extended key usage", and two of its values. */
+const USES = "0603551d25";
+const USE_IDS = { serverAuth: "06082b06010505070301", clientAuth: "06082b06010505070302" };
 
 /** The certificate of this node, and the authorities that it trusts. */
 export interface NetworkKey extends CertifiedKey {
@@ -63,8 +63,20 @@ export class TlsNetwork implements Network {
     for (const listener of this.#listeners) listener.renew(key);
   }
 
-  connect({ hostname, port }: NetworkAddress): Promise<Connection> {
-    if (this.#mode === "accept") return tcpNetwork.connect({ hostname, port });
+  get certificateProblem(): string | undefined {
+    const { certificate, authorities } = this.#key;
+    const chain = certificatesIn(certificate);
+    const trusted = certificatesIn(authorities);
+    const isSigned = chain.some((one) => trusted.some((issuer) => one.checkIssued(issuer)));
+    return problemOf(new X509Certificate(certificate)) ??
+      (isSigned ? undefined : "is not signed by an authority in --cluster-tls-ca");
+  }
+
+  connect(address: NetworkAddress): Promise<Connection> {
+    return this.#mode === "accept" ? tcpNetwork.connect(address) : this.connectWithTls(address);
+  }
+
+  connectWithTls({ hostname, port }: NetworkAddress): Promise<Connection> {
     const address = formatHostPort(hostname, port);
     return new Promise((resolve, reject) => {
       const socket = connect({ host: hostname, port, ...optionsOf(this.#key) });
@@ -73,11 +85,16 @@ export class TlsNetwork implements Network {
         () => socket.destroy(new Error("the TLS handshake timed out")),
         HANDSHAKE_MS_MAX,
       );
+      let isConnected = false;
+      socket.once("connect", () => isConnected = true);
       const fail = async (reason: Error & { code?: string }) => {
         clearTimeout(timer);
-        const isUntrusted = CERTIFICATE_ERRORS.includes(reason.code ?? "");
-        const why = isUntrusted ? await this.#whyUntrusted({ hostname, port }) : undefined;
-        reject(networkError("unreachable", address, why ?? reason));
+        const why = CERTIFICATE_ERROR.test(reason.code ?? "")
+          ? await this.#whyUntrusted({ hostname, port })
+          : undefined;
+        if (why !== undefined) return reject(networkError("untrusted", address, why));
+        const isEnded = isConnected && reason.code === "ECONNRESET";
+        reject(networkError("unreachable", address, isEnded ? NO_TLS : reason));
       };
       socket.once("error", fail);
       socket.once("secureConnect", () => {
@@ -111,7 +128,13 @@ export class TlsNetwork implements Network {
       socket.on("error", () => end());
       socket.once("secureConnect", () => {
         const { raw } = socket.getPeerCertificate() ?? {};
-        end(raw && problemOf(new X509Certificate(raw)));
+        if (raw === undefined) return end();
+        const certificate = new X509Certificate(raw);
+        const problem = problemOf(certificate) ??
+          (voucherOf(socket)(hostname)
+            ? "is not signed by an authority that this node trusts"
+            : `does not match its host, ${hostname}`);
+        end(`its certificate ${problem}`);
       });
     });
   }
@@ -136,12 +159,25 @@ export class TlsNetwork implements Network {
   }
 }
 
-/** Why a certificate couldn't be verified. */
-function problemOf({ validFrom, validTo }: X509Certificate): string {
+/** Why no node accepts a certificate, whoever has signed it. */
+function problemOf(certificate: X509Certificate): string | undefined {
+  const { validFrom, validTo } = certificate;
   const nowMs = Date.now();
-  if (nowMs > Date.parse(validTo)) return `its certificate expired on ${validTo}`;
-  if (nowMs < Date.parse(validFrom)) return `its certificate is only valid from ${validFrom}`;
-  return "its certificate is not signed by an authority that this node trusts";
+  if (nowMs > Date.parse(validTo)) return `expired on ${validTo}`;
+  if (nowMs < Date.parse(validFrom)) return `is only valid from ${validFrom}`;
+  return useProblem(certificate);
+}
+
+/** Why a certificate doesn't work in both directions; undefined if it does. */
+export function useProblem(certificate: X509Certificate): string | undefined {
+  // Deno doesn't parse this extension. A certificate without it allows every use.
+  const has = (id: string) => Buffer.from(certificate.raw).includes(Buffer.from(id, "hex"));
+  const [use] = Object.entries(USE_IDS).find(([, id]) => has(USES) && !has(id)) ?? [];
+  return use && `lacks the extended key usage ${use}`;
+}
+
+function certificatesIn(pem: string): X509Certificate[] {
+  return pem.split(/(?=-----BEGIN )/).map((text) => new X509Certificate(text));
 }
 
 function optionsOf({ certificate, key, authorities }: NetworkKey) {

@@ -56,7 +56,7 @@ async function attempt(key: NetworkKey, listener: NetworkListener, accepted: Con
   try {
     connection = await new TlsNetwork(key).connect(listener);
   } catch (reason) {
-    assert.ok(reason instanceof NetworkError && reason.code === "unreachable", String(reason));
+    assert.ok(reason instanceof NetworkError && reason.code === "untrusted", String(reason));
     return `refused here: ${reason.message}`;
   }
   let isOver = false;

@@ -313,6 +313,11 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
     );
   }
 
+  /** Tries this node's secrets and certificate with the other nodes. */
+  get peerChecks(): PeerConnections["checks"] {
+    return this.#connections.checks;
+  }
+
   /** What is known about the other nodes. */
   get peers(): readonly PeerReport[] {
     return this.#connections.plane.report();

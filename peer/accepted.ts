@@ -123,7 +123,7 @@ export class AcceptedConnections {
     if (peer !== undefined) {
       // The same host name must be valid as for connections to this peer.
       if (connection.vouchesFor?.(peer.hostname) !== false) return undefined;
-      return new Refusal("node", `has a certificate that is not valid for ${peer.hostname}`);
+      return new Refusal("certificate", `has a certificate that is not valid for ${peer.hostname}`);
     }
     if (hello.nodeId === this.#context.self.nodeId) {
       return new Refusal(

@@ -22,6 +22,8 @@ type RefusalKind =
   | "cold_store"
   | "node"
   | "proof"
+  | "certificate"
+  | "tls"
   | "refused";
 
 /** A failed handshake because of what one end has sent. */

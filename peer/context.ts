@@ -39,7 +39,7 @@ const CURRENT_MS = 10_000;
 
 /**
  * A node that joins connects to others that haven't heard of it yet. These kinds of problems are only
- * logged if they last longer than that.
+ * logged, and shown to operators, if they last longer than that.
  */
 const JOINING_KINDS = ["refused", "stranger"];
 const JOINING_MS_MAX = 15_000;
@@ -49,6 +49,8 @@ export interface PeerProblem {
   readonly kind: string;
   /** The end of a sentence that begins with the node. */
   readonly problem: string;
+  /** Set while it may only mean that a node is joining. */
+  readonly isEarly?: true;
 }
 
 /** Logs problems of other nodes. Each kind is only logged once until the node works again. */
@@ -82,7 +84,6 @@ export class Problems {
    */
   about(who: string, kind: string, line: string, problem: string = line): void {
     const nowMs = this.#nowMs();
-    this.#last.set(who, { kind, problem, atMs: nowMs });
     let kinds = this.#reported.get(who);
     if (kinds === undefined) this.#reported.set(who, kinds = new Map());
     let told = kinds.get(kind);
@@ -92,7 +93,9 @@ export class Problems {
     if (nowMs - told.atMs >= CURRENT_MS) told.sinceMs = nowMs;
     told.atMs = nowMs;
     const waitMs = JOINING_KINDS.includes(kind) ? JOINING_MS_MAX : 0;
-    if (told.isLogged || nowMs - told.sinceMs < waitMs) return;
+    const isEarly = nowMs - told.sinceMs < waitMs;
+    this.#last.set(who, { kind, problem, atMs: nowMs, ...isEarly && { isEarly } });
+    if (told.isLogged || isEarly) return;
     told.isLogged = true;
     this.#log(line, "warn");
   }

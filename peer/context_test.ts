@@ -40,3 +40,12 @@ Deno.test("Problems doesn't log that nodes don't know each other yet while one j
   report(10_000);
   assert.deepEqual(lines, ["it has another secret", "it is node 4"]);
 });
+
+Deno.test("Problems marks a stranger as early until it has been refused for 15 seconds", () => {
+  let nowMs = 0;
+  const problems = new Problems(() => {}, () => nowMs);
+  for (; nowMs <= 16_000; nowMs += 1_000) {
+    problems.about("unknown", "stranger", "it is node 4");
+    assert.equal(problems.current("unknown")?.isEarly, nowMs < 15_000 || undefined);
+  }
+});

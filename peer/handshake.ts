@@ -59,7 +59,7 @@ export async function accept(connection: Connection, setup: HandshakeSetup): Pro
   } catch (reason) {
     if (reason instanceof Refusal) {
       reason.nodeId = hello.nodeId;
-      await connection.write(verdict(REFUSED, new Uint8Array(PROOF_BYTES)));
+      await connection.write(verdict(REFUSED_FOR[reason.kind] ?? REFUSED, NO_PROOF));
     }
     throw reason;
   }
@@ -126,6 +126,11 @@ async function readVerdict(
   acceptedSaid: Uint8Array,
 ): Promise<Uint8Array | undefined> {
   const bytes = await readExactly(connection, VERDICT_BYTES);
+  if (bytes[0] === REFUSED_FOR.proof) throw otherSecret();
+  if (bytes[0] === REFUSED_FOR.certificate) {
+    const detail = "rejects the certificate of this node, which is not valid for this node's host";
+    throw new Refusal("certificate", detail);
+  }
   if (bytes[0] !== ACCEPTED) {
     throw new Refusal("refused", "rejects this node; its log has the reason");
   }
@@ -133,7 +138,11 @@ async function readVerdict(
     const proof = proofOf(secret, side, dialledSaid, acceptedSaid);
     if (sameProof(bytes.subarray(1), proof)) return secret;
   }
-  throw new Refusal("proof", `has another cluster secret than this node; ${SAME_SECRET}`);
+  throw otherSecret();
+}
+
+function otherSecret(): Refusal {
+  return new Refusal("proof", `has another cluster secret than this node; ${SAME_SECRET}`);
 }
 
 /** Reads only this number of bytes, because later ones belong to other readers. */
@@ -141,6 +150,12 @@ async function readExactly(connection: Connection, length: number): Promise<Uint
   const bytes = new Uint8Array(length);
   for (let done = 0; done < length;) {
     const count = await connection.read(bytes.subarray(done));
+    if (count === 0 && done > 0 && length === HELLO_HEADER_BYTES && bytes[0] === TLS_ALERT) {
+      throw new Refusal(
+        "tls",
+        "requires TLS, but this node doesn't use it; see --cluster-tls-mode",
+      );
+    }
     if (count === 0) {
       throw new NetworkError(
         "broken",
@@ -161,6 +176,8 @@ function protocolsOf(header: Uint8Array, rest: Uint8Array): Versions {
 
 /** Start of every hello. Identifies the protocol. */
 const MAGIC = new TextEncoder().encode("URSULAPP");
+/** The first bytes of two kinds of TLS records. */
+const [TLS_ALERT, TLS_HANDSHAKE] = [21, 22];
 /** Magic bytes, version and length of the rest. */
 export const HELLO_HEADER_BYTES = MAGIC.length + 4;
 
@@ -222,7 +239,10 @@ export function encodeHello(hello: Hello): Uint8Array {
  */
 export function readHelloHeader(header: Uint8Array, protocols: Versions = PROTOCOLS): number {
   if (MAGIC.some((byte, at) => header[at] !== byte)) {
-    throw new Refusal("protocol", "does not speak the peer protocol");
+    const detail = header[0] === TLS_HANDSHAKE
+      ? "uses TLS, but this node has no --cluster-tls-cert"
+      : "does not speak the peer protocol";
+    throw new Refusal("protocol", detail);
   }
   const view = viewOf(header);
   const version = view.getUint16(MAGIC.length, true);
@@ -362,6 +382,8 @@ function viewOf({ buffer, byteOffset, length }: Uint8Array): DataView {
 const PROOF_BYTES = 32;
 /** A verdict consists of one of these bytes and a proof. */
 const [ACCEPTED, REFUSED] = [0, 1];
+/** Refusals that say why. Older releases take them for `REFUSED`. */
+const REFUSED_FOR: Partial<Record<Refusal["kind"], number>> = { proof: 2, certificate: 3 };
 const VERDICT_BYTES = 1 + PROOF_BYTES;
 /** Proof of a node without a secret. */
 const NO_PROOF = new Uint8Array(PROOF_BYTES);

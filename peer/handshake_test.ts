@@ -81,7 +81,7 @@ Deno.test("both nodes log the reason when they belong to different clusters", as
     [
       { secret: "a" },
       { secret: "b" },
-      /has another cluster secret|rejects this node/,
+      /has another cluster secret/,
       /has another cluster secret/,
     ],
     [

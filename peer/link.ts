@@ -7,7 +7,7 @@ import {
   HANDSHAKE_MS_MAX,
 } from "./bounds.ts";
 import { ANY_NODE, CHECK_IDS, Refusal } from "./compatibility.ts";
-import type { PlaneContext } from "./context.ts";
+import type { PeerProblem, PlaneContext } from "./context.ts";
 import { CALL, MESSAGE, ProtocolViolation, REPLY } from "./frames.ts";
 import { dial, type Hello } from "./handshake.ts";
 import type { Handed } from "./long_message.ts";
@@ -95,6 +95,29 @@ export class Link implements SessionOwner {
     this.#dial();
   }
 
+  /** Tries a second connection, with TLS, and closes it again. Returns why it failed. */
+  async tryTls(): Promise<PeerProblem | undefined> {
+    const { clock, network } = this.#context;
+    let connection: Connection | undefined;
+    try {
+      connection = await network.connectWithTls?.(this.#address);
+    } catch (reason) {
+      return whyUnconnected(reason);
+    }
+    if (connection === undefined) {
+      return { kind: "tls", problem: "can't be reached with TLS: this node has no certificate" };
+    }
+    const timer = clock.setTimer(HANDSHAKE_MS_MAX, () => connection.close());
+    try {
+      await this.#greet(connection);
+    } catch (reason) {
+      return this.#whyRefused(reason, connection);
+    } finally {
+      timer.cancel();
+      connection.close();
+    }
+  }
+
   /** Copies a message into a lane. Returns false if it was dropped. */
   send(lane: PeerLane, kind: PeerKind, parts: readonly Uint8Array[], flow: number): boolean {
     const { outgoing } = this.#session ?? {};
@@ -168,24 +191,35 @@ export class Link implements SessionOwner {
       if (attempt !== this.#attempt) return connection.close();
       this.#dialling = connection;
       this.#shakeHands(connection, attempt);
-    }, (reason) => this.#failed(attempt, "unreachable", `can't be reached: ${messageOf(reason)}`));
+    }, (reason) => this.#failed(attempt, whyUnconnected(reason)));
   }
 
   async #shakeHands(connection: Connection, attempt: number): Promise<void> {
-    const { clock, random, secret, self, processId } = this.#context;
-    const expects = (hello: Hello) => this.#expects(hello);
+    const { self } = this.#context;
     try {
-      const setup = { self, secret, clock, random, processId, expects };
-      const hello = await dial(connection, setup);
+      const hello = await this.#greet(connection);
       if (attempt !== this.#attempt) return connection.close();
       this.#timer?.cancel();
       this.#dialling = undefined;
       this.#begin(new Session(connection, this.#context, self, hello, this));
     } catch (reason) {
-      if (reason instanceof Refusal) return this.#failed(attempt, reason.kind, reason.message);
-      const detail = `did not complete the handshake: ${messageOf(reason)}`;
-      this.#failed(attempt, "handshake", detail);
+      this.#failed(attempt, this.#whyRefused(reason, connection));
     }
+  }
+
+  #greet(connection: Connection): Promise<Hello> {
+    const { clock, random, secret, self, processId } = this.#context;
+    const expects = (hello: Hello) => this.#expects(hello);
+    return dial(connection, { self, secret, clock, random, processId, expects });
+  }
+
+  #whyRefused(reason: unknown, connection: Connection): PeerProblem {
+    if (reason instanceof Refusal) return { kind: reason.kind, problem: reason.message };
+    // With TLS 1.3, a client only notices that its certificate was refused when the connection ends.
+    const own = connection.vouchesFor && this.#context.network.certificateProblem;
+    return own === undefined
+      ? { kind: "handshake", problem: `did not complete the handshake: ${messageOf(reason)}` }
+      : { kind: "certificate", problem: `rejects the certificate of this node, which ${own}` };
   }
 
   #begin(session: Session): void {
@@ -212,10 +246,10 @@ export class Link implements SessionOwner {
     const detail = this.#dialling === undefined
       ? "can't be reached: no response"
       : "did not complete the handshake in time";
-    this.#failed(attempt, "slow", detail);
+    this.#failed(attempt, { kind: "slow", problem: detail });
   }
 
-  #failed(attempt: number, kind: string, detail: string): void {
+  #failed(attempt: number, { kind, problem }: PeerProblem): void {
     if (attempt !== this.#attempt) return;
     this.#attempt++;
     this.#hasBroken = false;
@@ -224,8 +258,8 @@ export class Link implements SessionOwner {
     this.#dialling?.close();
     this.#dialling = undefined;
     const { hostname, port } = this.#address;
-    const line = `${this.#name} at ${hostname}:${port} ${detail}`;
-    this.#context.problems.about(this.#name, kind, line, detail);
+    const line = `${this.#name} at ${hostname}:${port} ${problem}`;
+    this.#context.problems.about(this.#name, kind, line, problem);
     this.#pause();
   }
 
@@ -234,6 +268,12 @@ export class Link implements SessionOwner {
     const pauseMs = backoffMs({ minMs: BACKOFF_MS_MIN, maxMs: BACKOFF_MS_MAX }, ++this.#failures);
     this.#timer = this.#context.clock.setTimer(pauseMs, () => this.#dial());
   }
+}
+
+function whyUnconnected(reason: unknown): PeerProblem {
+  return reason instanceof NetworkError && reason.code === "untrusted"
+    ? { kind: "certificate", problem: `can't be trusted: ${messageOf(reason)}` }
+    : { kind: "unreachable", problem: `can't be reached: ${messageOf(reason)}` };
 }
 
 /** Removes the address at the start of a network error. The log line already names the node. */

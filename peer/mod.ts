@@ -33,4 +33,5 @@ export * from "./types.ts";
 export { PEER_PROTOCOL_VERSION } from "./bounds.ts";
 export { ANY_NODE, GUEST, MOVES_TO } from "./compatibility.ts";
 export type { PeerProblem } from "./context.ts";
-export { copyProblem, isOtherVersion, PeerPlane } from "./plane.ts";
+export { matchSecrets, proveSecrets, secretMatchesIn } from "./secrets.ts";
+export { causeOf, copyProblem, isOtherVersion, PeerPlane } from "./plane.ts";

@@ -1,4 +1,5 @@
 import type { NetworkAddress, NetworkListener, Timer } from "../io/mod.ts";
+import type { LockoutCause } from "../protocol/mod.ts";
 import { AcceptedConnections } from "./accepted.ts";
 import { CLOSE_MS_MAX, SILENT_TICKS_MAX, TICK_MS } from "./bounds.ts";
 import { type PeerProblem, type PlaneContext, Problems } from "./context.ts";
@@ -25,9 +26,29 @@ export function copyProblem(copyAt: string): string {
     "and never start it again";
 }
 
+/** By kind of problem. Other kinds end when the peer is back. */
+const CAUSES: Readonly<Record<string, LockoutCause>> = {
+  proof: "secret",
+  secret: "secret",
+  certificate: "certificate",
+  tls: "tls",
+  version: "version",
+  commands: "version",
+  cluster: "settings",
+  formation: "settings",
+  groups: "settings",
+  cold_store: "settings",
+  refused: "settings",
+};
+
+/** Why this node and a peer that runs can't connect; undefined if there is no such reason. */
+export function causeOf({ connected, problem }: PeerReport): LockoutCause | undefined {
+  return connected || problem === undefined || problem.isEarly ? undefined : CAUSES[problem.kind];
+}
+
 /** Whether a peer can't connect because its version is too different. */
-export function isOtherVersion({ connected, problem }: PeerReport): boolean {
-  return !connected && (problem?.kind === "version" || problem?.kind === "commands");
+export function isOtherVersion(peer: PeerReport): boolean {
+  return causeOf(peer) === "version";
 }
 
 /** Connections of a shard with all other nodes. `mod.ts` describes what they guarantee. */
@@ -89,6 +110,8 @@ export class PeerPlane {
     for (const [nodeId, address] of others) {
       if (this.#closed || this.#peers.has(nodeId)) continue;
       this.#peers.set(nodeId, address);
+      // This may be the node that was refused as a stranger.
+      this.#context.problems.settle("unknown");
       const link = new Link(this.#context, address, () => this.#onPeer(nodeId));
       this.#links.set(nodeId, link);
       link.start();
@@ -200,6 +223,11 @@ export class PeerPlane {
       problem: problems.current(`node ${nodeId}`),
       copyAt: this.#copyOf(nodeId),
     }));
+  }
+
+  /** Tries a new connection to a peer, with TLS. Returns why it failed; undefined if it worked. */
+  async tryTls(nodeId: number): Promise<PeerProblem | undefined> {
+    return await this.#links.get(nodeId)?.tryTls();
   }
 
   /** Why an unknown client was refused recently. */

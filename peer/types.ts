@@ -93,7 +93,9 @@ export interface PeerReport {
   /** How far its wall clock is ahead of this node's, in ms; undefined without a connection. */
   readonly wallOffsetMs: number | undefined;
   /** Its current problem. The text is the end of a sentence that begins with the node. */
-  readonly problem: { readonly kind: string; readonly problem: string } | undefined;
+  readonly problem:
+    | { readonly kind: string; readonly problem: string; readonly isEarly?: true }
+    | undefined;
   /** Address of a second process that uses a copy of its data. */
   readonly copyAt: string | undefined;
 }

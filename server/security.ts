@@ -1,3 +1,4 @@
+import { X509Certificate } from "node:crypto";
 import { resolve } from "node:path";
 import {
   authFileWarnings,
@@ -27,7 +28,7 @@ import {
   type Network,
 } from "../io/mod.ts";
 import { tcpNetwork } from "../io/tcp.ts";
-import { type TlsMode, TlsNetwork } from "../io/tls.ts";
+import { type TlsMode, TlsNetwork, useProblem } from "../io/tls.ts";
 import { type Config, isAlone } from "../node/config/mod.ts";
 import type { Log } from "../node/log.ts";
 import { FileWatch, type SettingsFiles, systemFiles, type WatchedFiles } from "./file_watch.ts";
@@ -179,7 +180,13 @@ export class Security {
       watch({
         loaded: "certificates are reloaded; new connections between nodes use them",
         content: setup.cluster,
-        read: () => readClusterKey(cluster),
+        read: async () => {
+          const key = await readClusterKey(cluster);
+          // It would cut the node off as soon as a connection breaks.
+          const problem = directionProblem(key);
+          if (problem === undefined || directionProblem(this.#setup.cluster)) return key;
+          throw new Error(`${cluster.certificate}: ${problem}`);
+        },
         paths: () => Object.values(cluster),
         isSame: (one, other) => isSameKey(one, other) && one.authorities === other.authorities,
         use: (key) => this.#renew({ cluster: key }),
@@ -197,6 +204,7 @@ export class Security {
     const names = [
       clients && tls && nameProblem("clients", tls, clients),
       nodes && cluster && nameProblem("nodes", cluster, nodes),
+      directionProblem(cluster),
     ];
     for (const problem of names) if (problem !== undefined) this.#log("warn", problem);
     for (const certificate of this.#certificates) {
@@ -233,6 +241,12 @@ export class Security {
     this.#renewing = renewed.catch(() => {});
     return renewed;
   }
+}
+
+function directionProblem(key: ClusterKey | undefined): string | undefined {
+  const problem = key && useProblem(new X509Certificate(key.certificate));
+  return problem && `the certificate for other nodes (--cluster-tls-cert) ${problem}; ` +
+      "nodes need both serverAuth and clientAuth";
 }
 
 function hostsOf({ cluster }: Config): Hosts {

@@ -80,6 +80,7 @@ export {
   PEER_KINDS,
   type Peers,
   RUNS_PROTOCOL,
+  SECRETS_PROTOCOL,
   SIGNALS_PROTOCOL,
   UNORDERED_KINDS,
 } from "./rpc/peers.ts";

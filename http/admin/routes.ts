@@ -10,6 +10,7 @@ import { BACKUP_ROUTES } from "./backups.ts";
 import { COLD_ROUTES } from "./cold.ts";
 import { FOLD_ROUTES } from "./folds.ts";
 import { MONITORING_ROUTES } from "./monitoring.ts";
+import { PEER_CHECK_ROUTES } from "./peer_checks.ts";
 import { PLACEMENT_ROUTES } from "./placement.ts";
 import { RAFT_ROUTES } from "./raft.ts";
 import {
@@ -32,6 +33,7 @@ export const ADMIN_ROUTES: readonly AdminRoute[] = [
   ...COLD_ROUTES,
   ...BACKUP_ROUTES,
   ...UPGRADE_ROUTES,
+  ...PEER_CHECK_ROUTES,
   ...SUBSCRIPTION_ROUTES,
   ...FOLD_ROUTES,
   ...RAFT_ROUTES,

@@ -26,7 +26,8 @@ export function peersOf({ shards }: Pick<NodeFacts, "shards">): PeerReport[] {
 
 /** Whether a node can't work with this one, because of its version or settings. */
 export function isMismatched({ connected, problem }: PeerReport): boolean {
-  return !connected && problem !== undefined && !TEMPORARY.includes(problem.kind);
+  if (connected || problem === undefined || problem.isEarly) return false;
+  return !TEMPORARY.includes(problem.kind);
 }
 
 /**
@@ -54,7 +55,7 @@ export function peerWarningsOf(facts: NodeFacts): NodeWarning[] {
     if (copyAt !== undefined) {
       warnings.push({ code: "copy", node_id, message: copyProblem(copyAt) });
     }
-    if (connected || problem === undefined) continue;
+    if (connected || problem === undefined || problem.isEarly) continue;
     const code = isMismatched(peer) ? "mismatch" : "unreachable";
     // The reader may be looking at another node.
     const text = problem.problem.replaceAll("this node", own);
@@ -62,7 +63,9 @@ export function peerWarningsOf(facts: NodeFacts): NodeWarning[] {
     warnings.push({ code, node_id, message });
   }
   const stranger = facts.shards.map(({ strangerProblem }) => strangerProblem)
-    .find((problem) => problem !== undefined && !PORT_SCAN.includes(problem.kind));
+    .find((problem) =>
+      problem !== undefined && !problem.isEarly && !PORT_SCAN.includes(problem.kind)
+    );
   if (stranger !== undefined && !peers.some(isMismatched)) {
     warnings.push({ code: "stranger", node_id: facts.nodeId, message: stranger.problem });
   }

@@ -83,3 +83,10 @@ Deno.test("peersOf() combines the reports of all shards", () => {
     /^copy 2: runs twice with the same data.*10\.0\.0\.9/,
   );
 });
+
+Deno.test("peerWarningsOf() says nothing while nodes haven't heard of one that joins", () => {
+  const problem = { kind: "refused", problem: "rejects this node", isEarly: true } as const;
+  const strangerProblem = { ...problem, kind: "stranger" };
+  const peers = [peer(2, { connected: false, problem })];
+  assert.deepEqual(peerWarningsOf(nodeFacts([shardFacts({ peers, strangerProblem })])), []);
+});

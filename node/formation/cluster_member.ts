@@ -1,5 +1,6 @@
 import type { Clock, LogLine, Network, NetworkAddress, Random } from "../../io/mod.ts";
 import {
+  causeOf,
   GUEST,
   isOtherVersion,
   type PeerInfo,
@@ -22,6 +23,7 @@ import { type ClusterConfig, type Config, type HostPort, isAlone } from "../conf
 import { rememberNodes } from "../placement/known_nodes.ts";
 import type { Io } from "../runtime.ts";
 import { encodeReport, Formation } from "./formation.ts";
+import { PeerChecks } from "./peer_checks.ts";
 import { ProcessRuns } from "./runs.ts";
 import { newId, type Store } from "./store.ts";
 
@@ -170,8 +172,15 @@ export class ClusterMember {
   /** Why the cluster has not formed yet. Anyone can read it, so it contains no addresses. */
   get problem(): FormationProblem | undefined {
     const peers = this.connections.plane.report();
-    const peer = peers.find(isOtherVersion);
+    const peer = peers.find(isOtherVersion) ??
+      peers.find((peer) => causeOf(peer) === "secret");
     if (peer !== undefined) return { reason: `node ${peer.nodeId} ${peer.problem?.problem}` };
+    const untrusted = peers.find((peer) => causeOf(peer) === "certificate");
+    if (untrusted !== undefined) {
+      const reason = `node ${untrusted.nodeId} and this node don't both accept the other's ` +
+        "certificate; the log says why";
+      return { reason };
+    }
     const by = peers.find(({ connected, problem }) => !connected && problem?.kind === "refused");
     if (by === undefined) return this.#formation.problem;
     // Only the log of the other node says which, because anyone could ask.
@@ -239,6 +248,7 @@ const NOT_LEADER = encodeResult({ unavailable: "not_leader" });
  */
 export class PeerConnections {
   readonly plane: PeerPlane;
+  readonly checks: PeerChecks;
   readonly #setup: ClusterSetup;
   readonly #nodeHandlers: NodeCallHandlers;
   readonly #log: LogLine;
@@ -269,6 +279,7 @@ export class PeerConnections {
       onPeer,
       unordered: UNORDERED_KINDS,
     });
+    this.checks = new PeerChecks(this.plane, setup, io.random);
   }
 
   /** Listens for the other nodes. @throws NetworkError if the address is in use */
@@ -294,6 +305,8 @@ export class PeerConnections {
       kind === (from.nodeId === GUEST ? PEER_KINDS.JOIN : PEER_KINDS.RUNS);
     if (!isAllowed) {
       respond(NOTHING);
+    } else if (kind === PEER_KINDS.SECRETS) {
+      respond(this.checks.handleCall(bytes));
     } else if (nodeHandler !== undefined) {
       nodeHandler(from, bytes).then(respond, (reason) => {
         this.#log(`cannot answer a request of node ${from.nodeId}: ${reason}`, "warn");

@@ -47,6 +47,10 @@ export const ADMIN_PATHS = {
   fileObjects: (key: string): string => `${ADMIN_PREFIX}/files/${key}?objects`,
   /** `POST`: {@linkcode UpgradeFinished}. */
   upgrade: `${ADMIN_PREFIX}/upgrade`,
+  /** `GET`: `SecretCheck`. */
+  checkSecret: `${ADMIN_PREFIX}/checks/secret`,
+  /** `GET`: `TlsCheck`. */
+  checkTls: `${ADMIN_PREFIX}/checks/tls`,
   /** `GET`: {@linkcode SubscriptionList}. */
   subscriptions: `${ADMIN_PREFIX}/subscriptions`,
   /** `POST`: {@linkcode WebhooksResumed}. */
@@ -187,6 +191,20 @@ export interface CertificateMetrics {
   readonly days_left: number;
 }
 
+/** What keeps two nodes apart that both run. `tls`: only one of them uses it. */
+export type LockoutCause = "secret" | "certificate" | "tls" | "version" | "settings";
+
+/** The connection from a node to another one. */
+export interface PeerMetrics {
+  readonly connected: boolean;
+  /** Set if it breaks again and again. */
+  readonly unstable?: true;
+  /** Why there is none. Continues a sentence that begins with the other node. */
+  readonly problem?: string | null;
+  /** Set if one of the two refuses the other. Older nodes leave it out. */
+  readonly cause?: LockoutCause | null;
+}
+
 /** Response of `GET metrics`, as far as clients use it. Releases can add fields. */
 export interface NodeMetrics {
   readonly node_id: number;
@@ -222,9 +240,7 @@ export interface NodeMetrics {
   }[];
   /** Connections to other nodes. */
   readonly peers?: {
-    readonly nodes?: Readonly<
-      Record<string, { readonly connected: boolean; readonly unstable?: true }>
-    >;
+    readonly nodes?: Readonly<Record<string, PeerMetrics>>;
   };
   /** The groups that the node has. */
   readonly raft_groups: readonly GroupMetrics[];

@@ -15,7 +15,8 @@ import { recoverCommands, replaceCommands, restoreCommands, startCommands } from
 import { count, groupsOf, type GroupState, type VoterState } from "./groups.ts";
 import { growthOf } from "./growth.ts";
 import { areSpare, brokenLinks, haveQuorums, unstableLinks } from "./links.ts";
-import { disks, has, is, named, utc, writes } from "./words.ts";
+import { lockoutOf, lockoutWords } from "./lockouts.ts";
+import { disks, has, inOrder, is, named, utc, writes } from "./words.ts";
 
 /** What a cluster does for clients, and what can fail because of their programs. */
 export type Failing = "subscriptions" | "folds";
@@ -58,17 +59,19 @@ export interface NodeState {
 }
 
 /** The part of a node's metrics that its health depends on. */
-export type HealthMetrics = Pick<
-  NodeMetrics,
-  | "node_id"
-  | "raft_groups"
-  | "groups_elsewhere"
-  | "disk_low"
-  | "cores"
-  | "peers"
-  | "subscriptions"
-  | "folds"
->;
+export type HealthMetrics =
+  & Pick<
+    NodeMetrics,
+    | "node_id"
+    | "raft_groups"
+    | "groups_elsewhere"
+    | "disk_low"
+    | "cores"
+    | "peers"
+    | "subscriptions"
+    | "folds"
+  >
+  & Partial<Pick<NodeMetrics, "stages" | "uptime_ms" | "draining" | "stopping">>;
 
 /** What is known about a cluster. */
 export interface ClusterState {
@@ -86,9 +89,38 @@ export interface ClusterState {
 export function healthOf(cluster: ClusterState): Health {
   const groups = groupsOf(cluster);
   if (groups.length === 0) return withoutGroups(cluster);
-  return confirmedLost(cluster) ?? unstable(cluster, groups) ?? stopped(cluster, groups) ??
+  const health = confirmedLost(cluster) ?? unstable(cluster, groups) ?? stopped(cluster, groups) ??
     weakened(cluster, groups) ??
     working(cluster);
+  return lockedOut(cluster, groups, health) ?? health;
+}
+
+/** Why nodes seem to be down or cut off although they run; undefined if none is locked out. */
+function lockedOut(
+  { nodes, seenFrom }: ClusterState,
+  groups: readonly GroupState[],
+  health: Health,
+): Health | undefined {
+  const lockout = lockoutOf(nodes);
+  const { code } = health;
+  if (lockout === undefined || code === "confirmed_lost" || code === "majority_lost") return;
+  const isAbout = [...lockout.ids, ...lockout.others].some((id) => health.nodes.includes(id));
+  const isStopped = code === "majority_down" || code === "no_leader";
+  if (code === "disks_full" || isStopped && !isAbout) return;
+  const [what, help] = lockoutWords(lockout);
+  if (isStopped) {
+    const where = seenFrom === undefined ? "" : ` on node ${seenFrom}`;
+    return say("majority_down", `Writes are stopped${where}: ${what}. ${help}`, lockout.ids);
+  }
+  const isSpare = groups.every(({ voters, quorum }) =>
+    !voters.some(({ id }) => lockout.ids.includes(id)) ||
+    count(voters.filter(({ id }) => !lockout.ids.includes(id)), "up") > quorum
+  );
+  return say("node_down", `${writesGoOn(isSpare)}: ${what}. ${help}`, lockout.ids);
+}
+
+function writesGoOn(survivesFailure: boolean): string {
+  return `Writes go on, but ${survivesFailure ? "not all is well" : "another failure stops them"}`;
 }
 
 /** All groups accept writes, and no node lacks anything. */
@@ -213,7 +245,7 @@ function confirmedLost(cluster: ClusterState): Health | undefined {
 function unstable({ nodes }: ClusterState, groups: readonly GroupState[]): Health | undefined {
   const pairs = unstableLinks(nodes);
   if (pairs.length === 0) return undefined;
-  const ids = [...new Set(pairs.flat())].sort((one, other) => one - other);
+  const ids = inOrder(pairs.flat());
   const running = groups.map(({ voters, quorum }) => ({
     quorum,
     voters: voters.map(({ id, state }) => ({ id, state: ids.includes(id) ? "up" : state })),
@@ -221,11 +253,7 @@ function unstable({ nodes }: ClusterState, groups: readonly GroupState[]): Healt
   // A node that gets no long replies from any other one can't know more about them.
   const isBlind = nodes.filter(({ metrics }) => metrics).length === 1;
   const goesOn = !isBlind && haveQuorums(pairs, running);
-  const effect = !goesOn
-    ? "Writes stop again and again"
-    : areSpare(pairs, running)
-    ? "Writes go on, but not all is well"
-    : "Writes go on, but another failure stops them";
+  const effect = goesOn ? writesGoOn(areSpare(pairs, running)) : "Writes stop again and again";
   const sentence = `${effect}: connections between ${named(ids)} break soon after they are made. ` +
     "Check the MTU of the network, which may lose large packets.";
   return say(goesOn ? "node_down" : "majority_down", sentence, ids);
@@ -312,7 +340,7 @@ function stalled(groups: readonly GroupState[], effect: string): Health | undefi
   const behind = groups.filter(({ stalled }) => stalled.length > 0);
   if (behind.length === 0) return undefined;
   const found = behind.flatMap(({ stalled }) => stalled);
-  const ids = Array.from(new Set(found.map(({ id }) => id))).sort((one, other) => one - other);
+  const ids = inOrder(found.map(({ id }) => id));
   const entries = found.reduce((sum, { entries }) => sum + entries, 0);
   const since = utc(Math.min(...found.map(({ since_ms }) => since_ms)));
   const [lacks, its] = ids.length === 1 ? ["lacks", "its disk"] : ["lack", "their disks"];
@@ -327,9 +355,7 @@ function stalled(groups: readonly GroupState[], effect: string): Health | undefi
 function weakened(cluster: ClusterState, groups: readonly GroupState[]): Health | undefined {
   const { nodes, manifest } = cluster;
   const spare = Math.min(...groups.map(({ voters, quorum }) => count(voters, "up") - quorum));
-  const goOn = spare === 0
-    ? "Writes go on, but another failure stops them"
-    : "Writes go on, but not all is well";
+  const goOn = writesGoOn(spare > 0);
   const { halted, ids, groups: short } = haltedFor("lost_here", nodes);
   if (halted.length > 0) {
     const [lacks, it] = ids.length === 1 ? ["lacks", "it"] : ["lack", "they"];
@@ -363,15 +389,13 @@ function weakened(cluster: ClusterState, groups: readonly GroupState[]): Health 
   }
   const broken = brokenLinks(nodes, groups);
   if (broken.length > 0) {
-    const ids = [...new Set(broken.flat())].sort((one, other) => one - other);
+    const ids = inOrder(broken.flat());
     const which = broken.length === 1
       ? `${named(ids)} can't reach each other`
       : `some nodes can't reach each other (${
         broken.map((pair) => pair.join(" and ")).join(", ")
       })`;
-    const effect = areSpare(broken, groups)
-      ? "Writes go on, but not all is well"
-      : "Writes go on, but another failure stops them";
+    const effect = writesGoOn(areSpare(broken, groups));
     return say("node_down", `${effect}: ${which}. Repair the network between them.`, ids);
   }
   const full = nodes.filter(({ metrics }) => metrics?.disk_low === true).map(({ id }) => id);
@@ -444,5 +468,5 @@ function idsOf(groups: readonly GroupState[], ...states: VoterState[]): number[]
   const found = groups.flatMap(({ voters }) =>
     voters.filter(({ state }) => states.includes(state))
   );
-  return Array.from(new Set(found.map(({ id }) => id))).sort((one, other) => one - other);
+  return inOrder(found.map(({ id }) => id));
 }

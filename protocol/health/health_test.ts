@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { GroupMetrics, StalledMetrics } from "../admin/api.ts";
+import type { GroupMetrics, LockoutCause, StalledMetrics } from "../admin/api.ts";
 import { type ClusterState, type HealthMetrics, healthOf, type NodeState } from "./health.ts";
 
 /** By node id: the stores of all nodes that respond. */
@@ -365,4 +365,42 @@ Deno.test("healthOf() advises a recovery if a node without data names a backup",
   assert.match(sentence, /Recover the cluster from the backup of 2026-01-02 03:04:05 UTC\.$/);
   assert.equal(healthWith(undefined).code, "not_formed");
   assert.match(healthWith(undefined).sentence, /has not formed: the store has data\.$/);
+});
+
+/** The cluster with these changes to the metrics of its nodes, by id. */
+function changed(
+  { nodes }: ClusterState,
+  changes: Readonly<Record<number, Partial<HealthMetrics>>>,
+): ClusterState {
+  return {
+    nodes: nodes.map((node) => ({
+      ...node,
+      metrics: node.metrics && { ...node.metrics, ...changes[node.id] },
+    })),
+  };
+}
+
+Deno.test("healthOf() says that a node is locked out, and not that it is down or cut off", () => {
+  const refused = (cause: LockoutCause, ...ids: number[]) => ({
+    peers: { nodes: Object.fromEntries(ids.map((id) => [id, { connected: false, cause }])) },
+  });
+  const secret = healthOf(changed(given(THREE), { 1: refused("secret", 2, 3) }));
+  assert.equal(
+    secret.sentence,
+    "Writes go on, but another failure stops them: node 1 is locked out, because the cluster " +
+      "secret differs from that of nodes 2 and 3. Correct the secret; ursulactl change secret says how.",
+  );
+  assert.deepEqual([secret.code, secret.nodes], ["node_down", [1]]);
+
+  const old = refused("version", 1);
+  const version = healthOf(changed(given({ 2: "b", 3: "c" }), { 2: old, 3: old }));
+  assert.match(version.sentence, /node 1 is locked out, because the release .* Upgrade/);
+  assert.deepEqual(version.commands, []);
+
+  const alone = changed(given({ 1: "a" }, [{ voters: THREE }]), {
+    1: refused("certificate", 2, 3),
+  });
+  const own = healthOf({ ...alone, seenFrom: 1 });
+  assert.equal(own.code, "majority_down");
+  assert.match(own.sentence, /^Writes are stopped on node 1: node 1 is locked out, because a cert/);
 });

@@ -22,7 +22,7 @@ interface Voters {
 }
 
 /** Two nodes of which at least one can't reach the other. */
-type Pair = readonly [number, number];
+export type Pair = readonly [number, number];
 
 /** All broken connections between voters that work. */
 export function brokenLinks(nodes: readonly Reporter[], groups: readonly Voters[]): Pair[] {

@@ -36,3 +36,8 @@ export function writes(some: readonly unknown[], all: readonly unknown[]): strin
     ? "Writes are"
     : `Writes to ${some.length} of ${all.length} groups are`;
 }
+
+/** Each of these ids once, the lowest first. */
+export function inOrder(ids: readonly number[]): number[] {
+  return [...new Set(ids)].sort((one, other) => one - other);
+}

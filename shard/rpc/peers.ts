@@ -49,6 +49,9 @@ export const SIGNALS_PROTOCOL = 8;
 /** Nodes that speak an older version don't add up what senders use, or the sizes of streams. */
 export const USAGE_PROTOCOL = 9;
 
+/** Nodes that speak an older version can't compare their secrets. */
+export const SECRETS_PROTOCOL = 10;
+
 /** Kinds of messages between nodes. They are part of the protocol and never reused. */
 export const PEER_KINDS = {
   /** Raft messages of many groups. */
@@ -84,6 +87,8 @@ export const PEER_KINDS = {
   RUNS: 14,
   /** Call: signals for clients of the receiver. Since {@linkcode SIGNALS_PROTOCOL}. */
   SIGNALS: 15,
+  /** Call: which of the caller's secrets the receiver has. Since {@linkcode SECRETS_PROTOCOL}. */
+  SECRETS: 16,
 } as const;
 
 /** Kinds of calls whose replies can come in any order. */

@@ -1,4 +1,4 @@
-import { PEER_PROTOCOL_VERSION } from "../../../peer/mod.ts";
+import { causeOf, PEER_PROTOCOL_VERSION } from "../../../peer/mod.ts";
 import { HEALTH_CODES } from "../../../protocol/mod.ts";
 import { nodeOf } from "../../../storage/member.ts";
 import { daysUntil } from "../../transport/certificates.ts";
@@ -137,11 +137,12 @@ function peers(facts: NodeFacts): JsonObject {
     mismatched: reports.filter(isMismatched).length,
     copied: reports.filter(({ copyAt }) => copyAt !== undefined).length,
     nodes: Object.fromEntries(
-      reports.map(({ nodeId, connected, isUnstable, problem }) => [nodeId, {
-        connected,
-        ...isUnstable && { unstable: true },
-        clock_ahead_ms: clocks.get(nodeId) ?? null,
-        problem: connected ? null : problem?.problem ?? null,
+      reports.map((peer) => [peer.nodeId, {
+        connected: peer.connected,
+        ...peer.isUnstable && { unstable: true },
+        clock_ahead_ms: clocks.get(peer.nodeId) ?? null,
+        problem: peer.connected ? null : peer.problem?.problem ?? null,
+        cause: causeOf(peer) ?? null,
       }]),
     ),
   };

@@ -1,0 +1,55 @@
+import type { Random } from "../../io/mod.ts";
+import { matchSecrets, type PeerPlane, proveSecrets, secretMatchesIn } from "../../peer/mod.ts";
+import type { SecretCheck, SecretComparison, TlsCheck } from "../../protocol/mod.ts";
+import { type ClusterSetup, PEER_KINDS, SECRETS_PROTOCOL } from "../../shard/mod.ts";
+
+type Secrets = Pick<ClusterSetup, "secret" | "otherSecret">;
+
+/** Tries this node's secrets and certificate with the others, before a restart depends on them. */
+export class PeerChecks {
+  readonly #plane: PeerPlane;
+  readonly #secrets: Secrets;
+  readonly #random: Random;
+
+  constructor(plane: PeerPlane, secrets: Secrets, random: Random) {
+    this.#plane = plane;
+    this.#secrets = secrets;
+    this.#random = random;
+  }
+
+  /** Compares the secrets with those of each other node. */
+  async secret(): Promise<SecretCheck> {
+    return { nodes: await Promise.all(this.#plane.nodes.map((id) => this.#compare(id))) };
+  }
+
+  /** Opens a new connection with TLS to each other node. Old ones may have older certificates. */
+  async tls(): Promise<TlsCheck> {
+    const nodes = this.#plane.nodes.map(async (node_id) => {
+      const failure = await this.#plane.tryTls(node_id);
+      return { node_id, problem: failure?.problem ?? null };
+    });
+    return { nodes: await Promise.all(nodes) };
+  }
+
+  /** Replies to a node that compares its secrets with this one's. */
+  handleCall(bytes: Uint8Array): Uint8Array {
+    return matchSecrets(this.#secrets, bytes);
+  }
+
+  async #compare(node_id: number): Promise<SecretComparison> {
+    const plane = this.#plane;
+    const failed = (problem: string) => ({ node_id, problem, secret: null, other_secret: null });
+    const peer = plane.peer(node_id);
+    if (peer === undefined) {
+      const { problem } = plane.report().find(({ nodeId }) => nodeId === node_id) ?? {};
+      return failed(problem?.problem ?? "is not connected");
+    }
+    if (peer.protocol < SECRETS_PROTOCOL) return failed("runs an older release");
+    const proofs = proveSecrets(this.#secrets, this.#random);
+    const reply = await plane.call(node_id, PEER_KINDS.SECRETS, proofs);
+    const [secret, other] = reply instanceof Uint8Array ? secretMatchesIn(reply) : [];
+    if (secret === undefined || other === undefined) return failed("did not reply");
+    const other_secret = this.#secrets.otherSecret === undefined ? null : other;
+    return { node_id, problem: null, secret, other_secret };
+  }
+}
