@@ -21,7 +21,9 @@ import {
   type Operation,
   type PlacementReport,
   type RaftSnapshotTaken,
+  type SecretCheck,
   type SubscriptionList,
+  type TlsCheck,
   type TokenList,
   type UpgradeFinished,
   type WebhookKeyRotated,
@@ -189,6 +191,14 @@ export class NodeClient {
 
   finishUpgrade(): Promise<UpgradeFinished> {
     return this.#unlessOld(this.#act("POST", ADMIN_PATHS.upgrade));
+  }
+
+  checkSecret(): Promise<SecretCheck> {
+    return this.#unlessOld(this.#act("GET", ADMIN_PATHS.checkSecret));
+  }
+
+  checkTls(): Promise<TlsCheck> {
+    return this.#unlessOld(this.#act("GET", ADMIN_PATHS.checkTls));
   }
 
   subscriptions(): Promise<SubscriptionList> {

@@ -2,7 +2,7 @@ import type { Absence, ClusterState } from "../protocol/mod.ts";
 import { CallError, metricsAt, NodeClient } from "./client.ts";
 import { Aborted, CliError, messageOf } from "./errors.ts";
 import type { Manifest } from "./manifest.ts";
-import { formationProblemIn } from "./older_releases.ts";
+import { formationProblemIn, withCauses } from "./older_releases.ts";
 import { inParallel } from "../client/parallel.ts";
 import { pause } from "./time.ts";
 import {
@@ -158,7 +158,7 @@ async function fetchView(node: NodeClient): Promise<NodeView> {
     return { ...view, formation: error.refusal.formation ?? formationProblemIn(error.message) };
   }
   if (id === UNKNOWN_ID || metrics.node_id === id) {
-    return nodeView(metrics.node_id, metrics, undefined, whyNotReady);
+    return nodeView(metrics.node_id, withCauses(metrics), undefined, whyNotReady);
   }
   return nodeView(id, undefined, `node ${metrics.node_id} responds at its address`);
 }

@@ -5,7 +5,7 @@
  * @module
  */
 
-import type { FormationProblem } from "../protocol/mod.ts";
+import type { FormationProblem, LockoutCause, NodeMetrics } from "../protocol/mod.ts";
 
 const UNFORMED = /^.*has not formed yet: /;
 const BACKUP = /--recover latest to begin with the backup of (.*?)(?:, or |$)/;
@@ -14,4 +14,23 @@ const BACKUP = /--recover latest to begin with the backup of (.*?)(?:, or |$)/;
 export function formationProblemIn(message: string): FormationProblem {
   const reason = message.replace(UNFORMED, "");
   return { reason, backup: BACKUP.exec(reason)?.[1] };
+}
+
+/** The first words of a peer's `problem`, by cause. */
+const LOCKOUTS: readonly (readonly [LockoutCause, RegExp])[] = [
+  ["secret", /^has (another|a|no) cluster secret/],
+  ["certificate", /^(has a certificate that|can't be reached: its certificate)/],
+  ["version", /^(speaks versions? |can't read the cluster's data|uses command version)/],
+  ["settings", /^(belongs to |has \d+ Raft groups|uses the cold store)/],
+];
+
+/** The metrics with a `cause` for each peer, which older releases leave out. */
+export function withCauses(metrics: NodeMetrics): NodeMetrics {
+  const { peers } = metrics;
+  if (peers?.nodes === undefined) return metrics;
+  const nodes = Object.entries(peers.nodes).map(([id, peer]) => {
+    const [cause = null] = LOCKOUTS.find(([, words]) => words.test(peer.problem ?? "")) ?? [];
+    return [id, { cause, ...peer }];
+  });
+  return { ...metrics, peers: { ...peers, nodes: Object.fromEntries(nodes) } };
 }

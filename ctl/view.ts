@@ -70,6 +70,19 @@ export function groupIds(view: ClusterView): number[] {
   return Array.from(ids).sort((one, other) => one - other);
 }
 
+/** Nodes that are not in the manifest, although they run or have a group. */
+export function unlistedNodes(view: ClusterView): number[] {
+  const running = view.nodes.flatMap(({ metrics }) => Object.entries(metrics?.peers?.nodes ?? {}))
+    .filter(([, { connected, cause }]) => connected || cause)
+    .map(([id]) => Number(id));
+  const members = groupIds(view).flatMap((id) => {
+    const { voters = [], learners = [] } = leaderOf(view, id)?.group ?? {};
+    return [...voters, ...learners];
+  });
+  return [...new Set([...running, ...members])].filter((id) => nodeOf(view, id) === undefined)
+    .sort((one, other) => one - other);
+}
+
 /** Whether only some of the nodes have each group. */
 export function isPlaced({ metrics }: NodeView): boolean {
   return typeof metrics?.groups_elsewhere === "number";

@@ -1,7 +1,11 @@
 import { named, type NodeMetrics, S3_URL } from "../../protocol/mod.ts";
+import type { Cluster } from "../cluster.ts";
 import type { Context } from "../context.ts";
 import { Aborted } from "../errors.ts";
 import { plural, table } from "../output.ts";
+import { pause } from "../time.ts";
+import { type ClusterView, type NodeView, unlistedNodes, whyAbsent } from "../view.ts";
+import { type Obstacle, obstacleOf, uncheckedNodes } from "./change_checks.ts";
 
 /** Settings that change in several rounds of restarts. */
 export const SETTINGS = ["secret", "tls", "cold-storage"] as const;
@@ -45,24 +49,72 @@ const TLS: readonly Round[] = [
   ["prefer", "require", "remove --cluster-tls-mode"],
 ];
 
-/** Shows where each node is in a change, and the next step. It changes nothing itself. */
+/** A node that has just started needs a moment to connect. */
+const CONNECT_MS_MAX = 3_000;
+const POLL_MS = 500;
+
+/**
+ * Shows where each node is in a change, and the next step. It changes nothing itself.
+ *
+ * @throws {Aborted} if something has to be corrected first
+ */
 export async function change(context: Context, setting: typeof SETTINGS[number]): Promise<void> {
   const { screen } = context;
-  const { nodes } = await (await context.cluster()).view();
-  const reports = nodes.map(({ id, metrics }): Report => {
-    if (metrics === undefined) throw new Aborted(`node ${id} doesn't answer; start it first`);
-    if (!metrics.stages) throw new Aborted(`node ${id} runs an older version; upgrade it first`);
-    return { node_id: id, stages: metrics.stages, cold_move: metrics.cold_move ?? null };
-  });
-  const { state, action, nodes: ids } = nextStep(setting, reports);
+  const { view, reports, obstacle } = await examine(await context.cluster(), setting);
+  const { state, action, nodes: ids } = obstacle ?? nextStep(setting, reports);
   const rows = reports.map((report) => ({ id: report.node_id, stage: stageOf(setting, report) }));
-  await screen.result({ setting, nodes: rows, state, action: action ?? null, restart: ids });
+  const details = obstacle?.details ?? [];
+  const unchecked = setting === "cold-storage" ? [] : uncheckedNodes(view);
+  await screen.result({
+    setting,
+    nodes: rows,
+    state,
+    action: action ?? null,
+    restart: ids,
+    blocked: obstacle !== undefined,
+    details,
+    unchecked,
+  });
   const cells = rows.map(({ id, stage }) => [`${id}`, stage]);
   for (const line of table(["NODE", setting.toUpperCase()], cells)) await screen.line(line);
-  await screen.line(state);
-  if (action === undefined) return;
-  await screen.line(`next: on ${named(ids)}, ${action}`);
-  await screen.line(`then: ursulactl restart --nodes ${ids.join(",")} --restart-cmd …`);
+  await screen.line(state, obstacle && "red");
+  for (const line of details) await screen.line(`  ${line}`);
+  if (unchecked.length > 0) {
+    const line = `the release on ${named(unchecked)} can't check this setting, so a mistake only ` +
+      "shows after a restart; upgrade first if you can";
+    await screen.line(line, "yellow");
+  }
+  if (action !== undefined) {
+    await screen.line(`next: on ${named(ids)}, ${action}`);
+    await screen.line(`then: ursulactl restart --nodes ${ids.join(",")} --restart-cmd …`);
+  }
+  if (obstacle !== undefined) throw new Aborted("correct this first, and then run this again");
+}
+
+async function examine(
+  cluster: Cluster,
+  setting: typeof SETTINGS[number],
+): Promise<{ view: ClusterView; reports: Report[]; obstacle?: Obstacle | undefined }> {
+  for (const endMs = performance.now() + CONNECT_MS_MAX;; await pause(POLL_MS)) {
+    const view = await cluster.view();
+    const reports = view.nodes.map(reportOf);
+    if (setting === "cold-storage") return { view, reports };
+    const unlisted = unlistedNodes(view);
+    if (unlisted.length > 0) {
+      throw new Aborted(`the manifest lacks ${named(unlisted)}; all nodes have to take part`);
+    }
+    const obstacle = await obstacleOf(setting, cluster, view);
+    if (!obstacle?.details?.length || view.atMs > endMs) return { view, reports, obstacle };
+  }
+}
+
+function reportOf(node: NodeView): Report {
+  const { id, metrics, absence } = node;
+  if (metrics === undefined) {
+    throw new Aborted(`${whyAbsent(node)}${absence === "down" ? "; start it first" : ""}`);
+  }
+  if (!metrics.stages) throw new Aborted(`node ${id} runs an older version; upgrade it first`);
+  return { node_id: id, stages: metrics.stages, cold_move: metrics.cold_move ?? null };
 }
 
 function stageOf(setting: typeof SETTINGS[number], { stages, cold_move: move }: Report): string {
