@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { movesOf } from "./operate.ts";
+import { movesOf, setLeaving } from "./operate.ts";
 import type { PlacedNode, PlacementTable } from "./table.ts";
 
 const node = (id: number, absentSinceMs?: number): PlacedNode => ({
@@ -41,4 +41,29 @@ Deno.test("movesOf() says for how long groups have made no progress, and why", (
     { reason: `no progress for 2 m 0 s, because ${reason}`, groups: 2 },
     { reason: "copying to node 4, 0 %", groups: 1 },
   ]);
+});
+
+Deno.test("setLeaving() refuses unless enough nodes remain for all replicas, or a single one", async () => {
+  // Replicas, other active nodes, and whether node 1 can leave.
+  const cases = [[1, 0, false], [3, 0, false], [3, 2, false], [5, 4, false]] as const;
+  const allowed = [[1, 1, true], [3, 1, true], [3, 3, true], [5, 5, true]] as const;
+  for (const [replicas, others, canLeave] of [...cases, ...allowed]) {
+    const active = Array.from({ length: 1 + others }, (_, at) => node(at + 1));
+    // These can't take its groups.
+    const useless: PlacedNode[] = [{ ...node(8), state: "leaving" }, { ...node(9), state: "lost" }];
+    let table: PlacementTable = {
+      ...{ replicas, replaceAfterMs: 1, groups: [[1]] },
+      nodes: [...active, ...useless],
+    };
+    const result = await setLeaving(
+      { change: (change) => Promise.resolve(table = change(table) ?? table) },
+      1,
+      true,
+    );
+    assert.deepEqual(
+      [result, table.nodes[0]?.state],
+      canLeave ? [undefined, "leaving"] : [{ refused: "too_few_nodes" }, "active"],
+      `${replicas} replicas and ${others} other nodes`,
+    );
+  }
 });
