@@ -2,7 +2,9 @@
 
 import assert from "node:assert/strict";
 import { givenPlane } from "../../tests/fixtures/plane.ts";
+import { SimClock } from "../../tests/sim/clock.ts";
 import type { Limits } from "../auth/mod.ts";
+import { BucketSizes } from "./bucket_sizes.ts";
 
 const DOC = "/v1/yjs/demo/docs/doc";
 const OCTETS = { "content-type": "application/octet-stream" };
@@ -126,4 +128,22 @@ Deno.test("a full bucket takes no modules, inputs or streams for dead letters", 
 Deno.test("HEAD doesn't wait for awareness, because it counts as no live read", async () => {
   await using node = await given({ connections: 1 });
   assert.equal(await node.ask("HEAD", `${DOC}?awareness=x&live=long-poll`), 200);
+});
+
+Deno.test("a bucket keeps its limit while its groups can't say how large it is", async () => {
+  const unavailable = () => Promise.resolve({ unavailable: "no_leader" } as const);
+  const silent = () => new Promise<never>(() => {});
+  for (const describe of [unavailable, silent]) {
+    const clock = new SimClock();
+    const sizes = new BucketSizes(clock, { describe });
+    let accepted = 0;
+    for (let write = 0; write < 20; write++) {
+      const reserving = sizes.reserve("demo", 10, 100, clock.monotonicMs());
+      const release = await clock.until(Promise.resolve(reserving));
+      if (release !== undefined) accepted += 10;
+      release?.();
+      await clock.run(2_000);
+    }
+    assert.equal(accepted, 100, describe.name);
+  }
 });
