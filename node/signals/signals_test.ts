@@ -167,6 +167,19 @@ Deno.test("shards without listeners get no signals", async () => {
   await close();
 });
 
+Deno.test("a shard gets signals again when somebody listens after all had left", async () => {
+  const { clock, at, listen, send, close } = given(1, 2);
+  for (const text of ["one", "two", "three"]) {
+    const { heard, stop } = await listen(at(0, 1));
+    await send(at(0), text);
+    await clock.run(10);
+    assert.deepEqual(heard, [text]);
+    stop();
+    await clock.run(10);
+  }
+  await close();
+});
+
 Deno.test("a missing stream is refused at once, and streams are only read once", async () => {
   const { clock, state, at, send, close } = given();
   state.incarnation = undefined;
@@ -299,6 +312,16 @@ Deno.test("signals above the limits are refused", async () => {
   assert.deepEqual(results.at(-1), { refused: "signal_limit" });
   await clock.run(500);
   assert.equal(await send(at(0), "a"), undefined);
+  await close();
+});
+
+Deno.test("a stream that was quiet accepts no more signals at once than any other", async () => {
+  const { clock, at, listen, close } = given(1, 1);
+  await listen(at(0));
+  await clock.run(60_000);
+  const signal = { bytes: new Uint8Array(10 << 10), isText: false };
+  const results = Array.from({ length: 200 }, () => at(0).send(KEY, "typing", signal));
+  assert.equal(results.filter((result) => result === undefined).length, 100);
   await close();
 });
 
