@@ -443,6 +443,19 @@ Deno.test("a fork gets the only copy of messages, for a fold that it has now or 
   assert.equal(log.state.cold.objects.get(110)?.references, 4);
 });
 
+Deno.test("a fork never gets a state that contains messages after its end", () => {
+  for (const isSpare of [false, true]) {
+    const log = withOnlyCopy((log) => log.bindBucket(SETTINGS));
+    if (isSpare) log.bindBucket(undefined);
+    for (const offset of [5, 10]) {
+      const fork = { source: KEY, offset, subOffset: 0 };
+      assert.ok("ok" in log.do(createOf(`demo/${offset}`, { fork })));
+    }
+    if (isSpare) log.bindBucket(SETTINGS);
+    assert.deepEqual([storedOf(log, "demo/5"), storedOf(log, "demo/10")], [undefined, 110]);
+  }
+});
+
 Deno.test("a snapshot can skip the message at which a fold that trims has failed", () => {
   for (const [version, expected] of [[9, "fold_publishes"], [10, "published"]] as const) {
     const log = new Log();

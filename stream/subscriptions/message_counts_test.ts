@@ -39,6 +39,11 @@ function given(streams: number) {
       const acks = [{ key, offset }];
       run({ type: "ack", id: ID, version, generation, end: { as: "done" }, acks });
     },
+    /** Lets workers have an event once more. */
+    retry(key: string, from: number, until: number) {
+      const incarnation = state.streams.get(key)?.incarnation ?? "";
+      run({ type: "retry", id: ID, version, events: [{ key, incarnation, from, until }] });
+    },
     publish(key: string, offset: number) {
       const object = { number: state.cold.nextNumber, term: 1, length: 3 };
       run({ type: "publish", key, offset, contentType: "text/plain", object, digest: "d" });
@@ -60,6 +65,19 @@ Deno.test("messages that wait and that workers have are counted", () => {
   append("jobs/0", [1]);
   append("jobs/1", [1, 1]);
   assert.deepEqual(counts(), [5, 2]);
+});
+
+Deno.test("messages that are processed once more are counted until they are done", () => {
+  const { append, work, retry, counts } = given(1);
+  append("jobs/0", [3, 4, 5]);
+  work("jobs/0", 1, 12);
+  retry("jobs/0", 0, 3);
+  retry("jobs/0", 7, 12);
+  assert.deepEqual(counts(), [2, 0]);
+  work("jobs/0", 2, 3);
+  assert.deepEqual(counts(), [1, 0]);
+  work("jobs/0", 3);
+  assert.deepEqual(counts(), [1, 1]);
 });
 
 Deno.test("of very many streams, only some are counted", () => {
