@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import type { FollowedStream } from "./followed.ts";
+import { formatMatched, formatPlace, hashOf, parsePlaces } from "./places.ts";
 import { StreamSet } from "./stream_set.ts";
 
 Deno.test("find() doesn't go through the named streams for each match", () => {
@@ -14,4 +15,18 @@ Deno.test("find() doesn't go through the named streams for each match", () => {
   for (let at = 0; at < 100; at++) assert.equal(streams.find(`other/${at}`), undefined);
   assert.equal(streams.find("demo/7"), named[7]);
   assert.ok(looks <= 200, `${looks} looks`);
+});
+
+Deno.test("an id has a stream once, at its current place, and not after it was left out", () => {
+  const key = "demo/a";
+  const idAt = (offset: number) => formatMatched([[hashOf(key), `${offset}-mark`]], false);
+  const streams = new StreamSet([], [], parsePlaces(idAt(1)), 1_000);
+  assert.equal(streams.id, idAt(1), "no pattern has found it yet");
+  assert.equal(formatPlace(streams.placeOf(key) ?? assert.fail()), "1-mark");
+  const stream = { key, place: "2-mark" } as FollowedStream; // the only parts that are used
+  streams.add(stream);
+  assert.equal(streams.id, idAt(2));
+  streams.remove(stream);
+  assert.equal(streams.id, "~");
+  assert.equal(streams.placeOf(key), undefined);
 });
