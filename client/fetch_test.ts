@@ -50,3 +50,53 @@ Deno.test("createDurableFetch() leaves the body of an error to its caller", asyn
     assert.equal(await (await ask()).text(), "");
   }
 });
+
+/** A chat whose server answers each question with the question. Each `load()` is a new page. */
+function givenChat() {
+  const questions: string[] = [];
+  const values = new Map<string, string>();
+  const storage = {
+    getItem: (name: string) => values.get(name) ?? null,
+    setItem: (name: string, value: string) => values.set(name, value),
+    removeItem: (name: string) => values.delete(name),
+  };
+  const fetch: typeof globalThis.fetch = async (input, init) => {
+    const request = new Request(input, init);
+    if (request.method === "POST") {
+      const location = `/v1/proxy/${questions.push((await request.json()).text)}?signature=s`;
+      return new Response(null, { status: 201, headers: { location } });
+    }
+    const { pathname, searchParams } = new URL(request.url);
+    const headers = { "stream-next-offset": "1", "stream-closed": "true" };
+    return searchParams.get("offset") === "-1"
+      ? new Response(questions[Number(pathname.split("/").at(-1)) - 1], { headers })
+      : new Response(null, { headers: { ...headers, "upstream-end": "complete" } });
+  };
+  const load = () => {
+    const durable = createDurableFetch("http://one", { fetch, storage });
+    return {
+      ask: (text: string) =>
+        durable("http://app/chat", { method: "POST", body: JSON.stringify({ id: "c", text }) }),
+      resume: () => durable("http://app/chat/c/stream"),
+    };
+  };
+  return { questions, load };
+}
+
+Deno.test("after a reload, only the same question continues the unfinished answer of a chat", async () => {
+  const { questions, load } = givenChat();
+  await load().ask("tea?");
+  await load().ask("tea?");
+  assert.equal(await (await load().ask("coffee?")).text(), "coffee?");
+  assert.deepEqual(questions, ["tea?", "coffee?"]);
+});
+
+Deno.test("a chat continues its newest answer, even if an older one has ended since", async () => {
+  const { load } = givenChat();
+  const page = load();
+  const older = await page.ask("tea?");
+  await page.ask("coffee?");
+  assert.equal(await older.text(), "tea?");
+  assert.equal(await (await load().resume()).text(), "coffee?");
+  assert.equal((await load().resume()).status, 204);
+});

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import type { EventStore } from "@modelcontextprotocol/sdk/server/streamableHttp.js";
 import { createEventStore } from "../../adapters/mcp.ts";
 import { Ursula } from "../../client/mod.ts";
+import { start } from "../http/client.ts";
 import { startServer } from "../server.ts";
 
 const say = (text: string) => ({ jsonrpc: "2.0" as const, method: text });
@@ -58,4 +59,15 @@ Deno.test("an event store refuses a second session", async () => {
     await assert.rejects(shared.storeEvent("b", message), /an event store for each MCP session/);
   }
   assert.equal(await after(shared, first), "refused");
+});
+
+Deno.test("a replayed event has the id that it was stored with, so none comes twice", async () => {
+  await using server = await start();
+  const store = createEventStore(new Ursula(server.url));
+  const stored: string[] = [];
+  for (const text of "1234") stored.push(await store.storeEvent("_GET_stream", say(text)));
+  const [first = "", ...later] = stored;
+  const replayed: string[] = [];
+  await store.replayEventsAfter(first, { send: (id) => Promise.resolve(void replayed.push(id)) });
+  assert.deepEqual(replayed, later);
 });

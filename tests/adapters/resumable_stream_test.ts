@@ -5,6 +5,7 @@ import type { ResumableStreamContext } from "resumable-stream";
 import { createUrsulaAdapter } from "../../adapters/ai_resumable_stream.ts";
 import { createResumableStreamContext } from "../../adapters/resumable_stream.ts";
 import { Ursula } from "../../client/mod.ts";
+import { start } from "../http/client.ts";
 import { startServer } from "../server.ts";
 
 const model = (text: string) => () => ReadableStream.from([text]);
@@ -59,4 +60,14 @@ Deno.test("an answer of ai-resumable-stream continues until somebody stops it", 
   await adapter.requestStop({ streamId: "chat-1" });
   assert.equal(await read(resumed), "Your tea");
   assert.equal(await adapter.resumeStream({ streamId: "chat-1" }), null);
+});
+
+Deno.test("resumableStream() continues an answer that has begun, without its first characters", async () => {
+  await using server = await start();
+  const context = createResumableStreamContext({ ursula: new Ursula(server.url) });
+  const { readable, writable } = new TransformStream<string, string>();
+  const first = await context.resumableStream("tea", () => readable);
+  const again = await context.resumableStream("tea", model("Your coffee"), 5);
+  await ReadableStream.from(["Your tea ", "is ready"]).pipeTo(writable);
+  assert.deepEqual([await read(first), await read(again)], ["Your tea is ready", "tea is ready"]);
 });
