@@ -38,6 +38,8 @@ export interface ErrorDetails {
   readonly maybeApplied?: boolean;
   /** The end of the stream, or where it was cut off. */
   readonly offset?: string | undefined;
+  /** The stream that has refused the request. */
+  readonly incarnation?: string | undefined;
   /** The result for each message of a batch. */
   readonly results?: readonly (Appended | UrsulaError)[] | undefined;
   /** Where a request without a response was sent. */
@@ -70,6 +72,8 @@ export class UrsulaError extends Error {
    * was cut off.
    */
   declare readonly offset: string | undefined;
+  /** The incarnation of the stream that `offset` belongs to, if the response contains it. */
+  declare readonly incarnation: string | undefined;
   /** The results of `appendBatch()` for each message. Messages without a result were not sent. */
   declare readonly results: readonly (Appended | UrsulaError)[] | undefined;
   /** With `unreachable`: where the request was sent. Undefined if it still waited for its token. */

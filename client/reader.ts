@@ -106,9 +106,12 @@ export function createReader<T, S>(
           if (closed || (upToDate && !live)) return;
         } catch (reason) {
           signal?.throwIfAborted();
-          if ((reason as UrsulaError).code === "offset_trimmed") isGone = true;
-          // The connection broke during the response.
-          else if (reason instanceof TypeError) {
+          if ((reason as UrsulaError).code === "offset_trimmed") {
+            isGone = true;
+            // The offset belongs to this stream, so the snapshot must not come from a newer one.
+            if (offset !== "-1") session.incarnation ??= (reason as UrsulaError).incarnation;
+          } else if (reason instanceof TypeError) {
+            // The connection broke during the response.
             await raceWithTimeout(Math.random() * RECONNECT_MS, [], signal);
           } else throw reason;
         }

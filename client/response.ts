@@ -114,6 +114,7 @@ export async function resultOf(
     {
       status,
       offset: received && offsetOf(received) || undefined,
+      incarnation: received?.headers.get("stream-incarnation") ?? undefined,
       maybeApplied: isUnknown && !READS.test(method),
       url: !status && isSent ? url : undefined,
       cause: reason,
