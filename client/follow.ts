@@ -155,7 +155,9 @@ export async function* batchesOf<T, S>(
         isFirst = false;
       }
     } catch (reason) {
-      if (!/stream_not_found|incarnation_mismatch/.test((reason as UrsulaError).code)) throw reason;
+      if (!/stream_(not_found|gone)|incarnation_mismatch/.test((reason as UrsulaError).code)) {
+        throw reason;
+      }
       // If there is another one, the pattern finds it.
       places.delete(name);
       yield { ...NO_STREAM, stream: name };

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
+import { failure } from "../tests/client/answers.ts";
 import { VirtualTime } from "../tests/client/virtual_time.ts";
 import { type ConnectOptions, type FollowOptions, Ursula } from "./mod.ts";
 
@@ -233,4 +234,26 @@ Deno.test("follow() says that a proxy may hold back the response", async () => {
   const ursula = new Ursula("http://one", { fetch: held });
   const first = ursula.follow("chats/*")[Symbol.asyncIterator]().next();
   await time.until(assert.rejects(first, /no response; maybe a proxy holds it back/));
+});
+
+Deno.test("follow() goes on if a stream ends before its snapshot is read", async () => {
+  using time = new VirtualTime();
+  const trimmed = { status: 410, code: "offset_trimmed", message: "gone" };
+  const events = [{ stream: "a/1", error: trimmed }, news("a/2", "2~i", "other")];
+  // The second one is for a stream that still has forks.
+  for (const [status, code] of [[404, "stream_not_found"], [410, "stream_gone"]] as const) {
+    const { ursula } = given((_, path) =>
+      path.endsWith("/bootstrap")
+        ? failure(status, code)
+        : new Response(eventsAfter(null, events), { headers: TYPE })
+    );
+    const found: unknown[] = [];
+    const reading = async () => {
+      for await (const { stream, deleted } of ursula.follow("a/*").batches()) {
+        if (found.push([stream, deleted]) === 2) return;
+      }
+    };
+    await time.until(reading());
+    assert.deepEqual(found, [["a/1", true], ["a/2", false]], code);
+  }
 });
