@@ -52,6 +52,8 @@ const CLAIM_MS_MAX = 15_000;
 const ACK_MS_MAX = 3_000;
 /** Docker ends a process 10 s after it has told it to stop. */
 const GRACE_MS = 8_000;
+/** How many streams a worker remembers that the offset of a claim didn't fit. */
+const MISFITS_MAX = 1_000;
 
 /** What became of a claim. */
 interface Outcome {
@@ -74,6 +76,8 @@ interface WorkerContext {
   readonly requestNext?: () => void;
   /** Called if the server takes a third of the lease to answer. */
   readonly onSlow?: (claim: Claim) => void;
+  /** Whether an offset that is within a message can belong to an earlier stream at this path. */
+  readonly mayBeReplaced?: (stream: string, reason: UrsulaError) => boolean;
 }
 
 /** Calls the handler with the events of a claim, and acknowledges them. See `Wake.process()`. */
@@ -83,7 +87,7 @@ export async function processClaim<T, S>(
   claim: Claim,
   handler: Handler<T, S>,
   { signal, concurrency = 1, output, timeoutMs }: ProcessOptions = {},
-  { over, requestNext, onSlow = () => {} }: WorkerContext = {},
+  { over, requestNext, onSlow = () => {}, mayBeReplaced }: WorkerContext = {},
 ): Promise<Outcome> {
   const offsets = new Map<string, string>();
   let failure: Outcome["failure"];
@@ -143,7 +147,13 @@ export async function processClaim<T, S>(
     async function next(): Promise<Batch<T, S> | undefined> {
       const maxBytes = isSingle ? 1 : undefined;
       const options = { from, incarnation, live: false, signal: stop.signal, maxBytes };
-      for await (const batch of input.open(options).batches()) return batch;
+      try {
+        for await (const batch of input.open(options).batches()) return batch;
+      } catch (reason) {
+        // Claims only have the incarnation if the subscription has `concurrency`.
+        const isUnsure = !incarnation && codeOf(reason).endsWith("offset_not_boundary");
+        if (!isUnsure || !mayBeReplaced?.(stream, reason as UrsulaError)) throw reason;
+      }
     }
 
     if (output) incarnation ??= (await input.info({ signal: stop.signal }))?.incarnation;
@@ -329,6 +339,17 @@ export async function workOn<T, S>(
   let isAsking = false;
   let isConnected = false;
   let isSlow = false;
+  /** Streams, with their incarnations, that a claim's offset didn't fit. */
+  const misfits = new Set<string>();
+
+  /** The next claim has an offset in the new stream. If that doesn't fit either, it is wrong. */
+  function mayBeReplaced(stream: string, { incarnation }: UrsulaError): boolean {
+    const name = `${stream} ${incarnation}`;
+    if (misfits.has(name)) return false;
+    if (misfits.size === MISFITS_MAX) misfits.clear();
+    misfits.add(name);
+    return true;
+  }
 
   /** Repeats an action that fails because of an outage. */
   async function persist(action: () => Promise<void>): Promise<void> {
@@ -406,7 +427,7 @@ export async function workOn<T, S>(
         claim,
         handler,
         { ...options, signal },
-        { over: over.signal, requestNext: ask, onSlow },
+        { over: over.signal, requestNext: ask, onSlow, mayBeReplaced },
       );
       if (isFault) report(failure?.reason);
       const problem = isFault ? refusal : failure;
@@ -446,7 +467,8 @@ export async function workOn<T, S>(
       }
       return true;
     };
-    while (!await ignoreError(FORGOTTEN, listen()));
+    // The reason for stopping can have the same code.
+    while (!await ignoreError(FORGOTTEN, listen()) && !signal.aborted);
   }).catch((reason) => stop.abort(reason));
   await Promise.all(workers);
   forget();

@@ -70,12 +70,15 @@ interface ServerOptions {
   readonly delayMs?: (path: string, body?: { readonly done: boolean }, number?: number) => number;
   /** Whether another worker has taken over. */
   readonly isFenced?: boolean;
+  /** Responds to the read of a stream. */
+  readonly read?: (path: string) => Response;
 }
 
 /** A server with new events in some streams. */
 function serverOf(
   streams: readonly string[],
-  { leaseMs = 30_000, delayMs = () => 0, isFenced = false }: ServerOptions = {},
+  { leaseMs = 30_000, delayMs = () => 0, isFenced = false, read = () => page(1, "2") }:
+    ServerOptions = {},
 ) {
   const waiting = [...streams];
   const acks: Record<string, unknown>[] = [];
@@ -109,7 +112,7 @@ function serverOf(
       await pause(delayMs(pathname));
       return claim ? Response.json(claim) : idle();
     }
-    if (!pathname.endsWith("/ack")) return page(1, "2");
+    if (!pathname.endsWith("/ack")) return read(pathname);
     const body = await request.json();
     acks.push(body);
     const next = body.next ? claimOne() : undefined;
@@ -262,4 +265,23 @@ Deno.test("no signal gets more than ten listeners, however many streams a worker
   }
   // Node warns about more.
   assert.ok(most <= 10, `${most} listeners`);
+});
+
+Deno.test("a worker goes on if a stream is replaced between its claim and its read", async () => {
+  using time = new VirtualTime();
+  // Without the incarnation, the server only notices that the offset doesn't fit.
+  for (const code of ["offset_not_boundary", "offset_beyond_tail"]) {
+    const read = (path: string) => path.endsWith("/a") ? failure(400, code) : page(1, "2");
+    const { subscription } = serverOf(["a", "b"], { read });
+    const stop = new AbortController();
+    await time.until(subscription.work(({ stream }) => stop.abort(stream), stop));
+    assert.equal(stop.signal.reason, "b", code);
+  }
+});
+
+Deno.test("a worker fails if the offset of a subscription stays within a message", async () => {
+  using time = new VirtualTime();
+  const read = () => failure(400, "offset_not_boundary", { "stream-incarnation": "i" });
+  const { subscription } = serverOf(["a", "a"], { read });
+  await assert.rejects(time.until(subscription.work(() => {})), { code: "offset_not_boundary" });
 });
