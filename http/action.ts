@@ -41,8 +41,11 @@ export interface Action<Context> {
   readonly open: "briefly" | "if live" | "long";
   /** Type of request for metrics. */
   readonly operation: number;
-  /** `none` for health checks, and for the end of work that was counted when it began. */
-  readonly limits?: "none";
+  /**
+   * `none` for health checks, and for the end of work that was counted when it began. `items` if it
+   * only carries other requests, each of which is counted.
+   */
+  readonly limits?: "none" | "items";
   /** The precondition that `handle` checks. Writes with any other one are refused. */
   readonly precondition?: Precondition | "ignored";
   /** Another row for some of its requests. Parameters select a whole row, and never lift a guard. */

@@ -13,6 +13,7 @@ import type { Cors } from "./cors.ts";
 import type { Addresses } from "./limits/address.ts";
 import type { Usage } from "./limits/usage.ts";
 import { visibleError } from "./live/event_source.ts";
+import type { ItemRequest } from "./multi_write/mod.ts";
 import { type HeaderMap, type Reply, respondError, respondFailure } from "./reply.ts";
 import type { HttpRequest } from "./request.ts";
 import { NO_FIELDS, type WriteFields } from "./streams/write_request.ts";
@@ -51,6 +52,7 @@ export const OPERATIONS = [
   "state",
   "signal",
   "proxy",
+  "multi_write",
 ] as const;
 
 /** Number of each type: its position in {@linkcode OPERATIONS}. */
@@ -129,6 +131,8 @@ export interface ExchangeServices {
   readonly retryMs: () => number;
   /** Gets unexpected errors. */
   readonly onError: (reason: unknown) => void;
+  /** See {@linkcode Exchange.serveItem}. */
+  readonly serveItem: (outer: Exchange, item: ItemRequest, done: (reply: Reply) => void) => void;
 }
 
 /** A request and its response. */
@@ -142,6 +146,8 @@ export class Exchange {
   credentials: Credentials | undefined;
   /** Whether the URL contains a token, which everybody could use who sees it. */
   hasSecretUrl = false;
+  /** Whether it is a part of a multi-write, whose response has the common headers. */
+  isItem = false;
   /** Headers for any response to this request, which pages can always read then. */
   extraHeaders: HeaderMap | undefined;
   /** Type of request for metrics, one of {@linkcode OPERATION}. */
@@ -174,18 +180,11 @@ export class Exchange {
 
   /** Sends a response, with the common headers. */
   reply(reply: Reply): void {
-    const { method, operation, request } = this;
+    const { operation, request } = this;
     const { status, headers } = reply;
     if (this.span !== undefined) endSpan(this.span, reply);
-    headers["x-content-type-options"] = "nosniff";
-    headers["cross-origin-resource-policy"] = "cross-origin";
-    if (this.hasSecretUrl) keepSecret(headers);
-    const { clock, cors, traffic } = this.#services;
-    // Responses to `POST` are never cached, so only web pages need these headers.
-    const isForPage = method !== "POST" || this.extraHeaders !== undefined ||
-      request.headers.get("origin") !== null;
-    if (isForPage) cors.admit(request, headers);
-    if (this.extraHeaders !== undefined) Object.assign(headers, this.extraHeaders);
+    if (!this.isItem) this.#addCommonHeaders(headers);
+    const { clock, traffic } = this.#services;
     const nowMs = clock.monotonicMs();
     traffic.record(operation, status, nowMs - this.startMs);
     if (this.usage !== undefined) reply = this.#countForSender(this.usage, reply, nowMs);
@@ -194,6 +193,23 @@ export class Exchange {
     const shown = operation === OPERATION.sse ? visibleError(request, reply, retryMs()) : reply;
     const isYjsError = shown === reply && isForDocument(request.url);
     this.#resolve(this.#prepareBody(isYjsError ? documentError(reply) : shown));
+  }
+
+  #addCommonHeaders(headers: HeaderMap): void {
+    const { method, request } = this;
+    headers["x-content-type-options"] = "nosniff";
+    headers["cross-origin-resource-policy"] = "cross-origin";
+    if (this.hasSecretUrl) keepSecret(headers);
+    // Responses to `POST` are never cached, so only web pages need these headers.
+    const isForPage = method !== "POST" || this.extraHeaders !== undefined ||
+      request.headers.get("origin") !== null;
+    if (isForPage) this.#services.cors.admit(request, headers);
+    if (this.extraHeaders !== undefined) Object.assign(headers, this.extraHeaders);
+  }
+
+  /** Handles a request that this one carries, as if its sender had sent it alone. Never throws. */
+  serveItem(item: ItemRequest, done: (reply: Reply) => void): void {
+    this.#services.serveItem(this, item, done);
   }
 
   /** The sender of the request, for logs. */

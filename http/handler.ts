@@ -9,10 +9,12 @@ import {
   RETRY_AFTER,
   type Route,
 } from "../protocol/mod.ts";
+import type { Credentials } from "./auth/mod.ts";
 import { consolePath } from "./console/mod.ts";
 import { Cors } from "./cors.ts";
 import { Exchange, type ExchangeServices, OPERATION } from "./exchange.ts";
 import { guard, operationOf } from "./guards.ts";
+import { refuseItem } from "./multi_write/mod.ts";
 import type { HttpContext } from "./plane_context.ts";
 import { type Reply, respond, respondError, RETRY_AFTER_SECONDS } from "./reply.ts";
 import type { HttpRequest } from "./request.ts";
@@ -55,7 +57,25 @@ export function createHandler(
     addresses: limiter?.addresses,
     retryMs,
     onError,
+    serveItem(outer, item, done) {
+      const exchange = begin(item, item.method, done, outer.arrival);
+      exchange.isItem = true;
+      try {
+        dispatch(context, routes, exchange, item.path, 0, outer.credentials);
+      } catch (reason) {
+        exchange.fail(reason);
+      }
+    },
   };
+  const begin = (
+    request: HttpRequest,
+    method: string,
+    done: (reply: Reply) => void,
+    at?: Arrival,
+  ) =>
+    log === undefined
+      ? new Exchange(services, request, method, done, at)
+      : new LoggedExchange(services, request, method, done, log, at);
   const routes = new RouteCache(
     settings.proxyAllow !== undefined && settings.proxyAllow.length > 0,
   );
@@ -71,13 +91,12 @@ export function createHandler(
       return Promise.resolve(overloaded);
     }
     return new Promise((resolve) => {
-      const exchange = log === undefined
-        ? new Exchange(services, request, method, resolve, arrival)
-        : new LoggedExchange(services, request, method, resolve, log, arrival);
+      const exchange = begin(request, method, resolve, arrival);
       try {
-        if (isRefused) exchange.reply(respondError("overloaded"));
-        else if (method === "OPTIONS") preflight(cors, exchange);
-        else dispatch(context, routes, exchange);
+        if (isRefused) return exchange.reply(respondError("overloaded"));
+        if (method === "OPTIONS") return preflight(cors, exchange);
+        const { url } = request;
+        dispatch(context, routes, exchange, url, url.indexOf("/", SCHEME_LENGTH + 1));
       } catch (reason) {
         exchange.fail(reason);
       }
@@ -106,9 +125,19 @@ function preflight(cors: Cors, exchange: Exchange): void {
   exchange.reply(respond(204, cors.preflight(asked)));
 }
 
-function dispatch(context: HttpContext, routes: RouteCache, exchange: Exchange): void {
-  const { url } = exchange.request;
-  const pathStart = url.indexOf("/", SCHEME_LENGTH + 1);
+/**
+ * Finds the row of a request, and leads it to its handler.
+ *
+ * @param sender who has sent it, if its token was checked already
+ */
+function dispatch(
+  context: HttpContext,
+  routes: RouteCache,
+  exchange: Exchange,
+  url: string,
+  pathStart: number,
+  sender?: Credentials,
+): void {
   let pathEnd = url.indexOf("?", pathStart);
   let query: Query = EMPTY_QUERY;
   if (pathEnd < 0) {
@@ -127,11 +156,13 @@ function dispatch(context: HttpContext, routes: RouteCache, exchange: Exchange):
     const message = route === "not_found" && path.startsWith(ADMIN_PREFIX) ? NO_ADMIN : undefined;
     return exchange.reply(respondError(route, {}, { message }));
   }
+  const refusal = exchange.isItem ? refuseItem(exchange.request, route) : undefined;
+  if (refusal !== undefined) return exchange.reply(refusal);
   const action = actionOf(route, exchange.method) ?? unsupported(route, exchange.method);
   if (context.tracer !== undefined) {
     trace(context.tracer, context, exchange, route, operationOf(action, query.live));
   }
-  guard(context, exchange, route, query, action);
+  guard(context, exchange, route, query, action, sender);
 }
 
 const APPENDS: readonly number[] = [OPERATION.append, OPERATION.append_batch];

@@ -21,6 +21,7 @@ import { FOLD_ROUTES } from "./folds/mod.ts";
 import { needsFor } from "./guards.ts";
 import { LIVE_ROUTES } from "./live/mod.ts";
 import { METRICS_ROUTES } from "./metrics/routes.ts";
+import { MULTI_WRITE_ROUTES } from "./multi_write/mod.ts";
 import type { HttpContext } from "./plane_context.ts";
 import { PROXY_ROUTES } from "./proxy/mod.ts";
 import { respondError } from "./reply.ts";
@@ -33,6 +34,7 @@ import { YJS_ROUTES } from "./yjs/mod.ts";
 /** All routes for clients, by pattern, in the order of the documentation. */
 export const ROUTES: Routes<HttpContext> = joinRoutes<HttpContext>([
   STREAM_ROUTES,
+  MULTI_WRITE_ROUTES,
   FOLD_ROUTES,
   SIGNAL_ROUTES,
   YJS_ROUTES,

@@ -116,6 +116,8 @@ export class BodyReader {
    * not throw.
    */
   readThen(request: HttpRequest, limit: number, done: OnBody): void {
+    const { arrived } = request;
+    if (arrived !== undefined) return done(arrived.length > limit ? "payload_too_large" : arrived);
     const announced = request.headers.get("content-length");
     const length = announced === null ? undefined : parseDecimal(announced);
     if (length === undefined) {

@@ -1,0 +1,101 @@
+/**
+ * Makes an item look like a request that has come by itself.
+ *
+ * @module
+ */
+
+import { PRODUCER_ID, type Route } from "../../protocol/mod.ts";
+import { type Reply, respondError } from "../reply.ts";
+import type { HttpHeaders, HttpRequest } from "../request.ts";
+import { type Item, ITEM_HEADER } from "./request.ts";
+
+/** Headers of a multi-write about its own body or response. */
+const NOT_INHERITED = /^(?:content-|accept|prefer$|transfer-encoding$)/;
+
+/** What all items take from their multi-write: who has sent it, from where, and to which host. */
+export class Envelope {
+  readonly request: HttpRequest;
+  /** Most names are asked for by each item. */
+  readonly #values = new Map<string, string | null>();
+
+  constructor(request: HttpRequest) {
+    this.request = request;
+  }
+
+  /** Returns a header that the items inherit. */
+  get(name: string): string | null {
+    let value = this.#values.get(name);
+    if (value === undefined) {
+      const isInherited = !ITEM_HEADER.test(name) && !NOT_INHERITED.test(name);
+      this.#values.set(name, value = isInherited ? this.request.headers.get(name) : null);
+    }
+    return value;
+  }
+}
+
+/** An item as a request, and as its own headers, which saves an object. */
+export class ItemRequest implements HttpRequest, HttpHeaders {
+  readonly method: string;
+  /** With the query. */
+  readonly path: string;
+  readonly arrived: Uint8Array;
+  readonly #headers: Item["headers"];
+  readonly #envelope: Envelope;
+
+  constructor({ method, path, headers, body }: Item, envelope: Envelope) {
+    this.method = method;
+    this.path = path;
+    this.arrived = body;
+    this.#headers = headers;
+    this.#envelope = envelope;
+  }
+
+  get url(): string {
+    const { url } = this.#envelope.request;
+    return url.slice(0, url.indexOf("/", url.indexOf("//") + 2)) + this.path;
+  }
+
+  get headers(): HttpHeaders {
+    return this;
+  }
+
+  get signal(): AbortSignal {
+    return this.#envelope.request.signal;
+  }
+
+  get body(): HttpRequest["body"] {
+    return ReadableStream.from([this.arrived.slice()]);
+  }
+
+  bytes(): Promise<Uint8Array<ArrayBuffer>> {
+    return Promise.resolve(this.arrived as Uint8Array<ArrayBuffer>);
+  }
+
+  get(name: string): string | null {
+    if (name === "content-length") return String(this.arrived.length);
+    return this.#headers[name] ?? this.#envelope.get(name);
+  }
+
+  has(name: string): boolean {
+    return this.get(name) !== null;
+  }
+
+  keys(): ReturnType<HttpHeaders["keys"]> {
+    const inherited = this.#envelope.request.headers.keys();
+    const names = new Set([...Object.keys(this.#headers), "content-length", ...inherited]);
+    return names.values().filter((name) => this.has(name));
+  }
+}
+
+/** Refuses an item whose response could be long, or stay open. */
+export function refuseItem(
+  { method, headers }: HttpRequest,
+  { pattern }: Route,
+): Reply | undefined {
+  if (pattern === "/{bucket}/{stream}") return undefined;
+  const isBatch = pattern === "/{bucket}/{stream}/append-batch" && method === "POST";
+  if (isBatch && headers.has(PRODUCER_ID)) return undefined;
+  const message = "the path of an item must be that of a stream, or of a batch with a producer: " +
+    "send this request by itself";
+  return respondError("bad_request", {}, { message });
+}

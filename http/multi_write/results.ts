@@ -1,0 +1,94 @@
+import type { Timer } from "../../io/mod.ts";
+import { CACHE_CONTROL, CONTENT_TYPE } from "../../protocol/mod.ts";
+import type { SharedContext } from "../context.ts";
+import type { Exchange } from "../exchange.ts";
+import { type HeaderMap, NO_TRANSFORM, type Reply, respond } from "../reply.ts";
+import type { Piece } from "../transport/outgoing.ts";
+
+/**
+ * How long a result waits for the others. Usually they all come within this time, and a response in one
+ * piece is less work on both sides.
+ */
+export const PATIENCE_MS = 20;
+/** About what the result of an item takes in memory. */
+const RESULT_BYTES = 256;
+
+const encoder = new TextEncoder();
+
+/** The response to a multi-write: a line of JSON for each item, in the order in which they end. */
+export class Results {
+  readonly #context: Pick<SharedContext, "clock" | "outgoing">;
+  readonly #exchange: Pick<Exchange, "reply">;
+  readonly #count: number;
+  #left: number;
+  /** Lines that weren't sent yet, and whether they have waited long enough. */
+  #lines = "";
+  #isDue = false;
+  #timer: Timer | undefined;
+  #hasBegun = false;
+  /** Set while the client waits for the next piece. */
+  #give: ((piece: Piece) => void) | undefined;
+
+  constructor(
+    context: Pick<SharedContext, "clock" | "outgoing">,
+    exchange: Pick<Exchange, "reply">,
+    count: number,
+  ) {
+    this.#context = context;
+    this.#exchange = exchange;
+    this.#count = this.#left = count;
+  }
+
+  /** Whether all items have their result. */
+  get isComplete(): boolean {
+    return this.#left === 0;
+  }
+
+  /** Adds the response to an item. Only errors have a body, which is a text. */
+  add(item: number, { status, headers, body }: Reply): void {
+    const text = typeof body === "string" ? body : undefined;
+    this.#lines += `${JSON.stringify({ item, status, headers, body: text })}\n`;
+    if (--this.#left === 0) return this.#send();
+    this.#timer ??= this.#context.clock.setTimer(PATIENCE_MS, () => this.#send());
+  }
+
+  #send(): void {
+    this.#timer?.cancel();
+    this.#timer = undefined;
+    this.#isDue = true;
+    if (this.#hasBegun) return this.#offer();
+    this.#hasBegun = true;
+    const headers: HeaderMap = {
+      [CONTENT_TYPE]: "application/x-ndjson",
+      [CACHE_CONTROL]: `no-store, ${NO_TRANSFORM}`,
+    };
+    if (this.isComplete) return this.#exchange.reply(respond(200, headers, this.#take().piece));
+    // Otherwise, nginx would wait for the last result.
+    headers["x-accel-buffering"] = "no";
+    const body = this.#context.outgoing.stream(
+      this.#count * RESULT_BYTES,
+      () =>
+        new Promise((resolve) => {
+          this.#give = resolve;
+          this.#offer();
+        }),
+    );
+    this.#exchange.reply(respond(200, headers, body));
+  }
+
+  #offer(): void {
+    const give = this.#give;
+    if (give === undefined || !this.#isDue) return;
+    this.#give = undefined;
+    give(this.#take());
+  }
+
+  #take(): Piece {
+    const piece = encoder.encode(this.#lines);
+    this.#timer?.cancel();
+    this.#timer = undefined;
+    this.#lines = "";
+    this.#isDue = false;
+    return { piece, isLast: this.isComplete };
+  }
+}

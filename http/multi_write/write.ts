@@ -1,0 +1,65 @@
+import { TimeSlices } from "../../shard/mod.ts";
+import type { SharedContext } from "../context.ts";
+import type { Exchange } from "../exchange.ts";
+import { type Reply, type RequestProblem, respondBodyError, respondError } from "../reply.ts";
+import { Envelope, ItemRequest } from "./item.ts";
+import { type Item, parseItems } from "./request.ts";
+import { Results } from "./results.ts";
+
+/** Maximum size of a multi-write. Long messages gain nothing from one. */
+export const BODY_BYTES_MAX: number = 1024 * 1024;
+/** Items that begin between two looks at the clock. */
+const ITEMS_PER_LOOK = 32;
+
+const MISPLACED: RequestProblem = {
+  error: "invalid_header",
+  message: "Stream-* and Producer-* headers belong to one stream: send them in its item",
+};
+const TOO_LARGE = `a multi-write can have up to ${BODY_BYTES_MAX} bytes: send fewer items in ` +
+  "each, and long messages by themselves";
+
+/** POST /__ursula/writes. */
+export function multiWrite(context: SharedContext, exchange: Exchange): void {
+  const { closed, producerId, streamSeq, incarnation, input } = exchange.fields;
+  if ((closed ?? producerId ?? streamSeq ?? incarnation ?? input) !== undefined) {
+    return refuse(context, exchange, respondError(MISPLACED.error, {}, MISPLACED));
+  }
+  context.bodies.readThen(exchange.request, BODY_BYTES_MAX, (bytes) => {
+    if (bytes === "payload_too_large") {
+      const reply = respondError(bytes, { "connection": "close" }, { message: TOO_LARGE });
+      return refuse(context, exchange, reply);
+    }
+    if (typeof bytes === "string") return exchange.reply(respondBodyError(bytes, BODY_BYTES_MAX));
+    const items = parseItems(bytes);
+    if ("error" in items) return refuse(context, exchange, respondError(items.error, {}, items));
+    void serveItems(context, exchange, items, bytes.length);
+  });
+}
+
+/** Limits count items. A request without any valid ones counts itself, or it would be free work. */
+function refuse({ limiter }: SharedContext, exchange: Exchange, reply: Reply): void {
+  if (limiter?.concerns(exchange) !== true) return exchange.reply(reply);
+  limiter.admit(exchange, { isRefused: true }, () => exchange.reply(reply));
+}
+
+/** Never rejects: each item has its own errors. */
+async function serveItems(
+  context: SharedContext,
+  exchange: Exchange,
+  items: readonly Item[],
+  bodyBytes: number,
+): Promise<void> {
+  const { bodies, clock } = context;
+  const envelope = new Envelope(exchange.request);
+  const results = new Results(context, exchange, items.length);
+  const slices = new TimeSlices(clock);
+  // Any item that waits keeps the whole body in memory.
+  bodies.bytesInFlight += bodyBytes;
+  for (let at = 0; at < items.length; at++) {
+    if (at > 0 && at % ITEMS_PER_LOOK === 0 && slices.isOver) await slices.rest();
+    exchange.serveItem(new ItemRequest(items[at] as Item, envelope), (reply) => {
+      results.add(at, reply);
+      if (results.isComplete) bodies.bytesInFlight -= bodyBytes;
+    });
+  }
+}
