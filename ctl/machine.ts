@@ -55,7 +55,7 @@ export interface Machine {
    */
   shell(command: string): Promise<number>;
   /** Calls `listener` on SIGINT and SIGTERM, which then no longer end the process. */
-  onInterrupt(listener: () => void): () => void;
+  onInterrupt(listener: (signal?: "SIGINT" | "SIGTERM") => void): () => void;
   /** Ends the program at once. */
   exit(code: number): void;
 }

@@ -1,11 +1,16 @@
+import { duration } from "../protocol/mod.ts";
 import type { Machine } from "./machine.ts";
 
-export { duration } from "../protocol/mod.ts";
+export { duration };
 
 /** Show no progress before this time. */
 const PROGRESS_AFTER_MS = 1_000;
 /** Update the progress no more often than this. */
 const PROGRESS_EVERY_MS = 100;
+
+/** Without a terminal, a long command prints its progress as a line this often. */
+const LINE_EVERY_MS = 10_000;
+const REPEAT_MS = 1_000;
 
 const encoder = new TextEncoder();
 
@@ -23,6 +28,8 @@ export class Screen {
   readonly #startedMs = performance.now();
   #progressMs = -Infinity;
   #progressShown = false;
+  /** The latest progress, even if it wasn't shown. */
+  #progress = "waiting for the nodes";
   /** Keeps concurrent lines apart. */
   #writing: Promise<void> = Promise.resolve();
 
@@ -49,6 +56,7 @@ export class Screen {
 
   /** Shows the progress in a line that is overwritten, if standard error is a terminal. */
   progress(text: string): void {
+    this.#progress = text;
     const { stderr } = this.#machine;
     const nowMs = performance.now();
     if (!stderr.isTerminal || nowMs - this.#startedMs < PROGRESS_AFTER_MS) return;
@@ -56,6 +64,20 @@ export class Screen {
     this.#progressMs = nowMs;
     this.#progressShown = true;
     this.#write(`\r\x1b[K${printable(text).slice(0, Math.max(1, stderr.columns - 1))}`);
+  }
+
+  /**
+   * Shows the latest progress again and again, also while a request takes long, and also without a
+   * terminal. Returns the function that ends this.
+   */
+  repeatProgress(): () => void {
+    const { isTerminal } = this.#machine.stderr;
+    const timer = setInterval(() => {
+      if (isTerminal) return this.progress(this.#progress);
+      const after = duration(performance.now() - this.#startedMs);
+      this.#write(`after ${after}: ${printable(this.#progress)}\n`);
+    }, isTerminal ? REPEAT_MS : LINE_EVERY_MS);
+    return () => clearInterval(timer);
   }
 
   /** Removes the progress line, and waits until everything is written. */

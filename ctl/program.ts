@@ -2,6 +2,7 @@ import { Argument, Command, CommanderError, Option } from "commander";
 import manifest from "../deno.json" with { type: "json" };
 import { type CommonOptions, Context } from "./context.ts";
 import { BrokenPipe, CliError, messageOf } from "./errors.ts";
+import { long } from "./long_command.ts";
 import type { Machine } from "./machine.ts";
 import {
   checkSince,
@@ -141,11 +142,8 @@ export function buildProgram(
       "groups that each node must have (default: the highest number on any node)",
     )
       .argParser(parseCount),
-    flag("--timeout <s>", "give up after this time").argParser(parseDuration).default(
-      60_000,
-      "60s",
-    ),
-  ], waitReady);
+    PROGRESS_TIMEOUT(60),
+  ], long(waitReady, UNCHANGED));
   verb(
     "check-url <url>",
     "check whether proxies let everything through that programs need",
@@ -155,16 +153,25 @@ export function buildProgram(
     ],
     checkUrl,
   );
-  verb("drain", "hand a node's leaderships to other nodes, and keep them there", [
-    NODE,
-    DRY_RUN,
-  ], drain);
+  verb(
+    "drain",
+    "hand a node's leaderships to other nodes, and keep them there",
+    [
+      NODE,
+      DRY_RUN,
+    ],
+    long(
+      drain,
+      ({ nodeOptions }, { node }) =>
+        `node ${node} may be drained; to end that, run: ursulactl undrain --node ${node} ${nodeOptions}`,
+    ),
+  );
   verb("undrain", "let a drained node lead groups again", [NODE, DRY_RUN], undrain);
   verb("wait", "wait until a node votes in every group and has caught up", [
     NODE,
     LAG_TOLERANCE(100),
     PROGRESS_TIMEOUT(60),
-  ], wait);
+  ], long(wait, UNCHANGED));
   verb("restart", "restart the nodes one at a time, without downtime", [
     flag(
       "--restart-cmd <cmd>",
@@ -178,10 +185,19 @@ export function buildProgram(
     PROGRESS_TIMEOUT(300),
     DRY_RUN,
   ], restart);
-  verb("upgrade", "show which version each node runs, and whether the upgrade is finished", [
-    flag("--finish", "use new data formats, which ends the way back to older versions"),
-    DRY_RUN,
-  ], upgrade);
+  verb(
+    "upgrade",
+    "show which version each node runs, and whether the upgrade is finished",
+    [
+      flag("--finish", "use new data formats, which ends the way back to older versions"),
+      DRY_RUN,
+    ],
+    long(
+      upgrade,
+      ({ nodeOptions }) =>
+        `to see whether the upgrade is finished, run: ursulactl upgrade ${nodeOptions}`,
+    ),
+  );
   verb("change", "show the next step to change the secret, tls or cold-storage without a stop", [
     new Argument("<setting>").choices(SETTINGS),
   ], change);
@@ -189,24 +205,38 @@ export function buildProgram(
     NODE,
     PROGRESS_TIMEOUT(300),
     DRY_RUN,
-  ], replaceNode);
+  ], long(replaceNode, UNFINISHED));
   verb("nodes", "show which nodes have how many groups", [], nodes);
-  verb("remove-node", "move a node's groups to other nodes, so that it can be removed", [
-    NODE,
-    flag("--undo", "keep the node after all"),
-    PROGRESS_TIMEOUT(300),
-    DRY_RUN,
-  ], removeNode);
+  verb(
+    "remove-node",
+    "move a node's groups to other nodes, so that it can be removed",
+    [
+      NODE,
+      flag("--undo", "keep the node after all"),
+      PROGRESS_TIMEOUT(300),
+      DRY_RUN,
+    ],
+    long(
+      removeNode,
+      () =>
+        "the groups keep moving; run this again to wait for them, or with --undo to keep the node",
+    ),
+  );
   verb("replicas", "set how many nodes have each group", [
     new Argument("<count>", "3 survive the loss of one node, 5 of two").argParser(parsePositive),
     DRY_RUN,
   ], replicas);
-  verb("transfer", "make a node the leader of groups", [NODE, ...GROUPS, DRY_RUN], transfer);
+  verb(
+    "transfer",
+    "make a node the leader of groups",
+    [NODE, ...GROUPS, DRY_RUN],
+    long(transfer, UNFINISHED),
+  );
   verb("add-learner", "add a node to groups as a replica that does not vote", [
     NODE,
     ...GROUPS,
     DRY_RUN,
-  ], addLearner);
+  ], long(addLearner, UNFINISHED));
   verb("set-voters", "set which nodes vote, in all groups or only in some", [
     flag("--voters <ids>", "ids of all nodes that are to vote, such as 1,2,3").argParser(
       parseNodeIds,
@@ -214,17 +244,22 @@ export function buildProgram(
     flag("--group <g>", "change only this group; repeatable").argParser(parseGroups),
     PROGRESS_TIMEOUT(300),
     DRY_RUN,
-  ], setVoters);
-  verb("snapshot", "take Raft snapshots now", [ONE_NODE, ...GROUPS, DRY_RUN], snapshot);
+  ], long(setVoters, UNFINISHED));
+  verb(
+    "snapshot",
+    "take Raft snapshots now",
+    [ONE_NODE, ...GROUPS, DRY_RUN],
+    long(snapshot, UNFINISHED),
+  );
   verb("purge", "delete log entries that a Raft snapshot already covers", [
     ONE_NODE,
     ...GROUPS,
     DRY_RUN,
-  ], purge);
+  ], long(purge, UNFINISHED));
   verb("flush-cold [streams...]", "move stream data from memory to cold storage now", [
     flag("--all", "all streams in all buckets"),
     DRY_RUN,
-  ], flushCold);
+  ], long(flushCold, UNFINISHED));
   verb("backup", "make a backup now and keep it; or list, verify or delete earlier ones", [
     new Argument("[action]", "what to do instead of making a backup").choices(BACKUP_ACTIONS),
     new Argument(
@@ -320,7 +355,7 @@ export function buildProgram(
     [
       flag("--yes", "delete them; without this, only show what would be deleted"),
     ],
-    rm,
+    long(rm, UNFINISHED),
   );
   return program;
 }
@@ -328,6 +363,10 @@ export function buildProgram(
 function flag(flags: string, description: string): Option {
   return new Option(flags, description);
 }
+
+/** What to say when a command is interrupted. */
+const UNCHANGED = () => "nothing was changed";
+const UNFINISHED = () => "a part may be done; run this again to finish the rest";
 
 const NODE = flag("--node <n>", "the node's id").argParser(parseNodeId).makeOptionMandatory();
 const ONE_NODE = flag("--node <n>", "only on this node (default: on every node)").argParser(

@@ -9,7 +9,7 @@ import {
   leaderships,
   nodeOf,
   type NodeView,
-  progressFiguresOf,
+  progressOf,
 } from "./view.ts";
 
 /** Options of a {@linkcode RollingRestart}. */
@@ -71,6 +71,8 @@ export class RollingRestart {
   #unhealthyDeadline = new ProgressDeadline(UNHEALTHY_MS_MAX);
   /** Why the restart stops, once the node is undrained. */
   #reason: string | undefined;
+  /** Groups in which the node had no vote before its restart, so that it needs none afterwards. */
+  #learns: readonly number[] = [];
   #ranMs = 0;
   #failedWith = 0;
   /** The leader of each group, and since when. */
@@ -154,8 +156,8 @@ export class RollingRestart {
     const problem = whyUnsafeToStop(view, id, this.#options.lagMax) ??
       // If a node fails during the restart, the others may fail for the same reason.
       (isHidden || (isDown && !this.#down.includes(id)) ? nodeProblem(view, id) : undefined);
-    if (problem === undefined) return isDown ? this.#run(id) : this.#enter("drain");
-    const isOver = this.#deadline.isOver(view.atMs, view.nodes.flatMap(catchUpFigures));
+    if (problem === undefined) return isDown ? this.#run(view, id) : this.#enter("drain");
+    const isOver = this.#deadline.isOver(view.atMs, progressOf(view));
     // A group without a leader hides the real problem for a moment.
     const moves = this.#isMoving(view);
     if (isOver && !moves) return this.#end(problem);
@@ -175,7 +177,7 @@ export class RollingRestart {
     }
     this.#unhealthyDeadline = new ProgressDeadline(UNHEALTHY_MS_MAX);
     const led = leaderships(node);
-    if (isDraining(node) && led === 0 && isFollowed(view, id)) return this.#run(id);
+    if (isDraining(node) && led === 0 && isFollowed(view, id)) return this.#run(view, id);
     if (this.#deadline.isOver(view.atMs, [-led])) {
       return this.#giveUp(`node ${id} still leads ${plural(led, "group")}`);
     }
@@ -186,7 +188,10 @@ export class RollingRestart {
     };
   }
 
-  #run(id: number): Step {
+  #run(view: ClusterView, id: number): Step {
+    this.#learns = groupIds(view).filter((group) =>
+      leaderOf(view, group)?.group.learners.includes(id)
+    );
     this.#enter("back");
     return { act: "run", node: id, why: `restarting node ${id}` };
   }
@@ -203,9 +208,9 @@ export class RollingRestart {
     const isOld = uptimeMs !== undefined && uptimeMs > view.atMs - this.#ranMs + UPTIME_ERROR_MS;
     const problem = isOld
       ? `node ${id} has not restarted yet`
-      : whyUnhealthy(view, id, this.#options.lagMax);
+      : whyUnhealthy(view, id, this.#options.lagMax, this.#learns);
     if (problem === undefined) return this.#enter("settle");
-    if (this.#deadline.isOver(view.atMs, isOld ? [0] : progressFiguresOf(node))) {
+    if (this.#deadline.isOver(view.atMs, isOld ? [] : progressOf(view, [id]))) {
       return this.#giveUp(problem);
     }
     return { act: "poll", why: `waiting for node ${id}: ${problem}` };
@@ -286,10 +291,4 @@ function isFollowed(view: ClusterView, id: number): boolean {
     const led = leaderOf(view, group);
     return led !== undefined && led.node.id !== id;
   });
-}
-
-/** Figures that grow while a node catches up. */
-function catchUpFigures(node: NodeView): number[] {
-  const [responds = 0, votes = 0, caughtUp = 0, _applied, lacking = 0] = progressFiguresOf(node);
-  return [responds, votes, caughtUp, lacking];
 }

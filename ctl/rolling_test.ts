@@ -274,3 +274,16 @@ Deno.test("RollingRestart never stops a node that a group needs, whichever nodes
     },
   ));
 });
+
+Deno.test("RollingRestart waits for a node's vote only if it had one before", () => {
+  const cluster = new GivenCluster(4, 3);
+  [cluster.voters, cluster.learners] = [[1, 2, 3], [4]];
+  assert.equal(cluster.follow(rolling([4])).at(-1), "end: done");
+
+  [cluster.voters, cluster.learners] = [[1, 2, 3, 4], []];
+  cluster.run = (node) => {
+    [cluster.voters, cluster.learners] = [[1, 2, 3], [4]];
+    return cluster.restart(node);
+  };
+  assert.equal(cluster.follow(rolling([4])).at(-1), "end: node 4 does not vote in group 0 yet");
+});

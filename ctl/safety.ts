@@ -44,8 +44,15 @@ export function whyUnsafeToStop(
 /**
  * Why the node is not a healthy member: it doesn't respond, isn't ready, doesn't vote where it
  * should, or is more than `lagMax` log entries behind in a group.
+ *
+ * @param learns groups in which it needs no vote
  */
-export function whyUnhealthy(view: ClusterView, id: number, lagMax: number): string | undefined {
+export function whyUnhealthy(
+  view: ClusterView,
+  id: number,
+  lagMax: number,
+  learns: readonly number[] = [],
+): string | undefined {
   const node = nodeOf(view, id);
   const problem = nodeProblem(view, id);
   if (node === undefined || problem !== undefined) return problem;
@@ -54,7 +61,7 @@ export function whyUnhealthy(view: ClusterView, id: number, lagMax: number): str
     if (led === undefined) return whyNoLeader(view, number);
     const problem = led.group.voters.includes(id)
       ? memberProblem(view, id, led.node.id, led.group, lagMax)
-      : led.group.learners.includes(id)
+      : led.group.learners.includes(id) && !learns.includes(number)
       ? `node ${id} does not vote in group ${number} yet`
       : undefined;
     if (problem !== undefined) return problem;

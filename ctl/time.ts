@@ -12,10 +12,13 @@ export function pause(ms: number, signal?: AbortSignal): Promise<void> {
   });
 }
 
+/** A number that grows with progress. Without a name, its place in the list identifies it. */
+export type Figure = number | readonly [name: string, value: number];
+
 /** A time limit that starts again after each progress. */
 export class ProgressDeadline {
   readonly #ms: number;
-  #best: number[] = [];
+  readonly #best = new Map<string | number, number>();
   #sinceMs: number | undefined;
 
   /** @param ms the time limit without progress */
@@ -24,12 +27,12 @@ export class ProgressDeadline {
   }
 
   /** Whether the time is over. A figure that is higher than ever before counts as progress. */
-  isOver(nowMs: number, figures: readonly number[] = []): boolean {
+  isOver(nowMs: number, figures: readonly Figure[] = []): boolean {
     let better = this.#sinceMs === undefined;
     for (const [at, figure] of figures.entries()) {
-      const best = this.#best[at];
-      if (best !== undefined && figure <= best) continue;
-      this.#best[at] = figure;
+      const [name, value] = typeof figure === "number" ? [at, figure] : figure;
+      if (value <= (this.#best.get(name) ?? -Infinity)) continue;
+      this.#best.set(name, value);
       better = true;
     }
     if (better) this.#sinceMs = nowMs;

@@ -5,6 +5,7 @@ import {
   lagsOf,
   type NodeMetrics,
 } from "../protocol/mod.ts";
+import type { Figure } from "./time.ts";
 
 /** The state of a node at one time. */
 export interface NodeView {
@@ -153,18 +154,33 @@ export function lags({ nodes }: ClusterView): ReadonlyMap<number, number> {
   return lagsOf(nodes.flatMap(({ metrics }) => metrics ?? []));
 }
 
-/** Figures of a starting node, at least one of which grows while it makes progress. */
-export function progressFiguresOf(node: NodeView | undefined): number[] {
-  if (node?.metrics === undefined) return [0];
-  let votes = 0;
-  let caughtUp = 0;
-  let applied = 0;
-  let lacking = 0;
-  for (const group of node.groups.values()) {
-    votes += group.votes ? 1 : 0;
-    caughtUp += group.caught_up ? 1 : 0;
-    applied += group.last_applied_index;
-    lacking += group.cold_objects_lacking;
+/** A replica that lacks fewer log entries keeps up, so its new ones are no progress. */
+const BEHIND_MIN = 100;
+
+/**
+ * Figures of which at least one grows while nodes start, catch up or get groups. None grows only
+ * because clients write.
+ *
+ * @param ids of the nodes; by default all, also those that only their leaders report
+ */
+export function progressOf(view: ClusterView, ids?: readonly number[]): Figure[] {
+  const figures: Figure[] = [];
+  const add = (id: number, name: string, value = 0) => {
+    if (ids?.includes(id) !== false) figures.push([`${id} ${name}`, value]);
+  };
+  for (const { id, metrics, absence, whyNotReady, groups } of view.nodes) {
+    if (metrics === undefined) add(id, absence ?? "down");
+    else add(id, whyNotReady === undefined ? "ready" : "up");
+    for (const [number, group] of groups) {
+      const { votes, caught_up, lag, leader_id, followers = [] } = group;
+      add(id, `${number} ${votes} ${caught_up} ${leader_id !== null}`);
+      add(id, `${number} objects`, -group.cold_objects_lacking);
+      if (!caught_up || lag > BEHIND_MIN) add(id, `${number} applied`, group.last_applied_index);
+      for (const { node_id, match_index } of followers) {
+        const isBehind = group.committed_index - match_index > BEHIND_MIN;
+        if (isBehind) add(node_id, `${number} matched`, match_index);
+      }
+    }
   }
-  return [1 + node.groups.size, votes, caughtUp, applied, -lacking];
+  return figures;
 }

@@ -10,6 +10,7 @@ import type { BucketOptions } from "../backup_store.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Context } from "../context.ts";
 import { CliError, messageOf, UsageError } from "../errors.ts";
+import { long, LongCommand } from "../long_command.ts";
 import { makeBackup, OperationLost } from "../operations.ts";
 import { plural, sizeText } from "../output.ts";
 import { groupIds } from "../view.ts";
@@ -49,7 +50,7 @@ export async function backup(
     case "ls":
       return await list(context, place, options);
     case "verify":
-      return await verify(context, place, options);
+      return await long(verify, () => "nothing was changed")(context, place, options);
     case "prune":
       return await prune(context, place, options.keep ?? 0, options.dryRun);
   }
@@ -65,6 +66,10 @@ async function make(context: Context, { to, dryRun }: BackupOptions): Promise<vo
     return await screen.line(`${plural(groups, "group")} would be backed up${where}`);
   }
   if (to !== undefined) return await copyTo(context, cluster, to);
+  using _command = new LongCommand(context, {
+    nextStep: () =>
+      'the cluster goes on with the backup; "ursulactl backup ls" shows when it is done',
+  });
   const backup = await makeOne(context, cluster).catch((error) => {
     if (!(error instanceof OperationLost)) throw error;
     throw new CliError(`${error.message}; "ursulactl backup ls" shows whether the backup was made`);
@@ -99,7 +104,11 @@ async function copyTo(context: Context, cluster: Cluster, path: string): Promise
       );
     }
   };
-  const unlisten = machine.onInterrupt(() => void removeMade().finally(() => machine.exit(1)));
+  using _command = new LongCommand(context, {
+    nextStep: () => "run this again to continue with the files that are copied already",
+    cleanUp: removeMade,
+    exitCode: 1,
+  });
   const copyOne = async () => {
     const { id, manifest } = await makeOne(context, cluster);
     if (!isScattered(manifest)) made.push(id);
@@ -127,7 +136,6 @@ async function copyTo(context: Context, cluster: Cluster, path: string): Promise
     const size = sizeText(copied.bytes);
     await screen.line(`copied ${plural(copied.files, "file")} with ${size} to ${path}`);
   } finally {
-    unlisten();
     await removeMade();
   }
 }

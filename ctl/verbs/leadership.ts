@@ -1,8 +1,8 @@
 import type { Cluster } from "../cluster.ts";
 import type { Context } from "../context.ts";
 import { Aborted, CliError } from "../errors.ts";
+import { waitFor } from "../long_command.ts";
 import { plural } from "../output.ts";
-import { pause, ProgressDeadline } from "../time.ts";
 import { type ClusterView, leaderOf, leaderships, nodeOf } from "../view.ts";
 import { assignRole, type RoleOptions } from "../groups.ts";
 
@@ -22,17 +22,15 @@ export async function drain(context: Context, { node, dryRun }: DrainOptions): P
   if (dryRun === true) return await plan(context, cluster, node);
   const { screen } = context;
   const client = cluster.node(node);
-  const deadline = new ProgressDeadline(PROGRESS_MS_MAX);
-  for (;;) {
+  const giveUp = async (why: string) => {
+    await client.undrain();
+    return new Aborted(`${why}; the drain was undone`);
+  };
+  await waitFor(screen, { limitMs: PROGRESS_MS_MAX, giveUp, pollMs: ASK_EVERY_MS }, async () => {
     const { leaderships: left } = await client.drain();
-    if (left === 0) break;
-    if (deadline.isOver(performance.now(), [-left])) {
-      await client.undrain();
-      throw new Aborted(`node ${node} still leads ${plural(left, "group")}; the drain was undone`);
-    }
-    screen.progress(`node ${node} still leads ${plural(left, "group")}`);
-    await pause(ASK_EVERY_MS);
-  }
+    if (left === 0) return undefined;
+    return { why: `node ${node} still leads ${plural(left, "group")}`, figures: [-left] };
+  });
   await screen.result({ node_id: node, draining: true, leaderships: 0 });
   await screen.line(`node ${node} is drained and leads no group until you undrain or restart it`);
 }

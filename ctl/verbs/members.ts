@@ -10,16 +10,16 @@ import {
   type GroupOptions,
   type RoleOptions,
 } from "../groups.ts";
-import { plural } from "../output.ts";
+import { waitFor } from "../long_command.ts";
+import { duration, plural, type Screen } from "../output.ts";
 import { whyUnsafeToStop } from "../safety.ts";
-import { ProgressDeadline } from "../time.ts";
 import {
   type ClusterView,
   groupIds,
   isPlaced,
   leaderOf,
   nodeOf,
-  progressFiguresOf,
+  progressOf,
   whyAbsent,
   whyNoLeader,
 } from "../view.ts";
@@ -47,7 +47,7 @@ export async function setVoters(context: Context, options: SetVotersOptions): Pr
   const changed = await changeGroups(
     { cluster, screen, dryRun },
     groups,
-    (group) => changeVoters(cluster, group, voters, timeout),
+    (group) => changeVoters({ cluster, screen }, group, voters, timeout),
   );
   await screen.result({ voters, ...changed, dry_run: dryRun });
   checkChanged(changed, groups.length);
@@ -61,23 +61,21 @@ export async function setVoters(context: Context, options: SetVotersOptions): Pr
 
 /** Changes the voters of one group, and waits for new ones as long as they make progress. */
 async function changeVoters(
-  cluster: Cluster,
+  { cluster, screen }: { readonly cluster: Cluster; readonly screen: Screen },
   group: number,
   voters: readonly number[],
-  timeoutMs: number,
+  limitMs: number,
 ): Promise<void> {
-  const deadline = new ProgressDeadline(timeoutMs);
-  for (;;) {
+  const giveUp = (why: string) => `no progress for ${duration(limitMs)}: ${why}`;
+  await waitFor(screen, { limitMs, giveUp }, async () => {
     try {
       await cluster.atLeader(group, (leader) => leader.setVoters(group, voters));
-      return;
     } catch (error) {
       if (!(error instanceof CallError) || error.code !== "not_caught_up") throw error;
-      const view = await cluster.recentView();
-      const figures = voters.flatMap((id) => progressFiguresOf(nodeOf(view, id)));
-      if (deadline.isOver(view.atMs, figures)) throw error;
+      const figures = progressOf(await cluster.recentView(), voters);
+      return { why: `group ${group}: ${error.message}`, figures };
     }
-  }
+  });
 }
 
 /** Whether the group has exactly these voters, each with its current store. */
@@ -146,7 +144,7 @@ export async function replaceNode(context: Context, options: ReplaceNodeOptions)
   const changed = await changeGroups(
     { cluster, screen, dryRun },
     groups,
-    (group) => replaceIn(cluster, group, id, timeout),
+    (group) => replaceIn({ cluster, screen }, group, id, timeout),
   );
   await screen.result({ node_id: id, ...changed, dry_run: dryRun });
   checkChanged(changed, groups.length);
@@ -183,7 +181,7 @@ function groupsToDo(view: ClusterView, id: number): number[] {
 }
 
 async function replaceIn(
-  cluster: Cluster,
+  { cluster, screen }: { readonly cluster: Cluster; readonly screen: Screen },
   group: number,
   id: number,
   timeoutMs: number,
@@ -209,7 +207,12 @@ async function replaceIn(
     await cluster.atLeader(group, (leader) => leader.addLearner(group, id));
   }
   const others = voters.filter((voter) => voter !== id);
-  await changeVoters(cluster, group, [...others, id].sort((one, other) => one - other), timeoutMs);
+  await changeVoters(
+    { cluster, screen },
+    group,
+    [...others, id].sort((one, other) => one - other),
+    timeoutMs,
+  );
 }
 
 /** The state of a group: the new node is no member yet, a learner, or a voter. */

@@ -1,9 +1,10 @@
 import type { PlacementReport } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
 import { CliError } from "../errors.ts";
-import { plural, table } from "../output.ts";
-import { pause, ProgressDeadline } from "../time.ts";
+import { waitFor } from "../long_command.ts";
+import { duration, plural, table } from "../output.ts";
 import { askInTurn } from "../turns.ts";
+import { progressOf } from "../view.ts";
 
 const HEAD = ["NODE", "ZONE", "ROLE", "STATE", " GROUPS", " PLANNED", " LEADS", "URL"];
 /** How often to look at a node that is leaving. */
@@ -65,7 +66,8 @@ export interface RemoveNodeOptions {
 export async function removeNode(context: Context, options: RemoveNodeOptions): Promise<void> {
   const { node: id, undo = false, timeout, dryRun = false } = options;
   const { screen } = context;
-  const { nodes } = await context.cluster();
+  const cluster = await context.cluster();
+  const { nodes } = cluster;
   const others = nodes.filter((node) => node.id !== id);
   const asked = others.length > 0 ? others : nodes;
   const stateOf = (report: PlacementReport) => report.nodes.find(({ node_id }) => node_id === id);
@@ -79,17 +81,20 @@ export async function removeNode(context: Context, options: RemoveNodeOptions): 
     );
   }
   if (!dryRun) report = await askInTurn(asked, (node) => node.setLeaving(id, !undo));
-  const deadline = new ProgressDeadline(timeout);
-  for (;;) {
-    const now = stateOf(report);
-    const isDone = undo || dryRun || now === undefined || now.state === "removable";
-    if (isDone) break;
-    screen.progress(`node ${id} still has ${plural(now.groups, "group")}`);
-    if (deadline.isOver(performance.now(), [now.groups])) {
-      throw new CliError(`node ${id} still has ${plural(now.groups, "group")}; try again later`);
-    }
-    await pause(POLL_MS);
-    report = await askInTurn(asked, (node) => node.placement());
+  const isPending = () => (stateOf(report)?.state ?? "removable") !== "removable";
+  const giveUp = (why: string) =>
+    `no progress for ${duration(timeout)}: ${why}; the cluster keeps trying, so run this again ` +
+    "to wait, or with --undo to keep the node";
+  if (!undo && !dryRun && isPending()) {
+    await waitFor(screen, { limitMs: timeout, giveUp, pollMs: POLL_MS }, async () => {
+      report = await askInTurn(asked, (node) => node.placement());
+      if (!isPending()) return undefined;
+      const groups = stateOf(report)?.groups ?? 0;
+      const moves = (report.moves ?? []).map(({ reason, groups }) => `; ${groups} ${reason}`);
+      const why = `node ${id} still has ${plural(groups, "group")}${moves.join("")}`;
+      // Its groups may wait for others, and a large one takes long.
+      return { why, figures: [-groups, -report.moving, ...progressOf(await cluster.view())] };
+    });
   }
   await screen.result({ ...report, dry_run: dryRun });
   const would = dryRun ? "would get" : "gets";

@@ -1,6 +1,7 @@
 import type { Cluster } from "../cluster.ts";
 import type { Context } from "../context.ts";
 import { Aborted, UsageError } from "../errors.ts";
+import { LongCommand } from "../long_command.ts";
 import type { NodeAddress } from "../manifest.ts";
 import { duration, plural } from "../output.ts";
 import { RollingRestart } from "../rolling.ts";
@@ -26,24 +27,12 @@ const PLAIN = /^[A-Za-z0-9_@%+=:,./-]+$/;
 
 /** Restarts the nodes one at a time, as {@linkcode RollingRestart} decides. */
 export async function restart(context: Context, options: RestartOptions): Promise<void> {
-  const { machine, screen } = context;
   const cluster = await context.cluster();
   const order = options.nodes ?? cluster.nodes.map(({ id }) => id);
   for (const id of order) cluster.node(id);
   if (new Set(order).size < order.length) throw new UsageError("--nodes names a node twice");
   if (options.dryRun === true) return await plan(context, cluster, order, options);
-  let interrupts = 0;
-  const unlisten = machine.onInterrupt(() => {
-    if (++interrupts > 1) machine.exit(1);
-    void screen.note(
-      "interrupted: stopping at the next safe point; press Ctrl-C again to stop immediately",
-    );
-  });
-  try {
-    await roll(context, cluster, order, options, () => interrupts > 0);
-  } finally {
-    unlisten();
-  }
+  await roll(context, cluster, order, options);
 }
 
 async function roll(
@@ -51,16 +40,20 @@ async function roll(
   cluster: Cluster,
   order: readonly number[],
   { restartCmd, lagTolerance, timeout }: RestartOptions,
-  isInterrupted: () => boolean,
 ): Promise<void> {
   const { machine, screen } = context;
   const startedMs = performance.now();
   const rolling = new RollingRestart({ order, lagMax: lagTolerance, backMs: timeout });
+  using command = new LongCommand(context, {
+    stopping: "stopping at the next safe point; press Ctrl-C again to stop immediately",
+    nextStep: () => nextStep(context, rolling),
+    exitCode: 1,
+  });
   let nodeMs = startedMs;
   let printed = 0;
   for (;;) {
     const view = await cluster.view();
-    const step = rolling.next(view, isInterrupted());
+    const step = rolling.next(view, command.isInterrupted);
     for (const id of rolling.done.slice(printed)) {
       await screen.line(`node ${id} restarted in ${duration(performance.now() - nodeMs)}`);
       nodeMs = performance.now();
@@ -71,7 +64,8 @@ async function roll(
       const ms = Math.round(performance.now() - startedMs);
       const aborted = step.aborted ?? null;
       await screen.result({ done, left, aborted, duration_ms: ms });
-      if (aborted !== null) throw new Aborted(`${aborted} (${remainder(done, left)})`);
+      const next = command.isInterrupted ? `; ${howToContinue(left)}` : "";
+      if (aborted !== null) throw new Aborted(`${aborted} (${remainder(done, left)})${next}`);
       return await screen.line(`restarted ${plural(done.length, "node")} in ${duration(ms)}`);
     }
     screen.progress(`${rolling.done.length}/${order.length} ${step.why}`);
@@ -87,11 +81,23 @@ async function roll(
         break;
       case "run": {
         const ranMs = performance.now();
-        const command = fillIn(restartCmd, step.node, cluster.node(step.node).address);
-        rolling.ran(ranMs, await machine.shell(command));
+        const line = fillIn(restartCmd, step.node, cluster.node(step.node).address);
+        rolling.ran(ranMs, await machine.shell(line));
       }
     }
   }
+}
+
+/** What to do after the command was ended at any point. */
+function nextStep({ nodeOptions }: Context, { left }: RollingRestart): string {
+  const [id] = left;
+  if (id === undefined) return "all nodes have restarted";
+  return `node ${id} may be drained or down; ${howToContinue(left)}; to stop here, run ` +
+    `"ursulactl undrain --node ${id} ${nodeOptions}" and check "ursulactl status ${nodeOptions}"`;
+}
+
+function howToContinue(left: readonly number[]): string {
+  return `to continue, run this again with --nodes ${left.join(",")}`;
 }
 
 function remainder(done: readonly number[], left: readonly number[]): string {

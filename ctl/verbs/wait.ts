@@ -1,8 +1,7 @@
 import type { Context } from "../context.ts";
-import { CliError } from "../errors.ts";
+import { waitFor } from "../long_command.ts";
 import { duration, plural } from "../output.ts";
 import { whyUnhealthy } from "../safety.ts";
-import { pause, ProgressDeadline } from "../time.ts";
 import {
   type ClusterView,
   groupIds,
@@ -10,7 +9,7 @@ import {
   lags,
   leaderOf,
   nodeOf,
-  progressFiguresOf,
+  progressOf,
   whyAbsent,
   whyNoLeader,
 } from "../view.ts";
@@ -19,34 +18,26 @@ import {
 export interface WaitReadyOptions {
   /** Groups that every node must have. @default the highest number on any node */
   readonly expectedGroups?: number;
-  /** In ms. */
+  /** Time limit without progress, in ms. */
   readonly timeout: number;
 }
-
-const POLL_MS = 200;
 
 /** Waits until every node is ready and every group has a leader. */
 export async function waitReady(context: Context, options: WaitReadyOptions): Promise<void> {
   const { screen } = context;
   const startedMs = performance.now();
-  const deadlineMs = startedMs + options.timeout;
   const cluster = await context.cluster();
-  for (;;) {
+  const limitMs = options.timeout;
+  const giveUp = (why: string) => `not ready after ${duration(limitMs)} without progress: ${why}`;
+  await waitFor(screen, { limitMs, giveUp }, async () => {
     const view = await cluster.view();
-    const reason = lack(view, options.expectedGroups);
-    if (reason === undefined) {
-      const ms = performance.now() - startedMs;
-      const groups = groupIds(view).length;
-      await screen.result({ ready: true, nodes: view.nodes.length, groups, waited_ms: ms });
-      const nodes = plural(view.nodes.length, "node");
-      return await screen.line(`ready: ${nodes}, ${plural(groups, "group")}`);
-    }
-    if (performance.now() > deadlineMs) {
-      throw new CliError(`not ready after ${duration(options.timeout)}: ${reason}`);
-    }
-    screen.progress(`waiting: ${reason}`);
-    await pause(POLL_MS);
-  }
+    const why = lack(view, options.expectedGroups);
+    if (why !== undefined) return { why, figures: progressOf(view), atMs: view.atMs };
+    const ms = performance.now() - startedMs;
+    const groups = groupIds(view).length;
+    await screen.result({ ready: true, nodes: view.nodes.length, groups, waited_ms: ms });
+    await screen.line(`ready: ${plural(view.nodes.length, "node")}, ${plural(groups, "group")}`);
+  });
 }
 
 /** Why the cluster is not ready; undefined when it is. */
@@ -79,22 +70,15 @@ export async function wait(context: Context, options: WaitOptions): Promise<void
   const { node: id, lagTolerance, timeout } = options;
   const cluster = await context.cluster();
   cluster.node(id);
-  const deadline = new ProgressDeadline(timeout);
-  for (;;) {
+  const giveUp = (why: string) => `no progress for ${duration(timeout)}: ${why}`;
+  await waitFor(screen, { limitMs: timeout, giveUp }, async () => {
     const view = await cluster.view();
-    const problem = groupWithout(view, id) ?? whyUnhealthy(view, id, lagTolerance);
-    const node = nodeOf(view, id);
-    if (problem === undefined && node !== undefined) {
-      const lag = lags(view).get(id);
-      await screen.result({ node_id: id, caught_up: true, groups: node.groups.size, lag });
-      return await screen.line(`node ${id} votes in ${node.groups.size} groups and has caught up`);
-    }
-    if (deadline.isOver(view.atMs, progressFiguresOf(node))) {
-      throw new CliError(`no progress for ${duration(timeout)}: ${problem}`);
-    }
-    screen.progress(`waiting: ${problem}`);
-    await pause(POLL_MS);
-  }
+    const why = groupWithout(view, id) ?? whyUnhealthy(view, id, lagTolerance);
+    if (why !== undefined) return { why, figures: progressOf(view, [id]), atMs: view.atMs };
+    const groups = nodeOf(view, id)?.groups.size;
+    await screen.result({ node_id: id, caught_up: true, groups, lag: lags(view).get(id) });
+    await screen.line(`node ${id} votes in ${groups} groups and has caught up`);
+  });
 }
 
 /** The first group in which the node should vote and doesn't. */

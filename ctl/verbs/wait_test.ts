@@ -58,3 +58,11 @@ Deno.test("waitReady() ends once every group has a leader", async () => {
   assert.deepEqual(progress, ["waiting: node 1 sees no leader for group 2"]);
   assert.equal(results[0]?.["groups"], 4);
 });
+
+Deno.test("waitReady() goes on beyond its time limit while there is progress", async () => {
+  const cluster = new GivenCluster();
+  cluster.leaders.fill(undefined);
+  const { context, results } = given(cluster, (look) => cluster.leaders.fill(1, 0, look - 1));
+  await waitReady(context, { timeout: 2_000 });
+  assert.equal(results[0]?.["ready"], true);
+});

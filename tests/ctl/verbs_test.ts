@@ -297,7 +297,8 @@ Deno.test("restart exits with 2 if it is interrupted, after the node is running 
   assert.deepEqual({ done, left, aborted }, { done: [1], left: [2, 3], aborted: "interrupted" });
   assert.match(stderr, /interrupted: stopping at the next safe point/);
   assert.ok(stderr.includes("\r\x1b[K0/3 waiting for node 1: "), stderr);
-  const last = "\x1b[Kursulactl: restart: aborted: interrupted (restarted: 1; left: 2, 3)\n";
+  const last = "\x1b[Kursulactl: restart: aborted: interrupted (restarted: 1; left: 2, 3); " +
+    "to continue, run this again with --nodes 2,3\n";
   assert.ok(stderr.endsWith(last), stderr);
   assert.ok(cluster.nodes.every(({ up, draining }) => up && !draining));
 });
@@ -305,7 +306,7 @@ Deno.test("restart exits with 2 if it is interrupted, after the node is running 
 Deno.test("restart exits immediately if it is interrupted again", async () => {
   await using planes = new GivenPlanes(new GivenCluster());
   let interrupt = () => {};
-  const { code } = await run(planes, ["restart", "--restart-cmd", "x"], {
+  const { code, stderr } = await run(planes, ["restart", "--restart-cmd", "x"], {
     onStart: (stop) => interrupt = stop,
     shell: () => {
       interrupt();
@@ -314,6 +315,7 @@ Deno.test("restart exits immediately if it is interrupted again", async () => {
     },
   });
   assert.equal(code, 1);
+  assert.match(stderr, /node 1 may be drained or down; .*--nodes 1,2,3; .*undrain --node 1 --/);
 });
 
 Deno.test("drain fails and undrains if no leadership moves", async () => {

@@ -1,0 +1,105 @@
+/**
+ * What all commands that can take long have in common: they show that they are alive, only give up
+ * without progress, and say what to do if they are interrupted.
+ *
+ * @module
+ */
+
+import type { Context } from "./context.ts";
+import { CliError } from "./errors.ts";
+import type { Screen } from "./output.ts";
+import { type Figure, pause, ProgressDeadline } from "./time.ts";
+
+/** What a shell reports for a program that a signal has ended. */
+const EXIT_CODES = { SIGINT: 130, SIGTERM: 143 };
+const POLL_MS = 200;
+
+/** Options of a {@linkcode LongCommand}. */
+export interface LongCommandOptions {
+  /** What an interruption leaves behind, and what to do then. */
+  readonly nextStep: () => string;
+  /** Set if the first interruption only asks the command to stop: what to print then. */
+  readonly stopping?: string;
+  /** Runs before an interruption ends the program. */
+  readonly cleanUp?: () => Promise<void>;
+  /** After an interruption. @default the one that a shell reports for the signal */
+  readonly exitCode?: number;
+}
+
+/** Repeats the progress, and handles Ctrl-C, until it is disposed. */
+export class LongCommand implements Disposable {
+  readonly #ends: readonly (() => void)[];
+  #isInterrupted = false;
+
+  constructor({ machine, screen }: Context, options: LongCommandOptions) {
+    const { nextStep, stopping, cleanUp, exitCode } = options;
+    const onInterrupt = async (signal: keyof typeof EXIT_CODES = "SIGINT") => {
+      const isFirst = !this.#isInterrupted;
+      this.#isInterrupted = true;
+      if (isFirst && stopping !== undefined) return await screen.note(`interrupted: ${stopping}`);
+      // Whoever presses it again doesn't want to wait for the clean-up, or for a full pipe.
+      if (isFirst || stopping !== undefined) {
+        await screen.note(`interrupted: ${nextStep()}`);
+        await cleanUp?.();
+      }
+      machine.exit(exitCode ?? EXIT_CODES[signal]);
+    };
+    this.#ends = [screen.repeatProgress(), machine.onInterrupt(onInterrupt)];
+  }
+
+  get isInterrupted(): boolean {
+    return this.#isInterrupted;
+  }
+
+  [Symbol.dispose](): void {
+    for (const end of this.#ends) end();
+  }
+}
+
+/** Runs a verb as a {@linkcode LongCommand}. `nextStep` gets the same arguments. */
+export function long<A extends unknown[]>(
+  verb: (context: Context, ...rest: A) => Promise<void>,
+  nextStep: (context: Context, ...rest: A) => string,
+): (context: Context, ...rest: A) => Promise<void> {
+  return async (context, ...rest) => {
+    using _command = new LongCommand(context, { nextStep: () => nextStep(context, ...rest) });
+    await verb(context, ...rest);
+  };
+}
+
+/** What a command still waits for. */
+export interface Pending {
+  /** For people. */
+  readonly why: string;
+  /** At least one of them grows while there is progress. */
+  readonly figures: readonly Figure[];
+  /** When they were read, in ms of a monotonic clock. @default now */
+  readonly atMs?: number;
+}
+
+/** Options of {@linkcode waitFor}. */
+export interface WaitForOptions {
+  /** Time limit without progress. */
+  readonly limitMs: number;
+  /** The message, or the error, with which to give up. */
+  readonly giveUp: (why: string) => string | Promise<Error>;
+  /** Pause between two looks. @default 200 */
+  readonly pollMs?: number;
+}
+
+/** Looks again and again, and shows the progress, until nothing is pending. @throws without progress */
+export async function waitFor(
+  screen: Pick<Screen, "progress">,
+  { limitMs, giveUp, pollMs = POLL_MS }: WaitForOptions,
+  look: () => Promise<Pending | undefined>,
+): Promise<void> {
+  const deadline = new ProgressDeadline(limitMs);
+  for (let pending; (pending = await look()) !== undefined; await pause(pollMs)) {
+    const { why, figures, atMs = performance.now() } = pending;
+    if (deadline.isOver(atMs, figures)) {
+      const failure = await giveUp(why);
+      throw typeof failure === "string" ? new CliError(failure) : failure;
+    }
+    screen.progress(`waiting: ${why}`);
+  }
+}
