@@ -85,6 +85,7 @@ export type ServerErrorCode =
   | "json_too_deep"
   | "keys_unavailable"
   | "membership_busy"
+  | "memory_full"
   | "method_not_allowed"
   | "missing_content_type"
   | "no_cluster"

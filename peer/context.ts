@@ -1,5 +1,12 @@
 import type { Clock, LogLine, Network, Random } from "../io/mod.ts";
-import type { PeerAddress, PeerInfo, PeerKind, PeerPlaneOptions, PeerSelf } from "./types.ts";
+import type {
+  PeerAddress,
+  PeerInfo,
+  PeerKind,
+  PeerMemory,
+  PeerPlaneOptions,
+  PeerSelf,
+} from "./types.ts";
 
 /** What all parts of a plane share. */
 export interface PlaneContext {
@@ -9,6 +16,8 @@ export interface PlaneContext {
   draining: boolean;
   /** Whether this node's disk is almost full. */
   diskLow: boolean;
+  /** Undefined until the node has opened its data. */
+  memory?: PeerMemory;
   readonly peers: ReadonlyMap<number, PeerAddress>;
   readonly network: Network;
   readonly clock: Clock;

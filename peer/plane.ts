@@ -12,6 +12,7 @@ import type {
   PeerInfo,
   PeerKind,
   PeerLane,
+  PeerMemory,
   PeerPlaneOptions,
   PeerReport,
   Versions,
@@ -245,6 +246,13 @@ export class PeerPlane {
   /** Sets whether this node's disk is almost full. Peers learn it within a second. */
   set diskLow(diskLow: boolean) {
     this.#context.diskLow = diskLow;
+  }
+
+  /** Sets how full this node's memory is. Peers learn a new fullness at once. */
+  set memory(memory: PeerMemory) {
+    const isNews = memory.fullness !== (this.#context.memory?.fullness ?? 0);
+    this.#context.memory = memory;
+    if (isNews) { for (const session of this.#sessions()) session.ping(); }
   }
 
   /**

@@ -5,9 +5,12 @@ import type { PlaneContext } from "./context.ts";
 import { FrameSender } from "./frame_sender.ts";
 import { FORMED, FrameReader, PING, ProtocolViolation, READ } from "./frames.ts";
 import { decodeId, type Hello, processOf } from "./handshake.ts";
-import type { PeerInfo, PeerSelf, Versions } from "./types.ts";
+import type { PeerInfo, PeerMemory, PeerSelf, Versions } from "./types.ts";
 
 const encoder = new TextEncoder();
+
+/** Since this version, pings say how full the memory is. */
+const MEMORY_PROTOCOL = 10;
 
 /** The state of a peer, as its handshake and messages describe it. */
 class KnownPeer implements PeerInfo {
@@ -21,6 +24,7 @@ class KnownPeer implements PeerInfo {
   reaches: readonly number[] = [];
   draining = false;
   diskLow = false;
+  memory: PeerMemory | undefined;
   readonly #clock: Clock;
   /** The peer's wall clock minus the own monotonic clock, because the own wall clock may jump. */
   #wallAheadMs = 0;
@@ -64,7 +68,7 @@ export interface SessionOwner {
 /** The parts of a plane that a session uses. */
 export type SessionContext = Pick<
   PlaneContext,
-  "self" | "clock" | "reached" | "draining" | "diskLow" | "onVersionUsed"
+  "self" | "clock" | "reached" | "draining" | "diskLow" | "memory" | "onVersionUsed"
 >;
 
 /** A connection after a successful handshake. */
@@ -166,11 +170,12 @@ export class Session {
   /** Sends the state of this node. */
   ping(): void {
     this.#pinglessTicks = 0;
-    const { self, clock, draining, diskLow, reached } = this.#context;
+    const { self, clock, draining, diskLow, memory, reached } = this.#context;
     const ping = encodePing({
       wallMs: clock.wallMs(),
       draining,
       diskLow,
+      memory: this.#info.protocol >= MEMORY_PROTOCOL ? memory : undefined,
       versionUsed: self.commandVersions.min,
       reaches: reached(),
     });
@@ -208,6 +213,7 @@ export class Session {
       this.#info.reaches = ping.reaches;
       this.#info.draining = ping.draining;
       this.#info.diskLow = ping.diskLow;
+      this.#info.memory = ping.memory;
       this.#context.onVersionUsed(ping.versionUsed);
     } else if (type === READ) {
       const count = (call - this.#peerRead) >>> 0;
@@ -238,9 +244,9 @@ export class Session {
  * | bytes | |
  * | --- | --- |
  * | 8 | wall clock, in ms since the Unix epoch, as a little-endian float |
- * | 1 | 1 if the node is being drained, plus 2 if its disk is almost full |
+ * | 1 | 1 if the node is being drained, plus 2 if its disk is almost full, plus 4 times the fullness of its memory |
  * | 1 | the newest command version in use, minus 1 |
- * | 2 | 0 |
+ * | 2 | 1 + 1024 log2(1 + bytes of room in its memory), little-endian; 0 if it doesn't say |
  * | 4 each | ids of the nodes to which it is connected, little-endian |
  */
 export interface Ping {
@@ -249,6 +255,7 @@ export interface Ping {
   readonly draining: boolean;
   /** Whether its disk is almost full, so that it should get no new data. */
   readonly diskLow: boolean;
+  readonly memory?: PeerMemory | undefined;
   /** The newest command version that a group uses, as far as the node knows. */
   readonly versionUsed: number;
   readonly reaches: readonly number[];
@@ -256,15 +263,21 @@ export interface Ping {
 
 const WALL_BYTES = 8;
 const VERSION_AT = WALL_BYTES + 1;
+const ROOM_AT = VERSION_AT + 1;
+const ROOM_STEPS = 1024;
 const HEAD_BYTES = WALL_BYTES + 4;
 const ID_BYTES = 4;
 
 export function encodePing(ping: Ping): Uint8Array {
-  const { wallMs, draining, diskLow, versionUsed, reaches } = ping;
+  const { wallMs, draining, diskLow, memory, versionUsed, reaches } = ping;
   const bytes = new Uint8Array(HEAD_BYTES + ID_BYTES * reaches.length);
   const view = new DataView(bytes.buffer);
   view.setFloat64(0, wallMs, true);
-  bytes[WALL_BYTES] = Number(draining) + 2 * Number(diskLow);
+  bytes[WALL_BYTES] = Number(draining) + 2 * Number(diskLow) + 4 * (memory?.fullness ?? 0);
+  if (memory !== undefined) {
+    const room = 1 + Math.floor(ROOM_STEPS * Math.log2(1 + memory.roomBytes));
+    view.setUint16(ROOM_AT, Math.min(room, 0xffff), true);
+  }
   bytes[VERSION_AT] = versionUsed - 1;
   reaches.forEach((id, at) => view.setUint32(HEAD_BYTES + ID_BYTES * at, id, true));
   return bytes;
@@ -278,11 +291,14 @@ export function decodePing(bytes: Uint8Array): Ping | undefined {
   const wallMs = view.getFloat64(0, true);
   if (!Number.isFinite(wallMs)) return undefined;
   const flags = view.getUint8(WALL_BYTES);
+  const room = view.getUint16(ROOM_AT, true);
+  const roomBytes = Math.floor(2 ** ((room - 1) / ROOM_STEPS)) - 1;
   const idOf = (_: unknown, at: number) => view.getUint32(HEAD_BYTES + ID_BYTES * at, true);
   return {
     wallMs,
     draining: (flags & 1) !== 0,
     diskLow: (flags & 2) !== 0,
+    ...room > 0 && { memory: { fullness: (flags >> 2) & 3, roomBytes } },
     versionUsed: view.getUint8(VERSION_AT) + 1,
     reaches: Array.from({ length: count }, idOf),
   };

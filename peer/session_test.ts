@@ -42,3 +42,14 @@ Deno.test("the format of a ping never changes", () => {
   const hex = "000880aa6db7794203000000020000002c010000";
   assert.equal(Buffer.from(encodePing(ping)).toString("hex"), hex);
 });
+
+Deno.test("a ping says how full the memory is, and never promises more room than there is", () => {
+  const ping = { wallMs: 1, draining: true, diskLow: false, versionUsed: 1, reaches: [2] };
+  for (const [fullness, roomBytes] of [[3, 0], [0, 1_000], [0, 7e9], [1, 2 ** 50]] as const) {
+    const { memory, ...rest } =
+      decodePing(encodePing({ ...ping, memory: { fullness, roomBytes } })) ??
+        assert.fail();
+    assert.deepEqual([rest, memory?.fullness], [ping, fullness]);
+    assert.ok(memory && memory.roomBytes <= roomBytes && memory.roomBytes >= 0.998 * roomBytes);
+  }
+});

@@ -54,6 +54,16 @@ export interface PeerInfo {
   readonly draining: boolean;
   /** Whether its disk was almost full then, so that it should get no new data. */
   readonly diskLow: boolean;
+  /** How full its memory was then; undefined if it doesn't say. */
+  readonly memory?: PeerMemory | undefined;
+}
+
+/** How full the memory for the replicated state of a node is. */
+export interface PeerMemory {
+  /** From 0, if it has room, to 3. The higher, the more commands leaders refuse. */
+  readonly fullness: number;
+  /** How much more fits. Peers learn it with an error of a thousandth. */
+  readonly roomBytes: number;
 }
 
 /** Address of a peer's plane. */

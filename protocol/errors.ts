@@ -371,6 +371,10 @@ const TABLE = {
     503,
     "the disk is almost full, so the server only accepts reads and deletes until there is space",
   ),
+  memory_full: refusedForNow(
+    503,
+    "the memory of a node is full, so the server accepts nothing new; the message says what helps",
+  ),
   no_leader: refusedForNow(503, "the Raft group has no leader that this node can reach; try again"),
   cold_unavailable: refusedForNow(503, "cold storage did not respond in time; try again"),
   cold_damaged: failed(

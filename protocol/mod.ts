@@ -23,6 +23,14 @@ export * from "./headers.ts";
 export * from "./health/health.ts";
 export * from "./health/codes.ts";
 export * from "./health/lockouts.ts";
+export {
+  largestUse,
+  MEMORY_WARNING_PART,
+  memoryFullness,
+  type MemoryMetrics,
+  type MemoryUse,
+  memoryWords,
+} from "./admin/memory.ts";
 export { named } from "./health/words.ts";
 export * from "./admin/jsonc.ts";
 export * from "./admin/keys.ts";

@@ -9,7 +9,14 @@ export type Peers =
   & Partial<
     Pick<
       PeerPlane,
-      "nodes" | "isAlone" | "draining" | "diskLow" | "versionUsed" | "commandVersions" | "isBusy"
+      | "nodes"
+      | "isAlone"
+      | "draining"
+      | "diskLow"
+      | "memory"
+      | "versionUsed"
+      | "commandVersions"
+      | "isBusy"
     >
   >;
 
