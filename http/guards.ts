@@ -117,7 +117,9 @@ function limit<Context extends SharedContext>(
   const { limiter } = context;
   const { open, stores } = action;
   const staysOpen = open === "long" || (open === "if live" && query.live !== undefined);
-  if (limiter === undefined || !(staysOpen || limiter.concerns(exchange))) {
+  const needsSender = staysOpen || stores === "elsewhere";
+  const isCarrier = action.limits === "items" && refusal === undefined;
+  if (limiter === undefined || isCarrier || !(needsSender || limiter.concerns(exchange))) {
     return refusal ? exchange.reply(refusal) : serve(context, exchange, route, query, action);
   }
   if (refusal !== undefined) {
