@@ -85,6 +85,12 @@ export class CommandVersions {
     return false;
   }
 
+  /** Whether the group would begin a version by itself, also if it had these further members. */
+  mayBegin(version: number, membership: Membership, coming: readonly MemberId[]): boolean {
+    return version <= this.#unasked() &&
+      [...membersOf(membership), ...coming].every((member) => this.#versionOf(member) >= version);
+  }
+
   #prepare(
     wanted: number,
     leader: Leader,

@@ -13,6 +13,7 @@ import {
 import type { ReadableLog } from "../storage/types.ts";
 import {
   type Command,
+  type GroupSize,
   type GroupState,
   needsSpare,
   type Outcome,
@@ -35,6 +36,7 @@ import {
   type SharedBody,
   toEntries,
 } from "./log_entries.ts";
+import { MemberGuard } from "./member_guard.ts";
 import { DROP_VERSION, type GroupCore, type GroupOptions, RAFT_TIMING } from "./options.ts";
 import { ReadIndex } from "./read_index.ts";
 import {
@@ -73,6 +75,8 @@ export class Group {
   readonly core: GroupCore;
   /** Which command versions the log uses. */
   readonly versions: CommandVersions;
+  /** Checks changes of members, and knows how many the group should have. */
+  readonly guard: MemberGuard;
   /** Encoded bytes of entries since the last RaftSnapshot. */
   logBytes = 0;
   /** Whether this replica has caught up with a leader since its start. */
@@ -119,6 +123,7 @@ export class Group {
     this.bootstraps = new Bootstraps(options.random, options.bootstraps);
     this.exports = new SnapshotExports(options.snapshotPieceBytes);
     this.versions = new CommandVersions(options.versionOf, options.unaskedVersion);
+    this.guard = new MemberGuard(this, options);
     const entries = toEntries(options.stored?.entries ?? []);
     const payloads = entries.flatMap((entry) => entry.kind === "command" ? [entry.payload] : []);
     for (const payload of payloads) this.versions.observe(peekCommand(payload));
@@ -369,9 +374,25 @@ export class Group {
     return this.versions.outdated(this.state.commandVersion, this.#raft.membership, change);
   }
 
-  /** Proposes a change of members. Returns why it was refused, or undefined. */
-  changeMembership(change: MembershipChange): RefusalReason | undefined {
+  /**
+   * Proposes a change of members. This is the only way to change them. Returns why it was refused, or
+   * undefined; `held_back` means that it would cost a voter or a copy.
+   *
+   * @param aim the size that the caller is on the way to
+   */
+  changeMembership(
+    change: MembershipChange,
+    aim?: GroupSize,
+  ): RefusalReason | "held_back" | undefined {
+    const { membership, membershipIndex, appliedIndex, transferringTo } = this.status();
+    if (!this.leads) return "not_leader";
+    if (transferringTo !== undefined) return "transferring";
+    // The guard needs the committed members, and the size that earlier leaders have recorded.
+    const isCurrent = this.#raft.hasAppliedInTerm && membershipIndex <= appliedIndex;
+    if (!isCurrent || !this.time.known || membership.outgoing.length > 0) return "pending";
     if (this.outdated(change).length > 0) return "invalid";
+    if (!this.guard.allows(change, aim)) return "held_back";
+    this.guard.record(change, aim);
     const proposed = this.#raft.proposeMembership(change);
     this.#markIfReady();
     return "refused" in proposed ? proposed.refused : undefined;
@@ -524,6 +545,7 @@ function newRaft(
       const hasObjects = options.hasObjects?.(group, voter, index) ?? true;
       return hasObjects && group.state.commandVersion >= DROP_VERSION;
     },
+    mayDrop: (removed) => group.guard.mayDrop(removed),
     random: () => options.random.next(),
     nowMs,
     readLease: options.readLease,

@@ -51,11 +51,13 @@ export {
   FOLLOWING_BYTES_MAX,
   type GroupOptions,
   type HasObjects,
+  LEARNER_LAG_ENTRIES_MAX,
   MEMORY_CATCH_UP_BYTES_MAX,
   RAFT_TIMING,
   retainedBytesMax,
   SILENT_MS_MAX,
 } from "./options.ts";
+export { isSameSize } from "./member_guard.ts";
 export { LogReplay } from "./log_replay.ts";
 export type { SnapshotSource } from "./snapshot_source.ts";
 export {

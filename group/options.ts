@@ -49,6 +49,8 @@ export interface GroupOptions {
    * because all nodes share a store.
    */
   readonly hasObjects?: HasObjects | undefined;
+  /** Whether a member's node is known to run with another store. Default: never. */
+  readonly isGone?: ((member: MemberId) => boolean) | undefined;
   /** The newest command version that the group begins to use by itself. Default: this release's. */
   readonly unaskedVersion?: (() => number) | undefined;
   /** Whether reads can rely on the leader's lease. */
@@ -111,6 +113,9 @@ export const RAFT_TIMING = {
 
 /** A replica that has heard from no leader for longer can't tell what is new, in ms. */
 export const SILENT_MS_MAX: number = 2 * RAFT_TIMING.electionTimeoutMs;
+
+/** A learner that is missing fewer entries can become a voter, because it keeps up. */
+export const LEARNER_LAG_ENTRIES_MAX = 256;
 
 /** Entries of all groups that can stay in memory for followers that are missing them, in bytes. */
 const RETAINED_BYTES_MAX = 512 * 1024 * 1024;

@@ -215,6 +215,8 @@ for (
 Deno.test("live reads end on a replica that is no member any more", async () => {
   const { replicas, leader, watched, events } = await givenReplicas((_, [first]) => first as Group);
   const voters = replicas.groups.filter((group) => group !== watched).map(({ member }) => member);
+  leader.propose({ type: "resize", voters: 2, copies: 2 }, () => {});
+  await replicas.run(100);
   assert.equal(leader.changeMembership({ voters, learners: [] }), undefined);
   await replicas.run(2_500);
   assert.deepEqual(flags(events), [[true, true]]);

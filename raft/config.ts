@@ -54,6 +54,8 @@ export interface RaftConfig<P extends Payload> {
    * members keep their state until this is true for all voters. Default: always true.
    */
   readonly hasState?: ((voter: MemberId, index: number) => boolean) | undefined;
+  /** Asked last, before a removed member is told that it can drop its state. Default: always true. */
+  readonly mayDrop?: ((removed: MemberId) => boolean) | undefined;
   /**
    * Returns a number in [0, 1). Used for election timeouts, and for ids that distinguish read
    * requests from those before a restart.

@@ -399,6 +399,12 @@ export class Raft<P extends Payload> {
     return this.#core.log.applied;
   }
 
+  /** Whether an entry of the current term is applied, and so everything from earlier terms. */
+  get hasAppliedInTerm(): boolean {
+    const { log, term } = this.#core;
+    return log.term(log.applied) === term;
+  }
+
   /** The newest membership in the log, committed or not. */
   get membership(): Membership {
     return this.#core.membership;

@@ -48,7 +48,8 @@ export function onMembershipRequest<P extends Payload>(
     to: from,
     term: core.term,
     mark: { index: mark.index, term: mark.term, membership: mark.membership, terms: mark.terms },
-    complete: core.dropped !== undefined || isComplete(core),
+    complete: core.dropped !== undefined ||
+      (isComplete(core) && (core.config.mayDrop?.(from) ?? true)),
   });
 }
 

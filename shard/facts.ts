@@ -3,6 +3,7 @@ import type { PeerProblem, PeerReport } from "../peer/mod.ts";
 import type { BusyStreamList, Health, LimitName } from "../protocol/mod.ts";
 import type { HaltReason } from "../raft/mod.ts";
 import type { Journal } from "../storage/journal/mod.ts";
+import type { GroupSize } from "../stream/mod.ts";
 import type { ColdFacts, ColdTrouble } from "./cold/facts.ts";
 import type { ColdWork } from "./cold/work.ts";
 import type { Stalled, StalledFollowers } from "./replication/stalled_followers.ts";
@@ -31,6 +32,10 @@ export interface GroupFacts {
   readonly leads: boolean;
   readonly voters: readonly string[];
   readonly learners: readonly string[];
+  /** How many voters and copies it should have. The leader knows best. */
+  readonly intended: GroupSize;
+  /** On the leader: members that keep their data although they should go. */
+  readonly heldBack: readonly string[];
   readonly term: number;
   readonly lastIndex: number;
   readonly commitIndex: number;
@@ -300,6 +305,8 @@ export function factsOf(
     leads,
     voters: membership.voters,
     learners: membership.learners,
+    intended: group.guard.intended,
+    heldBack: group.guard.heldBack,
     term,
     lastIndex,
     commitIndex,

@@ -89,6 +89,8 @@ class RaftSender {
   readonly outbox: RaftOutbox;
   readonly sender: RaftSnapshotSender;
   readonly versionOf: VersionOf;
+  /** Whether a member's node runs with another store. */
+  readonly isGone: (member: string) => boolean;
   /** This node's own copies of objects, if it has any. They depend on the groups. */
   own: OwnCopies | undefined;
 
@@ -96,6 +98,7 @@ class RaftSender {
     const own = setup.cluster.self.commandVersions.max;
     this.versionOf = (member) =>
       member === setup.member ? own : commandVersionOf(peers, nodeOf(member));
+    this.isGone = (member) => (connectedMember(peers, nodeOf(member)) ?? member) !== member;
     this.outbox = new RaftOutbox(peers);
     this.sender = new RaftSnapshotSender(peers, log);
   }
@@ -377,6 +380,7 @@ async function openLane(
           decodeOwn: setup.decodeOwn,
           versionOf: raftSender.versionOf,
           hasObjects: raftSender.hasObjects,
+          isGone: raftSender.isGone,
           unaskedVersion: () =>
             isAlone() ? COMMAND_VERSION : firstCommandVersion(setup.cluster.self.formationId),
           snapshotPieceBytes: setup.snapshotPieceBytes,

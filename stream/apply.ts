@@ -10,6 +10,7 @@ import type { Command, COMMANDS, Handlers } from "./commands.ts";
 import { FOLD_HANDLERS } from "./folds/apply.ts";
 import type { GroupData } from "./group_data.ts";
 import type { Outcome } from "./outcomes.ts";
+import { SIZE_HANDLERS } from "./group_size.ts";
 import { PLACEMENT_HANDLERS } from "./placement.ts";
 import { SUBSCRIPTION_HANDLERS } from "./subscriptions/apply.ts";
 import { repairCursorSets } from "./subscriptions/strays.ts";
@@ -21,6 +22,7 @@ const HANDLERS: Handlers<typeof COMMANDS> = {
   ...SUBSCRIPTION_HANDLERS,
   ...FOLD_HANDLERS,
   ...PLACEMENT_HANDLERS,
+  ...SIZE_HANDLERS,
   use_version(state, { version }) {
     if (state.commandVersion < SINCE.droppingStrays && version >= SINCE.droppingStrays) {
       repairCursorSets(state);

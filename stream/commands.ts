@@ -10,6 +10,7 @@ import { type Flat, uint } from "./codec/fields.ts";
 import { COLD_COMMANDS } from "./cold/commands.ts";
 import { FOLD_COMMANDS } from "./folds/commands.ts";
 import type { GroupData } from "./group_data.ts";
+import { SIZE_COMMANDS } from "./group_size.ts";
 import type { Outcome } from "./outcomes.ts";
 import { PLACEMENT_COMMANDS } from "./placement.ts";
 import { SUBSCRIPTION_COMMANDS } from "./subscriptions/commands.ts";
@@ -31,6 +32,7 @@ export const COMMANDS = {
   ...SUBSCRIPTION_COMMANDS,
   ...FOLD_COMMANDS,
   ...PLACEMENT_COMMANDS,
+  ...SIZE_COMMANDS,
   /** All later entries follow the rules of this command version. */
   use_version: command(19, { version: uint }),
 };

@@ -12,6 +12,7 @@ import { FoldTable } from "./folds/folds.ts";
 import { changeFold } from "./folds/spare_states.ts";
 import { overheadOf, StreamLog } from "./hot/log.ts";
 import type { Outcome } from "./outcomes.ts";
+import type { GroupSize } from "./group_size.ts";
 import { NO_PLACEMENT, type Placement } from "./placement.ts";
 import { ContentTypes, type ExportHook, rareOf, refuse, Stream, updateSize } from "./stream.ts";
 import { CursorTable } from "./subscriptions/cursor_table.ts";
@@ -47,6 +48,8 @@ export class GroupData {
   readonly retention: RetentionQueue = new RetentionQueue();
   /** The nodes of the cluster, and which ones should have which groups. */
   placement: Placement = NO_PLACEMENT;
+  /** How many members the group should have; undefined until they first change. */
+  intendedSize: GroupSize | undefined = undefined;
   /** Data in objects, or on the way there. */
   readonly cold: ColdState;
   /** Command version whose rules apply to the next entries. */

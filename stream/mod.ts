@@ -204,3 +204,4 @@ export { copySlices, newSlab, SLAB_BYTES, type SlabAllocator, sliceOf } from "./
 export { GroupState, type ListedStream, type MovedPath } from "./state.ts";
 export { compareUtf8 } from "./text.ts";
 export { COMPACTING_FOLD } from "./folds/folds.ts";
+export type { GroupSize } from "./group_size.ts";

@@ -78,16 +78,16 @@ async function markLeaving(
   nodeId: number,
   isLeaving: boolean,
 ): Promise<Reply> {
-  const { placements } = target.node;
+  const { placements, access } = target.node;
   if (placements === undefined || isAlone(target)) return respondError("no_cluster");
-  return await respondChanged(target, await setLeaving(placements, nodeId, isLeaving));
+  return await respondChanged(target, await setLeaving({ placements, access }, nodeId, isLeaving));
 }
 
 async function changeReplicas(
   target: PlacingNode & OnNode<"firstPlacement">,
   { search }: AdminRequest,
 ): Promise<Reply> {
-  const { placements } = target.node;
+  const { placements, access } = target.node;
   if (placements === undefined || isAlone(target)) return respondError("no_cluster");
   const replicas = parseDecimal(REPLICAS.exec(search)?.[1] ?? "");
   if (replicas === undefined) return respondError("invalid_replicas");
@@ -99,7 +99,7 @@ async function changeReplicas(
     const message = `${ERRORS.invalid_node.message} (node ${first.unlisted.join(", ")})`;
     return respondError("invalid_node", {}, { message });
   }
-  return await respondChanged(target, await setReplicas(placements, replicas, first));
+  return await respondChanged(target, await setReplicas({ placements, access }, replicas, first));
 }
 
 function isAlone({ node }: PlacingNode): boolean {

@@ -1,5 +1,6 @@
 import type { ColdMoveMetrics, NodeWarning } from "../../protocol/mod.ts";
 import type { RefusedFor, ShardFacts } from "../../shard/mod.ts";
+import { nodeOf } from "../../storage/member.ts";
 import { expiryProblem } from "../transport/certificates.ts";
 import type { NodeFacts } from "./context.ts";
 import { peerWarningsOf } from "./peers.ts";
@@ -27,6 +28,7 @@ export function warningsOf(facts: NodeFacts): NodeWarning[] {
   return [
     ...own.map(([code, message]) => ({ code, node_id: facts.nodeId, message })),
     ...peerWarningsOf(facts),
+    ...heldBackOf(facts),
   ];
 }
 
@@ -156,6 +158,15 @@ function unfinishedUpgradeOf({ groups }: NodeFacts): Warning[] {
   const message = "all nodes are upgraded, but the cluster still writes its data so that the old " +
     "version can read it; if you won't go back to that version, run: ursulactl upgrade --finish";
   return [["upgrade", message]];
+}
+
+/** Nodes that keep data of groups that this node leads, although they should give it up. */
+function heldBackOf({ groups }: NodeFacts): NodeWarning[] {
+  const message = "keeps groups that should leave it, because they would have too few voters or " +
+    "copies without it; start or replace the nodes that are missing, or, if you want fewer, run " +
+    "ursulactl replicas or remove-node again";
+  const nodes = new Set(groups.flatMap(({ heldBack }) => heldBack.map(nodeOf)));
+  return Array.from(nodes, (node_id) => ({ code: "held_back", node_id, message }));
 }
 
 function subscriptionProblemsOf(shards: readonly ShardFacts[]): Warning[] {

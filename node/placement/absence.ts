@@ -18,10 +18,11 @@ function absentMax(nodes: number): number {
 
 /**
  * Notes which nodes have gone or come back, and gives up those that have been absent for too long.
- * Returns undefined if nothing changes.
+ * Returns undefined if nothing changes. A node is only given up if enough others are there to take its
+ * groups.
  *
  * A node that comes back with another data directory still counts as absent, because its disk may only
- * not be mounted. It is a new node once the old one is given up.
+ * not be mounted. Once that has lasted too long, its new directory takes the place of the old one.
  *
  * @param see what the nodes see of a node now
  * @param nowMs group time
@@ -48,7 +49,10 @@ export function observed(
     if (isThere(node)) return absentSinceMs === undefined ? node : rest;
     if (absentSinceMs === undefined) return { ...node, absentSinceMs: nowMs };
     const isLate = nowMs - absentSinceMs >= table.replaceAfterMs;
-    return isLate && canGiveUp(node) ? { ...node, state: "lost" } : node;
+    if (!isLate || !canGiveUp(node)) return node;
+    const { isPresent, store = node.store } = see(node);
+    if (isPresent) return { ...rest, store };
+    return full.length - gone.length >= table.replicas ? { ...node, state: "lost" } : node;
   });
   const isSame = nodes.every((node, at) => node === table.nodes[at]);
   return isSame ? undefined : { ...table, nodes };

@@ -51,13 +51,17 @@ Deno.test("observed() gives up no whole zone, and not so many nodes that it may 
   assert.deepEqual(lost(after(many(100), Array.from({ length: 12 }, (_, at) => at), AFTER_MS)), []);
 });
 
-Deno.test("observed() takes a node with an empty disk for a new one once the old one is given up", () => {
+Deno.test("observed() takes a node with an empty disk for a new one once the old one is late", () => {
   const table = many(6);
   const see = ({ id }: PlacedNode) => ({ isPresent: true, store: id === 2 ? "b" : "a" });
   const noted = observed(table, see, 0) ?? table;
   assert.equal(observed(noted, see, AFTER_MS - 1), undefined);
-  const without = observed(noted, see, AFTER_MS) ?? noted;
-  assert.deepEqual(lost(without), [2]);
-  const node = observed(without, see, AFTER_MS)?.nodes[1];
+  const node = observed(noted, see, AFTER_MS)?.nodes[1];
   assert.deepEqual(node, nodeOf(2, { store: "b", zone: "0" }));
+});
+
+Deno.test("observed() gives up no node that none can replace", () => {
+  assert.deepEqual(lost(after(many(2), [2], AFTER_MS)), []);
+  assert.deepEqual(lost(after(many(3), [2], AFTER_MS)), []);
+  assert.deepEqual(lost(after(many(4), [2], AFTER_MS)), [2]);
 });

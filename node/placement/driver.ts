@@ -14,7 +14,7 @@ import { type ClusterPeer, isAnyHost } from "../config/mod.ts";
 import { isUnavailable } from "../routing/cluster.ts";
 import { observed, type Sighting } from "./absence.ts";
 import { type FirstTable, PLACEMENT_GROUP, type Placements } from "./placements.ts";
-import { isSame, peersOf, type PlacedNode, type PlacementTable } from "./table.ts";
+import { hasReplicas, isSame, peersOf, type PlacedNode, type PlacementTable } from "./table.ts";
 
 /** How often the table is read, and groups are moved. */
 const RECONCILE_MS = 1_000;
@@ -127,7 +127,8 @@ export class PlacementDriver {
       }
     }
     await this.#introduce(table);
-    if (leading !== undefined) await this.#observe(table, leading);
+    if (leading === undefined) this.#goneSinceMs.clear();
+    else await this.#observe(table, leading);
     return true;
   }
 
@@ -230,11 +231,13 @@ export class PlacementDriver {
   async #observe(table: PlacementTable, { nowMs }: Group): Promise<void> {
     const { peers, clock, self } = this.#options;
     const connected = table.nodes.filter(({ id }) => peers.peer(id) !== undefined);
-    // Without a majority, this node is the one that is cut off.
-    if (2 * (connected.length + 1) <= table.nodes.length) return;
+    // If most nodes that should have groups are out of reach, this one is cut off.
+    const full = table.nodes.filter(hasReplicas);
+    const near = full.filter((node) => node.id === self.nodeId || connected.includes(node));
+    if (2 * near.length < full.length) return;
     const reached = new Set(connected.flatMap(({ id }) => peers.peer(id)?.reaches ?? []));
     const monotonicMs = clock.monotonicMs();
-    const see = ({ id }: PlacedNode): Sighting => {
+    const see = ({ id, absentSinceMs }: PlacedNode): Sighting => {
       const peer = peers.peer(id);
       if (id === self.nodeId) return { isPresent: true, store: self.storeId };
       if (peer !== undefined || reached.has(id)) {
@@ -243,7 +246,8 @@ export class PlacementDriver {
       }
       const sinceMs = this.#goneSinceMs.get(id) ?? monotonicMs;
       this.#goneSinceMs.set(id, sinceMs);
-      return { isPresent: monotonicMs - sinceMs < NOTED_MS };
+      // An earlier leader may have noted that it is gone. It stays so until somebody reaches it.
+      return { isPresent: absentSinceMs === undefined && monotonicMs - sinceMs < NOTED_MS };
     };
     if (observed(table, see, nowMs) === undefined) return;
     await this.#change((now) => now && observed(now, see, nowMs));

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import type { Group } from "../../group/mod.ts";
 import type { PeerAddress, PeerInfo } from "../../peer/mod.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
 import { PlacementDriver } from "./driver.ts";
@@ -50,4 +51,52 @@ Deno.test("an older list of nodes doesn't end the connection to a newer node", a
   await clock.run(3_000);
   assert.deepEqual(nodes, [2, 4]);
   driver.stop();
+});
+
+/** Returns the table after node 1 has led group 0 for a while, with connections to these nodes. */
+async function observedBy(given: PlacementTable, connected: readonly number[], ms: number) {
+  const clock = new SimClock();
+  let table = given;
+  const placements = {
+    read: () => Promise.resolve(table),
+    change: (change: (table: PlacementTable) => PlacementTable | undefined) =>
+      Promise.resolve(table = change(table) ?? table),
+  };
+  const membership = { voters: ["1.s1"], learners: [] };
+  const group = { id: 0, leads: true, nowMs: 1, status: () => ({ membership }) };
+  const peerOf = (id: number) => ({ storeId: `s${id}`, reaches: [], commandVersions: { max: 99 } });
+  // The casts leave out what the driver doesn't use.
+  const driver = new PlacementDriver({
+    ...{ clock, log: () => {}, isMemory: false, nodes: [], self: { nodeId: 1, storeId: "s1" } },
+    placements: placements as unknown as Placements,
+    groups: [group as unknown as Group],
+    balancer: { moveTowards: () => "arrived" },
+    peers: {
+      nodes: [...connected],
+      peer: (id) => connected.includes(id) ? peerOf(id) as unknown as PeerInfo : undefined,
+      setPeers: () => {},
+      call: () => Promise.resolve(new Uint8Array()),
+    },
+  });
+  await clock.run(ms);
+  driver.stop();
+  return table;
+}
+
+function withLast(table: PlacementTable, change: Partial<PlacedNode>): PlacementTable {
+  const last = table.nodes.at(-1);
+  return {
+    ...table,
+    nodes: table.nodes.map((node) => node === last ? { ...node, ...change } : node),
+  };
+}
+
+Deno.test("a lost node stays lost when group 0 gets another leader", async () => {
+  const table = withLast(tableOf(1, 2, 3, 4), { state: "lost", absentSinceMs: 0 });
+  assert.equal(await observedBy(table, [2, 3], 5_000), table);
+});
+
+Deno.test("the last node notes that the one that has left is gone", async () => {
+  const { nodes } = await observedBy(withLast(tableOf(1, 2), { state: "leaving" }), [], 15_000);
+  assert.equal(nodes[1]?.absentSinceMs, 1);
 });

@@ -31,7 +31,14 @@ import { isUnavailable } from "../routing/cluster.ts";
 import { type CommonSettings, withCommonSettings } from "./common_settings.ts";
 import { readKnownCluster } from "./known_nodes.ts";
 import type { FirstTable, Placements } from "./placements.ts";
-import { isSame, peersOf, type PlacedNode, withNode } from "./table.ts";
+import {
+  isSame,
+  lastIdOf,
+  peersOf,
+  type PlacedNode,
+  type PlacementTable,
+  withNode,
+} from "./table.ts";
 
 /** Pause between two attempts. */
 const ASK_MS = 500;
@@ -107,7 +114,7 @@ export async function welcome(
     const known = now.nodes.find((node) => node.store === store) ??
       now.nodes.find(({ id }) => id === request.nodeId) ??
       now.nodes.find((node) => node.host === host && node.port === port);
-    nodeId = known?.id ?? 1 + Math.max(0, ...now.nodes.map(({ id }) => id));
+    nodeId = known?.id ?? earlierId(now, request, host) ?? lastIdOf(now) + 1;
     // Unless that one still runs. Then the address is wrong, and would cost it its place.
     isTaken = known !== undefined && known.store !== store &&
       !["", store].includes(storeOn(nodeId));
@@ -128,6 +135,18 @@ export async function welcome(
     return { refused: `node ${nodeId} is running with this address or id; check --advertise` };
   }
   return { nodeId, nodes: peersOf(table), settings };
+}
+
+/** The id of a node that was removed and still has its data, or that the cluster had before a recovery. */
+function earlierId(
+  { nodes, former = [] }: PlacementTable,
+  { nodeId, formation, port }: JoinRequest,
+  host: string,
+): number | undefined {
+  const id = formation === undefined
+    ? former.find((node) => node.host === host && node.port === port)?.id
+    : nodeId;
+  return nodes.some((node) => node.id === id) ? undefined : id;
 }
 
 /** Reads a request. @throws Error if it is malformed */

@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import type { GroupAccess } from "../../shard/mod.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
+import { observed } from "./absence.ts";
 import { firstTable } from "./driver.ts";
 import { type JoinRequest, readJoinRequest, welcome } from "./join.ts";
-import { setLeaving } from "./operate.ts";
+import { setGroup, setLeaving } from "./operate.ts";
 import { Placements } from "./placements.ts";
 
 const REQUEST: JoinRequest = {
@@ -29,7 +30,8 @@ function accessOf() {
 }
 
 function given() {
-  const placements = new Placements(accessOf(), new SimClock());
+  const table = accessOf();
+  const placements = new Placements(table, new SimClock());
   const placeOf = (id: number) => ({
     ...{ host: `10.0.0.${id}`, port: 14_437, url: `http://10.0.0.${id}:4437` },
     ...{ zone: "a", role: "full" as const },
@@ -38,7 +40,14 @@ function given() {
   const first = () => Promise.resolve(firstTable(["1.a", "2.b", "3.c"], 4, settings, placeOf));
   const join = (request: Partial<JoinRequest> = {}, remote = "10.0.0.9:51234") =>
     welcome(placements, { ...REQUEST, ...request }, { remote }, first, { clusterId: "c" });
-  return { placements, join };
+  const members = { voters: ["1.a", "2.b", "3.c"], learners: [] };
+  const access = { groupCount: 4, ask: () => members } as unknown as GroupAccess; // all that is used
+  const remove = (id: number) => setLeaving({ placements, access }, id, true);
+  const miss = (id: number) =>
+    placements.change((table) =>
+      table && observed(table, (node) => ({ isPresent: node.id !== id }), 0)
+    );
+  return { placements, join, remove, miss, members, table };
 }
 
 Deno.test("welcome() gives new nodes ids, and groups a place on them", async () => {
@@ -81,16 +90,58 @@ Deno.test("welcome() knows nodes by their store, their id or their address", asy
 });
 
 Deno.test("welcome() gives groups to a removed node that comes back without its data", async () => {
-  const { placements, join } = given();
+  const { placements, join, remove } = given();
   await join();
   const stateOf = () => placements.table?.nodes.find(({ id }) => id === 4)?.state;
   const groups = () => placements.table?.groups.filter((nodes) => nodes.includes(4)).length;
-  assert.equal(await setLeaving(placements, 4, true), undefined);
+  assert.equal(await remove(4), undefined);
   assert.deepEqual([stateOf(), groups()], ["leaving", 0]);
   await join();
   assert.deepEqual([stateOf(), groups()], ["leaving", 0], "it was only restarted");
   await join({ store: "new" });
   assert.deepEqual([stateOf(), groups()], ["active", 4]);
+});
+
+Deno.test("welcome() gives the id of a removed node to no other one", async () => {
+  const { placements, join, remove, miss } = given();
+  await join();
+  await remove(4);
+  await miss(4);
+  await remove(4);
+  assert.equal(placements.table?.nodes.length, 3);
+  const other = await join({ store: "e" }, "10.0.0.10:1");
+  const old = await join({ nodeId: 4, formation: "f" });
+  assert.deepEqual([other, old].map((one) => "nodeId" in one && one.nodeId), [5, 4]);
+});
+
+Deno.test("setLeaving() forgets no node that a group still has", async () => {
+  const { placements, join, remove, miss, members } = given();
+  await join();
+  await miss(3);
+  for (const _ of [1, 2]) await remove(3);
+  assert.equal(placements.table?.nodes[2]?.state, "leaving");
+  members.voters = ["1.a", "2.b", "4.d"];
+  await remove(3);
+  assert.deepEqual(placements.table?.nodes.map(({ id }) => id), [1, 2, 4]);
+});
+
+Deno.test("setLeaving() only lets the third node go if it has failed, or doesn't vote yet", async () => {
+  for (const has of ["failed", "no vote"]) {
+    const { join, remove, miss, members } = given();
+    await join({ store: "c", host: "elsewhere" });
+    assert.deepEqual(await remove(3), { refused: "too_few_nodes" });
+    if (has === "failed") await miss(3);
+    else members.voters = ["1.a"];
+    assert.equal(await remove(3), undefined);
+  }
+});
+
+Deno.test("setGroup() changes a table that this node hasn't read yet", async () => {
+  const { placements, join, table } = given();
+  await join();
+  assert.ok(await setGroup(new Placements(table, new SimClock()), 1, [3, 2], []));
+  await placements.read();
+  assert.deepEqual(placements.table?.groups[1], [3, 2]);
 });
 
 Deno.test("readJoinRequest() refuses what is no request", () => {

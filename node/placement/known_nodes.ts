@@ -10,8 +10,10 @@ import type { PeerAddress } from "../../peer/mod.ts";
 import { replaceFile } from "../../storage/identity.ts";
 import type { ClusterPeer } from "../config/mod.ts";
 import type { CommonSettings } from "./common_settings.ts";
+import type { FormerNode } from "./table.ts";
 
 const FILE = "nodes.json";
+const FORMER_FILE = "former_nodes.json";
 /** A node takes about 100 bytes. */
 const BYTES_MAX = 1 << 20;
 
@@ -27,13 +29,38 @@ export async function readKnownCluster(
   disk: Disk,
   directory: string,
 ): Promise<KnownCluster | undefined> {
+  const known = await readJson(disk, `${directory}/${FILE}`) as KnownCluster | undefined;
+  return Array.isArray(known?.nodes) && known.nodes.length > 0 ? known : undefined;
+}
+
+/** The nodes of the cluster that this node has recovered; undefined if there is no such list. */
+export async function readFormerNodes(
+  disk: Disk,
+  directory: string,
+): Promise<readonly FormerNode[] | undefined> {
+  const nodes = await readJson(disk, `${directory}/${FORMER_FILE}`);
+  const isNode = (node: Partial<FormerNode> | null) => Number.isSafeInteger(node?.id);
+  return Array.isArray(nodes) && nodes.every(isNode) ? nodes : undefined;
+}
+
+/** Stores them durably, until the new cluster has a table. @throws DiskError */
+export async function writeFormerNodes(
+  disk: Disk,
+  directory: string,
+  nodes: readonly FormerNode[],
+): Promise<void> {
+  const text = JSON.stringify(nodes.map(({ id, host, port }) => ({ id, host, port })), null, 2);
+  await replaceFile(disk, directory, FORMER_FILE, new TextEncoder().encode(`${text}\n`));
+}
+
+/** Undefined if the file is missing or damaged. */
+async function readJson(disk: Disk, path: string): Promise<unknown> {
   try {
-    const file = await disk.open(`${directory}/${FILE}`, { create: false, readOnly: true });
+    const file = await disk.open(path, { create: false, readOnly: true });
     try {
       const bytes = new Uint8Array(Math.min(await file.size(), BYTES_MAX));
       await file.read(bytes, 0);
-      const known = JSON.parse(new TextDecoder().decode(bytes)) as KnownCluster;
-      return Array.isArray(known.nodes) && known.nodes.length > 0 ? known : undefined;
+      return JSON.parse(new TextDecoder().decode(bytes));
     } finally {
       file.close();
     }

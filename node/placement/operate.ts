@@ -15,7 +15,8 @@ import type { GroupAccess, ResultOf } from "../../shard/mod.ts";
 import { nodeOf } from "../../storage/member.ts";
 import { askAll, isUnavailable } from "../routing/cluster.ts";
 import type { PlacementRefused, Placements } from "./placements.ts";
-import { hasReplicas, type PlacedNode, type PlacementTable } from "./table.ts";
+import { resizeGroups } from "./sizes.ts";
+import { hasReplicas, lastIdOf, type PlacedNode, type PlacementTable } from "./table.ts";
 
 /** Why the table wasn't changed, as an error code. */
 export interface PlacementFailed {
@@ -133,25 +134,37 @@ function reportOf(
   };
 }
 
+/** What an operator's command needs to change the table, and to tell the groups. */
+export interface Placing {
+  readonly placements: Pick<Placements, "change">;
+  readonly access: Pick<GroupAccess, "groupCount" | "ask" | "submit">;
+}
+
 /**
  * Moves a node's groups to other nodes, so that it can be removed, or keeps it after all. A node that is
- * leaving and gone is forgotten.
+ * leaving or lost is forgotten once it is gone and no group has it.
  */
 export async function setLeaving(
-  placements: Pick<Placements, "change">,
+  placing: Placing,
   nodeId: number,
   isLeaving: boolean,
 ): Promise<PlacementChanged> {
-  return await decided(placements, (table) => {
+  return await decided(placing, (table, groups) => {
     const node = table.nodes.find(({ id }) => id === nodeId);
     if (node === undefined) return { refused: "invalid_node" };
     const others = table.nodes.filter((other) => other !== node);
-    const isGone = node.state === "lost" ||
-      (node.state === "leaving" && node.absentSinceMs !== undefined);
-    if (isLeaving && isGone) return { ...table, nodes: others };
+    const isAmong = (role: "voters" | "learners") =>
+      groups.some((members) => members[role].some((member) => nodeOf(member) === nodeId));
+    const isAbsent = node.absentSinceMs !== undefined;
+    const isGone = node.state === "lost" || (node.state === "leaving" && isAbsent);
+    if (isLeaving && isGone && !isAmong("voters") && !isAmong("learners")) {
+      const former = table.former?.filter(({ id }) => id !== nodeId);
+      return { ...table, nodes: others, former, lastId: lastIdOf(table) };
+    }
     const left = others.filter(hasReplicas).length;
-    // A single node can stay behind as it has begun.
-    const isNeeded = isLeaving && hasReplicas(node) && left < table.replicas && left !== 1;
+    // A single node can stay behind as it has begun. Two can if the third has failed, or never voted.
+    const isSpare = left === 1 || (left > 1 && (isAbsent || (left === 2 && !isAmong("voters"))));
+    const isNeeded = isLeaving && hasReplicas(node) && left < table.replicas && !isSpare;
     if (isNeeded) return { refused: "too_few_nodes" };
     const state = isLeaving ? "leaving" : "active";
     return {
@@ -163,12 +176,12 @@ export async function setLeaving(
 
 /** Sets how many nodes have each group. @param first the first table, if there is none */
 export async function setReplicas(
-  placements: Pick<Placements, "change">,
+  placing: Placing,
   replicas: number,
   first: PlacementTable | undefined,
 ): Promise<PlacementChanged> {
   return await decided(
-    placements,
+    placing,
     (table) =>
       table.nodes.filter(hasReplicas).length < replicas
         ? { refused: "too_few_nodes" }
@@ -190,7 +203,7 @@ export async function setGroup(
   voters: readonly number[],
   learners: readonly number[],
 ): Promise<boolean> {
-  if (placements.table === undefined) return true;
+  // This node may not know yet that there is a table.
   const changed = await placements.change((table) => {
     if (table === undefined) return undefined;
     // The second node of two doesn't vote, so nobody who names the voters means to remove it.
@@ -199,24 +212,26 @@ export async function setGroup(
     const nodes = [...voters, ...second];
     return { ...table, groups: table.groups.map((now, at) => at === group ? nodes : now) };
   }, (table) => table);
-  return changed === undefined || "groups" in changed;
+  // Without a table, voters can also be set while group 0 has no leader.
+  return changed === undefined || "groups" in changed || placements.table === undefined;
 }
 
-/** Changes the table, unless `decide` refuses that. */
+/** Changes the table, unless `decide` refuses that, and then gives the groups their new size. */
 async function decided(
-  placements: Pick<Placements, "change">,
-  decide: (table: PlacementTable) => PlacementTable | PlacementFailed,
+  { placements, access }: Placing,
+  decide: (table: PlacementTable, groups: readonly Members[]) => PlacementTable | PlacementFailed,
   first?: PlacementTable,
 ): Promise<PlacementChanged> {
+  const groups = await askAll(access, "members", {});
+  if (isUnavailable(groups)) return groups;
   let failure: PlacementFailed | undefined;
   const changed = await placements.change((present) => {
     const table = present ?? first;
-    const next = table === undefined ? { refused: "invalid_node" } as const : decide(table);
+    const next = table === undefined ? { refused: "invalid_node" } as const : decide(table, groups);
     failure = "refused" in next ? next : undefined;
     return "refused" in next ? undefined : next;
   });
   if (failure !== undefined) return failure;
-  return changed !== undefined && ("refused" in changed || isUnavailable(changed))
-    ? changed
-    : undefined;
+  if (changed === undefined || "refused" in changed || isUnavailable(changed)) return changed;
+  return await resizeGroups(access, changed, groups);
 }

@@ -8,8 +8,9 @@ import { askAll, isUnavailable } from "../routing/cluster.ts";
 import type { CommonSettings } from "./common_settings.ts";
 import { firstTable, type OwnPlace, PlacementDriver } from "./driver.ts";
 import { readJoinRequest, welcome } from "./join.ts";
-import { writeKnownCluster } from "./known_nodes.ts";
+import { readFormerNodes, writeKnownCluster } from "./known_nodes.ts";
 import { type FirstTable, Placements } from "./placements.ts";
+import { resizeGroups } from "./sizes.ts";
 import { peersOf, type PlacedNode } from "./table.ts";
 
 /** Nodes that have each group once there are enough: one can be lost. */
@@ -60,7 +61,7 @@ export class Placement {
         return isUnavailable(members) ? undefined : [...members.voters, ...members.learners];
       },
       own: isFirst ? this.#placeOf(cluster.self.nodeId) : undefined,
-      first: replicas === undefined ? undefined : () => this.first(replicas),
+      first: replicas === undefined ? undefined : () => this.#firstAsConfigured(),
       nodes: placement.nodes,
       save: isFirst && directory !== undefined
         ? (nodes) => writeKnownCluster(disk, directory, { nodes, settings })
@@ -77,7 +78,8 @@ export class Placement {
    * @param host by which others reach this node, if its configuration doesn't say
    */
   async first(replicas?: number, host?: string): Promise<FirstTable> {
-    const { access, setup: { groupCount, placement } } = this.#options;
+    const { access, setup: { groupCount, placement, voters: founders, directory }, io } =
+      this.#options;
     const groups = await askAll(access, "members", {});
     if (isUnavailable(groups)) return groups;
     const members = new Map<number, string>();
@@ -89,7 +91,10 @@ export class Placement {
     const placeOf = (id: number) => this.#placeOf(id, host);
     const unlisted = [...members.keys()].filter((id) => placeOf(id) === undefined);
     if (unlisted.length > 0) return { unlisted };
-    const most = Math.max(REPLICAS, ...groups.map(({ voters }) => voters.length));
+    const most = Math.max(
+      REPLICAS,
+      ...groups.map(({ voters, size }) => size?.voters ?? voters.length),
+    );
     const settings = {
       replicas: replicas ?? placement?.replicas ?? most,
       replaceAfterMs: placement?.replaceAfterMs ?? 0,
@@ -101,7 +106,21 @@ export class Placement {
       if (members.has(id) || place === undefined) return [];
       return [{ id, store: this.#storeOn(id), ...place, state: "leaving" }];
     });
-    return { ...table, nodes: [...table.nodes, ...idle] };
+    // Nodes may have been taken out of the list since the cluster formed.
+    const lastId = Math.max(0, ...founders.map(nodeOf));
+    const former = directory === undefined ? undefined : await readFormerNodes(io.disk, directory);
+    return { ...table, nodes: [...table.nodes, ...idle], lastId, former };
+  }
+
+  /** The first table, if no command names a number of replicas. `--replicas` can lower it, too. */
+  async #firstAsConfigured(host?: string): Promise<FirstTable> {
+    const { access, setup: { placement } } = this.#options;
+    const table = await this.first(undefined, host);
+    if (placement?.replicas === undefined || !("nodes" in table)) return table;
+    const groups = await askAll(access, "members", {});
+    if (isUnavailable(groups)) return groups;
+    const isLower = groups.some(({ size }) => (size?.copies ?? 0) > table.replicas);
+    return isLower && await resizeGroups(access, table, groups) || table;
   }
 
   /** Whether this node has a group. Without a table, it should. */
@@ -132,7 +151,7 @@ export class Placement {
     const table = await this.placements.read();
     const first = async () => {
       if (this.#options.peers.nodes.length === 0) await this.#useVersions(from);
-      return await this.first(undefined, request.asks);
+      return await this.#firstAsConfigured(request.asks);
     };
     const result = isUnavailable(table)
       ? { refused: "it has no leader now" }

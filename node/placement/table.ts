@@ -46,6 +46,18 @@ export interface PlacementTable {
   readonly nodes: readonly PlacedNode[];
   /** Ids of the nodes that should have each group. The first one should lead. */
   readonly groups: readonly (readonly number[])[];
+  /** The highest id that a node has had, if that node may be forgotten. Ids are never given out again. */
+  readonly lastId?: number | undefined;
+  /** The nodes of the cluster that this one was recovered from. They get their ids back when they join. */
+  readonly former?: readonly FormerNode[] | undefined;
+}
+
+/** A node of a lost cluster. */
+export type FormerNode = Pick<PlacedNode, "id" | "host" | "port">;
+
+/** The highest id that any node has ever had. */
+export function lastIdOf({ nodes, former = [], lastId = 0 }: PlacementTable): number {
+  return Math.max(lastId, ...[...nodes, ...former].map(({ id }) => id));
 }
 
 /** Reads a table. @throws Error if it is none */

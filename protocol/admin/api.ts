@@ -132,6 +132,12 @@ export interface GroupMetrics {
   readonly learners: readonly number[];
   /** By node id: id of the store that the voter had when it joined. */
   readonly voter_stores: Readonly<Record<string, string>>;
+  /** How many voters it should have. Only the leader knows for sure. Older nodes leave it out. */
+  readonly intended_voters?: number;
+  /** The same for members with all its data, whether they vote or not. */
+  readonly intended_copies?: number;
+  /** On the leader: nodes that keep its data although they should go. Older nodes leave it out. */
+  readonly held_back?: readonly number[];
   /** Id of this node's store. If it isn't the one in `voter_stores`, the node has lost its data. */
   readonly store_id: string;
   /** Number of missing entries, as far as this node knows. */

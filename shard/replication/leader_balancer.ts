@@ -1,10 +1,17 @@
-import type { Group } from "../../group/mod.ts";
+import { type Group, LEARNER_LAG_ENTRIES_MAX } from "../../group/mod.ts";
 import type { LogLine } from "../../io/mod.ts";
 import type { MemberId, RaftStatus } from "../../raft/mod.ts";
 import { hasReplaced, nodeOf, replaces } from "../../storage/member.ts";
 import type { DiskPace } from "../load/disk.ts";
 import { connectedMember, type Peers } from "../rpc/peers.ts";
-import { canLead, LEARNER_LAG_ENTRIES_MAX, type LearnersSource, SILENT_MS_MAX } from "./members.ts";
+import {
+  canLead,
+  joined,
+  lacksVoter,
+  type LearnersSource,
+  promoted,
+  SILENT_MS_MAX,
+} from "./members.ts";
 import { type MoveProgress, Moves, type Obstacle, type Place } from "./moves.ts";
 
 /**
@@ -200,8 +207,7 @@ export class LeaderBalancer {
       const present = connectedMember(this.#peers, nodeOf(member));
       if (present === undefined || present === member) continue;
       if (!this.#replaces && !replaces(present, member)) continue;
-      const stay = (id: MemberId) => nodeOf(id) !== nodeOf(member);
-      const change = { voters: voters.filter(stay), learners: [...learners.filter(stay), present] };
+      const change = joined(membership, [present]);
       if (group.outdated(change).length > 0) {
         // mark: a member is not replaced because its node runs an older release
         this.#warnOutdated(nodeOf(member));
@@ -211,6 +217,7 @@ export class LeaderBalancer {
       this.#outdated.delete(nodeOf(member));
       return group.changeMembership(change) === undefined;
     }
+    if (!lacksVoter(group)) return false;
     for (const learner of learners) {
       if (!this.#replaces && !hasReplaced(learner)) continue;
       const known = others.find(({ id }) => id === learner);
@@ -218,11 +225,7 @@ export class LeaderBalancer {
       if (commitIndex - known.match > LEARNER_LAG_ENTRIES_MAX) continue;
       if (this.#learners?.hasAllObjects(group, learner, nowMs) === false) continue;
       // mark: the replacement of a member becomes a voter
-      const change = {
-        voters: [...voters, learner],
-        learners: learners.filter((id) => id !== learner),
-      };
-      return group.changeMembership(change) === undefined;
+      return group.changeMembership(promoted(membership, learner)) === undefined;
     }
     return false;
   }

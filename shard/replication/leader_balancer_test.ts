@@ -42,6 +42,7 @@ function given(options: {
     id: options.id ?? 0,
     leads: options.leads ?? true,
     state: { commandVersion: 1 },
+    guard: { notePlan: () => {} },
     status: () => ({
       id: "1.a",
       term: 1,
@@ -49,6 +50,7 @@ function given(options: {
       membershipIndex: 1,
       others,
       commitIndex: 100,
+      appliedIndex: 100,
       lastIndex: 100,
       transferringTo: options.transferringTo,
     }),

@@ -1,8 +1,7 @@
-import type { Group } from "../../group/mod.ts";
-import type { MemberId, RaftStatus } from "../../raft/mod.ts";
+import { type Group, LEARNER_LAG_ENTRIES_MAX } from "../../group/mod.ts";
+import type { MemberId, MembershipChange, RaftStatus } from "../../raft/mod.ts";
+import { nodeOf } from "../../storage/member.ts";
 
-/** A learner that is missing fewer entries can become a voter, because it keeps up. */
-export const LEARNER_LAG_ENTRIES_MAX = 256;
 /** A voter that has been silent for longer gets no groups. */
 export const SILENT_MS_MAX = 300;
 
@@ -36,8 +35,41 @@ export function canLead(voter: MemberId, { others, lastIndex }: RaftStatus): boo
 }
 
 /** Whether no change of the members is in progress. */
-export function isSettled({ membership, membershipIndex, commitIndex }: RaftStatus): boolean {
-  return membership.outgoing.length === 0 && membershipIndex <= commitIndex;
+export function isSettled({ membership, membershipIndex, appliedIndex }: RaftStatus): boolean {
+  return membership.outgoing.length === 0 && membershipIndex <= appliedIndex;
+}
+
+/** The membership with these members, and without other stores of their nodes. New ones only learn. */
+export function joined(
+  { voters, learners }: MembershipChange,
+  members: readonly MemberId[],
+): MembershipChange {
+  const stays = (id: MemberId) =>
+    members.includes(id) || !members.some((member) => nodeOf(member) === nodeOf(id));
+  const isNew = (id: MemberId) => !voters.includes(id) && !learners.includes(id);
+  return {
+    voters: voters.filter(stays),
+    learners: [...learners.filter(stays), ...members.filter(isNew)],
+  };
+}
+
+/** The membership in which a learner votes. */
+export function promoted(
+  { voters, learners }: MembershipChange,
+  learner: MemberId,
+): MembershipChange {
+  return {
+    voters: [...voters.filter((id) => id !== learner), learner],
+    learners: learners.filter((id) => id !== learner),
+  };
+}
+
+/** Whether a member that replaces another one should get a vote. */
+export function lacksVoter(group: Group): boolean {
+  const { length } = group.status().membership.voters;
+  const { voters: intended = Infinity } = group.state.intendedSize ?? {};
+  // Two voters need each other, so the second node only votes if an operator has asked for that.
+  return length === 1 ? intended === 2 : length < intended;
 }
 
 /** Whether both lists have the same members, in any order. */

@@ -1,6 +1,7 @@
 import { DROP_VERSION, type Group } from "../../group/mod.ts";
-import type { MemberId, RaftStatus } from "../../raft/mod.ts";
+import type { MemberId, MembershipChange, RaftStatus } from "../../raft/mod.ts";
 import { nodeOf } from "../../storage/member.ts";
+import type { GroupSize } from "../../stream/mod.ts";
 import { connectedMember, type Peers } from "../rpc/peers.ts";
 import { areSame, canLead, isSettled, type LearnersSource, mayVote } from "./members.ts";
 
@@ -11,11 +12,13 @@ const COPYING_SMALL_MAX = 32;
 const SMALL_BYTES = 256 << 10;
 /** A new replica that has been silent for longer is given up, so that another group can move. */
 const GIVEN_UP_MS = 10_000;
-/** With this many voters up, a group doesn't depend on the copy of a learner. */
+/** A group with fewer voters takes each new copy that it can get, without waiting for the others. */
 const VOTERS_ENOUGH = 3;
 
 /** A member that has been silent for longer holds a move up. */
 const SILENT_MS = 500;
+
+const TOO_FEW = "there would be fewer voters or copies than intended";
 
 /** Where a group should be. */
 export interface Place {
@@ -30,8 +33,8 @@ export interface Place {
  * How far a group is on its way to other voters.
  *
  * - `arrived`: it has the wanted voters, and no other members.
- * - `waiting`: too many groups get new replicas now, a node that it needs can't be reached, or the
- *   upgrade isn't finished.
+ * - `waiting`: too many groups get new replicas now, a node that it needs can't be reached, the
+ *   upgrade isn't finished, or members have to stay because there would be too few.
  * - `copying`: new replicas get its data.
  * - `changing`: its membership or its leader changes.
  * - `refused`: a new node runs a release that can't read the group's log.
@@ -52,8 +55,7 @@ export interface Obstacle {
  * Moves groups that this node leads to other voters, without ever making them weaker. The new
  * replicas are learners until they have everything. Then one joint change swaps old and new ones.
  *
- * A learner that has the data is a copy, too, and in a cluster of two the only other one. It stays
- * until the move is complete, whatever becomes of the new replicas.
+ * If the group's guard doesn't let old members go, they stay, and the rest of the move takes place.
  *
  * Every step follows from the group's membership. So another leader can continue at any point, and the
  * wanted voters can change at any time.
@@ -63,8 +65,6 @@ export class Moves {
   readonly #learners: LearnersSource | undefined;
   /** Groups whose new replicas get data. */
   readonly #copying = new Set<number>();
-  /** By group: the learners that this leader has added, until they have the data. */
-  readonly #incomplete = new Map<number, readonly MemberId[]>();
   readonly #obstacles = new Map<number, Obstacle>();
 
   /** @param learners tells which learners have all objects; undefined if none can be missing */
@@ -75,10 +75,15 @@ export class Moves {
 
   /** Takes the next step, if it is time. Call this about every second. */
   step(group: Group, place: Place, nowMs: number): MoveProgress {
-    const progress = this.#step(group, place, nowMs);
+    const { voters, learners = [] } = place;
+    const aim = { voters: voters.length, copies: voters.length + learners.length };
+    const { progress, kept = [] } = this.#step(group, { voters, learners }, aim, nowMs);
+    group.guard.notePlan(aim, kept);
     // A new replica that is given up, and added again, isn't progress.
     if (progress === "changing") return progress;
-    const reason = progress === "arrived" ? undefined : this.#reason(group, place, progress);
+    const reason = progress === "arrived"
+      ? undefined
+      : this.#reason(group, place, progress) ?? (kept.length > 0 ? TOO_FEW : undefined);
     const sinceMs = this.#obstacles.get(group.id)?.sinceMs ?? nowMs;
     if (reason === undefined) this.#obstacles.delete(group.id);
     else this.#obstacles.set(group.id, { sinceMs, ms: Math.round(nowMs - sinceMs), reason });
@@ -111,15 +116,18 @@ export class Moves {
     }
   }
 
+  /** @returns with `kept`: members that should go now, but can't */
   #step(
     group: Group,
-    { voters: wanted, learners: following = [] }: Place,
+    place: MembershipChange,
+    aim: GroupSize,
     nowMs: number,
-  ): MoveProgress {
+  ): { progress: MoveProgress; kept?: readonly MemberId[] } {
     const status = group.status();
-    if (!isSettled(status) || status.transferringTo !== undefined) return "changing";
+    if (!isSettled(status) || status.transferringTo !== undefined) return { progress: "changing" };
     const { voters, learners } = status.membership;
-    const coming = [...wanted, ...following].filter((member) => !voters.includes(member));
+    const wanted = [...place.voters, ...place.learners];
+    const coming = wanted.filter((member) => !voters.includes(member));
     const isCopying = coming.length > 0 && coming.every((member) => learners.includes(member));
     if (!isCopying) this.#copying.delete(group.id);
     const late = coming.filter((member) =>
@@ -127,81 +135,85 @@ export class Moves {
     );
     const isSilent = (member: MemberId) =>
       status.others.some(({ id, silentMs }) => id === member && silentMs > GIVEN_UP_MS);
-    const hasNewVoters = !areSame(wanted, voters);
-    const useless = this.#dispensable(group, status, coming.filter((id) => !late.includes(id)))
-      .filter((member) => !coming.includes(member) || (hasNewVoters && isSilent(member)));
-    if (useless.length > 0) {
-      return change(group, voters, learners.filter((member) => !useless.includes(member)));
+    const hasNewVoters = !areSame(place.voters, voters);
+    const rest = learners.reduce((staying, learner) => {
+      if (coming.includes(learner) && !(hasNewVoters && isSilent(learner))) return staying;
+      const others = staying.filter((member) => member !== learner);
+      return group.guard.allows({ voters, learners: others }, aim) ? others : staying;
+    }, learners);
+    if (rest.length < learners.length) {
+      return { progress: change(group, { voters, learners: rest }, aim) };
     }
-    if (coming.length === 0 && !hasNewVoters) {
-      return learners.length === 0 ? "arrived" : change(group, voters, []);
+    if (!hasNewVoters && coming.length === 0 && learners.length === 0) {
+      return { progress: "arrived" };
     }
     // Otherwise, those that leave would keep their data.
-    if (!group.versions.isUsed(DROP_VERSION, group)) return "waiting";
-    if (coming.length > 0 && !isCopying) return this.#begin(group, status, coming);
+    if (!group.versions.isUsed(DROP_VERSION, group)) return { progress: "waiting" };
+    if (coming.length > 0 && !isCopying) return { progress: this.#begin(group, coming, aim) };
     if (coming.some(isSilent)) {
       this.#copying.delete(group.id);
-      return "waiting";
+      return { progress: "waiting" };
     }
     if (late.length > 0) {
       if (hasNewVoters) this.#copying.add(group.id);
-      return "copying";
+      return { progress: "copying" };
     }
     this.#copying.delete(group.id);
-    if (!hasNewVoters && areSame(following, learners)) return "arrived";
-    if (!isAsSafe(wanted, status) || !following.every((id) => isUp(id, status))) return "waiting";
-    if (!wanted.includes(group.member) && handsOver(group, wanted, status)) return "changing";
-    return change(group, wanted, following);
-  }
-
-  /**
-   * The learners that can go at any time: they have no complete copy, or enough voters have one.
-   *
-   * @param complete learners that have everything now
-   */
-  #dispensable(group: Group, status: RaftStatus, complete: readonly MemberId[]): MemberId[] {
-    const { voters, learners } = status.membership;
-    const incomplete = (this.#incomplete.get(group.id) ?? [])
-      .filter((member) => learners.includes(member) && !complete.includes(member));
-    this.#incomplete.set(group.id, incomplete);
-    const hasEnough = voters.filter((member) => isUp(member, status)).length >= VOTERS_ENOUGH;
-    return learners.filter((member) => hasEnough || incomplete.includes(member));
+    if (!hasNewVoters && areSame(place.learners, learners)) return { progress: "arrived" };
+    const next = allowed(group, place, aim);
+    const kept = [...next.voters, ...next.learners].filter((member) => !wanted.includes(member));
+    const isThere = areSame(next.voters, voters) && areSame(next.learners, learners);
+    const isSafe = isAsSafe(next.voters, status) && place.learners.every((id) => isUp(id, status));
+    if (isThere || !isSafe) return { progress: "waiting", kept };
+    const leaves = !next.voters.includes(group.member) && handsOver(group, next.voters, status);
+    return { progress: leaves ? "changing" : change(group, next, aim), kept };
   }
 
   /** Forgets a group that this node doesn't lead any more. */
   forget(group: number): void {
     this.#copying.delete(group);
-    this.#incomplete.delete(group);
     this.#obstacles.delete(group);
   }
 
-  #begin(
-    group: Group,
-    { membership: { voters, learners } }: RaftStatus,
-    coming: readonly MemberId[],
-  ): MoveProgress {
+  #begin(group: Group, coming: readonly MemberId[], aim: GroupSize): MoveProgress {
+    const { voters, learners } = group.status().membership;
     const { hotBytes, cold } = group.state;
     const isSmall = hotBytes + cold.objects.liveBytes < SMALL_BYTES;
     if (this.#copying.size >= (isSmall ? COPYING_SMALL_MAX : COPYING_MAX)) return "waiting";
     const isPresent = (member: MemberId) => connectedMember(this.#peers, nodeOf(member)) === member;
-    if (!coming.every(isPresent)) return "waiting";
-    const added = coming.filter((member) => !learners.includes(member));
-    const progress = change(group, voters, [...learners, ...added]);
-    if (progress !== "changing") return progress;
-    this.#copying.add(group.id);
-    this.#incomplete.set(group.id, [...this.#incomplete.get(group.id) ?? [], ...added]);
+    if (voters.length >= VOTERS_ENOUGH && !coming.every(isPresent)) return "waiting";
+    const added = coming.filter((member) => !learners.includes(member) && isPresent(member));
+    if (added.length === 0) return "waiting";
+    const progress = change(group, { voters, learners: [...learners, ...added] }, aim);
+    if (progress === "changing") this.#copying.add(group.id);
     return progress;
   }
 }
 
-function change(
-  group: Group,
-  voters: readonly MemberId[],
-  learners: readonly MemberId[],
-): MoveProgress {
-  const membership = { voters, learners };
+function change(group: Group, membership: MembershipChange, aim: GroupSize): MoveProgress {
   if (group.outdated(membership).length > 0) return "refused";
-  return group.changeMembership(membership) === undefined ? "changing" : "waiting";
+  return group.changeMembership(membership, aim) === undefined ? "changing" : "waiting";
+}
+
+/** The wanted members, and those of the present ones that the group can't do without. */
+function allowed(group: Group, wanted: MembershipChange, aim: GroupSize): MembershipChange {
+  if (group.guard.allows(wanted, aim)) return wanted;
+  const status = group.status();
+  const { voters, learners } = status.membership;
+  // Everybody stays at first. Then members go one by one, beginning with those that are down.
+  const widest = {
+    voters: [...new Set([...wanted.voters, ...voters])],
+    learners: [...new Set([...wanted.learners, ...learners])]
+      .filter((member) => !wanted.voters.includes(member) && !voters.includes(member)),
+  };
+  const going = [...widest.learners, ...widest.voters]
+    .filter((member) => !wanted.voters.includes(member) && !wanted.learners.includes(member))
+    .sort((one, other) => Number(isUp(one, status)) - Number(isUp(other, status)));
+  return going.reduce((members: MembershipChange, member) => {
+    const stays = (id: MemberId) => id !== member;
+    const next = { voters: members.voters.filter(stays), learners: members.learners.filter(stays) };
+    return group.guard.allows(next, aim) ? next : members;
+  }, widest);
 }
 
 /**

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import type { PeerInfo } from "../../peer/mod.ts";
 import { appendOf, createOf, openBucketOf } from "../../tests/fixtures/commands.ts";
 import { GivenShards } from "../../tests/fixtures/shards.ts";
-import { DROP_VERSION } from "../../group/mod.ts";
+import { COMMAND_VERSION } from "../../stream/mod.ts";
 import { Moves } from "./moves.ts";
 import type { Peers } from "../rpc/peers.ts";
 
@@ -29,11 +29,17 @@ class MovingGroup {
     for (const id of this.nodes) await this.shards.startOnDisk(id);
     await this.shards.elected();
     const { group } = this.shards.leader;
-    await this.shards.clock.until(group.versions.use(DROP_VERSION, true, group));
+    await this.shards.clock.until(group.versions.use(COMMAND_VERSION, true, group));
     await this.shards.submit(openBucketOf("demo"));
     await this.shards.submit(createOf(KEY));
+    await this.resize(3);
     await this.until([1, 2, 3]);
     this.pauseMs = 0;
+  }
+
+  /** Does what an operator's command does. */
+  async resize(voters: number, copies = voters): Promise<void> {
+    assert.ok("ok" in await this.shards.submit({ type: "resize", voters, copies }));
   }
 
   get voters(): string[] {
@@ -117,6 +123,7 @@ Deno.test("step() moves a group to other nodes with a pause of at most 100 ms", 
   const moving = new MovingGroup([1, 2, 3, 4, 5, 6]);
   await moving.start();
   for (const nodes of [[2, 3, 4], [4, 5, 6], [1, 2, 3], [1, 5, 6], [1, 2, 3, 4, 5], [3, 4, 6]]) {
+    await moving.resize(nodes.length);
     await moving.until(nodes);
     assert.deepEqual(moving.voters, nodes.map((node) => `${node}.a`));
     const { membership } = moving.shards.leader.group.status();
@@ -157,6 +164,7 @@ Deno.test("step() doesn't replace voters while that would make the group weaker"
   const { shards } = moving;
   await moving.start();
   await moving.until([1, 2, 3, 4, 5]);
+  await moving.resize(3);
   shards.kill(3);
   await shards.clock.run(5 * STEP_MS);
   for (let second = 0; second < 3; second++) {
@@ -171,6 +179,7 @@ Deno.test("step() doesn't replace voters while that would make the group weaker"
 async function givenPair(): Promise<MovingGroup> {
   const moving = new MovingGroup([1, 2, 3, 4]);
   await moving.start();
+  await moving.resize(1);
   await moving.until([1]);
   await moving.keepTrying([1], [2]);
   assert.deepEqual([moving.voters, moving.learners], [["1.a"], ["2.a"]]);
@@ -223,9 +232,63 @@ Deno.test("step() removes the second node once others have its copy, or none is 
   await moving.keepTrying([1], [3]);
   assert.deepEqual(moving.learners, ["3.a"]);
   await moving.keepTrying([1]);
+  assert.deepEqual(moving.learners, ["3.a"], "nobody has asked for a single copy");
+  await moving.resize(1);
+  await moving.keepTrying([1]);
   assert.deepEqual(moving.learners, []);
   await moving.keepTrying([1], [2]);
   await moving.until([1, 3, 4]);
   assert.deepEqual([moving.voters, moving.learners], [["1.a", "3.a", "4.a"], []]);
+  await moving.shards.stop();
+});
+
+Deno.test("step() keeps voters that a table takes away unasked, and makes the rest of the move", async () => {
+  const moving = new MovingGroup([1, 2, 3, 4]);
+  await moving.start();
+  moving.shards.kill(3);
+  await moving.shards.elected();
+  await moving.keepTrying([1, 2]);
+  assert.deepEqual(moving.voters, ["1.a", "2.a", "3.a"], "its disk may come back");
+  assert.deepEqual(moving.shards.leader.group.guard.heldBack, ["3.a"]);
+  await moving.keepTrying([1, 4]);
+  assert.deepEqual(moving.voters, ["1.a", "2.a", "4.a"]);
+  assert.deepEqual(moving.shards.leader.group.guard.heldBack, ["2.a"]);
+  assert.match(moving.obstacle?.reason ?? "", /fewer voters or copies/);
+  await moving.resize(2);
+  await moving.until([1, 4]);
+  assert.deepEqual(moving.shards.leader.group.guard.heldBack, []);
+  await moving.shards.stop();
+});
+
+Deno.test("step() doesn't let a copy go for one whose disk may be lost", async () => {
+  const moving = new MovingGroup([1, 2, 3, 4, 5]);
+  await moving.start();
+  await moving.until([1, 2, 3, 4]);
+  await moving.resize(3);
+  moving.shards.kill(3);
+  await moving.shards.elected();
+  await moving.shards.clock.run(2 * STEP_MS);
+  await moving.keepTrying([1, 2, 3]);
+  assert.ok(moving.voters.includes("4.a"));
+  await moving.shards.stop();
+});
+
+Deno.test("step() keeps a learner that got everything while nobody looked", async () => {
+  const moving = await givenPair();
+  moving.step([1, 2, 3]);
+  await moving.shards.clock.run(5 * STEP_MS);
+  moving.shards.kill(4);
+  await moving.keepTrying([1, 2, 4]);
+  assert.deepEqual(moving.learners, ["2.a", "3.a"]);
+  await moving.shards.stop();
+});
+
+Deno.test("step() gives a third node a copy while the second one is down", async () => {
+  const moving = await givenPair();
+  await moving.resize(1);
+  await moving.keepTrying([1]);
+  moving.shards.kill(2);
+  await moving.keepTrying([1, 2, 3]);
+  assert.deepEqual([moving.voters, moving.learners], [["1.a"], ["3.a"]]);
   await moving.shards.stop();
 });

@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import type { CommandResult } from "../../group/mod.ts";
-import { CATCH_UP_MS_MAX, type GroupOrder, type OrderResult } from "./orders.ts";
+import { COMMAND_VERSION } from "../../stream/mod.ts";
+import { CATCH_UP_MS_MAX } from "./memberships.ts";
+import type { GroupOrder, OrderResult } from "./orders.ts";
 import { appendOf, createOf, openBucketOf } from "../../tests/fixtures/commands.ts";
 import { type GivenNode, GivenShards } from "../../tests/fixtures/shards.ts";
 
@@ -131,6 +133,57 @@ Deno.test("a leader that nobody of the voters to be can follow goes in the end",
   await shards.stop();
 });
 
+Deno.test("replace gives a new store the role of the old one, also after another leader began", async () => {
+  const shards = await given();
+  const { group } = shards.at(1);
+  await shards.clock.until(group.versions.use(COMMAND_VERSION, true, group));
+  const replace: GroupOrder = { order: "replace", node: 3 };
+  shards.kill(3);
+  await shards.startOnDisk(3, "b");
+  await obeyed(shards, 1, { order: "learner", node: 3 });
+  await obeyed(shards, 1, { order: "transfer", node: 2 });
+  assert.deepEqual(shards.at(2).group.guard.intended, { voters: 3, copies: 3 });
+  const voting = { voters: ["1.a", "2.a", "3.b"], learners: [] };
+  for (const _ of [1, 2]) assert.deepEqual(await obeyed(shards, 2, replace), voting);
+  for (const voters of [[1, 2], [2]]) {
+    const without = await obeyed(shards, 2, { order: "membership", voters });
+    if (voters.length === 2) assert.deepEqual(await obeyed(shards, 2, replace), without);
+    await obeyed(shards, 2, { order: "learner", node: 3 });
+    shards.kill(3);
+    const { member } = await shards.startOnDisk(3, `of${voters.length}`);
+    const learning = { voters: voters.map((id) => `${id}.a`), learners: [member] };
+    assert.deepEqual(await obeyed(shards, 2, replace), learning);
+  }
+  await shards.stop();
+});
+
+Deno.test("an order that has added a learner isn't refused when the node goes away", async () => {
+  const shards = await given();
+  shards.kill(3);
+  await shards.startOnDisk(3, "b");
+  shards.intercept = () => new Promise(() => {});
+  const waiting = obey(shards, 1, { order: "membership", voters: [1, 2, 3] });
+  await shards.clock.run(1_000);
+  shards.kill(3);
+  assert.deepEqual(await shards.clock.until(waiting), { refused: "outcome_unknown" });
+});
+
+Deno.test("an order that is proposed isn't refused when its leader steps down", async () => {
+  const shards = await given();
+  const waiting = obey(shards, 1, { order: "membership", voters: [1, 2] });
+  shards.cut = (from, to) => from === 1 || to === 1;
+  assert.deepEqual(await shards.clock.until(waiting), { refused: "outcome_unknown" });
+});
+
+Deno.test("a leader that is to go hands over before it changes anything", async () => {
+  const shards = await given();
+  await obeyed(shards, 1, { order: "membership", voters: [1, 2] });
+  const moved = await obeyed(shards, 1, { order: "membership", voters: [2, 3] });
+  assert.deepEqual(moved, { refused: "not_leader", leader: "2.a" });
+  assert.deepEqual(shards.at(2).group.status().membership.learners, []);
+  await shards.stop();
+});
+
 Deno.test("a drain moves leaderships away, and keeps them away until it is lifted", async () => {
   const shards = await given();
   const drain = (draining: boolean) => shards.clock.until(shards.at(1).open.shard.drain(draining));
@@ -209,7 +262,7 @@ Deno.test("whoever waits for an order when the node stops is told so", async () 
   await shards.clock.run(1_000);
   const first = shards.at(1);
   first.open.abandon();
-  assert.deepEqual(await shards.clock.until(waiting), { refused: "shutting_down" });
+  assert.deepEqual(await shards.clock.until(waiting), { refused: "outcome_unknown" });
   const late = obey(shards, 1, { order: "snapshot" });
   assert.deepEqual(await shards.clock.until(late), { refused: "shutting_down" });
 });

@@ -9,7 +9,10 @@ import type { GroupOrder, OrderResult } from "./orders.ts";
 
 /** Questions about a group's members, and about the nodes that have it or should have it. */
 export const MEMBER_QUESTIONS = {
-  /** The group's members, its leader, and why it doesn't get to other nodes. */
+  /**
+   * The group's members, its leader, and why it doesn't get to other nodes. `size` is what it should
+   * have, and is left out while its log can't hold that.
+   */
   members: toLeader(
     {},
     record({
@@ -17,11 +20,19 @@ export const MEMBER_QUESTIONS = {
       learners: list(text),
       leader: text,
       obstacle: optional(record({ ms: uint, reason: text })),
+      size: optional(record({ voters: uint, copies: uint })),
     }),
     (group, _, shard) => {
       const { voters, learners } = group.status().membership;
       const obstacle = shard.balancer.obstacleOf(group.id) ?? stalledLearner(group, shard);
-      return { voters, learners, leader: group.member, ...obstacle && { obstacle } };
+      const size = group.guard.recorded;
+      return {
+        voters,
+        learners,
+        leader: group.member,
+        ...obstacle && { obstacle },
+        ...size && { size },
+      };
     },
   ),
   /** The table of nodes and groups, in group 0; without its text if `known` is the present version. */

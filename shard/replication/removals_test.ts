@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { DROP_VERSION } from "../../group/mod.ts";
+import { COMMAND_VERSION } from "../../stream/mod.ts";
 import { appendOf, createOf, openBucketOf } from "../../tests/fixtures/commands.ts";
 import { GivenShards } from "../../tests/fixtures/shards.ts";
 import { decodeRequest } from "../cold/requests.ts";
@@ -15,7 +15,7 @@ async function given(where: "on disk" | "in memory" = "on disk"): Promise<GivenS
   }
   await shards.elected();
   const { group } = shards.leader;
-  await shards.clock.until(group.versions.use(DROP_VERSION, true, group));
+  await shards.clock.until(group.versions.use(COMMAND_VERSION, true, group));
   for (const command of [openBucketOf("demo"), createOf(KEY), appendOf(KEY, "x")]) {
     assert.ok("ok" in await shards.submit(command));
   }
@@ -101,6 +101,7 @@ Deno.test("a removed replica keeps its objects until all voters have theirs, als
 
 Deno.test("a leader that is removed answers every append before it drops its data", async () => {
   const shards = await given();
+  await shards.submit({ type: "resize", voters: 3, copies: 3 });
   await shards.clock.run(10_000);
   const { id, open: { shard }, group, member } = shards.leader;
   const { voters } = group.status().membership;
@@ -115,5 +116,25 @@ Deno.test("a leader that is removed answers every append before it drops its dat
   await shards.until(() => shards.at(id).group.core.dropped);
   await shards.clock.run(6_000);
   assert.equal(unanswered, 0);
+  await shards.stop();
+});
+
+Deno.test("a replaced replica that comes back keeps its data while the group lacks a copy", async () => {
+  const shards = await given();
+  const disk = shards.kill(4);
+  await shards.elected();
+  await shards.startOnDisk(4, "b");
+  const { open, group } = shards.leader;
+  await shards.clock.until(open.shard.orders.run(group, { order: "learner", node: 4 }));
+  // Its disk was only not mounted.
+  shards.kill(4);
+  await shards.clock.run(2_000);
+  await shards.startOnDisk(4, "a", disk);
+  await shards.clock.run(40_000);
+  assert.ok(!shards.at(4).group.core.dropped);
+  assert.deepEqual(shards.leader.group.guard.heldBack, ["4.a"]);
+  await shards.submit({ type: "resize", voters: 3, copies: 3 });
+  await shards.until(() => shards.at(4).group.core.dropped);
+  assert.deepEqual(shards.leader.group.guard.heldBack, []);
   await shards.stop();
 });

@@ -198,6 +198,9 @@ class Builder {
         // A recovered cluster has other nodes.
         if (options.recoveredFrom === undefined) state.placement = placement;
       },
+      intendedSize(size) {
+        if (options.recoveredFrom === undefined) state.intendedSize = size;
+      },
       ...this.#subscriptions.readers,
       ...foldReaders(state),
     };

@@ -33,7 +33,7 @@ export const EXPORT_MAGIC = "ursula-group";
 
 /** Returns all tables except the streams. They are small and are read at once. */
 export function tableItems(state: GroupData): Item[] {
-  const { buckets, paths, placement } = state;
+  const { buckets, paths, placement, intendedSize } = state;
   const objects = objectItems(state.cold.objects);
   const items: Item[] = [headOf(state, objects.length > 0), ...objects];
   for (const { id, phase, version, intent, groups, retention } of buckets.records()) {
@@ -48,6 +48,7 @@ export function tableItems(state: GroupData): Item[] {
   for (const errand of paths.errands()) items.push(recordOf("errand", errand));
   items.push(...subscriptionItems(state), ...foldItems(state.folds));
   if (placement.version > 0) items.push(recordOf("placement", placement));
+  if (intendedSize !== undefined) items.push(recordOf("intendedSize", intendedSize));
   return items;
 }
 

@@ -302,6 +302,9 @@ export const RECORDS = {
   failedEvents: record(32, { rows: rows(1000, { key: text, to: number }) }),
   /** Leases of the last cursor set that had other streams before. */
   turns: record(33, { rows: rows(1000, { generation: number, turn: number }) }),
+
+  // Since command version 11.
+  intendedSize: record(34, { voters: number, copies: number }),
 };
 
 type Records = typeof RECORDS;

@@ -12,6 +12,7 @@ import type { ColdRange } from "../cold/ranges.ts";
 import type { ColdState } from "../cold/state.ts";
 import type { BucketFold, FoldTable, Module } from "../folds/folds.ts";
 import type { GroupData } from "../group_data.ts";
+import type { GroupSize } from "../group_size.ts";
 import type { SubscriptionSettings } from "../outcomes.ts";
 import type { Placement } from "../placement.ts";
 import type { FoldProgress } from "../stream.ts";
@@ -45,6 +46,7 @@ export const TABLE_FIELDS: Readonly<Record<string, Readonly<Record<string, Unsto
     cursorSets: inRecords("cursorSet", "closedCursorSet"),
     folds: inRecords("module", "bucketFold"),
     placement: inRecords("placement"),
+    intendedSize: inRecords("intendedSize"),
     cold: inRecords("objects", "condemned"),
     recoveries: inRecords("head"),
     deadlines: INDEX,
@@ -64,6 +66,7 @@ export const TABLE_FIELDS: Readonly<Record<string, Readonly<Record<string, Unsto
   } satisfies Rest<Recoveries>,
   Recovery: {} satisfies Rest<Recovery, RowOf<"head">>,
   Placement: {} satisfies Rest<Placement, RecordOf<"placement">>,
+  GroupSize: {} satisfies Rest<GroupSize, RecordOf<"intendedSize">>,
 
   BucketTable: {} satisfies Rest<BucketTable>,
   Bucket: {

@@ -106,6 +106,7 @@ const LIMITS: Maker[] = [
 
 const TABLES: Maker[] = [
   (state) => ({ type: "place", version: state.placement.version, table: `${state.index}` }),
+  (_, one) => ({ type: "resize", voters: one(1, 3), copies: 3 }),
   (state) => ({ type: "set_signing_keys", version: state.subscriptions.keysVersion, keys: "{}" }),
   (_, one) => ({ type: "resume", beside: one("", "life") }),
   (state, one) => ({

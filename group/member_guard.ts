@@ -1,0 +1,177 @@
+/**
+ * The check that every change of a group's members passes, in its leader.
+ *
+ * No change lowers the number of voters, or of complete copies, below the size that the group's log
+ * says it should have. The leader raises that size by itself. Only a `resize` command of an operator
+ * lowers it.
+ *
+ * The leader knows three kinds of members. One that keeps up is _complete_. One whose node runs with
+ * another store, or that never got the data, is _empty_, and counts as nothing. About all others,
+ * it assumes the worst: those that stay have lost their data, and those that go had everything.
+ *
+ * @module
+ */
+
+import type { MemberId, MembershipChange, RaftStatus } from "../raft/mod.ts";
+import { COMMANDS, type GroupSize } from "../stream/mod.ts";
+import type { Group } from "./group.ts";
+import { type GroupOptions, LEARNER_LAG_ENTRIES_MAX, SILENT_MS_MAX } from "./options.ts";
+
+/** If the log has no size, learners count as intended copies up to this number of members. */
+const COPIES = 3;
+/** A deletion that waits for a shorter time isn't reported: a member may only be restarting. */
+const REPORTED_MS = 5_000;
+/** A removed replica asks every 5 s whether it can drop its data. After this time, it has stopped. */
+const FORGOTTEN_MS = 12_000;
+
+/** What a leader has learned in its term. */
+interface Term {
+  readonly term: number;
+  /** The size that the table of nodes and groups gives the group. */
+  planned?: GroupSize;
+  /** The learners that this leader has added, each with the log index at that time. */
+  readonly added: Map<MemberId, number>;
+  /** Members that keep their data although they should go. Times are on the monotonic clock. */
+  readonly held: Map<MemberId, { readonly sinceMs: number; readonly lastMs: number }>;
+}
+
+/** Guards the voters and copies of one group. */
+export class MemberGuard {
+  readonly #group: Group;
+  readonly #options: Pick<GroupOptions, "clock" | "hasObjects" | "isGone">;
+  #known: Term | undefined;
+
+  constructor(group: Group, { clock, hasObjects, isGone }: GroupOptions) {
+    this.#group = group;
+    this.#options = { clock, hasObjects, isGone };
+  }
+
+  /** The size that the group should have. Only the leader knows what the table says. */
+  get intended(): GroupSize {
+    return larger(this.#size, this.#group.leads ? this.#term.planned : undefined);
+  }
+
+  /** The size that the guard keeps. Undefined until the upgrade is finished, so that logs can have one. */
+  get recorded(): GroupSize | undefined {
+    return this.#canRecord(this.#group.core.membership) ? this.#size : undefined;
+  }
+
+  /** Members, and former ones, that have had to keep their data for some time. */
+  get heldBack(): MemberId[] {
+    if (!this.#group.leads) return [];
+    const nowMs = this.#options.clock.monotonicMs();
+    return [...this.#term.held]
+      .filter(([, { sinceMs, lastMs }]) =>
+        nowMs - sinceMs >= REPORTED_MS && nowMs - lastMs < FORGOTTEN_MS
+      )
+      .map(([member]) => member);
+  }
+
+  /**
+   * Whether a change leaves enough voters and complete copies.
+   *
+   * @param aim the size that the caller is on the way to
+   */
+  allows(change: MembershipChange, aim?: GroupSize): boolean {
+    const status = this.#group.status();
+    const { voters, learners } = status.membership;
+    // Until the upgrade is finished, the log can't hold a permission, so the caller's word counts.
+    const floor = aim !== undefined && !this.#canRecord(change) ? aim : larger(this.#size, aim);
+    const isEnough = (before: readonly MemberId[], after: readonly MemberId[], least: number) => {
+      const has = after.filter((member) => this.#isComplete(member, status)).length;
+      const had =
+        before.filter((member) =>
+          after.includes(member) ? this.#isComplete(member, status) : !this.#isEmpty(member, status)
+        ).length;
+      return has >= Math.min(had, least);
+    };
+    return isEnough(voters, change.voters, floor.voters) &&
+      isEnough([...voters, ...learners], [...change.voters, ...change.learners], floor.copies);
+  }
+
+  /** Call this right before an allowed change is proposed, so that later leaders know the size. */
+  record(change: MembershipChange, aim?: GroupSize): void {
+    const group = this.#group;
+    const { membership: { voters, learners }, lastIndex } = group.status();
+    const { added, held } = this.#term;
+    for (const member of [...voters, ...learners]) {
+      if (!change.voters.includes(member) && !change.learners.includes(member)) held.delete(member);
+    }
+    for (const member of added.keys()) if (!change.learners.includes(member)) added.delete(member);
+    for (const member of change.learners) {
+      if (!voters.includes(member) && !learners.includes(member)) added.set(member, lastIndex);
+    }
+    const size = larger(this.#size, aim);
+    if (isSameSize(size, group.state.intendedSize) || !this.#canRecord(change)) return;
+    group.propose({ type: "resize", ...size }, () => {});
+  }
+
+  /** Notes the size that the table gives the group, and the members that stay against its will. */
+  notePlan(size: GroupSize, kept: readonly MemberId[]): void {
+    this.#term.planned = size;
+    const { voters, learners } = this.#group.core.membership;
+    for (const member of [...voters, ...learners]) this.#hold(member, kept.includes(member));
+  }
+
+  /** Whether a replica that was removed may drop its data, because enough others have all of it. */
+  mayDrop(removed: MemberId): boolean {
+    const status = this.#group.status();
+    const { voters, learners } = status.membership;
+    const complete = [...voters, ...learners].filter((member) => this.#isComplete(member, status));
+    const isEnough = complete.length >= this.#size.copies;
+    this.#hold(removed, !isEnough);
+    return isEnough;
+  }
+
+  /** The size in the log. A group whose members have never changed should stay as it is. */
+  get #size(): GroupSize {
+    const { state, core: { membership: { voters, learners } } } = this.#group;
+    const copies = Math.max(voters.length, Math.min(COPIES, voters.length + learners.length));
+    return state.intendedSize ?? { voters: voters.length, copies };
+  }
+
+  get #term(): Term {
+    const { term } = this.#group.core;
+    if (this.#known?.term !== term) this.#known = { term, added: new Map(), held: new Map() };
+    return this.#known;
+  }
+
+  #canRecord({ voters, learners }: MembershipChange): boolean {
+    const { versions, state, core } = this.#group;
+    const { since } = COMMANDS.resize;
+    return state.commandVersion >= since ||
+      versions.mayBegin(since, core.membership, [...voters, ...learners]);
+  }
+
+  #isComplete(member: MemberId, { id, others, membership, membershipIndex }: RaftStatus): boolean {
+    if (member === id) return true;
+    const { hasObjects, isGone } = this.#options;
+    const { silentMs = Infinity } = others.find(({ id }) => id === member) ?? {};
+    if (silentMs > SILENT_MS_MAX || isGone?.(member)) return false;
+    if (!this.#group.core.caughtUp(member, LEARNER_LAG_ENTRIES_MAX)) return false;
+    return membership.voters.includes(member) ||
+      (hasObjects?.(this.#group, member, membershipIndex) ?? true);
+  }
+
+  #isEmpty(member: MemberId, { others }: RaftStatus): boolean {
+    const { match = 0 } = others.find(({ id }) => id === member) ?? {};
+    return this.#options.isGone?.(member) || match < (this.#term.added.get(member) ?? 0);
+  }
+
+  #hold(member: MemberId, isHeld: boolean): void {
+    const { held } = this.#term;
+    const nowMs = this.#options.clock.monotonicMs();
+    for (const [id, { lastMs }] of held) if (nowMs - lastMs >= FORGOTTEN_MS) held.delete(id);
+    if (isHeld) held.set(member, { sinceMs: held.get(member)?.sinceMs ?? nowMs, lastMs: nowMs });
+    else held.delete(member);
+  }
+}
+
+/** Whether two sizes are equal. */
+export function isSameSize(one: GroupSize, other: GroupSize | undefined): boolean {
+  return one.voters === other?.voters && one.copies === other.copies;
+}
+
+function larger(one: GroupSize, other: GroupSize = one): GroupSize {
+  return { voters: Math.max(one.voters, other.voters), copies: Math.max(one.copies, other.copies) };
+}

@@ -1,0 +1,33 @@
+/**
+ * Tells the groups how many voters and copies an operator wants. Their leaders don't take a table's word
+ * for a lower number, so call this only for an operator's command.
+ *
+ * @module
+ */
+
+import { isSameSize, type Unavailable } from "../../group/mod.ts";
+import type { GroupAccess, ResultOf } from "../../shard/mod.ts";
+import { isUnavailable } from "../routing/cluster.ts";
+import { hasReplicas, type PlacementTable } from "./table.ts";
+
+/**
+ * Gives each group the size that follows from the table's nodes and number of replicas. Can be repeated.
+ *
+ * @param groups their present members
+ */
+export async function resizeGroups(
+  access: Pick<GroupAccess, "submit">,
+  { nodes, replicas }: PlacementTable,
+  groups: readonly ResultOf<"members">[],
+): Promise<Unavailable | undefined> {
+  const copies = Math.min(replicas, nodes.filter(hasReplicas).length);
+  const results = await Promise.all(groups.map(({ voters, size: before }, group) => {
+    // The second node of two doesn't get a vote.
+    const isPair = copies === 2 && replicas > 2 && voters.length === 1;
+    const size = { voters: isPair ? 1 : copies, copies };
+    if (before === undefined || isSameSize(size, before)) return undefined;
+    return access.submit(group, { type: "resize", ...size });
+  }));
+  // The table has changed, so the command has had some effect.
+  return results.some(isUnavailable) ? { unavailable: "outcome_unknown" } : undefined;
+}

@@ -1,0 +1,31 @@
+/**
+ * How many voters and copies a group should have. This is in the group's own log, so that its leader
+ * doesn't have to believe anybody else; see `group/member_guard.ts`.
+ *
+ * @module
+ */
+
+import { command } from "./codec/command_kind.ts";
+import { uint } from "./codec/fields.ts";
+import type { Handlers } from "./commands.ts";
+
+/** The size of a group. */
+export interface GroupSize {
+  readonly voters: number;
+  /** Members with all data, whether they vote or not. */
+  readonly copies: number;
+}
+
+/** The row of `COMMANDS` for the size. */
+export const SIZE_COMMANDS = {
+  /** Sets the size that the group should have. Only an operator's command makes it smaller. */
+  resize: command(48, { voters: uint, copies: uint }),
+};
+
+/** What that command does. */
+export const SIZE_HANDLERS: Handlers<typeof SIZE_COMMANDS> = {
+  resize(state, { voters, copies }) {
+    state.intendedSize = { voters, copies };
+    return { ok: "done" };
+  },
+};
