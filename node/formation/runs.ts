@@ -13,6 +13,8 @@ const OTHERS_MS_MAX = 150;
 const POLL_MS = 20;
 /** How long others may mistake a process that has ended for one that still runs. */
 const OTHER_PROCESS_MS = 4_000;
+/** What a node has said about another process counts for this long. It is asked all the time. */
+const VERDICT_MS = 1_000;
 /** Number of members whose runs a node remembers. */
 const HEARD_MAX = 100;
 
@@ -23,6 +25,9 @@ interface Verdict {
   /** Address of another process that uses the same data. */
   readonly usedAt: string | undefined;
 }
+
+/** By node: what it has said last, and when, on the monotonic clock. */
+type Verdicts = Map<number, Verdict & { readonly atMs: number }>;
 
 /** Options of {@linkcode ProcessRuns}. */
 export interface ProcessRunsOptions {
@@ -88,17 +93,20 @@ export class ProcessRuns {
       return false;
     }
     const beganMs = clock.monotonicMs();
-    const verdicts = new Map<number, Verdict>();
+    const verdicts: Verdicts = new Map();
     for (const node of plane.nodes) void this.#inquire(node, verdicts);
     while (!this.#isClosed) {
       await pause(clock, POLL_MS);
       const passedMs = clock.monotonicMs() - beganMs;
-      const all = [...verdicts.values()];
-      const usedAt = all.find((verdict) => verdict.usedAt !== undefined)?.usedAt;
+      // A node that has seen an earlier process of this one may have gone down since.
+      const all = [...verdicts.values()].filter(({ usedAt, atMs }) =>
+        usedAt === undefined || clock.monotonicMs() - atMs < VERDICT_MS
+      );
+      const { usedAt, atMs = 0 } = all.find((verdict) => verdict.usedAt !== undefined) ?? {};
       const originalWroteMs = all.find((verdict) => verdict.originalWroteMs !== undefined)
         ?.originalWroteMs;
       if (usedAt !== undefined) {
-        if (passedMs >= OTHER_PROCESS_MS) throw usedTwice(usedAt);
+        if (atMs - beganMs >= OTHER_PROCESS_MS) throw usedTwice(usedAt);
       } else if (originalWroteMs !== undefined) {
         await store.becomeOldCopy(originalWroteMs);
         return true;
@@ -177,12 +185,12 @@ export class ProcessRuns {
   }
 
   /** Asks a node once it is connected, and again while another process seems to use the data. */
-  async #inquire(node: number, verdicts: Map<number, Verdict>): Promise<void> {
+  async #inquire(node: number, verdicts: Verdicts): Promise<void> {
     const { clock } = this.#options;
     while (!this.#votes && !this.#isClosed) {
       const verdict = await this.#ask(node);
       if (this.#votes) return await this.#judge(node, verdict);
-      if (verdict !== undefined) verdicts.set(node, verdict);
+      if (verdict !== undefined) verdicts.set(node, { ...verdict, atMs: clock.monotonicMs() });
       if (verdict !== undefined && verdict.usedAt === undefined) return;
       await pause(clock, POLL_MS);
     }

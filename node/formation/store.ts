@@ -368,7 +368,7 @@ function isUnused(found: Identity): boolean {
 }
 
 /** Whether it belongs to a single node. */
-function wasAlone(found: Identity): boolean {
+export function wasAlone(found: Identity): boolean {
   const { members = [], voters = members } = found.formation ?? {};
   return voters.length === 1 && voters[0] === memberOf(found);
 }

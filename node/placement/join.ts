@@ -5,19 +5,9 @@
  * @module
  */
 
-import {
-  type Clock,
-  type Disk,
-  formatHostPort,
-  type LogLine,
-  type Network,
-  pause,
-  type Random,
-} from "../../io/mod.ts";
-import { ANY_NODE, GUEST, type PeerInfo, PeerPlane } from "../../peer/mod.ts";
-import { PEER_KINDS } from "../../shard/mod.ts";
+import { formatHostPort, type LogLine, pause } from "../../io/mod.ts";
+import type { PeerInfo } from "../../peer/mod.ts";
 import { type Identity, readIdentity } from "../../storage/identity.ts";
-import { COMMAND_VERSION, COMMAND_VERSION_FIRST } from "../../stream/mod.ts";
 import {
   type ClusterPeer,
   type Config,
@@ -26,9 +16,12 @@ import {
   isAnyHost,
 } from "../config/mod.ts";
 import { OPTIONS } from "../config/options.ts";
-import { newId } from "../formation/store.ts";
+import { newId, wasAlone } from "../formation/store.ts";
+import { type Waiting, WaitingNode } from "../recovery/first_node.ts";
 import { isUnavailable } from "../routing/cluster.ts";
+import type { Io } from "../runtime.ts";
 import { type CommonSettings, withCommonSettings } from "./common_settings.ts";
+import { callAsGuest, type Guest } from "./guest.ts";
 import { readKnownCluster } from "./known_nodes.ts";
 import type { FirstTable, Placements } from "./placements.ts";
 import {
@@ -42,8 +35,6 @@ import {
 
 /** Pause between two attempts. */
 const ASK_MS = 500;
-/** How long one node can take to reply. */
-const RESPONSE_MS_MAX = 3_000;
 /** A node that has been in the cluster before starts without a reply after this time. */
 const KNOWN_MS_MAX = 5_000;
 /** The log says again what a node waits for after so many attempts. */
@@ -77,7 +68,8 @@ export type JoinResponse =
     readonly nodes: readonly ClusterPeer[];
     readonly settings: CommonSettings;
   }
-  | { readonly refused: string };
+  | { readonly refused: string }
+  | Waiting;
 
 /**
  * Adds a node to the table, or corrects its address there.
@@ -169,19 +161,11 @@ function hostOf(remote: string): string {
   return remote.slice(0, remote.lastIndexOf(":")).replace(/^\[|\]$/g, "");
 }
 
-/** I/O for joining a cluster. */
-export interface JoinIo {
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly network: Network;
-  readonly disk: Disk;
-}
-
 /**
  * The configuration of a node, with the cluster's nodes as they are now or were known last. A node that
- * joins a cluster also gets its id, and waits for it.
+ * joins a cluster also gets its id, and waits for it, unless it has to recover that cluster itself.
  */
-export async function withKnownNodes(config: Config, io: JoinIo, log: LogLine): Promise<Config> {
+export async function withKnownNodes(config: Config, io: Io, log: LogLine): Promise<Config> {
   const { cluster, raftMemory, dataDir } = config;
   const known = raftMemory ? undefined : await readKnownCluster(io.disk, dataDir);
   if (cluster.join === undefined) {
@@ -198,12 +182,23 @@ export async function withKnownNodes(config: Config, io: JoinIo, log: LogLine): 
   const found = raftMemory ? undefined : await readIdentity(io.disk, dataDir);
   const storeId = found?.storeId ?? newId(io);
   const isKnown = found?.formation !== undefined && known !== undefined;
-  const self = { storeId, nodeId: found?.nodeId, formation: found?.formation?.id };
-  const response = await askAny(cluster.join, config, self, {
-    io,
-    log,
-    waitMsMax: isKnown ? KNOWN_MS_MAX : Infinity,
-  });
+  const recovers = config.recover !== undefined && !raftMemory;
+  // It has recovered the cluster, and nobody has joined it yet.
+  if (recovers && found !== undefined && known === undefined && wasAlone(found)) {
+    return alone(config, found.nodeId, storeId);
+  }
+  const guest = { storeId, secret: cluster.secret, io };
+  const waiting = recovers && found?.formation === undefined
+    ? await WaitingNode.open(config, guest, io, log)
+    : undefined;
+  const self = { nodeId: found?.nodeId, formation: found?.formation?.id };
+  const waitMsMax = isKnown ? KNOWN_MS_MAX : Infinity;
+  const response = await askAny(cluster.join, config, self, { guest, log, waitMsMax, waiting })
+    .finally(() => waiting?.close());
+  if (response !== undefined && "id" in response) {
+    log(`no node has data, so this one recovers the cluster, as node ${response.id}`);
+    return alone(config, response.id, storeId);
+  }
   if (response !== undefined) {
     const { nodeId, nodes, settings } = response;
     // Earlier releases accept every node.
@@ -222,6 +217,16 @@ export async function withKnownNodes(config: Config, io: JoinIo, log: LogLine): 
   return { ...withCommonSettings(config, settings, isKnown), nodeId, cluster: next };
 }
 
+/** The configuration without `--join`: that of a single server, which others can join. */
+function alone(config: Config, nodeId: number, storeId: string): Config {
+  const { cluster, advertise, tlsCert, listen } = config;
+  const { hostname = listen.hostname, port = 0 } = cluster.listen ?? {};
+  const host = advertise ?? hostname;
+  const url = `${tlsCert === undefined ? "http" : "https"}://${formatHostPort(host, listen.port)}`;
+  const peers = [{ nodeId, url, hostname: host, port }];
+  return { ...config, nodeId, cluster: { ...cluster, nodeId, peers, storeId, join: undefined } };
+}
+
 /** The name in the configuration. Without one, a node takes over that of the cluster. */
 function wantedCluster({ clusterId }: Config): string | undefined {
   return clusterId === OPTIONS.clusterId.fallback ? undefined : clusterId;
@@ -231,13 +236,26 @@ function byId(nodes: readonly ClusterPeer[]): ClusterPeer[] {
   return nodes.toSorted((one, other) => one.nodeId - other.nodeId);
 }
 
-/** Asks the nodes until one of them replies, or it takes too long. */
+/** How a node asks. */
+interface Asking {
+  readonly guest: Guest;
+  readonly log: LogLine;
+  readonly waitMsMax: number;
+  /** Set if the node may have to recover the cluster. */
+  readonly waiting: WaitingNode | undefined;
+}
+
+/**
+ * Asks the nodes until one of them lets this one in, or it takes too long. Returns this node's entry in
+ * the table of a lost cluster if it has to recover that.
+ */
 async function askAny(
   addresses: readonly HostPort[],
   config: Config,
-  { storeId, nodeId, formation }: { storeId: string } & Pick<JoinRequest, "nodeId" | "formation">,
-  { io, log, waitMsMax }: { io: JoinIo; log: LogLine; waitMsMax: number },
-): Promise<Extract<JoinResponse, { nodeId: number }> | undefined> {
+  { nodeId, formation }: Pick<JoinRequest, "nodeId" | "formation">,
+  { guest, log, waitMsMax, waiting }: Asking,
+): Promise<Extract<JoinResponse, { nodeId: number }> | PlacedNode | undefined> {
+  const { storeId, io } = guest;
   const { cluster, zone = "", role } = config;
   const request: JoinRequest = {
     store: storeId,
@@ -255,14 +273,17 @@ async function askAny(
   for (let attempt = 0; io.clock.monotonicMs() < untilMs; attempt++) {
     const address = addresses[attempt % addresses.length] as HostPort; // There is at least one.
     const asked = { ...request, asks: address.hostname };
-    const bytes = new TextEncoder().encode(JSON.stringify(asked));
-    const response = await ask(address, bytes, storeId, cluster.secret, io);
+    const response = await ask(guest, address, asked);
     if (response !== undefined && "nodeId" in response) return response;
+    const turn = response !== undefined && "waiting" in response
+      ? await waiting?.turn()
+      : undefined;
+    if (typeof turn === "object") return turn;
     if (attempt % ATTEMPTS_PER_LOG_LINE === 0) {
       const why = response?.refused ??
         "it doesn't answer; a single server may have to be restarted with URSULA_CLUSTER_SECRET first";
       const node = formatHostPort(address.hostname, address.port);
-      log(`waiting for node ${node} to join its cluster: ${why}`, "warn");
+      log(`waiting for node ${node} to join its cluster: ${why}${turn ? `; ${turn}` : ""}`, "warn");
     }
     await pause(io.clock, ASK_MS);
   }
@@ -271,44 +292,17 @@ async function askAny(
 
 /** Asks one node. Undefined if it doesn't reply. */
 async function ask(
-  { hostname, port }: HostPort,
-  request: Uint8Array,
-  storeId: string,
-  secret: string | undefined,
-  io: JoinIo,
+  guest: Guest,
+  address: HostPort,
+  request: JoinRequest,
 ): Promise<JoinResponse | undefined> {
-  const { clock } = io;
-  const connected = Promise.withResolvers<void>();
-  const plane = new PeerPlane({
-    self: {
-      nodeId: GUEST,
-      storeId,
-      formationId: "",
-      clusterId: "",
-      groupCount: 0,
-      commandVersions: { min: COMMAND_VERSION_FIRST, max: COMMAND_VERSION },
-      coldStore: "",
-    },
-    peers: [{ nodeId: ANY_NODE, hostname, port }],
-    io,
-    ...(secret !== undefined && { secret: new TextEncoder().encode(secret) }),
-    processId: newId(io),
-    log: () => {},
-    onMessage: () => {},
-    onCall: (_, respond) => respond(new Uint8Array()),
-    onPeer: () => connected.resolve(),
-  });
-  const timer = clock.setTimer(RESPONSE_MS_MAX, connected.resolve);
-  try {
-    await connected.promise;
-    const response = await plane.call(ANY_NODE, PEER_KINDS.JOIN, [request]);
-    if (!(response instanceof Uint8Array)) {
-      const problem = plane.report()[0]?.problem?.problem;
-      return problem === undefined ? undefined : { refused: `it ${problem}` };
-    }
-    return response.length === 0 ? undefined : JSON.parse(new TextDecoder().decode(response));
-  } finally {
-    timer.cancel();
-    await plane.close();
-  }
+  const reply = await callAsGuest(
+    guest,
+    address,
+    new TextEncoder().encode(JSON.stringify(request)),
+  );
+  if (typeof reply === "string") return { refused: `it ${reply}` };
+  return reply === undefined || reply.length === 0
+    ? undefined
+    : JSON.parse(new TextDecoder().decode(reply));
 }

@@ -6,11 +6,15 @@ import {
   type StoredCluster,
 } from "../../storage/backups/mod.ts";
 import { type ColdStore, FsColdStore, within } from "../../storage/cold/mod.ts";
+import { GroupState, newSlab } from "../../stream/mod.ts";
 import type { Config } from "../config/mod.ts";
 import type { Store } from "../formation/store.ts";
+import { writeFormerNodes } from "../placement/known_nodes.ts";
+import { PLACEMENT_GROUP } from "../placement/placements.ts";
+import { type PlacedNode, readTable } from "../placement/table.ts";
 import { BackupSource } from "./backup_source.ts";
 import { DataDirectory } from "./data_directory.ts";
-import { recover } from "./recover.ts";
+import { FORMATION_LETTERS, recover } from "./recover.ts";
 import type { RecoverySource } from "./source.ts";
 
 /** Options of {@linkcode Recovery}. */
@@ -94,6 +98,20 @@ export class Recovery {
   }
 
   /**
+   * The nodes in the lost cluster's table; none if it had no table, or hasn't been found yet.
+   *
+   * @throws Error if the source is damaged or can't be read
+   */
+  async nodes(): Promise<readonly PlacedNode[]> {
+    if (this.#source === undefined) return [];
+    const { pieces } = await this.#source.read(PLACEMENT_GROUP);
+    const formation = this.#source.formation.slice(0, FORMATION_LETTERS);
+    const options = { group: PLACEMENT_GROUP, formation, allocate: newSlab };
+    const { placement } = await GroupState.import(pieces, options);
+    return placement.version === 0 ? [] : readTable(placement.table).nodes;
+  }
+
+  /**
    * Writes the data of the lost cluster into this node's data directory.
    *
    * @param cold the new cluster's cold store, or this node's; undefined without one
@@ -119,6 +137,8 @@ export class Recovery {
       cold,
       onGroup: (done) => this.#done = done,
     });
+    const former = await this.nodes();
+    if (former.length > 0) await writeFormerNodes(io.disk, directory, former);
     log("recovered all groups; changes after the times above are lost");
   }
 

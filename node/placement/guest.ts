@@ -1,0 +1,85 @@
+/**
+ * Connections of a node that has no id yet.
+ *
+ * @module
+ */
+
+import type { Clock, Network, Random } from "../../io/mod.ts";
+import { ANY_NODE, GUEST, type PeerAddress, PeerPlane } from "../../peer/mod.ts";
+import { PEER_KINDS } from "../../shard/mod.ts";
+import { COMMAND_VERSION, COMMAND_VERSION_FIRST } from "../../stream/mod.ts";
+import type { HostPort } from "../config/mod.ts";
+import { newId } from "../formation/store.ts";
+
+/** How long one node can take to reply. */
+const RESPONSE_MS_MAX = 3_000;
+
+/** A node without an id. */
+export interface Guest {
+  readonly storeId: string;
+  readonly secret: string | undefined;
+  readonly io: { readonly clock: Clock; readonly random: Random; readonly network: Network };
+}
+
+/** Sends a `JOIN` call to one node. Without a reply, returns what went wrong, if that is known. */
+export async function callAsGuest(
+  guest: Guest,
+  { hostname, port }: HostPort,
+  request: Uint8Array,
+): Promise<Uint8Array | string | undefined> {
+  const connected = Promise.withResolvers<void>();
+  const peers = [{ nodeId: ANY_NODE, hostname, port }];
+  const plane = planeOf(guest, peers, new Uint8Array(), () => connected.resolve());
+  const timer = guest.io.clock.setTimer(RESPONSE_MS_MAX, connected.resolve);
+  try {
+    await connected.promise;
+    const response = await plane.call(ANY_NODE, PEER_KINDS.JOIN, [request]);
+    return response instanceof Uint8Array ? response : plane.report()[0]?.problem?.problem;
+  } finally {
+    timer.cancel();
+    await plane.close();
+  }
+}
+
+/** Gives all other guests the same reply, until the result is closed. @throws NetworkError */
+export async function listenAsGuest(
+  guest: Guest,
+  address: HostPort,
+  reply: Uint8Array,
+): Promise<Pick<PeerPlane, "close">> {
+  const plane = planeOf(guest, [], reply);
+  try {
+    await plane.listen(address, false);
+  } catch (reason) {
+    await plane.close();
+    throw reason;
+  }
+  return plane;
+}
+
+function planeOf(
+  { storeId, secret, io }: Guest,
+  peers: readonly PeerAddress[],
+  reply: Uint8Array,
+  onPeer?: () => void,
+): PeerPlane {
+  return new PeerPlane({
+    self: {
+      nodeId: GUEST,
+      storeId,
+      formationId: "",
+      clusterId: "",
+      groupCount: 0,
+      commandVersions: { min: COMMAND_VERSION_FIRST, max: COMMAND_VERSION },
+      coldStore: "",
+    },
+    peers,
+    io,
+    ...(secret !== undefined && { secret: new TextEncoder().encode(secret) }),
+    processId: newId(io),
+    log: () => {},
+    onMessage: () => {},
+    onCall: (_, respond) => respond(reply),
+    onPeer,
+  });
+}

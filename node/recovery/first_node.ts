@@ -1,0 +1,90 @@
+/**
+ * Decides who recovers a cluster whose nodes all have `--join`, so that they would wait for each other.
+ *
+ * The node with the lowest id in the backup's table does. A node that doesn't reply may still have its
+ * data, so most nodes of that table must say themselves that they are empty and wait for a recovery,
+ * and none may reply that it has a cluster.
+ *
+ * @module
+ */
+
+import type { LogLine } from "../../io/mod.ts";
+import { openColdStore } from "../../storage/cold/mod.ts";
+import { coldBackendOf } from "../cold/cold.ts";
+import type { Config } from "../config/mod.ts";
+import { callAsGuest, type Guest, listenAsGuest } from "../placement/guest.ts";
+import { hasReplicas, type PlacedNode } from "../placement/table.ts";
+import type { Io } from "../runtime.ts";
+import { Recovery } from "./recovery.ts";
+
+const BY_HAND = "start the node that should recover it without --join";
+
+/** What a node that waits for a recovery replies to all who ask. */
+export interface Waiting {
+  readonly refused: string;
+  /** Its store. */
+  readonly waiting: string;
+}
+
+/** An empty node with `--join` and `--recover`, until it has a cluster. */
+export class WaitingNode {
+  readonly #guest: Guest;
+  readonly #recovery: Recovery | undefined;
+  readonly #close: () => Promise<void>;
+  #nodes: readonly PlacedNode[] | undefined;
+
+  private constructor(guest: Guest, recovery: Recovery | undefined, close: () => Promise<void>) {
+    this.#guest = guest;
+    this.#recovery = recovery;
+    this.#close = close;
+  }
+
+  /** Begins to tell others that this node waits. @throws Error if its address is in use */
+  static async open(config: Config, guest: Guest, io: Io, log: LogLine): Promise<WaitingNode> {
+    const backend = coldBackendOf(config);
+    const shared = backend?.kind === "s3" ? await openColdStore(backend, io) : undefined;
+    const store = { record: undefined, directory: undefined, journalCount: 0, hasStarted: false };
+    const recovery = Recovery.of({ config, store, shared, io, log });
+    const waiting: Waiting = { refused: "it has no data either", waiting: guest.storeId };
+    const reply = new TextEncoder().encode(JSON.stringify(waiting));
+    const { listen } = config.cluster;
+    const plane = listen && await listenAsGuest(guest, listen, reply);
+    return new WaitingNode(guest, recovery, async () => {
+      recovery?.close();
+      await plane?.close();
+      await shared?.close();
+    });
+  }
+
+  /** Returns what this node was in the lost cluster if it has to recover that, or else why it doesn't. */
+  async turn(): Promise<PlacedNode | string> {
+    const problem = await this.#recovery?.whyNot();
+    if (problem !== undefined) return `this node can't recover the cluster: ${problem}`;
+    const nodes = this.#nodes ??= (await this.#recovery?.nodes() ?? []).filter(hasReplicas);
+    const [first] = nodes;
+    if (first === undefined) return `the backup doesn't list the cluster's nodes; ${BY_HAND}`;
+    const stores = await Promise.all(nodes.map((node) => this.#storeOn(node)));
+    const running = nodes[stores.indexOf("")];
+    if (running !== undefined) return `node ${running.id} still belongs to a cluster`;
+    if (stores[0] !== this.#guest.storeId) {
+      return `node ${first.id} recovers the cluster; if it is gone, ${BY_HAND}`;
+    }
+    const silent = nodes.filter((_, at) => stores[at] === undefined).map(({ id }) => id);
+    if (2 * silent.length < nodes.length) return first;
+    return `node ${silent.join(" and ")} may still have data; start them, or ${BY_HAND}`;
+  }
+
+  /** Frees the address and the source. */
+  close(): Promise<void> {
+    return this.#close();
+  }
+
+  /** The store of a node that waits, too. Empty if it doesn't, and undefined without a reply. */
+  async #storeOn({ host, port }: PlacedNode): Promise<string | undefined> {
+    // An empty request only asks for the list of nodes.
+    const reply = await callAsGuest(this.#guest, { hostname: host, port }, new Uint8Array());
+    if (!(reply instanceof Uint8Array)) return undefined;
+    const said: Partial<Waiting> = JSON.parse(new TextDecoder().decode(reply) || "{}");
+    return said.waiting ?? "";
+  }
+}
