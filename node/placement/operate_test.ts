@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import type { GroupAccess } from "../../shard/mod.ts";
 import { movesOf, setLeaving } from "./operate.ts";
 import type { PlacedNode, PlacementTable } from "./table.ts";
 
@@ -55,8 +56,12 @@ Deno.test("setLeaving() refuses unless enough nodes remain for all replicas, or 
       ...{ replicas, replaceAfterMs: 1, groups: [[1]] },
       nodes: [...active, ...useless],
     };
+    const access = { groupCount: 1, ask: () => members("1") } as unknown as GroupAccess; // all it uses
     const result = await setLeaving(
-      { change: (change) => Promise.resolve(table = change(table) ?? table) },
+      {
+        access,
+        placements: { change: (change) => Promise.resolve(table = change(table) ?? table) },
+      },
       1,
       true,
     );
