@@ -160,6 +160,30 @@ Deno.test("each item needs the rights for its own stream", async () => {
   assert.equal((await node.alone({ path: WRITES, body: multiWriteOf([post(A)]) })).status, 401);
 });
 
+Deno.test("limits count the items, and neither their request nor its results", async () => {
+  const requests = { amount: 4, periodMs: 60_000 };
+  await using node = await given({ limits: { requests, bytes: { amount: 10, periodMs: 60_000 } } });
+  await node.outcomes([put(A)]);
+  assert.deepEqual(await node.outcomes([post(A, "12345"), post(A, "1234")]), [204, 204]);
+  const results = await node.results([post(A, "12"), post(A), post(A, "")]);
+  assert.deepEqual(results.map(outcomeOf), ["byte_limit", 204, "request_limit"]);
+  assert.equal(results[2]?.headers["retry-after"], "15");
+});
+
+Deno.test("a request without valid items counts itself", async () => {
+  await using node = await given({ limits: { requests: { amount: 1, periodMs: 60_000 } } });
+  assert.equal((await node.alone({ path: WRITES, body: "[" })).status, 400);
+  assert.equal((await node.alone({ path: WRITES, body: "[" })).status, 429);
+});
+
+Deno.test("the items of one request can't overfill a bucket together", async () => {
+  await using node = await given({ limits: { bucketBytes: 10_000 } });
+  await node.outcomes([put(A), put(OTHER)]);
+  const items = [A, A, A, OTHER].map((path) => post(path, "x".repeat(4_000)));
+  const outcomes = await node.outcomes(items);
+  assert.deepEqual([...outcomes.slice(0, 3).sort(), outcomes[3]], [204, 204, "bucket_full", 204]);
+});
+
 Deno.test("each item has a line in the log, and is counted in the metrics", async () => {
   await using node = await given({ logRequests: true });
   await node.outcomes([put(A)]);
