@@ -6,6 +6,9 @@
 
 import { raceWithTimeout } from "./abort.ts";
 import { baseUrls } from "./address.ts";
+import type { Collect } from "./collector.ts";
+import { UrsulaError } from "./errors.ts";
+import type { KnownStream } from "./known.ts";
 import {
   type Attempt,
   BODY_MS_MAX,
@@ -30,6 +33,14 @@ export interface ConnectOptions {
   readonly retryMs?: number | undefined;
   /** Replaces the global `fetch`, for example to add headers. */
   readonly fetch?: typeof fetch | undefined;
+  /**
+   * Whether writes to different streams may share a request. While others are under way, they then
+   * wait for about 15 ms, and take a fraction of the CPU time. Only equal tokens share a request.
+   *
+   * @default true, unless you set `fetch`, which may depend on its caller or the URL, or the program
+   * runs on Cloudflare Workers, where one invocation can't send the request of another
+   */
+  readonly collect?: boolean | undefined;
 }
 
 /** Headers or parameters. undefined and null are left out. */
@@ -47,6 +58,8 @@ export interface ServerRequest {
   readonly signal?: AbortSignal | undefined;
   /** Whether to send it even if the page is closed. Only for short bodies. */
   readonly keepalive?: boolean;
+  /** Whether it may share a request with others. The response only has a status and headers then. */
+  readonly collect?: boolean;
   /** Whether not to repeat a request that may have been applied. @default false */
   readonly once?: boolean;
   /** Whether to return the response before its body is complete. @default false */
@@ -92,6 +105,12 @@ export interface Connection {
   readonly urls: readonly string[];
   /** What the program has set. */
   readonly options: ConnectOptions;
+  /** Whether writes may share a request. */
+  readonly collects: boolean;
+  /** The connection itself, or the one that this is a changed copy of. */
+  readonly root: Connection;
+  /** For `known.ts`, by path. */
+  readonly known: Map<string, KnownStream>;
   /**
    * Sends a request until there is a definite response.
    *
@@ -117,38 +136,57 @@ export function connect(
   let isKnown = false;
   /** Whether to monitor responses while they arrive, which takes time itself. */
   let isSlow = false;
+  const collects = options.collect ??
+    !(options.fetch || /^Cloudflare/.test(globalThis.navigator?.userAgent));
+  /** Loaded when two writes overlap for the first time. */
+  let collector: Promise<Collect> | undefined;
+  let isWriting = false;
 
-  function start(
-    target: string,
-    { method = "GET", body, headers, keepalive }: ServerRequest,
-  ): Attempt {
-    const url = urls[current] + target;
+  function start(target: string, request: ServerRequest): Attempt {
+    const { method = "GET", body, headers, keepalive } = request;
+    // There is at least one URL.
+    const base = urls[current] as string;
+    const url = base + target;
     // Not `AbortSignal.any()`: in Node 20, each call needs memory as long as the user's signal
     // exists.
     const control = new AbortController();
     const { token, fetch = globalThis.fetch } = options;
-    const request = async () => {
+    const begin = async () => {
       const authorization = token && `Bearer ${typeof token === "string" ? token : await token()}`;
-      attempt.isSent = true;
-      return fetch(url, {
-        method,
-        body,
-        keepalive,
-        headers: defined({ authorization, ...headers }),
-        // Without the incarnation in the URL, a cache can have data of an earlier stream.
-        cache: READS.test(method) && !/[?&]incarnation=/.test(url) ? "no-cache" : undefined,
-        signal: control.signal,
-      });
+      const alone = async () => {
+        attempt.isSent = true;
+        return await fetch(url, {
+          method,
+          body,
+          keepalive,
+          headers: defined({ authorization, ...headers }),
+          // Without the incarnation in the URL, a cache can have data of an earlier stream.
+          cache: READS.test(method) && !/[?&]incarnation=/.test(url) ? "no-cache" : undefined,
+          signal: control.signal,
+        });
+      };
+      if (!collects || !request.collect) return alone();
+      if (!collector && !isWriting) {
+        isWriting = true;
+        return alone().finally(() => isWriting = false);
+      }
+      collector ??= import("./collector.ts").then(
+        ({ createCollector }) => createCollector(options.fetch),
+        () => ({ alone }) => alone(),
+      );
+      return (await collector)({ attempt, base, target, request, authorization, alone });
     };
     const attempt: Attempt = {
       node: current,
       url,
       control,
-      outcome: Promise.resolve().then(request).then(
+      outcome: Promise.resolve().then(begin).then(
         (response) => ({ attempt, response }),
         (reason) => ({ attempt, reason }),
       ),
       isSent: false,
+      isDropped: false,
+      maybeApplied: false,
     };
     return attempt;
   }
@@ -156,7 +194,8 @@ export function connect(
   async function send(path: string, request: ServerRequest = {}): Promise<Response> {
     const { query, body, signal, once, waitMs = 0, silenceMs } = request;
     // Throws if a value isn't valid. `fetch()` would fail as if there was no server.
-    new Headers(defined(request.headers ?? {}));
+    const { headers = {} } = request;
+    if (/[^ -~]/.test(`${Object.values(headers)}`)) new Headers(defined(headers));
     const { retryMs = options.retryMs ?? RETRY_MS } = request;
     /** An upload that takes longer than a second and shouldn't be repeated after changing tabs. */
     const isLarge = (body?.length ?? 0) > 1_000 * BYTES_PER_MS_MIN;
@@ -226,7 +265,7 @@ export function connect(
           else if (found) attempts = attempts.filter((other) => other !== attempt);
           const startMs = Date.now();
           const result = await resultOf(found ?? { attempt }, request, isSlow, lastStatus);
-          if (result instanceof Response) {
+          if (!(result instanceof UrsulaError)) {
             isKnown = true;
             // The next node may only have been used because this one was busy.
             if (count > 1) current = node;
@@ -242,7 +281,7 @@ export function connect(
             isSlow = true;
             fields = { ...query, ...request.less };
           }
-          maybeApplied ||= result.maybeApplied;
+          maybeApplied ||= result.maybeApplied || attempt.maybeApplied;
           const isTransient = TRANSIENT_ERRORS.test(`${status} ${code}`) || cause ||
             (isKnown && status && status < 400);
           if (found) {
@@ -262,9 +301,14 @@ export function connect(
     }
   }
 
-  return {
+  const connection: Connection = {
     urls,
     options,
+    collects,
+    get root() {
+      return connection;
+    },
+    known: new Map(),
     send,
     async put(path, request) {
       return (await send(path, { ...request, method: "PUT" })).status === 201;
@@ -273,12 +317,15 @@ export function connect(
       return !!await ignoreError(/^404/, send(path, { ...options, method: "DELETE" }));
     },
   };
+  return connection;
 }
 
 /** Aborts an unused attempt, even if its response has just arrived. */
-function drop({ control, outcome }: Attempt): void {
-  control.abort();
-  outcome.then(({ response }) => discard(response)).catch(() => {});
+function drop(attempt: Attempt): void {
+  attempt.isDropped = true;
+  attempt.onDrop?.();
+  attempt.control.abort();
+  attempt.outcome.then(({ response }) => discard(response)).catch(() => {});
 }
 
 /** Returns undefined after an error whose status and code match, such as `404 not_found`. */

@@ -45,7 +45,6 @@ Deno.test("if a node hangs, this request and the following ones go to the next n
 Deno.test("an append is repeated with the same number until there is a definite response", async () => {
   const unknown = failure(503, "outcome_unknown");
   const { requests, ursula } = clientOf([
-    found(),
     new TypeError("reset"),
     unknown,
     stored(),
@@ -55,7 +54,7 @@ Deno.test("an append is repeated with the same number until there is a definite 
   assert.deepEqual(await stream.append(1), { offset: "2" });
   await stream.append(2);
   assert.deepEqual(producersOf(requests), ["0.0", "0.0", "0.0", "0.1"]);
-  assert.deepEqual(await Promise.all(requests.slice(1).map((request) => request.text())), [
+  assert.deepEqual(await Promise.all(requests.map((request) => request.text())), [
     "1",
     "1",
     "1",
@@ -64,7 +63,7 @@ Deno.test("an append is repeated with the same number until there is a definite 
 });
 
 Deno.test("an append with an unknown outcome isn't confused with the next one", async () => {
-  const { requests, ursula } = clientOf([found(), new TypeError("reset"), stored()], {
+  const { requests, ursula } = clientOf([new TypeError("reset"), stored()], {
     retryMs: 0,
   });
   const stream = ursula.stream<number>("a/b");
@@ -74,7 +73,7 @@ Deno.test("an append with an unknown outcome isn't confused with the next one", 
 });
 
 Deno.test("an aborted append isn't confused with the next one", async () => {
-  const { requests, ursula } = clientOf([found(), "silence", stored()]);
+  const { requests, ursula } = clientOf(["silence", stored()]);
   const stream = ursula.stream<number>("a/b");
   await assert.rejects(stream.append(1, { signal: AbortSignal.timeout(10) }), {
     name: "TimeoutError",
@@ -84,20 +83,20 @@ Deno.test("an aborted append isn't confused with the next one", async () => {
 });
 
 Deno.test("an append that waits can be aborted", async () => {
-  const { requests, ursula } = clientOf([found(), "silence"]);
+  const { requests, ursula } = clientOf(["silence"]);
   const stream = ursula.stream<number>("a/b");
   const end = new AbortController();
   const first = stream.append(1, { signal: end.signal });
   const waiting = stream.append(2, { signal: AbortSignal.timeout(10) });
   await assert.rejects(waiting, { name: "TimeoutError" });
-  assert.equal(requests.length, 2);
+  assert.equal(requests.length, 1);
   end.abort();
   await assert.rejects(first, { name: "AbortError" });
 });
 
 Deno.test("a failed condition proves that nothing was appended", async () => {
   const conflict = failure(412, "offset_mismatch", { "stream-next-offset": "9" });
-  const { requests, ursula } = clientOf([found(), new TypeError("reset"), conflict, stored()]);
+  const { requests, ursula } = clientOf([new TypeError("reset"), conflict, stored()]);
   const stream = ursula.stream<number>("a/b");
   await assert.rejects(stream.append(1, { ifMatch: "1" }), {
     code: "offset_mismatch",
@@ -110,7 +109,6 @@ Deno.test("a failed condition proves that nothing was appended", async () => {
 
 Deno.test("a producer that the server doesn't know any more starts again", async () => {
   const { requests, ursula } = clientOf([
-    found(),
     stored(),
     failure(409, "producer_gap"),
     // No recovery has cut off data.
@@ -172,13 +170,14 @@ Deno.test("a login page of a network isn't accepted as a response", async () => 
   const { ursula } = clientOf([page(), found(), page(), stored()]);
   const stream = ursula.stream<number>("a/b");
   await assert.rejects(stream.info(), { code: "unexpected_response", status: 200 });
+  await stream.info();
   // The client has already had a response of the server, so it tries again.
   assert.deepEqual(await stream.append(1), { offset: "2" });
 });
 
 Deno.test("an append is repeated if its response ends within the headers", async () => {
   // Chromium passes such a response on.
-  const { requests, ursula } = clientOf([found(), new Response(null, { status: 204 }), stored()]);
+  const { requests, ursula } = clientOf([new Response(null, { status: 204 }), stored()]);
   assert.deepEqual(await ursula.stream<number>("a/b").append(1), { offset: "2" });
   assert.deepEqual(producersOf(requests), ["0.0", "0.0"]);
 });
@@ -207,7 +206,7 @@ Deno.test("a read is repeated once after an error without a body", async () => {
 Deno.test("an append that a redirect has turned into a read isn't stored", async () => {
   const moved = new Response("[]", { headers: { ...JSON_STREAM, etag: '"1"' } });
   Object.defineProperties(moved, { redirected: { value: true }, url: { value: "https://one/" } });
-  const { ursula } = clientOf([found(), moved], { retryMs: 0 });
+  const { ursula } = clientOf([moved], { retryMs: 0 });
   await assert.rejects(ursula.stream<number>("a/b").append(1), {
     code: "unexpected_response",
     message: "POST https://one/: unexpected response with status 200",

@@ -1,5 +1,4 @@
-import { type Connection, ignoreError } from "./connection.ts";
-import { CONTENT_TYPE, JSON_TYPE, toJson } from "./content.ts";
+import type { Connection } from "./connection.ts";
 import type { RequestOptions } from "./stream.ts";
 
 /** The built-in folds of the server. */
@@ -51,29 +50,12 @@ export interface Fold {
 }
 
 /** @param target path of a stream, or of all streams of a bucket */
-export function foldOf({ put, remove, send }: Connection, target: string): Fold {
+export function foldOf(connection: Connection, target: string): Fold {
   const path = `${target}/fold`;
+  const load = () => import("./fold_requests.ts");
   return {
-    set(fold, { snapshotEvery, trim, compact, signal } = {}) {
-      const isModule = typeof fold !== "string";
-      return put(path, {
-        query: { snapshot_every: snapshotEvery, trim },
-        headers: { [CONTENT_TYPE]: isModule ? "application/wasm" : JSON_TYPE },
-        body: isModule ? fold : toJson({ builtin: fold, compact }),
-        signal,
-      });
-    },
-    async info(options) {
-      const response = await ignoreError(/^404/, send(path, options));
-      const found = await response?.json();
-      return found && {
-        fold: found.builtin ?? found.module,
-        offset: found.offset,
-        lagBytes: found.lag_bytes,
-        error: found.error?.message,
-        ...found.compact && { compact: true },
-      };
-    },
-    delete: (options) => remove(path, options),
+    set: async (...given) => (await load()).setFold(connection, path, ...given),
+    info: async (options) => (await load()).foldInfo(connection, path, options),
+    delete: (options) => connection.remove(path, options),
   };
 }

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { abortable, raceWithTimeout } from "./abort.ts";
+import { abortable } from "./abort.ts";
 import { type Connection, ignoreError, toOffset } from "./connection.ts";
 import {
   arrayOf,
@@ -15,13 +15,14 @@ import {
   isJson,
   isSource,
   joinBytes,
+  JSON_TYPE,
   type JsonMode,
   PIECE_LENGTH_MAX,
-  type Source,
   storedLength,
 } from "./content.ts";
 import { truncated, UrsulaError } from "./errors.ts";
-import type { StreamPaths } from "./path.ts";
+import { knownOf, type Producer, takeProducer } from "./known.ts";
+import { pathsOf } from "./path.ts";
 import { offsetOf } from "./response.ts";
 
 /** A waiting append. */
@@ -41,9 +42,12 @@ interface Waiting extends Append {
 }
 
 /** One or more requests for the same appends. */
-interface Requests {
+export interface Requests {
   readonly contentType: string;
+  readonly producer: Producer;
   readonly stop: AbortController;
+  /** That of `stop`, if anything can abort it. Listening to a signal takes time. */
+  readonly signal: AbortSignal | undefined;
   /** The end of the data that was stored so far. */
   offset: string;
   /** Prevents that the rest goes to a new stream if this one is deleted and created again. */
@@ -52,21 +56,25 @@ interface Requests {
   seq: string | undefined;
 }
 
+/** How to learn the content type of a stream. */
+export interface TypeSource {
+  /** Whether {@linkcode TypeSource.find} needs no other request. */
+  isKnown(): boolean;
+  find(): Promise<string>;
+}
+
 /** The offset after a message, or the error. */
-type Outcome = readonly [offset: string, reason?: unknown];
+export type Outcome = readonly [offset: string, reason?: unknown];
 
 /** How many messages a batch can have, by default. */
 export const ITEMS_MAX = 512;
 /** Maximum length of messages that are combined in one request, in characters or bytes. */
 const COMBINED_LENGTH_MAX = 1024 * 1024;
-const ID_BYTES = 16;
-/** If a source ends sooner, another request isn't worth it. */
-const WATCH_PAUSE_MS = 200;
-const POLL_MS = 20_000;
-const ENDED = /stream_(closed|gone|not_found)/;
 /** The server doesn't know the producer any more, for example after a recovery. */
 const FORGOTTEN = /producer_(epoch_start|gap)/;
 const PROOFS = /content_type_mismatch|offset_mismatch|stream_seq_conflict/;
+/** Matches the status and code of errors that a wrong content type can cause. */
+const WRONG_TYPE = /^4(00|13) |content_type_mismatch/;
 
 /** Returns the messages, each with its length first. */
 export function batchBody(messages: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
@@ -80,21 +88,24 @@ export function batchBody(messages: readonly Uint8Array[]): Uint8Array<ArrayBuff
  * Returns a function that appends to a stream. It resolves with the offset after the message when
  * the message is stored.
  *
- * @param typeOf returns the content type of the stream
  * @param isWhole see `StreamOptions`
  */
 export function createProducer(
-  { send }: Connection,
-  { flat, bucketed }: StreamPaths,
-  typeOf: () => Promise<string>,
+  connection: Connection,
+  name: string,
+  type: TypeSource,
   mode: JsonMode,
   isWhole = false,
 ): (append: Append) => Promise<string> {
-  const id = newId();
-  const waiting: Waiting[] = [];
+  const { send } = connection;
+  const { flat, bucketed } = pathsOf(name);
+  let waiting: Waiting[] = [];
   let isSending = false;
-  let epoch = 0;
-  let sequence = 0;
+  /** The one that was used last, and its epoch then. Other objects use it in between. */
+  let own: Producer | undefined;
+  let ownEpoch = 0;
+  /** Whether an append may still arrive. Only the same producer can keep it from coming too late. */
+  let isUnsure = false;
   /** The end of the last append. Checked after a failure, since a recovery may have lost it. */
   let stored = "";
   let storedIn: string | null = null;
@@ -104,8 +115,8 @@ export function createProducer(
   let bytesMax = Infinity;
 
   async function post(requests: Requests, body: Body, path = flat): Promise<Response> {
-    const { contentType, incarnation, ifMatch, seq, stop } = requests;
-    if (stored && !isStored) await findStored(stop.signal);
+    const { contentType, producer, incarnation, ifMatch, seq, signal } = requests;
+    if (stored && !isStored) await findStored(signal);
     try {
       const response = await send(path, {
         method: "POST",
@@ -114,14 +125,17 @@ export function createProducer(
           "stream-incarnation": incarnation,
           "if-match": ifMatch,
           "stream-seq": seq,
-          "producer-id": id,
-          "producer-epoch": epoch,
-          "producer-seq": sequence,
+          "producer-id": producer.id,
+          "producer-epoch": producer.epoch,
+          "producer-seq": producer.sequence,
         },
         body,
-        signal: stop.signal,
+        signal,
+        collect: true,
       });
-      sequence++;
+      producer.sequence++;
+      isUnsure = false;
+      isStored = true;
       stored = requests.offset = offsetOf(response);
       requests.incarnation = storedIn = response.headers.get("stream-incarnation");
       // Prevents data of other clients between two requests.
@@ -136,8 +150,9 @@ export function createProducer(
       if (isForgotten || maybeApplied) {
         // The next append must not look like a repetition of this one, and this one must not come
         // after it.
-        epoch++;
-        sequence = 0;
+        producer.epoch++;
+        producer.sequence = 0;
+        isUnsure ||= maybeApplied;
         isStored = false;
       }
       if (isForgotten && !maybeApplied) return post(requests, body, path);
@@ -146,11 +161,11 @@ export function createProducer(
   }
 
   /** Fails if a recovery has lost data that this producer has stored. */
-  async function findStored(signal: AbortSignal): Promise<void> {
+  async function findStored(signal: AbortSignal | undefined): Promise<void> {
     const query = { offset: stored, incarnation: storedIn };
-    const request = send(flat, { method: "HEAD", query, signal });
-    // A token that can only append isn't allowed to read this. Or there is another stream.
-    const response = await ignoreError(/^4(03|12)/, request);
+    const request = send(flat, { method: "HEAD", query, signal, collect: true });
+    // A token that can only append isn't allowed to read this. Or the stream has gone.
+    const response = await ignoreError(/^4(03|04|10|12)/, request);
     isStored = true;
     const offset = response?.headers.get("stream-truncated-offset");
     if (!offset) return;
@@ -219,54 +234,21 @@ export function createProducer(
 
   async function close(requests: Requests): Promise<void> {
     // Without a producer, because the stream may already be closed.
-    const request = { method: "POST", headers: { "stream-closed": true } };
-    requests.offset = offsetOf(await send(flat, { ...request, signal: requests.stop.signal }));
+    const request = { method: "POST", headers: { "stream-closed": true }, collect: true };
+    requests.offset = offsetOf(await send(flat, { ...request, signal: requests.signal }));
   }
 
   async function postSource(requests: Requests, message: unknown): Promise<void> {
-    const { contentType, stop } = requests;
     const isBlob = message instanceof Blob;
-    if (isBlob && (message.size <= PIECE_LENGTH_MAX || isWhole || isJson(contentType))) {
+    if (isBlob && (message.size <= PIECE_LENGTH_MAX || isWhole || isJson(requests.contentType))) {
       return postBytes(requests, new Uint8Array(await message.arrayBuffer()));
     }
-    const { createEncoder, sendSource } = await import("./source.ts");
-    const end = new AbortController();
-    watch(end.signal).catch((reason) => {
-      if (ENDED.test(reason?.code)) stop.abort(reason);
-    });
-    const source = isBlob ? message.stream() : message as Source<unknown>;
-    await sendSource(source, stop, createEncoder(contentType, mode), async (bodies) => {
-      if (typeof bodies[0] !== "string") {
-        return postBytes(requests, joinBytes(bodies as Uint8Array[]));
-      }
-      const failed = (await postAll(requests, bodies)).find(([offset]) => !offset);
-      if (failed) throw failed[1];
-    }).finally(() => end.abort());
-    // The source was empty.
-    requests.offset ||= offsetOf(await send(flat, { method: "HEAD", signal: stop.signal }));
-  }
-
-  /** Fails when somebody closes or deletes the stream, even if nothing is being sent. */
-  async function watch(signal: AbortSignal): Promise<void> {
-    let headers: Headers;
-    do {
-      await raceWithTimeout(WATCH_PAUSE_MS, [], signal);
-      ({ headers } = await send(flat, {
-        // With this offset, the request doesn't return new messages.
-        query: { offset: Number.MAX_SAFE_INTEGER, live: "long-poll" },
-        signal,
-        waitMs: POLL_MS,
-        retryMs: Infinity,
-      }));
-      if (headers.has("stream-closed")) {
-        throw new UrsulaError("stream_closed", "somebody has closed the stream");
-      }
-      // Without it, a proxy has dropped the query, and the server doesn't wait.
-    } while (headers.has("stream-cursor"));
+    const { sendSource } = await import("./source.ts");
+    await sendSource(message, { connection, name, mode, postAll }, requests);
   }
 
   /** Returns the next appends that can be combined, and their data. */
-  function takeNext(isArray: boolean): [Waiting[], (Body | undefined)[]] {
+  function takeNext(isArray: boolean, isGuess: boolean): [Waiting[], (Body | undefined)[]] {
     const appends: Waiting[] = [];
     const bodies: (Body | undefined)[] = [];
     let count = 0;
@@ -275,8 +257,7 @@ export function createProducer(
       const { message, ifMatch, seq, signal } = append;
       try {
         signal?.throwIfAborted();
-        const isReady = message !== undefined && !isSource(message) && !(message instanceof Blob);
-        const body = isReady ? encode(message, isArray, mode) : undefined;
+        const body = isReady(message) ? encode(message, isArray, mode) : undefined;
         const isAlone = !body || (isArray && typeof body !== "string") ||
           (ifMatch ?? seq) !== undefined;
         length += isAlone ? Infinity : body.length;
@@ -285,6 +266,7 @@ export function createProducer(
         appends.push(append);
         bodies.push(body);
       } catch (reason) {
+        if (isGuess && !signal?.aborted) break;
         append.reject(reason);
       }
       count++;
@@ -297,25 +279,44 @@ export function createProducer(
     isSending = true;
     // Waits for other calls at the same time, to combine them.
     await undefined;
+    let isGuessWrong = false;
     while (waiting.length) {
+      const known = knownOf(connection, flat);
+      const next = waiting[0]?.message;
+      const guess = isGuessWrong || type.isKnown() ? undefined : guessOf(next, known.contentType);
       let contentType;
       try {
-        contentType = await typeOf();
+        contentType = guess ?? await type.find();
       } catch (reason) {
         for (const { reject } of waiting.splice(0)) reject(reason);
         break;
       }
-      const [appends, bodies] = takeNext(isJson(contentType));
+      const [appends, bodies] = takeNext(isJson(contentType), !!guess);
       const [first] = appends;
+      isGuessWrong = !first;
       if (!first) continue;
       const { message, ifMatch, seq } = first;
       const stop = new AbortController();
       let left = appends.length;
       for (const append of appends) append.leave = (reason) => --left || stop.abort(reason);
-      const requests = { contentType, stop, offset: "", ifMatch, seq };
+      const signal = first.signal || (message && !bodies[0]) ? stop.signal : undefined;
+      const producer = isUnsure || own?.idle.delete(own) ? own as Producer : takeProducer(known);
+      // Otherwise, the next append would show by itself whether a recovery has lost the last one.
+      if (producer !== own || producer.epoch !== ownEpoch) isStored = false;
+      const requests = { contentType, producer, stop, signal, offset: "", ifMatch, seq };
       const outcomes = bodies[0] === undefined
         ? [await postAlone(requests, message)]
         : await postAll(requests, bodies as Body[]);
+      own = producer;
+      ownEpoch = producer.epoch;
+      if (!isUnsure) producer.idle.add(producer);
+      if (requests.offset && message !== undefined) known.contentType = contentType;
+      isGuessWrong = !!guess && !requests.offset && outcomes.every(isTypeProblem);
+      if (isGuessWrong) {
+        known.contentType = undefined;
+        waiting = appends.concat(waiting);
+        continue;
+      }
       outcomes.forEach(([offset, reason], at) => {
         const { resolve, reject } = appends[at] as Waiting;
         if (offset) resolve(offset);
@@ -347,10 +348,22 @@ function partly(reason: unknown): unknown {
   return reason instanceof UrsulaError ? Object.assign(reason, { maybeApplied: true }) : reason;
 }
 
-/** Returns an id that no other producer has. It doesn't have to be secret. */
-function newId(): string {
-  const bytes = new Uint8Array(ID_BYTES);
-  // `crypto.randomUUID()` only exists on pages with HTTPS, and React Native has no `crypto` at all.
-  return (globalThis.crypto?.getRandomValues(bytes) ?? bytes.map(() => Math.random() * 256))
-    .join("-");
+/** Whether this is a message in memory, and not a source, a file or the end of the stream. */
+function isReady(message: unknown): boolean {
+  return message !== undefined && !isSource(message) && !(message instanceof Blob);
+}
+
+/**
+ * Returns the content type to try without asking the server. There is none for a source, which can't
+ * be read again.
+ */
+function guessOf(message: unknown, remembered: string | undefined): string | undefined {
+  if (typeof message === "string" || message instanceof Uint8Array) return remembered;
+  // Other values only fit into JSON streams, and closing needs no type.
+  if (message === undefined || isReady(message)) return JSON_TYPE;
+}
+
+function isTypeProblem([, reason]: Outcome): boolean {
+  const { status, code, maybeApplied } = Object(reason);
+  return !maybeApplied && WRONG_TYPE.test(`${status} ${code}`);
 }

@@ -16,7 +16,8 @@ const RETRY_AFTER_MS_MAX = 60_000;
 const SILENT_TICKS_MAX = 2;
 /** If a response takes longer, it is requested again, and later ones are monitored. */
 export const BODY_MS_MAX = 10_000;
-const BROKEN = "the response broke off";
+/** Message of the error for an incomplete response. */
+export const BROKEN = "the response broke off";
 /** URLs whose responses always have the end of the stream. */
 const STREAM_URL = /\/v1\/stream\/(?!__ds\/)|\/(bootstrap|state)(\?|$)/;
 /** Errors if there was no connection. Browsers don't have such messages. */
@@ -33,8 +34,13 @@ export interface Attempt {
   readonly url: string;
   readonly control: AbortController;
   readonly outcome: Promise<Outcome>;
-  /** false while the user's function for the token runs. */
+  /** false while the user's function for the token runs, or it waits for other writes. */
   isSent: boolean;
+  /** Whether nobody needs its response any more, and whom to tell that. */
+  isDropped: boolean;
+  onDrop?: () => unknown;
+  /** Whether it was in a multi-write with an unknown outcome, before it was sent by itself. */
+  maybeApplied: boolean;
 }
 
 /** A response whose body may still be incomplete, or the reason why there is none. */
@@ -90,7 +96,7 @@ export async function resultOf(
       .finally(() => control.abort());
     // An empty error may have ended within its headers, unless it comes twice.
     const isEmpty = text === "" && status >= 400 && status !== lastStatus && method !== "HEAD";
-    if (text === undefined || isEmpty) reason = new TypeError(BROKEN);
+    if (text === undefined || isEmpty || (isCut && !text)) reason = new TypeError(BROKEN);
     try {
       ({ error } = JSON.parse(`${text}`));
     } catch {
@@ -180,6 +186,11 @@ function isFromServer(response: Response, method: string, url: string): boolean 
   if (redirected && method === "POST" && headers.has("etag")) return false;
   return headers.has("stream-next-offset") || (status === 204 && method !== "GET") ||
     (!STREAM_URL.test(url) && !/html/.test(typeOf(response)));
+}
+
+/** Whether `fetch` has failed before there was a connection. */
+export function wasNotSent(reason: unknown): boolean {
+  return NOT_SENT.test(causeOf(reason));
 }
 
 /** Returns a message such as `connect ECONNREFUSED 127.0.0.1:4437` in any runtime. */

@@ -69,12 +69,12 @@ Deno.test("a large body has more time", async () => {
 
 Deno.test("a client sends requests again after the machine has slept", async () => {
   using time = new VirtualTime();
-  const { ursula, requests } = clientOf([found(), "silence", stored()], { retryMs: 1_000 });
+  const { ursula, requests } = clientOf(["silence", stored()], { retryMs: 1_000 });
   const stream = ursula.stream<number>("a/b");
   const append = stream.append(1);
   setTimeout(() => time.sleep(3_600_000), 500);
   assert.deepEqual(await time.until(append), { offset: "2" });
-  assert.equal(requests.length, 3);
+  assert.equal(requests.length, 2);
 });
 
 /** Returns the response of a read. */

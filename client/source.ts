@@ -6,6 +6,7 @@
  */
 
 import { abortable } from "./abort.ts";
+import type { Connection } from "./connection.ts";
 import {
   type Body,
   endOfCharacters,
@@ -19,15 +20,59 @@ import {
   toBytes,
   toJson,
 } from "./content.ts";
+import { pathsOf } from "./path.ts";
+import type { Outcome, Requests } from "./producer.ts";
+import { offsetOf } from "./response.ts";
+import { type Activity, watchForStop } from "./stop.ts";
+
+/** Where a source is stored. */
+export interface SourceTarget {
+  readonly connection: Connection;
+  /** Name of the stream. */
+  readonly name: string;
+  readonly mode: JsonMode;
+  readonly postAll: (requests: Requests, bodies: readonly Body[]) => Promise<Outcome[]>;
+}
+
+const ENDED = /stream_(closed|gone|not_found)/;
+
+/**
+ * Stores a source or a file, and sets `requests.offset`. Aborts `requests.stop` if that fails, or if
+ * somebody ends the stream.
+ *
+ * @throws the error of the source, or the reason of `requests.stop`
+ */
+export async function sendSource(
+  message: unknown,
+  { connection, name, mode, postAll }: SourceTarget,
+  requests: Requests,
+): Promise<void> {
+  const { contentType, stop } = requests;
+  const source = message instanceof Blob ? message.stream() : message as Source<unknown>;
+  const activity: Activity = { isActive: false };
+  const end = new AbortController();
+  watchForStop(connection, name, activity, end.signal).catch((reason) => {
+    if (ENDED.test(reason?.code)) stop.abort(reason);
+  });
+  await copy(source, stop, createEncoder(contentType, mode), async (bodies) => {
+    activity.isActive = true;
+    activity.onActive?.();
+    const messages = typeof bodies[0] === "string" ? bodies : [joinBytes(bodies as Uint8Array[])];
+    const failed = (await postAll(requests, messages)).find(([offset]) => !offset);
+    if (failed) throw failed[1];
+  }).finally(() => end.abort());
+  // The source was empty.
+  const head = { method: "HEAD", signal: stop.signal, collect: true };
+  requests.offset ||= offsetOf(await connection.send(pathsOf(name).flat, head));
+}
 
 /**
  * Reads a source to its end. Sends new data as soon as there is no other request. If the source
  * fails, all data before is still sent.
  *
  * @param stop aborted if `send` fails; ends everything
- * @throws the error of the source, or the reason of `stop`
  */
-export async function sendSource(
+async function copy(
   source: Source<unknown> | StartSource<unknown>,
   stop: AbortController,
   encodeNext: (chunk: unknown, isLast: boolean) => Body,

@@ -5,15 +5,14 @@ import {
   BYTES_TYPE,
   CONTENT_TYPE,
   copyIfMutable,
-  fromBytes,
   JSON_TYPE,
   type Source,
   type StartSource,
   toJson,
 } from "./content.ts";
-import { alteredResponseError, type Appended } from "./errors.ts";
+import type { Appended } from "./errors.ts";
 import { type Fold, foldOf } from "./fold.ts";
-import { readMultipart } from "./multipart.ts";
+import { knownOf } from "./known.ts";
 import { pathsOf } from "./path.ts";
 import { type Append, createProducer } from "./producer.ts";
 import { createReader, type OpenOptions, type Reader } from "./reader.ts";
@@ -42,8 +41,8 @@ export interface StreamOptions {
    */
   readonly whole?: boolean | undefined;
   /**
-   * The content type of all messages. Without it, the client requests it from the server before the
-   * first append. Required for tokens that can't read the stream, unless it is `application/json`.
+   * The content type of all messages. Without it, the client requests it from the server if it has
+   * to. Required for tokens that can't read the stream, unless it is `application/json`.
    */
   readonly contentType?: string | undefined;
 }
@@ -181,7 +180,8 @@ export class Stream<T = unknown, S = unknown> {
     const paths = pathsOf(name);
     this.#flat = paths.flat;
     this.#bucketed = paths.bucketed;
-    this.#send = createProducer(connection, paths, () => this.#type(), json, whole);
+    const type = { isKnown: () => !!this.#contentType, find: () => this.#type() };
+    this.#send = createProducer(connection, name, type, json, whole);
   }
 
   /** The fold of this stream. */
@@ -208,7 +208,9 @@ export class Stream<T = unknown, S = unknown> {
         ...headersFor(options),
       },
       signal,
+      collect: true,
     });
+    knownOf(this.#connection, this.#flat).contentType = contentType;
     this.#contentType = contentType ? Promise.resolve(contentType) : undefined;
     return isNew;
   }
@@ -224,12 +226,7 @@ export class Stream<T = unknown, S = unknown> {
 
   /** Returns information about the stream, or undefined if it doesn't exist. */
   async info({ signal }: RequestOptions = {}): Promise<StreamInfo | undefined> {
-    const request = this.#connection.send(this.#flat, { method: "HEAD", signal }).catch((error) => {
-      // Only GET returns why the server rejects it.
-      if (!/^4(?!04)/.test(error.status)) throw error;
-      return this.#connection.send(this.#flat, { query: { offset: "now" }, signal });
-    });
-    const response = await ignoreError(/^404/, request);
+    const response = await this.#head(signal);
     if (!response) return undefined;
     const header = (name: string) => response.headers.get(name) ?? undefined;
     const expiresAt = header("stream-expires-at");
@@ -262,33 +259,11 @@ export class Stream<T = unknown, S = unknown> {
     const session = this.#session(options);
     session.incarnation = incarnation;
     const query = { last: count, until: before, max_bytes: maxBytes };
-    const response = await session.get(this.#flat, query, {
-      headers: { accept: "multipart/mixed" },
-    });
-    const { headers } = response;
-    const start = headers.get("stream-first-offset");
-    const offset = offsetOf(response);
-    if (!start) throw alteredResponseError("Stream-First-Offset");
-    if (offset > (before ?? offset) || !/^multipart/.test(typeOf(response))) {
-      throw alteredResponseError();
-    }
-    const messages: unknown[] = [];
-    const offsets: string[] = [];
-    const times: (Date | undefined)[] = [];
-    for await (const part of readMultipart(response)) {
-      messages.push(fromBytes(part, this.json));
-      offsets.push(part.offset ?? "");
-      times.push(part.time);
-    }
-    return {
-      messages: messages as T[],
-      offsets,
-      times,
-      start,
-      offset,
-      hasEarlier: /rel="prev"/.test(headers.get("link") ?? ""),
-      incarnation: session.incarnation,
-    };
+    const [response, { pageOf }] = await Promise.all([
+      session.get(this.#flat, query, { headers: { accept: "multipart/mixed" } }),
+      import("./page.ts"),
+    ]);
+    return pageOf<T>(response, before, session.incarnation, this.json);
   }
 
   /**
@@ -413,16 +388,27 @@ export class Stream<T = unknown, S = unknown> {
     );
   }
 
+  /** Returns undefined if the stream doesn't exist. */
+  #head(signal?: AbortSignal, collect?: boolean): Promise<Response | undefined> {
+    const { send } = this.#connection;
+    const request = send(this.#flat, { method: "HEAD", signal, collect }).catch((error) => {
+      // Only GET returns why the server rejects it.
+      if (!/^4(?!04)/.test(error.status)) throw error;
+      return send(this.#flat, { query: { offset: "now" }, signal });
+    });
+    return ignoreError(/^404/, request);
+  }
+
   /** Returns the content type, which is required for each append. */
   #type(): Promise<string> {
     if (!this.#contentType) {
       const forget = () => {
         this.#contentType = undefined;
       };
-      this.#contentType = this.info().then((info) => {
+      this.#contentType = this.#head(undefined, true).then((response) => {
         // The server will reject the append with an explanation.
-        if (!info) forget();
-        return info?.contentType ?? JSON_TYPE;
+        if (!response) forget();
+        return response && typeOf(response) || JSON_TYPE;
       }, (reason) => {
         // The token can only append.
         if (reason?.status === 403) return JSON_TYPE;

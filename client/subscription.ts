@@ -1,7 +1,7 @@
 import type { Connection } from "./connection.ts";
 import type { FailedEvent, FailedOptions, Retried, SubscriptionInfo } from "./given_up.ts";
 import type { RequestOptions } from "./stream.ts";
-import { type Handler, type OptionsFor, type ProcessOptions, type Wake, wakeOf } from "./wake.ts";
+import type { Handler, OptionsFor, ProcessOptions, Wake } from "./wake.ts";
 
 /** Options of `Subscription.create()`. */
 export interface SubscribeOptions extends RequestOptions {
@@ -119,6 +119,7 @@ export function subscriptionOf(connection: Connection, id: string): Subscription
     retry: async (options = {}) => (await load()).retryEvents(connection, path, options),
     async claim(options = {}) {
       const { claimNext } = await import("./worker.ts");
+      const { wakeOf } = await import("./wake.ts");
       const claim = await claimNext(connection, path, options);
       return claim && wakeOf(connection, `${path}/ack`, claim);
     },

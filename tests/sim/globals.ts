@@ -17,14 +17,18 @@ import type { Clock, Timer } from "../../io/mod.ts";
 import type { SimRandom } from "./random.ts";
 // The client imports these on demand. Loading them during a run would take real time.
 import "../../client/batch.ts";
+import "../../client/collector.ts";
+import "../../client/fold_requests.ts";
 import "../../client/follow.ts";
 import "../../client/given_up.ts";
 import "../../client/listing.ts";
 import "../../client/locate.ts";
+import "../../client/page.ts";
 import "../../client/signals.ts";
 import "../../client/source.ts";
 import "../../client/subscription_settings.ts";
 import "../../client/tabs.ts";
+import "../../client/wake.ts";
 import "../../client/webhook.ts";
 import "../../client/worker.ts";
 
