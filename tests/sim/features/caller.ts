@@ -12,10 +12,10 @@ export class Caller {
   readonly #token: Token;
   #undecided = 0;
 
-  constructor(world: FeatureWorld, token: Token) {
+  constructor(world: FeatureWorld, token: Token, { collect }: ConnectOptions = {}) {
     this.#world = world;
     this.#token = token;
-    this.ursula = new Ursula(rotated(world.urls), this.#options());
+    this.ursula = new Ursula(rotated(world.urls), { ...this.#options(), collect });
   }
 
   /** Whether none of its changes to settings can still take effect, after later ones. */

@@ -4,6 +4,7 @@
  * @module
  */
 
+import { manyAnswers } from "./answers.ts";
 import type { Feature, FeatureWorld } from "./feature.ts";
 import { compactingFolds, failingFolds, folds, trimmingFolds } from "./folds.ts";
 import { erasures, forks, replacements } from "./lifecycle.ts";
@@ -31,6 +32,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   parallel_workers: row(parallelWorkers),
   webhooks: row(webhooks),
   follow: row(follower),
+  answers: row(manyAnswers),
   erase: row(erasures, { options: { eraseIntervalMs: 3_000 } }),
   tokens: row(trespasses, {
     options: { authFile: "/auth.json" },
