@@ -23,6 +23,7 @@ import { folds } from "./scenarios/folds.ts";
 import { fsyncAppend } from "./scenarios/fsync_append.ts";
 import { greedy, limits } from "./scenarios/greedy.ts";
 import { growing } from "./scenarios/growing.ts";
+import { coldSize, history } from "./scenarios/history.ts";
 import { idle } from "./scenarios/idle.ts";
 import { jobQueue } from "./scenarios/jobs.ts";
 import { liveSpread } from "./scenarios/live_spread.ts";
@@ -59,6 +60,8 @@ const SCENARIOS: Scenario[] = [
   pages,
   cursorMoves,
   catchUp,
+  history,
+  coldSize,
   emptyStreams,
   threeNodes,
   threeNodesMemory,
