@@ -1,11 +1,19 @@
 /**
- * Whether `Accept` or `Accept-Encoding` contains this type or encoding (RFC 9110 section 12.5).
- * Ignores wildcards, because their responses are the default.
+ * How much `Accept` or `Accept-Encoding` wants this type or encoding, from 0 to 1 (RFC 9110 section
+ * 12.5). Ignores wildcards, because their responses are the default.
  */
-export function accepts(header: string | null, name: string): boolean {
-  if (header === null) return false;
-  return header.split(",").some((part) => {
+export function weightOf(header: string | null, name: string): number {
+  let most = 0;
+  for (const part of header?.split(",") ?? []) {
     const [named, ...parameters] = part.split(";").map((text) => text.trim().toLowerCase());
-    return named === name && !parameters.some((parameter) => /^q=0(\.0*)?$/.test(parameter));
-  });
+    if (named !== name) continue;
+    const weight = parameters.find((parameter) => /^q=0(\.\d*)?$/.test(parameter));
+    most = Math.max(most, weight === undefined ? 1 : Number(weight.slice("q=".length)));
+  }
+  return most;
+}
+
+/** Whether `Accept` or `Accept-Encoding` contains this type or encoding, and doesn't refuse it. */
+export function accepts(header: string | null, name: string): boolean {
+  return weightOf(header, name) > 0;
 }

@@ -26,8 +26,9 @@ import {
   varyBy,
 } from "../reply.ts";
 import type { HttpRequest } from "../request.ts";
-import { clientBytes } from "../transport/client_bytes.ts";
-import { compressed, mayCompress } from "../transport/compress.ts";
+import { bodyBytes, clientBytes, clientSlices } from "../transport/client_bytes.ts";
+import { encodeBody, mayCompress, negotiate } from "../transport/compress.ts";
+import { encode, type Encoding } from "../transport/encoders.ts";
 import { REPLY_BYTES_MIN } from "../transport/outgoing.ts";
 import { SharedBody } from "../transport/shared_body.ts";
 import { respondParts } from "./bootstrap.ts";
@@ -191,21 +192,33 @@ function catchUp(
   }
   const { contentType } = plan.facts;
   const isLong = replyPlan.next > plan.next;
+  const length = bodyBytes(plan, plan.next);
   if (etag !== undefined && matchesEtag(request.headers.get(IF_NONE_MATCH), etag)) {
-    if (!isLong && mayCompress(contentType, plan.next - plan.from)) {
-      varyBy(headers, "accept-encoding");
-    }
+    if (!isLong) negotiate(request, contentType, headers, length);
     return respond(304, headers);
   }
   if (isLong) return respondLong(context, key, plan, replyPlan.next, headers);
   const { incarnation } = plan.facts;
   const name = `${incarnation}:${plan.from}:${plan.next}`;
   if (context.recentReads.get(name) === undefined && !isForNow(context, plan)) {
-    if (mayCompress(contentType, plan.next - plan.from)) varyBy(headers, "accept-encoding");
+    if (mayCompress(contentType, length)) varyBy(headers, "accept-encoding");
     return respondLong(context, key, beginningOf(plan), replyPlan.next, headers);
   }
-  const body = context.recentReads.body(name, () => clientBytes(plan));
-  return respondData(context, request, contentType, headers, body);
+  if (context.recentReads.isRepeated(name, length)) {
+    const body = context.recentReads.body(name, () => clientBytes(plan));
+    return respondData(context, request, contentType, headers, body);
+  }
+  const encoding = negotiate(request, contentType, headers, length);
+  const slices = clientSlices(plan);
+  if (encoding !== undefined) {
+    return respondEncoded(context, headers, encoding, length, encode(encoding, slices));
+  }
+  if (slices.length <= 1 || length <= REPLY_BYTES_MIN) {
+    return respondInTurn(context, headers, joinSlices(slices));
+  }
+  headers["content-length"] = String(length);
+  const reply = respond(200, headers, context.outgoing.copiedBody(slices));
+  return context.largeReplies.turn(length)?.then(() => reply) ?? reply;
 }
 
 /** Sends data that is in memory: compressed, or when it is the turn of a large response. */
@@ -216,8 +229,29 @@ function respondData(
   headers: HeaderMap,
   body: Uint8Array | SharedBody,
 ): MaybePromise<Reply> {
-  const packed = compressed(request, contentType, headers, body);
-  if (packed instanceof Promise) return packed.then((bytes) => respond(200, headers, bytes));
+  const encoding = negotiate(request, contentType, headers, body.length);
+  if (encoding === undefined) return respondInTurn(context, headers, body);
+  const held = body instanceof SharedBody ? 0 : body.length;
+  return respondEncoded(context, headers, encoding, held, encodeBody(encoding, body));
+}
+
+/** @param held bytes that are only in memory because they wait to be compressed */
+async function respondEncoded(
+  { outgoing }: ReadContext,
+  headers: HeaderMap,
+  encoding: Encoding,
+  held: number,
+  body: Promise<Uint8Array | SharedBody>,
+): Promise<Reply> {
+  headers["content-encoding"] = encoding;
+  return respond(200, headers, await outgoing.during(held, body));
+}
+
+function respondInTurn(
+  context: ReadContext,
+  headers: HeaderMap,
+  body: Uint8Array | SharedBody,
+): MaybePromise<Reply> {
   const turn = context.largeReplies.turn(body.length);
   if (turn === undefined) return respond(200, headers, body);
   const letGo = context.outgoing.hold(body instanceof SharedBody ? body.bytes : body);

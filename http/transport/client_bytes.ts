@@ -7,7 +7,7 @@
 
 import { joinSlices } from "../../group/mod.ts";
 import { pause } from "../../io/mod.ts";
-import type { ReadPlan, StreamKey } from "../../stream/mod.ts";
+import { type ReadPlan, type Slice, sliceOf, type StreamKey } from "../../stream/mod.ts";
 import type { SharedContext } from "../context.ts";
 import { offsetText } from "../offsets.ts";
 
@@ -91,11 +91,21 @@ function partOfArray(stored: Uint8Array, isFirst: boolean, isLast: boolean): Uin
 const EMPTY_ARRAY = new Uint8Array([0x5b, 0x5d]);
 const OPEN = 0x5b;
 const CLOSE = 0x5d;
+const OPENING = sliceOf(Uint8Array.of(OPEN));
+const CLOSING = sliceOf(Uint8Array.of(CLOSE));
 
 /** Converts a plan's data for the client: JSON messages become an array (protocol §9.1.5). */
 export function clientBytes(plan: ReadPlan): Uint8Array {
-  const stored = joinSlices(plan.slices);
-  return plan.facts.json ? jsonArray(stored) : stored;
+  return joinSlices(clientSlices(plan));
+}
+
+/** Like {@linkcode clientBytes}, without a copy. */
+export function clientSlices({ facts, slices }: ReadPlan): readonly Slice[] {
+  if (!facts.json) return slices;
+  const at = slices.findLastIndex(({ start, end }) => start < end);
+  const last = slices[at];
+  if (last === undefined) return [sliceOf(EMPTY_ARRAY)];
+  return [OPENING, ...slices.slice(0, at), { ...last, end: last.end - 1 }, CLOSING];
 }
 
 /** Converts stored JSON messages to an array. `]` replaces the comma after the last one. */

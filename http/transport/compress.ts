@@ -1,10 +1,10 @@
-import { promisify } from "node:util";
-import { constants, gzip } from "node:zlib";
 import { ETAG } from "../../protocol/mod.ts";
 import type { MaybePromise } from "../../shard/mod.ts";
-import { accepts } from "../accept.ts";
+import { sliceOf } from "../../stream/mod.ts";
+import { weightOf } from "../accept.ts";
 import { type HeaderMap, varyBy } from "../reply.ts";
 import type { HttpRequest } from "../request.ts";
+import { encode, type Encoding } from "./encoders.ts";
 import { SharedBody } from "./shared_body.ts";
 
 /** Shorter responses are sent uncompressed. */
@@ -13,29 +13,44 @@ const COMPRESSED_BYTES_MIN = 1024;
 const COMPRESSIBLE =
   /^\s*(text\/|application\/([a-z0-9.+-]+\+)?(json|xml|x-ndjson|ndjson|javascript))/i;
 
-const gzipped = promisify<Uint8Array, { level: number }, Uint8Array>(gzip);
-
-/**
- * Compresses a body if the client supports gzip, and adds the necessary headers. This doesn't block
- * the event loop. The entity tag becomes a weak one, because the bytes are different.
- */
+/** Compresses a body if the client supports that, and adds the necessary headers. */
 export function compressed(
   request: HttpRequest,
   contentType: string,
   headers: HeaderMap,
   body: Uint8Array | SharedBody,
 ): MaybePromise<Uint8Array | SharedBody> {
-  if (!mayCompress(contentType, body.length)) return body;
-  varyBy(headers, "accept-encoding");
-  if (!acceptsGzip(request.headers.get("accept-encoding"))) return body;
-  headers["content-encoding"] = "gzip";
-  const etag = headers[ETAG];
-  if (etag !== undefined) headers[ETAG] = `W/${etag}`;
-  return body instanceof SharedBody ? body.packed(pack) : pack(body);
+  const encoding = negotiate(request, contentType, headers, body.length);
+  if (encoding === undefined) return body;
+  headers["content-encoding"] = encoding;
+  return encodeBody(encoding, body);
 }
 
-function pack(bytes: Uint8Array): Promise<Uint8Array> {
-  return gzipped(bytes, { level: constants.Z_BEST_SPEED });
+/**
+ * Chooses how to compress a body of this length; undefined if it is sent as it is. Sets `Vary`, and
+ * makes the entity tag a weak one if the bytes will be different.
+ */
+export function negotiate(
+  request: HttpRequest,
+  contentType: string,
+  headers: HeaderMap,
+  length: number,
+): Encoding | undefined {
+  if (!mayCompress(contentType, length)) return undefined;
+  varyBy(headers, "accept-encoding");
+  const encoding = preferredIn(request.headers.get("accept-encoding"));
+  const etag = headers[ETAG];
+  if (encoding !== undefined && etag !== undefined) headers[ETAG] = `W/${etag}`;
+  return encoding;
+}
+
+/** Compresses a body. A shared one is only compressed once for each encoding. */
+export function encodeBody(
+  encoding: Encoding,
+  body: Uint8Array | SharedBody,
+): Promise<Uint8Array | SharedBody> {
+  const pack = (bytes: Uint8Array) => encode(encoding, [sliceOf(bytes)]);
+  return body instanceof SharedBody ? body.packed(encoding, pack) : pack(body);
 }
 
 /** Whether a response can be compressed, so that it depends on `Accept-Encoding`. */
@@ -43,7 +58,11 @@ export function mayCompress(contentType: string, bytes: number): boolean {
   return bytes >= COMPRESSED_BYTES_MIN && COMPRESSIBLE.test(contentType);
 }
 
-/** Whether the client accepts gzip (RFC 9110 section 12.5.3). */
-function acceptsGzip(acceptEncoding: string | null): boolean {
-  return accepts(acceptEncoding, "gzip") || accepts(acceptEncoding, "x-gzip");
+/** The encoding with the highest weight (RFC 9110 section 12.5.3). Of equal ones, the faster. */
+function preferredIn(header: string | null): Encoding | undefined {
+  const zstd = weightOf(header, "zstd");
+  const gzip = Math.max(weightOf(header, "gzip"), weightOf(header, "x-gzip"));
+  const most = Math.max(zstd, gzip);
+  if (most === 0 || most < weightOf(header, "identity")) return undefined;
+  return zstd === most ? "zstd" : "gzip";
 }

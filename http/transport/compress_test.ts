@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { gunzipSync } from "node:zlib";
+import { gunzipSync, zstdDecompressSync } from "node:zlib";
 import { compressed } from "./compress.ts";
 import type { HeaderMap } from "../reply.ts";
 import { SharedBody } from "./shared_body.ts";
@@ -41,6 +41,26 @@ Deno.test("compressed() reads Accept-Encoding like RFC 9110", async () => {
   }
 });
 
+Deno.test("compressed() prefers zstd, unless the client gives another encoding more weight", async () => {
+  const rows = {
+    "gzip, deflate, br, zstd": "zstd",
+    "ZSTD": "zstd",
+    "gzip;q=0.5, zstd;q=0.5": "zstd",
+    "gzip;q=0.5, zstd;q=0.6, identity;q=0.6": "zstd",
+    "gzip, zstd;q=0.9": "gzip",
+    "gzip;q=0.1, zstd;q=0": "gzip",
+    "gzip;q=0.5, zstd;q=0.5, identity": undefined,
+    "zstd;q=0.0": undefined,
+    "*": undefined,
+  };
+  for (const [text, encoding] of Object.entries(rows)) {
+    const { bytes, headers } = await sent(text);
+    assert.equal(headers["content-encoding"], encoding, text);
+    assert.equal(headers["etag"], encoding === undefined ? '"1"' : 'W/"1"');
+    if (encoding === "zstd") assert.deepEqual(new Uint8Array(zstdDecompressSync(bytes)), LONG);
+  }
+});
+
 Deno.test("compressed() doesn't change short or compressed bodies", async () => {
   assert.equal((await sent("gzip", "text/plain", LONG.subarray(0, 1_023))).bytes.length, 1_023);
   assert.notEqual((await sent("gzip", "text/plain", LONG.subarray(0, 1_024))).bytes.length, 1_024);
@@ -63,4 +83,8 @@ Deno.test("compressed() compresses a shared body only once", async () => {
   assert.ok(one instanceof SharedBody);
   assert.equal(one, other);
   assert.deepEqual(new Uint8Array(gunzipSync(one.bytes)), LONG);
+  const forZstd = new Request("http://node/", { headers: { "accept-encoding": "zstd" } });
+  const third = await compressed(forZstd, "text/plain", {}, shared);
+  assert.ok(third instanceof SharedBody);
+  assert.deepEqual(new Uint8Array(zstdDecompressSync(third.bytes)), LONG);
 });

@@ -9,6 +9,7 @@ import type { ServerResponse } from "node:http";
 import type { Http2ServerResponse } from "node:http2";
 import { setImmediate } from "node:timers";
 import type { Reply } from "../reply.ts";
+import { written } from "./piece_pool.ts";
 import { SharedBody } from "./shared_body.ts";
 
 /** A client that takes nothing of a finished response for this long is disconnected. */
@@ -65,7 +66,9 @@ async function pump(body: ReadableStream<Uint8Array>, to: ServerResponse): Promi
       clearImmediate(flush);
       if (isGone(to)) return;
       if (done) return finish(to);
-      if (!to.write(value)) await new Promise<void>((resolve) => wake = resolve);
+      // Until then, Node may still read the bytes. It also calls back if it gives up.
+      const hasRoom = to.write(value, (error) => error || isGone(to) || written(value));
+      if (!hasRoom) await new Promise<void>((resolve) => wake = resolve);
     }
   } catch {
     to.destroy();

@@ -1,9 +1,9 @@
 import type { Clock, Timer } from "../../io/mod.ts";
 import type { MaybePromise } from "../../shard/mod.ts";
+import type { Slice } from "../../stream/mod.ts";
+import { PIECE_BYTES, PiecePool } from "./piece_pool.ts";
 import { StalledClients } from "./stalled_clients.ts";
 
-/** Size of the parts of a large response. */
-const PIECE_BYTES = 256 * 1024;
 /**
  * Responses can always have this length, whatever the other clients do. Most of it fits into the
  * system's buffers.
@@ -11,6 +11,8 @@ const PIECE_BYTES = 256 * 1024;
 export const REPLY_BYTES_MIN: number = 64 * 1024;
 /** Part of the remaining memory for a response. The less remains, the shorter they are. */
 const REPLY_PART = 1 / 8;
+/** Part of the memory for responses that is kept for the next ones. */
+const POOL_PART = 1 / 8;
 /** Time for a client to take a part, or it is disconnected. 2 KiB per second are enough. */
 const STALL_MS = 120_000;
 /** How often responses are checked in this time. */
@@ -28,6 +30,7 @@ export class Outgoing {
   readonly #stalled: StalledClients;
   /** Spreads the copies of parts over several turns, so that other requests run in between. */
   readonly #turns: LargeReplies;
+  readonly #pool: PiecePool;
   readonly #underWay = new Set<OutgoingBody>();
   /** Number of responses that use the same bytes. They only count once. */
   readonly #holders = new Map<Uint8Array, number>();
@@ -42,6 +45,7 @@ export class Outgoing {
     this.#clock = clock;
     this.#turns = new LargeReplies(clock);
     this.#bytesMax = bytesMax;
+    this.#pool = new PiecePool(bytesMax * POOL_PART);
   }
 
   /**
@@ -66,6 +70,12 @@ export class Outgoing {
     };
   }
 
+  /** Counts so many bytes until some work with them has ended. */
+  during<T>(bytes: number, work: Promise<T>): Promise<T> {
+    this.bytes += bytes;
+    return work.finally(() => this.bytes -= bytes);
+  }
+
   /** Creates a body from these bytes. They count until the client has taken them. */
   body(bytes: Uint8Array): ReadableStream<Uint8Array> {
     let at = 0;
@@ -74,6 +84,17 @@ export class Outgoing {
       at += piece.length;
       return { piece, isLast: at === bytes.length };
     });
+  }
+
+  /** Like {@linkcode Outgoing.body}, with a copy of the bytes of slices, which must not be empty. */
+  copiedBody(slices: readonly Slice[]): ReadableStream<Uint8Array> {
+    const pieces = this.#pool.copy(slices);
+    const held = pieces.reduce((sum, { buffer }) => sum + buffer.byteLength, 0);
+    // The stream ends with the last one.
+    return this.stream(
+      held,
+      () => ({ piece: pieces.shift() as Uint8Array, isLast: pieces.length === 0 }),
+    );
   }
 
   /**
@@ -109,6 +130,7 @@ export class Outgoing {
       this.#timer = undefined;
       for (const body of this.#underWay) body.checkStall();
       if (this.#underWay.size > 0) this.#schedule();
+      else this.#pool.clear();
     });
   }
 }

@@ -1,3 +1,6 @@
+import { Recent } from "../../io/mod.ts";
+import type { Encoding } from "./encoders.ts";
+
 /** A response that can be cloned for the same status and headers. */
 interface Template {
   readonly response: Response;
@@ -14,7 +17,7 @@ export class SharedBody {
   readonly bytes: Uint8Array;
   #asked: boolean;
   #template: Template | undefined;
-  #packed: Promise<SharedBody> | undefined;
+  #packed: { [E in Encoding]?: Promise<SharedBody> | undefined } | undefined;
 
   /** @param isForMany whether it is certain that several clients will request it */
   constructor(bytes: Uint8Array, isForMany = false) {
@@ -36,13 +39,20 @@ export class SharedBody {
     return asked;
   }
 
-  /** Returns the bytes compressed with `pack`. This is done only once. */
-  packed(pack: (bytes: Uint8Array) => Promise<Uint8Array>): Promise<SharedBody> {
-    return this.#packed ??= pack(this.bytes).then((bytes) => new SharedBody(bytes), (reason) => {
-      // Try again for the next request.
-      this.#packed = undefined;
-      throw reason;
-    });
+  /** Returns the bytes compressed with `pack`. This is done only once for each encoding. */
+  packed(
+    encoding: Encoding,
+    pack: (bytes: Uint8Array) => Promise<Uint8Array>,
+  ): Promise<SharedBody> {
+    const packed = this.#packed ??= {};
+    return packed[encoding] ??= pack(this.bytes).then(
+      (bytes) => new SharedBody(bytes),
+      (reason) => {
+        // Try again for the next request.
+        packed[encoding] = undefined;
+        throw reason;
+      },
+    );
   }
 
   response(status: number, headers: Record<string, string>): Response {
@@ -79,7 +89,20 @@ const KEPT_BYTES_MAX = 16 * 1024 * 1024;
  */
 export class RecentReads {
   readonly #bodies = new Map<string, SharedBody>();
+  /** Names of the last reads, as many as would fill the cache with their bodies. */
+  readonly #seen = new Recent<true>(KEPT_BYTES_MAX);
   #bytes = 0;
+
+  /**
+   * Notes a read, and returns whether its body should be cached, because it was read a moment ago.
+   * Bodies that nobody reads again would only outlive the cheap garbage collections.
+   */
+  isRepeated(name: string, length: number): boolean {
+    if (length < KEPT_BYTES_MIN) return false;
+    if (this.#bodies.has(name) || this.#seen.get(name)) return true;
+    this.#seen.set(name, true, length);
+    return false;
+  }
 
   get(name: string): SharedBody | undefined {
     return this.#bodies.get(name);

@@ -47,8 +47,8 @@ Deno.test("packed() compresses once, and again after a failure", async () => {
   let tries = 0;
   const pack = (bytes: Uint8Array) =>
     ++tries === 1 ? Promise.reject(new Error("no memory")) : Promise.resolve(bytes.slice(0, 3));
-  await assert.rejects(body.packed(pack), /no memory/);
-  const [one, other] = await Promise.all([body.packed(pack), body.packed(pack)]);
+  await assert.rejects(body.packed("gzip", pack), /no memory/);
+  const [one, other] = await Promise.all([body.packed("gzip", pack), body.packed("gzip", pack)]);
   assert.equal(one, other);
   assert.deepEqual([one.bytes, tries], [BYTES.slice(0, 3), 2]);
 });

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { gunzipSync } from "node:zlib";
+import { gunzipSync, zstdDecompressSync } from "node:zlib";
 import { serve } from "./client.ts";
 import { assertStatus } from "./expect.ts";
 import { exchange, RawConnection, request } from "./raw.ts";
@@ -29,12 +29,30 @@ Deno.test("a large response is compressed for clients that support it, and has t
   }
 });
 
+Deno.test("clients that read the same data one after another each get their own encoding", async () => {
+  const text = JSON.stringify({ text: "compress me ".repeat(20_000) });
+  const path = await api.create("application/json", text);
+  for (const encoding of ["zstd", "gzip", "zstd", undefined, "gzip", "zstd"]) {
+    const reply = await get(path, { "accept-encoding": encoding ?? "identity" });
+    assertStatus(reply, 200);
+    assert.equal(reply.headers.get("content-encoding"), encoding);
+    const unpack = encoding === "zstd" ? zstdDecompressSync : gunzipSync;
+    assert.equal(encoding === undefined ? reply.text : unpack(reply.bytes).toString(), `[${text}]`);
+  }
+});
+
 Deno.test("a compressed response can be revalidated with its own ETag", async () => {
   const path = await api.create("text/plain", "compress me ".repeat(20_000));
   const first = await get(path, GZIP);
   const etag = first?.headers.get("etag") ?? "";
   assert.notEqual(etag, "");
-  assertStatus(await get(path, { ...GZIP, "if-none-match": etag }), 304);
+  for (const encoding of ["gzip", "zstd"]) {
+    const again = await get(path, { "accept-encoding": encoding, "if-none-match": etag });
+    assertStatus(again, 304);
+    assert.equal(again.headers.get("etag"), etag, "or a cache wouldn't know what is confirmed");
+    assert.match(again.headers.get("vary") ?? "", /accept-encoding/i);
+    assert.equal(again.headers.get("content-encoding"), undefined);
+  }
 });
 
 Deno.test("live reads aren't compressed", async () => {

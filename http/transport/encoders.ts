@@ -1,0 +1,93 @@
+/**
+ * Compresses the bodies of responses, with little memory and without blocking the event loop.
+ *
+ * @module
+ */
+
+import { Buffer } from "node:buffer";
+import type { Transform } from "node:stream";
+import { finished } from "node:stream/promises";
+import { setImmediate } from "node:timers/promises";
+import { constants, createGzip, createZstdCompress, gzipSync, zstdCompressSync } from "node:zlib";
+import { copySlices, type Slice } from "../../stream/mod.ts";
+
+/** A value of `Content-Encoding`. */
+export type Encoding = "zstd" | "gzip";
+
+/** Up to this size, compressing takes less time than passing the work to another thread. */
+const AT_ONCE_BYTES_MAX = 32 * 1024;
+/** Bytes of a larger body that are compressed in one step. Deno does that on the event loop. */
+const STEP_BYTES = 512 * 1024;
+/**
+ * Larger bodies that a thread compresses at the same time. Each needs about 2 MiB, and on Node one
+ * of the threads that also sync the journal.
+ */
+const BODIES_MAX = 2;
+
+/** The fastest usual levels. `bench/README.md` shows that higher ones aren't worth their time. */
+const GZIP = { level: constants.Z_BEST_SPEED };
+
+function zstdFor(length: number) {
+  return { pledgedSrcSize: length, params: { [constants.ZSTD_c_compressionLevel]: 1 } };
+}
+
+/** Memory for the steps of a body, which no body uses now; undefined until it is first needed. */
+const unused: (Uint8Array | undefined)[] = Array(BODIES_MAX).fill(undefined);
+/** Bodies that wait for such memory, in order. */
+const waiting: ((memory: Uint8Array) => void)[] = [];
+
+/** Compresses the bytes of slices, which must not change until then. */
+export async function encode(encoding: Encoding, slices: readonly Slice[]): Promise<Uint8Array> {
+  const length = slices.reduce((sum, { start, end }) => sum + end - start, 0);
+  if (length <= AT_ONCE_BYTES_MAX) {
+    const bytes = copySlices(slices);
+    return encoding === "zstd" ? zstdCompressSync(bytes, zstdFor(length)) : gzipSync(bytes, GZIP);
+  }
+  let memory = unused.length > 0
+    ? unused.pop() ?? new Uint8Array(STEP_BYTES)
+    : await new Promise<Uint8Array>((resolve) => waiting.push(resolve));
+  try {
+    const encoder = encoding === "zstd" ? createZstdCompress(zstdFor(length)) : createGzip(GZIP);
+    return await run(encoder, stepsOf(slices, memory));
+  } catch (reason) {
+    // The encoder may still read it.
+    memory = new Uint8Array(STEP_BYTES);
+    throw reason;
+  } finally {
+    const next = waiting.shift();
+    if (next === undefined) unused.push(memory);
+    else next(memory);
+  }
+}
+
+/** Only asks for the next step when the encoder has taken all of the previous one. */
+async function run(encoder: Transform, steps: Iterable<Uint8Array>): Promise<Uint8Array> {
+  const pieces: Uint8Array[] = [];
+  encoder.on("data", (piece) => pieces.push(piece));
+  const feed = async () => {
+    for (const step of steps) {
+      await new Promise((resolve) => encoder.write(step, resolve));
+      await setImmediate();
+    }
+    encoder.end();
+  };
+  await Promise.all([finished(encoder), feed()]);
+  return Buffer.concat(pieces);
+}
+
+/** Copies the slices to `memory`, and yields it whenever it is full. */
+function* stepsOf(slices: readonly Slice[], memory: Uint8Array): Generator<Uint8Array> {
+  let filled = 0;
+  for (const { slab, start, end } of slices) {
+    for (let at = start; at < end;) {
+      const taken = slab.bytes.subarray(at, Math.min(end, at + memory.length - filled));
+      memory.set(taken, filled);
+      at += taken.length;
+      filled += taken.length;
+      if (filled < memory.length) continue;
+      yield memory;
+      filled = 0;
+    }
+  }
+  if (filled > 0) yield memory.subarray(0, filled);
+}
