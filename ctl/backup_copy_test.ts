@@ -36,7 +36,17 @@ const MANIFEST: BackupManifest = {
 };
 
 /** Copies the backup from nodes that have these files. Returns what each was asked for. */
-async function copy(path: string, ...nodes: (readonly string[])[]) {
+function copy(path: string, ...nodes: (readonly string[])[]) {
+  return copyAs(path, (key) => key, nodes);
+}
+
+/** @param contentOf returns the nodes' copy of a file */
+async function copyAs(
+  path: string,
+  contentOf: (key: string) => string,
+  nodes: readonly (readonly string[])[],
+  id?: string,
+) {
   const asked: string[][] = nodes.map(() => []);
   const clients = nodes.map((keys, at) => {
     const check = (key: string) => {
@@ -47,11 +57,11 @@ async function copy(path: string, ...nodes: (readonly string[])[]) {
       // deno-lint-ignore require-await -- rejects like a request
       async objects(key: string) {
         check(key);
-        return OBJECTS.map((key) => ({ key, size: key.length }));
+        return OBJECTS.map((key) => ({ key, size: contentOf(key).length }));
       },
       async *file(key: string) {
         check(key);
-        yield new TextEncoder().encode(key);
+        yield new TextEncoder().encode(key === STATE ? key : contentOf(key));
       },
     } as unknown as NodeClient; // the only parts that are used
   });
@@ -59,6 +69,7 @@ async function copy(path: string, ...nodes: (readonly string[])[]) {
   const copied = { files: 0, bytes: 0 };
   const cluster = { nodes: clients } as unknown as Cluster; // the only part that is used
   const manifest = await copyBackup(cluster, MANIFEST, change, copied, () => {});
+  if (id !== undefined) await change.finish({ id, manifest });
   return { manifest, copied, asked };
 }
 
@@ -84,4 +95,24 @@ Deno.test("a copy has all files of a backup, also those that only one node has",
     const again = await copy(path, [STATE, ...OBJECTS]);
     assert.equal(again.copied.files, 0);
     assert.deepEqual(again.asked, [[STATE]], "it only asks which objects there are");
+  }));
+
+Deno.test("all backups in a folder stay intact if nodes have compressed an object differently", () =>
+  withFolder(async (path) => {
+    const folder = new BackupFolder(ownMachine, path);
+    const backUp = async (minute: number, suffix: string) => {
+      const id = `1970-01-01t00-0${minute}-00-000z`;
+      const { copied } = await copyAs(path, (key) => key + suffix, [[STATE, ...OBJECTS]], id);
+      const { backups } = await folder.list();
+      assert.equal(backups.length, minute);
+      for (const file of backups.flatMap(({ manifest }) => manifest.objects ?? assert.fail())) {
+        assert.equal(await folder.problemOf(file), undefined);
+      }
+      return copied.files;
+    };
+    assert.equal(await backUp(1, ""), 3);
+    assert.equal(await backUp(2, " of node 2"), 0);
+    await Deno.writeTextFile(`${path}/${OBJECTS[0]}`, "damaged");
+    assert.equal(await backUp(3, " of node 2"), 1);
+    assert.equal(await backUp(4, ""), 0);
   }));

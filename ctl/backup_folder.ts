@@ -137,10 +137,13 @@ export class FolderChange implements Disposable {
     this.#files = new Map(files.map((file) => [file.key, file]));
   }
 
-  /** The file with its checksum, if it is there and undamaged. */
-  async find({ key, size, sha256 }: WantedFile): Promise<BackupFile | undefined> {
+  /**
+   * The file with its checksum, if it is there and undamaged. An object can have another size than
+   * on the node, because each node may compress its own copy.
+   */
+  async find({ key, sha256 }: WantedFile): Promise<BackupFile | undefined> {
     const file = this.#files.get(key);
-    if (file?.size !== size || (sha256 ?? file.sha256) !== file.sha256) return undefined;
+    if (file === undefined || (sha256 ?? file.sha256) !== file.sha256) return undefined;
     if (this.#checked.has(key)) return file;
     if (await this.#folder.problemOf(file) !== undefined) return undefined;
     this.#checked.add(key);
@@ -172,17 +175,16 @@ export class FolderChange implements Disposable {
   }
 
   /** Adds a backup whose files are all there. */
-  async finish({ id, manifest }: NamedBackup): Promise<void> {
-    const key = `${manifest.formation}/backups/${id}.json`;
+  async finish(backup: NamedBackup): Promise<void> {
     const folders = new Set<string>();
-    for (const { key } of backupFiles(manifest)) {
+    for (const { key } of backupFiles(backup.manifest)) {
       for (let at = dirname(key); at !== "."; at = dirname(at)) folders.add(at);
     }
     for (const folder of [...folders, "."]) await this.#sync(folder);
-    const text = new TextEncoder().encode(`${JSON.stringify(manifest, null, 2)}\n`);
-    await this.#write(key, new Blob([text]).stream());
-    await this.#sync(dirname(key));
-    this.backups = [{ id, manifest }, ...this.backups];
+    await this.#writeManifest(backup);
+    const older: NamedBackup[] = [];
+    for (const other of this.backups) older.push(await this.#withReplacedObjects(other));
+    this.backups = [backup, ...older];
     // Earlier attempts may have fetched files that the cluster no longer has.
     await this.#removeUnneeded(this.#unlisted.splice(0));
     await this.#lock.clear();
@@ -206,6 +208,26 @@ export class FolderChange implements Disposable {
 
   [Symbol.dispose](): void {
     this.#lock.close();
+  }
+
+  /** Corrects a manifest if a damaged object was replaced with a copy that has other bytes. */
+  async #withReplacedObjects(backup: NamedBackup): Promise<NamedBackup> {
+    const { id, manifest } = backup;
+    const listed = manifest.objects ?? [];
+    const objects = listed.map((file) =>
+      this.#checked.has(file.key) && this.#files.get(file.key) || file
+    );
+    if (objects.every(({ sha256 }, at) => sha256 === listed[at]?.sha256)) return backup;
+    const corrected = { id, manifest: { ...manifest, objects } };
+    await this.#writeManifest(corrected);
+    return corrected;
+  }
+
+  async #writeManifest({ id, manifest }: NamedBackup): Promise<void> {
+    const key = `${manifest.formation}/backups/${id}.json`;
+    const text = new TextEncoder().encode(`${JSON.stringify(manifest, null, 2)}\n`);
+    await this.#write(key, new Blob([text]).stream());
+    await this.#sync(dirname(key));
   }
 
   async #removeUnneeded(files: readonly BackupFile[]): Promise<void> {

@@ -85,6 +85,11 @@ export class CommandVersions {
     return false;
   }
 
+  /** Like {@linkcode CommandVersions.isUsed}, for the commands that are proposed from now on. */
+  isLogged(version: number, group: Leader & { status(): RaftStatus }): boolean {
+    return this.isUsed(version, group) || this.#logged >= version;
+  }
+
   /** Whether the group would begin a version by itself, also if it had these further members. */
   mayBegin(version: number, membership: Membership, coming: readonly MemberId[]): boolean {
     return version <= this.#unasked() &&

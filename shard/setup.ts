@@ -81,6 +81,8 @@ export interface ColdSetup {
   /** Undefined if each node has its own store. */
   readonly presence?: OwnPresence | undefined;
   readonly timing?: ColdTiming;
+  /** Level of zstd. The simulator varies it, so that the copies of an object differ. */
+  readonly compressionLevel?: number;
 }
 
 /** What a shard needs to know about backups. */

@@ -1,8 +1,9 @@
+import { Buffer } from "node:buffer";
 import type { Unavailable } from "../../group/mod.ts";
 import type { BackupObjects } from "../../protocol/mod.ts";
 import { FETCH_BYTES_MAX, type GroupAccess } from "../../shard/mod.ts";
 import { statePartOf } from "../../storage/backups/mod.ts";
-import { type ColdErrorKind, objectNameOf } from "../../storage/cold/mod.ts";
+import { type ColdErrorKind, HEADER_BYTES, objectNameOf } from "../../storage/cold/mod.ts";
 import { isUnavailable } from "../routing/cluster.ts";
 
 /** Why a file can't be read. */
@@ -36,19 +37,29 @@ export class StoredFiles {
   async open(key: string): Promise<StoredFile | FileFailure | Unavailable> {
     const group = this.#groupOf(key);
     if (group === undefined) return noFile(key);
-    const read = (offset: number) =>
-      this.local.ask(group, "stored_file", { key, offset, length: FETCH_BYTES_MAX });
-    const first = await read(0);
+    const read = (offset: number, length: number) =>
+      this.local.ask(group, "stored_file", { key, offset, length });
+    const first = await read(0, FETCH_BYTES_MAX);
     if (isUnavailable(first) || "failed" in first) return first;
     const { size } = first;
+    const replaced = () => new Error(`${key} was replaced while it was read`);
+    const readOn = async (offset: number, length: number) => {
+      const next = await read(offset, length);
+      if (isUnavailable(next)) throw new Error(`${key}: the node is stopping`);
+      if ("failed" in next) throw new Error(next.message);
+      if (next.size !== size) throw replaced();
+      return next.bytes;
+    };
+    const header = first.bytes.slice(0, HEADER_BYTES);
     const bytes = async function* () {
       yield first.bytes;
       for (let at = first.bytes.length; at < size;) {
-        const next = await read(at);
-        if (isUnavailable(next)) throw new Error(`${key}: the node is stopping`);
-        if ("failed" in next) throw new Error(next.message);
-        yield next.bytes;
-        at += next.bytes.length;
+        const part = await readOn(at, FETCH_BYTES_MAX);
+        at += part.length;
+        // A repair can put another copy of an object in its place, whose blocks are elsewhere.
+        const isMixed = at === size && Buffer.compare(await readOn(0, HEADER_BYTES), header) !== 0;
+        if (isMixed) throw replaced();
+        yield part;
       }
     };
     return { size, bytes: bytes() };

@@ -19,17 +19,24 @@ import { lifeInKey, objectsIn, statePartKey, statePartOf } from "../../storage/b
 import {
   ColdError,
   type ColdErrorKind,
+  type ColdObject,
   type ColdStore,
+  decodeHeader,
+  groupPrefix,
+  HEADER_BYTES,
+  mayBeCompressed,
   objectKey,
   objectNameOf,
-  storedBytes,
+  plainBytes,
+  readLayout,
+  sizesOf,
   unlessAborted,
 } from "../../storage/cold/mod.ts";
-import { decodeHeader, HEADER_BYTES } from "../../storage/cold/object.ts";
 import { nodeOf } from "../../storage/member.ts";
 import { integer, list, oneOf, optional, record, text, uint } from "../../stream/codec/fields.ts";
 import type { Field, ObjectOf } from "../../stream/codec/fields.ts";
 import { leadsNow } from "../cold/new_object.ts";
+import { isDamage } from "../cold/object_bytes.ts";
 import type { OtherUsers } from "../cold/other_users.ts";
 import { TimeSlices } from "../time_slices.ts";
 import type { OwnBackups } from "./own_backups.ts";
@@ -191,12 +198,17 @@ export class GroupBackups {
       }
     };
     try {
-      const objects = (await objectsIn(parts()))
+      const scope = { formation, group: name.group };
+      const needed = (await objectsIn(parts()))
         .filter(({ number }) => own?.isPinned(name, number) !== true)
-        .map(({ number, term, length }) => ({
-          key: objectKey({ formation, group: name.group, number, term }),
-          size: storedBytes({ bytes: length }),
-        }));
+        .map(({ number, term, length }) => ({ ...scope, number, term, bytes: length }));
+      const compressed = new Set(needed.filter(mayBeCompressed).map(objectKey));
+      const sizes = await sizesOf(store, groupPrefix(scope), compressed);
+      const objects = [];
+      for (const object of needed) {
+        const key = objectKey(object);
+        objects.push({ key, size: sizes.get(key) ?? await sizeByHead(store, object) });
+      }
       return { objects };
     } catch (reason) {
       if (reason instanceof ColdError) return { failed: reason.kind, message: reason.message };
@@ -267,11 +279,22 @@ export class GroupBackups {
   }
 }
 
+/** Size of an object that is plain, or only in an older folder. */
+async function sizeByHead(store: ColdStore, object: ColdObject): Promise<number> {
+  try {
+    return (await readLayout(store, object)).size;
+  } catch (reason) {
+    // Whoever copies the backup may have it already, and finds out otherwise.
+    if (isDamage(reason)) return plainBytes(object);
+    throw reason;
+  }
+}
+
 /** Size of a file. A recovered cluster may still have an object in an older folder. */
 async function storedSize(store: ColdStore, key: string): Promise<number> {
   const stat = await store.stat(key);
   if (stat !== undefined) return stat.size;
   const header = objectNameOf(key) && decodeHeader(await store.get(key, 0, HEADER_BYTES));
-  if (header !== undefined) return storedBytes(header);
+  if (header !== undefined) return (await readLayout(store, header)).size;
   throw new ColdError("not_found", store.name, key, "the file is missing");
 }

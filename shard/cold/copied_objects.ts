@@ -7,7 +7,6 @@
 
 import type { Group } from "../../group/mod.ts";
 import {
-  checkedParts,
   type ColdMove,
   type ColdStore,
   endRecovering,
@@ -15,7 +14,7 @@ import {
   objectKey,
   olderFormations,
   olderFormationsOf,
-  storedBytes,
+  readLayout,
   storedParts,
 } from "../../storage/cold/mod.ts";
 import type { Peers } from "../rpc/peers.ts";
@@ -161,9 +160,10 @@ async function copyMissing(
     // It may have lost its last reference in the meantime.
     const isNeeded = length > 0 && group.state.cold.objects.get(number)?.references;
     if (keys.has(key) || !isNeeded) continue;
-    const copy = () => {
-      const parts = checkedParts(store.name, object, storedParts(store, object, signal));
-      return to.put(key, storedBytes(object), paced(parts, clock, true, signal), signal);
+    const copy = async () => {
+      const layout = await readLayout(store, object, signal);
+      const parts = paced(storedParts(store, layout, signal), clock, true, signal);
+      await to.put(key, layout.size, parts, signal);
     };
     try {
       await withRepair(repair, object, copy, signal);

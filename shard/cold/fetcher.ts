@@ -6,7 +6,7 @@ import {
   type ColdStore,
   copyObject,
   objectKey,
-  storedBytes,
+  ObjectLayout,
   unlessAborted,
 } from "../../storage/cold/mod.ts";
 import type { ObjectName } from "../../stream/mod.ts";
@@ -289,8 +289,9 @@ class PeerCopies {
     for (const node of nodes) {
       if (this.#peers.peer(node) === undefined) continue;
       try {
-        const parts = this.#checked(node, object, signal);
-        await this.#store.put(objectKey(object), storedBytes(object), parts, signal);
+        const layout = await this.#layout(node, object, signal);
+        const parts = this.#checked(node, layout, signal);
+        await this.#store.put(objectKey(object), layout.size, parts, signal);
         this.#asked = [node, ...this.#nodes.filter((other) => other !== node)];
         return node;
       } catch (error) {
@@ -303,16 +304,21 @@ class PeerCopies {
     throw new Error(`cannot copy ${objectKey(object)}: ${reason}`);
   }
 
-  async *#checked(node: number, object: ColdObject, signal: AbortSignal) {
+  /** How a node has the object. The copy of another one can have other sizes. */
+  #layout(node: number, object: ColdObject, signal: AbortSignal): Promise<ObjectLayout> {
+    const read = (length: number) => sent(node, this.#part(node, object, 0, length), signal);
+    return ObjectLayout.read(`node ${node}`, object, read).catch(blameSource);
+  }
+
+  async *#checked(node: number, layout: ObjectLayout, signal: AbortSignal) {
     try {
-      yield* checkedParts(`node ${node}`, object, this.#parts(node, object, signal));
+      yield* checkedParts(`node ${node}`, layout, this.#parts(node, layout, signal));
     } catch (error) {
-      throw new BadSource(error instanceof Error ? error.message : String(error));
+      blameSource(error);
     }
   }
 
-  async *#parts(node: number, object: ColdObject, signal: AbortSignal) {
-    const size = storedBytes(object);
+  async *#parts(node: number, { object, size }: ObjectLayout, signal: AbortSignal) {
     const coming: Promise<Uint8Array | undefined>[] = [];
     for (let asked = 0; asked < size || coming.length > 0;) {
       while (asked < size && coming.length < PARTS_AHEAD) {
@@ -320,9 +326,7 @@ class PeerCopies {
         coming.push(this.#part(node, object, asked, partBytes));
         asked += partBytes;
       }
-      const part = await unlessAborted(coming.shift() ?? NONE, signal);
-      if (part === undefined) throw new Error(`node ${node} did not send it`);
-      yield part;
+      yield await sent(node, coming.shift() ?? NONE, signal);
     }
   }
 
@@ -343,3 +347,17 @@ class PeerCopies {
 }
 
 const NONE = Promise.resolve(undefined);
+
+async function sent(
+  node: number,
+  coming: Promise<Uint8Array | undefined>,
+  signal: AbortSignal,
+): Promise<Uint8Array> {
+  const part = await unlessAborted(coming, signal);
+  if (part === undefined) throw new Error(`node ${node} did not send it`);
+  return part;
+}
+
+function blameSource(error: unknown): never {
+  throw new BadSource(error instanceof Error ? error.message : String(error));
+}

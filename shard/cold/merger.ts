@@ -163,6 +163,7 @@ export class Merger extends GroupJob {
     // clients read.
     const reader = new ColdReader({
       store: tier.store,
+      clock: this.#parts.clock,
       cacheBytesMax: CACHE_OBJECTS * fullBytes,
       fetchesMax: FETCHES_MAX,
     });

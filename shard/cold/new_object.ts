@@ -27,12 +27,12 @@ import {
   ColdError,
   type ColdObject,
   type ColdStore,
+  encodeObject,
   objectKey,
-  objectParts,
-  storedBytes,
   unlessAborted,
 } from "../../storage/cold/mod.ts";
 import { type Command, type ObjectName, sliceOf } from "../../stream/mod.ts";
+import { TimeSlices } from "../time_slices.ts";
 import type { NewObjectName } from "./object_numbers.ts";
 import type { ColdParts, ColdTier, StoreHealth } from "./tier.ts";
 
@@ -285,7 +285,8 @@ export interface UploadOptions {
 }
 
 /**
- * Uploads an object in parts, and lets other work run between them, however fast the store is.
+ * Compresses and uploads an object in parts, and lets other work run between them, however fast the
+ * store is.
  * Doesn't read `bytes` after it has ended, even if the store ignores the signal.
  *
  * @throws ColdError the store's last error
@@ -298,12 +299,28 @@ export async function upload(
   { triesMax, health, isUrgent = false, to = tier.store, signal }: UploadOptions,
 ): Promise<void> {
   const isSlow = object.bytes > LARGE_BYTES && !isUrgent;
+  const slices = new TimeSlices(clock);
+  const rest = async () => {
+    if (isSlow) await pause(clock, LARGE_PAUSE_MS.least);
+    await slices.rest();
+    signal?.throwIfAborted();
+  };
+  signal?.throwIfAborted();
+  const { layout, parts } = await encodeObject(object, () => bytes.parts(), {
+    level: tier.setup.compressionLevel,
+    rest: () => slices.isOver ? rest() : undefined,
+  });
   for (let failures = 1;; failures++) {
     signal?.throwIfAborted();
-    const parts = paced(objectParts(object, bytes.parts()), clock, isSlow, signal);
     try {
-      const put = to.put(objectKey(object), storedBytes(object), parts, signal);
+      const put = to.put(
+        objectKey(object),
+        layout.size,
+        paced(parts(), clock, isSlow, signal),
+        signal,
+      );
       await unlessAborted(put, signal);
+      if (to === tier.store) tier.noteStored(layout);
       return health?.succeeded();
     } catch (reason) {
       signal?.throwIfAborted();

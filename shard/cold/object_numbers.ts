@@ -1,5 +1,8 @@
 import type { Group } from "../../group/mod.ts";
 import type { Random } from "../../io/mod.ts";
+import { COMPRESSED_TERM_MIN } from "../../storage/cold/mod.ts";
+import { firstCommandVersion } from "../../storage/formation_id.ts";
+import { SINCE } from "../../stream/codec/codec.ts";
 
 /** A name for a new object, whose length is not known yet. */
 export interface NewObjectName {
@@ -10,8 +13,6 @@ export interface NewObjectName {
 
 /** Old releases use the leader's Raft term in names, which is much smaller. */
 const TERM_MIN = 2 ** 32;
-/** A random number of 52 bits. Together with `TERM_MIN`, it is still a safe integer. */
-const TERM_COUNT = 2 ** 52;
 
 /**
  * Whether the object was named by a release that doesn't announce itself to the store's other
@@ -28,14 +29,23 @@ export function isOfOldRelease({ term }: { readonly term: number }): boolean {
  * they lead, or two clusters that began as copies of each other and use one bucket. The number
  * alone can't prevent this, so a name also has a random part. Commands and keys call it `term`,
  * because it was the leader's term at first.
+ *
+ * The name also says whether the object may be compressed. It only does once the log has a command
+ * version that stops all releases which couldn't read the object.
  */
 export class ObjectNumbers {
   readonly #random: Pick<Random, "bytes">;
+  /** Whether no release has had the cluster that can't read compressed objects. */
+  readonly #isNewCluster: boolean;
   /** By group: the last number, and the Raft term in which it was given. */
   readonly #given = new Map<number, { readonly number: number; readonly raftTerm: number }>();
 
-  /** @param random must not repeat the numbers of other processes */
-  constructor(random: Pick<Random, "bytes">) {
+  /**
+   * @param random must not repeat the numbers of other processes
+   * @param formation full id of the cluster's formation; by default, one of an earlier release
+   */
+  constructor(random: Pick<Random, "bytes">, formation: string = "") {
+    this.#isNewCluster = firstCommandVersion(formation) >= SINCE.compressedObjects;
     this.#random = random;
   }
 
@@ -46,12 +56,22 @@ export class ObjectNumbers {
     const after = last?.raftTerm === raftTerm ? last.number + 1 : 0;
     const number = Math.max(group.state.cold.nextNumber, after);
     this.#given.set(group.id, { number, raftTerm });
-    return { number, term: this.#newTerm() };
+    const term = this.#mayCompress(group)
+      ? this.#between(COMPRESSED_TERM_MIN, Number.MAX_SAFE_INTEGER)
+      : this.#between(TERM_MIN, COMPRESSED_TERM_MIN);
+    return { number, term };
   }
 
-  #newTerm(): number {
+  #mayCompress(group: Group): boolean {
+    // A single node would begin the version by itself, and could not go back after its first flush.
+    if (!this.#isNewCluster) return group.state.commandVersion >= SINCE.compressedObjects;
+    return group.versions.isLogged(SINCE.compressedObjects, group);
+  }
+
+  /** A random number from `least` on and below `end`. */
+  #between(least: number, end: number): number {
     const bytes = this.#random.bytes(8);
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-    return TERM_MIN + Number(view.getBigUint64(0) % BigInt(TERM_COUNT));
+    return least + Number(view.getBigUint64(0) % BigInt(end - least));
   }
 }

@@ -6,8 +6,8 @@ import {
   type ColdObject,
   type ColdStore,
   objectKey,
-  storedBytes,
-  storedRange,
+  plainBytes,
+  plainRange,
 } from "../../storage/cold/mod.ts";
 import { nodeOf } from "../../storage/member.ts";
 import type { ObjectName, Slice } from "../../stream/mod.ts";
@@ -246,7 +246,7 @@ export class OwnCopies implements ColdJob {
   /** A part of an object as it is stored, without checks; {@linkcode REPLY_NO} if it isn't here. */
   async #part(group: Group, request: PartRequest): Promise<Uint8Array> {
     const { offset, partBytes, length } = request;
-    if (offset + partBytes > storedBytes({ bytes: length }) || this.#reads.isFull) return REPLY_NO;
+    if (offset + partBytes > plainBytes({ bytes: length }) || this.#reads.isFull) return REPLY_NO;
     const { tier } = this.#parts;
     const { signal } = this.#stopping;
     const key = objectKey(tier.object(group.id, request));
@@ -263,8 +263,8 @@ export class OwnCopies implements ColdJob {
   }
 
   /**
-   * The requested part of an object from memory, if this replica has not written them to its store
-   * yet.
+   * The requested part of an object from memory, if this replica has not written it to its store
+   * yet. This copy is plain. If the stored one takes its place meanwhile, the caller's checks fail.
    */
   #pinnedPart(group: Group, request: PartRequest): Uint8Array | undefined {
     const { tier, stored } = this.#parts;
@@ -275,7 +275,7 @@ export class OwnCopies implements ColdJob {
     if (known?.term !== term || known.length !== length) return undefined;
     if (known.staged !== undefined && known.staged < length) return undefined;
     const payload = bytesOf(cold.pinnedPayload(number));
-    return storedRange(tier.object(group.id, request), payload, offset, partBytes);
+    return plainRange(tier.object(group.id, request), payload, offset, partBytes);
   }
 
   /**

@@ -1,17 +1,22 @@
 import assert from "node:assert/strict";
+import { Buffer } from "node:buffer";
 import {
   checkObject,
   ColdError,
   type ColdObject,
+  type ColdStore,
   MemoryColdStore,
   objectKey,
+  plainBytes,
   putObject,
-  storedBytes,
+  readLayout,
 } from "../../storage/cold/mod.ts";
+import { SINCE } from "../../stream/codec/codec.ts";
 import { accessTo } from "../../tests/fixtures/access.ts";
 import { appendOf, createOf, openBucketOf } from "../../tests/fixtures/commands.ts";
 import { COLD_FORMATION } from "../../tests/fixtures/shard.ts";
 import { type GivenNode, GivenShards } from "../../tests/fixtures/shards.ts";
+import { SimRandom } from "../../tests/sim/random.ts";
 import type { OwnCopies } from "./own_copies.ts";
 import { decodeRequest, encodeRequest } from "./requests.ts";
 
@@ -22,6 +27,8 @@ const KEY = "demo/a";
 const MESSAGES = 20;
 const MESSAGE_BYTES = 300_000;
 const OBJECTS = 3;
+/** Only shrinks by a quarter, so that a compressed object still has several parts. */
+const TEXT = Buffer.from(new SimRandom(1).bytes(60_000)).toString("base64");
 
 function ownOf(node: GivenNode): OwnCopies {
   const { own } = node.cold;
@@ -45,7 +52,7 @@ async function keep(stage: GivenShards, node: GivenNode): Promise<void> {
 async function flush(stage: GivenShards, keepers: readonly number[]): Promise<ColdObject> {
   const { leader } = stage;
   for (let n = 0; n < MESSAGES; n++) {
-    const text = `${n} `.padEnd(MESSAGE_BYTES, "abc");
+    const text = `${n} `.padEnd(MESSAGE_BYTES, TEXT);
     assert.ok("ok" in await stage.submit(appendOf(KEY, text)));
   }
   const { ranges, length } = leader.group.state.cold.planFlush({ maxBytes: 8 << 20 });
@@ -67,6 +74,7 @@ async function given(
   stage.keepsMs = keepsMs;
   for (const id of running) await stage.start(id);
   await stage.elected();
+  await stage.submit({ type: "use_version", version: SINCE.compressedObjects });
   await stage.submit(openBucketOf("demo"));
   await stage.submit(createOf(KEY));
   return stage;
@@ -93,6 +101,13 @@ function partsAsked(stage: GivenShards, object: ColdObject): number[] {
     if (asked.ask === "part" && asked.number === object.number) offsets.push(asked.offset);
   }
   return offsets;
+}
+
+/** All bytes of a store's copy. */
+async function copyIn(store: ColdStore, object: ColdObject): Promise<Uint8Array> {
+  const layout = await readLayout(store, object);
+  assert.ok(layout.isCompressed);
+  return await store.get(objectKey(object), 0, layout.size);
 }
 
 const holds = (node: GivenNode, object: ColdObject) =>
@@ -134,7 +149,7 @@ Deno.test("a node asks for nothing that its store has, and for each part of what
   assert.ok(first !== undefined);
   const { store: source } = stage.at(3);
   for (const object of others) {
-    const bytes = await source.get(objectKey(object), 0, storedBytes(object));
+    const bytes = await copyIn(source, object);
     await store.put(objectKey(object), bytes.length, [bytes]);
   }
   stage.kill(3);
@@ -142,7 +157,8 @@ Deno.test("a node asks for nothing that its store has, and for each part of what
   const back = await stage.start(3, "b", store);
   await stage.until(() => stage.leader.group.status().membership.voters.includes("3.b"));
   assert.ok(await holds(back, first));
-  assert.deepEqual(partsAsked(stage, first), [0, 1, 2, 3, 4, 5].map((n) => n << 20));
+  const [head, ...parts] = partsAsked(stage, first);
+  assert.deepEqual([head, parts], [0, [0, 1, 2, 3, 4].map((n) => n << 20)]);
   for (const object of others) assert.deepEqual(partsAsked(stage, object), []);
   await stage.stop();
 });
@@ -168,7 +184,7 @@ Deno.test("repair() puts a damaged object anew, once for all who ask, and says w
   const node = stage.at(2);
   await stage.clock.run(1_000);
   const key = objectKey(object);
-  const bytes = await node.store.get(key, 0, storedBytes(object));
+  const bytes = await copyIn(node.store, object);
   const rotten = bytes.with(1_000_000, 255 ^ (bytes[1_000_000] ?? 0));
   const rot = (id: number) => stage.at(id).store.put(key, rotten.length, [rotten]);
   await rot(2);
@@ -205,7 +221,7 @@ Deno.test("a copy that is gone is lost once all other voters say so, and out of 
     const result = await stage.clock.until(Promise.resolve(shard.read(0, request)));
     return "unavailable" in result ? result.unavailable : "read";
   };
-  const whole = await stage.at(2).store.get(key, 0, storedBytes(object));
+  const whole = await copyIn(stage.at(2).store, object);
   const rotten = whole.with(500, 255 ^ (whole[500] ?? 0));
   const put = (id: number, bytes: Uint8Array) => stage.at(id).store.put(key, bytes.length, [bytes]);
   await put(3, rotten);
@@ -385,7 +401,7 @@ Deno.test("handle() refuses what is malformed or beyond any object, before it do
   ];
   for (const bytes of malformed) assert.match(String(await result(bytes)), /malformed/);
   const beyond = [
-    { ...part, offset: storedBytes(object) },
+    { ...part, offset: plainBytes(object) },
     { ...part, offset: 2 ** 52 },
     { ...part, length: 0, offset: 128 },
   ];

@@ -1,13 +1,19 @@
 import assert from "node:assert/strict";
 import { type Group, joinSlices, type ReadRequest } from "../../group/mod.ts";
-import { objectKey, putObject, storedParts } from "../../storage/cold/mod.ts";
-import { HEADER_BYTES } from "../../storage/cold/object.ts";
+import {
+  HEADER_BYTES,
+  objectKey,
+  putObject,
+  readLayout,
+  storedParts,
+} from "../../storage/cold/mod.ts";
 import { type Command, mergePacked, sliceOf } from "../../stream/mod.ts";
 import { flush, outcomeOf, OWN_STORE, SHARED_STORE } from "../../tests/fixtures/cold_reads.ts";
 import { GivenStore } from "../../tests/fixtures/cold_store.ts";
 import { joined } from "../../tests/fixtures/bytes.ts";
 import { appendOf, createOf, openBucketOf, textOf } from "../../tests/fixtures/commands.ts";
 import { COLD_FORMATION, givenShard } from "../../tests/fixtures/shard.ts";
+import { contentOf } from "../../tests/fixtures/stored_object.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
 import { SimRandom } from "../../tests/sim/random.ts";
 import { ColdCounters } from "./facts.ts";
@@ -221,10 +227,11 @@ async function merge({ group, store }: Given): Promise<Command> {
   assert.ok(one !== undefined && two !== undefined);
   const packed = await Promise.all([one, two].map(async ({ piece }) => {
     const object = { formation: COLD_FORMATION, group: 0, ...piece, bytes: piece.objectBytes };
-    const stored = joined(await Array.fromAsync(storedParts(store, object)));
-    const at = HEADER_BYTES + piece.at;
-    const { rowBytes, firstMs } = piece;
-    return { packed: stored.subarray(at, at + piece.length), rowBytes, firstMs };
+    const stored = joined(
+      await Array.fromAsync(storedParts(store, await readLayout(store, object))),
+    );
+    const { at, rowBytes, firstMs } = piece;
+    return { packed: contentOf(stored).subarray(at, at + piece.length), rowBytes, firstMs };
   }));
   const merged = mergePacked(packed);
   assert.ok(merged !== undefined);

@@ -8,6 +8,7 @@ import {
   type ColdStore,
   MemoryColdStore,
   MovingStore,
+  type ObjectLayout,
   openColdStore,
   RecoveredStore,
 } from "../../storage/cold/mod.ts";
@@ -17,6 +18,7 @@ import type { ColdCounters } from "./facts.ts";
 import { HeldStore } from "./held_store.ts";
 import type { Repair } from "./object_bytes.ts";
 import type { ObjectNumbers } from "./object_numbers.ts";
+import { ObjectSizes } from "./object_sizes.ts";
 import { GuardedStore, OtherUsers } from "./other_users.ts";
 import { StoredObjects, TrackedStore } from "./own_store.ts";
 
@@ -25,6 +27,8 @@ export class ColdTier {
   readonly setup: ColdSetup;
   readonly store: ColdStore;
   readonly reader: ColdReader;
+  /** How much room the objects take in the store. */
+  readonly sizes: ObjectSizes = new ObjectSizes();
   /** Which objects the store has, if it is this node's own. */
   readonly stored: StoredObjects | undefined;
   /** This node's own store, which can hold objects back until a backup has copied them. */
@@ -57,7 +61,7 @@ export class ColdTier {
       : this.users !== undefined
       ? new GuardedStore(new RecoveredStore(store), this.users)
       : store;
-    this.reader = new ColdReader({ store: this.store, cacheBytesMax: setup.cacheBytesMax });
+    this.reader = new ColdReader({ store: this.store, clock, cacheBytesMax: setup.cacheBytesMax });
   }
 
   /** Opens the store without a request to it. @throws RangeError if the setup is invalid */
@@ -76,6 +80,12 @@ export class ColdTier {
   /** The object that has a piece of a stream. */
   objectOf(group: number, { number, term, objectBytes }: ColdPiece): ColdObject {
     return this.object(group, { number, term, length: objectBytes });
+  }
+
+  /** Notes how this shard has just stored an object, so that it doesn't have to ask the store. */
+  noteStored(layout: ObjectLayout): void {
+    this.reader.layouts.remember(layout);
+    this.sizes.note(layout.object, layout.size);
   }
 
   /** Aborts reads and closes the store. */

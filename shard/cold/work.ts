@@ -10,6 +10,7 @@ import { GroupMemory } from "./group_memory.ts";
 import type { ColdJob } from "./jobs.ts";
 import { Merger } from "./merger.ts";
 import { ObjectNumbers } from "./object_numbers.ts";
+import { SizeSurvey } from "./object_sizes.ts";
 import { Orphans } from "./orphans.ts";
 import { OwnCopies } from "./own_copies.ts";
 import { PinnedWriter } from "./pinned_writer.ts";
@@ -58,7 +59,7 @@ export class ColdWork {
   constructor({ peers, nodes, ...given }: ColdWorkOptions) {
     const { tier, counters, log, clock } = given;
     const { stored } = tier;
-    this.numbers = new ObjectNumbers(tier.random);
+    this.numbers = new ObjectNumbers(tier.random, tier.setup.formation);
     const own = this.own = stored && new OwnCopies({ ...given, peers, stored, nodes });
     const parts: ColdParts = this.#parts = {
       ...given,
@@ -88,6 +89,7 @@ export class ColdWork {
       ]),
       // With a shared store, only objects from the time before it can be pinned.
       new PinnedWriter(parts),
+      new SizeSurvey(parts),
       this.#recovered ?? new RemovedObjects(parts),
       ...(own === undefined ? [] : [own]),
     ];
@@ -125,6 +127,11 @@ export class ColdWork {
   /** Number of objects that a group's replica needs and this node doesn't have. */
   missing(group: number): number {
     return this.own?.missing(group) ?? 0;
+  }
+
+  /** Size of a group's objects in the store. */
+  storedBytes(group: number): number {
+    return this.#parts.tier.sizes.totalOf(group);
   }
 
   /** Whether the group's replica has had all objects at some time since the start. */

@@ -2,12 +2,12 @@ import { type Clock, pause } from "../../io/mod.ts";
 import type { BackupFile, BackupGroup, BackupManifest } from "../../protocol/mod.ts";
 import { objectsIn } from "../../stream/mod.ts";
 import {
-  checkedParts,
   ColdError,
   type ColdObject,
   type ColdStore,
   objectKey,
-  storedBytes,
+  plainBytes,
+  readLayout,
   storedParts,
 } from "../cold/mod.ts";
 import { readFile } from "./backups.ts";
@@ -72,7 +72,7 @@ class Verification {
       for (const { number, term, length } of await objectsIn(pieces())) {
         const object = { formation, group, number, term, bytes: length };
         this.#objects.set(objectKey(object), object);
-        this.#total += storedBytes(object);
+        this.#total += plainBytes(object);
       }
     });
     for (const file of left) await this.#note(file.key, () => read(file));
@@ -113,7 +113,10 @@ class Verification {
   async #check(object: ColdObject): Promise<void> {
     const { store, clock, signal } = this.options;
     let askedMs = clock.monotonicMs();
-    for await (const part of checkedParts(store.name, object, storedParts(store, object, signal))) {
+    const layout = await readLayout(store, object, signal);
+    // The total counts all objects as plain, because their stored sizes were not known yet.
+    this.#done += plainBytes(object) - layout.size;
+    for await (const part of storedParts(store, layout, signal)) {
       this.#progress(part.length);
       await pause(clock, Math.max(PAUSE_MS, clock.monotonicMs() - askedMs), signal);
       askedMs = clock.monotonicMs();

@@ -20,11 +20,12 @@ import {
   groupPrefix,
   MemoryColdStore,
   objectKey,
+  plainBytes,
   prepareColdFolder,
   putObject,
-  storedBytes,
+  sizesOf,
 } from "./mod.ts";
-import { BLOCK_PAYLOAD_BYTES } from "./object.ts";
+import { BLOCK_PAYLOAD_BYTES } from "./layout.ts";
 import { openS3ColdStore } from "./s3.ts";
 import { failsWith, patterned } from "../../tests/cold/expectations.ts";
 
@@ -257,12 +258,25 @@ storeTest("keys that lead out of the directory are rejected", async (store) => {
   }
 });
 
+storeTest(
+  "sizesOf() returns the sizes of those keys that exist, for few and for many",
+  async (store) => {
+    const keyOf = (n: number) => `${FORMATION}/3/${n}.object`;
+    for (const size of [1, 2, 30]) await store.put(keyOf(size), size, [patterned(size)]);
+    for (const length of [4, 20]) {
+      const keys = new Set(Array.from({ length }, (_, n) => keyOf(n)));
+      const sizes = await sizesOf(store, `${FORMATION}/3/`, keys);
+      assert.deepEqual(sizes, new Map([[keyOf(1), 1], [keyOf(2), 2]]));
+    }
+  },
+);
+
 storeTest("ranges of objects are read at the borders of blocks", async (store) => {
   const P = BLOCK_PAYLOAD_BYTES;
   const made = object(7, 20 * P + 11);
   const bytes = patterned(made.bytes);
   await putObject(store, made, [bytes.subarray(0, P - 1), bytes.subarray(P - 1)]);
-  assert.equal((await store.stat(objectKey(made)))?.size, storedBytes(made));
+  assert.equal((await store.stat(objectKey(made)))?.size, plainBytes(made));
   await checkObject(store, made);
   const ranges = [[0, 1], [P - 1, 2], [P, P], [P - 1, P + 2], [0, made.bytes], [20 * P, 11]];
   for (const [offset = 0, length = 0] of ranges) {

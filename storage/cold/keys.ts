@@ -23,8 +23,22 @@ export interface ColdScope {
 export interface ColdObjectName extends ColdScope {
   /** From 1. */
   readonly number: number;
-  /** A random number. In old objects, the Raft term of the leader that chose the number. */
+  /**
+   * A random number, which also says whether the object {@linkcode mayBeCompressed}. In old objects,
+   * the Raft term of the leader that chose the number.
+   */
   readonly term: number;
+}
+
+/** Releases that can't read compressed objects only choose terms below this. */
+export const COMPRESSED_TERM_MIN: number = 2 ** 52 + 2 ** 32;
+
+/**
+ * Whether an object can be stored compressed. Its name says so, because every node that writes a
+ * copy has to know, even years later, and because other objects can then be read without their head.
+ */
+export function mayBeCompressed({ term }: Pick<ColdObjectName, "term">): boolean {
+  return term >= COMPRESSED_TERM_MIN;
 }
 
 /** Maximum length of a formation id. */

@@ -22,13 +22,14 @@
  * await store.delete(key); // once the group has condemned it
  * ```
  *
- * - The bytes of a key never change. A put that failed may still have worked, so only repeat it
- *   with the same bytes.
+ * - The data of a key never changes. A put that failed may still have worked, so only repeat it
+ *   with the same data. Two copies of an object can be compressed differently, so never compare
+ *   their sizes or stored bytes.
  * - Nothing here logs, or repeats a put. A {@linkcode ColdError} says what happened, and the caller
  *   decides what to do. Other requests are repeated for some seconds if S3 can't serve them for the
  *   moment.
  * - If each node keeps its own copies, a damaged or missing one is replaced from a peer's:
- *   `store.put(key, size, checkedParts(peer, object, parts))`.
+ *   `store.put(key, layout.size, checkedParts(peer, layout, parts))`.
  * - `s3.ts` is not exported here, because it loads the SDK. Import it only where you need it.
  *
  * @module
@@ -38,11 +39,14 @@ export { FsColdStore, type FsColdStoreOptions, prepareColdFolder } from "./fs.ts
 export {
   type ColdObjectName,
   type ColdScope,
+  COMPRESSED_TERM_MIN,
   formationPrefix,
   groupPrefix,
+  mayBeCompressed,
   objectKey,
   objectNameOf,
 } from "./keys.ts";
+export { type ColdObject, decodeHeader, HEADER_BYTES, ObjectLayout, plainBytes } from "./layout.ts";
 export {
   beginLife,
   continueLife,
@@ -59,16 +63,8 @@ export {
 export { formationsOf, hasObjectsOf, markedFor, markKey, writeMark } from "./marker.ts";
 export { MemoryColdStore } from "./memory.ts";
 export { ColdMove, MovingStore } from "./move.ts";
-export {
-  checkedParts,
-  checkObject,
-  type ColdObject,
-  objectParts,
-  putObject,
-  storedBytes,
-  storedParts,
-  storedRange,
-} from "./object.ts";
+export { checkedParts, checkObject, readLayout, storedParts } from "./object.ts";
+export { encodeObject, plainRange, putObject } from "./object_writer.ts";
 export { type ColdBackend, type ColdIo, openColdStore } from "./open.ts";
 export {
   ColdReader,
@@ -93,6 +89,7 @@ export {
   type ColdStore,
   ColdStoreWrapper,
   type ObjectStat,
+  sizesOf,
   unlessAborted,
   within,
 } from "./store.ts";

@@ -1,4 +1,4 @@
-/** Tests for the format of objects. If one fails, existing objects can't be read any more. */
+/** Tests for the format of plain objects. If one fails, existing objects can't be read any more. */
 
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
@@ -12,27 +12,26 @@ import {
   BLOCK_BYTES,
   BLOCK_PAYLOAD_BYTES,
   blockCount,
-  blockStart,
-  checkedParts,
-  checkObject,
   type ColdObject,
   decodeHeader,
-  encodeHeader,
-  FORMAT_VERSION,
   HEADER_BYTES,
-  objectParts,
-  putObject,
-  readBlocks,
-  storedBytes,
-  storedParts,
-  storedRange,
-} from "./object.ts";
+  ObjectLayout,
+  plainBytes,
+} from "./layout.ts";
+import { checkedParts, checkObject, readBlocks, storedParts } from "./object.ts";
+import { encodeObject, plainRange, putObject } from "./object_writer.ts";
 import { ColdError } from "./store.ts";
 
 const P = BLOCK_PAYLOAD_BYTES;
 
 function object(bytes: number, number = 5): ColdObject {
   return { formation: "c0ffee", group: 7, number, term: 9, bytes };
+}
+
+const { plain } = ObjectLayout;
+
+async function* objectParts(object: ColdObject, pieces: readonly Uint8Array[]) {
+  yield* (await encodeObject(object, () => pieces)).parts();
 }
 
 async function stored(object: ColdObject, payload: Uint8Array): Promise<Uint8Array> {
@@ -49,17 +48,17 @@ async function storeWith(object: ColdObject, bytes: Uint8Array): Promise<MemoryC
 }
 
 async function readAll(store: MemoryColdStore, object: ColdObject): Promise<Buffer> {
-  return Buffer.concat(await readBlocks(store, object, 0, blockCount(object)));
+  return Buffer.concat(await readBlocks(store, plain(object), 0, blockCount(object)));
 }
 
-Deno.test("the version and sizes of stored objects don't change", () => {
-  assert.deepEqual([FORMAT_VERSION, HEADER_BYTES, BLOCK_BYTES, P], [1, 128, 65_536, 65_532]);
-  const sizes = [0, 1, P, P + 1, 8 << 20].map((bytes) => storedBytes({ bytes }));
+Deno.test("the sizes of stored objects don't change", () => {
+  assert.deepEqual([HEADER_BYTES, BLOCK_BYTES, P], [128, 65_536, 65_532]);
+  const sizes = [0, 1, P, P + 1, 8 << 20].map((bytes) => plainBytes({ bytes }));
   assert.deepEqual(sizes, [128, 133, 65_664, 65_669, 8_389_252]);
 });
 
 Deno.test("the format of headers doesn't change", () => {
-  const bytes = encodeHeader(object(300));
+  const bytes = plain(object(300)).head;
   assert.equal(
     Buffer.from(bytes).toString("hex").replace(/(00)+$/, ""),
     "5572436fc18395a501000000000001000700000006000000050000000000000009000000000000002c01000000000000633066666565",
@@ -77,11 +76,11 @@ Deno.test("the format of blocks doesn't change", async () => {
   assert.equal(Buffer.from(bytes.subarray(HEADER_BYTES)).toString("hex"), "010203d49a1368");
 });
 
-Deno.test("the result of objectParts() doesn't depend on how its input is split", async () => {
+Deno.test("the result of encodeObject() doesn't depend on how its input is split", async () => {
   const payload = patterned(3 * P + 1_000);
   const made = object(payload.length);
   const once = await stored(made, payload);
-  assert.equal(once.length, storedBytes(made));
+  assert.equal(once.length, plainBytes(made));
   const cuts = fc.array(fc.nat(payload.length), { maxLength: 20 });
   await fc.assert(
     fc.asyncProperty(cuts, async (places) => {
@@ -95,7 +94,7 @@ Deno.test("the result of objectParts() doesn't depend on how its input is split"
   );
 });
 
-Deno.test("objectParts() needs little memory and returns small parts", async () => {
+Deno.test("encodeObject() needs little memory and returns small parts", async () => {
   const made = object(40 << 20);
   const piece = patterned(1 << 20);
   let bytes = 0;
@@ -105,11 +104,11 @@ Deno.test("objectParts() needs little memory and returns small parts", async () 
     bytes += part.length;
     buffers.add(part.buffer);
   }
-  assert.equal(bytes, storedBytes(made));
+  assert.equal(bytes, plainBytes(made));
   assert.equal(buffers.size, 1);
 });
 
-Deno.test("objectParts() throws an error for too many or too few bytes", async () => {
+Deno.test("encodeObject() throws an error for too many or too few bytes", async () => {
   for (const bytes of [0, 10, P, 2 * P - 1]) {
     await assert.rejects(stored(object(bytes), new Uint8Array(bytes + 1)), RangeError);
     if (bytes > 0) {
@@ -144,15 +143,15 @@ Deno.test("the error for any damaged bit names the object and the block", async 
     const block = Math.floor((at - HEADER_BYTES) / BLOCK_BYTES);
     assert.equal(
       error.offset,
-      block < 0 ? 0 : blockStart(block),
+      block < 0 ? 0 : plain(made).start(block),
       `seed ${seed}: ${at} ${error.message}`,
     );
     // Only reads of the damaged block fail.
     if (block < 0) assert.equal((await readAll(store, made)).length, made.bytes);
     else {
-      await failsWith("corrupt", readBlocks(store, made, block, 1), objectKey(made));
+      await failsWith("corrupt", readBlocks(store, plain(made), block, 1), objectKey(made));
       const other = block === 0 ? 1 : 0;
-      assert.equal((await readBlocks(store, made, other, 1)).length, 1);
+      assert.equal((await readBlocks(store, plain(made), other, 1)).length, 1);
     }
   }
 });
@@ -165,7 +164,7 @@ Deno.test("the error for a truncated object names the object and its end", async
     const error = await failsWith("corrupt", readAll(store, made), objectKey(made));
     assert.equal(error.offset, length);
     await failsWith("corrupt", checkObject(store, made), objectKey(made));
-    const passing = checkedParts("peer 2", made, [bytes.subarray(0, length)]);
+    const passing = checkedParts("peer 2", plain(made), [bytes.subarray(0, length)]);
     const cut = await failsWith("corrupt", drained(passing), objectKey(made));
     assert.equal(cut.offset, length);
     assert.match(cut.message, /^peer 2: /);
@@ -178,13 +177,13 @@ Deno.test("data of another object, or of another block, is rejected", async () =
   for (const other of [object(3 * P, 6), object(3 * P + 1), { ...made, group: 8 }]) {
     const foreign = await stored(other, patterned(other.bytes));
     const store = await storeWith(made, foreign);
-    await failsWith("corrupt", readBlocks(store, made, 1, 1));
+    await failsWith("corrupt", readBlocks(store, plain(made), 1, 1));
     const error = await failsWith("corrupt", checkObject(store, made));
     assert.match(error.message, /header is that of another object: c0ffee/);
   }
   const swapped = bytes.slice();
-  swapped.copyWithin(blockStart(0), blockStart(1), blockStart(2));
-  await failsWith("corrupt", readBlocks(await storeWith(made, swapped), made, 0, 1));
+  swapped.copyWithin(plain(made).start(0), plain(made).start(1), plain(made).start(2));
+  await failsWith("corrupt", readBlocks(await storeWith(made, swapped), plain(made), 0, 1));
 });
 
 Deno.test("checkedParts() accepts a peer's copy, however it is split", async () => {
@@ -194,15 +193,19 @@ Deno.test("checkedParts() accepts a peer's copy, however it is split", async () 
   const to = new MemoryColdStore();
   await putObject(from, made, [payload]);
   const key = objectKey(made);
-  await to.put(key, storedBytes(made), checkedParts("peer", made, storedParts(from, made)));
+  await to.put(
+    key,
+    plainBytes(made),
+    checkedParts("peer", plain(made), storedParts(from, plain(made))),
+  );
   assert.equal(Buffer.compare(await readAll(to, made), payload), 0);
   const bytes = await stored(made, payload);
   const crumbs = Array.from(
     { length: Math.ceil(bytes.length / 999) },
     (_, at) => bytes.subarray(at * 999, (at + 1) * 999),
   );
-  assert.equal(await drained(checkedParts("peer", made, crumbs)), bytes.length);
-  const longer = checkedParts("peer", made, [...crumbs, new Uint8Array(1)]);
+  assert.equal(await drained(checkedParts("peer", plain(made), crumbs)), bytes.length);
+  const longer = checkedParts("peer", plain(made), [...crumbs, new Uint8Array(1)]);
   await failsWith("corrupt", drained(longer));
 });
 
@@ -211,7 +214,11 @@ Deno.test("checkedParts() prevents storing damaged data", async () => {
   const bytes = await stored(made, patterned(made.bytes));
   bytes[bytes.length - 1] = (bytes[bytes.length - 1] ?? 0) ^ 1;
   const store = new MemoryColdStore();
-  const putting = store.put(objectKey(made), bytes.length, checkedParts("peer", made, [bytes]));
+  const putting = store.put(
+    objectKey(made),
+    bytes.length,
+    checkedParts("peer", plain(made), [bytes]),
+  );
   await assert.rejects(putting, ColdError);
   assert.equal(await store.stat(objectKey(made)), undefined);
 });
@@ -242,26 +249,26 @@ async function whole(payload: Uint8Array): Promise<Uint8Array> {
   return joined(parts);
 }
 
-Deno.test("storedRange() returns the same bytes as a store, for any range", async () => {
+Deno.test("plainRange() returns the same bytes as a store, for any range", async () => {
   const random = new SimRandom(1);
   for (const length of [0, 1, 65_532, 65_533, 200_000]) {
     const payload = random.bytes(length);
     const object = objectOf(length);
     const stored = await whole(payload);
-    assert.equal(stored.length, storedBytes(object));
+    assert.equal(stored.length, plainBytes(object));
     for (const at of [0, 1, 127, 128, 129, 65_663, 65_664, 65_665, 131_199, 131_201]) {
       for (const size of [0, 1, 128, 65_536, 65_537, 150_000, stored.length]) {
         const [start, end] = [Math.min(at, stored.length), Math.min(at + size, stored.length)];
-        const made = storedRange(object, piecesOf(payload), start, end - start);
+        const made = plainRange(object, piecesOf(payload), start, end - start);
         assert.deepEqual(made, stored.subarray(start, end), `${length}: ${start} to ${end}`);
       }
     }
   }
 });
 
-Deno.test("storedRange() throws an error for ranges outside of the object or its data", () => {
+Deno.test("plainRange() throws an error for ranges outside of the object or its data", () => {
   const payload = new Uint8Array(100);
-  assert.throws(() => storedRange(objectOf(100), [payload], 0, 1_000), RangeError);
-  assert.throws(() => storedRange(objectOf(100), [payload], -1, 1), RangeError);
-  assert.throws(() => storedRange(objectOf(101), [payload], 0, 200), RangeError);
+  assert.throws(() => plainRange(objectOf(100), [payload], 0, 1_000), RangeError);
+  assert.throws(() => plainRange(objectOf(100), [payload], -1, 1), RangeError);
+  assert.throws(() => plainRange(objectOf(101), [payload], 0, 200), RangeError);
 });

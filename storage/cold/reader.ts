@@ -4,6 +4,8 @@
  * - Each request fetches several blocks, a _run_. Their checksums are checked when they arrive.
  *   Readers that need the same block share one request. Blocks stay in the cache until there is no
  *   room; the least recently used are removed first.
+ * - The cache has the blocks decompressed. The first read of a compressed object also fetches its
+ *   index, which stays in a part of the cache for itself.
  * - The next runs are fetched while the reader handles the current one, up to the end of its range,
  *   or further if it says that it will continue.
  * - If a reader is aborted, others aren't affected. A request ends when nobody waits for it any
@@ -14,20 +16,31 @@
  * @module
  */
 
-import { objectKey } from "./keys.ts";
+import { Buffer } from "node:buffer";
+import { type Clock, pause } from "../../io/mod.ts";
+import { mayBeCompressed, objectKey } from "./keys.ts";
 import {
   BLOCK_BYTES,
   BLOCK_PAYLOAD_BYTES,
   blockAt,
   blockCount,
   type ColdObject,
-  readBlocks,
-} from "./object.ts";
+  type ObjectLayout,
+} from "./layout.ts";
+import { Layouts } from "./layouts.ts";
+import { payloadOf, readBlocks } from "./object.ts";
 import { ColdError, type ColdStore, unlessAborted } from "./store.ts";
+
+/** Size of the cache for indexes, as a part of that for blocks. 1 MiB covers 3.5 GiB of data. */
+const LAYOUTS_SHARE = 1 / 8;
+/** After decompressing for this long without a break, other work runs first. */
+const BUSY_MS_MAX = 2;
 
 /** Options of {@linkcode ColdReader}. */
 export interface ColdReaderOptions {
   readonly store: ColdStore;
+  /** Without it, many blocks can be decompressed in one turn of the event loop. */
+  readonly clock?: Clock;
   /**
    * Maximum size of the cache. Requests in progress need more memory, up to `fetchesMax` times
    * `runBytesMax`, and so does data that callers still use.
@@ -63,7 +76,10 @@ export interface ColdReaderUsage {
 
 /** A cache for a store. `reader.ts` explains it. */
 export class ColdReader {
+  /** Where the blocks of objects are. */
+  readonly layouts: Layouts;
   readonly #store: ColdStore;
+  readonly #clock: Clock | undefined;
   readonly #cacheBytesMax: number;
   readonly #runBlocksMax: number;
   readonly #fetchesMax: number;
@@ -79,10 +95,17 @@ export class ColdReader {
   #blocksFound = 0;
   #blocksMissed = 0;
   #isClosed = false;
+  /** Time spent decompressing since the last break, and when the last run was done. */
+  #busyMs = 0;
+  #busyUntilMs = 0;
+  /** Resolves when other work has run. */
+  #nextTurn: Promise<void> | undefined;
 
   constructor(options: ColdReaderOptions) {
     this.#store = options.store;
     this.#cacheBytesMax = options.cacheBytesMax ?? 64 << 20;
+    this.#clock = options.clock;
+    this.layouts = new Layouts(options.store, this.#cacheBytesMax * LAYOUTS_SHARE);
     this.#runBlocksMax = Math.max(1, Math.floor((options.runBytesMax ?? 1 << 20) / BLOCK_BYTES));
     this.#fetchesMax = options.fetchesMax ?? 16;
     this.#runsAhead = options.runsAhead ?? 2;
@@ -124,6 +147,7 @@ export class ColdReader {
   forget(object: ColdObject): void {
     const runs = new Set(this.#blocks.get(objectKey(object))?.values());
     for (const run of runs) this.#drop(run);
+    this.layouts.forget(object);
   }
 
   usage(): ColdReaderUsage {
@@ -141,6 +165,7 @@ export class ColdReader {
     const reason = this.#closed();
     for (const run of [...this.#underWay, ...this.#queue]) run.abort(reason);
     this.#queue = [];
+    this.layouts.close(reason);
     for (const run of [...this.#kept]) this.#drop(run);
   }
 
@@ -217,14 +242,13 @@ export class ColdReader {
   }
 
   async #fetch(run: BlockRun): Promise<void> {
-    const { object, first, last, signal } = run;
     this.#underWay.add(run);
     this.#fetches++;
     run.takesMemory = true;
     this.#bytes += run.bytes;
     this.#makeRoom();
     try {
-      run.resolve(await readBlocks(this.#store, object, first, last - first + 1, signal));
+      run.resolve(await this.#payloadsOf(run));
     } catch (error) {
       this.#drop(run);
       run.reject(error);
@@ -233,6 +257,48 @@ export class ColdReader {
       this.#makeRoom();
       this.#fetchNext();
     }
+  }
+
+  async #payloadsOf(run: BlockRun): Promise<Uint8Array[]> {
+    const { object, signal } = run;
+    const found = this.layouts.of(object);
+    const layout = found instanceof Promise ? await unlessAborted(found, signal) : found;
+    try {
+      return await this.#read(run, layout);
+    } catch (reason) {
+      const isCorrupt = reason instanceof ColdError && reason.kind === "corrupt";
+      if (!isCorrupt || !mayBeCompressed(object)) throw reason;
+      // A repair or a move may have replaced the object with a copy that has another layout.
+      this.layouts.forget(object);
+      const current = await unlessAborted(Promise.resolve(this.layouts.of(object)), signal);
+      if (Buffer.compare(current.head, layout.head) === 0) throw reason;
+      return await this.#read(run, current);
+    }
+  }
+
+  async #read({ first, last, signal }: BlockRun, layout: ObjectLayout): Promise<Uint8Array[]> {
+    const contents = await readBlocks(this.#store, layout, first, last - first + 1, signal);
+    if (!layout.isCompressed) return contents;
+    const decompress = () =>
+      contents.map((content, at) => payloadOf(this.#store.name, layout, first + at, content));
+    return this.#clock === undefined ? decompress() : await this.#inTurn(this.#clock, decompress);
+  }
+
+  /** Runs that arrive together would otherwise all be decompressed in one turn of the event loop. */
+  async #inTurn<T>(clock: Clock, work: () => T): Promise<T> {
+    const hasRested = clock.monotonicMs() - this.#busyUntilMs > BUSY_MS_MAX;
+    if (hasRested && this.#nextTurn === undefined) this.#busyMs = 0;
+    while (this.#busyMs >= BUSY_MS_MAX) {
+      await (this.#nextTurn ??= pause(clock, 0).then(() => {
+        this.#busyMs = 0;
+        this.#nextTurn = undefined;
+      }));
+    }
+    const beganMs = clock.monotonicMs();
+    const result = work();
+    this.#busyUntilMs = clock.monotonicMs();
+    this.#busyMs += this.#busyUntilMs - beganMs;
+    return result;
   }
 
   #closed(): ColdError {

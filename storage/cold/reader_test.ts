@@ -7,7 +7,8 @@ import { SimRandom } from "../../tests/sim/random.ts";
 import { ColdError } from "./store.ts";
 import { objectKey } from "./keys.ts";
 import { MemoryColdStore } from "./memory.ts";
-import { BLOCK_BYTES, BLOCK_PAYLOAD_BYTES, type ColdObject, putObject } from "./object.ts";
+import { BLOCK_BYTES, BLOCK_PAYLOAD_BYTES, type ColdObject } from "./layout.ts";
+import { putObject } from "./object_writer.ts";
 import { ColdReader, type ColdReadOptions } from "./reader.ts";
 
 const P = BLOCK_PAYLOAD_BYTES;

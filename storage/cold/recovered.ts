@@ -17,26 +17,26 @@ import {
   checkedKey,
   type ColdObjectName,
   formationPrefix,
+  mayBeCompressed,
   objectKey,
   objectNameOf,
 } from "./keys.ts";
 import {
   BLOCK_BYTES,
-  blockStart,
-  BlockSums,
   type ColdObject,
-  encodeHeader,
+  decodeHeader,
   HEADER_BYTES,
-  readBlocks,
-  storedBytes,
+  type ObjectLayout,
   SUM_BYTES,
-} from "./object.ts";
+} from "./layout.ts";
+import { readBlocks, readLayout } from "./object.ts";
+import { blocksAround, storedRange } from "./object_writer.ts";
 import { ColdError, type ColdStore, ColdStoreWrapper } from "./store.ts";
 
 /** Size of the parts in which an object is copied. */
 const PART_BYTES = 1 << 20;
-/** Maximum number of older objects whose position is cached. */
-const PLACES_MAX = 10_000;
+/** Maximum number of older objects whose layout is cached. */
+const PLACES_MAX = 2_000;
 
 /**
  * Notes that older formations may have objects of a group.
@@ -92,10 +92,11 @@ export async function copyObject(
   object: ColdObject,
   signal?: AbortSignal,
 ): Promise<void> {
-  const size = storedBytes(object);
+  const layout = await readLayout(from, older, signal);
+  const { size } = layout;
   const parts = async function* () {
     for (let at = 0; at < size; at += PART_BYTES) {
-      yield await readAs(from, older, object, at, Math.min(PART_BYTES, size - at), signal);
+      yield await readAs(from, layout, object, at, Math.min(PART_BYTES, size - at), signal);
     }
   };
   await to.put(objectKey(object), size, parts(), signal);
@@ -104,7 +105,7 @@ export async function copyObject(
 /** A shared store that also finds objects of older formations. */
 export class RecoveredStore extends ColdStoreWrapper {
   /** By the new key: the older object. */
-  readonly #places = new Map<string, ColdObject>();
+  readonly #places = new Map<string, ObjectLayout>();
 
   override async get(
     key: string,
@@ -124,8 +125,12 @@ export class RecoveredStore extends ColdStoreWrapper {
       return await super.get(key, start, length, signal);
     } catch (reason) {
       if (!isMissing(reason)) throw reason;
+    }
+    try {
       const older = await this.#find(key, signal);
       if (older !== undefined) return await this.#getOlder(key, older, start, length, signal);
+    } catch (reason) {
+      if (!isMissing(reason)) throw reason;
     }
     try {
       // It may have been copied meanwhile.
@@ -149,64 +154,55 @@ export class RecoveredStore extends ColdStoreWrapper {
 
   #getOlder(
     key: string,
-    older: ColdObject,
+    older: ObjectLayout,
     start: number,
     length: number,
     signal: AbortSignal | undefined,
   ): Promise<Uint8Array> {
     const { formation = "" } = objectNameOf(key) ?? {};
-    return readAs(this.inner, older, { ...older, formation }, start, length, signal);
+    return readAs(this.inner, older, { ...older.object, formation }, start, length, signal);
   }
 
-  async #find(key: string, signal: AbortSignal | undefined): Promise<ColdObject | undefined> {
+  async #find(key: string, signal: AbortSignal | undefined): Promise<ObjectLayout | undefined> {
     const name = objectNameOf(key);
     if (name === undefined) return undefined;
     for (const formation of await olderFormationsOf(this.inner, name, signal)) {
       const older = { ...name, formation };
       const stat = await this.inner.stat(objectKey(older), signal);
       if (stat === undefined) continue;
-      const object = { ...older, bytes: bytesIn(stat.size) };
+      const bytes = mayBeCompressed(older)
+        ? await this.#bytesInHeader(objectKey(older), signal)
+        : bytesIn(stat.size);
+      const layout = await readLayout(this.inner, { ...older, bytes }, signal);
       if (this.#places.size >= PLACES_MAX) this.#places.clear();
-      this.#places.set(key, object);
-      return object;
+      this.#places.set(key, layout);
+      return layout;
     }
     return undefined;
+  }
+
+  async #bytesInHeader(key: string, signal: AbortSignal | undefined): Promise<number> {
+    const header = decodeHeader(await this.inner.get(key, 0, HEADER_BYTES, signal));
+    if (header !== undefined) return header.bytes;
+    throw new ColdError("corrupt", this.name, key, "the object has no valid header", { offset: 0 });
   }
 }
 
 /** Returns a part of the stored form of `older`, converted to that of `object`. */
 async function readAs(
   store: ColdStore,
-  older: ColdObject,
+  older: ObjectLayout,
   object: ColdObject,
   start: number,
   length: number,
   signal: AbortSignal | undefined,
 ): Promise<Uint8Array> {
-  const stretch = new Uint8Array(length);
-  const put = (bytes: Uint8Array, at: number) => {
-    const from = Math.max(0, start - at);
-    if (from < bytes.length && at < start + length) {
-      stretch.set(bytes.subarray(from, start + length - at), at + from - start);
-    }
-  };
-  const header = encodeHeader(object);
-  put(header, 0);
-  const first = Math.max(0, Math.floor((start - HEADER_BYTES) / BLOCK_BYTES));
-  const end = Math.ceil((start + length - HEADER_BYTES) / BLOCK_BYTES);
-  if (end <= first) return stretch;
-  const sums = new BlockSums(header);
-  const sum = new DataView(new ArrayBuffer(SUM_BYTES));
-  const payloads = await readBlocks(store, older, first, end - first, signal);
-  for (const [at, payload] of payloads.entries()) {
-    sum.setUint32(0, sums.of(first + at, payload), true);
-    put(payload, blockStart(first + at));
-    put(new Uint8Array(sum.buffer), blockStart(first + at) + payload.length);
-  }
-  return stretch;
+  const [first, count] = blocksAround(older, start, length);
+  const contents = count === 0 ? [] : await readBlocks(store, older, first, count, signal);
+  return storedRange(older.renamed(object), contents.values(), start, length);
 }
 
-/** Size of the data in a stored object; the inverse of {@linkcode storedBytes}. */
+/** Size of the data in a plain object of this size. */
 function bytesIn(size: number): number {
   const blocks = Math.ceil((size - HEADER_BYTES) / BLOCK_BYTES);
   return size - HEADER_BYTES - blocks * SUM_BYTES;

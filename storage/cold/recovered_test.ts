@@ -8,7 +8,9 @@ import {
   RecoveredStore,
 } from "./recovered.ts";
 import { MemoryColdStore } from "./memory.ts";
-import { checkObject, type ColdObject, putObject, storedBytes } from "./object.ts";
+import { type ColdObject, plainBytes } from "./layout.ts";
+import { checkObject } from "./object.ts";
+import { putObject } from "./object_writer.ts";
 import { objectKey } from "./keys.ts";
 import { ColdError, ColdStoreWrapper } from "./store.ts";
 
@@ -32,7 +34,7 @@ Deno.test("RecoveredStore reads any range of an object of the older formation", 
   const expected = new MemoryColdStore();
   await putObject(expected, NEW, [payload()]);
   await checkObject(store, NEW);
-  const size = storedBytes(NEW);
+  const size = plainBytes(NEW);
   const stretches = [[0, size], [0, 10], [100, 100], [130, 1], [65_600, 70_000], [size - 3, 3]];
   for (const [start = 0, length = 0] of stretches) {
     const key = objectKey(NEW);
@@ -89,7 +91,7 @@ Deno.test("the error for a missing object of a RecoveredStore names all its keys
 
 Deno.test("copyObject() stores nothing if the older object is damaged", async () => {
   const { inner } = await recovered();
-  const key = objectKey(OLD), size = storedBytes(OLD);
+  const key = objectKey(OLD), size = plainBytes(OLD);
   const bytes = await inner.get(key, 0, size);
   bytes[size - 100] = (bytes[size - 100] ?? 0) ^ 1;
   await inner.put(key, size, [bytes]);

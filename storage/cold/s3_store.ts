@@ -143,13 +143,17 @@ export class S3ColdStore implements ColdStore {
   }
 
   async *list(prefix: string, signal?: AbortSignal): AsyncGenerator<string> {
+    for await (const [key] of this.listSizes(prefix, signal)) yield key;
+  }
+
+  async *listSizes(prefix: string, signal?: AbortSignal): AsyncGenerator<[string, number]> {
     const Prefix = this.options.root + checkedPrefix(prefix);
     for await (const page of this.#pages(prefix, { Prefix }, signal)) {
-      for (const { Key = "" } of page.Contents ?? []) {
+      for (const { Key = "", Size = 0 } of page.Contents ?? []) {
         signal?.throwIfAborted();
         const key = Key.slice(this.options.root.length);
         // Ignore files of others.
-        if (Key.startsWith(Prefix) && isStoreKey(key)) yield key;
+        if (Key.startsWith(Prefix) && isStoreKey(key)) yield [key, Size];
       }
     }
   }

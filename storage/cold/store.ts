@@ -2,7 +2,7 @@
  * Interface for stores of objects. `fs.ts`, `memory.ts` and `s3.ts` implement it, and
  * `contract_test.ts` tests all of them.
  *
- * Objects never change: a key always has the same bytes. So callers can repeat a `put` if they
+ * Objects never change: a key always has the same data. So callers can repeat a `put` if they
  * don't know its result, and must use a new key for new data. Every operation ends. If the store
  * fails, it rejects with a {@linkcode ColdError}, and if it is aborted, with the signal's reason.
  *
@@ -68,6 +68,11 @@ export interface ColdStore {
    */
   list(prefix: string, signal?: AbortSignal): AsyncIterable<string>;
   /**
+   * Like {@linkcode ColdStore.list}, with the size of each object. Undefined unless that is cheaper
+   * than a `stat` for each. Use {@linkcode sizesOf}.
+   */
+  listSizes?(prefix: string, signal?: AbortSignal): AsyncIterable<[string, number]> | undefined;
+  /**
    * Returns the first segments of all keys, without duplicates, in any order.
    *
    * @throws ColdError `denied`, `no_bucket`, `unavailable`
@@ -97,6 +102,32 @@ export async function* exactly(
   }
   signal?.throwIfAborted();
   if (left > 0) throw new RangeError(`an object of ${size} bytes got ${left} fewer`);
+}
+
+/** On S3, a page of a listing costs as much as this many requests for a size. */
+const STATS_PER_PAGE = 12;
+
+/**
+ * Returns the sizes of those keys that exist.
+ *
+ * @param prefix with which all keys begin
+ * @throws ColdError as {@linkcode ColdStore.stat}
+ */
+export async function sizesOf(
+  store: ColdStore,
+  prefix: string,
+  keys: ReadonlySet<string>,
+  signal?: AbortSignal,
+): Promise<Map<string, number>> {
+  const sizes = new Map<string, number>();
+  const listing = keys.size > STATS_PER_PAGE ? store.listSizes?.(prefix, signal) : undefined;
+  for await (const [key, size] of listing ?? []) if (keys.has(key)) sizes.set(key, size);
+  if (listing !== undefined) return sizes;
+  for (const key of keys) {
+    const stat = await store.stat(key, signal);
+    if (stat !== undefined) sizes.set(key, stat.size);
+  }
+  return sizes;
 }
 
 /**
@@ -247,6 +278,10 @@ export class ColdStoreWrapper implements ColdStore {
 
   list(prefix: string, signal?: AbortSignal): AsyncIterable<string> {
     return this.inner.list(prefix, signal);
+  }
+
+  listSizes(prefix: string, signal?: AbortSignal): AsyncIterable<[string, number]> | undefined {
+    return this.inner.listSizes?.(prefix, signal);
   }
 
   folders(signal?: AbortSignal): AsyncIterable<string> {

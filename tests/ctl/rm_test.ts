@@ -7,6 +7,7 @@ import { eventually } from "../http/expect.ts";
 import { serverFixture, startServer } from "../server.ts";
 import { ctl, ctlJson } from "./ctl.ts";
 import { Front } from "./front.ts";
+import { contentOf, isCompressed } from "../fixtures/stored_object.ts";
 
 const server = serverFixture({ memory: true });
 /** The last line after a deletion. */
@@ -107,17 +108,23 @@ Deno.test("with --erase-interval, no file keeps what was deleted, and rm says un
   for (const stream of [kim, lee]) await stream.create();
   // A small part of an object, and a message that is only in the journal.
   await kim.append("secret of kim");
-  await lee.append("x".repeat(100_000));
+  const others = Array.from({ length: 4 }, () => "x".repeat(25_000));
+  for (const message of others) await lee.append(message);
   const holders = async (text: string) => {
     const files = await readdir(node.dataDir, { recursive: true });
     const contents = await Promise.all(
       files.map((file) => readFile(`${node.dataDir}/${file}`).catch(() => undefined)),
     );
-    return files.filter((_, at) => contents[at]?.includes(text));
+    return files.filter((_, at) => contents[at] && contentOf(contents[at]).includes(text));
   };
   const isCold = async () =>
     (await holders("secret of kim")).some((file) => file.startsWith("cold"));
   await eventually(isCold, "the message is in an object");
+  for (const file of await holders("secret of kim")) {
+    if (file.endsWith(".object")) {
+      assert.ok(isCompressed(await readFile(`${node.dataDir}/${file}`)));
+    }
+  }
   await kim.append("last secret of kim");
   const { stdout } = await ctl(["rm", "/people/kim", "--yes", "--url", node.url]);
   assert.match(stdout, /the last copy .* will be gone by \d{4}-.*Z; forks and backups .*\n$/);
@@ -126,7 +133,7 @@ Deno.test("with --erase-interval, no file keeps what was deleted, and rm says un
     "no file has it",
     120_000,
   );
-  assert.deepEqual(await Array.fromAsync(lee.open({ live: false })), ["x".repeat(100_000)]);
+  assert.deepEqual(await Array.fromAsync(lee.open({ live: false })), others);
 });
 
 Deno.test("rm also deletes streams that are created meanwhile, up to a limit", async () => {

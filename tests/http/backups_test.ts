@@ -10,7 +10,7 @@ import {
   type Operation,
 } from "../../protocol/mod.ts";
 import { objectNameOf } from "../../storage/cold/mod.ts";
-import { decodeHeader, HEADER_BYTES } from "../../storage/cold/object.ts";
+import { decodeHeader, HEADER_BYTES } from "../../storage/cold/layout.ts";
 import { GroupState, newSlab } from "../../stream/mod.ts";
 import { s3Flags, type S3Server, startS3 } from "../cold/s3_servers.ts";
 import type { ServerOptions } from "../server.ts";

@@ -164,8 +164,7 @@ Deno.test("errors name a deleted, truncated or changed object, and none of its d
       const size = (await store.stat(key))?.size ?? 0;
       return { key, size };
     }));
-    // Leaves out the small objects that a server writes itself.
-    const objects = sizes.filter(({ size }) => size > MESSAGE_BYTES);
+    const objects = sizes.filter(({ key }) => key.endsWith(".object"));
     const [gone, short, rotten] = await Promise.all(
       objects.slice(0, 3).map(async ({ key, size }) => ({
         key,

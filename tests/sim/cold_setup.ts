@@ -59,3 +59,8 @@ export function withTiming(setup: ColdSetup, { cold }: Plan): ColdSetup {
     presence: presence && { ...presence, timing: cold && livesTiming(cold) },
   };
 }
+
+/** Stands for another version of zstd on each node, and after each restart. */
+export function levelOf(node: number, life: number): number {
+  return [1, -1, 5][(node + life) % 3] ?? 1;
+}

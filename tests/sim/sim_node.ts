@@ -17,7 +17,7 @@ import {
 import type { GroupState } from "../../stream/mod.ts";
 import type { RecordLog, StoredGroup } from "../../storage/types.ts";
 import type { SimClock } from "./clock.ts";
-import { COLD_ROOT, withTiming } from "./cold_setup.ts";
+import { COLD_ROOT, levelOf, withTiming } from "./cold_setup.ts";
 import type { ColdLook, SimBucket, SimBuckets } from "./cold_store.ts";
 import { SimDisk } from "./disk.ts";
 import { foldsInThisThread } from "./fold_thread.ts";
@@ -453,7 +453,7 @@ export class SimNode implements SimHost {
       commandVersion: this.commandVersion,
       tuneCold: (setup) => {
         tier = setup.backend;
-        return withTiming(setup, plan);
+        return { ...withTiming(setup, plan), compressionLevel: levelOf(this.id, this.lives) };
       },
       tuneShard: (setup) => withSizes(setup, plan),
       hooks: {

@@ -1,5 +1,5 @@
 /**
- * Checks the objects of the cold tier: the bytes of a key never change, every object that a group's
+ * Checks the objects of the cold tier: the data of a key never changes, every object that a group's
  * log refers to exists, and no object is deleted that the log refers to or may still refer to.
  *
  * @module
@@ -8,6 +8,8 @@
 import { crc32 } from "node:zlib";
 import { objectKey, objectNameOf } from "../../../storage/cold/mod.ts";
 import type { Command, GroupState, ObjectName } from "../../../stream/mod.ts";
+import { joined } from "../../fixtures/bytes.ts";
+import { contentOf } from "../../fixtures/stored_object.ts";
 import { Violation } from "../violation.ts";
 
 /** What {@linkcode ColdObjects} needs to know about the simulation. */
@@ -154,18 +156,17 @@ export class ColdObjects {
   }
 }
 
-/** Calculates the size and checksum of an object from its parts. */
+/** Calculates the size and checksum of an object's data from its stored parts. */
 export class ObjectSum {
-  #bytes = 0;
-  #sum = 0;
+  readonly #parts: Uint8Array[] = [];
 
   add(part: Uint8Array): void {
-    this.#bytes += part.length;
-    this.#sum = crc32(part, this.#sum);
+    this.#parts.push(new Uint8Array(part));
   }
 
-  /** Returns a text that is equal for the same bytes. */
+  /** Returns a text that is equal for the same data, however it is compressed. */
   toString(): string {
-    return `${this.#bytes} bytes of ${this.#sum.toString(16)}`;
+    const content = contentOf(joined(this.#parts));
+    return `${content.length} bytes of ${crc32(content).toString(16)}`;
   }
 }

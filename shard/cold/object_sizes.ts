@@ -1,0 +1,108 @@
+/**
+ * How much room objects take in the store. The replicated state can't know, because each node may
+ * compress its own copy.
+ *
+ * @module
+ */
+
+import type { Group } from "../../group/mod.ts";
+import {
+  type ColdObjectName,
+  groupPrefix,
+  mayBeCompressed,
+  objectKey,
+  plainBytes,
+  sizesOf,
+} from "../../storage/cold/mod.ts";
+import { GroupJob } from "./jobs.ts";
+import type { ColdParts } from "./tier.ts";
+
+/** How often groups are checked for new objects. */
+const CHECK_MS = 1_000;
+/** Pause until the store is asked again for objects that it didn't have, or after it has failed. */
+const AGAIN_MS = 60_000;
+
+/** What is known about a group. */
+interface GroupSizes {
+  /** Sizes of objects that may be compressed, by term, which is random. */
+  known: Map<number, number>;
+  /** Sum for all objects of the state, when it was last checked. */
+  total: number;
+}
+
+/** The stored sizes of the objects of a shard's groups. */
+export class ObjectSizes {
+  readonly #groups = new Map<number, GroupSizes>();
+
+  /** Size of a group's objects in the store, some seconds ago. */
+  totalOf(group: number): number {
+    return this.#groups.get(group)?.total ?? 0;
+  }
+
+  note(object: ColdObjectName, size: number): void {
+    if (mayBeCompressed(object)) this.#of(object.group).known.set(object.term, size);
+  }
+
+  /** Adds up the group's objects, forgets all others, and returns those whose size is unknown. */
+  update({ id, state: { cold } }: Group): { number: number; term: number }[] {
+    const sizes = this.#of(id);
+    const known = new Map<number, number>();
+    const unknown = [];
+    let total = 0;
+    for (const { number, term, length, references } of cold.objects.all()) {
+      if (length === 0 || cold.isPinned(number)) continue;
+      const size = mayBeCompressed({ term })
+        ? sizes.known.get(term)
+        : plainBytes({ bytes: length });
+      if (size === undefined && references > 0) unknown.push({ number, term });
+      if (size !== undefined && mayBeCompressed({ term })) known.set(term, size);
+      total += size ?? 0;
+    }
+    Object.assign(sizes, { known, total });
+    return unknown;
+  }
+
+  #of(group: number): GroupSizes {
+    const sizes = this.#groups.get(group) ?? { known: new Map(), total: 0 };
+    this.#groups.set(group, sizes);
+    return sizes;
+  }
+}
+
+/** Keeps {@linkcode ObjectSizes} current, and asks the store for objects that others have written. */
+export class SizeSurvey extends GroupJob {
+  readonly #parts: ColdParts;
+  /** By group: what its objects were like at the last visit, and when the next one is due anyway. */
+  readonly #visits = new Map<number, { readonly objects: string; readonly dueMs: number }>();
+
+  constructor(parts: ColdParts) {
+    super({ name: "measuring cold objects", firstMs: 0, everyMs: CHECK_MS, ...parts });
+    this.#parts = parts;
+  }
+
+  protected override async visit(group: Group, signal: AbortSignal): Promise<void> {
+    const { tier: { store, sizes, setup: { formation } }, clock } = this.#parts;
+    const { cold } = group.state;
+    const objects = `${cold.objects.added} ${cold.objects.count} ${cold.pinnedBytes}`;
+    const last = this.#visits.get(group.id);
+    const nowMs = clock.monotonicMs();
+    if (last?.objects === objects && nowMs < last.dueMs) return;
+    const scope = { formation, group: group.id };
+    let unknown = sizes.update(group).map((name) => ({ ...scope, ...name }));
+    if (unknown.length > 0) {
+      const keys = new Set(unknown.map(objectKey));
+      // Uploads and reads report a store that fails.
+      const found = await sizesOf(store, groupPrefix(scope), keys, signal).catch(() => undefined);
+      for (const name of unknown) {
+        const size = found?.get(objectKey(name));
+        if (size !== undefined) sizes.note(name, size);
+      }
+      unknown = unknown.filter((name) => !found?.has(objectKey(name)));
+      sizes.update(group);
+    }
+    this.#visits.set(group.id, {
+      objects,
+      dueMs: unknown.length > 0 ? nowMs + AGAIN_MS : Infinity,
+    });
+  }
+}
