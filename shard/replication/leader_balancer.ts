@@ -252,7 +252,7 @@ export class LeaderBalancer {
     if (unreachable.length === 0) return false;
     const target = othersOf(status).find(({ id }) =>
       canLead(id, status) && !this.#isDraining(id) && this.#reachesAll(id, status) &&
-      unreachable.some((other) => this.#reaches(id, other.id))
+      unreachable.some((other) => this.#reaches(id, other.id) && !this.#lacks(other.id, id))
     );
     return target !== undefined && group.transfer(target.id) === undefined;
   }
@@ -285,6 +285,14 @@ export class LeaderBalancer {
     return othersOf(status).every(({ id, silentMs }) =>
       id === voter || silentMs > UNREACHABLE_MS || this.#reaches(voter, id)
     );
+  }
+
+  /**
+   * Whether a node is known to have no connection to another. One that is locked out may still accept
+   * connections, but can't reply to any leader.
+   */
+  #lacks(from: MemberId, to: MemberId): boolean {
+    return this.#peers.peer(nodeOf(from))?.reaches.includes(nodeOf(to)) === false;
   }
 
   #reaches(from: MemberId, to: MemberId): boolean {

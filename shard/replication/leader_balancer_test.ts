@@ -167,6 +167,8 @@ Deno.test("check() keeps a group that nobody else would serve better", () => {
   const rows: [others: Member[], cut: Record<number, number[]>][] = [
     // It is down: no other node hears it either.
     [[member("2.a", unreachable), member("3.a")], { 3: [2] }],
+    // It is locked out: it accepts connections, but its own are refused.
+    [[member("2.a", unreachable), member("3.a")], { 2: [1, 3] }],
     // This is not long enough.
     [[member("2.a", { silentMs: 4_999 }), member("3.a")], {}],
     [[member("2.a", unreachable), member("3.a", { full: true })], {}],
