@@ -116,6 +116,11 @@ export class NodeClient {
     return metricsAt(this.address, this.#token);
   }
 
+  /** Those of another node, which this one asks. */
+  metricsOf(node: number): Promise<NodeMetrics> {
+    return this.#act("GET", ADMIN_PATHS.onNode(node, ADMIN_PATHS.metrics), READ_MS_MAX, "nothing");
+  }
+
   async whyNotReady(): Promise<string | undefined> {
     try {
       await call(`${this.address.httpUrl}/readyz`, "GET", this.#token, READ_MS_MAX, "lost");

@@ -1,4 +1,4 @@
-import type { Absence, ClusterState } from "../protocol/mod.ts";
+import type { Absence, ClusterState, NodeState } from "../protocol/mod.ts";
 import { CallError, metricsAt, NodeClient } from "./client.ts";
 import { Aborted, CliError, messageOf } from "./errors.ts";
 import type { Manifest } from "./manifest.ts";
@@ -11,6 +11,7 @@ import {
   leaderOf,
   type NodeView,
   nodeView,
+  unlistedNodes,
   whyNoLeader,
 } from "./view.ts";
 
@@ -80,17 +81,22 @@ export class Cluster {
     return { atMs: performance.now(), nodes };
   }
 
-  /** A view of all nodes, as the sentence of health needs it. */
-  stateOf({ nodes }: ClusterView): Pick<ClusterState, "nodes"> {
-    return {
-      nodes: nodes.map(({ id, metrics, absence, formation }, at) => ({
-        id,
-        host: this.nodes[at]?.address.host,
-        metrics,
-        absence,
-        formation,
-      })),
-    };
+  /** All nodes, as the sentence of health needs them. Asks others for those that aren't listed. */
+  async stateOf(view: ClusterView): Promise<Pick<ClusterState, "nodes">> {
+    const listed = view.nodes.map(({ id, metrics, absence, formation }, at): NodeState => ({
+      id,
+      host: this.nodes[at]?.address.host,
+      metrics,
+      absence,
+      formation,
+    }));
+    const unlisted = unlistedNodes(view).map(async (id): Promise<NodeState> => {
+      const at = view.nodes.findIndex(({ metrics }) => metrics?.peers?.nodes?.[id]?.connected);
+      // Without them, the sentence relies on what the others know about this node.
+      const metrics = await this.nodes[at]?.metricsOf(id).then(withCauses, () => undefined);
+      return { id, host: undefined, metrics, absence: at < 0 ? "down" : undefined };
+    });
+    return { nodes: [...listed, ...await Promise.all(unlisted)] };
   }
 
   /** A view that is at most {@linkcode FRESH_MS} old. */

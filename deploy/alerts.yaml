@@ -29,6 +29,20 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has been unable to serve requests for 10 minutes."
           runbook: docs/alerts.md#ursulanodenotready
+      - alert: UrsulaNodeEmpty
+        expr: max by (job) (ursula_health{code="data_lost"}) > 0
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: A node runs without its data. Run `ursulactl status`.
+          runbook: docs/alerts.md#ursulanodeempty
+      - alert: UrsulaNodeDrained
+        expr: ursula_draining > 0
+        for: 1h
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} has been drained for an hour."
+          runbook: docs/alerts.md#ursulanodedrained
       - alert: UrsulaNodeRestarts
         expr: resets(ursula_uptime_seconds[1h]) > 3
         labels: { severity: ticket }

@@ -219,6 +219,7 @@ export class PeerPlane {
     return Array.from(this.#links, ([nodeId, { info, isUnstable }]) => ({
       nodeId,
       connected: info !== undefined,
+      storeId: info?.storeId,
       ...isUnstable && { isUnstable },
       wallOffsetMs: info?.wallOffsetMs,
       problem: problems.current(`node ${nodeId}`),

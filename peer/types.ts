@@ -98,6 +98,8 @@ export interface CallFailed {
 export interface PeerReport {
   readonly nodeId: number;
   readonly connected: boolean;
+  /** The store with which it is connected. */
+  readonly storeId?: string | undefined;
   /** Set if connections break again and again, although it runs and can be reached. */
   readonly isUnstable?: true | undefined;
   /** How far its wall clock is ahead of this node's, in ms; undefined without a connection. */

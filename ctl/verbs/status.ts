@@ -1,9 +1,22 @@
-import { type Health, healthOf, type NodeWarning, type Severity } from "../../protocol/mod.ts";
+import {
+  type Health,
+  healthOf,
+  named,
+  type NodeWarning,
+  type Severity,
+} from "../../protocol/mod.ts";
 import { UNKNOWN_ID } from "../cluster.ts";
 import type { Context } from "../context.ts";
 import { type Colour, duration, numberList, plural, table } from "../output.ts";
 import { VERSION_HEAD, versionCells, versionsDiffer } from "../versions.ts";
-import { type ClusterView, lags, leaderless, leaderships, type NodeView } from "../view.ts";
+import {
+  type ClusterView,
+  lags,
+  leaderless,
+  leaderships,
+  type NodeView,
+  unlistedNodes,
+} from "../view.ts";
 
 const HEAD = ["NODE", "STATE", " GROUPS", " LEADS", " LAG", "UPTIME"];
 
@@ -21,11 +34,13 @@ export async function status(context: Context): Promise<void> {
     http_url: cluster.nodes[at]?.address.httpUrl ?? "",
     ...reportOf(node, behind),
   }));
-  const health = withManifest(
-    healthOf({ ...cluster.stateOf(view), manifest: context.nodeOptions }),
-    nodes.filter(({ id, state }) => id !== null && state === "down"),
-  );
-  await screen.result({ health, nodes, groups_without_leader: without, warnings });
+  // A node that doesn't say its id may be any of them.
+  const unlisted = nodes.some(({ id }) => id === null) ? [] : unlistedNodes(view);
+  const state = await cluster.stateOf(view);
+  const found = healthOf({ ...state, manifest: context.nodeOptions });
+  const silent = nodes.filter(({ id, state }) => id !== null && state === "down");
+  const health = withManifest(found, silent, context.hasManifest ? unlisted : []);
+  await screen.result({ health, nodes, unlisted, groups_without_leader: without, warnings });
   await screen.line(health.sentence, HEALTH_COLOURS[health.severity]);
   for (const line of health.commands.flatMap((command) => command.split("\n"))) {
     await screen.line(`  ${line}`);
@@ -43,6 +58,13 @@ export async function status(context: Context): Promise<void> {
   for (const [at, line] of lines.entries()) {
     await screen.line(line, COLOURS[nodes[at]?.state ?? ""]);
   }
+  if (unlisted.length > 0) {
+    const how = context.hasManifest ? "to the manifest" : "with --url";
+    await screen.line(
+      `the cluster also has ${named(unlisted)}, which you can add ${how}`,
+      "yellow",
+    );
+  }
   for (const { id, state, reason, http_url } of nodes) {
     if (reason === null) continue;
     const name = id === null ? `the node at ${http_url}` : `node ${id}`;
@@ -59,16 +81,19 @@ export async function status(context: Context): Promise<void> {
   if (expiry !== undefined) await screen.line(expiry, "dim");
 }
 
-/** Nodes that don't respond although the others reach them have moved. */
+/** If the cluster is well, says which nodes have moved or are missing in the manifest. */
 function withManifest(
   health: Health,
   silent: readonly { readonly id: number | null; readonly http_url: string }[],
+  unlisted: readonly number[],
 ): Health {
   const [first] = silent;
-  if (health.code !== "ok" || first === undefined) return health;
+  if (health.code !== "ok" || first === undefined && unlisted.length === 0) return health;
   const others = silent.length > 1 ? `, and ${silent.length - 1} more have moved, too` : "";
-  const sentence = "Everything works, but your manifest is out of date: " +
-    `node ${first.id} isn't at ${first.http_url}${others}.`;
+  const why = first === undefined
+    ? `it lacks ${named(unlisted)}`
+    : `node ${first.id} isn't at ${first.http_url}${others}`;
+  const sentence = `Everything works, but your manifest is out of date: ${why}.`;
   return { ...health, severity: "ticket", sentence };
 }
 

@@ -43,7 +43,7 @@ export const HEALTH_CODES = {
   },
   node_down: {
     severity: "page",
-    meaning: "Writes go on, but a node is down or can't be reached.",
+    meaning: "Writes go on, but a node is down, can't be reached, or is locked out.",
   },
   disk_full: {
     severity: "page",
@@ -53,13 +53,25 @@ export const HEALTH_CODES = {
     severity: "page",
     meaning: "A node runs, but doesn't catch up with the others. Another failure may stop writes.",
   },
+  too_few_copies: {
+    severity: "ticket",
+    meaning: "Writes go on, but groups have too few voters or copies, and won't get more unaided.",
+  },
   catching_up: {
     severity: "ticket",
-    meaning: "Writes go on, and a node still copies what it has missed.",
+    meaning: "Writes go on, and a node still copies what it has missed, or groups that it gets.",
   },
   not_joined: {
     severity: "ticket",
     meaning: "Writes go on, but a node can't join the cluster. The sentence says why.",
+  },
+  spare_down: {
+    severity: "ticket",
+    meaning: "Writes go on, but a node that has no groups is down, although it wasn't removed.",
+  },
+  drained: {
+    severity: "ticket",
+    meaning: "Writes go on, but a node is drained, so the others lead its groups.",
   },
   unknown: {
     severity: "page",

@@ -23,9 +23,14 @@ export function startCommands(nodes: readonly NodeState[], seenFrom?: number): s
   return hostsOf(nodes).map((host) => `ssh ${host} systemctl ${verb} ursula`);
 }
 
+/** A command line of `ursulactl`. @param manifest the options that say where the nodes are */
+export function ctlCommand(verb: string, manifest = MANIFEST): string {
+  return `ursulactl ${verb} ${manifest}`;
+}
+
 /** Mounts the disks of nodes that run without their data, and then replaces these nodes. */
-export function replaceCommands(nodes: readonly NodeState[], manifest = MANIFEST): string[] {
-  const replace = nodes.map(({ id }) => `ursulactl replace-node --node ${id} ${manifest}`);
+export function replaceCommands(nodes: readonly NodeState[], manifest?: string): string[] {
+  const replace = nodes.map(({ id }) => ctlCommand(`replace-node --node ${id}`, manifest));
   return [...mountCommands(nodes), ...replace];
 }
 
@@ -36,7 +41,7 @@ export function replaceCommands(nodes: readonly NodeState[], manifest = MANIFEST
  * @param source the node with the newest data; undefined if there is none
  */
 export function recoverCommands(
-  { nodes, manifest = MANIFEST }: ClusterState,
+  { nodes, manifest }: ClusterState,
   lost: readonly NodeState[],
   source: NodeState | undefined,
 ): string[] {
@@ -53,13 +58,13 @@ export function recoverCommands(
       `ssh ${source.host} tar -cf - -C $old . | ssh ${first} "rm -rf $old/* && tar -xf - -C $old"`,
     ]),
     `${each} ssh $host "echo URSULA_RECOVER=$old >> ${OPTIONS} && systemctl start ursula"; done`,
-    `ursulactl wait-ready ${manifest}`,
+    ctlCommand("wait-ready", manifest),
   ];
   return [...mountCommands(lost), recovery.join("\n")];
 }
 
 /** Mounts the disks, and then begins a new cluster with the latest backup in the bucket. */
-export function restoreCommands({ nodes, manifest = MANIFEST }: ClusterState): string[] {
+export function restoreCommands({ nodes, manifest }: ClusterState): string[] {
   const hosts = hostsOf(nodes);
   if (hosts.length < nodes.length) return [];
   const each = `for host in ${hosts.join(" ")}; do`;
@@ -68,7 +73,7 @@ export function restoreCommands({ nodes, manifest = MANIFEST }: ClusterState): s
     [
       ...setAside(each),
       `${each} ssh $host "echo URSULA_RECOVER=latest >> ${OPTIONS} && systemctl start ursula"; done`,
-      `ursulactl wait-ready ${manifest}`,
+      ctlCommand("wait-ready", manifest),
     ].join("\n"),
   ];
 }

@@ -9,6 +9,8 @@ import type { ClusterState, NodeState } from "./health.ts";
 
 /** A voter counts as down if the leader hasn't heard from it for longer than this. */
 const SILENT_MS_MAX = 3_000;
+/** A learner that lacks fewer log entries keeps up. */
+const LAG_MAX = 256;
 
 /**
  * State of a voter: it works, it runs but doesn't catch up, it doesn't respond, it runs but the
@@ -19,6 +21,14 @@ export type VoterState = "up" | "stalled" | "down" | "cut off" | "empty";
 /** A group that the cluster has. */
 export interface GroupState {
   readonly voters: readonly { readonly id: number; readonly state: VoterState }[];
+  /** Members without a vote. One that has a copy lacks nothing, or only the newest entries. */
+  readonly learners: readonly {
+    readonly id: number;
+    readonly state: VoterState;
+    readonly hasCopy: boolean;
+  }[];
+  /** How many voters and copies it should have; undefined if its nodes don't say. */
+  readonly intended?: { readonly voters: number; readonly copies: number } | undefined;
   /** Voters and learners that don't catch up. */
   readonly stalled: readonly (StalledMetrics & { readonly id: number })[];
   /** Number of voters that it needs. */
@@ -51,6 +61,7 @@ export function groupsOf({ nodes }: ClusterState): GroupState[] {
   const isSure = silent.length > 0 && silent.every(({ absence }) => absence === "down");
   const lost: GroupState = {
     voters: silent.map(({ id }) => ({ id, state: "down" })),
+    learners: [],
     stalled: [],
     quorum: 1,
     isLed: false,
@@ -80,12 +91,27 @@ function groupOf(nodes: readonly NodeState[], reports: readonly Report[]): Group
     const isStalled = state === "up" && stalled.some(({ id }) => id === voter);
     return { id: voter, state: isStalled ? "stalled" : state };
   });
+  const learners = known.group.learners.map((learner) => {
+    const follower = leader?.group.followers?.find(({ node_id, store_id }) =>
+      node_id === learner && (store_id === undefined || store_id !== voter_stores[learner])
+    );
+    const state = voterState(nodes, { id: learner, store: follower?.store_id }, id, leader);
+    const own = reports.find(({ node }) => node === learner)?.group;
+    const lag = follower ? known.group.committed_index - follower.match_index : own?.lag ?? 0;
+    const hasCopy = follower?.match_index !== 0 && lag <= LAG_MAX && !own?.cold_objects_lacking;
+    return { id: learner, state, hasCopy };
+  });
+  const { intended_voters, intended_copies: copies = 0 } = known.group;
+  const intended = intended_voters === undefined ? undefined : { voters: intended_voters, copies };
   const quorum = Math.floor(voters.length / 2) + 1;
-  const isLed = count(voters, "up", "stalled") >= quorum &&
-    reports.some(({ group }) => group.leader_id !== null);
-  return { voters, stalled, quorum, isLed };
+  // A learner names its last leader until it hears of another one.
+  const namesLeader = ({ group: { votes, leader_id } }: Report) =>
+    leader_id !== null && (votes || !reports.some(({ node }) => node === leader_id));
+  const isLed = count(voters, "up", "stalled") >= quorum && reports.some(namesLeader);
+  return { voters, learners, intended, stalled, quorum, isLed };
 }
 
+/** @param store undefined for a learner whose leader hasn't reported it */
 function voterState(
   nodes: readonly NodeState[],
   { id, store }: { readonly id: number; readonly store: string | undefined },
@@ -94,9 +120,8 @@ function voterState(
 ): VoterState {
   const node = nodes.find((node) => node.id === id);
   if (node?.absence === "forming") return "empty";
-  const isCut = nodes.some(({ metrics }) =>
-    metrics?.node_id === leader?.node && metrics?.peers?.nodes?.[id]?.connected === false
-  );
+  const link = nodes.find(({ id }) => id === leader?.node)?.metrics?.peers?.nodes?.[id];
+  const isCut = link?.connected === false;
   const isHeard = id === leader?.node || !isCut &&
       leader?.group.followers?.some((follower) =>
         follower.node_id === id && (follower.store_id ?? store) === store &&
@@ -105,11 +130,15 @@ function voterState(
       );
   const groups = node?.metrics?.raft_groups ?? [];
   const own = (groups.find((one) => one.id === group) ?? groups[0])?.store_id;
-  if (own !== undefined && own !== store) return "empty";
+  const present = own;
+  if (present !== undefined && store !== undefined && present !== store) return "empty";
+  // Of a node without any group, older releases report no store. A new learner has none either.
+  const hasNone = present === undefined && node?.metrics?.raft_groups.length === 0 &&
+    node.metrics.stopping !== true;
+  // A new leader takes every member for one that it has just heard from.
+  if (hasNone && (!isHeard || leader?.group.voters.includes(id))) return "empty";
   if (isHeard) return "up";
-  // It runs, but no longer has any group.
-  if (node?.metrics?.raft_groups.length === 0) return "empty";
-  if (own !== undefined) return leader === undefined ? "up" : "cut off";
+  if (node?.metrics !== undefined) return leader === undefined ? "up" : "cut off";
   if (leader !== undefined) return "down";
   if (node?.absence === "no access" || node?.absence === "untrusted") return "up";
   const seen = nodes.flatMap(({ metrics }) => metrics?.peers?.nodes?.[id] ?? []);

@@ -10,13 +10,19 @@
  */
 
 import type { FormationProblem, GroupMetrics, NodeMetrics } from "../admin/api.ts";
-import { HEALTH_CODES, type HealthCode, type Severity } from "./codes.ts";
-import { recoverCommands, replaceCommands, restoreCommands, startCommands } from "./commands.ts";
+import type { HealthCode, Severity } from "./codes.ts";
+import {
+  ctlCommand,
+  recoverCommands,
+  replaceCommands,
+  restoreCommands,
+  startCommands,
+} from "./commands.ts";
 import { count, groupsOf, type GroupState, type VoterState } from "./groups.ts";
-import { growthOf } from "./growth.ts";
 import { areSpare, brokenLinks, haveQuorums, unstableLinks } from "./links.ts";
 import { lockoutOf, lockoutWords } from "./lockouts.ts";
-import { disks, has, inOrder, is, named, utc, writes } from "./words.ts";
+import { fragility, shortage } from "./sizes.ts";
+import { disks, has, inOrder, is, named, say, utc, writes } from "./words.ts";
 
 /** What a cluster does for clients, and what can fail because of their programs. */
 export type Failing = "subscriptions" | "folds";
@@ -90,8 +96,8 @@ export function healthOf(cluster: ClusterState): Health {
   const groups = groupsOf(cluster);
   if (groups.length === 0) return withoutGroups(cluster);
   const health = confirmedLost(cluster) ?? unstable(cluster, groups) ?? stopped(cluster, groups) ??
-    weakened(cluster, groups) ??
-    working(cluster);
+    weakened(cluster, groups) ?? shortage(cluster, groups) ?? unused(cluster) ??
+    working(cluster, groups);
   return lockedOut(cluster, groups, health) ?? health;
 }
 
@@ -123,14 +129,35 @@ function writesGoOn(survivesFailure: boolean): string {
   return `Writes go on, but ${survivesFailure ? "not all is well" : "another failure stops them"}`;
 }
 
-/** All groups accept writes, and no node lacks anything. */
-function working({ nodes }: ClusterState): Health {
+/** Which nodes take no part, although no group needs them; undefined if all do. */
+function unused({ nodes, seenFrom, manifest }: ClusterState): Health | undefined {
   const reports = nodes.flatMap(({ metrics }) => metrics ?? []);
-  const work = stateOfWork(reports);
-  const groups = reports.flatMap(({ raft_groups }) => raft_groups);
-  const growth = growthOf(groups, nodes.map(({ id }) => id));
-  if (growth === undefined || work.failing !== undefined) return { ...say("ok", ""), ...work };
-  return say(growth.isCopying ? "catching_up" : "ok", growth.sentence, growth.needed);
+  // An operator lists the nodes that should run. A node also knows those that were removed.
+  const down = nodes.filter(({ id, absence }) =>
+    absence === "down" && seenFrom === undefined &&
+    !reports.some(({ peers }) => peers?.nodes?.[id]?.connected)
+  );
+  if (down.length > 0) {
+    const ids = down.map(({ id }) => id);
+    const it = ids.length === 1 ? "it" : "them";
+    const sentence = `Writes go on, and no group needs ${it}, but ${named(ids)} ${is(ids)} down. ` +
+      `Start ${it}, or remove ${it} from the cluster and from your manifest.`;
+    return say("spare_down", sentence, ids, startCommands(down, seenFrom));
+  }
+  const ids = reports.filter(({ draining, stopping }) => draining && !stopping)
+    .map(({ node_id }) => node_id);
+  if (ids.length === 0) return undefined;
+  const sentence = `Writes go on, but ${named(ids)} ${is(ids)} drained. Undrain ` +
+    `${ids.length === 1 ? "it" : "them"}, unless a restart or other work is under way.`;
+  const commands = ids.map((id) => ctlCommand(`undrain --node ${id}`, manifest));
+  return say("drained", sentence, ids, commands);
+}
+
+/** All groups accept writes, and are as they should be. */
+function working(cluster: ClusterState, groups: readonly GroupState[]): Health {
+  const work = stateOfWork(cluster.nodes.flatMap(({ metrics }) => metrics ?? []));
+  const fragile = work.failing === undefined ? fragility(cluster, groups) : undefined;
+  return fragile ?? { ...say("ok", ""), ...work };
 }
 
 /** Says what fails although all of these nodes work. */
@@ -363,7 +390,7 @@ function weakened(cluster: ClusterState, groups: readonly GroupState[]): Health 
       `${it} had confirmed. Was an old copy of a disk put back? Replace the node.`;
     return say("data_lost", sentence, ids, replaceCommands(halted, manifest));
   }
-  const empty = idsOf(groups, "empty");
+  const empty = membersOf(groups, "empty");
   if (empty.length > 0) {
     const [its, it] = empty.length === 1 ? ["its", "the node"] : ["their", "the nodes"];
     const sentence =
@@ -372,8 +399,8 @@ function weakened(cluster: ClusterState, groups: readonly GroupState[]): Health 
     const lost = nodes.filter(({ id }) => empty.includes(id));
     return say("data_lost", sentence, empty, replaceCommands(lost, manifest));
   }
-  const cutOff = idsOf(groups, "cut off");
-  const down = idsOf(groups, "down");
+  const cutOff = membersOf(groups, "cut off");
+  const down = membersOf(groups, "down");
   if (down.length > 0) {
     const sentence = `${goOn}: ${named(down)} ${is(down)} down. Start ${
       down.length === 1 ? "it" : "them"
@@ -454,19 +481,16 @@ function upTo({ metrics }: NodeState): string {
   return newestMs === 0 ? "" : ` up to ${utc(newestMs)}`;
 }
 
-function say(
-  code: HealthCode,
-  sentence: string,
-  nodes: readonly number[] = [],
-  commands: readonly string[] = [],
-): Health {
-  return { code, severity: HEALTH_CODES[code].severity, sentence, commands, nodes };
-}
-
 /** Voters of these groups in these states, in order. */
 function idsOf(groups: readonly GroupState[], ...states: VoterState[]): number[] {
   const found = groups.flatMap(({ voters }) =>
     voters.filter(({ state }) => states.includes(state))
   );
   return inOrder(found.map(({ id }) => id));
+}
+
+/** Voters and learners of these groups in this state, in order. */
+function membersOf(groups: readonly GroupState[], state: VoterState): number[] {
+  const learners = groups.flatMap(({ learners }) => learners).filter((one) => one.state === state);
+  return inOrder([...idsOf(groups, state), ...learners.map(({ id }) => id)]);
 }

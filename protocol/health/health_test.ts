@@ -404,3 +404,61 @@ Deno.test("healthOf() says that a node is locked out, and not that it is down or
   assert.equal(own.code, "majority_down");
   assert.match(own.sentence, /^Writes are stopped on node 1: node 1 is locked out, because a cert/);
 });
+
+/** Node 1 votes, and node 2 is its learner with the store `b`. */
+function pair(second: "up" | "down" | "empty" | "empty and older"): ClusterState {
+  const voters = { 1: "a" };
+  const silent_ms = second === "up" ? 10 : 60_000;
+  const followers = [{ node_id: 2, store_id: "b", match_index: 9, silent_ms }];
+  const led = { ...groupOn(1, "a", 0, { voters, leader: 1 }, voters), learners: [2], followers };
+  const copy = { ...led, leads: false, votes: false, store_id: "b", followers: [] };
+  const stores = second === "down" ? voters : { ...voters, 2: "b" };
+  return changed(given(stores, [], [1, 2]), {
+    1: { raft_groups: [led], peers: { nodes: { 2: { connected: second !== "down" } } } },
+    2: { raft_groups: second === "up" ? [copy] : [] },
+  });
+}
+
+Deno.test("healthOf() names a node without a vote that is down or empty", () => {
+  assert.equal(healthOf(pair("up")).code, "ok");
+  const down = healthOf(pair("down"));
+  assert.deepEqual([down.code, down.commands], ["node_down", [
+    "ssh 10.0.0.2 systemctl restart ursula",
+  ]]);
+  for (const second of ["empty", "empty and older"] as const) {
+    const { code, commands } = healthOf(pair(second));
+    assert.equal(code, "data_lost");
+    assert.equal(commands.at(-1), "ursulactl replace-node --node 2 --config nodes.json");
+  }
+});
+
+Deno.test("healthOf() doesn't take a learner's word that the only voter leads", () => {
+  const cluster = pair("up");
+  const raft_groups = [groupOn(1, "a", 0, { voters: { 1: "a" } }, {})];
+  assert.equal(healthOf(changed(cluster, { 1: { raft_groups } })).code, "no_leader");
+});
+
+Deno.test("healthOf() knows an empty voter although a new leader thinks that it has heard from it", () => {
+  const { code, nodes } = healthOf(changed(given(THREE), { 2: { raft_groups: [] } }));
+  assert.deepEqual([code, nodes], ["data_lost", [2]]);
+});
+
+Deno.test("healthOf() names a node that was left drained", () => {
+  const { code, severity, commands } = healthOf(changed(given(THREE), { 2: { draining: true } }));
+  assert.deepEqual([code, severity], ["drained", "ticket"]);
+  assert.deepEqual(commands, ["ursulactl undrain --node 2 --config nodes.json"]);
+});
+
+Deno.test("healthOf() names a node without groups that is down, unless it was removed", () => {
+  const cluster = given(THREE, undefined, [1, 2, 3, 4]);
+  assert.equal(healthOf(cluster).code, "spare_down");
+  assert.equal(healthOf({ ...cluster, seenFrom: 1 }).code, "ok");
+});
+
+Deno.test("healthOf() compares the voters with those that the leader says there should be", () => {
+  const voters = { 1: "a", 2: "b" };
+  const led = groupOn(1, "a", 0, { voters, leader: 1 }, voters);
+  const raft_groups = [{ ...led, intended_voters: 3, intended_copies: 3 }];
+  const cluster = changed(given(THREE, [{ voters, leader: 1 }]), { 1: { raft_groups } });
+  assert.equal(healthOf(cluster).code, "too_few_copies");
+});

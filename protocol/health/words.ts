@@ -4,6 +4,19 @@
  * @module
  */
 
+import { HEALTH_CODES, type HealthCode } from "./codes.ts";
+import type { Health } from "./health.ts";
+
+/** A report with the severity of its code. */
+export function say(
+  code: HealthCode,
+  sentence: string,
+  nodes: readonly number[] = [],
+  commands: readonly string[] = [],
+): Health {
+  return { code, severity: HEALTH_CODES[code].severity, sentence, commands, nodes };
+}
+
 /** Such as `2030-01-31 14:05:00 UTC`. */
 export function utc(ms: number): string {
   return `${new Date(ms).toISOString().slice(0, 19).replace("T", " ")} UTC`;
@@ -30,11 +43,15 @@ export function has(ids: readonly unknown[]): string {
   return ids.length === 1 ? "has" : "have";
 }
 
+/** `3 of 64 groups`, `all 64 groups` or `the only group`. */
+export function some(groups: readonly unknown[], all: readonly unknown[]): string {
+  if (groups.length < all.length) return `${groups.length} of ${all.length} groups`;
+  return all.length === 1 ? "the only group" : `all ${all.length} groups`;
+}
+
 /** `Writes are`, or `Writes to 3 of 64 groups are`. */
-export function writes(some: readonly unknown[], all: readonly unknown[]): string {
-  return some.length === all.length
-    ? "Writes are"
-    : `Writes to ${some.length} of ${all.length} groups are`;
+export function writes(groups: readonly unknown[], all: readonly unknown[]): string {
+  return groups.length === all.length ? "Writes are" : `Writes to ${some(groups, all)} are`;
 }
 
 /** Each of these ids once, the lowest first. */

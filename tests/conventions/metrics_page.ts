@@ -5,7 +5,7 @@ import { METRICS, SECTIONS } from "../../http/metrics/table.ts";
 const MEANINGS: Readonly<Record<string, string>> = {
   ursula_health: "1 for the current [code](operations.md#health)",
   ursula_files_rejected: "auth files and certificates whose newest version has an error",
-  ursula_peers_mismatched: "nodes whose version or settings don't fit",
+  ursula_peers_mismatched: "nodes whose secret, certificate, version or settings don't fit",
   ursula_peers_copied: "nodes that run twice, from a copy of their data",
   ursula_clock_ahead_seconds: "compared with the other nodes",
   ursula_http_response_duration_seconds: "until a response starts, with the wait of long-polls",
@@ -16,7 +16,7 @@ const MEANINGS: Readonly<Record<string, string>> = {
   ursula_group_leader_id: "0 without a leader",
   ursula_group_hot_bytes: "data that is not in cold storage yet",
   ursula_groups_without_room: "the disk or memory is full",
-  ursula_groups_short_of_replicas: "a voter is down",
+  ursula_groups_short_of_replicas: "fewer working voters or copies than intended",
   ursula_raft_stalled_entries: "what another node lacks, unless it catches up",
   ursula_group_halted: "1 if the replica has stopped, because confirmed data was lost",
   ursula_bucket_bytes: "the 100 largest buckets; add up all nodes",

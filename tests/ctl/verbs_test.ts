@@ -55,6 +55,17 @@ Deno.test("status says that the manifest is out of date if the others reach a no
   );
 });
 
+Deno.test("status names a node that the manifest lacks", async () => {
+  await using planes = new GivenPlanes(new GivenCluster());
+  const nodes = JSON.parse(planes.manifest).nodes.slice(0, 2);
+  const peers = { nodes: { 3: { connected: true } } };
+  for (const id of [1, 2]) Object.assign(planes.cluster.node(id), { extra: { peers } });
+  const stdin = JSON.stringify({ nodes });
+  const { stdout } = await ctl(["status", ...FROM_STDIN], { stdin });
+  assert.match(stdout, /^Everything works, but your manifest is out of date: it lacks node 3\.\n/);
+  assert.match(stdout, /the cluster also has node 3, which you can add to the manifest/);
+});
+
 Deno.test("status says which node doesn't catch up, and how many entries it lacks", async () => {
   await using planes = new GivenPlanes(new GivenCluster());
   const third = planes.cluster.node(3);

@@ -43,7 +43,7 @@ export const GROUP_METRICS: Section = {
     gauge(
       "ursula_groups_short_of_replicas",
       "groups.short_of_replicas",
-      "Groups that this node leads while one of their voters is down.",
+      "Groups that this node leads while a voter is down, or they have too few voters or copies.",
     ),
     gauge(
       "ursula_raft_stalled_entries",
@@ -120,9 +120,13 @@ export function groupsReport(facts: NodeFacts, isShown: (bucket: string) => bool
 
 /** @param isPlaced groups move between nodes, so some have a replica here that doesn't vote yet */
 function groupTotals(groups: readonly GroupFacts[], isPlaced: boolean): JsonObject {
-  const isShort = ({ leads, voters, followers }: GroupFacts) =>
-    leads &&
-    followers.some(({ member, silentMs }) => silentMs > SILENT_MS_MAX && voters.includes(member));
+  const isShort = ({ leads, voters, learners, followers, intended }: GroupFacts) => {
+    const isUp = (id: string) =>
+      !followers.some(({ member, silentMs }) => member === id && silentMs > SILENT_MS_MAX);
+    const working = voters.filter(isUp).length;
+    return leads && (working < Math.max(voters.length, intended.voters) ||
+      working + learners.filter(isUp).length < intended.copies);
+  };
   return {
     count: groups.length,
     led: sum(groups, ({ leads }) => Number(leads)),

@@ -139,6 +139,7 @@ function peers(facts: NodeFacts): JsonObject {
     nodes: Object.fromEntries(
       reports.map((peer) => [peer.nodeId, {
         connected: peer.connected,
+        store_id: peer.storeId ?? null,
         ...peer.isUnstable && { unstable: true },
         clock_ahead_ms: clocks.get(peer.nodeId) ?? null,
         problem: peer.connected ? null : peer.problem?.problem ?? null,

@@ -1,0 +1,130 @@
+/**
+ * Compares the voters and copies that groups have with those that they should have. This is for
+ * clusters whose members all run.
+ *
+ * @module
+ */
+
+import { ctlCommand } from "./commands.ts";
+import type { GroupState } from "./groups.ts";
+import type { ClusterState, Health } from "./health.ts";
+import { has, inOrder, named, say, some } from "./words.ts";
+
+/** With this many voters, a group survives the loss of one. */
+const VOTERS_SAFE = 3;
+
+/** Which groups have fewer voters or copies than they should; undefined if none does. */
+export function shortage(cluster: ClusterState, groups: readonly GroupState[]): Health | undefined {
+  const short = groups.filter((group) => isShort(group, intendedOf(group, cluster)));
+  if (short.length === 0) return undefined;
+  const what = `${some(short, groups)} ${has(short)} too few voters or copies`;
+  const needed = neededIn(short);
+  const but = `Writes go on, but ${needed.length === 0 ? what : `${what}, so ${lossOf(needed)}`}`;
+  const learners = short.flatMap(({ learners }) => learners);
+  const copying = inOrder(learners.filter(({ hasCopy }) => !hasCopy).map(({ id }) => id));
+  const running = runningIn(cluster);
+  if (isPlaced(cluster)) {
+    const copies = Math.max(...short.map((group) => intendedOf(group, cluster).copies));
+    if (copying.length === 0 && running.length < copies) {
+      const help = `They should be on ${copies} nodes: add a node, or ask for fewer replicas.`;
+      return say("too_few_copies", `${but}. ${help}`, needed);
+    }
+    const percent = Math.floor(100 * (1 - short.length / groups.length));
+    const who = copying.length === 0 ? "other nodes have" : `${named(copying)} ${has(copying)}`;
+    return say("catching_up", `${but}. Wait until ${who} copied them (${percent} %).`, needed);
+  }
+  // In a cluster from a list, nothing gives a learner its vote once `replace-node` has ended.
+  const ids = inOrder(learners.map(({ id }) => id));
+  if (ids.length === 0) {
+    return say("too_few_copies", `${but}. Give them more voters.`, needed, setVoters(cluster));
+  }
+  const help = `The replacement of ${named(ids)} isn't finished. If no command does that now, ` +
+    "run it again.";
+  const commands = ids.map((id) => ctlCommand(`replace-node --node ${id}`, cluster.manifest));
+  return say(
+    copying.length > 0 ? "catching_up" : "too_few_copies",
+    `${but}. ${help}`,
+    ids,
+    commands,
+  );
+}
+
+/**
+ * Says whose loss would stop writes, although all groups are as they should be. Undefined for a single
+ * server, and if there is no such node.
+ */
+export function fragility(
+  cluster: ClusterState,
+  groups: readonly GroupState[],
+): Health | undefined {
+  const few = groups.filter(({ voters }) => voters.length < VOTERS_SAFE);
+  const { length } = runningIn(cluster);
+  if (few.length === 0 || length < 2) return undefined;
+  const needed = neededIn(few);
+  const but = `Everything works, but ${lossOf(needed)}`;
+  if (length < VOTERS_SAFE) {
+    return say("ok", `${but}. From a third node on, the cluster survives it.`, needed);
+  }
+  const why = `${some(few, groups)} ${
+    few.length === 1 ? "was" : "were"
+  } given fewer than three voters`;
+  const commands = isPlaced(cluster)
+    ? [ctlCommand(`replicas ${VOTERS_SAFE}`, cluster.manifest)]
+    : setVoters(cluster);
+  return say(
+    "ok",
+    `${but}, because ${why}. With three, the cluster survives it.`,
+    needed,
+    commands,
+  );
+}
+
+interface Size {
+  readonly voters: number;
+  readonly copies: number;
+}
+
+function isShort({ voters, learners }: GroupState, intended: Size): boolean {
+  const copies = voters.length + learners.filter(({ hasCopy }) => hasCopy).length;
+  return voters.length < intended.voters || copies < intended.copies;
+}
+
+/** The size that a group reports. Older releases have none, or none in the log, so it is guessed. */
+function intendedOf({ intended, voters, learners }: GroupState, cluster: ClusterState): Size {
+  const { length } = voters;
+  if (!isPlaced(cluster)) {
+    // An even number of voters and a learner is what an unfinished replacement looks like.
+    const least = length % 2 === 0 && learners.length > 0 ? length + 1 : length;
+    return { voters: Math.max(least, intended?.voters ?? 0), copies: intended?.copies ?? least };
+  }
+  if (intended !== undefined) return intended;
+  // A single server that grows gives its groups learners first.
+  const nodes = length === 1 && learners.length > 0 ? runningIn(cluster).length : 0;
+  const copies = Math.min(VOTERS_SAFE, nodes);
+  return { voters: copies === VOTERS_SAFE ? copies : length, copies };
+}
+
+/** Whether a table says where the groups should be, so that they get there by themselves. */
+function isPlaced({ nodes }: ClusterState): boolean {
+  return nodes.some(({ metrics }) => typeof metrics?.groups_elsewhere === "number");
+}
+
+function runningIn({ nodes }: ClusterState): number[] {
+  return nodes.filter(({ absence }) => absence !== "down" && absence !== "forming")
+    .map(({ id }) => id);
+}
+
+/** The voters that these groups can't do without. */
+function neededIn(groups: readonly GroupState[]): number[] {
+  const few = groups.filter(({ voters }) => voters.length < VOTERS_SAFE);
+  return inOrder(few.flatMap(({ voters }) => voters.map(({ id }) => id)));
+}
+
+function lossOf(ids: readonly number[]): string {
+  return `the loss of ${ids.length > 1 ? "one of " : ""}${named(ids)} would stop writes`;
+}
+
+/** The command that lets all running nodes vote. */
+function setVoters(cluster: ClusterState): string[] {
+  return [ctlCommand(`set-voters --voters ${runningIn(cluster).join(",")}`, cluster.manifest)];
+}
