@@ -11,6 +11,8 @@ import { ADMIN_PORT, CLIENT_PORT } from "./host.ts";
 import { SimNetwork } from "./network.ts";
 import type { Plan } from "./plan.ts";
 
+/** The cluster secret of all nodes, until an operator changes it. */
+export const SECRET = "the secret of all simulated nodes";
 /** The data directory of a node. */
 export const DATA_DIRECTORY = "/data";
 /** The port for other nodes, which `--join` names. */
@@ -44,7 +46,7 @@ export function configOf(machine: number, plan: Plan, options: ConfigInput): Con
     adminHosts: [hostname],
     dataDir: DATA_DIRECTORY,
     clusterId: "simulated",
-    clusterSecret: "the secret of all simulated nodes",
+    clusterSecret: SECRET,
     raftGroupCount: plan.groups,
     raftMemory: cluster?.memory ?? false,
     fsync: plan.fsync ? "always" : "never",

@@ -13,8 +13,6 @@ import { retire } from "./procedures.ts";
 const REPAIR_MS = 150_000;
 /** How long the operator waits before it looks again. */
 const LOOK_MS = 3_000;
-/** The same sentence this often means that waiting doesn't help. */
-const STUCK_LOOKS = 3;
 /** A node that has joined first waits for its cluster, and only then starts without it. */
 const START_MS = 12_000;
 
@@ -31,10 +29,6 @@ export async function followAdvice(operator: Operator): Promise<void> {
     sentence = health?.sentence ?? "";
     const command = health?.commands[tried % health.commands.length];
     if (command !== undefined) await obey(operator, command);
-    else if (health?.code === "catching_up" && tried >= STUCK_LOOKS) {
-      if (isLeftAlone(operator) && operator.excuses.covers("waits_for_nothing")) return;
-      await helpLearners(operator);
-    }
     await site.pause(LOOK_MS);
   }
   throw new Violation("advice", `after ${REPAIR_MS} ms of following it, status says: ${sentence}`);
@@ -53,22 +47,6 @@ async function obey(operator: Operator, command: string): Promise<unknown> {
   }
   await site.restart(machine);
   await site.until(() => site.isUp(machine), START_MS);
-}
-
-/** Whether no group has anywhere to go, and one has a single voter because it was told to. */
-function isLeftAlone({ checks: { members, copies } }: Operator): boolean {
-  return members.groups.every((_, group) => members.isAtRest(group)) &&
-    members.groups.some(({ voters }, group) => voters.length === 1 && copies.floorOf(group) === 1);
-}
-
-/** Does what `status` should advise for nodes that don't vote. */
-async function helpLearners(operator: Operator): Promise<void> {
-  const { site, excuses, checks: { members } } = operator;
-  const stopped = operator.nodes.filter(({ running }) => !running);
-  const empty = members.emptyNodes();
-  if (stopped.length + empty.length === 0 || !excuses.covers("waits_for_learner")) return;
-  for (const machine of stopped) site.start(machine);
-  for (const { nodeId } of empty) await operator.ctl(`replace-node --node ${nodeId}`);
 }
 
 /** Follows the advice, and also starts the machines that it does not mention. */

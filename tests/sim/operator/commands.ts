@@ -9,6 +9,7 @@ import { oneOf } from "../plan.ts";
 import { restartEmpty } from "./faults.ts";
 import type { Operator, Step } from "./operator.ts";
 import { bootRemoved, join, moveColdStorage, recover, removeNode, upgrade } from "./procedures.ts";
+import { changeSecret } from "./secret.ts";
 
 const MACHINES_MAX = 6;
 
@@ -137,6 +138,7 @@ export const COMMANDS: Readonly<Record<string, Step>> = {
     isProcedure: true,
     run: moveColdStorage,
   },
+  "change the secret": { weight: 1, isProcedure: true, run: changeSecret },
   "recover from a backup": {
     weight: 1.5,
     when: ({ site }) => site.options.coldBackend === "s3" && !site.isRecovered,

@@ -33,34 +33,6 @@ export const KNOWN_FAULTS = {
     seed: 86,
     what: "A leader proposes the voters, stops leading, and says not_leader. They take effect.",
   },
-  fine_without_learner: {
-    seed: 139,
-    what: '"Everything works" although a node without a vote is down or empty.',
-  },
-  fine_after_election: {
-    seed: 115,
-    what: '"Everything works" for some seconds after an election, although a voter is empty.',
-  },
-  fine_while_starting: {
-    seed: 31,
-    what: '"Everything works" while the only voter of a group still starts, and doesn\'t lead.',
-  },
-  fine_with_few_voters: {
-    seed: 144,
-    what: '"Everything works" although a group has fewer voters than it should.',
-  },
-  fine_while_drained: {
-    seed: 113,
-    what: '"Everything works" although a node was left drained.',
-  },
-  waits_for_learner: {
-    seed: 49,
-    what: "status waits for copies, and doesn't say that a node without a vote is down or empty.",
-  },
-  waits_for_nothing: {
-    seed: 25,
-    what: "status waits for copies for ever if set-voters has left a group one voter.",
-  },
   two_lost_disks: {
     seed: 144,
     what: "With two empty voters in a group, replace-node gives up on each because of the other.",
