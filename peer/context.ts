@@ -52,6 +52,8 @@ const CURRENT_MS = 10_000;
  */
 const JOINING_KINDS = ["refused", "stranger"];
 const JOINING_MS_MAX = 15_000;
+/** Kinds of problems that explain why the same node refuses this one. */
+const REASONS = ["proof", "certificate"];
 
 /** A current problem of a node. */
 export interface PeerProblem {
@@ -103,7 +105,9 @@ export class Problems {
     told.atMs = nowMs;
     const waitMs = JOINING_KINDS.includes(kind) ? JOINING_MS_MAX : 0;
     const isEarly = nowMs - told.sinceMs < waitMs;
-    this.#last.set(who, { kind, problem, atMs: nowMs, ...isEarly && { isEarly } });
+    // Older releases don't say why they refuse, but their own attempts to connect show it.
+    const isKnown = kind === "refused" && REASONS.includes(this.current(who)?.kind ?? "");
+    if (!isKnown) this.#last.set(who, { kind, problem, atMs: nowMs, ...isEarly && { isEarly } });
     if (told.isLogged || isEarly) return;
     told.isLogged = true;
     this.#log(line, "warn");

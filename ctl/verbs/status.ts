@@ -93,7 +93,9 @@ function withManifest(
   const why = first === undefined
     ? `it lacks ${named(unlisted)}`
     : `node ${first.id} isn't at ${first.http_url}${others}`;
-  const sentence = `Everything works, but your manifest is out of date: ${why}.`;
+  const saysMore = health.nodes.length > 0 || health.failing !== undefined;
+  const before = saysMore ? `${health.sentence} Your` : "Everything works, but your";
+  const sentence = `${before} manifest is out of date: ${why}.`;
   return { ...health, severity: "ticket", sentence };
 }
 
