@@ -18,6 +18,9 @@ export const ISSUER = {
   streams_claim: "ursula_streams",
 };
 
+/** What each user can use; `bucket_bytes` measures `chats/USER/`. The worker has no limits. */
+const USER_LIMITS = { connections: 20, requests: "100/s", bucket_bytes: "100MiB" };
+
 /** Replace this with your own accounts. Use IDs that are never given to somebody else. */
 export function isPassword(user: string, password: string): boolean {
   return ["kim", "sam"].includes(user) && password === "demo";
@@ -29,7 +32,7 @@ export function userToken(user: string): Promise<string> {
   return sign(user, {
     [`chats/${user}/questions`]: ["create", "read", "append"],
     [`chats/${user}/answers/*`]: ["create", "read"],
-  });
+  }, USER_LIMITS);
 }
 
 /** Lets the worker answer in all chats. */
@@ -38,8 +41,12 @@ export function workerToken(): Promise<string> {
   return sign("worker", { "chats/**": rights, "bot/**": rights });
 }
 
-function sign(subject: string, streams: Record<string, string[]>): Promise<string> {
-  return new SignJWT({ ursula_streams: streams })
+function sign(
+  subject: string,
+  streams: Record<string, string[]>,
+  limits?: object,
+): Promise<string> {
+  return new SignJWT({ ursula_streams: streams, ursula_limits: limits })
     .setProtectedHeader({ alg: "ES256" })
     .setIssuer(ISSUER.issuer).setAudience(ISSUER.audience).setSubject(subject)
     .setExpirationTime("5m").sign(privateKey);

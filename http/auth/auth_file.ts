@@ -8,6 +8,7 @@ import { Buffer } from "node:buffer";
 import { UrlPatterns, urlPatterns } from "../../io/egress/mod.ts";
 import { duration } from "../../node/config/kinds.ts";
 import { DuplicateKey, parseJsonc } from "../../protocol/mod.ts";
+import { readRequiredClaims, type RequiredClaims } from "./claims.ts";
 import { AuthFileError, FieldReader } from "./field_reader.ts";
 import { readLimits, type TokenLimits } from "./limits.ts";
 import { type Scope, SCOPES, type Source } from "./permissions.ts";
@@ -68,13 +69,15 @@ export interface IssuerEntry extends Rights {
   /** A token needs one of them; empty if any audience is accepted. */
   readonly audience: readonly string[];
   /** Other claims that a token needs, with their accepted values. */
-  readonly claims: ReadonlyMap<string, readonly string[]>;
+  readonly claims: RequiredClaims;
   readonly algorithms: readonly string[];
   readonly keys: KeyPlace;
   /** Tolerance for the issuer's clock. */
   readonly toleranceMs: number;
   /** Claim with the scopes of a token; undefined if all tokens have those of the issuer. */
   readonly scopesClaim: string | undefined;
+  /** What that claim calls each scope. */
+  readonly scopeNames: Readonly<Record<Scope, readonly string[]>>;
   /** Claim with the buckets of a token; undefined if all tokens have those of the issuer. */
   readonly bucketsClaim: string | undefined;
   /** Claim with rights for streams, which all tokens need then. If undefined, they are optional. */
@@ -187,6 +190,7 @@ function readIssuer(where: string, value: unknown): IssuerEntry {
     "upstreams",
     "limits",
     "scopes_claim",
+    "scope_names",
     "buckets_claim",
     "streams_claim",
   ]);
@@ -202,9 +206,16 @@ function readIssuer(where: string, value: unknown): IssuerEntry {
     typeof raw === "string" ? listed(anyText(raw)) : nonEmpty(listOf(anyText))(raw);
   const claims = fields.optional(
     "claims",
-    'claims and their accepted values, such as {"client_id": "my-app"}',
-    (raw) => readClaims(raw, textOrList),
+    'claims and their accepted values, such as {"client_id": "my-app", "email_verified": true}',
+    readRequiredClaims,
   );
+  const scopesClaim = fields.optional("scopes_claim", "the name of a claim", claim);
+  const named = fields.object("scope_names", (at, names) => new FieldReader(at, names, SCOPES));
+  if (named !== undefined && scopesClaim === undefined) {
+    throw fields.wrong("scopes_claim", 'the claim with the scope_names, such as "scope"');
+  }
+  const namesOf = (scope: Scope) =>
+    named?.optional(scope, "its name in the tokens, or a list of names", textOrList) ?? [scope];
   const issuer = fields.needed("issuer", "the iss claim of the tokens", anyText);
   const rights = readRights(fields);
   return {
@@ -223,7 +234,8 @@ function readIssuer(where: string, value: unknown): IssuerEntry {
     toleranceMs:
       fields.optional("clock_tolerance", tolerance.expected, (raw) => tolerance.read(raw)) ??
         DEFAULT_TOLERANCE_MS,
-    scopesClaim: fields.optional("scopes_claim", "the name of a claim", claim),
+    scopesClaim,
+    scopeNames: { read: namesOf("read"), write: namesOf("write"), admin: namesOf("admin") },
     bucketsClaim: fields.optional("buckets_claim", "the name of a claim", claim),
     streamsClaim: fields.optional("streams_claim", "the name of a claim", claim),
   };
@@ -282,20 +294,6 @@ function isKeyUrl(text: string): boolean {
   if (url.protocol === "https:") return true;
   const isLoopback = /^(?:localhost|127(?:\.\d{1,3}){3}|\[::1\])$/.test(url.hostname);
   return url.protocol === "http:" && isLoopback;
-}
-
-function readClaims(
-  raw: unknown,
-  readValues: (raw: unknown) => string[] | undefined,
-): ReadonlyMap<string, readonly string[]> | undefined {
-  if (typeof raw !== "object" || raw === null || Array.isArray(raw)) return undefined;
-  const claims = new Map<string, readonly string[]>();
-  for (const [name, value] of Object.entries(raw)) {
-    const values = readValues(value);
-    if (values === undefined) return undefined;
-    claims.set(name, values);
-  }
-  return claims.size === 0 ? undefined : claims;
 }
 
 function readTime(raw: unknown): number | undefined {

@@ -73,7 +73,7 @@ Deno.test("parseAuthFile() reports the line or field, and what is expected", () 
     [issuer({ algorithms: ["none"] }), /^issuers\[0\]\.algorithms: expected/],
     [issuer({ audience: undefined }), /^issuers\[0\]\.audience: expected/],
     [issuer({ claims: {} }), /^issuers\[0\]\.claims: expected claims and their accepted values/],
-    [issuer({ claims: { azp: 1 } }), /^issuers\[0\]\.claims: expected/],
+    [issuer({ claims: { azp: null } }), /^issuers\[0\]\.claims: expected/],
     [issuer({ audience: [] }), /^issuers\[0\]\.audience: expected/],
     [
       issuer({ jwks_file: "a" }),

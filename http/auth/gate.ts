@@ -44,6 +44,8 @@ export class Gate {
   #sources: readonly Source[] = [];
   /** Called after each change, which may have removed sources. */
   onRenew: () => void = () => {};
+  /** Whether the server's options limit senders, so that tokens should name their user. */
+  hasDefaultLimits = false;
   /** By the token's hash. Tokens from URLs have separate keys. */
   readonly #verified = new Recent<Remembered>(VERIFIED_MAX);
 
@@ -114,6 +116,14 @@ export class Gate {
     return this.#isHashedWithLineEnd(token) ? "bad hash" : "bad token";
   }
 
+  /**
+   * A sender for requests without a token about what a user owns. It has the limits of the user's issuer,
+   * and no rights. Undefined if the owner is no user.
+   */
+  standInFor(owner: string): Credentials | undefined {
+    return this.#issuers.standInFor(owner);
+  }
+
   /** Whether the hash was made with `echo`, which adds a line break. */
   #isHashedWithLineEnd(token: string): boolean {
     return ["\n", "\r\n"].some((end) =>
@@ -126,7 +136,7 @@ export class Gate {
     const nowMs = this.#clock.monotonicMs();
     if (known !== undefined && nowMs < known.untilMs) return this.#unlessExpired(known.credentials);
     const issuers = this.#issuers;
-    return issuers.verify(token, isInUrl).then((verified) => {
+    return issuers.verify(token, isInUrl, this.hasDefaultLimits).then((verified) => {
       if (verified === undefined) return "bad token";
       if (verified === "no keys") return verified;
       const untilMs = Math.max(nowMs + VERIFIED_MS_MIN, verified.keysUntilMs);

@@ -2,8 +2,10 @@ import type { JSONWebKeySet, JWTPayload, JWTVerifyGetKey, JWTVerifyOptions } fro
 import { UrlPatterns, urlPatterns } from "../../io/egress/mod.ts";
 import type { Clock } from "../../io/mod.ts";
 import { type IssuerEntry, parseText } from "./auth_file.ts";
+import { claimIn, type ClaimValue, type RequiredClaims } from "./claims.ts";
 import { AuthFileError } from "./field_reader.ts";
 import { readLimits, type TokenLimits, within } from "./limits.ts";
+import { issuerPartOf } from "./owner.ts";
 import { BucketPatterns, type Credentials, type Scope, SCOPES } from "./permissions.ts";
 import { StreamRights } from "./stream_rights.ts";
 
@@ -34,6 +36,8 @@ export interface Verified {
 /** Verifies JWTs of the issuers in the auth file. */
 export class Issuers {
   readonly #entries: ReadonlyMap<string, IssuerEntry>;
+  /** By how the names of their users begin as owners. */
+  readonly #byOwners: readonly (readonly [string, IssuerEntry])[];
   readonly #keyFiles: ReadonlyMap<string, string>;
   readonly #clock: Clock;
   readonly #log: (line: string) => void;
@@ -52,6 +56,7 @@ export class Issuers {
     log: (line: string) => void,
   ) {
     this.#entries = new Map(entries.map((entry) => [entry.issuer, entry]));
+    this.#byOwners = entries.map((entry) => [issuerPartOf(entry.source), entry]);
     this.#keyFiles = keyFiles;
     this.#clock = clock;
     this.#log = log;
@@ -73,8 +78,13 @@ export class Issuers {
    *
    * @param isInUrl whether the token was in a URL. Only tokens for URLs are accepted there, and
    * only there
+   * @param hasDefaultLimits whether the server's options limit senders
    */
-  async verify(token: string, isInUrl: boolean): Promise<Verified | "no keys" | undefined> {
+  async verify(
+    token: string,
+    isInUrl: boolean,
+    hasDefaultLimits: boolean,
+  ): Promise<Verified | "no keys" | undefined> {
     const jose = await (this.#jose ??= import("jose"));
     let entry: IssuerEntry | undefined;
     try {
@@ -108,7 +118,8 @@ export class Issuers {
       const limits = limitsOf(entry, payload);
       if (limits === "invalid") return this.#refuse(`its ${LIMITS_CLAIM} claim is invalid`, entry);
       const rights = isInUrl ? readerOf(entry, payload) : credentialsOf(entry, payload);
-      const isShared = limits !== undefined && limits.isPerAddress === undefined;
+      const isShared = (hasDefaultLimits || limits !== undefined) &&
+        limits?.isPerAddress === undefined;
       if (isShared && rights.subject === undefined) this.#warnOfSharedLimits(entry);
       return { credentials: { ...rights, limits }, keysUntilMs };
     } catch (reason) {
@@ -116,6 +127,15 @@ export class Issuers {
       const { code = "" } = reason as { code?: string };
       return this.#refuse(CHECKS.get(code) ?? "it is damaged", entry);
     }
+  }
+
+  /** Credentials without rights, and with the limits of the user that is this owner, if it is one. */
+  standInFor(owner: string): Credentials | undefined {
+    const entry = this.#byOwners.find(([start]) => owner.startsWith(start))?.[1];
+    if (entry === undefined) return undefined;
+    const { source, name, limits } = entry;
+    const rights = { scopes: new Set<Scope>(), buckets: [], streams: undefined };
+    return { source, name, subject: owner, ...rights, limits, expiresAtMs: undefined };
   }
 
   /** Logs why a token was refused, without any of its content, because its sender is unknown. */
@@ -165,11 +185,13 @@ function wrongClaim(
   if (typeof exp !== "number") return "it has no exp claim";
   if (exp * 1000 + toleranceMs <= wallMs) return "it has expired (exp)";
   if (nbf !== undefined && !(nbf * 1000 - toleranceMs <= wallMs)) return "it isn't valid yet (nbf)";
-  const needed = audience.length === 0 ? claims : new Map([["aud", audience], ...claims]);
+  const needed: RequiredClaims = audience.length === 0
+    ? claims
+    : new Map([["aud", audience], ...claims]);
   for (const [name, accepted] of needed) {
-    const values = [payload[name]].flat();
-    if (values.some((value) => accepted.includes(value as string))) continue;
-    const isThere = payload[name] !== undefined;
+    const claim = claimIn(payload, name);
+    if ([claim].flat().some((value) => accepted.includes(value as ClaimValue))) continue;
+    const isThere = claim !== undefined;
     return isThere ? `its ${name} claim has another value` : `it has no ${name} claim`;
   }
   return undefined;
@@ -226,7 +248,7 @@ function isForUrl({ typ }: { readonly typ?: string }): boolean {
 
 /** A token in a URL can only read the streams that it contains. */
 function readerOf(entry: IssuerEntry, payload: JWTPayload): Credentials {
-  const claimed = payload[entry.streamsClaim ?? STREAMS_CLAIM];
+  const claimed = claimIn(payload, entry.streamsClaim ?? STREAMS_CLAIM);
   return {
     source: entry.source,
     name: entry.name,
@@ -247,10 +269,12 @@ function credentialsOf(entry: IssuerEntry, payload: JWTPayload): Credentials {
   const { source, name, scopesClaim, bucketsClaim, streamsClaim } = entry;
   const scopes = scopesClaim === undefined
     ? entry.scopes
-    : scopesIn(payload[scopesClaim], entry.scopes);
+    : scopesIn(claimIn(payload, scopesClaim), entry);
   const buckets = [new BucketPatterns(entry.buckets)];
-  if (bucketsClaim !== undefined) buckets.push(new BucketPatterns(listIn(payload[bucketsClaim])));
-  const claimed = payload[streamsClaim ?? STREAMS_CLAIM];
+  if (bucketsClaim !== undefined) {
+    buckets.push(new BucketPatterns(listIn(claimIn(payload, bucketsClaim))));
+  }
+  const claimed = claimIn(payload, streamsClaim ?? STREAMS_CLAIM);
   // Without the setting, the claim is optional.
   const isLimited = streamsClaim !== undefined || claimed !== undefined;
   const streams = isLimited ? StreamRights.claimed(claimed) : undefined;
@@ -292,9 +316,10 @@ function subjectOf({ sub }: { readonly sub?: unknown }): string | undefined {
 }
 
 /** The scopes that both the claim and the issuer allow. */
-function scopesIn(claim: unknown, most: ReadonlySet<Scope>): ReadonlySet<Scope> {
+function scopesIn(claim: unknown, { scopes, scopeNames }: IssuerEntry): ReadonlySet<Scope> {
   const named = listIn(claim);
-  return new Set(SCOPES.filter((scope) => most.has(scope) && named.includes(scope)));
+  const isNamed = (scope: Scope) => scopeNames[scope].some((name) => named.includes(name));
+  return new Set(SCOPES.filter((scope) => scopes.has(scope) && isNamed(scope)));
 }
 
 /** A claim as a list. Text is split at spaces, as in RFC 8693 for `scope`. */

@@ -10,13 +10,15 @@ import { FieldReader } from "./field_reader.ts";
 
 /** What a sender can use in the whole cluster. What is missing has no limit. */
 export interface Limits {
-  /** Live reads at a time. */
+  /** Live reads and running answers of the proxy, at a time. */
   readonly connections?: number | undefined;
   readonly requests?: Rate | undefined;
   /** Bodies of requests and responses together. */
   readonly bytes?: Rate | undefined;
-  /** Size of a bucket up to which the sender can write to it. */
+  /** Size of a bucket, or of the sender's own part of it, up to which the sender can write there. */
   readonly bucketBytes?: number | undefined;
+  /** Subscriptions that the sender has created, and that still exist. */
+  readonly subscriptions?: number | undefined;
 }
 
 /** The limits of a token. What is missing comes from the server's options. */
@@ -45,6 +47,7 @@ export function readLimits(where: string, value: unknown): TokenLimits {
     requests: read("requests", LIMIT_KINDS.requests, ANY_RATE),
     bytes: read("bytes", LIMIT_KINDS.bytes, ANY_RATE),
     bucketBytes: read("bucket_bytes", LIMIT_KINDS.bucket_bytes, Infinity),
+    subscriptions: read("subscriptions", LIMIT_KINDS.subscriptions, Infinity),
     isPerAddress: fields.optional("per_address", "true or false", (raw) => {
       return typeof raw === "boolean" ? raw : undefined;
     }),
@@ -61,11 +64,12 @@ export function within(claimed: TokenLimits, most: TokenLimits = {}): TokenLimit
     requests: lower(claimed.requests, most.requests, perMs),
     bytes: lower(claimed.bytes, most.bytes, perMs),
     bucketBytes: lower(claimed.bucketBytes, most.bucketBytes, Number),
+    subscriptions: lower(claimed.subscriptions, most.subscriptions, Number),
     isPerAddress: most.isPerAddress,
   };
 }
 
-/** The limits that apply to a token: its own, or else those of the options. */
+/** The limits that any request of a token can reach: its own, or else those of the options. */
 export function effectiveLimits(own: Limits = {}, options: Limits = {}): Limits {
   const { connections, requests, bytes, bucketBytes } = options;
   const limit = <T extends number | Rate>(value: T | undefined) =>

@@ -18,6 +18,7 @@
 export { authFileWarnings, parseAuthFile } from "./auth_file.ts";
 export { AuthFileError } from "./field_reader.ts";
 export { effectiveLimits, type Limits } from "./limits.ts";
+export { OWNER_LENGTH, ownerOf } from "./owner.ts";
 export {
   ADMIN_NEED,
   BACKUP_NEED,

@@ -98,6 +98,15 @@ export class StreamRights {
     return prefixes.length === 0 ? undefined : prefixes.reduce(commonPrefix);
   }
 
+  /** The folders with this name that patterns begin with, such as `users/17/` for `17`. */
+  foldersNamed(name: string): string[] {
+    const folders = this.#rows.flatMap(({ pattern: { prefix } }) => {
+      const at = `/${prefix}`.indexOf(`/${name}/`);
+      return at < 0 ? [] : [prefix.slice(0, at + name.length + 1)];
+    });
+    return [...new Set(folders)];
+  }
+
   #patterns(right: Right): Pattern[] {
     return this.#rows.filter(({ rights }) => rights.has(right)).map(({ pattern }) => pattern);
   }

@@ -2,7 +2,7 @@ import { type Clock, Recent } from "../../io/mod.ts";
 import { isUnavailable } from "../../node/routing/cluster.ts";
 import { withDeadline } from "../../node/routing/retry.ts";
 import type { Listings } from "../../node/streams/listing.ts";
-import type { MaybePromise } from "../../shard/mod.ts";
+import { type MaybePromise, TimeSlices } from "../../shard/mod.ts";
 
 const KNOWN_MAX = 16_384;
 /** A shard writes this part of the free space before it asks again, because others write, too. */
@@ -26,38 +26,47 @@ interface Known {
   asking: Promise<void> | undefined;
 }
 
+/** The streams whose size is limited together, as the start of their keys: `acme/` or `users/17/`. */
+export type Area = string;
+
 /** Says that the request for which bytes were accepted is over. */
 export type Release = () => void;
 
-/** The sizes of buckets with a limit. The fuller a bucket is, the more often its groups are asked. */
+/** The sizes of areas with a limit. The fuller one is, the more often its groups are asked. */
 export class BucketSizes {
   readonly #clock: Clock;
-  readonly #listings: Pick<Listings, "describe">;
+  readonly #listings: Pick<Listings, "sizeOf">;
   readonly #known = new Recent<Known>(KNOWN_MAX);
 
-  constructor(clock: Clock, listings: Pick<Listings, "describe">) {
+  constructor(clock: Clock, listings: Pick<Listings, "sizeOf">) {
     this.#clock = clock;
     this.#listings = listings;
   }
 
-  /** Keeps room for more bytes in a bucket. Returns undefined if it would get larger than `most`. */
+  /** Keeps room for more bytes in an area. Returns undefined if it would get larger than `most`. */
   reserve(
-    bucket: string,
+    area: Area,
     bytes: number,
     most: number,
     nowMs: number,
   ): MaybePromise<Release | undefined> {
-    const known = this.#known.get(bucket) ?? this.#begin(bucket);
+    const known = this.#known.get(area) ?? this.#begin(area);
     const room = Math.max(0, most - known.bytes);
     const knownMs = Math.min(KNOWN_MS_MAX, Math.max(KNOWN_MS_MIN, room * MS_PER_BYTE));
     const isSure = known.written + bytes <= (room - known.openBefore) * ROOM_PART ||
       (bytes > room && !known.written);
     if (isSure && nowMs - known.askedMs < knownMs) return reserve(known, bytes, most);
-    known.asking ??= this.#ask(bucket, known).finally(() => known.asking = undefined);
+    known.asking ??= this.#ask(area, known).finally(() => known.asking = undefined);
     return known.asking.then(() => reserve(known, bytes, most));
   }
 
-  #begin(bucket: string): Known {
+  /** Has the next write ask for the size. */
+  forget(area: Area): void {
+    const known = this.#known.get(area);
+    if (known !== undefined) known.askedMs = -Infinity;
+  }
+
+  #begin(area: Area): Known {
     const known = {
       bytes: 0,
       askedMs: -Infinity,
@@ -66,15 +75,18 @@ export class BucketSizes {
       openBefore: 0,
       asking: undefined,
     };
-    this.#known.set(bucket, known);
+    this.#known.set(area, known);
     return known;
   }
 
-  async #ask(bucket: string, known: Known): Promise<void> {
+  async #ask(area: Area, known: Known): Promise<void> {
     const { written, open } = known;
     const deadlineMs = this.#clock.monotonicMs() + ASK_MS_MAX;
-    const described = this.#listings.describe(bucket).then((found) => found ?? { bytes: 0 });
-    const found = await withDeadline(this.#clock, deadlineMs, described);
+    const found = await withDeadline(
+      this.#clock,
+      deadlineMs,
+      this.#listings.sizeOf(area, new TimeSlices(this.#clock)),
+    );
     const isKnown = found !== undefined && !isUnavailable(found);
     known.bytes = isKnown ? found.bytes : known.bytes + written;
     if (isKnown) known.openBefore = open;

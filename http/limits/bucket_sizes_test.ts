@@ -133,17 +133,17 @@ Deno.test("HEAD doesn't wait for awareness, because it counts as no live read", 
 Deno.test("a bucket keeps its limit while its groups can't say how large it is", async () => {
   const unavailable = () => Promise.resolve({ unavailable: "no_leader" } as const);
   const silent = () => new Promise<never>(() => {});
-  for (const describe of [unavailable, silent]) {
+  for (const sizeOf of [unavailable, silent]) {
     const clock = new SimClock();
-    const sizes = new BucketSizes(clock, { describe });
+    const sizes = new BucketSizes(clock, { sizeOf });
     let accepted = 0;
     for (let write = 0; write < 20; write++) {
-      const reserving = sizes.reserve("demo", 10, 100, clock.monotonicMs());
+      const reserving = sizes.reserve("demo/", 10, 100, clock.monotonicMs());
       const release = await clock.until(Promise.resolve(reserving));
       if (release !== undefined) accepted += 10;
       release?.();
       await clock.run(2_000);
     }
-    assert.equal(accepted, 100, describe.name);
+    assert.equal(accepted, 100, sizeOf.name);
   }
 });

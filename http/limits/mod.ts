@@ -16,6 +16,7 @@
 import type { Clock, Random } from "../../io/mod.ts";
 import { LIMIT_KINDS } from "../../node/config/limit_options.ts";
 import type { Listings } from "../../node/streams/listing.ts";
+import { countSubscriptions, storedCreator } from "../../node/subscriptions/creators.ts";
 import {
   type BusySender,
   type LimitName,
@@ -26,17 +27,19 @@ import {
   STREAM_INPUT,
 } from "../../protocol/mod.ts";
 import type { Admission, GroupAccess, MaybePromise } from "../../shard/mod.ts";
-import type { Limits } from "../auth/mod.ts";
+import { INPUT_OVERHEAD_BYTES } from "../../stream/write/inputs.ts";
+import { type Limits, ownerOf } from "../auth/mod.ts";
 import type { Exchange } from "../exchange.ts";
 import { type Reply, respondError } from "../reply.ts";
 import { isTrue } from "../streams/write_request.ts";
 import type { BodyReader } from "../transport/body.ts";
 import { Addresses } from "./address.ts";
-import { BucketSizes } from "./bucket_sizes.ts";
+import { type Area, BucketSizes } from "./bucket_sizes.ts";
 import { BYTES_PER_COST, Fairness, type SenderShare } from "./fairness.ts";
 import { Reports } from "./reports.ts";
 import type { Sender } from "./sender.ts";
 import { type Identity, Senders } from "./senders.ts";
+import { SubscriptionPlaces } from "./subscriptions.ts";
 import type { TaskQueue } from "./task_queue.ts";
 import { type Counters, Usage } from "./usage.ts";
 
@@ -63,8 +66,8 @@ export interface Purpose {
 export interface LimiterOptions {
   readonly clock: Clock;
   readonly random: Random;
-  readonly access: Pick<GroupAccess, "ask">;
-  readonly listings: Pick<Listings, "describe">;
+  readonly access: GroupAccess;
+  readonly listings: Pick<Listings, "sizeOf">;
   readonly admission: Pick<Admission, "isBusy">;
   readonly bodies: Pick<BodyReader, "bytesInFlight" | "bytesMax" | "count">;
   readonly queue: TaskQueue;
@@ -83,21 +86,26 @@ export class Limiter {
     requests: 0,
     bytes: 0,
     bucket_bytes: 0,
+    subscriptions: 0,
     fair_share: 0,
   };
   readonly #options: LimiterOptions;
   readonly #counters: Counters;
   readonly #fairness: Fairness;
+  readonly #places: SubscriptionPlaces;
   #busyUntilMs = -Infinity;
 
   constructor(options: LimiterOptions) {
-    const { clock, queue, onError } = this.#options = options;
+    const { access, clock, queue, onError } = this.#options = options;
     const senders = new Senders(clock, options.limits);
     const reports = new Reports(options, () => senders.all(), onError);
     const sizes = new BucketSizes(clock, options.listings);
     this.#counters = { clock, senders, reports, sizes, queue };
     this.addresses = new Addresses(options.trustedProxies);
     this.#fairness = new Fairness(queue);
+    this.#places = new SubscriptionPlaces((...asked) =>
+      countSubscriptions(access, clock, ...asked)
+    );
   }
 
   /** Whether several senders compete, so that it matters whose writes are refused. */
@@ -124,9 +132,9 @@ export class Limiter {
       : "";
     const sender = senders.of(identity, address, nowMs);
     const share = hasShare ? this.#shareOf(identity, sender, address, purpose, nowMs) : undefined;
-    const usage = exchange.usage = new Usage(this.#counters, sender, share);
+    const usage = exchange.usage = new Usage(this.#counters, identity, sender, share);
     const needsLength = isBusy || sender.bytes !== undefined || senders.bytes.isCounting ||
-      (purpose.target !== undefined && sender.limits.bucketBytes !== undefined);
+      (purpose.target !== undefined && identity.limits.bucketBytes !== undefined);
     const bytes = needsLength ? this.#lengthOf(exchange, usage, purpose) : 0;
     const refusal = purpose.isFree ? undefined : this.#checkRates(usage, bytes ?? 0, nowMs);
     let cost = purpose.isRefused ? REFUSED_COST : 1;
@@ -139,7 +147,7 @@ export class Limiter {
     // Refusals wait, too. Otherwise, a client that tries again at once would keep the shard busy.
     this.#fairness.wait(share, cost, (isInTime) => {
       if (refusal !== undefined) return exchange.reply(refusal);
-      if (!isInTime) return exchange.reply(this.#refuse(sender, "fair_share"));
+      if (!isInTime) return exchange.reply(this.#refuse(usage, "fair_share"));
       usage.begin(purpose.staysOpen ? 0 : cost);
       try {
         this.#reserve(exchange, usage, purpose, bytes, goOn);
@@ -149,10 +157,40 @@ export class Limiter {
     });
   }
 
-  /** For bytes that only a route knows of: keeps room for them in a bucket, or returns the refusal. */
-  async refuseBytes(usage: Usage, bucket: string, bytes: number): Promise<Reply | undefined> {
-    const hasRoom = await usage.reserve(bucket, bytes);
-    return hasRoom ? undefined : this.#refuse(usage.sender, "bucket_bytes");
+  /** For bytes that only a route knows of: keeps room for them in an area, or returns the refusal. */
+  async refuseBytes(usage: Usage, area: Area, bytes: number): Promise<Reply | undefined> {
+    const hasRoom = await usage.reserve(area, bytes);
+    return hasRoom ? undefined : this.#refuse(usage, "bucket_bytes", 0, area);
+  }
+
+  /** Returns the response for a sender that has more than its share of places that are all taken. */
+  refusePlace(usage: Usage): Reply {
+    return this.#refuse(usage, "fair_share");
+  }
+
+  /**
+   * Calls `create` unless a subscription is new, and its sender has too many.
+   *
+   * @param name of the sender's token, for people
+   * @param create gets the creator to store
+   */
+  async subscribe(
+    { credentials, request, arrival }: Exchange,
+    usage: Usage,
+    id: string,
+    name: string,
+    create: (creator: string) => Promise<Reply>,
+  ): Promise<Reply> {
+    const { isPerAddress, isUser, subscriptionsMax } = usage.identity;
+    const address = isPerAddress ? this.addresses.networkOf(request.headers, arrival) : "";
+    const owner = isPerAddress || isUser ? ownerOf(credentials, address) : undefined;
+    const creator = storedCreator(name, owner);
+    const result = await this.#places.take(id, creator, subscriptionsMax, () => create(creator));
+    if (typeof result !== "string") return result;
+    if (result === "subscriptions") return this.#refuse(usage, result);
+    this.#count(usage.sender, result);
+    const message = `there are too many subscriptions, and ${whoOf(usage)} has more than others`;
+    return respondError("subscription_limit", {}, { message });
   }
 
   /** Who uses the most; undefined until requests have been counted for a second. */
@@ -198,7 +236,7 @@ export class Limiter {
     bodies.count(request, {
       onBytes: (bytes) => usage.addUnannounced(bytes, true),
       onEnd: async (length) => {
-        const refusal = target && await this.refuseBytes(usage, target.bucket, length);
+        const refusal = target && await this.refuseBytes(usage, usage.areaOf(target), length);
         return refusal ? "bucket_full" : undefined;
       },
     });
@@ -209,8 +247,8 @@ export class Limiter {
     const { sender } = usage;
     const requestsMs = sender.requests?.waitMs(1, nowMs) ?? 0;
     const bytesMs = sender.bytes?.waitMs(bytes, nowMs) ?? 0;
-    if (requestsMs > bytesMs) return this.#refuse(sender, "requests", requestsMs);
-    if (bytesMs > 0) return this.#refuse(sender, "bytes", bytesMs);
+    if (requestsMs > bytesMs) return this.#refuse(usage, "requests", requestsMs);
+    if (bytesMs > 0) return this.#refuse(usage, "bytes", bytesMs);
     usage.addRequest(bytes, nowMs);
   }
 
@@ -223,31 +261,39 @@ export class Limiter {
     goOn: () => void,
   ): void {
     const { sender } = usage;
-    const { bucketBytes } = sender.limits;
+    const { bucketBytes } = usage.identity.limits;
     const { reports } = this.#counters;
-    let hasRoom: MaybePromise<boolean>;
+    let hasRoom: MaybePromise<boolean>, area: Area | undefined;
     if (isConnection) {
       hasRoom = reports.open(sender, exchange.startMs);
     } else if (target === undefined || bucketBytes === undefined) {
       return goOn();
     } else {
       if (bytes === 0 && canOnlyClose(exchange)) return goOn();
-      hasRoom = usage.reserve(target.bucket, bytes ?? 0);
+      area = usage.areaOf(target);
+      hasRoom = usage.reserve(area, (bytes ?? 0) + inputBytesOf(exchange));
     }
     const decide = (hasRoom: boolean) => {
       if (hasRoom && isConnection) usage.hold();
       if (hasRoom) goOn();
-      else exchange.reply(this.#refuse(sender, isConnection ? "connections" : "bucket_bytes"));
+      else {exchange.reply(
+          this.#refuse(usage, isConnection ? "connections" : "bucket_bytes", 0, area),
+        );}
     };
     if (hasRoom instanceof Promise) hasRoom.then(decide).catch((reason) => exchange.fail(reason));
     else decide(hasRoom);
   }
 
-  #refuse(sender: Sender, limit: LimitName, waitMs = 0): Reply {
+  #count(sender: Sender, limit: LimitName): void {
     const refused = sender.refused ??= {};
     refused[limit] = (refused[limit] ?? 0) + 1;
     this.refused[limit]++;
-    const reply = refusalOf(sender, limit);
+  }
+
+  /** @param area the one that is full */
+  #refuse(usage: Usage, limit: LimitName, waitMs = 0, area: Area = ""): Reply {
+    this.#count(usage.sender, limit);
+    const reply = refusalOf(usage, limit, area);
     if (waitMs > 0) reply.headers[RETRY_AFTER] = String(Math.ceil(waitMs / 1_000));
     return reply;
   }
@@ -262,10 +308,21 @@ function canOnlyClose({ method, request: { headers } }: Exchange): boolean {
     (!headers.has(STREAM_INPUT) || isTrue(headers.get(STREAM_CLOSED) ?? undefined));
 }
 
-function refusalOf({ name, limits }: Sender, limit: LimitName): Reply {
+/** About how much the position of an input takes, which counts like data. */
+function inputBytesOf({ request: { headers } }: Exchange): number {
+  const input = headers.get(STREAM_INPUT);
+  return input === null ? 0 : INPUT_OVERHEAD_BYTES + input.length;
+}
+
+/** Others choose the rest of a sender's name, and messages end up in logs. */
+function whoOf({ sender }: Usage): string {
+  return `this ${sender.name.split(" ", 1)[0]}`.replace("issuer", "token");
+}
+
+function refusalOf(usage: Usage, limit: LimitName, area: Area): Reply {
+  const { limits, subscriptionsMax, folders } = usage.identity;
   const { connections, requests, bytes, bucketBytes = 0 } = limits;
-  // Others choose the rest of the name, and messages end up in logs.
-  const who = `this ${name.split(" ", 1)[0]}`.replace("issuer", "token");
+  const who = whoOf(usage);
   const refuse = (code: Parameters<typeof respondError>[0], message: string) =>
     respondError(code, {}, { message });
   if (limit === "connections") {
@@ -283,6 +340,17 @@ function refusalOf({ name, limits }: Sender, limit: LimitName): Reply {
   if (limit === "fair_share") {
     return refuse("overloaded", `the server is overloaded, and ${who} sends more than others`);
   }
+  if (limit === "subscriptions") {
+    const most = `${who} has reached its limit of subscriptions, ${subscriptionsMax}`;
+    return refuse("subscription_limit", `${most}: delete one`);
+  }
   const most = LIMIT_KINDS.bucket_bytes.write(bucketBytes);
+  if (area.indexOf("/") < area.length - 1) {
+    const what = folders.includes(area) ? "its folder" : "answers of the proxy";
+    return refuse(
+      "bucket_full",
+      `${who} can store up to ${most} in ${what}: delete something there`,
+    );
+  }
   return refuse("bucket_full", `the bucket is full: ${who} can fill it up to ${most}`);
 }

@@ -19,10 +19,11 @@ export async function refuseNewStream(
   key: StreamKey,
   bytes: number = 0,
 ): Promise<Reply | undefined> {
-  if (usage?.sender.limits.bucketBytes === undefined) return undefined;
+  if (usage?.identity.limits.bucketBytes === undefined) return undefined;
   const found = await streams.read({ key, ...NO_DATA });
   if ("unavailable" in found) return respondFailure(found);
-  return "plan" in found ? undefined : await limiter?.refuseBytes(usage, bucketOf(key), bytes);
+  if ("plan" in found) return undefined;
+  return await limiter?.refuseBytes(usage, usage.areaOf({ bucket: bucketOf(key), key }), bytes);
 }
 
 /** Returns the response if a bucket has no room for a new fork, which counts with all it inherits. */
@@ -32,7 +33,7 @@ export async function refuseFork(
   key: StreamKey,
   { source, offset, subOffset }: NonNullable<CreateStream["fork"]>,
 ): Promise<Reply | undefined> {
-  if (exchange.usage?.sender.limits.bucketBytes === undefined) return undefined;
+  if (exchange.usage?.identity.limits.bucketBytes === undefined) return undefined;
   const found = await context.streams.read({ key: source, ...NO_DATA });
   if ("unavailable" in found) return respondFailure(found);
   // Without a source, the fork fails with an error of its own.

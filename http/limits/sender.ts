@@ -55,7 +55,8 @@ export class Sender {
   readonly id: string;
   /** For operators, such as `user alice (login)`. */
   readonly name: string;
-  readonly limits: Limits;
+  /** Those that are part of its id. The others can differ between its requests. */
+  readonly limits: Pick<Limits, "connections" | "requests" | "bytes">;
   readonly requests: Debt | undefined;
   readonly bytes: Debt | undefined;
   /** Its live reads on this shard. */

@@ -1,6 +1,7 @@
 import type { Clock } from "../../io/mod.ts";
 import type { BusySender, LimitName } from "../../protocol/mod.ts";
 import { largestKeysOf, Rates } from "../../shard/mod.ts";
+import { SUBSCRIPTIONS_MAX } from "../../stream/subscriptions/subscriptions.ts";
 import { type Credentials, effectiveLimits, type Limits } from "../auth/mod.ts";
 import { Sender } from "./sender.ts";
 
@@ -24,6 +25,10 @@ export interface Identity {
   /** Whether the token belongs to one user. Others may be used by many. */
   readonly isUser: boolean;
   readonly isLimited: boolean;
+  /** How many subscriptions it can have; can be `Infinity`. */
+  readonly subscriptionsMax: number;
+  /** How the keys of its own streams begin. In these, `bucket_bytes` only measures its own. */
+  readonly folders: readonly string[];
 }
 
 /** The senders of a shard's requests, and who of them uses the most. */
@@ -42,7 +47,7 @@ export class Senders {
   constructor(clock: Clock, options: Limits | undefined) {
     this.#clock = clock;
     this.#options = options;
-    this.#anonymous = identityOf("address", "", effectiveLimits({}, options), true, false);
+    this.#anonymous = identityOf(undefined, options);
     this.requests = new Rates(clock);
     this.bytes = new Rates(clock);
   }
@@ -51,15 +56,7 @@ export class Senders {
     if (credentials === undefined) return this.#anonymous;
     let identity = this.#identities.get(credentials);
     if (identity === undefined) {
-      const { source, subject, limits } = credentials;
-      const isUser = subject !== undefined;
-      const name = isUser
-        ? `user ${subject.slice(0, SUBJECT_LENGTH_MAX)} (${source.name})`
-        : `${source.type} ${source.name}`;
-      // Without a subject, nothing but the address tells the users of an issuer apart.
-      const isPerAddress = limits?.isPerAddress ?? (source.type === "issuer" && !isUser);
-      const own = effectiveLimits(limits, this.#options);
-      identity = identityOf(name, source.id, own, isPerAddress, isUser);
+      identity = identityOf(credentials, this.#options);
       this.#identities.set(credentials, identity);
     }
     return identity;
@@ -126,16 +123,29 @@ export class Senders {
   }
 }
 
-function identityOf(
-  name: string,
-  sourceId: string,
-  limits: Limits,
-  isPerAddress: boolean,
-  isUser: boolean,
-): Identity {
+function identityOf(credentials: Credentials | undefined, options: Limits = {}): Identity {
+  const { source, subject, streams, limits: own = {} } = credentials ?? {};
+  const isUser = subject !== undefined;
+  const name = source === undefined
+    ? "address"
+    : isUser
+    ? `user ${subject.slice(0, SUBJECT_LENGTH_MAX)} (${source.name})`
+    : `${source.type} ${source.name}`;
+  const limits = effectiveLimits(own, options);
   const { connections, requests, bytes } = limits;
   const rates = [requests, bytes].map((rate) => rate && `${rate.amount}/${rate.periodMs}`);
-  const isLimited = Object.values(limits).some((limit) => limit !== undefined);
-  const id = [name, sourceId, connections, ...rates].join();
-  return { id, name, limits, isPerAddress, isUser, isLimited };
+  // A token of the auth file can be that of a user, too.
+  const user = source?.type === "token" ? source.name : subject;
+  return {
+    id: [name, source?.id, connections, ...rates].join(),
+    name,
+    limits,
+    // Without a subject, nothing but the address tells the users of an issuer apart.
+    isPerAddress: own.isPerAddress ?? (source?.type !== "token" && !isUser),
+    isUser,
+    isLimited: Object.values(limits).some((limit) => limit !== undefined),
+    subscriptionsMax: own.subscriptions ?? options.subscriptions ??
+      (isUser ? SUBSCRIPTIONS_MAX : Infinity),
+    folders: user === undefined ? [] : streams?.foldersNamed(user) ?? [],
+  };
 }

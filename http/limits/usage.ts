@@ -1,10 +1,11 @@
 import type { Clock } from "../../io/mod.ts";
+import type { Route } from "../../protocol/mod.ts";
 import type { MaybePromise } from "../../shard/mod.ts";
-import type { BucketSizes, Release } from "./bucket_sizes.ts";
+import type { Area, BucketSizes, Release } from "./bucket_sizes.ts";
 import { BYTES_PER_COST, type SenderShare, SENT_BYTES_PER_COST } from "./fairness.ts";
 import type { Reports } from "./reports.ts";
 import type { Sender } from "./sender.ts";
-import type { Senders } from "./senders.ts";
+import type { Identity, Senders } from "./senders.ts";
 import type { TaskQueue } from "./task_queue.ts";
 
 /** What all requests of a shard count with. */
@@ -18,6 +19,7 @@ export interface Counters {
 
 /** Counts what one request uses, until its response is over. */
 export class Usage {
+  readonly identity: Identity;
   readonly sender: Sender;
   /** Only known for live reads, and while the shard is overloaded. */
   readonly share: SenderShare | undefined;
@@ -31,7 +33,13 @@ export class Usage {
   /** The room that it has in buckets with a limit. */
   #reserved: Release[] | undefined;
 
-  constructor(counters: Counters, sender: Sender, share: SenderShare | undefined) {
+  constructor(
+    counters: Counters,
+    identity: Identity,
+    sender: Sender,
+    share: SenderShare | undefined,
+  ) {
+    this.identity = identity;
     this.#counters = counters;
     this.sender = sender;
     this.share = share;
@@ -61,17 +69,32 @@ export class Usage {
     this.#addLate(bytes, cost, this.#counters.clock.monotonicMs())?.owe(cost);
   }
 
-  /** Whether the sender can add bytes to a bucket. If so, they keep their room until the response. */
-  reserve(bucket: string, bytes: number): MaybePromise<boolean> {
-    const { bucketBytes } = this.sender.limits;
-    if (bucketBytes === undefined) return true;
+  /** What `bucket_bytes` measures for a write to a stream or bucket: the sender's own folder, or all. */
+  areaOf({ bucket, key }: Pick<Route, "bucket" | "key">): Area {
+    return this.identity.folders.find((folder) => key.startsWith(folder)) ?? `${bucket}/`;
+  }
+
+  /** Keeps room for bytes in an area, until the result is called. Undefined if there is none. */
+  roomFor(area: Area, bytes: number): MaybePromise<Release | undefined> {
+    const { bucketBytes } = this.identity.limits;
+    if (bucketBytes === undefined) return () => {};
+    const { clock, sizes } = this.#counters;
+    return sizes.reserve(area, bytes, bucketBytes, clock.monotonicMs());
+  }
+
+  /** Whether the sender can add bytes to an area. If so, they keep their room until the response. */
+  reserve(area: Area, bytes: number): MaybePromise<boolean> {
     const keep = (release: Release | undefined): boolean => {
       if (release !== undefined) (this.#reserved ??= []).push(release);
       return release !== undefined;
     };
-    const { clock, sizes } = this.#counters;
-    const room = sizes.reserve(bucket, bytes, bucketBytes, clock.monotonicMs());
+    const room = this.roomFor(area, bytes);
     return room instanceof Promise ? room.then(keep) : keep(room);
+  }
+
+  /** Says that the size of an area has changed by more than was reserved. */
+  forgetSize(area: Area): void {
+    this.#counters.sizes.forget(area);
   }
 
   /** Whether the sender has got more bytes than its limit allows, so that its live reads must end. */

@@ -1,13 +1,14 @@
 import { Buffer } from "node:buffer";
 import type { KeyRing } from "../../node/subscriptions/keys.ts";
-import { type Route, streamIdOf } from "../../protocol/mod.ts";
-import { DELETE, READ } from "../action.ts";
-import { type Credentials, type Need, refusalOf } from "../auth/mod.ts";
+import { PROXY_BUCKET, type Route, streamIdOf } from "../../protocol/mod.ts";
+import { type Access, DELETE, READ, WRITE_CHECKED_BY_ROUTE } from "../action.ts";
+import { type Credentials, type Need, ownerOf, refusalOf } from "../auth/mod.ts";
 import type { Exchange } from "../exchange.ts";
 import { type Reply, respondError, respondFailure } from "../reply.ts";
 import type { HttpHeaders } from "../request.ts";
 import type { ProxyContext } from "./context.ts";
-import { forPages } from "./fields.ts";
+import { forPages, keyOf } from "./fields.ts";
+import { ownerIn } from "./ids.ts";
 import { refuse } from "./refusals.ts";
 
 /** How long a signed URL is valid, and how long a stored response is kept after it was last read. */
@@ -29,31 +30,44 @@ type Check = (
 
 /** Asking needs a token. The URLs that it can reach are checked with those of the server. */
 export const mayAsk: Check = (context, exchange) =>
-  checkToken(context, exchange, [{ scopes: ["write"], rights: [] }]);
+  checkToken(context, exchange, () => WRITE_CHECKED_BY_ROUTE);
 
 /** Reading needs the signed URL, or a token. */
 export const mayRead: Check = (context, exchange, route) =>
   (paramsOf(exchange).has("signature") ? checkSignedUrl : mayDescribe)(context, exchange, route);
 
 /** Metadata needs a token. */
-export const mayDescribe: Check = (context, exchange, { bucket, key }) =>
-  checkToken(context, exchange, [{ ...READ, bucket, stream: key }]);
-
-/** Checks the signed URL of a request. */
-export const checkSignedUrl: Check = (context, exchange, { key }) => {
-  exchange.extraHeaders = forPages();
-  return checkSignature(context, exchange, streamIdOf(key));
-};
+export const mayDescribe: Check = (context, exchange, { key }) =>
+  checkToken(context, exchange, (credentials) => needFor(credentials, READ, streamIdOf(key)));
 
 /** Deleting needs a token. */
-export const mayDelete: Check = (context, exchange, { bucket, key }) =>
-  checkToken(context, exchange, [{ ...DELETE, bucket, stream: key }]);
+export const mayDelete: Check = (context, exchange, { key }) =>
+  checkToken(context, exchange, (credentials) => needFor(credentials, DELETE, streamIdOf(key)));
+
+/** Checks the signed URL of a request. Those of a user's answers count together, with limits like theirs. */
+export const checkSignedUrl: Check = async (context, exchange, { key }) => {
+  exchange.extraHeaders = forPages();
+  const id = streamIdOf(key), owner = ownerIn(id);
+  const refusal = await checkSignature(context, exchange, id);
+  if (refusal === undefined && owner !== undefined) {
+    exchange.credentials = context.gate?.standInFor(owner);
+  }
+  return refusal;
+};
+
+/** What a token needs for an answer: for its user's own only the scope, for others also the bucket `proxy`. */
+export function needFor(credentials: Credentials, access: Access, id: string): Need {
+  // Many pages may share a token without a user, and those in URLs must only get what they name.
+  const isOwn = credentials.upstreams !== undefined && credentials.subject !== undefined &&
+    ownerIn(id) === ownerOf(credentials);
+  return isOwn ? { ...access, rights: [] } : { ...access, bucket: PROXY_BUCKET, stream: keyOf(id) };
+}
 
 /** Checks an access token. The official client sends it in the URL. Returns why it isn't enough. */
 async function checkToken(
   { gate }: ProxyContext,
   exchange: Exchange,
-  needs: readonly Need[],
+  needOf: (credentials: Credentials) => Need,
 ): Promise<Reply | undefined> {
   exchange.extraHeaders = forPages();
   if (gate === undefined) return undefined;
@@ -65,7 +79,7 @@ async function checkToken(
   if (visitor === "no token") return refuse("MISSING_SECRET");
   if (typeof visitor === "string") return refuse("INVALID_SECRET");
   exchange.credentials = visitor;
-  return refusalOf(visitor, needs);
+  return refusalOf(visitor, [needOf(visitor)]);
 }
 
 function withToken(headers: HttpHeaders, token: string): HttpHeaders {

@@ -4,7 +4,6 @@ import {
   CONTENT_SECURITY_POLICY,
   CONTENT_TYPE,
   LOCATION,
-  PROXY_BUCKET,
   RETRY_AFTER,
   STREAM_REPLACE,
 } from "../../protocol/mod.ts";
@@ -23,9 +22,11 @@ import {
   respondFailure,
 } from "../reply.ts";
 import type { HttpHeaders } from "../request.ts";
-import { checkSignature, mayReach, RESPONSE_SECONDS, signedQuery } from "./access.ts";
+import { checkSignature, mayReach, needFor, RESPONSE_SECONDS, signedQuery } from "./access.ts";
 import type { ProxyContext } from "./context.ts";
 import { keyOf, typeWith, UPSTREAM_CONTENT_TYPE, UPSTREAM_STATUS } from "./fields.ts";
+import { prefixFor } from "./ids.ts";
+import type { Place } from "./place.ts";
 import { refuse } from "./refusals.ts";
 import { startOf, type UpstreamResponse } from "./upstream.ts";
 import { endOf } from "./writer.ts";
@@ -42,30 +43,50 @@ const NOT_FORWARDED =
 
 /** `POST /v1/proxy`: sends a request, and stores the response while it arrives. */
 export async function ask(context: ProxyContext, exchange: Exchange): Promise<Reply> {
-  const { request } = exchange;
-  const { headers } = request;
+  const { headers } = exchange.request;
   const target = headers.get("upstream-url");
   if (target === null) return refuse("MISSING_UPSTREAM_URL");
   const method = headers.get("upstream-method")?.toUpperCase();
   if (method === undefined) return refuse("MISSING_UPSTREAM_METHOD");
   if (!METHODS.includes(method)) return refuse("INVALID_UPSTREAM_METHOD");
   const url = URL.parse(target);
-  const { proxyAllow = [], appendBytesMax } = context.settings;
+  const { proxyAllow = [] } = context.settings;
   const isAllowed = url !== null && url.username + url.password === "" &&
     new UrlPatterns(proxyAllow).matches(url) && mayReach(exchange.credentials, url);
   if (!isAllowed) return refuse("UPSTREAM_NOT_ALLOWED");
-  const { proxy, bodies } = context;
-  if (proxy.isFull) return respondError("overloaded");
+  const { proxy, limiter } = context, { credentials, usage } = exchange;
+  if (proxy.isEnding) return respondError("overloaded");
+  const area = keyOf(prefixFor(credentials));
+  const place = proxy.enter(usage, area);
+  if (place === undefined) {
+    return limiter && usage ? limiter.refusePlace(usage) : respondError("overloaded");
+  }
+  try {
+    const full = usage && await limiter?.refuseBytes(usage, area, 0);
+    return full ?? await send(context, exchange, url, method, place);
+  } finally {
+    place.leave();
+  }
+}
+
+async function send(
+  context: ProxyContext,
+  exchange: Exchange,
+  url: URL,
+  method: string,
+  place: Place,
+): Promise<Reply> {
+  const { proxy, bodies, settings: { appendBytesMax } } = context;
+  const { request } = exchange;
   const replaced = await replacedBy(context, exchange);
   if ("status" in replaced) return replaced;
   const body = await bodies.read(request, appendBytesMax);
   if (typeof body === "string") return respondBodyError(body, appendBytesMax);
   bodies.bytesInFlight += body.length;
-  proxy.asking++;
   try {
-    const sent = { method, headers: () => forwarded(headers), body };
+    const sent = { method, headers: () => forwarded(request.headers), body };
     const response = await proxy.upstream.send(url, sent, request.signal);
-    return await respondTo(context, exchange, response, replaced);
+    return await respondTo(context, exchange, response, replaced, place);
   } catch (reason) {
     if (!(reason instanceof EgressError)) throw reason;
     return refuse(
@@ -73,7 +94,6 @@ export async function ask(context: ProxyContext, exchange: Exchange): Promise<Re
       reason.message,
     );
   } finally {
-    proxy.asking--;
     bodies.bytesInFlight -= body.length;
   }
 }
@@ -88,11 +108,11 @@ interface Replaced {
 /** The header `Stream-Replace` has the signed URL of an interrupted response that begins anew. */
 async function replacedBy(context: ProxyContext, exchange: Exchange): Promise<Replaced | Reply> {
   const url = exchange.request.headers.get(STREAM_REPLACE);
-  if (url === null) return { id: randomUUID() };
+  const { credentials } = exchange;
+  if (url === null) return { id: prefixFor(credentials) + randomUUID() };
   const [, id = "", query] = /\/v1\/proxy\/([\w-]{1,64})\?(.*)$/.exec(url) ?? [];
   const refusal = await checkSignature(context, exchange, id, new URLSearchParams(query)) ??
-    (exchange.credentials &&
-      refusalOf(exchange.credentials, [{ ...DELETE, bucket: PROXY_BUCKET, stream: keyOf(id) }]));
+    (credentials && refusalOf(credentials, [needFor(credentials, DELETE, id)]));
   if (refusal !== undefined) return refusal;
   const request = { key: keyOf(id), from: "now", maxBytes: 0, touch: false } as const;
   const found = await context.streams.read(request);
@@ -119,11 +139,12 @@ async function respondTo(
   exchange: Exchange,
   response: UpstreamResponse,
   replaced: Replaced,
+  place: Place,
 ): Promise<Reply> {
   const { status, headers, end } = response;
   const type = headerSafe(headers["content-type"] ?? "application/octet-stream");
   if (status >= 200 && status < 300) {
-    return await store(context, exchange, response, type, replaced);
+    return await store(context, exchange, response, type, replaced, place);
   }
   const timer = context.clock.setTimer(ERROR_MS_MAX, end);
   try {
@@ -149,6 +170,7 @@ async function store(
   response: UpstreamResponse,
   type: string,
   { id, incarnation }: Replaced,
+  place: Place,
 ): Promise<Reply> {
   const { proxy, clock, keys, settings, streams } = context;
   const ring = await keys.get();
@@ -170,7 +192,7 @@ async function store(
     response.end();
     return "unavailable" in created ? respondFailure(created) : refuse("STORAGE_ERROR");
   }
-  proxy.copy(keyOf(id), created.facts.incarnation, response);
+  proxy.copy(keyOf(id), created.facts.incarnation, response, place);
   const location = locationOf(request, settings.publicUrl);
   return respond(201, {
     [LOCATION]: `${location}/${id}?${signedQuery(ring, id, clock.wallMs())}`,

@@ -11,6 +11,11 @@ const RESPONSE_MS_MAX = 60 * 60_000;
 /** Maximum size of a response. */
 const RESPONSE_BYTES_MAX = 64 << 20;
 
+/** Where a response goes. `full` means that the bytes are stored, and that there is no room for more. */
+export interface Writer extends Pick<ResponseWriter, "close"> {
+  write(bytes?: Uint8Array): Promise<Awaited<ReturnType<ResponseWriter["write"]>> | "full">;
+}
+
 /**
  * Copies a response into a stream until one of them ends. Never rejects.
  *
@@ -19,7 +24,7 @@ const RESPONSE_BYTES_MAX = 64 << 20;
  */
 export async function copyResponse(
   source: Readable,
-  writer: ResponseWriter,
+  writer: Writer,
   clock: Clock,
   signal: AbortSignal,
   bytesMax: number = RESPONSE_BYTES_MAX,
@@ -55,7 +60,7 @@ export async function copyResponse(
       if (rest !== null) await writer.write(rest);
       return await writer.close();
     }
-    if (isOver) return await writer.close("interrupted");
+    if (isOver || next === "full") return await writer.close("interrupted");
   }
 }
 

@@ -1,13 +1,17 @@
 import { type Clock, pause } from "../../io/mod.ts";
 import type { Streams } from "../../node/streams/streams.ts";
 import type { StreamKey } from "../../stream/mod.ts";
+import type { Area } from "../limits/bucket_sizes.ts";
+import { hasPlace } from "../limits/places.ts";
+import type { Usage } from "../limits/usage.ts";
 import type { HttpSettings } from "../settings.ts";
-import { copyResponse } from "./copy.ts";
+import { copyResponse, type Writer } from "./copy.ts";
+import { Place } from "./place.ts";
 import { Upstream, type UpstreamResponse } from "./upstream.ts";
 import { ResponseWriter } from "./writer.ts";
 import { WriterMonitor } from "./writer_monitor.ts";
 
-/** Maximum number of connections of a shard. Each has up to 64 KiB that aren't in a stream yet. */
+/** Connections of a shard that anybody can have, besides a reserve. Each has up to 64 KiB that aren't in a stream yet. */
 const CONNECTIONS_MAX = 1_000;
 /** How long a node waits for its responses before it stops. */
 const END_MS_MAX = 3_000;
@@ -22,8 +26,9 @@ export class UpstreamProxy {
   /** By stream. */
   readonly #copies = new Map<StreamKey, Promise<void>>();
   readonly #onError: (reason: unknown) => void;
-  /** Number of requests that have no response yet. */
-  asking = 0;
+  /** Number of places that are taken, and of those by the name of each sender. */
+  #taken = 0;
+  readonly #takenBy = new Map<string, number>();
 
   constructor(
     settings: Pick<HttpSettings, "webhooks">,
@@ -38,18 +43,40 @@ export class UpstreamProxy {
     this.#monitor = new WriterMonitor(streams, clock, this.#ending.signal, onError);
   }
 
-  /** Whether there can't be another one. */
-  get isFull(): boolean {
-    return this.#copies.size + this.asking >= CONNECTIONS_MAX || this.#ending.signal.aborted;
+  /** Whether the node stops, and takes no more requests. */
+  get isEnding(): boolean {
+    return this.#ending.signal.aborted;
+  }
+
+  /**
+   * Takes a place for a request; undefined if there is none for its sender.
+   *
+   * @param area the stored answers of this sender
+   */
+  enter(usage: Usage | undefined, area: Area): Place | undefined {
+    const name = usage?.sender.name ?? "";
+    if (!hasPlace(this.#takenBy.get(name) ?? 0, this.#taken, CONNECTIONS_MAX)) return undefined;
+    this.#count(name, 1);
+    return new Place(this.#clock, usage, area, () => this.#count(name, -1));
   }
 
   /** Writes a response into a new stream, in the background. */
-  copy(key: StreamKey, incarnation: string, { body, end }: UpstreamResponse): void {
+  copy(key: StreamKey, incarnation: string, { body, end }: UpstreamResponse, place: Place): void {
     const writer = new ResponseWriter(this.#streams, this.#clock, key, incarnation);
-    const copied = copyResponse(body, writer, this.#clock, this.#ending.signal)
+    const counted: Writer = {
+      close: (mark) => writer.close(mark),
+      async write(bytes) {
+        if (bytes === undefined) return await writer.write();
+        const [next, hasRoom] = await place.count(bytes.length, () => writer.write(bytes));
+        return next === "go on" && !hasRoom ? "full" : next;
+      },
+    };
+    place.keep();
+    const copied: Promise<void> = copyResponse(body, counted, this.#clock, this.#ending.signal)
       .catch(this.#onError).finally(() => {
         end();
-        this.#copies.delete(key);
+        place.leave();
+        if (this.#copies.get(key) === copied) this.#copies.delete(key);
       });
     this.#copies.set(key, copied);
   }
@@ -67,5 +94,12 @@ export class UpstreamProxy {
     const late = pause(this.#clock, END_MS_MAX, isOver.signal);
     await Promise.race([Promise.all(this.#copies.values()), late]);
     isOver.abort();
+  }
+
+  #count(name: string, change: number): void {
+    this.#taken += change;
+    const own = (this.#takenBy.get(name) ?? 0) + change;
+    if (own === 0) this.#takenBy.delete(name);
+    else this.#takenBy.set(name, own);
   }
 }

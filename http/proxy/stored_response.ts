@@ -6,7 +6,8 @@ import { head } from "../streams/head.ts";
 import { read as readStream } from "../streams/read.ts";
 import { checkSignedUrl, paramsOf } from "./access.ts";
 import type { ProxyContext } from "./context.ts";
-import { fieldsOf } from "./fields.ts";
+import { fieldsOf, keyOf } from "./fields.ts";
+import { prefixFor } from "./ids.ts";
 import { refuse } from "./refusals.ts";
 import { change } from "./writer.ts";
 
@@ -82,5 +83,7 @@ export async function remove(
   query: Query,
 ): Promise<Reply> {
   const reply = await removeStream(context, exchange, route, query);
+  // Its owner may be making room for the next one.
+  exchange.usage?.forgetSize(keyOf(prefixFor(exchange.credentials)));
   return reply.status === 404 ? respond(204, {}) : reply;
 }

@@ -1,3 +1,4 @@
+import { creatorName } from "../../node/subscriptions/creators.ts";
 import { type Route, streamIdOf } from "../../protocol/mod.ts";
 import { TimeSlices } from "../../shard/mod.ts";
 import { DELIVERIES, pathIn, type SubscriptionView } from "../../stream/mod.ts";
@@ -5,7 +6,7 @@ import type { Exchange } from "../exchange.ts";
 import { type Reply, respondFailure, respondJson } from "../reply.ts";
 import type { SubscriptionsContext } from "./context.ts";
 import { parallelOf } from "./requests.ts";
-import { missingPermissionFor } from "./rights.ts";
+import { isCreator, missingPermissionFor } from "./rights.ts";
 
 /** `GET …/__ds/subscriptions`: returns the subscriptions whose streams the token covers. */
 export async function listSubscriptions(
@@ -24,9 +25,12 @@ export async function listSubscriptions(
       if (missingPermissionFor(credentials, bucket, view.settings, []) !== undefined) continue;
       const found = await subscriptions.find(view.id);
       if ("unavailable" in found) return respondFailure(found);
-      if (missingPermissionFor(credentials, bucket, view.settings, found.links) !== undefined) {
-        continue;
-      }
+      const { pattern, creator } = view.settings;
+      // Every token covers one without streams, so only its creator and those who cover all see it.
+      const isHidden = pattern === undefined && found.links.length === 0 &&
+        !isCreator(credentials, creator);
+      const settings = isHidden ? { pattern: "**" } : view.settings;
+      if (missingPermissionFor(credentials, bucket, settings, found.links) !== undefined) continue;
     }
     covered.push(view);
   }
@@ -43,7 +47,7 @@ function render(bucket: string, { id, settings, createdAtMs, failures }: Subscri
     wake_stream: wakeStream === undefined ? null : pathIn(bucket, wakeStream) ?? wakeStream,
     ...parallelOf(bucket, settings),
     created_at: new Date(createdAtMs).toISOString(),
-    creator: creator ?? null,
+    creator: creatorName(creator),
     status: failures > 0 ? "failed" : "active",
     description: description ?? null,
   };

@@ -52,23 +52,31 @@ export async function putSubscription(
     const problem = await context.webhooks.check(command.url);
     if (problem?.failure === "refused") return refuse("webhook_url_rejected", problem.detail);
   }
-  const unready = failures && await createForFailures(context, exchange, bucket, failures);
-  if (unready) return unready;
-  const creator = credentials && creatorOf(credentials);
-  let result = await context.subscriptions.change({ ...command, creator });
-  if ("refused" in result && result.refused === "subscription_exists" && !command.parallel) {
-    const known = await context.subscriptions.find(id, true);
-    const settings = "subscription" in known ? known.subscription?.settings : undefined;
-    if (settings?.parallel) {
-      // Clients that don't know `concurrency` leave it out.
-      const values = { ...body.values, ...parallelOf(bucket, settings) };
-      const whole = parseSubscription(id, bucket, values, root, nowMs);
-      if (!("status" in whole)) result = await context.subscriptions.change({ ...whole, creator });
+  const create = async (creator: string | undefined): Promise<Reply> => {
+    const unready = failures && await createForFailures(context, exchange, bucket, failures);
+    if (unready) return unready;
+    let result = await context.subscriptions.change({ ...command, creator });
+    if ("refused" in result && result.refused === "subscription_exists" && !command.parallel) {
+      const known = await context.subscriptions.find(id, true);
+      const settings = "subscription" in known ? known.subscription?.settings : undefined;
+      if (settings?.parallel) {
+        // Clients that don't know `concurrency` leave it out.
+        const values = { ...body.values, ...parallelOf(bucket, settings) };
+        const whole = parseSubscription(id, bucket, values, root, nowMs);
+        if (!("status" in whole)) {
+          result = await context.subscriptions.change({ ...whole, creator });
+        }
+      }
     }
-  }
-  if (!("created" in result)) return respondRefusal(result);
-  // Others may have added streams to one that exists.
-  return await describe(context, bucket, id, result.created ? 201 : 200, credentials);
+    if (!("created" in result)) return respondRefusal(result);
+    // Others may have added streams to one that exists.
+    return await describe(context, bucket, id, result.created ? 201 : 200, credentials);
+  };
+  const { limiter } = context, { usage } = exchange;
+  const name = credentials && creatorOf(credentials);
+  return await (limiter && usage
+    ? limiter.subscribe(exchange, usage, id, name ?? "", create)
+    : create(name));
 }
 
 /** PATCH: changes settings. Events that wait stay. */

@@ -1,12 +1,21 @@
+import { creatorName, storedCreator } from "../../node/subscriptions/creators.ts";
 import { bucketOf, DEFAULT_BUCKET } from "../../protocol/mod.ts";
 import type { StreamKey } from "../../stream/mod.ts";
-import { coversBucket, type Credentials, respondForbidden } from "../auth/mod.ts";
+import { coversBucket, type Credentials, ownerOf, respondForbidden } from "../auth/mod.ts";
 import { type Reply, respondFailure } from "../reply.ts";
 import type { SubscriptionsContext } from "./context.ts";
 
-/** The token that has created a subscription, as it is stored. */
+/** The name of the token that creates a subscription. */
 export function creatorOf({ source: { type, name, id } }: Credentials): string {
   return type === "token" ? `${name} ${id}` : name;
+}
+
+/** Whether a stored creator stands for this token or its user. Earlier releases didn't store the user. */
+export function isCreator(credentials: Credentials, stored: string | undefined): boolean {
+  const name = creatorOf(credentials);
+  return credentials.subject === undefined
+    ? creatorName(stored) === name
+    : stored === name || stored === storedCreator(name, ownerOf(credentials));
 }
 
 /** What a token lacks for a subscription. It must cover all streams that can ever be in it. */

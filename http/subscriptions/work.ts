@@ -224,13 +224,14 @@ async function readWake(
   | { readonly wake: Wake; readonly lease?: LeaseReference | undefined; readonly values: Values }
   | Reply
 > {
-  const body = await readJson(context, request);
-  if ("status" in body) return body;
+  // No limit applies to these requests, so strangers must not get a body parsed.
   const token = await tokenOf(context, request);
   if (token !== undefined && "unavailable" in token) return respondFailure(token);
   if (token === undefined || token.purpose !== purpose || token.subscription !== id) {
     return refuse("unauthorized", `send the ${purpose} token as Authorization: Bearer TOKEN`);
   }
+  const body = await readJson(context, request);
+  if ("status" in body) return body;
   const { wake_id: wakeId, generation } = body.values;
   if (typeof wakeId !== "string" || typeof generation !== "number") {
     return NOT_VALID("wake_id and generation are required");

@@ -41,6 +41,7 @@ export const LIMIT_KINDS = {
   requests: rate(integer(1, COUNT_MAX), "100/s or 600/m"),
   bytes: rate(size(1, BYTES_MAX), "1MiB/s or 1GiB/24h"),
   bucket_bytes: size(1, BYTES_MAX),
+  subscriptions: integer(1, COUNT_MAX),
 } as const;
 
 /** Networks or IP addresses, separated by commas. */

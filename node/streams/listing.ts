@@ -1,5 +1,6 @@
 import type { MaybePromise, Unavailable } from "../../group/mod.ts";
-import type { GroupAccess, ListRange } from "../../shard/mod.ts";
+import { bucketOf } from "../../protocol/mod.ts";
+import type { GroupAccess, ListRange, ResultOf, TimeSlices } from "../../shard/mod.ts";
 import { compareUtf8, type ListedStream, type Retention } from "../../stream/mod.ts";
 import { allGroups, isUnavailable } from "../routing/cluster.ts";
 import { findBucket } from "./buckets.ts";
@@ -50,6 +51,40 @@ export class Listings {
       bytes += result.view?.bytes ?? 0;
     }
     return { bucket, streams, bytes, retention: found.retention };
+  }
+
+  /**
+   * What the streams whose keys begin with a prefix take in all groups, with the positions of their inputs.
+   *
+   * @param prefix a bucket and a slash, or more
+   */
+  async sizeOf(
+    prefix: string,
+    slices: TimeSlices,
+  ): Promise<{ readonly bytes: number } | Unavailable> {
+    const bucket = bucketOf(prefix);
+    const found = await findBucket(this.#access, bucket);
+    if (isUnavailable(found)) return found;
+    const sizeIn = async (group: number): Promise<number | Unavailable> => {
+      let bytes = 0;
+      for (let after = "";;) {
+        const result: ResultOf<"bucket"> | Unavailable = await this.#access
+          .ask(group, "bucket", { bucket, measure: { prefix, after } });
+        if (isUnavailable(result)) return result;
+        const { size, view } = result;
+        // Older releases only know the size of the whole bucket.
+        bytes += size?.bytes ?? (prefix === `${bucket}/` ? view?.bytes ?? 0 : 0);
+        if (size?.last === undefined) return bytes;
+        after = size.last;
+        if (slices.isOver) await slices.rest();
+      }
+    };
+    let bytes = 0;
+    for (const size of await Promise.all(found.isOpen ? found.groups.map(sizeIn) : [])) {
+      if (typeof size !== "number") return size;
+      bytes += size;
+    }
+    return { bytes };
   }
 
   /** Streams of a bucket, in byte order of their ids. */

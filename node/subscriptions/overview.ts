@@ -11,6 +11,7 @@ import type { GroupAccess, ResultOf } from "../../shard/mod.ts";
 import { DELIVERIES, type SubscriptionView } from "../../stream/mod.ts";
 import { askAll } from "../routing/cluster.ts";
 import { submitToGroups } from "../routing/retry.ts";
+import { creatorName } from "./creators.ts";
 import { progressOf } from "./progress.ts";
 
 type Homed = ResultOf<"subscriptions">;
@@ -92,7 +93,7 @@ function statusOf(
     last_error: error ?? null,
     failing_since: failingMs === undefined ? null : dateText(failingMs),
     url: settings.url ?? null,
-    creator: settings.creator ?? null,
+    creator: creatorName(settings.creator),
     ...(parallel !== undefined && {
       concurrency: parallel.concurrency,
       workers,

@@ -21,6 +21,7 @@ export const LIMIT_NAMES = [
   "requests",
   "bytes",
   "bucket_bytes",
+  "subscriptions",
   "fair_share",
 ] as const;
 

@@ -19,6 +19,7 @@ import {
   type PathEntry,
   type UnlinkErrand,
 } from "../../stream/mod.ts";
+import { measureStreams } from "../../stream/write/sizes.ts";
 import { groupOf } from "../assignment.ts";
 import { toLeader } from "../rpc/question.ts";
 import { bucketView, streamFacts } from "./fields.ts";
@@ -82,11 +83,20 @@ export const STREAM_QUESTIONS = {
         (bucket) => groupOf(bucket, groupCount) === id,
       ),
   ),
-  /** A bucket, as this group knows it. */
+  /**
+   * A bucket, as this group knows it. With `measure`, also the size of its streams whose keys begin
+   * with a prefix and come after a key; older releases don't tell.
+   */
   bucket: toLeader(
-    { bucket },
-    record({ view: optional(bucketView) }),
-    ({ state }, { bucket }) => ({ view: state.bucket(bucket) }),
+    { bucket, measure: optional(record({ prefix: text, after: text })) },
+    record({
+      view: optional(bucketView),
+      size: optional(record({ bytes: uint, last: optional(text) })),
+    }),
+    ({ state }, { bucket, measure }) => ({
+      view: state.bucket(bucket),
+      ...measure && { size: measureStreams(state, bucket, measure.prefix, measure.after) },
+    }),
   ),
   /** Unfinished work, or only links of forks that have ended. */
   errands: toLeader(

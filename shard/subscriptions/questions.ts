@@ -58,6 +58,21 @@ export const SUBSCRIPTION_QUESTIONS = {
         }),
     }),
   ),
+  /** How many subscriptions have this group as their home, also of one creator, and whether `id` does. */
+  subscription_count: {
+    ...toLeader(
+      { id: key, creator: text },
+      record({ all: uint, own: uint, exists: flag }),
+      ({ state: { subscriptions } }, { id, creator }) => {
+        let own = 0;
+        for (const { isDeleted, settings } of subscriptions.all()) {
+          if (!isDeleted && settings.creator === creator) own++;
+        }
+        return { all: subscriptions.size, own, exists: subscriptions.get(id) !== undefined };
+      },
+    ),
+    since: 10,
+  },
   /**
    * A bucket in its home group, and the subscriptions that concern it: without links if they are
    * limited to it, otherwise with those of its streams that they name.

@@ -27,7 +27,7 @@
  * | 8 | Subscriptions count the events that are given up now, instead of all that ever were, and remember since when something fails. A lease can go on to the next stream of its group. |
  * | 9 | A fold can compact a stream. |
  * | 10 | A stored state that may be the only copy of deleted messages outlasts the binding of its fold, and forks inherit it. A snapshot can skip the message at which a fold that trims has failed. An event isn't processed once more after it was deleted. A retry and the search for existing messages keep each other's events. Only events of a subscription's own streams are processed once more. A subscription forgets all about a stream that no longer belongs to it; `use_version` repairs what earlier rules have left. |
- * | 11 | A group knows how many voters and copies it should have. New objects can be compressed. |
+ * | 11 | A group knows how many voters and copies it should have. New objects can be compressed. A group has a reserve of places for subscriptions. |
  *
  * @module
  */
@@ -67,12 +67,13 @@ export const SINCE = {
   droppingStrays: 10,
   /** The leader gives new objects names with which they can be stored compressed. */
   compressedObjects: 11,
+  subscriptionReserve: 11,
 } as const;
 
 /** Commands that do something else since command version 6. */
 const CHANGED_IN_6 = new Set<Command["type"]>([
   ...["intend_bucket", "reserve"] as const,
-  ...["subscribe", "relink", "unsubscribe"] as const,
+  ...["relink", "unsubscribe"] as const,
 ]);
 
 function isNewIn7(command: Command): boolean | undefined {
@@ -110,6 +111,7 @@ const CHANGED_IN_10 = new Set<Command["type"]>([
 
 /** Returns the lowest command version whose rules support everything in a command. */
 export function versionFor(command: Command): number {
+  if (command.type === "subscribe") return SINCE.subscriptionReserve;
   if (CHANGED_IN_10.has(command.type)) return 10;
   if (changedIn8(command)) return 8;
   if (isNewIn7(command)) return 7;

@@ -57,6 +57,9 @@ export function applySetSigningKeys(
   return { ok: "done" };
 }
 
+/** Places beyond the usual ones. Nodes only give them to senders that have few subscriptions. */
+const RESERVE = SUBSCRIPTIONS_MAX / 4;
+
 const NOT_FOUND: Outcome = { refused: "subscription_not_found" };
 const FENCED: Outcome = { refused: "subscription_fenced" };
 
@@ -75,7 +78,8 @@ export function applySubscribe(
     }
     return { ok: "subscribed", created: false, subscription: viewOf(known) };
   }
-  if (subscriptions.size >= SUBSCRIPTIONS_MAX) return { refused: "subscription_limit" };
+  const reserve = commandVersion >= SINCE.subscriptionReserve ? RESERVE : 0;
+  if (subscriptions.size >= SUBSCRIPTIONS_MAX + reserve) return { refused: "subscription_limit" };
   const { creator: _creator, parallel: _parallel, ...older } = settings;
   const kept = commandVersion >= SINCE.subscriptionOrigins ? settings : older;
   const subscription = new Subscription(id, index, kept, links, stampMs);

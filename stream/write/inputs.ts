@@ -16,7 +16,7 @@ export const INPUTS_PER_STREAM_MAX = 100_000;
 export const NO_POSITION = "-1";
 
 /** Memory for an input in addition to its texts. */
-const INPUT_OVERHEAD_BYTES = 100;
+export const INPUT_OVERHEAD_BYTES = 100;
 
 /** Returns up to where the events of an input are answered. */
 export function positionIn(stream: Stream, input: string): string {

@@ -67,7 +67,24 @@ export function trespasses(scene: Scene): Trait {
     actions: {
       "write with a token for reading": refusal(scene, "reader", FORBIDDEN),
       "write more than a token allows": refusal(scene, "pauper", TOO_LARGE),
+      "use a quota beside a neighbor's": useQuota(scene),
     },
+  };
+}
+
+function useQuota({ world }: Scene) {
+  const create = (token: Token, name: string, length: number) => {
+    const request = { method: "PUT", body: "x".repeat(length) };
+    return new Caller(world, token).connect().send(`/v1/stream/homes/${name}`, request)
+      .then(() => "created", (error) => error instanceof UrsulaError ? error.code : `${error}`);
+  };
+  return async (history: History): Promise<void> => {
+    const results = [
+      await create("owner", "neighbor/large", 2_000),
+      await create("lodger", "lodger/small", 1),
+      await create("lodger", "lodger/large", 2_000),
+    ].join();
+    if (results !== "created,created,bucket_full") throw history.violation(`quotas: ${results}`);
   };
 }
 

@@ -14,9 +14,15 @@ const RIGHTS = {
   owner: ALL,
   writer: { ...ALL, limits: { requests: "10/s", bytes: "4KiB/1s" } },
   reader: { ...ALL, scopes: ["read"], limits: { requests: "20/s", connections: 6 } },
-  worker: { ...ALL, limits: { requests: "40/s" } },
+  /** It never reaches its limit of subscriptions, but all groups have to count them. */
+  worker: { ...ALL, limits: { requests: "40/s", subscriptions: 100 } },
   /** It finds every bucket full. */
   pauper: { ...ALL, limits: { bucket_bytes: "1KiB" } },
+  /** It has room in its own folder, however full the bucket is. */
+  lodger: {
+    streams: { "homes/lodger/**": ["create", "append"] },
+    limits: { bucket_bytes: "1KiB" },
+  },
 };
 
 /** The token `operator` may do everything. */

@@ -1,0 +1,62 @@
+/**
+ * The stored `creator` of a subscription: the name of a token or issuer, for people. If several senders
+ * have this name, a line with the owner follows, so that each has its own count.
+ *
+ * @module
+ */
+
+import type { Clock } from "../../io/mod.ts";
+import { type GroupAccess, groupOf } from "../../shard/mod.ts";
+import { allGroups, isUnavailable } from "../routing/cluster.ts";
+import { withDeadline } from "../routing/retry.ts";
+
+/** How long groups can take to count subscriptions. */
+const COUNT_MS_MAX = 1_000;
+
+const OWNER_LINE = /\n[\w-]{22}$/;
+
+/** The stored form. @param owner see `http/auth/owner.ts` */
+export function storedCreator(name: string, owner: string | undefined): string {
+  return owner === undefined ? name : `${name}\n${owner}`;
+}
+
+/** The name of the token or issuer; null if there was none. */
+export function creatorName(stored: string | undefined): string | null {
+  return stored?.replace(OWNER_LINE, "") || null;
+}
+
+/** Result of {@linkcode countSubscriptions}. */
+export interface SubscriptionCounts {
+  /** Whether there is a subscription with this id already. */
+  readonly exists: boolean;
+  /** Those of the creator. */
+  readonly own: number;
+  /** Those in the home group of the id: of the creator, and of everybody. */
+  readonly home: { readonly own: number; readonly all: number };
+}
+
+/**
+ * Counts the subscriptions of a creator, and those in the home of a new one. Groups that don't reply
+ * soon count as empty, so that a limit never depends on all of them.
+ *
+ * @param isEverywhere whether `own` has to include other homes
+ */
+export async function countSubscriptions(
+  access: GroupAccess,
+  clock: Clock,
+  id: string,
+  creator: string,
+  isEverywhere: boolean,
+): Promise<SubscriptionCounts> {
+  const deadlineMs = clock.monotonicMs() + COUNT_MS_MAX;
+  const countIn = async (group: number) => {
+    const asked = access.ask(group, "subscription_count", { id, creator });
+    const found = await withDeadline(clock, deadlineMs, asked);
+    return found === undefined || isUnavailable(found) ? undefined : found;
+  };
+  const group = groupOf(id, access.groupCount);
+  const others = isEverywhere ? allGroups(access).filter((other) => other !== group) : [];
+  const counts = await Promise.all([group, ...others].map(countIn));
+  const { exists, ...home } = counts[0] ?? { exists: false, own: 0, all: 0 };
+  return { exists, home, own: counts.reduce((sum, one) => sum + (one?.own ?? 0), 0) };
+}
