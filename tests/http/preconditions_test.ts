@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { ADMIN_ROUTES } from "../../http/admin/routes.ts";
 import { ROUTES } from "../../http/routes.ts";
 import { YJS_PATTERN } from "../../protocol/mod.ts";
-import { pathOf } from "./auth_matrix.ts";
+import { pathOf } from "./route_requests.ts";
 import { fresh, offset, send, serve } from "./client.ts";
 import { assertError, assertStatus } from "./expect.ts";
 

@@ -1,0 +1,313 @@
+/**
+ * Tries every guard on every route, with the requests in `route_requests.ts`. What a route must do
+ * follows from how it behaves, so a wrong row in the table of routes fails, too. The rights are in
+ * `auth_matrix.txt`.
+ */
+
+import assert from "node:assert/strict";
+import type { Limits } from "../../http/auth/mod.ts";
+import { streamKeyOf } from "../../protocol/mod.ts";
+import { bearer, type GivenToken } from "../fixtures/tokens.ts";
+import { ASKING, GuardedNode, type Sent, UPSTREAMS } from "./guarded_node.ts";
+import { pathOf, prepared, type RouteRequest, routeRequests } from "./route_requests.ts";
+
+const TENANT: GivenToken = {
+  scopes: ["read", "write"],
+  buckets: ["orders", "proxy"],
+  upstreams: UPSTREAMS,
+};
+/** A response that isn't over after this time stays open. */
+const BRIEF_MS = 2_000;
+const HOUR_MS = 3_600_000;
+
+/** One request, from a sender that has sent nothing yet. */
+class Trial {
+  readonly node: GuardedNode;
+  readonly request: RouteRequest;
+  readonly sent: Sent;
+  readonly tokenName: string;
+  readonly #open: Followed[] = [];
+
+  constructor(node: GuardedNode, request: RouteRequest, sent: Sent, tokenName: string) {
+    this.node = node;
+    this.request = request;
+    this.sent = sent;
+    this.tokenName = tokenName;
+  }
+
+  /** Sends the request, and gives it the time for a brief response. */
+  send(changes: Partial<Sent> = {}): Promise<Followed> {
+    return this.#follow({ ...this.sent, ...changes }, this.request.statusIn);
+  }
+
+  /** Sends another request of the same sender. A token is the same sender at any address. */
+  sendOther(method: string, path: string, more: Partial<Sent> = {}): Promise<Followed> {
+    const sender = this.request.isPublic
+      ? { address: this.sent.address }
+      : { address: "10.255.0.1", headers: { ...more.headers, ...bearer(this.tokenName) } };
+    return this.#follow({ method, path, ...more, ...sender });
+  }
+
+  /** Opens a live read of the same sender. */
+  async openOther(): Promise<Followed> {
+    if (!this.request.isPublic) return await this.sendOther("GET", "/orders/2?offset=now&live=sse");
+    const { headers } = await this.node.prepare("POST", "/v1/proxy", ASKING);
+    const { pathname, search } = new URL(headers.get("location") ?? "");
+    return await this.sendOther("GET", `${pathname}${search}&offset=now&live=sse`);
+  }
+
+  /** Waits for its responses to end, unless they stay open. */
+  async wait(): Promise<void> {
+    const { clock } = this.node.given;
+    const untilMs = clock.monotonicMs() + BRIEF_MS;
+    await clock.run(10);
+    while (this.#open.some(({ isOver }) => !isOver) && clock.monotonicMs() < untilMs) {
+      await clock.run(250);
+    }
+  }
+
+  /** Ends all its responses. */
+  async end(): Promise<void> {
+    this.node.allow({});
+    await this.node.endAnswers();
+    await Promise.all(this.#open.map(({ cancel }) => cancel()));
+  }
+
+  async #follow(sent: Sent, statusIn?: (text: string) => number): Promise<Followed> {
+    const followed: Followed = { text: "", bytes: 0, isOver: false, cancel: async () => {} };
+    this.#open.push(followed);
+    void this.node.begin(sent).then(async ({ status, headers, body }) => {
+      const reader = body?.getReader();
+      Object.assign(followed, { status, headers, cancel: () => reader?.cancel() });
+      for (let piece; (piece = (await reader?.read())?.value) !== undefined;) {
+        followed.text += new TextDecoder().decode(piece);
+        followed.bytes += piece.length;
+      }
+      if (status === 200 && statusIn !== undefined) followed.status = statusIn(followed.text);
+      followed.isOver = true;
+    });
+    await this.wait();
+    return followed;
+  }
+}
+
+/** A response, as far as it has arrived. */
+interface Followed {
+  status?: number;
+  headers?: Headers;
+  text: string;
+  bytes: number;
+  isOver: boolean;
+  cancel: () => Promise<void> | undefined;
+}
+
+/** Calls `check` for each request, and fails with all for which it throws. */
+async function tryAll(
+  node: GuardedNode,
+  check: (trial: Trial) => Promise<void>,
+  requests: readonly RouteRequest[] = routeRequests(),
+): Promise<void> {
+  const failures: string[] = [];
+  for (const request of requests) {
+    const count = ++senders;
+    const name = `tenant-${count}`, address = `10.1.${count >> 8}.${count & 255}`;
+    node.allow({ [name]: TENANT });
+    const sent = { ...await prepared(node, request, bearer(name)), address };
+    const trial = new Trial(node, request, sent, name);
+    await check(trial).catch((error) => failures.push(`${request.name}: ${error.message}`));
+    await trial.end();
+  }
+  assert.deepEqual(failures, []);
+}
+
+let senders = 0;
+
+function assertStatus({ status, text }: Followed, expected: number): void {
+  assert.ok(status === expected, `${status} instead of ${expected}: ${text.slice(0, 200)}`);
+}
+
+/** A long-poll has no status while it waits. */
+function assertServed({ request }: Trial, followed: Followed): void {
+  if (request.status !== undefined) return assertStatus(followed, request.status);
+  const { status = 200, text } = followed;
+  assert.ok(status < 400, `${status}: ${text.slice(0, 200)}`);
+}
+
+const limited = (limits: Limits) => GuardedNode.start({ limits });
+
+let found: Promise<RouteRequest[]> | undefined;
+
+/** The requests whose responses stay open. */
+function openRequests(): Promise<RouteRequest[]> {
+  return found ??= (async () => {
+    await using node = await GuardedNode.start();
+    const open: RouteRequest[] = [];
+    await tryAll(node, async (trial) => {
+      if (!(await trial.send()).isOver) open.push(trial.request);
+    });
+    assert.ok(open.length > 0);
+    return open;
+  })();
+}
+
+Deno.test("every route serves a tenant, and names no other one", async () => {
+  await using node = await GuardedNode.start();
+  const json = { "content-type": "application/json" };
+  const subscribe = (id: string, settings: object) => {
+    const body = JSON.stringify({ type: "pull-wake", wake_stream: "rival/wakes", ...settings });
+    return node.prepare("PUT", `/v1/stream/__ds/subscriptions/${id}`, json, body);
+  };
+  await node.prepare("PUT", "/v1/stream/rival/rival", json, "1");
+  await node.prepare("PUT", "/rival/rival/fold", json, '{"builtin":"latest-by-key"}');
+  await subscribe("rival", { pattern: "rival/*" });
+  await subscribe("rival-empty", { streams: [] });
+  await node.given.clock.run(30_000);
+  await tryAll(node, async (trial) => {
+    const followed = await trial.send();
+    assertServed(trial, followed);
+    assert.doesNotMatch(`${[...followed.headers ?? []]} ${followed.text}`, /rival/);
+  });
+});
+
+/** The only requests that no limit refuses. */
+const FREE = /^GET \/(healthz|readyz)$|\/(ack|release|callback)\b/;
+
+Deno.test("every request counts for the limit of requests, and is refused beyond it", async () => {
+  await using node = await limited({ requests: { amount: 1, periodMs: HOUR_MS } });
+  await tryAll(node, async (trial) => {
+    assertServed(trial, await trial.send());
+    const next = await trial.sendOther("GET", "/");
+    if (FREE.test(trial.request.name)) return assertStatus(next, 401);
+    assertStatus(next, 429);
+    assertStatus(await trial.send(), 429);
+  });
+});
+
+Deno.test("all bodies count for the limit of bytes, with or without a length", async () => {
+  // Each byte has to be paid off for an hour.
+  await using node = await limited({ bytes: { amount: 1, periodMs: HOUR_MS } });
+  const requests = routeRequests().filter(({ name }) => !FREE.test(name));
+  for (const isChunked of [false, true]) {
+    await tryAll(node, async (trial) => {
+      const followed = await trial.send({ isChunked });
+      assertServed(trial, followed);
+      if (trial.request.outlasts) await node.endAnswers("x".repeat(1_000));
+      const { body } = trial.sent;
+      // What carries other requests only counts those.
+      const sent = (trial.request.statusIn ? String(body).split("\n")[1] : body)?.length ?? 0;
+      const isFree = trial.request.status !== undefined || trial.request.statusIn !== undefined;
+      // Events count, but not all that a response has around them.
+      const isLive = followed.headers?.get("content-type")?.startsWith("text/event-stream");
+      const got = isFree ? 0 : isLive ? 2 : followed.bytes;
+      const bytes = sent + got + (trial.request.outlasts ? 1_000 : 0);
+      if (bytes < 2) return;
+      const next = await trial.sendOther("GET", "/");
+      const counted = 1 + Math.round(Number(next.headers?.get("retry-after")) * 1000 / HOUR_MS);
+      assert.ok(counted >= bytes, `${counted} of ${bytes} bytes are counted`);
+      assertStatus(await trial.send(), 429);
+    }, requests.filter(({ body }) => !isChunked || body !== undefined));
+  }
+});
+
+Deno.test("whatever stays open takes a connection until it ends, and nothing else does", async () => {
+  const open = new Set((await openRequests()).map(({ name }) => name));
+  await using node = await limited({ connections: 1 });
+  await tryAll(node, async (trial) => {
+    const other = await trial.openOther();
+    assertStatus(other, 200);
+    const { name, outlasts } = trial.request;
+    if (!open.has(name) && !outlasts) return assertServed(trial, await trial.send());
+    assertStatus(await trial.send(), 429);
+    await other.cancel();
+    const followed = await trial.send();
+    assertServed(trial, followed);
+    assertStatus(await trial.openOther(), 429);
+    await followed.cancel();
+    await node.endAnswers();
+    await node.given.clock.run(node.given.plane.context.settings.longPollTimeoutMs);
+    assertStatus(await trial.openOther(), 200);
+  });
+});
+
+Deno.test("every open response counts for the limit of live readers", async () => {
+  const requests = await openRequests();
+  await using node = await GuardedNode.start({ liveReadersMax: 0 });
+  await tryAll(node, async (trial) => assertStatus(await trial.send(), 503), requests);
+});
+
+Deno.test("every open response ends when its token expires or is removed", async () => {
+  const requests = (await openRequests()).filter(({ isPublic }) => !isPublic);
+  await using node = await GuardedNode.start();
+  const { clock } = node.given;
+  for (const isRemoved of [false, true]) {
+    await tryAll(node, async (trial) => {
+      const endMs = clock.wallMs() + (isRemoved ? HOUR_MS : 1.5 * BRIEF_MS);
+      node.allow({ [trial.tokenName]: { ...TENANT, expires_at: new Date(endMs).toISOString() } });
+      const followed = await trial.send();
+      assert.ok(!followed.isOver, followed.text);
+      if (isRemoved) node.allow({});
+      await trial.wait();
+      assert.ok(
+        followed.isOver,
+        `it outlasts a token that ${isRemoved ? "is gone" : "has expired"}`,
+      );
+    }, requests);
+  }
+});
+
+/** What the node stores for its users, by kind. */
+function storedBy({ given: { groups } }: GuardedNode): Record<string, number> {
+  const stored = { streams: 0, bytes: 0, inputs: 0, modules: 0 };
+  for (const { state } of groups) {
+    stored.modules += state.folds.modules.size;
+    for (const { bytes, rare } of state.streams.values()) {
+      stored.streams++;
+      stored.bytes += bytes;
+      stored.inputs += rare?.inputs?.size ?? 0;
+    }
+  }
+  return stored;
+}
+
+Deno.test("no request stores more for a sender that has no room", async () => {
+  await using node = await limited({ bucketBytes: 1 });
+  // Workers get the events of others, and the node writes to their wake stream.
+  const requests = routeRequests().filter(({ name }) => !/\/(claim|release)$/.test(name));
+  for (const isChunked of [false, true]) {
+    await tryAll(node, async (trial) => {
+      await trial.sendOther("POST", "/v1/proxy", { headers: ASKING });
+      await node.endAnswers();
+      await node.given.clock.run(1_000);
+      const before = storedBy(node);
+      const followed = await trial.send({ isChunked });
+      if (followed.status !== 507) assertServed(trial, followed);
+      else assert.ok(trial.request.row.stores !== "nothing");
+      for (const [kind, count] of Object.entries(storedBy(node))) {
+        assert.ok(count <= (before[kind] ?? 0), `more ${kind} after ${followed.status}`);
+      }
+    }, requests.filter(({ body }) => !isChunked || body !== undefined));
+  }
+});
+
+Deno.test("every route refuses names that no path can have", async () => {
+  await using node = await GuardedNode.start();
+  const names = ["a%00b", "a%2F..%2Fb", "%ED%A0%80", "x".repeat(65_000)];
+  await tryAll(node, async (trial) => {
+    const { pattern, query = "" } = trial.request;
+    for (const name of names) {
+      const paths = Array.from(pattern.matchAll(/\{\w+\}/g), ([part]) =>
+        // The id of a subscription is no part of a stream's path.
+        part === "{id}" && name.includes("..")
+          ? []
+          : `${pathOf(pattern, { [part]: name })}?${query}`).flat();
+      const named = /\b(awareness|stream)=[^&]*/.exec(query);
+      if (named) paths.push(`${pathOf(pattern)}?${query.replace(named[0], `${named[1]}=${name}`)}`);
+      for (const path of paths) {
+        const { status = 200 } = await trial.send({ path });
+        assert.ok(status >= 400 && status < 500, `${status} for ${path.slice(0, 80)}`);
+      }
+    }
+  });
+  const keys = node.given.groups.flatMap(({ state }) => [...state.streams.keys()]);
+  assert.deepEqual(keys.filter((key) => streamKeyOf("", key) !== key), []);
+});
