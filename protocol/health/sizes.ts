@@ -5,7 +5,7 @@
  * @module
  */
 
-import { ctlCommand } from "./commands.ts";
+import { ctlCommand, startCommands } from "./commands.ts";
 import type { GroupState } from "./groups.ts";
 import type { ClusterState, Health } from "./health.ts";
 import { has, inOrder, named, say, some } from "./words.ts";
@@ -26,8 +26,16 @@ export function shortage(cluster: ClusterState, groups: readonly GroupState[]): 
   if (isPlaced(cluster)) {
     const copies = Math.max(...short.map((group) => intendedOf(group, cluster).copies));
     if (copying.length === 0 && running.length < copies) {
-      const help = `They should be on ${copies} nodes: add a node, or ask for fewer replicas.`;
-      return say("too_few_copies", `${but}. ${help}`, needed);
+      const down = cluster.nodes.filter(({ absence }) => absence === "down");
+      const start = down.length === 0 ? "" : `start ${named(down.map(({ id }) => id))}, `;
+      const help =
+        `Each should be on ${copies} nodes: ${start}add a node, or ask for fewer replicas.`;
+      return say(
+        "too_few_copies",
+        `${but}. ${help}`,
+        needed,
+        startCommands(down, cluster.seenFrom),
+      );
     }
     const percent = Math.floor(100 * (1 - short.length / groups.length));
     const who = copying.length === 0 ? "other nodes have" : `${named(copying)} ${has(copying)}`;

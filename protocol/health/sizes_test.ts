@@ -58,6 +58,10 @@ Deno.test("shortage() doesn't advise waiting if there are too few nodes", () => 
   const { code, sentence } = shortage(cluster("table", 4), [group([1, 2, 3, 4], {}, [5, 5])]) ?? {};
   assert.equal(code, "too_few_copies");
   assert.match(sentence ?? "", /should be on 5 nodes: add a node/);
+  const down = { id: 3, host: "third", metrics: undefined, absence: "down" } as const;
+  const nodes = [...cluster("table", 2).nodes, down];
+  const { commands } = shortage({ nodes }, [group([1], { 2: true }, [3, 3])]) ?? {};
+  assert.deepEqual(commands, ["ssh third systemctl restart ursula"]);
 });
 
 Deno.test("shortage() names the command that finishes a replacement, also with an older release", () => {
