@@ -93,7 +93,8 @@ export async function removeNode(context: Context, options: RemoveNodeOptions): 
       const moves = (report.moves ?? []).map(({ reason, groups }) => `; ${groups} ${reason}`);
       const why = `node ${id} still has ${plural(groups, "group")}${moves.join("")}`;
       // Its groups may wait for others, and a large one takes long.
-      return { why, figures: [-groups, -report.moving, ...progressOf(await cluster.view())] };
+      const view = await cluster.view();
+      return { why, figures: [-groups, -report.moving, ...progressOf(view)], atMs: view.atMs };
     });
   }
   await screen.result({ ...report, dry_run: dryRun });
