@@ -1,5 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import { brotliDecompressSync, unzipSync } from "node:zlib";
+import { ownerOf } from "../fair_queue.ts";
 import { type ConnectionOptions, Sockets } from "./connection.ts";
 import { type Destinations, EgressError } from "./destinations.ts";
 import type { WebhookClient, WebhookRequest, WebhookResponse, WebhookResult } from "./mod.ts";
@@ -36,11 +37,12 @@ export class HttpWebhookClient implements WebhookClient {
   async send(webhook: WebhookRequest): Promise<WebhookResult> {
     try {
       const url = this.#options.destinations.parse(webhook.url);
-      if (!await this.#turns.begin(url.host, webhook.signal)) throw aborted();
+      const end = await this.#turns.begin(url.host, ownerOf(webhook.stream ?? ""), webhook.signal);
+      if (end === undefined) throw aborted();
       try {
         return await this.#sendNow(url, webhook);
       } finally {
-        this.#turns.end(url.host);
+        end();
       }
     } catch (reason) {
       if (reason instanceof EgressError) return { failure: reason.kind, detail: reason.message };

@@ -19,6 +19,8 @@ export interface WebhookClient {
 export interface WebhookRequest {
   readonly url: string;
   readonly body: Uint8Array;
+  /** A stream that it is about. Requests that have to wait take turns by its bucket and folders. */
+  readonly stream?: string | undefined;
   /**
    * Returns the headers. Called when the request is sent: it may have waited for others before, and a
    * signature contains the time.

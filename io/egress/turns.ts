@@ -1,10 +1,17 @@
-/** Limits the number of requests at the same time. The others wait in order. */
+import type { Owner } from "../fair_queue.ts";
+import { type Leave, Places } from "../places.ts";
+
+/** What a bucket, and one of its folders, can have of all requests. */
+const BUCKET_PART = 7 / 8, FOLDER_PART = 3 / 4;
+
+/**
+ * Limits the number of requests at the same time. The owners of the others take turns, and none can
+ * fill all places with requests to receivers that don't respond.
+ */
 export class Turns {
-  readonly #most: number;
+  readonly #all: Places;
   readonly #mostPerHost: number;
-  readonly #underWay = new Map<string, number>();
-  readonly #waiting = new Set<{ readonly host: string; readonly start: () => void }>();
-  #count = 0;
+  readonly #hosts = new Map<string, Places>();
 
   /**
    * @param most number of requests in total
@@ -12,51 +19,21 @@ export class Turns {
    * wait for it. Otherwise, a receiver that no longer responds would delay all of them.
    */
   constructor(most: number, mostPerHost: number) {
-    this.#most = most;
+    this.#all = new Places([1, BUCKET_PART, FOLDER_PART].map((part) => Math.ceil(most * part)));
     this.#mostPerHost = mostPerHost;
   }
 
-  /** Waits for a turn. Returns whether there is one; if so, call {@linkcode end} after it. */
-  begin(host: string, signal?: AbortSignal): Promise<boolean> {
-    if (signal?.aborted) return Promise.resolve(false);
-    if (this.#isFree(host)) {
-      this.#add(host, 1);
-      return Promise.resolve(true);
-    }
-    return new Promise((resolve) => {
-      const leave = () => {
-        this.#waiting.delete(entry);
-        resolve(false);
-      };
-      const start = () => {
-        signal?.removeEventListener("abort", leave);
-        resolve(true);
-      };
-      const entry = { host, start };
-      this.#waiting.add(entry);
-      signal?.addEventListener("abort", leave, { once: true });
-    });
-  }
-
-  /** Ends a turn, and starts the next one. */
-  end(host: string): void {
-    this.#add(host, -1);
-    for (const entry of this.#waiting) {
-      if (!this.#isFree(entry.host)) continue;
-      this.#waiting.delete(entry);
-      this.#add(entry.host, 1);
-      return entry.start();
-    }
-  }
-
-  #isFree(host: string): boolean {
-    return this.#count < this.#most && (this.#underWay.get(host) ?? 0) < this.#mostPerHost;
-  }
-
-  #add(host: string, change: 1 | -1): void {
-    this.#count += change;
-    const count = (this.#underWay.get(host) ?? 0) + change;
-    if (count === 0) this.#underWay.delete(host);
-    else this.#underWay.set(host, count);
+  /** Waits for a turn, and returns the function that ends it; undefined if the signal aborts first. */
+  async begin(host: string, owner: Owner, signal?: AbortSignal): Promise<Leave | undefined> {
+    const places = this.#hosts.get(host) ?? new Places([this.#mostPerHost]);
+    this.#hosts.set(host, places);
+    const leaveHost = await places.enter(owner, signal);
+    const leaveAll = leaveHost && await this.#all.enter(owner, signal);
+    const end = (): void => {
+      leaveAll?.();
+      leaveHost?.();
+      if (places.isIdle && this.#hosts.get(host) === places) this.#hosts.delete(host);
+    };
+    return leaveAll === undefined ? void end() : end;
   }
 }

@@ -1,59 +1,76 @@
 import assert from "node:assert/strict";
+import { ownerOf } from "../fair_queue.ts";
 import { Turns } from "./turns.ts";
 
-/** Begins turns of these hosts; `started` has the indexes in order of their start. */
-function begun(turns: Turns, hosts: readonly string[], signal?: AbortSignal) {
-  const started: number[] = [];
-  const all = hosts.map((host, at) =>
-    turns.begin(host, signal).then((hasTurn) => {
-      if (hasTurn) started.push(at);
-      return hasTurn;
-    })
-  );
-  return { started, all };
-}
-
+const ONE = ownerOf("demo/a");
 const settled = () => new Promise((resolve) => setTimeout(resolve, 0));
 
+/**
+ * Begins turns, each for `HOST` or `HOST STREAM`. `started` has the indexes in order of their start.
+ */
+function begun(turns: Turns, requests: readonly string[], signal?: AbortSignal) {
+  const started: number[] = [];
+  const all = requests.map(async (request, at) => {
+    const [host = "", stream] = request.split(" ");
+    const end = await turns.begin(host, stream === undefined ? ONE : ownerOf(stream), signal);
+    if (end !== undefined) started.push(at);
+    return end;
+  });
+  const end = async (at: number) => {
+    (await all[at])?.();
+    await settled();
+  };
+  return { started, all, end };
+}
+
 Deno.test("Turns starts waiting requests in order", async () => {
-  const turns = new Turns(2, 2);
-  const { started, all } = begun(turns, ["a", "b", "c", "a", "b"]);
+  const { started, all, end } = begun(new Turns(2, 2), ["a", "b", "c", "a", "b"]);
   await settled();
   assert.deepEqual(started, [0, 1]);
-  turns.end("b");
-  await settled();
+  await end(1);
   assert.deepEqual(started, [0, 1, 2]);
-  for (const host of ["a", "c", "a"]) {
-    turns.end(host);
-    await settled();
-  }
+  for (const at of [0, 2, 3]) await end(at);
   assert.deepEqual(started, [0, 1, 2, 3, 4]);
   assert.ok((await Promise.all(all)).every(Boolean));
 });
 
 Deno.test("Turns lets others overtake those that wait for a busy host", async () => {
-  const turns = new Turns(3, 1);
-  const { started } = begun(turns, ["slow", "slow", "slow", "b", "c", "d"]);
+  const { started, end } = begun(new Turns(3, 1), ["slow", "slow", "slow", "b", "c", "d"]);
   await settled();
   assert.deepEqual(started, [0, 3, 4]);
-  turns.end("b");
-  await settled();
+  await end(3);
   assert.deepEqual(started, [0, 3, 4, 5]);
-  turns.end("slow");
-  await settled();
+  await end(0);
   assert.deepEqual(started, [0, 3, 4, 5, 1]);
+});
+
+Deno.test("Turns keeps room for others if one user's receivers don't respond", async () => {
+  const turns = new Turns(64, 16);
+  begun(turns, Array.from({ length: 500 }, (_, at) => `host${at % 20} users/kim/${at}`));
+  await settled();
+  const { started } = begun(turns, ["own users/sam/jobs", "own shop/orders"]);
+  await settled();
+  assert.deepEqual(started, [0, 1]);
+});
+
+Deno.test("Turns lets users take turns at a receiver that they share", async () => {
+  const flood = Array.from({ length: 100 }, (_, at) => `app users/kim/${at}`);
+  const { started, end } = begun(new Turns(4, 1), [...flood, "app users/sam/jobs"]);
+  for (let turn = 0; turn < 2; turn++) await end(started.at(-1) ?? 0);
+  assert.ok(started.includes(100), `${started}`);
 });
 
 Deno.test("Turns forgets aborted requests", async () => {
   const turns = new Turns(1, 1);
-  assert.ok(await turns.begin("a"));
+  const end = await turns.begin("a", ONE);
   const stop = new AbortController();
-  const { started, all } = begun(turns, ["b", "c"], stop.signal);
-  const last = turns.begin("d");
+  const { started, all } = begun(turns, ["a", "c"], stop.signal);
+  const last = turns.begin("c", ONE);
+  await settled();
   stop.abort();
-  assert.deepEqual(await Promise.all(all), [false, false]);
-  assert.equal(await turns.begin("e", stop.signal), false);
-  turns.end("a");
+  assert.deepEqual(await Promise.all(all), [undefined, undefined]);
+  assert.equal(await turns.begin("e", ONE, stop.signal), undefined);
+  end?.();
   assert.ok(await last);
   assert.deepEqual(started, []);
 });

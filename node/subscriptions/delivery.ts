@@ -122,6 +122,7 @@ export class Delivery {
     const result = await webhooks.send({
       url: settings.url ?? "",
       body,
+      stream: streams[0]?.key,
       headers: () => ({
         "content-type": "application/json",
         "webhook-signature": ring.webhookSignature(body, clock.wallMs()),

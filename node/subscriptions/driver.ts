@@ -125,7 +125,8 @@ export class SubscriptionDriver {
     const homes = new Map<number, Backlog[]>();
     for (const { home, id, version, since } of group.state.cursorSets.unreported) {
       const backlogs = homes.get(home) ?? [];
-      homes.set(home, [...backlogs, { id, version, since }]);
+      backlogs.push({ id, version, since });
+      homes.set(home, backlogs);
     }
     for (const [home, backlogs] of homes) {
       this.#once(`${group.id}>${home}`, async () => {

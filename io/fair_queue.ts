@@ -1,0 +1,149 @@
+/** Owners that are ahead of their share by less time than this simply take turns. */
+const TOLERANCE_MS = 20;
+/** Parts of a path, with its bucket, that have a share of their own. */
+const FOLDERS_MAX = 3;
+
+/**
+ * Whom work is for, from the largest unit to the smallest. No owner is the beginning of another one.
+ */
+export type Owner = readonly string[];
+
+/**
+ * The owner of a stream's work: its bucket, its folders and its name. A stream doesn't know who has
+ * written it, but rights go by paths, so users can only add streams to their own bucket or folder.
+ */
+export function ownerOf(key: string): Owner {
+  const owner = key.split("/", FOLDERS_MAX + 1);
+  owner[owner.length - 1] = `/${key}`;
+  return owner;
+}
+
+/** Work that has begun. */
+export interface Turn<Item> {
+  readonly item: Item;
+  /** Call this once, with how long the work has taken. */
+  end(ms: number): void;
+}
+
+/** The work of an owner, or of all owners that begin alike. */
+class Branch<Item> {
+  /** In the order of their turns. */
+  readonly children = new Map<string, Branch<Item>>();
+  readonly items = new Set<Item>();
+  waiting = 0;
+  running = 0;
+  /** The time that it has had, on the scale of its parent's `shareMs`. */
+  usedMs = 0;
+  /** The time that each child would have had with equal shares. */
+  shareMs = 0;
+
+  get isIdle(): boolean {
+    return this.waiting === 0 && this.running === 0;
+  }
+}
+
+/**
+ * Work that waits for something shared. Buckets get equal time, and so do the folders of a bucket and
+ * the streams of a folder, however many items each has (hierarchical fair queuing).
+ */
+export class FairQueue<Item> {
+  readonly #root = new Branch<Item>();
+  readonly #runningMax: readonly number[];
+
+  /** @param runningMax most turns at once: of all, of a bucket, and so on. The last is for the rest */
+  constructor(runningMax: readonly number[] = [Infinity]) {
+    this.#runningMax = runningMax;
+  }
+
+  /** Number of items that wait. */
+  get size(): number {
+    return this.#root.waiting;
+  }
+
+  /** Whether nothing waits or runs. */
+  get isIdle(): boolean {
+    return this.#root.isIdle;
+  }
+
+  add(owner: Owner, item: Item): void {
+    const branches = this.#branchesOf(owner);
+    for (const branch of branches) branch.waiting++;
+    branches.at(-1)?.items.add(item);
+  }
+
+  /** Removes an item if it still waits. */
+  delete(owner: Owner, item: Item): void {
+    const branches = this.#branchesOf(owner);
+    if (branches.at(-1)?.items.delete(item)) { for (const branch of branches) branch.waiting--; }
+    this.#settle(owner, branches, 0);
+  }
+
+  /** Begins the next turn; undefined if no item can have one. */
+  take(accepts: (item: Item) => boolean = () => true): Turn<Item> | undefined {
+    const found = this.#find(this.#root, 0, accepts);
+    if (found === undefined) return undefined;
+    const { item, owner } = found;
+    const branches = this.#branchesOf(owner);
+    branches.at(-1)?.items.delete(item);
+    for (const [depth, branch] of branches.entries()) {
+      branch.waiting--;
+      branch.running++;
+      const name = owner[depth], child = branches[depth + 1];
+      if (name === undefined || child === undefined) continue;
+      branch.children.delete(name);
+      branch.children.set(name, child);
+    }
+    const end = (ms: number): void => {
+      for (const branch of branches) branch.running--;
+      this.#settle(owner, branches, ms);
+    };
+    return { item, end };
+  }
+
+  /** The first item of a child that hasn't had more than its share, or else of the one with least. */
+  #find(
+    branch: Branch<Item>,
+    depth: number,
+    accepts: (item: Item) => boolean,
+  ): { item: Item; owner: string[] } | undefined {
+    const runningMax = this.#runningMax[depth] ?? this.#runningMax.at(-1) ?? Infinity;
+    if (branch.waiting === 0 || branch.running >= runningMax) return undefined;
+    for (const item of branch.items) if (accepts(item)) return { item, owner: [] };
+    let best: { item: Item; owner: string[] } | undefined, leastMs = Infinity;
+    for (const [name, child] of branch.children) {
+      const isAhead = child.usedMs > branch.shareMs + TOLERANCE_MS;
+      if (child.isIdle && !isAhead) branch.children.delete(name);
+      const found = child.usedMs < leastMs ? this.#find(child, depth + 1, accepts) : undefined;
+      if (found === undefined) continue;
+      found.owner.unshift(name);
+      if (!isAhead) return found;
+      [best, leastMs] = [found, child.usedMs];
+    }
+    return best;
+  }
+
+  /** Counts time, and forgets owners without work. One that is ahead stays while others have work. */
+  #settle(owner: Owner, branches: readonly Branch<Item>[], ms: number): void {
+    for (const [depth, branch] of branches.entries()) {
+      const name = owner[depth], child = branches[depth + 1];
+      if (name === undefined || child === undefined) return;
+      child.usedMs = Math.max(child.usedMs, branch.shareMs) + ms;
+      branch.shareMs += ms / Math.max(1, branch.children.size);
+      const isAhead = child.usedMs > branch.shareMs + TOLERANCE_MS;
+      if (branch.isIdle) branch.children.clear();
+      else if (child.isIdle && !isAhead) branch.children.delete(name);
+    }
+  }
+
+  /** The root, and a branch for each part of an owner. */
+  #branchesOf(owner: Owner): Branch<Item>[] {
+    let branch = this.#root;
+    const branches = [branch];
+    for (const name of owner) {
+      const child = branch.children.get(name) ?? new Branch<Item>();
+      branch.children.set(name, child);
+      branches.push(branch = child);
+    }
+    return branches;
+  }
+}
