@@ -20,6 +20,8 @@ const TURN_MS = 50;
 const TURN_PER_OPENING = 3;
 /** But never longer than this. */
 const LONG_TURN_MS = 1_000;
+/** A quick order is given up after this time. */
+const QUICK_MS = 250;
 /**
  * How often a message can time out while other threads have the core. Each further try has twice the
  * time, so that the message gets its second of CPU time in the end.
@@ -38,6 +40,8 @@ export interface Surroundings {
   readonly now: () => number;
   /** Milliseconds that this thread was on a core; undefined if the system doesn't say. */
   readonly ranMs: () => number | undefined;
+  /** Throws if this thread has too many objects. */
+  readonly checkHeap?: (() => void) | undefined;
 }
 
 /** Why an attempt has ended early. */
@@ -84,11 +88,33 @@ export function foldSome(
   }
 }
 
+/** Like {@linkcode foldSome}, but returns undefined if anything takes long or fails. */
+export function foldQuickly(
+  state: Uint8Array,
+  messages: readonly Uint8Array[],
+  surroundings: Surroundings,
+): FoldResult | undefined {
+  let result: FoldResult | Stop | undefined, reusable: Reducer | undefined;
+  // The time limit must not interrupt `keep()`.
+  const keep = (_: Uint8Array, reducer: Reducer) => reusable = reducer;
+  try {
+    guarded(() => {
+      result = attempt(state, messages, undefined, { ...surroundings, keep });
+    }, QUICK_MS);
+  } catch {
+    return undefined;
+  }
+  if (result === undefined || "error" in result) return undefined;
+  if (reusable !== undefined) surroundings.keep(result.state, reusable);
+  return result;
+}
+
+/** @param limitMs the time for the last message; undefined if the caller limits the whole attempt */
 function attempt(
   before: Uint8Array,
   messages: readonly Uint8Array[],
-  limitMs: number,
-  { open, keep, now }: Surroundings,
+  limitMs: number | undefined,
+  { open, keep, now, checkHeap }: Surroundings,
 ): FoldResult | Stop {
   let folded = 0, skipped = 0, areFolded = false;
   try {
@@ -97,16 +123,19 @@ function attempt(
     const opened = now();
     const turnMs = Math.min(
       Math.max(TURN_MS, (opened - began) * TURN_PER_OPENING),
-      LONG_TURN_MS,
+      limitMs === undefined ? TURN_MS : LONG_TURN_MS,
     );
     const end = opened + turnMs;
     if (messages.length > 0) {
-      guarded(() => {
+      const foldAll = () => {
         do {
           if (!reducer.fold(messages[folded] as Uint8Array)) skipped++; // folded < messages.length
+          checkHeap?.();
           folded++;
         } while (folded < messages.length && now() < end);
-      }, turnMs + limitMs);
+      };
+      if (limitMs === undefined) foldAll();
+      else guarded(foldAll, turnMs + limitMs);
     }
     areFolded = true;
     const state = reducer.state();

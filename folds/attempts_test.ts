@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { foldSome, type Surroundings } from "./attempts.ts";
+import { foldQuickly, foldSome, type Surroundings } from "./attempts.ts";
 import { STATE_BYTES_MAX } from "./bounds.ts";
 import { OutOfMemory } from "./module_reducer.ts";
 import { FoldError, type Reducer, UnreadableMessage } from "./reducer.ts";
@@ -172,4 +172,20 @@ Deno.test("foldSome() keeps reducers that are reusable", () => {
     keep: (state) => kept.push(new TextDecoder().decode(state)),
   });
   assert.deepEqual(kept, ["a"]);
+});
+
+Deno.test("foldQuickly() gives up on whatever is slow or fails, also on reading the state", () => {
+  const forever = (): never => {
+    for (;;);
+  };
+  const quickly = (open: Surroundings["open"]) =>
+    foldQuickly(new Uint8Array(), [Uint8Array.of(97)], {
+      open,
+      keep: () => assert.fail("it keeps a reducer"),
+      now: () => 0,
+      ranMs: () => undefined,
+    });
+  assert.equal(quickly(forever), undefined);
+  assert.equal(quickly((state) => new Letters(state, { a: forever })), undefined);
+  assert.equal(quickly((state) => new Letters(state, { a: throws(new Error()) })), undefined);
 });

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { Worker } from "node:worker_threads";
+import * as Y from "yjs";
 import { SystemClock } from "../io/clock.ts";
 import {
   type Bytes,
@@ -7,8 +8,11 @@ import {
   type ModuleParts,
   moduleWith,
   number,
+  RETURN_MESSAGE,
 } from "../tests/folds/modules.ts";
+import { framed } from "../tests/http/documents.ts";
 import { FoldExecutor, type FoldExecutorOptions } from "./executor.ts";
+import { foldMemoryOf } from "./memory.ts";
 import { ModuleRefusal } from "./module_reader.ts";
 import type { Fold, FoldModule, FoldResult } from "./types.ts";
 
@@ -22,10 +26,10 @@ function readable({ state, failure, ...rest }: FoldResult) {
 
 async function withFolder(
   test: (executor: FoldExecutor) => Promise<void>,
-  spawn?: FoldExecutorOptions["spawn"],
+  options: Omit<FoldExecutorOptions, "clock"> = {},
 ): Promise<void> {
   const clock = new SystemClock();
-  const executor = new FoldExecutor(spawn === undefined ? { clock } : { clock, spawn });
+  const executor = new FoldExecutor({ clock, ...options });
   try {
     await test(executor);
   } finally {
@@ -198,6 +202,88 @@ Deno.test("FoldExecutor lets short folds overtake a long one", async () => {
   });
 });
 
+/** A worker that never ends the turn of the message `x`, unless it may give up. */
+const ENDLESS = `
+  const { parentPort } = require("node:worker_threads");
+  parentPort.on("message", ({ messages, isQuick }) => {
+    const state = new Uint8Array(messages), result = { state, folded: 1, skipped: 0 };
+    if (!state.includes(0x78)) parentPort.postMessage({ type: "folded", result });
+    else if (isQuick) parentPort.postMessage({ type: "given_up" });
+  });
+  parentPort.postMessage({ type: "ready" });
+`;
+
+Deno.test("FoldExecutor folds for others during a long turn, and ends work with its stream", async () => {
+  await withFolder(async (executor) => {
+    let isDeleted = false;
+    const slow = Array.from({ length: 20 }, (_, at) =>
+      executor.fold({
+        fold: "yjs",
+        state: EMPTY,
+        messages: [bytes("x")],
+        key: `users/kim/${at}`,
+        isAbandoned: () => isDeleted,
+      }));
+    assert.equal((await foldTexts(executor, "yjs", ["a"])).state, "a");
+    isDeleted = true;
+    for (const result of await Promise.all(slow)) {
+      assert.deepEqual(result, { state: EMPTY, folded: 0, skipped: 0 });
+    }
+  }, { spawn: () => new Worker(ENDLESS, { eval: true }) });
+});
+
+Deno.test("FoldExecutor returns what it has when the time is up", async () => {
+  await withFolder(async (executor) => {
+    const messages = Array.from({ length: 20_000 }, () => bytes("{}"));
+    const request = { fold: "json-merge-patch", state: EMPTY, messages } as const;
+    const { folded, failure } = await executor.fold({ ...request, isTimeUp: () => true });
+    assert.ok(folded > 0 && folded < messages.length && failure === undefined);
+  });
+});
+
+/** The heap has 20 MiB, and a module 10 MiB. */
+const SMALL = { memoryBytes: 32 << 20 };
+
+Deno.test("FoldExecutor fails a fold that doesn't fit into its memory, and no other", async () => {
+  const rows = (client: number, length: number) => {
+    const doc = new Y.Doc();
+    doc.clientID = client;
+    doc.getArray("rows").push(Array.from({ length }, () => new Y.Map()));
+    return Y.encodeStateAsUpdate(doc);
+  };
+  const first = rows(1, 3);
+  const messages = [framed(first), framed(rows(2, 80_000))];
+  await withFolder(async (executor) => {
+    const { state, folded, failure } = await executor.fold({ fold: "yjs", state: EMPTY, messages });
+    assert.deepEqual([state, folded, failure?.reason], [first, 1, "out_of_memory"]);
+    assert.match(failure?.detail ?? "", /more than the 32 MiB/);
+    const patches = [`{"a":1}`, `{"b":"${"x".repeat(8 << 20)}"}`];
+    assert.deepEqual(await foldTexts(executor, "json-merge-patch", patches), {
+      state: `{"a":1}`,
+      folded: 1,
+      skipped: 0,
+      failure: "out_of_memory",
+    });
+  }, SMALL);
+});
+
+Deno.test("FoldExecutor never lets a module notice that it has less memory", async () => {
+  // Asks for as many times 256 KiB as the message has bytes, and ignores whether it gets them.
+  const fold = [0x20, 3, 0x41, 4, 0x6c, 0x40, 0, 0x1a, RETURN_MESSAGE];
+  await withFolder(async (executor) => {
+    const module = await moduleOf(executor, { fold });
+    const fitting = Array(20).fill("a".repeat(16));
+    assert.deepEqual(await foldTexts(executor, module, [...fitting, "b".repeat(60), "c"]), {
+      state: fitting[0],
+      folded: 20,
+      skipped: 0,
+      failure: "out_of_memory",
+    });
+    const large = moduleWith({ memory: [0, ...number(1_000)] });
+    await assert.rejects(executor.check(large), /more than the 10 MiB that this node has/);
+  }, SMALL);
+});
+
 /** A worker that ends when it gets the message `x`, and otherwise returns the last message. */
 const FRAGILE = `
   const { parentPort } = require("node:worker_threads");
@@ -212,8 +298,9 @@ const FRAGILE = `
 
 Deno.test("FoldExecutor replaces a worker that crashes, and names the message", async () => {
   let workers = 0;
-  const spawn = () => {
-    workers++;
+  const spawn = (heapBytes: number) => {
+    // On a busy machine, the second worker can start, too.
+    if (heapBytes > foldMemoryOf(Infinity).quickHeapBytes) workers++;
     return new Worker(FRAGILE, { eval: true });
   };
   await withFolder(async (executor) => {
@@ -224,7 +311,7 @@ Deno.test("FoldExecutor replaces a worker that crashes, and names the message", 
     assert.deepEqual(harmful, { state: "b", folded: 2, skipped: 0, failure: "crashed" });
     assert.equal(other.state, "d");
     assert.equal(workers, 3);
-  }, spawn);
+  }, { spawn });
 });
 
 /** A worker that starts, and never answers. */
@@ -242,6 +329,10 @@ class HandClock {
     const timer = { cancel: () => void this.#timers.delete(timer) };
     this.#timers.set(timer, { delayMs, callback });
     return timer;
+  }
+
+  monotonicMs(): number {
+    return 0;
   }
 
   get count(): number {
@@ -294,7 +385,7 @@ Deno.test("FoldExecutor blames no fold if the worker can't start", async () => {
         return true;
       });
     }
-  }, spawn);
+  }, { spawn });
 });
 
 Deno.test("FoldExecutor.close() ends all calls", async () => {

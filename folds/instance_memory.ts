@@ -1,21 +1,21 @@
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 
-/** Old instances can have this much memory together until it is freed. */
-const GARBAGE_BYTES = 128 * 1024 * 1024;
-
 /**
  * Frees the memory of old instances in time. V8 waits until there is a lot of other garbage, and a
  * module can fill 128 MiB with each message.
  */
 export class InstanceMemory {
+  /** Old instances can have this much memory together until it is freed. */
+  readonly garbageBytes: number;
   readonly #collect: () => void;
   /** Bytes of the current instance. */
   #used = 0;
   /** Bytes of old ones. */
   #garbage = 0;
 
-  constructor(collect = collector()) {
+  constructor(garbageBytes: number, collect = collector()) {
+    this.garbageBytes = garbageBytes;
     this.#collect = collect;
   }
 
@@ -28,14 +28,14 @@ export class InstanceMemory {
   replace(): void {
     this.#garbage += this.#used;
     this.#used = 0;
-    if (this.#garbage < GARBAGE_BYTES) return;
+    if (this.#garbage < this.garbageBytes) return;
     this.#garbage = 0;
     this.#collect();
   }
 }
 
 /** V8's garbage collection. Only new contexts have the function, and only with this flag. */
-function collector(): () => void {
+export function collector(): () => void {
   setFlagsFromString("--expose-gc");
   const collect = runInNewContext("gc") as () => void;
   setFlagsFromString("--no-expose-gc");

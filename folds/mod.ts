@@ -11,6 +11,7 @@
  *
  * Modules are not trusted. `module.ts` only accepts what can't harm the process, and limits their
  * memory; `guard.ts` stops endless loops. If the worker crashes anyway, another one takes its place.
+ * `memory.ts` says how much memory the workers, modules and states can have.
  *
  * This folder knows nothing of streams.
  *
@@ -19,6 +20,7 @@
 
 export * from "./bounds.ts";
 export { FoldExecutor, type FoldExecutorOptions } from "./executor.ts";
+export { foldMemoryOf, hasMoreMemory } from "./memory.ts";
 export { ModuleRefusal } from "./module_reader.ts";
 export * from "./types.ts";
 export { checkMessage as checkYjsMessage } from "./builtin/yjs_updates.ts";

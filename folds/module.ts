@@ -34,6 +34,9 @@ const EXPORT = 7, START = 8, ELEMENT = 9, CODE = 10, DATA = 11, DATA_COUNT = 12;
 const FUNCTION_KIND = 0, MEMORY_KIND = 2;
 const I32 = 0x7f, I64 = 0x7e;
 
+/** `f32.convert_i32_s` and `i32.trunc_f32_u`: they keep a number of pages, and trap for -1. */
+const TRAP_IF_NEGATIVE = Uint8Array.of(0xb2, 0xa9);
+
 /** A function that the server calls, with the types of its parameters and results. */
 interface Signature {
   readonly name: string;
@@ -72,6 +75,9 @@ interface Contents {
   memories: number;
   bodies: number;
   work: number;
+  readonly pagesMax: number;
+  /** Whether the module could have more memory on a larger node. */
+  isLowered: boolean;
 }
 
 /**
@@ -90,6 +96,26 @@ export function checkModule(bytes: Uint8Array): FoldModule {
   return { digest: createHash("sha256").update(bytes).digest("hex"), bytes: bounded };
 }
 
+/**
+ * Gives a module that has been checked less memory, for a small node. It traps if it wants more:
+ * if `memory.grow` only failed, the module could go on, and get another state than on other nodes.
+ *
+ * @returns undefined if it already begins with more
+ */
+export function withLessMemory(bytes: Uint8Array, pages: number): Uint8Array | undefined {
+  try {
+    return pages < MEMORY_PAGES_MAX ? bound(bytes, pages) : bytes;
+  } catch (error) {
+    if (error instanceof ModuleRefusal) return undefined;
+    throw error;
+  }
+}
+
+/** Whether the message of a trap is that of {@linkcode withLessMemory}. V8 has no codes for traps. */
+export function wantedMoreMemory(trap: string): boolean {
+  return trap.includes("float unrepresentable");
+}
+
 /** Why a module is invalid. */
 function faultOf(bytes: Uint8Array<ArrayBuffer>): string {
   try {
@@ -101,7 +127,7 @@ function faultOf(bytes: Uint8Array<ArrayBuffer>): string {
 }
 
 /** Reads the sections, and writes those that the server needs. */
-function bound(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
+function bound(bytes: Uint8Array, pagesMax = MEMORY_PAGES_MAX): Uint8Array<ArrayBuffer> {
   if (HEADER.some((byte, at) => bytes[at] !== byte)) {
     throw new ModuleRefusal("not a WebAssembly module of version 1");
   }
@@ -113,6 +139,8 @@ function bound(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
     memories: 0,
     bodies: 0,
     work: 0,
+    pagesMax,
+    isLowered: false,
   };
   const output: Uint8Array[] = [Uint8Array.from(HEADER)];
   while (!reader.isAtEnd) {
@@ -135,7 +163,7 @@ function readSection(
   id: number,
   section: ModuleReader,
   contents: Contents,
-): readonly number[] | undefined {
+): ArrayLike<number> | undefined {
   switch (id) {
     case TYPE:
       return readTypes(section, contents);
@@ -237,7 +265,11 @@ function boundMemory(section: ModuleReader, contents: Contents): readonly number
   if (contents.memories !== 1) {
     throw new ModuleRefusal(`it has ${contents.memories} memories instead of 1`);
   }
-  return [1, ...boundLimits(section, MEMORY_PAGES_MAX, "memory")];
+  const { bytes, at, end } = section;
+  const own = boundLimits(new ModuleReader(bytes, at, end), MEMORY_PAGES_MAX, "memory");
+  const limits = boundLimits(section, contents.pagesMax, "memory");
+  contents.isLowered = limits.join() !== own.join();
+  return [1, ...limits];
 }
 
 /** Keeps only what the server uses: V8 creates an object for each export of each instance. */
@@ -303,14 +335,24 @@ function readData(section: ModuleReader): void {
   section.part();
 }
 
-function readCode(section: ModuleReader, contents: Contents): undefined {
-  const { functions, types } = contents;
+function readCode(section: ModuleReader, contents: Contents): Uint8Array | undefined {
+  const { functions, types, isLowered } = contents;
+  const bodies: Uint8Array[] = [];
   each(section, () => {
     const type = functions[contents.bodies++];
     if (type === undefined) throw new ModuleRefusal("malformed: it has more bodies than functions");
-    contents.work += readBody(section.part(), type, { functions, types });
+    const body = section.part(), parts: Uint8Array[] = [];
+    let copied = body.at;
+    const onGrow = (at: number): void => {
+      if (isLowered) parts.push(body.bytes.subarray(copied, copied = at), TRAP_IF_NEGATIVE);
+    };
+    contents.work += readBody(body, type, { functions, types, onGrow });
     if (contents.work > WORK_MAX) throw tooComplex();
+    if (!isLowered) return;
+    const code = joined([...parts, body.bytes.subarray(copied, body.end)]);
+    bodies.push(Uint8Array.from(unsigned(code.length)), code);
   });
+  return isLowered ? joined([Uint8Array.from(unsigned(bodies.length / 2)), ...bodies]) : undefined;
 }
 
 /** Writes an unsigned number. */

@@ -21,6 +21,8 @@ export interface CodeContext {
   readonly types: readonly FunctionType[];
   /** Type of each function, by index. */
   readonly functions: readonly FunctionType[];
+  /** Gets the position after each `memory.grow`. */
+  readonly onGrow?: (at: number) => void;
 }
 
 /** Most local variables and operands of a function. Compilers use a few hundred. */
@@ -222,6 +224,7 @@ export function readBody(reader: ModuleReader, type: FunctionType, context: Code
         break;
       default:
         readPlain(reader, code);
+        if (code === 0x40) context.onGrow?.(reader.at);
         height += CHANGES[code] as number; // a byte
     }
     // After a jump, instructions can take operands that nobody has put there.

@@ -1,6 +1,6 @@
 import { MESSAGE_MS, STATE_BYTES_MAX } from "./bounds.ts";
 import { guarded } from "./guard.ts";
-import { InstanceMemory } from "./instance_memory.ts";
+import type { InstanceMemory } from "./instance_memory.ts";
 import { FoldError, type Reducer } from "./reducer.ts";
 
 /** What a module exports; see `module.ts`. */
@@ -19,7 +19,6 @@ interface Exports {
 /** If an instance has got more memory than this, the next message gets a new one: nobody frees memory. */
 const MEMORY_BYTES = 32 * 1024 * 1024;
 
-const instanceMemory = new InstanceMemory();
 const NOTHING = new Uint8Array();
 
 const DEFAULT_CONTENT_TYPE = "application/octet-stream";
@@ -37,6 +36,7 @@ export class OutOfMemory extends Error {
 export class ModuleReducer implements Reducer {
   readonly isReusable = false;
   readonly #module: WebAssembly.Module;
+  readonly #instances: InstanceMemory;
   #instance: Exports | undefined;
   /** All memory of the instance; empty after it has grown. */
   #memory: Uint8Array = NOTHING;
@@ -44,14 +44,15 @@ export class ModuleReducer implements Reducer {
   #buffer: Uint8Array = new Uint8Array();
   #state: Uint8Array;
 
-  constructor(module: WebAssembly.Module, state: Uint8Array) {
+  constructor(module: WebAssembly.Module, instances: InstanceMemory, state: Uint8Array) {
     this.#module = module;
+    this.#instances = instances;
     this.#state = state;
   }
 
   fold(message: Uint8Array): boolean {
     if (this.#instance === undefined) {
-      this.#instance = instantiate(this.#module);
+      this.#instance = instantiate(this.#module, this.#instances);
       this.#memory = NOTHING;
     }
     const { memory, alloc, fold } = this.#instance;
@@ -61,11 +62,12 @@ export class ModuleReducer implements Reducer {
       const messageAt = this.#place(message, memory, alloc);
       this.#copyState(fold(stateAt, this.#state.length, messageAt, message.length), memory);
     } catch (error) {
-      instanceMemory.use(memory.buffer.byteLength);
+      this.#instances.use(memory.buffer.byteLength);
       throw error;
     }
     const after = this.#bytesOf(memory).length;
-    if (after > before && after > MEMORY_BYTES) this.#instance = undefined;
+    const isLarge = after > Math.min(MEMORY_BYTES, this.#instances.garbageBytes);
+    if (after > before && isLarge) this.#instance = undefined;
     return true;
   }
 
@@ -100,7 +102,7 @@ export class ModuleReducer implements Reducer {
   #bytesOf(memory: WebAssembly.Memory): Uint8Array {
     if (this.#memory.length === 0) {
       this.#memory = new Uint8Array(memory.buffer);
-      instanceMemory.use(this.#memory.length);
+      this.#instances.use(this.#memory.length);
     }
     return this.#memory;
   }
@@ -115,10 +117,11 @@ export class ModuleReducer implements Reducer {
  *
  * @throws FoldError or an error of WebAssembly if the module can't tell
  */
-export function contentTypeOf(module: WebAssembly.Module): string {
+export function contentTypeOf(module: WebAssembly.Module, instances: InstanceMemory): string {
   let type = DEFAULT_CONTENT_TYPE;
   guarded(() => {
-    const { memory, content_type } = instantiate(module);
+    const { memory, content_type } = instantiate(module, instances);
+    instances.use(memory.buffer.byteLength);
     if (content_type === undefined) return;
     const { address, length } = split(content_type());
     checkResult(address, length, memory.buffer.byteLength);
@@ -129,8 +132,8 @@ export function contentTypeOf(module: WebAssembly.Module): string {
   throw new FoldError("invalid_result", "content_type() doesn't return a media type");
 }
 
-function instantiate(module: WebAssembly.Module): Exports {
-  instanceMemory.replace();
+function instantiate(module: WebAssembly.Module, instances: InstanceMemory): Exports {
+  instances.replace();
   try {
     // checkModule() has checked that it exports these.
     return new WebAssembly.Instance(module).exports as unknown as Exports;

@@ -1,76 +1,116 @@
 import { Recent } from "../io/recent.ts";
-import { foldSome, type Surroundings } from "./attempts.ts";
+import { foldQuickly, foldSome, type Surroundings } from "./attempts.ts";
+import { MEMORY_PAGES_MAX } from "./bounds.ts";
 import { Builtins } from "./builtin/mod.ts";
-import { checkModule } from "./module.ts";
+import { InstanceMemory } from "./instance_memory.ts";
+import { type WorkerMemory, workerMemoryOf } from "./memory.ts";
+import { checkModule, wantedMoreMemory, withLessMemory } from "./module.ts";
 import { ModuleRefusal } from "./module_reader.ts";
 import { contentTypeOf, ModuleReducer, OutOfMemory } from "./module_reducer.ts";
 import type { Order, WorkerReply } from "./orders.ts";
+import type { FoldResult } from "./types.ts";
 
-/** Most bytes of modules that stay compiled. */
-const MODULES_BYTES_MAX = 16 * 1024 * 1024;
+/** The executor adds how much memory there was. */
+const OUT_OF_MEMORY = { reason: "out_of_memory", detail: "" } as const;
+
+/** The reply to an order that can't be carried out now. */
+export function failed(error: unknown): WorkerReply {
+  return { type: "failed", reason: error instanceof Error ? error.message : String(error) };
+}
+
+type Thread = Omit<Surroundings, "open" | "keep">;
 
 /** Carries out the orders of a `FoldExecutor` in this thread, which can block it for seconds. */
 export class OrderDesk {
-  readonly #builtins = new Builtins();
-  readonly #modules = new Recent<WebAssembly.Module>(MODULES_BYTES_MAX);
-  readonly #time: Pick<Surroundings, "now" | "ranMs">;
+  readonly #builtins: Builtins;
+  readonly #modules: Recent<WebAssembly.Module>;
+  readonly #instances: InstanceMemory;
+  /** Most pages of a module's memory. */
+  readonly #pages: number;
+  readonly #thread: Thread;
 
-  constructor(time: Pick<Surroundings, "now" | "ranMs">) {
-    this.#time = time;
+  constructor(thread: Thread, memory: WorkerMemory = workerMemoryOf()) {
+    this.#thread = thread;
+    this.#builtins = new Builtins(memory.keptBytes);
+    this.#modules = new Recent(memory.modulesBytes);
+    this.#instances = new InstanceMemory(memory.garbageBytes);
+    this.#pages = memory.pages;
   }
 
-  /** Carries out one order. Never rejects. */
-  reply(order: Order): Promise<WorkerReply> {
-    return this.#obey(order).catch((error): WorkerReply => ({
-      type: "failed",
-      reason: error instanceof Error ? error.message : String(error),
-    }));
+  /** Loads what an order needs. */
+  async prepare(order: Order): Promise<void> {
+    if (order.type !== "fold" || typeof order.fold !== "string") return;
+    await this.#builtins.load(order.fold);
   }
 
-  async #obey(order: Order): Promise<WorkerReply> {
-    if (order.type === "check") return check(new Uint8Array(order.bytes));
-    const { fold } = order;
+  /** Carries out an order that has been prepared. Never throws. */
+  reply(order: Order): WorkerReply {
+    try {
+      return this.#obey(order);
+    } catch (error) {
+      return failed(error);
+    }
+  }
+
+  #obey(order: Order): WorkerReply {
+    if (order.type === "check") return this.#check(new Uint8Array(order.bytes));
+    const { fold, isQuick } = order;
     const state = new Uint8Array(order.state);
     const ends = new Uint32Array(order.ends);
     const all = new Uint8Array(order.messages);
     const messages = Array.from(ends, (end, at) => all.subarray(ends[at - 1] ?? 0, end));
+    const run = (reducers: Pick<Surroundings, "open" | "keep">) =>
+      (isQuick ? foldQuickly : foldSome)(state, messages, { ...reducers, ...this.#thread });
+    const replyOf = (result: FoldResult | undefined): WorkerReply =>
+      result === undefined || (isQuick && result.failure !== undefined)
+        ? { type: "given_up" }
+        : { type: "folded", result };
     if (typeof fold === "string") {
-      await this.#builtins.load(fold);
-      const result = foldSome(state, messages, {
+      return replyOf(run({
         open: (from) => this.#builtins.open(fold, from),
         keep: (to, reducer) => this.#builtins.keep(fold, to, reducer),
-        ...this.#time,
-      });
-      return { type: "folded", result };
+      }));
     }
-    const module = this.#modules.get(fold.digest) ?? this.#compile(fold);
-    if (module === undefined) return { type: "forgotten" };
-    const open = (from: Uint8Array) => new ModuleReducer(module, from);
-    const result = foldSome(state, messages, { open, keep: () => {}, ...this.#time });
-    return { type: "folded", result };
+    let module = this.#modules.get(fold.digest);
+    if (module === undefined) {
+      if (fold.bytes === undefined) return { type: "forgotten" };
+      module = this.#compile(new Uint8Array(fold.bytes));
+      if (!module) return replyOf({ state, folded: 0, skipped: 0, failure: OUT_OF_MEMORY });
+      this.#modules.set(fold.digest, module, fold.bytes.byteLength);
+    }
+    const open = (from: Uint8Array) => new ModuleReducer(module, this.#instances, from);
+    const result = run({ open, keep: () => {} });
+    const isFull = result?.failure?.reason === "trapped" && this.#isFull(result.failure.detail);
+    return replyOf(isFull ? { ...result, failure: OUT_OF_MEMORY } : result);
   }
 
-  #compile(
-    { digest, bytes }: { readonly digest: string; readonly bytes?: ArrayBuffer },
-  ): WebAssembly.Module | undefined {
-    if (bytes === undefined) return;
-    const module = new WebAssembly.Module(bytes);
-    this.#modules.set(digest, module, bytes.byteLength);
-    return module;
+  /** Returns undefined if the module begins with more memory than this worker has for it. */
+  #compile(bytes: Uint8Array): WebAssembly.Module | undefined {
+    const bounded = withLessMemory(bytes, this.#pages);
+    return bounded && new WebAssembly.Module(bounded as Uint8Array<ArrayBuffer>);
   }
-}
 
-function check(bytes: Uint8Array): WorkerReply {
-  try {
-    const module = checkModule(bytes);
-    const compiled = new WebAssembly.Module(module.bytes as Uint8Array<ArrayBuffer>);
-    return { type: "checked", module: { module, contentType: contentTypeOf(compiled) } };
-  } catch (error) {
-    if (error instanceof OutOfMemory) throw error;
-    const reason = error instanceof Error ? error.message : String(error);
-    return {
+  /** Whether a module has trapped for lack of memory that a larger node would have given it. */
+  #isFull(trap: string): boolean {
+    return this.#pages < MEMORY_PAGES_MAX && wantedMoreMemory(trap);
+  }
+
+  #check(bytes: Uint8Array): WorkerReply {
+    const tooLarge: WorkerReply = {
       type: "refused",
-      reason: error instanceof ModuleRefusal ? reason : `it fails: ${reason}`,
+      reason: `it needs more than the ${this.#pages >> 4} MiB that this node has for a module`,
     };
+    try {
+      const module = checkModule(bytes);
+      const compiled = this.#compile(module.bytes);
+      if (compiled === undefined) return tooLarge;
+      const contentType = contentTypeOf(compiled, this.#instances);
+      return { type: "checked", module: { module, contentType } };
+    } catch (error) {
+      if (error instanceof OutOfMemory) throw error;
+      const reason = error instanceof Error ? error.message : String(error);
+      if (error instanceof ModuleRefusal) return { type: "refused", reason };
+      return this.#isFull(reason) ? tooLarge : { type: "refused", reason: `it fails: ${reason}` };
+    }
   }
 }

@@ -8,6 +8,8 @@ import type { BuiltinFold, CheckedModule, FoldResult } from "./types.ts";
 export type Order =
   | {
     readonly type: "fold";
+    /** Whether to give up if it takes long or fails. */
+    readonly isQuick: boolean;
     /** The bytes of a module are left out if the worker has got them before. */
     readonly fold: BuiltinFold | { readonly digest: string; readonly bytes?: ArrayBuffer };
     readonly state: ArrayBuffer;
@@ -24,6 +26,8 @@ export type WorkerReply =
   | { readonly type: "ready" }
   /** Some of the messages have been folded, at least one unless there is a failure. */
   | { readonly type: "folded"; readonly result: FoldResult }
+  /** It has given up a quick order. */
+  | { readonly type: "given_up" }
   /** The worker no longer has the module. */
   | { readonly type: "forgotten" }
   | { readonly type: "checked"; readonly module: CheckedModule }

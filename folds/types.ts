@@ -36,6 +36,12 @@ export interface FoldRequest {
   /** The state before the first message; empty at the beginning of a stream. */
   readonly state: Uint8Array;
   readonly messages: readonly Uint8Array[];
+  /** The stream whose turns this takes. */
+  readonly key?: string;
+  /** Whether to return the messages that are folded so far. Asked after each turn. */
+  readonly isTimeUp?: () => boolean;
+  /** Whether nobody needs the result any more. This also ends a turn that has begun. */
+  readonly isAbandoned?: () => boolean;
 }
 
 /** What came of a {@linkcode FoldRequest}. */
@@ -63,6 +69,7 @@ export interface FoldFailure {
  * - `invalid_result`: the module returned something outside of its memory
  * - `too_large`: the state has more than 16 MiB
  * - `invalid_state`: the state isn't one of this fold
+ * - `out_of_memory`: it needs more memory than the node has for folds
  * - `crashed`: the worker ended or didn't respond
  */
 export type FoldFailureReason =
@@ -71,4 +78,5 @@ export type FoldFailureReason =
   | "invalid_result"
   | "too_large"
   | "invalid_state"
+  | "out_of_memory"
   | "crashed";

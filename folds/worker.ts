@@ -4,12 +4,20 @@
  * @module
  */
 
-import { parentPort } from "node:worker_threads";
+import { setImmediate } from "node:timers";
+import { parentPort, workerData } from "node:worker_threads";
 import { threadCoreTime } from "../io/machine.ts";
-import { OrderDesk } from "./order_desk.ts";
+import { heapCheck } from "./heap_check.ts";
+import { workerMemoryOf } from "./memory.ts";
+import { failed, OrderDesk } from "./order_desk.ts";
 import type { Order, WorkerReply } from "./orders.ts";
 
-const desk = new OrderDesk({ now: () => performance.now(), ranMs: () => threadCoreTime()?.ranMs });
+const heapBytes: number = workerData;
+const desk = new OrderDesk({
+  now: () => performance.now(),
+  ranMs: () => threadCoreTime()?.ranMs,
+  checkHeap: heapCheck(heapBytes),
+}, workerMemoryOf(heapBytes));
 
 /** Moves the state instead of copying it, unless `Builtins` keeps it. */
 function movable(order: Order, reply: WorkerReply): ArrayBuffer[] {
@@ -20,6 +28,11 @@ function movable(order: Order, reply: WorkerReply): ArrayBuffer[] {
 if (parentPort === null) throw new Error("this program is a worker");
 const port = parentPort;
 port.on("message", (order: Order) => {
-  desk.reply(order).then((reply) => port.postMessage(reply, movable(order, reply)));
+  const obey = () => {
+    const reply = desk.reply(order);
+    port.postMessage(reply, movable(order, reply));
+  };
+  // If the heap fills up in a listener or after a promise, Deno doesn't report it, and the worker hangs.
+  desk.prepare(order).then(() => setImmediate(obey), (error) => port.postMessage(failed(error)));
 });
 port.postMessage({ type: "ready" } satisfies WorkerReply);

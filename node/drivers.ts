@@ -28,6 +28,8 @@ export interface DriversOptions {
   };
   readonly forks: Forks;
   readonly executor: Pick<FoldExecutor, "fold">;
+  /** The shard's memory for folds, in bytes. */
+  readonly foldBytesMax?: number | undefined;
   readonly open: Pick<OpenShard, "shard" | "tier">;
   readonly routing: Pick<ShardRouting, "local" | "cluster">;
   readonly io: {
@@ -50,7 +52,9 @@ export class Drivers {
   readonly #sweep: Sweep;
   readonly #retention: RetentionDriver;
 
-  constructor({ features, forks, executor, open, routing, io, log }: DriversOptions) {
+  constructor(options: DriversOptions) {
+    const { features, forks, executor, foldBytesMax: memoryBytes, open, routing, io, log } =
+      options;
     const { streams, buckets, folds, subscriptions, keys, webhooks } = features;
     const { shard, tier } = open;
     const { local, cluster } = routing;
@@ -69,7 +73,7 @@ export class Drivers {
       otherLife: this.otherLife,
       log,
     });
-    this.folds = new FoldDriver({ shard, access: local, executor, tier, clock, log });
+    this.folds = new FoldDriver({ shard, access: local, executor, memoryBytes, tier, clock, log });
     this.#sweep = new Sweep({
       access: local,
       clock,

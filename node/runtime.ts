@@ -164,13 +164,23 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
     this.webhooks = io.webhooks ?? NO_WEBHOOKS;
     this.keys = new KeyStore(access, clock, random);
     this.subscriptions = new Subscriptions(access, clock, random, streams);
-    this.#foldExecutor = io.foldExecutor ?? new FoldExecutor(io);
+    const { foldBytesMax } = setup;
+    this.#foldExecutor = io.foldExecutor ?? new FoldExecutor({ clock, memoryBytes: foldBytesMax });
     const hasOlderNodes = (): boolean => hasPeerBefore(peers, SINCE.spareStates);
     this.folds = new Folds(access, clock, streams, this.#foldExecutor, hasOlderNodes);
 
     // What runs without a request.
     const executor = this.#foldExecutor;
-    this.#drivers = new Drivers({ features: this, forks, executor, open, routing, io, log });
+    this.#drivers = new Drivers({
+      features: this,
+      forks,
+      executor,
+      foldBytesMax,
+      open,
+      routing,
+      io,
+      log,
+    });
     this.#largestBuckets = new LargestBuckets(clock);
     this.#refusals = new RecentRefusals(clock, () => this.#facts(), log);
     connections.setReceiver(this);

@@ -51,7 +51,7 @@ async function idle(): Promise<Sample> {
     return heapUsed + arrayBuffers;
   };
   const group = new GroupState({ group: 0, formation: "f" });
-  const known = new KnownStates();
+  const known = new KnownStates(64 << 20);
   const apply = (command: Command) => group.apply(command, group.index + 1, 0);
   apply(openBucketOf("demo"));
   const settings = {

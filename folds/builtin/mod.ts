@@ -10,6 +10,7 @@
 
 import { Buffer } from "node:buffer";
 import { Recent } from "../../io/recent.ts";
+import { workerMemoryOf } from "../memory.ts";
 import type { Reducer } from "../reducer.ts";
 import type { BuiltinFold } from "../types.ts";
 import { CompactedChanges } from "./compacted_changes.ts";
@@ -19,8 +20,6 @@ import { StateProtocol } from "./state_protocol.ts";
 import { TotalsByKey } from "./totals_by_key.ts";
 import { type Yjs, YjsReducer } from "./yjs.ts";
 
-/** Most bytes of states whose reducers are kept. A reducer takes up to 50 times as much memory. */
-const KEPT_BYTES_MAX = 4 * 1024 * 1024;
 /** What an entry takes at least, for many small states. */
 const ENTRY_BYTES = 1024;
 /** Bytes of a state that its key contains. */
@@ -36,7 +35,12 @@ let yjs: Yjs | undefined;
 
 /** Makes reducers of the folds that the server has. */
 export class Builtins {
-  readonly #kept = new Recent<Kept>(KEPT_BYTES_MAX);
+  readonly #kept: Recent<Kept>;
+
+  /** @param keptBytes most bytes of states whose reducers are kept */
+  constructor(keptBytes: number = workerMemoryOf().keptBytes) {
+    this.#kept = new Recent(keptBytes);
+  }
 
   /** Loads what the fold needs. Call it before {@linkcode open}. */
   async load(fold: BuiltinFold): Promise<void> {

@@ -84,7 +84,7 @@ export async function putFold(
   { key, bucket }: Route,
   query: Query,
 ): Promise<Reply> {
-  const wanted = await readFold(context, exchange, query);
+  const wanted = await readFold(context, exchange, key || `${bucket}/`, query);
   if ("status" in wanted) return wanted;
   const result = key === ""
     ? await context.folds.changeBucket(bucket, wanted)
@@ -222,6 +222,7 @@ export async function findFold(
 async function readFold(
   context: FoldsContext,
   { request }: Exchange,
+  key: string,
   query: Query,
 ): Promise<FoldRequest | Reply> {
   const contentType = request.headers.get(CONTENT_TYPE) ?? "";
@@ -250,7 +251,7 @@ async function readFold(
   }
   if (isModule) {
     try {
-      return { fold: await context.folds.check(bytes), storeEvery, trims };
+      return { fold: await context.folds.check(bytes, key), storeEvery, trims };
     } catch (reason) {
       if (reason instanceof ModuleRefusal) return notValid(`the module: ${reason.message}`);
       throw reason;

@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
 import type { Group, Unavailable } from "../../group/mod.ts";
+import { FairQueue, ownerOf } from "../../io/fair_queue.ts";
 import { BackgroundTask, logFailure, pause } from "../../io/mod.ts";
 import {
   type ColdTier,
@@ -39,12 +40,15 @@ export class FoldDriver {
   readonly #streams: FoldedStreams;
   /** Since when the states of streams are due, the oldest first. */
   readonly #dueSinceMs = new Map<StreamKey, number>();
+  /** Streams whose states are to be stored. */
+  readonly #due = new FairQueue<{ readonly group: Group; readonly key: StreamKey }>();
+  readonly #queued = new Set<StreamKey>();
   #stored = 0;
   readonly #task: BackgroundTask;
 
   constructor(options: FoldDriverOptions) {
     this.#options = options;
-    this.#streams = new FoldedStreams(options);
+    this.#streams = new FoldedStreams(options, (group, key) => this.#storeKnown(group, key, true));
     this.#task = new BackgroundTask({
       step: (signal) => this.#storeDue(signal),
       onError: logFailure(options.log, "cannot store the state of a fold"),
@@ -84,26 +88,44 @@ export class FoldDriver {
     return { ...found, ...counts, dueMs: nowMs - sinceMs, stateBytes, stored: this.#stored };
   }
 
-  /** Stores the states that are due, one after the other. Then throws the first failure. */
+  /**
+   * Stores the states that are due, one after the other. Buckets and folders take turns, also with
+   * those that become due in the meantime. Then throws the first failure.
+   */
   async #storeDue(signal: AbortSignal): Promise<void> {
+    const { clock } = this.#options;
+    let failure: { readonly reason: unknown } | undefined;
+    for (let lookedMs = -Infinity; !signal.aborted; await pause(clock, 0)) {
+      const beganMs = clock.monotonicMs();
+      if (failure === undefined && beganMs - lookedMs >= POLL_MS) {
+        this.#findWork();
+        lookedMs = clock.monotonicMs();
+      }
+      const turn = this.#due.take();
+      if (turn === undefined) break;
+      const { group, key } = turn.item;
+      try {
+        if (group.leads) await this.#store(group, key);
+      } catch (reason) {
+        failure ??= { reason };
+      }
+      this.#queued.delete(key);
+      turn.end(clock.monotonicMs() - beganMs);
+    }
+    if (failure !== undefined) throw failure.reason;
+  }
+
+  #findWork(): void {
     this.#streams.tidy();
     this.#noteDue();
-    const { clock } = this.#options;
-    let failure: unknown;
     for (const group of this.#folding()) {
+      if (!group.ready) continue;
       const { due, pressing } = group.state.folds;
-      if (!group.leads || !group.ready) continue;
-      for (const { key } of new Set([...pressing, ...due])) {
-        if (signal.aborted || !group.leads) break;
-        try {
-          await this.#store(group, key);
-        } catch (reason) {
-          failure ??= reason;
-        }
-        await pause(clock, 0);
+      for (const { key } of [...pressing, ...due]) {
+        if (!this.#queued.has(key)) this.#due.add(ownerOf(key), { group, key });
+        this.#queued.add(key);
       }
     }
-    if (failure !== undefined) throw failure;
   }
 
   /** Groups with folds that are led here. */
@@ -126,16 +148,26 @@ export class FoldDriver {
   }
 
   async #store(group: Group, key: StreamKey): Promise<void> {
-    const { clock, tier, access } = this.#options;
     const tail = group.state.streams.get(key)?.tail ?? 0;
     await this.#streams.advance(group, key);
+    await this.#storeKnown(group, key, false, tail);
+  }
+
+  /**
+   * Stores the state that is in memory.
+   *
+   * @param isUrgent whether to store it even if that isn't due
+   * @param tail where the stream ended before it was folded
+   */
+  async #storeKnown(group: Group, key: StreamKey, isUrgent: boolean, tail = 0): Promise<void> {
+    const { clock, tier, access } = this.#options;
     const found = foldOf(group, key);
     const known = found && this.#streams.knownState(found);
     if (found === undefined || known === undefined) return;
     const { stream, origin, fold } = found;
     const { incarnation } = stream;
     const { state, position } = known;
-    const isPressing = group.state.folds.pressing.has(stream);
+    const isPressing = isUrgent || group.state.folds.pressing.has(stream);
     const lag = position - beginningOf(stream).position;
     if (lag === 0) group.state.folds.pressing.delete(stream);
     if (lag === 0 || (lag < storeAfter(stream, fold) && !isPressing)) return;

@@ -1,17 +1,19 @@
-import type { BuiltinFold, Fold, FoldExecutor } from "../../folds/mod.ts";
+import { type BuiltinFold, type Fold, type FoldExecutor, foldMemoryOf } from "../../folds/mod.ts";
 import type { BootstrapStretch, Group, Unavailable } from "../../group/mod.ts";
+import { ownerOf } from "../../io/fair_queue.ts";
 import type { Clock, LogLine } from "../../io/mod.ts";
+import { Places } from "../../io/places.ts";
 import {
   FETCH_BYTES_MAX,
   type FoldedState,
   type FoldQuestion,
-  Semaphore,
   type Shard,
 } from "../../shard/mod.ts";
 import {
   COMPACTING_FOLD,
   factsOf,
   foldedTo,
+  type FoldFailure,
   type ObjectName,
   originOf,
   type Stream,
@@ -26,8 +28,13 @@ import { MessageReader } from "./message_reader.ts";
 const TURN_MS = 1_000;
 /** After this time, a question gets a result without a state, and is repeated. */
 const RESULT_MS_MAX = 2_000;
-/** Streams that are folded at the same time: one is read while another one is folded. */
-const STREAMS_AT_ONCE = 2;
+/**
+ * Streams that are folded at the same time: of all, of a bucket, and of a folder. Each has its state
+ * and some messages in memory, so there are few places for large ones.
+ */
+const PLACES = { small: [32, 16, 4], large: [3, 2, 1] };
+/** Most bytes of a small stream's state and new messages. */
+const SMALL_BYTES = 256 << 10;
 /**
  * Bytes of messages that are folded at once, because the state is copied each time. There are more for
  * large states, up to the second limit.
@@ -42,6 +49,8 @@ export interface FoldedStreamsOptions {
   readonly executor: Pick<FoldExecutor, "fold">;
   readonly clock: Clock;
   readonly log: LogLine;
+  /** The shard's memory for folds, in bytes. By default, there is no limit. */
+  readonly memoryBytes?: number | undefined;
 }
 
 /** A stream and its fold. */
@@ -60,13 +69,25 @@ export class FoldedStreams {
   /** Since the start: messages that were folded, and those of them that were skipped. */
   readonly counts = { messages: 0, skipped: 0 };
   readonly #options: FoldedStreamsOptions;
-  readonly #known = new KnownStates();
-  readonly #turns = new Semaphore(STREAMS_AT_ONCE, Infinity);
+  readonly #store: (group: Group, key: StreamKey) => Promise<void>;
+  readonly #known: KnownStates;
+  readonly #places: Record<keyof typeof PLACES, Places>;
   readonly #running = new Map<StreamKey, Promise<void>>();
   readonly #stopping = new AbortController();
 
-  constructor(options: FoldedStreamsOptions) {
-    this.#options = options;
+  /** @param store stores the state of a stream that is in memory, even if that isn't due */
+  constructor(
+    options: FoldedStreamsOptions,
+    store: (group: Group, key: StreamKey) => Promise<void> = () => Promise.resolve(),
+  ) {
+    const { clock, memoryBytes = Infinity } = this.#options = options;
+    const nowMs = () => clock.monotonicMs();
+    this.#store = store;
+    this.#known = new KnownStates(foldMemoryOf(memoryBytes).statesBytes);
+    this.#places = {
+      small: new Places(PLACES.small, nowMs),
+      large: new Places(PLACES.large, nowMs),
+    };
   }
 
   /** Bytes of states in memory. */
@@ -101,8 +122,8 @@ export class FoldedStreams {
       const found = foldOf(group, key);
       if (found === undefined) return { refused: "fold_not_found", facts };
       const { stream, origin, fold: { settings, version } } = found;
-      const failure = stream.rare?.folded?.failure;
       const known = this.knownState(found);
+      const failure = failureOf(stream, known);
       const position = known?.position ?? beginningOf(stream).position;
       const isWhole = known !== undefined &&
         position >= Math.min(facts.tail, failure?.position ?? facts.tail);
@@ -111,7 +132,9 @@ export class FoldedStreams {
         const isBucket = stream.rare?.fold === undefined;
         let state = isWhole && wantsState ? known.state : undefined;
         if (state !== undefined && settings.fold === COMPACTING_FOLD && !question.wantsChanges) {
-          ({ state } = await executor.fold({ fold: "state-protocol", state, messages: [] }));
+          const rows = await executor.fold({ fold: "state-protocol", state, messages: [], key });
+          if (rows.failure !== undefined) return { unavailable: "overloaded" };
+          ({ state } = rows);
         }
         return {
           facts,
@@ -148,11 +171,36 @@ export class FoldedStreams {
   advance(group: Group, key: StreamKey): Promise<void> {
     const running = this.#running.get(key);
     if (running !== undefined) return running;
-    const { signal } = this.#stopping;
-    const turn = this.#turns.run(signal, () => this.#fold(group, key))
-      .finally(() => this.#running.delete(key));
+    const turn = this.#takeTurn(group, key).finally(() => this.#running.delete(key));
     this.#running.set(key, turn);
     return turn;
+  }
+
+  async #takeTurn(group: Group, key: StreamKey): Promise<void> {
+    const { signal } = this.#stopping;
+    for (let size = this.#sizeOf(group, key);; size = "large") {
+      const leave = await this.#places[size].enter(ownerOf(key), signal);
+      if (leave === undefined) throw signal.reason;
+      try {
+        // It may have grown while it waited.
+        if (size === "large" || this.#sizeOf(group, key) === size) {
+          return await this.#fold(group, key);
+        }
+      } finally {
+        leave();
+      }
+    }
+  }
+
+  #sizeOf(group: Group, key: StreamKey): keyof typeof PLACES {
+    const found = foldOf(group, key);
+    if (found === undefined) return "small";
+    const { stream } = found;
+    const known = this.knownState(found), { position, object } = beginningOf(stream);
+    const stateBytes = (known?.state ?? object)?.length ?? 0;
+    return stateBytes + stream.tail - (known?.position ?? position) > SMALL_BYTES
+      ? "large"
+      : "small";
   }
 
   async #fold(group: Group, key: StreamKey): Promise<void> {
@@ -163,7 +211,8 @@ export class FoldedStreams {
     const beginning = beginningOf(stream);
     const known = this.knownState(found);
     const from = known?.position ?? beginning.position;
-    const to = stream.rare?.folded?.failure?.position ?? stream.tail;
+    const failure = failureOf(stream, known);
+    const to = failure?.position ?? stream.tail;
     // The group keeps these messages, even if they are trimmed in the meantime.
     const part = { key, part: { from, to }, touch: false };
     const nowMs = clock.monotonicMs();
@@ -172,6 +221,14 @@ export class FoldedStreams {
     const { session } = begun.bootstrap;
     try {
       const state = known?.state ?? await this.#load(group, beginning.object);
+      // Even reading this state may take more memory than there is.
+      if (from === to && state.length > 0 && failure?.reason === "out_of_memory") {
+        return this.#known.set(
+          key,
+          { ...known, origin: idOf(found), position: from, state },
+          nowMs,
+        );
+      }
       const next = async () => await shard.bootstraps.next(group, session);
       await this.#foldAll(group, found, { position: from, state }, next);
     } finally {
@@ -185,14 +242,21 @@ export class FoldedStreams {
     beginning: Pick<KnownState, "position" | "state">,
     next: () => Promise<BootstrapStretch | { readonly broken: string }>,
   ): Promise<void> {
-    const { clock, executor, shard } = this.#options;
-    const { stream, fold, origin } = found;
-    const { key, incarnation } = stream;
+    const { clock, executor } = this.#options;
+    const { stream, fold } = found;
+    const { key, softDeleted } = stream;
+    const origin = idOf(found);
+    const isAbandoned = () => {
+      const present = foldOf(group, key);
+      return present === undefined || idOf(present) !== origin ||
+        present.stream.softDeleted !== softDeleted;
+    };
     const how = howToFold(group, fold);
     const reader = new MessageReader(stream.type.json);
     const untilMs = clock.monotonicMs() + TURN_MS;
+    const isTimeUp = () => clock.monotonicMs() >= untilMs;
     let { position, state } = beginning;
-    for (let isLast = false; !isLast && clock.monotonicMs() < untilMs;) {
+    for (let isLast = false; !isLast && !isTimeUp();) {
       const bytesMin = Math.min(Math.max(FOLD_BYTES.min, state.length), FOLD_BYTES.max);
       while (!isLast && reader.bytes < bytesMin) {
         const stretch = await next();
@@ -204,21 +268,45 @@ export class FoldedStreams {
         isLast = stretch.isLast;
       }
       const { messages, lengths } = reader.take();
-      const result = await executor.fold({ fold: how, state, messages });
+      const result = await executor.fold({
+        fold: how,
+        state,
+        messages,
+        key,
+        isTimeUp,
+        isAbandoned,
+      });
+      if (isAbandoned()) return;
       for (const length of lengths.slice(0, result.folded)) position += length;
       state = result.state;
       this.counts.messages += result.folded;
       this.counts.skipped += result.skipped;
-      this.#known.set(key, { origin: idOf(found), position, state }, clock.monotonicMs());
+      this.#known.set(key, { origin, position, state }, clock.monotonicMs());
       if (result.failure === undefined) continue;
-      const failure = { ...result.failure, position, fold: fold.version, origin };
-      const recorded = await shard.submit(group.id, {
-        type: "fail_fold",
-        key,
-        incarnation,
-        ...failure,
-      });
-      if (!("unavailable" in recorded)) return;
+      const failure = { ...result.failure, position };
+      await this.#record(group, found, failure);
+      return this.#known.set(key, { origin, position, state, failure }, clock.monotonicMs());
+    }
+  }
+
+  async #record(group: Group, found: FoldedStream, failure: FoldFailure): Promise<void> {
+    const { shard, log } = this.#options;
+    const { stream: { key, incarnation, rare }, fold: { version }, origin } = found;
+    // The last state hardly fits, so it shouldn't have to be made again after a restart. Storing it
+    // later would remove the failure.
+    if (failure.reason === "out_of_memory" && rare?.folded?.failure === undefined) {
+      await this.#store(group, key)
+        .catch((reason) => log(`cannot store the state of a fold: ${reason}`, "warn"));
+    }
+    const recorded = await shard.submit(group.id, {
+      type: "fail_fold",
+      key,
+      incarnation,
+      fold: version,
+      origin,
+      ...failure,
+    });
+    if ("unavailable" in recorded) {
       throw new Error(`a failure can't be recorded: ${recorded.unavailable}`);
     }
   }
@@ -250,6 +338,13 @@ export function beginningOf(
 ): { readonly position: number; readonly object: ObjectName | undefined } {
   const { rare } = stream;
   return { position: foldedTo(stream), object: rare?.folded?.stored ?? rare?.snapshot };
+}
+
+/** Why a stream can't be folded further. It only counts while the log has a failure, too. */
+function failureOf({ rare }: Stream, known: KnownState | undefined): FoldFailure | undefined {
+  const recorded = rare?.folded?.failure;
+  const own = known?.failure;
+  return recorded && own && own.position < recorded.position ? own : recorded;
 }
 
 /** Differs for states that are not continued from each other. */

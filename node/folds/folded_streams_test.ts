@@ -47,7 +47,7 @@ async function given() {
     assert.ok("folded" in result && result.folded !== undefined, JSON.stringify(result));
     return result.folded;
   };
-  return { clock, group, streams, asked, run, ask };
+  return { clock, shard, group, streams, asked, run, ask };
 }
 
 Deno.test("the state of a fold has all messages, and each is folded once", async () => {
@@ -81,4 +81,33 @@ Deno.test("a message that can't be folded ends the fold, and the state before it
   await run(appendOf(KEY, "c"));
   assert.equal(textOf((await ask()).state), "a");
   assert.ok(asked.length <= 2, `${asked}`);
+});
+
+Deno.test("one user's slow streams don't keep those of another from being folded", async () => {
+  const { clock, shard, group, run } = await given();
+  const slow: FoldRequest[] = [];
+  const fold = (request: FoldRequest): Promise<FoldResult> => {
+    const result = { state: new Uint8Array(1), folded: request.messages.length, skipped: 0 };
+    if (request.key === "demo/sam/notes") return Promise.resolve(result);
+    slow.push(request);
+    return new Promise(() => {});
+  };
+  const streams = new FoldedStreams({ shard, executor: { fold }, clock, log: assert.fail });
+  const keys = Array.from({ length: 50 }, (_, at) => `demo/kim/${at}`);
+  for (const [at, key] of [...keys, "demo/sam/notes"].entries()) {
+    const bind = { type: "fold", key, settings: SETTINGS, body: undefined } as const;
+    await run(createOf(key), bind, appendOf(key, "a".repeat(at < 4 ? 300_000 : 1)));
+  }
+  for (const key of keys) streams.advance(group, key).catch(() => {});
+  for (const text of ["small", "large".repeat(100_000)]) {
+    await run(appendOf("demo/sam/notes", text));
+    const question = { key: "demo/sam/notes", touch: false, wantsState: true };
+    const result = await clock.until(streams.stateOf(group, question));
+    assert.ok("folded" in result && result.folded?.isWhole);
+  }
+  const [first] = slow;
+  assert.equal(first?.isAbandoned?.(), false);
+  await run({ type: "delete", key: first.key ?? "" });
+  assert.equal(first.isAbandoned?.(), true);
+  streams.stop();
 });

@@ -64,9 +64,9 @@ export class Folds {
     this.#executor = executor;
   }
 
-  /** Checks a module. @throws ModuleRefusal if the server doesn't run it */
-  check(module: Uint8Array): Promise<CheckedModule> {
-    return this.#executor.check(module);
+  /** Checks a module for a stream or bucket. @throws ModuleRefusal if the server doesn't run it */
+  check(module: Uint8Array, key: string): Promise<CheckedModule> {
+    return this.#executor.check(module, key);
   }
 
   /** Folds a stream from now on; without a request, ends that. */

@@ -1,7 +1,6 @@
-import type { StreamKey } from "../../stream/mod.ts";
+import type { FoldFailure, StreamKey } from "../../stream/mod.ts";
 
-/** How many bytes of states are in memory, and how long they stay without being used. */
-const BYTES_MAX = 64 << 20;
+/** How long states stay in memory without being used. */
 const UNUSED_MS = 60_000;
 /** Memory that each takes besides its bytes. */
 const ENTRY_BYTES = 512;
@@ -13,13 +12,20 @@ export interface KnownState {
   /** The state contains all messages before this position. */
   readonly position: number;
   readonly state: Uint8Array;
+  /** Why the next message can't be folded. The log may have a later failure, from a larger node. */
+  readonly failure?: FoldFailure | undefined;
 }
 
 /** States in memory, so that only new messages have to be folded. */
 export class KnownStates {
   /** The one that was used last is the last one. */
   readonly #states = new Map<StreamKey, KnownState & { readonly usedMs: number }>();
+  readonly #bytesMax: number;
   #bytes = 0;
+
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax;
+  }
 
   /** Bytes of all states. */
   get bytes(): number {
@@ -39,7 +45,7 @@ export class KnownStates {
   }
 
   get #isFull(): boolean {
-    return this.#bytes + this.#states.size * ENTRY_BYTES > BYTES_MAX;
+    return this.#bytes + this.#states.size * ENTRY_BYTES > this.#bytesMax;
   }
 
   /** Forgets many small states at once: after each deletion, a Map needs longer to find its first entry. */

@@ -8,7 +8,7 @@ function known(bytes: number, position = 0) {
 }
 
 Deno.test("KnownStates forgets the state that was used least recently when it has too many bytes", () => {
-  const states = new KnownStates();
+  const states = new KnownStates(64 * MIB);
   for (const key of ["a", "b", "c"]) states.set(key, known(20 * MIB), 0);
   states.set("a", known(20 * MIB, 5), 1);
   states.set("d", known(20 * MIB), 2);
@@ -24,7 +24,7 @@ Deno.test("KnownStates forgets the state that was used least recently when it ha
 });
 
 Deno.test("KnownStates forgets what was not used for a minute", () => {
-  const states = new KnownStates();
+  const states = new KnownStates(64 * MIB);
   states.set("a", known(1), 0);
   states.set("b", known(2), 30_000);
   states.tidy(60_000);
@@ -32,7 +32,7 @@ Deno.test("KnownStates forgets what was not used for a minute", () => {
 });
 
 Deno.test("KnownStates forgets the oldest of many small states", () => {
-  const states = new KnownStates();
+  const states = new KnownStates(64 * MIB);
   const small = known(0);
   for (let at = 0; at < 140_000; at++) states.set(`demo/${at}`, small, 0);
   assert.equal(states.get("demo/0"), undefined);

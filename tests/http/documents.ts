@@ -65,8 +65,10 @@ export function until(condition: () => boolean, what: string): Promise<void> {
 /** Frames updates as the provider does: each after its length, up to 16 KiB. */
 export function framed(...updates: Uint8Array[]): Uint8Array<ArrayBuffer> {
   return Uint8Array.from(updates.flatMap((update) => {
-    const { length } = update;
-    return [...(length < 0x80 ? [length] : [length % 0x80 | 0x80, length >> 7]), ...update];
+    const length: number[] = [];
+    let left = update.length;
+    for (; left >= 0x80; left >>= 7) length.push(left & 0x7f | 0x80);
+    return [...length, left, ...update];
   }));
 }
 

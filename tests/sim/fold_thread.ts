@@ -30,8 +30,8 @@ class FoldThread extends EventEmitter {
   }
 
   postMessage(order: Order): void {
-    this.#clock.setTimer(ORDER_MS, async () => {
-      this.emit("message", structuredClone(await this.#desk.reply(order)));
+    this.#clock.setTimer(ORDER_MS, () => {
+      this.emit("message", structuredClone(this.#desk.reply(order)));
     });
   }
 

@@ -1,0 +1,128 @@
+import { Worker } from "node:worker_threads";
+import type { Clock, Timer } from "../io/mod.ts";
+import type { Order, WorkerReply } from "./orders.ts";
+
+/** The worker replies sooner than this, even if a message times out while the machine is busy. */
+const REPLY_MS = 120_000;
+/** Without work, the worker ends after this time, and frees its memory. */
+const IDLE_MS = 60_000;
+
+const MIB = 2 ** 20;
+
+/** Starts `worker.ts` with a heap of this size. */
+export type Spawn = (heapBytes: number) => Worker;
+
+/** What came of an order: a reply, or the end of the worker. */
+export type Outcome = Exclude<WorkerReply, { type: "ready" }> | {
+  readonly type: "crashed";
+  readonly reason: string;
+  readonly isOutOfMemory: boolean;
+};
+
+/** A thread that carries out one order at a time. It starts with an order, also after a crash. */
+export class FoldWorker {
+  readonly heapBytes: number;
+  readonly #clock: Pick<Clock, "setTimer">;
+  readonly #spawn: Spawn;
+  #worker: Worker | undefined;
+  /** Whether the worker has started. If it can't, no fold is to blame. */
+  #isReady = false;
+  /** Digests of the modules that the worker has got. */
+  readonly #sentModules = new Set<string>();
+  #done: ((outcome: Outcome) => void) | undefined;
+  #timer: Timer | undefined;
+
+  constructor(clock: Pick<Clock, "setTimer">, heapBytes: number, spawn: Spawn = spawnWorker) {
+    this.#clock = clock;
+    this.heapBytes = heapBytes;
+    this.#spawn = spawn;
+  }
+
+  /** Whether it can take an order. */
+  get isFree(): boolean {
+    return this.#done === undefined;
+  }
+
+  /** Whether it is carrying out an order, and not only starting. */
+  get isWorking(): boolean {
+    return this.#isReady && !this.isFree;
+  }
+
+  /** Whether an order can leave out the bytes of a module. */
+  knows(digest: string): boolean {
+    return this.#sentModules.has(digest);
+  }
+
+  send(order: Order, done: (outcome: Outcome) => void): void {
+    this.#timer?.cancel();
+    this.#done = done;
+    const worker = this.#worker ??= this.#start();
+    this.#timer = this.#clock.setTimer(REPLY_MS, () => this.#lose(worker, "it doesn't respond"));
+    if (order.type === "fold" && typeof order.fold !== "string") {
+      this.#sentModules.add(order.fold.digest);
+    }
+    worker.postMessage(order, transferable(order));
+  }
+
+  /** Ends the thread at once. An order that it has fails. */
+  end(reason: string): void {
+    this.#terminate();
+    this.#finish({ type: "failed", reason });
+  }
+
+  #start(): Worker {
+    const worker = this.#spawn(this.heapBytes);
+    worker.on("message", (reply: WorkerReply) => {
+      if (worker !== this.#worker) return;
+      if (reply.type === "ready") return void (this.#isReady = true);
+      if (reply.type === "forgotten") this.#sentModules.clear();
+      this.#timer?.cancel();
+      this.#timer = this.#clock.setTimer(IDLE_MS, () => this.#terminate());
+      this.#finish(reply);
+    });
+    worker.on("error", ({ message, code }: NodeJS.ErrnoException) => {
+      this.#lose(worker, message, code === "ERR_WORKER_OUT_OF_MEMORY");
+    });
+    worker.on("exit", () => this.#lose(worker, "it ended"));
+    return worker;
+  }
+
+  #lose(worker: Worker, reason: string, isOutOfMemory = false): void {
+    if (worker !== this.#worker) return;
+    if (!this.#isReady) return this.end(`the worker for folds doesn't start: ${reason}`);
+    this.#terminate();
+    this.#finish({ type: "crashed", reason: `the worker failed: ${reason}`, isOutOfMemory });
+  }
+
+  #finish(outcome: Outcome): void {
+    const done = this.#done;
+    this.#done = undefined;
+    done?.(outcome);
+  }
+
+  #terminate(): void {
+    this.#timer?.cancel();
+    const worker = this.#worker;
+    // First, because terminate() tells the listeners at once.
+    this.#worker = undefined;
+    this.#isReady = false;
+    this.#sentModules.clear();
+    void worker?.terminate();
+  }
+}
+
+/** Not a web worker: if one of those has no memory left, the whole process ends. */
+function spawnWorker(heapBytes: number): Worker {
+  const heapMib = Math.ceil(heapBytes / MIB);
+  const resourceLimits = {
+    maxOldGenerationSizeMb: heapMib,
+    maxYoungGenerationSizeMb: Math.min(Math.ceil(heapMib / 8), 48),
+  };
+  const url = new URL("./worker.ts", import.meta.url);
+  return new Worker(url, { resourceLimits, workerData: heapBytes });
+}
+
+/** These buffers are copies that only the worker needs. */
+function transferable(order: Order): ArrayBuffer[] {
+  return order.type === "check" ? [order.bytes] : [order.state, order.messages, order.ends];
+}
