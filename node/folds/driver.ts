@@ -1,4 +1,5 @@
 import { createHash } from "node:crypto";
+import { hasMoreMemory } from "../../folds/mod.ts";
 import type { Group, Unavailable } from "../../group/mod.ts";
 import { FairQueue, ownerOf } from "../../io/fair_queue.ts";
 import { BackgroundTask, logFailure, pause } from "../../io/mod.ts";
@@ -43,6 +44,8 @@ export class FoldDriver {
   /** Streams whose states are to be stored. */
   readonly #due = new FairQueue<{ readonly group: Group; readonly key: StreamKey }>();
   readonly #queued = new Set<StreamKey>();
+  /** When it last looked for folds that have failed with less memory. */
+  #retriedMs = -Infinity;
   #stored = 0;
   readonly #task: BackgroundTask;
 
@@ -98,6 +101,7 @@ export class FoldDriver {
     for (let lookedMs = -Infinity; !signal.aborted; await pause(clock, 0)) {
       const beganMs = clock.monotonicMs();
       if (failure === undefined && beganMs - lookedMs >= POLL_MS) {
+        await this.#retryFailed();
         this.#findWork();
         lookedMs = clock.monotonicMs();
       }
@@ -113,6 +117,24 @@ export class FoldDriver {
       turn.end(clock.monotonicMs() - beganMs);
     }
     if (failure !== undefined) throw failure.reason;
+  }
+
+  /** Lets folds go on that have failed on a node with less memory than this one has. */
+  async #retryFailed(): Promise<void> {
+    const { clock, shard, memoryBytes = Infinity } = this.#options;
+    if (clock.monotonicMs() - this.#retriedMs < RETRY_MS) return;
+    this.#retriedMs = clock.monotonicMs();
+    for (const group of this.#folding()) {
+      for (const { key, incarnation, rare } of [...group.state.folds.failed]) {
+        const failure = rare?.folded?.failure;
+        const found = failure && hasMoreMemory(failure, memoryBytes) && foldOf(group, key);
+        if (!found) continue;
+        const { fold: { version: fold }, origin } = found, { position } = failure;
+        const retry = { type: "retry_fold", key, incarnation, fold, origin, position } as const;
+        // Such as before an upgrade is finished. Then the others are refused, too.
+        if (!("ok" in await shard.submit(group.id, retry))) break;
+      }
+    }
   }
 
   #findWork(): void {

@@ -422,6 +422,14 @@ const entries: [name: string, command: Command, payload: string][] = [
     revision: 4,
     links: [{ key: "demo/a", linked: true }],
   }, "001787011827fb4279aa4b6457b0006664656d6f2f7705030481826664656d6f2f6101"],
+  ["retry_fold", {
+    type: "retry_fold",
+    key: "demo/a",
+    incarnation: "f.0.1",
+    fold: 10,
+    origin: 8,
+    position: 9,
+  }, "001d88011831fb4279aa4b6457b0006664656d6f2f6165662e302e310a0809"],
   ["resize", { type: "resize", voters: 1, copies: 2 }, "000f85011830fb4279aa4b6457b0000102"],
   ["place", { type: "place", version: 7, table: "{}" }, "000e84011828fb4279aa4b6457b0000781627b7d"],
   [

@@ -24,6 +24,7 @@ export const FOLD_HANDLERS: Handlers<typeof FOLD_COMMANDS> = {
   settle_fold: applySettleFold,
   store_state: applyStoreState,
   fail_fold: applyFailFold,
+  retry_fold: applyRetryFold,
 };
 
 function isSame(one: FoldSettings, other: FoldSettings): boolean {
@@ -183,6 +184,20 @@ function applyFailFold(state: GroupData, command: CommandOf<"fail_fold">): Outco
   const failure = { position, reason: copyText(reason), detail: copyText(detail) };
   rareOf(stream).folded = { stored: progress?.stored, failure };
   state.folds.refresh(stream);
+  return { ok: "done" };
+}
+
+/** Removes the failure of a fold, unless it has failed elsewhere since. */
+function applyRetryFold(state: GroupData, command: CommandOf<"retry_fold">): Outcome {
+  const found = findFold(state, command);
+  if ("outcome" in found) return found.outcome;
+  const { stream } = found;
+  const { stored, failure } = stream.rare?.folded ?? {};
+  if (failure?.position !== command.position) return { ok: "done" };
+  state.exportHook?.preserve(stream);
+  rareOf(stream).folded = stored && { stored };
+  state.folds.refresh(stream);
+  if (state.retention.isUsed) state.retention.refresh(stream);
   return { ok: "done" };
 }
 

@@ -81,4 +81,7 @@ export const FOLD_COMMANDS = {
     /** More details, in one line. */
     detail: text,
   }),
+
+  /** Removes the failure of a fold at this position, so that it is tried again. */
+  retry_fold: command(49, { key, incarnation: text, fold: uint, origin: uint, position: uint }),
 };

@@ -1,0 +1,64 @@
+import assert from "node:assert/strict";
+import { outOfMemory } from "../../folds/memory.ts";
+import type { FoldRequest, FoldResult } from "../../folds/mod.ts";
+import { pause } from "../../io/mod.ts";
+import type { Command } from "../../stream/mod.ts";
+import { LossyAccess } from "../../tests/fixtures/access.ts";
+import { appendOf, createOf, openBucketOf, textOf } from "../../tests/fixtures/commands.ts";
+import { givenShard } from "../../tests/fixtures/shard.ts";
+import { FoldDriver } from "./driver.ts";
+
+const KEY = "demo/a";
+const MIB = 2 ** 20;
+
+for (const trims of [false, true]) {
+  Deno.test(`a fold that doesn't fit waits for a start with more memory (trim: ${trims})`, async () => {
+    const { clock, shard } = await givenShard();
+    const access = new LossyAccess(shard, clock), group = shard.group(0);
+    const settings = {
+      fold: "yjs",
+      contentType: "text/plain",
+      takes: "all",
+      storeEvery: 4,
+    } as const;
+    const commands: Command[] = [
+      openBucketOf("demo"),
+      createOf(KEY),
+      { type: "fold", key: KEY, settings: { ...settings, trims }, body: undefined },
+      ...[..."abcdef"].map((letter) => appendOf(KEY, letter)),
+    ];
+    for (const command of commands) assert.ok("ok" in await clock.until(shard.submit(0, command)));
+
+    /** Starts a node on which each letter of the state takes 100 MiB. */
+    const start = async (letters: number) => {
+      const memoryBytes = letters * 100 * MIB;
+      let calls = 0;
+      const fold = ({ state, messages }: FoldRequest): Promise<FoldResult> => {
+        calls++;
+        const folded = Math.max(0, Math.min(messages.length, letters - state.length));
+        const text = textOf(state) + messages.slice(0, folded).map(textOf).join("");
+        const failure = folded < messages.length ? { failure: outOfMemory(memoryBytes) } : {};
+        return Promise.resolve({
+          state: new TextEncoder().encode(text),
+          folded,
+          skipped: 0,
+          ...failure,
+        });
+      };
+      const options = { shard, access, clock, memoryBytes, tier: undefined, log: assert.fail };
+      const driver = new FoldDriver({ ...options, executor: { fold } });
+      await clock.until(pause(clock, 12_000));
+      const question = { key: KEY, touch: false, wantsState: true };
+      const result = await clock.until(driver.stateOf(group, question));
+      driver.stop();
+      assert.ok("folded" in result && result.folded?.isWhole);
+      return [textOf(result.folded.state), result.folded.failure?.reason, calls > 0];
+    };
+    assert.deepEqual(await start(2), ["ab", "out_of_memory", true]);
+    assert.deepEqual(await start(2), ["ab", "out_of_memory", false]);
+    assert.deepEqual(await start(1), ["ab", "out_of_memory", false]);
+    assert.deepEqual(await start(3), ["abc", "out_of_memory", true]);
+    assert.deepEqual(await start(3), ["abc", "out_of_memory", false]);
+    assert.deepEqual(await start(9), ["abcdef", undefined, true]);
+  });
+}
