@@ -116,6 +116,11 @@ export function responsesOf(
 /** Longer bodies are streamed from where they are. Clones would copy all of them. */
 const SHARED_BYTES_MAX = 256 * 1024;
 
+/** After this time, the token of a read is checked once more. */
+const WAITED_MS = 1_000;
+/** No 401, because the entry in the auth file may only have changed. The next request finds out. */
+const OUTLASTED = "the access token has expired or changed while the request waited: send it again";
+
 /** Parts that all exchanges of a plane use. */
 export interface ExchangeServices {
   readonly cors: Cors;
@@ -181,6 +186,10 @@ export class Exchange {
   /** Sends a response, with the common headers. */
   reply(reply: Reply): void {
     const { operation, request } = this;
+    if (this.method === "GET" && reply.status === 200 && this.#hasOutlastedToken) {
+      if (reply.body instanceof ReadableStream) void reply.body.cancel();
+      reply = respondError("overloaded", {}, { message: OUTLASTED });
+    }
     const { status, headers } = reply;
     if (this.span !== undefined) endSpan(this.span, reply);
     if (!this.isItem) this.#addCommonHeaders(headers);
@@ -193,6 +202,19 @@ export class Exchange {
     const shown = operation === OPERATION.sse ? visibleError(request, reply, retryMs()) : reply;
     const isYjsError = shown === reply && isForDocument(request.url);
     this.#resolve(this.#prepareBody(isYjsError ? documentError(reply) : shown));
+  }
+
+  /**
+   * Whether the token has ended while a read waited, for example for a fold. Its response could have
+   * what was written after that. Live reads end by themselves.
+   */
+  get #hasOutlastedToken(): boolean {
+    const { credentials, operation } = this;
+    if (credentials === undefined) return false;
+    if (operation === OPERATION.sse || operation === OPERATION.long_poll) return false;
+    const { clock } = this.#services;
+    if (clock.monotonicMs() - this.startMs < WAITED_MS) return false;
+    return credentials.source.isRemoved || clock.wallMs() >= (credentials.expiresAtMs ?? Infinity);
   }
 
   #addCommonHeaders(headers: HeaderMap): void {

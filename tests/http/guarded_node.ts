@@ -54,6 +54,8 @@ export class GuardedNode implements AsyncDisposable {
   readonly given: GivenPlane;
   /** The responses of the model, which the test writes. */
   readonly answers: PassThrough[] = [];
+  /** Folds wait for this. */
+  folding: Promise<void> = Promise.resolve();
   #tokens: Readonly<Record<string, GivenToken>> = {};
   #issuer: object = { scopes: ["read"], buckets: [] };
 
@@ -69,17 +71,20 @@ export class GuardedNode implements AsyncDisposable {
   static async start(settings: Partial<HttpSettings> = {}): Promise<GuardedNode> {
     // The state of each fold is the last message.
     const executor = {
-      fold: ({ messages, state }: FoldRequest) =>
-        Promise.resolve({ state: messages.at(-1) ?? state, folded: messages.length, skipped: 0 }),
+      async fold({ messages, state }: FoldRequest) {
+        await node.folding;
+        return { state: messages.at(-1) ?? state, folded: messages.length, skipped: 0 };
+      },
       check: (bytes: Uint8Array) =>
         Promise.resolve({ module: { digest: "0".repeat(64), bytes }, contentType: "text/plain" }),
       close: () => {},
     };
     const all = { proxyAllow: UPSTREAMS, ...settings };
     const file = authFileOf({ all: ALL });
-    return new GuardedNode(
+    const node: GuardedNode = new GuardedNode(
       await givenPlane(all, {}, undefined, file, undefined, undefined, executor),
     );
+    return node;
   }
 
   /** Changes the auth file: its tokens besides `all`, and what the tokens of its issuer can do. */

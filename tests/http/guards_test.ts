@@ -255,6 +255,28 @@ Deno.test("every open response ends when its token expires or is removed", async
   }
 });
 
+Deno.test("a read that has waited returns nothing if its token has ended meanwhile", async () => {
+  await using node = await GuardedNode.start();
+  const { clock } = node.given;
+  const json = { "content-type": "application/json" };
+  await node.prepare("PUT", "/v1/stream/orders/1", json);
+  await node.prepare("PUT", "/orders/1/fold", json, '{"builtin":"latest-by-key"}');
+  for (const [end, status] of [["stays", 200], ["expires", 503], ["is removed", 503]] as const) {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    node.folding = promise;
+    const endMs = clock.wallMs() + (end === "expires" ? 1_000 : HOUR_MS);
+    node.allow({ tenant: { ...TENANT, expires_at: new Date(endMs).toISOString() } });
+    await node.prepare("POST", "/orders/1", json, "1");
+    const asked = node.begin({ method: "GET", path: "/orders/1/state", headers: bearer("tenant") });
+    await clock.run(BRIEF_MS);
+    if (end === "is removed") node.allow({});
+    resolve();
+    const response = await clock.until(asked);
+    await response.body?.cancel();
+    assert.equal(response.status, status, `the token ${end}`);
+  }
+});
+
 /** What the node stores for its users, by kind. */
 function storedBy({ given: { groups } }: GuardedNode): Record<string, number> {
   const stored = { streams: 0, bytes: 0, inputs: 0, modules: 0 };
