@@ -1,6 +1,7 @@
 import { reasonOf } from "../client.ts";
 import type { Context } from "../context.ts";
 import { CliError } from "../errors.ts";
+import { LongCommand } from "../long_command.ts";
 import { duration, plural } from "../output.ts";
 import { type ProxyProblem, remedyFor } from "../proxies.ts";
 import { pause } from "../time.ts";
@@ -74,13 +75,18 @@ export async function checkUrl(
   }
 
   const send = sender(stream, context.token);
+  const cleanUp = () => send("DELETE").then(() => {}, () => {});
+  using _command = new LongCommand(context, {
+    nextStep: () => "the check isn't complete; deleting its stream",
+    cleanUp,
+  });
   if (await create(send, stream, note)) {
     try {
       const end = await writeAndRead(send, note);
       screen.progress(`waiting ${duration(open)}`);
       await followLive(send, end, open, note);
     } finally {
-      await send("DELETE").catch(() => {});
+      await cleanUp();
     }
   }
   const wrong = results.filter(({ problem }) => problem !== undefined).length;

@@ -2,6 +2,7 @@ import type { SubscriptionStatus } from "../../protocol/mod.ts";
 import type { NodeClient } from "../client.ts";
 import type { Context } from "../context.ts";
 import { UsageError } from "../errors.ts";
+import { LongCommand } from "../long_command.ts";
 import { duration, plural, type Screen, table } from "../output.ts";
 import { askInTurn } from "../turns.ts";
 
@@ -34,7 +35,7 @@ export async function subscriptions(
   }
   if (action === "failed" && id !== undefined) return await failed(context, id, options);
   const { nodes } = await context.cluster();
-  if (action === "retry" && id !== undefined) return await retry(screen, nodes, id, options);
+  if (action === "retry" && id !== undefined) return await retry(context, nodes, id, options);
   if (action === "resume" && dryRun !== true) return await resume(screen, nodes);
   const { subscriptions } = await askInTurn(nodes, (node) => node.subscriptions());
   if (action === "resume") {
@@ -66,11 +67,12 @@ async function failed(context: Context, id: string, { bucket, from }: RetryOptio
 
 /** Lets workers have events again that were given up. */
 async function retry(
-  screen: Screen,
+  context: Context,
   nodes: readonly NodeClient[],
   id: string,
   { bucket: named, from = "-1", dryRun }: RetryOptions,
 ): Promise<void> {
+  const { screen } = context;
   const bucket = named ?? null;
   if (dryRun === true) {
     const { subscriptions } = await askInTurn(nodes, (node) => node.subscriptions());
@@ -79,12 +81,16 @@ async function retry(
     return await screen.line(`up to ${plural(found?.given_up ?? 0, "event")} would be retried`);
   }
   let events = 0, gone = 0, next = from;
+  using _command = new LongCommand(context, {
+    nextStep: () => `to retry the rest, run this again with --from ${next}`,
+  });
   for (let more = true; more;) {
     const part = await askInTurn(nodes, (node) => node.retryEvents(bucket, id, next));
     events += part.events;
     gone += part.gone;
     next = part.next_offset;
     more = part.more;
+    screen.progress(`${plural(events, "event")} retried`);
   }
   await screen.result({ events, gone, next_offset: next });
   await screen.line(`workers get ${plural(events, "event")} again`);
