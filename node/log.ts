@@ -25,7 +25,7 @@ export function createLog(
   return (level, message, fields) => {
     if (LEVELS.indexOf(level) < least) return;
     const time = new Date(wallMs()).toISOString();
-    const oneLine = message.replace(/\s*\n\s*/g, " | ");
+    const oneLine = message.replace(/\s+/g, (space) => space.includes("\n") ? " | " : space);
     if (options.format === "json") {
       write(JSON.stringify({ time, level, message: oneLine, fields }) + "\n");
     } else {

@@ -19,14 +19,17 @@ import { elementsOf, membersOf, readMessage, type RowChange } from "./state_mess
 const TRANSACTIONS_MAX = 64;
 const BEGINNING = /^\[(true|false)[,\]]/;
 
+/** Names and values, as JSON text. */
+type Fields = Map<string, string | undefined>;
+
 /** A change that stays. */
 interface Entry {
   change: RowChange;
   /**
-   * Fields of earlier values that the last one lacks, as an object. TanStack DB keeps them, while
+   * Fields of earlier values that the last one lacks, by name. TanStack DB keeps them, while
    * `MaterializedState` replaces the value, so such a row needs two changes.
    */
-  earlier: string | undefined;
+  earlier: Fields | undefined;
   /** As it is written; undefined until then. */
   text: string | undefined;
 }
@@ -97,7 +100,7 @@ export class CompactedChanges implements Reducer {
   #apply(change: RowChange): void {
     const name = change.type + change.key;
     const old = this.#rows.get(name);
-    const earlier = old && change.value && lacking(change.value, old);
+    const earlier = old && change.value !== undefined ? lacking(change.value, old) : undefined;
     if (old !== undefined) this.#replace(old);
     const entry = { change, earlier, text: undefined };
     if (change.value === undefined) this.#rows.delete(name);
@@ -116,13 +119,15 @@ function hasTransaction({ headers }: RowChange): boolean {
   return headers.includes('"txid"');
 }
 
-/** The fields of a row that a new value lacks, as an object; undefined if there are none. */
-function lacking(value: string, { change, earlier = "" }: Entry): string | undefined {
+/**
+ * The fields of a row that a new value lacks; undefined if there are none. This takes over those of the
+ * old entry, because copying them for each change would take quadratic time.
+ */
+function lacking(value: string, { change, earlier = new Map() }: Entry): Fields | undefined {
   if (!isObject(value, 0)) return undefined;
-  const fields = membersOf(value);
-  const all = Object.entries({ ...membersOf(earlier), ...membersOf(change.value ?? "") });
-  const left = all.filter(([name]) => fields[name] === undefined);
-  return left.length === 0 ? undefined : objectOf(left);
+  for (const [name, old] of Object.entries(membersOf(change.value ?? ""))) earlier.set(name, old);
+  for (const name of Object.keys(membersOf(value))) earlier.delete(name);
+  return earlier.size === 0 ? undefined : earlier;
 }
 
 function write({ change: { type, key, value, headers }, earlier }: Entry): string {
@@ -131,7 +136,7 @@ function write({ change: { type, key, value, headers }, earlier }: Entry): strin
   const all = objectOf(Object.entries({ ...membersOf(headers), '"operation"': `"${operation}"` }));
   const last = `${row}${value === undefined ? "" : `,"value":${value}`},"headers":${all}}`;
   if (earlier === undefined) return last;
-  return `${row},"value":${earlier},"headers":{"operation":"insert"}},${last}`;
+  return `${row},"value":${objectOf([...earlier])},"headers":{"operation":"insert"}},${last}`;
 }
 
 function objectOf(members: readonly (readonly [string, string | undefined])[]): string {

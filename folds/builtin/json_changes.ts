@@ -41,7 +41,12 @@ export class ObjectChanges {
 
   /** Returns the text of the changed object. The old value is in `text` at `at`. */
   write(text: string, at: number): string {
-    let output = "{";
+    return this.#write(text, at).output;
+  }
+
+  /** Also returns where the old value ends if it has read that, so that each level needn't find it. */
+  #write(text: string, at: number): { output: string; end: number | undefined } {
+    let output = "{", oldEnd: number | undefined;
     const add = (members: string) => output += output.length === 1 ? members : `,${members}`;
     const placed = new Set<string>();
     if (!this.#isNew && isObject(text, at)) {
@@ -51,17 +56,20 @@ export class ObjectChanges {
         if (to > from) add(text.slice(from, to));
         from = to = 0;
       };
-      eachMember(text, at, (key, value, start) => {
-        const end = endOfValue(text, value);
+      oldEnd = eachMember(text, at, (key, value, start) => {
         const isDeleted = this.#deleted.has(key);
         const change = isDeleted ? undefined : this.#changed.get(key);
+        const written = change instanceof ObjectChanges
+          ? change.#write(text, value)
+          : { output: change, end: undefined };
+        const end = written.end ?? endOfValue(text, value);
         if (isDeleted || change !== undefined) copy();
         else {
           if (to === 0) from = start;
           to = end;
         }
         if (change !== undefined) {
-          add(`${key}:${textOf(change, text, value)}`);
+          add(`${key}:${written.output}`);
           placed.add(key);
         }
         return end;
@@ -71,7 +79,7 @@ export class ObjectChanges {
     for (const [key, change] of this.#changed) {
       if (!placed.has(key)) add(`${key}:${textOf(change, "", 0)}`);
     }
-    return `${output}}`;
+    return { output: `${output}}`, end: oldEnd };
   }
 }
 

@@ -173,17 +173,19 @@ export function reconcile(
     const { group: target, home, token } = latest;
     changes[home]?.links.push({ key, target, token, deadlineMs: 0, linked: true });
   }
+  const subscribed = all.map(({ subscriptions }) => new Set(subscriptions));
   for (const { group, cursorSets } of all) {
     for (const { id, home, revision } of cursorSets) {
       atLeast(home, revision + 1);
-      if (!all[home]?.subscriptions.includes(id)) changes[group]?.orphanedCursorSets.push(id);
+      if (!subscribed[home]?.has(id)) changes[group]?.orphanedCursorSets.push(id);
     }
   }
+  const folded = all.map(({ folds }) => new Set(folds.map(({ bucket }) => bucket)));
   for (const { group, folds } of all) {
     for (const { bucket, version } of folds) {
       const home = homeOf(bucket);
       atLeast(home, version + 1);
-      const isKnown = all[home]?.folds.some((fold) => fold.bucket === bucket);
+      const isKnown = folded[home]?.has(bucket);
       if (!isKnown) changes[group]?.unfolded.push(bucket);
       else if (home === group) changes[home]?.folded.push(bucket);
     }
