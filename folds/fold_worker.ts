@@ -2,8 +2,11 @@ import { Worker } from "node:worker_threads";
 import type { Clock, Timer } from "../io/mod.ts";
 import type { Order, WorkerReply } from "./orders.ts";
 
-/** The worker replies sooner than this, even if a message times out while the machine is busy. */
-const REPLY_MS = 120_000;
+/**
+ * The worker replies sooner than this, even if a message times out while the machine is busy. Large
+ * states get more time, because nothing else limits how long it takes to read them.
+ */
+const REPLY_MS = { min: 40_000, perMib: 20_000, max: 120_000 };
 /** Without work, the worker ends after this time, and frees its memory. */
 const IDLE_MS = 60_000;
 
@@ -57,7 +60,9 @@ export class FoldWorker {
     this.#timer?.cancel();
     this.#done = done;
     const worker = this.#worker ??= this.#start();
-    this.#timer = this.#clock.setTimer(REPLY_MS, () => this.#lose(worker, "it doesn't respond"));
+    const mib = transferable(order).reduce((sum, { byteLength }) => sum + byteLength, 0) / MIB;
+    const replyMs = Math.min(REPLY_MS.min + mib * REPLY_MS.perMib, REPLY_MS.max);
+    this.#timer = this.#clock.setTimer(replyMs, () => this.#lose(worker, "it doesn't respond"));
     if (order.type === "fold" && typeof order.fold !== "string") {
       this.#sentModules.add(order.fold.digest);
     }
