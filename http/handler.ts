@@ -84,7 +84,8 @@ export function createHandler(
     const { method } = request;
     const isWrite = method === "POST" || method === "PUT";
     // If senders compete, those that send most are refused first, so the request has to be read.
-    const isRefused = admission.full && isWrite && !limiter?.isContested && !admission.admits();
+    const isRefused = admission.full && isWrite && !limiter?.isContested &&
+      admission.refusesUnread(request.url);
     if (isRefused && log === undefined) {
       // The type of the request is unknown, because nothing of it was read.
       traffic.record(OPERATION.other, overloaded.status, 0);

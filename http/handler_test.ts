@@ -18,6 +18,8 @@ Deno.test("an overloaded node refuses writes without reading them, and handles a
     ] as const
   ) {
     const request = new Request(`http://node${path}`, { method, body: "x", headers: TEXT });
+    // Only the first write to an address is read: it may be from somebody who sends little.
+    assert.equal(admission.refusesUnread(request.url), false);
     const response = await plane.fetch(request);
     assert.equal(response.status, 503, `${method} ${path}`);
     assert.equal(response.headers.get("retry-after"), "1");

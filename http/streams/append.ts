@@ -33,7 +33,7 @@ export function append(
 ): Reply | void {
   const { fields, request } = exchange;
   const { settings } = context;
-  if (!context.admission.admits()) return respondError("overloaded");
+  if (!context.admission.admitsTo(route.key)) return respondError("overloaded");
   const params = parseAppend(fields, settings);
   if (typeof params === "string") {
     return respondError(params, {}, headerProblem(params, fields, settings));

@@ -106,7 +106,7 @@ export async function appendBatch(
   if (typeof params === "string") {
     return respondError(params, {}, headerProblem(params, fields, settings));
   }
-  if (!admission.admits()) return respondError("overloaded");
+  if (!admission.admitsTo(route.key)) return respondError("overloaded");
   const bytes = await bodies.read(request, settings.batchBytesMax);
   if (bytes === "payload_too_large") return respondTooLarge(context, { "connection": "close" });
   if (typeof bytes === "string") return respondBodyError(bytes, settings.batchBytesMax);

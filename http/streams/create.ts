@@ -69,7 +69,7 @@ export async function create(
   const { credentials, fields, request } = exchange;
   const params = parseCreate(request, fields, context.settings);
   if ("error" in params) return respondError(params.error, {}, params);
-  if (!context.admission.admits()) return respondError("overloaded");
+  if (!context.admission.admitsTo(route.key)) return respondError("overloaded");
   const bytes = await context.bodies.read(request, context.settings.appendBytesMax);
   if (typeof bytes === "string") return respondBodyError(bytes, context.settings.appendBytesMax);
   if (params.replaces && bytes.length > 0) return respondError("invalid_header", {}, NOT_REPLACING);

@@ -3,6 +3,7 @@ import type { Clock, LogLine } from "../../io/mod.ts";
 import type { Command } from "../../stream/mod.ts";
 import type { BoundFacts } from "../facts.ts";
 import { addsBytes } from "./hot_bytes.ts";
+import { Reserve } from "./reserve.ts";
 
 /** Writes are refused if all of them wait longer than this. Default of `--max-append-wait`. */
 export const APPEND_WAIT_MS_MAX = 300;
@@ -27,6 +28,10 @@ const IN_FLIGHT_MAX = 16_384;
  * and the minimum is lower.
  */
 const IN_FLIGHT_MIN = 512;
+
+/** Writes above the limit that are accepted in each interval, for streams that get few. */
+const RESERVE_WRITES = 1_024;
+const RESERVE_MS = 1_000;
 
 /** If a tick is this late, requests wait for the event loop. */
 const BUSY_LATE_MS = 4;
@@ -77,6 +82,12 @@ export class Admission {
   #isLimiting = false;
   #refusedAtCheck = 0;
   #refusedLastMs = 0;
+  #reserve = new Reserve(RESERVE_WRITES);
+  #reserveSinceMs = 0;
+  /** Requests of this interval that were read although there was no room. */
+  readonly #seen = new Set<string>();
+  /** Whether other shards or nodes have sent writes in this interval, and in the one before. */
+  #forwarded = { now: false, before: false };
 
   constructor(clock: Clock, log: LogLine, waitMsMax: number = APPEND_WAIT_MS_MAX) {
     this.#clock = clock;
@@ -91,6 +102,29 @@ export class Admission {
    */
   get full(): boolean {
     return this.#room <= 0;
+  }
+
+  /**
+   * Refuses a write before anything of it is read, which is much cheaper. It doesn't if the write may
+   * be from somebody who hasn't caused the overload.
+   */
+  refusesUnread(url: string): boolean {
+    if (!this.full || this.#forwarded.now || this.#forwarded.before) return false;
+    if (this.#seen.has(url) || this.#seen.size >= RESERVE_WRITES) return !this.admits();
+    this.#seen.add(url);
+    return false;
+  }
+
+  /**
+   * Accepts a write to a stream, or counts it as refused. Streams that get few writes also have room
+   * while others flood the shard. Their writes count, so that fewer of the others are accepted.
+   *
+   * @param more how many writes above the limit are accepted in any case
+   */
+  admitsTo(key: string, more = 0): boolean {
+    const isSpared = this.#room + more <= 0 && this.#inFlight < IN_FLIGHT_MAX + RESERVE_WRITES &&
+      this.#reserve.take(key, 1);
+    return this.admits(isSpared ? Infinity : more);
   }
 
   /**
@@ -111,8 +145,10 @@ export class Admission {
    * Whether to accept a write that another shard or node has forwarded. Refusing it here
    * costs more than refusing it there, so twice as many are accepted.
    */
-  admitsForwarded(): boolean {
-    return this.admits(Math.min(this.#inFlightMax, IN_FLIGHT_MAX - this.#inFlightMax));
+  admitsForwarded(key?: string): boolean {
+    this.#forwarded.now = true;
+    const more = Math.min(this.#inFlightMax, IN_FLIGHT_MAX - this.#inFlightMax);
+    return key === undefined ? this.admits(more) : this.admitsTo(key, more);
   }
 
   /** Counts a write whose body has arrived. Pass the result to {@linkcode Admission.leave}. */
@@ -147,6 +183,11 @@ export class Admission {
     this.#lateMs += Math.max(0, lateMs);
     if (nowMs - this.#checkedMs >= CHECK_MS) this.#check(nowMs);
     this.#room = this.#inFlightMax - this.#inFlight;
+    if (nowMs - this.#reserveSinceMs < RESERVE_MS) return;
+    this.#reserveSinceMs = nowMs;
+    this.#reserve = new Reserve(RESERVE_WRITES);
+    this.#seen.clear();
+    this.#forwarded = { now: false, before: this.#forwarded.now };
   }
 
   #check(nowMs: number): void {
@@ -233,7 +274,8 @@ export function proposeAdmitted(
   done: (result: CommandResult) => void,
 ): void {
   if (!addsBytes(command)) return groups.propose(group, command, done);
-  if (!admission.admitsForwarded()) return done({ unavailable: "overloaded" });
+  const key = command.type === "append" || command.type === "create" ? command.key : undefined;
+  if (!admission.admitsForwarded(key)) return done({ unavailable: "overloaded" });
   const entered = admission.enter();
   groups.propose(group, command, (result) => {
     admission.leave(entered, !("unavailable" in result));

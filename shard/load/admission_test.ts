@@ -192,7 +192,7 @@ Deno.test("Admission counts a body that is slow to come for no longer than a tic
 
 Deno.test("proposeAdmitted() refuses what adds bytes when there is no room, and nothing else", () => {
   const { admission } = given();
-  while (admission.admits());
+  while (admission.admitsTo("demo/a"));
   const done: string[] = [];
   const propose = (_: number, { type }: { type: string }) => done.push(type);
   const offer = (command: Parameters<typeof proposeAdmitted>[3]) =>
@@ -202,4 +202,29 @@ Deno.test("proposeAdmitted() refuses what adds bytes when there is no room, and 
   offer(appendOf("demo/a", "x"));
   offer({ type: "delete", key: "demo/a", incarnation: undefined });
   assert.deepEqual(done, ["overloaded", "delete"]);
+});
+
+Deno.test("a flood from another node doesn't get the writes of others refused", () => {
+  const { admission } = given();
+  const stuck = { propose: () => {} };
+  const isAccepted = (key: string) => {
+    let isRefused = false;
+    proposeAdmitted(stuck, admission, 0, appendOf(key, "x"), () => isRefused = true);
+    return !isRefused;
+  };
+  let accepted = 0;
+  for (let at = 0; at < 30_000; at++) if (isAccepted(`users/kim/${at}`)) accepted++;
+  assert.ok(admission.full && accepted < 17_000, `${accepted}`);
+  for (let write = 0; write < 20; write++) {
+    assert.ok(isAccepted("users/sam/notes"));
+    assert.ok(!admission.refusesUnread("http://node/users/lee%2Fnotes"));
+    assert.ok(admission.admitsTo("users/lee/notes"));
+  }
+});
+
+Deno.test("during a flood, the first write to another address is still read", () => {
+  const { admission } = given();
+  while (admission.admits());
+  const refusals = ["flood", "flood", "other"].map((url) => admission.refusesUnread(url));
+  assert.deepEqual(refusals, [false, true, false]);
 });

@@ -1,0 +1,65 @@
+import { ownerOf } from "../../io/fair_queue.ts";
+import type { Command } from "../../stream/mod.ts";
+
+/** Appends up to this size can use the reserve of memory. */
+const SMALL_BYTES_MAX = 4 * 1024;
+/** Memory that an append takes besides its body. */
+const APPEND_BYTES = 16;
+/** The reserve of memory, as a part of the limit. Followers accept a quarter more than the limit. */
+const MEMORY_PART = 1 / 16;
+
+/**
+ * Room above a limit, for those who haven't caused the overload. A leader doesn't know who has sent a
+ * write to another node, so this goes by paths: a bucket can have half of what the other buckets have
+ * left, a folder half of what the other folders have left of that, and so on down to the stream.
+ */
+export class Reserve {
+  readonly #size: number;
+  /** By the beginning of an owner. */
+  readonly #used = new Map<string, number>();
+
+  constructor(size: number) {
+    this.#size = size;
+  }
+
+  /** Takes room for a stream. Returns false if it has had its part. */
+  take(key: string, size: number): boolean {
+    const names = [""];
+    let room = this.#size, usedAbove = this.#used.get("") ?? 0;
+    for (const part of ownerOf(key)) {
+      const name = `${names.at(-1)}/${part}`, used = this.#used.get(name) ?? 0;
+      room = (room - usedAbove + used) / 2;
+      if (used + size > room) return false;
+      names.push(name);
+      usedAbove = used;
+    }
+    for (const name of names) this.#used.set(name, (this.#used.get(name) ?? 0) + size);
+    return true;
+  }
+}
+
+/** Lets small appends into groups whose memory others have filled. */
+export class MemoryReserve {
+  readonly #bytes: number;
+  /** Of the groups that are full. */
+  readonly #reserves = new Map<number, Reserve>();
+
+  /** @param groupBytes a group's part of the memory for messages */
+  constructor(groupBytes: number) {
+    this.#bytes = groupBytes * MEMORY_PART;
+  }
+
+  /** Whether a command can pass the limits of memory. The reserve is renewed once there is room. */
+  admits(group: number, command: Command, isFull: boolean): boolean {
+    if (!isFull) {
+      if (this.#reserves.size > 0) this.#reserves.delete(group);
+      return false;
+    }
+    if (command.type !== "append" || command.body === undefined) return false;
+    const { start, end } = command.body.data;
+    if (end - start > SMALL_BYTES_MAX) return false;
+    const reserve = this.#reserves.get(group) ?? new Reserve(this.#bytes);
+    this.#reserves.set(group, reserve);
+    return reserve.take(command.key, end - start + APPEND_BYTES);
+  }
+}
