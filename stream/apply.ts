@@ -38,5 +38,8 @@ export function applyCommand(state: GroupData, command: Command): Outcome {
   // Most entries are appends, and only a call with a fixed target can be inlined.
   if (command.type === "append") return HANDLERS.append(state, command);
   const handler = HANDLERS[command.type] as (state: GroupData, command: Command) => Outcome;
-  return handler(state, command);
+  const outcome = handler(state, command);
+  const stream = "key" in command ? state.streams.get(command.key) : undefined;
+  if (stream !== undefined) state.recount(stream);
+  return outcome;
 }

@@ -10,6 +10,7 @@ import type { FoldSettings, ProducerStamp } from "./commands.ts";
 import { Recoveries } from "./export/recoveries.ts";
 import { FoldTable } from "./folds/folds.ts";
 import { changeFold } from "./folds/spare_states.ts";
+import { weighStream } from "./footprint.ts";
 import { overheadOf, StreamLog } from "./hot/log.ts";
 import type { Outcome } from "./outcomes.ts";
 import type { GroupSize } from "./group_size.ts";
@@ -62,9 +63,11 @@ export class GroupData {
   readonly recoveries: Recoveries;
   /** Size of all messages that aren't in an object yet. Inherited data of forks counts once. */
   hotBytes = 0;
-  /** Memory for messages, including pinned ones, and for producers. Use this for limits. */
+  /** Memory for messages, including pinned ones. Use this for limits. */
   hotFootprint = 0;
-  /** The part of it for producers. A flush doesn't free it. */
+  /** Memory for streams without their messages, see `footprint.ts`. */
+  streamBytes = 0;
+  /** Memory for producers and inputs. */
   producerBytes = 0;
   exports = 0;
   exportHook: ExportHook | undefined = undefined;
@@ -144,7 +147,13 @@ export class GroupData {
   /** Updates the memory for producers and inputs. */
   countProducerBytes(bytes: number): void {
     this.producerBytes += bytes;
-    this.hotFootprint += bytes;
+  }
+
+  /** Updates the memory for a stream. Commands with one `key` needn't call this, except appends. */
+  recount(stream: Stream): void {
+    const bytes = weighStream(stream);
+    this.streamBytes += bytes - stream.footprint;
+    stream.footprint = bytes;
   }
 
   /** Returns the outcome if there is no stream at `key`. */
@@ -220,6 +229,8 @@ export class GroupData {
     this.countProducerBytes(-(stream.rare?.producers?.bytes ?? 0) - inputBytes(stream));
     this.folds.remove(stream);
     this.retention.remove(stream);
+    this.deadlines.remove(stream);
+    this.recount(stream);
     this.cold.end(stream);
   }
 }

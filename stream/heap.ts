@@ -1,6 +1,6 @@
 /** A binary heap: the first item is always the one that comes before all others. */
 export class Heap<T> {
-  readonly #items: T[] = [];
+  #items: T[] = [];
   readonly #before: (a: T, b: T) => boolean;
 
   constructor(before: (a: T, b: T) => boolean) {
@@ -9,6 +9,17 @@ export class Heap<T> {
 
   get first(): T | undefined {
     return this.#items[0];
+  }
+
+  get size(): number {
+    return this.#items.length;
+  }
+
+  /** Removes all other items. */
+  keep(isKept: (item: T) => boolean): void {
+    const items = this.#items;
+    this.#items = [];
+    for (const item of items) if (isKept(item)) this.push(item);
   }
 
   push(item: T): void {

@@ -128,6 +128,8 @@ export class Stream {
   cachedCursorSets: CachedCursorSets | undefined = undefined;
   /** What it adds to the size of its bucket, see {@linkcode updateSize}. */
   bytes = 0;
+  /** What it adds to the memory of its group, see `GroupData.recount()`. Not replicated. */
+  footprint = 0;
   /** Number of the last export that already has this stream, or started before its creation. */
   exportSeen: number;
 
@@ -229,7 +231,9 @@ export const DEFAULT_CONTENT_TYPE = "application/octet-stream";
 const JSON_TYPE = "application/json";
 
 /** Maximum number of content types that streams share. Others need memory per stream. */
-const INTERNED_MAX = 1024;
+const INTERNED_MAX = 256;
+/** Longer ones aren't shared, because shared ones stay when their streams are gone. */
+const INTERNED_LENGTH_MAX = 128;
 
 /** A parsed content type. */
 export interface ContentType {
@@ -238,6 +242,8 @@ export interface ContentType {
   /** `type/subtype` in lower case, without parameters. */
   readonly media: string;
   readonly json: boolean;
+  /** Whether other streams use the same object. Not replicated. */
+  readonly isShared: boolean;
 }
 
 /** Returns `type/subtype` in lower case, without parameters. */
@@ -268,8 +274,9 @@ export class ContentTypes {
     if (known !== undefined) return known;
     const own = copyText(text);
     const media = mediaType(own);
-    const type: ContentType = { text: own, media, json: media === JSON_TYPE };
-    if (this.#bySpelling.size < INTERNED_MAX) this.#bySpelling.set(own, type);
+    const isShared = this.#bySpelling.size < INTERNED_MAX && own.length <= INTERNED_LENGTH_MAX;
+    const type: ContentType = { text: own, media, json: media === JSON_TYPE, isShared };
+    if (isShared) this.#bySpelling.set(own, type);
     return type;
   }
 }

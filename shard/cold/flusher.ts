@@ -131,14 +131,11 @@ export class Flusher implements ColdJob {
       : Math.max(bytes, (nowMs - oldestHotMs) / FLUSH_AGE_MS);
   }
 
-  /**
-   * Doesn't count pinned bytes, which are flushed already, and producers, which a flush doesn't
-   * free.
-   */
+  /** Doesn't count pinned bytes, which are flushed already. */
   #isMemoryShort(): boolean {
     let bytes = 0;
     for (const { state } of this.#parts.groups) {
-      bytes += state.hotFootprint - state.producerBytes - state.cold.pinnedBytes;
+      bytes += state.hotFootprint - state.cold.pinnedBytes;
     }
     return this.#hot !== undefined && bytes > this.#hot.bytesMax * MEMORY_SHORT;
   }

@@ -54,6 +54,8 @@ export class Objects {
   #highest = 0;
   /** Size of all ranges in objects. */
   liveBytes = 0;
+  /** Number of ranges, StreamSnapshots and states of folds in objects. */
+  references = 0;
   /** Number of objects that were added so far. Shows whether there are new ones. */
   added = 0;
 
@@ -119,6 +121,7 @@ export class Objects {
     record.liveBytes += bytes;
     record.unreferencedMs = undefined;
     this.liveBytes += bytes;
+    this.references++;
   }
 
   drop(number: number, bytes: number, stampMs: number): void {
@@ -126,6 +129,7 @@ export class Objects {
     record.references--;
     record.liveBytes -= bytes;
     this.liveBytes -= bytes;
+    this.references--;
     if (record.references > 0) return;
     record.unreferencedMs = stampMs;
     record.isSnapshot = false;

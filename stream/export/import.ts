@@ -300,7 +300,9 @@ class Builder {
     if (this.#stream !== undefined && this.#stream.tail !== this.#tail) {
       throw damaged("a stream's bytes do not reach to its tail");
     }
-    if (this.#stream !== undefined) updateSize(this.#stream);
+    if (this.#stream === undefined) return;
+    updateSize(this.#stream);
+    this.#state.recount(this.#stream);
   }
 
   #addStream(record: unknown[]): void {

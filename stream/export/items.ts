@@ -46,7 +46,9 @@ export function tableItems(state: GroupData): Item[] {
   }
   for (const entry of paths.entries()) items.push(recordOf("path", entry));
   for (const errand of paths.errands()) items.push(recordOf("errand", errand));
-  items.push(...subscriptionItems(state), ...foldItems(state.folds));
+  // There can be more of these than a call can have arguments.
+  for (const item of subscriptionItems(state)) items.push(item);
+  for (const item of foldItems(state.folds)) items.push(item);
   if (placement.version > 0) items.push(recordOf("placement", placement));
   if (intendedSize !== undefined) items.push(recordOf("intendedSize", intendedSize));
   return items;

@@ -113,6 +113,7 @@ export const STREAM_FIELDS: Description<Stream, ImportedStream> = {
   incarnation: derived("from the index and the recoveries"),
   ended: derived("an export only has streams that exist"),
   bytes: derived("from the tail, the earliest position and the StreamSnapshot"),
+  footprint: notReplicated("an estimate, which each replica makes for itself"),
   cachedCursorSets: notReplicated("a cache, filled by the next lookup"),
   exportSeen: notReplicated("each replica counts its own exports"),
 };

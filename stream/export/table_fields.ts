@@ -54,6 +54,7 @@ export const TABLE_FIELDS: Readonly<Record<string, Readonly<Record<string, Unsto
     hotBytes: COUNTED,
     hotFootprint: COUNTED,
     producerBytes: COUNTED,
+    streamBytes: notReplicated("an estimate, which each replica makes for itself"),
     contentTypes: notReplicated("only saves memory"),
     exports: notReplicated("each replica counts its own exports"),
     exportHook: notReplicated("belongs to an export of this replica"),
@@ -95,6 +96,7 @@ export const TABLE_FIELDS: Readonly<Record<string, Readonly<Record<string, Unsto
   Objects: {
     condemned: inRecords("condemned"),
     liveBytes: COUNTED,
+    references: COUNTED,
     count: GETTER,
     nextNumber: GETTER,
     added: notReplicated("shows this replica whether there are new objects"),

@@ -75,6 +75,11 @@ export class FoldTable {
     return this.own.size > 0 || this.buckets.size > 0;
   }
 
+  /** Size of all modules. */
+  moduleBytes(): number {
+    return this.#moduleBytes;
+  }
+
   of(stream: Stream): StreamFold | undefined {
     const own = stream.rare?.fold;
     if (own !== undefined) return own;

@@ -17,6 +17,9 @@ export function overheadOf(chunks: number, messages: number): number {
   return CHUNK_OVERHEAD_BYTES * chunks + 4 * (messages - chunks);
 }
 
+/** The row of all logs without chunks. The first chunk replaces it, so it never changes. */
+const EMPTY_ROW = new ChunkRow();
+
 /** The part of a log before its first chunk. */
 class Below {
   /** Offset of the first chunk. */
@@ -48,7 +51,7 @@ class Below {
 export class StreamLog {
   /** Full rows, or undefined without any. */
   #full: ChunkRow[] | undefined;
-  #row: ChunkRow = new ChunkRow();
+  #row: ChunkRow = EMPTY_ROW;
   /** Number of chunks that were removed from the first row. */
   #first = 0;
   /** Number of messages in the chunks. */
@@ -181,7 +184,7 @@ export class StreamLog {
   /** Removes the first `count` chunks of `rows`. */
   #leave(rows: readonly ChunkRow[], count: number): void {
     const rest = rows.slice(count >>> ROW_BITS);
-    const row = rest.pop() ?? new ChunkRow();
+    const row = rest.pop() ?? EMPTY_ROW;
     const first = count % ROW_CHUNKS;
     if (rest[0] !== undefined) {
       rest[0] = rest[0].without(first);
@@ -190,7 +193,7 @@ export class StreamLog {
       this.#first = first;
     } else {
       this.#full = undefined;
-      this.#row = first === 0 ? row : row.slice(first);
+      this.#row = first === row.slabs.length ? EMPTY_ROW : first === 0 ? row : row.slice(first);
       this.#first = 0;
     }
   }

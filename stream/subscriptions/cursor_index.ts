@@ -87,7 +87,7 @@ export class CursorIndex {
     if (known?.changes === changes) return known.cursorSets;
     const cursorSets = known !== undefined && this.#isSame(stream.key, known.changes)
       ? known.cursorSets
-      : this.#shared(this.#find(stream.key));
+      : this.#shared(this.find(stream.key));
     let cached = this.#current.get(cursorSets);
     if (cached === undefined) this.#current.set(cursorSets, cached = { changes, cursorSets });
     stream.cachedCursorSets = cached;
@@ -132,7 +132,8 @@ export class CursorIndex {
     return true;
   }
 
-  #find(key: StreamKey): readonly CursorSet[] {
+  /** Searches without the cache. */
+  find(key: StreamKey): readonly CursorSet[] {
     const found = new Set(this.#linking(key));
     if (!this.#byWakeStream.has(key) && this.#byPrefix.size > 0) {
       for (const prefix of new Set([...prefixesOf(key), ...prefixesOf(streamIdOf(key))])) {

@@ -18,11 +18,14 @@
  * @module
  */
 
+import { weighCursorSet, weighPositions } from "../footprint.ts";
 import { olderThan } from "../read/times.ts";
 import { earliestOf, type Stream } from "../stream.ts";
+import { Tally } from "../tally.ts";
 import type { StreamKey } from "../types.ts";
 import { CursorIndex } from "./cursor_index.ts";
 import { CursorSet, enqueue, isAhead } from "./cursor_set.ts";
+import { Queue } from "./queue.ts";
 
 /** How long the revision of a deleted subscription is stored, in ms of group time. */
 const TOMBSTONE_MS = 3_600_000;
@@ -39,6 +42,8 @@ export class CursorTable {
   readonly #withBacklog = new Set<CursorSet>();
   /** Cursor sets that still look for existing messages. */
   readonly backfilling = new Set<CursorSet>();
+  readonly #footprint = new Tally(weighCursorSet);
+  readonly #positionFootprint = new Tally(weighPositions);
 
   /** Number of subscriptions. */
   get size(): number {
@@ -46,7 +51,30 @@ export class CursorTable {
   }
 
   get(id: string): CursorSet | undefined {
-    return this.#byId.get(id);
+    const cursorSet = this.#byId.get(id);
+    // Commands change what they get here.
+    if (cursorSet !== undefined) this.#touch(cursorSet);
+    return cursorSet;
+  }
+
+  /** Bytes of memory for all cursor sets, without their cursors. */
+  footprint(): number {
+    return this.#footprint.sum();
+  }
+
+  /** Bytes of memory for all cursors. */
+  positionFootprint(): number {
+    return this.#positionFootprint.sum();
+  }
+
+  /** Number of deleted subscriptions whose revision is stored. */
+  goneCount(): number {
+    return this.#gone.size;
+  }
+
+  #touch(cursorSet: CursorSet): void {
+    this.#footprint.touch(cursorSet);
+    this.#positionFootprint.touch(cursorSet);
   }
 
   /** Returns all cursor sets in order of creation. */
@@ -81,6 +109,7 @@ export class CursorTable {
     this.#gone.delete(cursorSet.id);
     if (cursorSet.past !== undefined) this.backfilling.add(cursorSet);
     this.#index.add(cursorSet);
+    this.#touch(cursorSet);
   }
 
   /** Changes the streams of a cursor set. */
@@ -98,6 +127,7 @@ export class CursorTable {
     if (linked) cursorSet.links.add(key);
     else cursorSet.links.delete(key);
     this.#index.link(cursorSet, key, linked);
+    this.#touch(cursorSet);
   }
 
   /** Removes a cursor set and stores its revision. */
@@ -118,6 +148,12 @@ export class CursorTable {
     this.unreported.delete(cursorSet);
     this.#withBacklog.delete(cursorSet);
     this.backfilling.delete(cursorSet);
+    this.#footprint.remove(cursorSet);
+    this.#positionFootprint.remove(cursorSet);
+    // Streams refer to it until their next append, which may never come.
+    cursorSet.cursors.clear();
+    cursorSet.deleted = undefined;
+    cursorSet.queue &&= new Queue(cursorSet.queue.settings);
   }
 
   /** Prepares all cursor sets for a recovered cluster, where the home groups know about no events. */
@@ -141,6 +177,7 @@ export class CursorTable {
   /** Called when all cursor sets were read from an export, or repaired. */
   restored(): void {
     for (const cursorSet of this.#byId.values()) {
+      this.#touch(cursorSet);
       if (cursorSet.open > 0) this.#withBacklog.add(cursorSet);
       if (cursorSet.isOver) continue;
       this.#withBacklog.add(cursorSet);
@@ -150,6 +187,11 @@ export class CursorTable {
 
   of(stream: Stream): readonly CursorSet[] {
     return this.#index.of(stream);
+  }
+
+  /** Returns the cursor sets that a new stream would have. */
+  matching(key: StreamKey): readonly CursorSet[] {
+    return this.#index.find(key);
   }
 
   /** Returns the cursor sets that name a path, as a link, or for wake events or failures. */
@@ -201,6 +243,7 @@ export class CursorTable {
     const cursor = known ?? { position, claimedBy: 0, offered: 0, sinceMs: stampMs };
     cursor.sinceMs = stampMs;
     if (known === undefined) cursors.set(stream, cursor);
+    this.#positionFootprint.touch(cursorSet);
     cursorSet.open++;
     this.#withBacklog.add(cursorSet);
     if (queue !== undefined) {
@@ -225,6 +268,7 @@ export class CursorTable {
   trimmed(stream: Stream, position: number, index: number): void {
     if (this.size === 0) return;
     for (const cursorSet of this.of(stream)) {
+      this.#positionFootprint.touch(cursorSet);
       cursorSet.queue?.forget(stream, (to) => to <= position);
       const cursor = cursorSet.cursors.get(stream);
       if (cursor === undefined || cursor.position >= position) continue;
@@ -244,7 +288,10 @@ export class CursorTable {
   /** Called when a stream has ended. Removes its cursors. */
   ended(stream: Stream): void {
     if (this.size === 0) return;
-    for (const cursorSet of this.of(stream)) dropCursor(cursorSet, stream);
+    for (const cursorSet of this.of(stream)) {
+      dropCursor(cursorSet, stream);
+      this.#positionFootprint.touch(cursorSet);
+    }
   }
 }
 

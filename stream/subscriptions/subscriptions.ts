@@ -22,7 +22,9 @@
  */
 
 import type { LinkChange } from "../commands.ts";
+import { weighSubscription } from "../footprint.ts";
 import type { LeasePhase, SubscriptionSettings, SubscriptionView } from "../outcomes.ts";
+import { Tally } from "../tally.ts";
 import type { StreamKey } from "../types.ts";
 import { DELIVERIES } from "./deliveries.ts";
 
@@ -177,6 +179,7 @@ export function viewOf(subscription: Subscription, lease?: Lease): SubscriptionV
 /** The subscriptions of a home group. */
 export class SubscriptionTable {
   readonly #byId = new Map<string, Subscription>();
+  readonly #footprint = new Tally(weighSubscription);
   /** The cluster's signing keys as JSON. Only in group 0. Empty until they exist. */
   keys = "";
   /** Number of changes to the keys. */
@@ -193,6 +196,11 @@ export class SubscriptionTable {
     return this.#byId.size;
   }
 
+  /** Bytes of memory for all subscriptions. */
+  footprint(): number {
+    return this.#footprint.sum();
+  }
+
   /** Returns all subscriptions in order of creation. */
   all(): Iterable<Subscription> {
     return this.#byId.values();
@@ -200,7 +208,7 @@ export class SubscriptionTable {
 
   /** Returns a subscription that wasn't deleted. */
   get(id: string): Subscription | undefined {
-    const found = this.#byId.get(id);
+    const found = this.record(id);
     return found?.isDeleted === true ? undefined : found;
   }
 
@@ -213,17 +221,22 @@ export class SubscriptionTable {
 
   /** Like {@linkcode SubscriptionTable.get}, including deleted ones that some groups still have. */
   record(id: string): Subscription | undefined {
-    return this.#byId.get(id);
+    const found = this.#byId.get(id);
+    if (found !== undefined) this.#footprint.touch(found);
+    return found;
   }
 
   add(subscription: Subscription): void {
     this.news.add(subscription);
+    this.#footprint.touch(subscription);
     this.#byId.set(subscription.id, subscription);
   }
 
   remove(id: string): void {
     const found = this.#byId.get(id);
-    if (found !== undefined) this.news.delete(found);
+    if (found === undefined) return;
+    this.news.delete(found);
+    this.#footprint.remove(found);
     this.#byId.delete(id);
   }
 

@@ -27,9 +27,9 @@ import { Producers } from "../write/producers.ts";
  * purpose: such a row alone must not make the test look away.
  */
 export const MAY_DIFFER: Readonly<Record<string, readonly string[]>> = {
-  Stream: ["cachedCursorSets", "exportSeen"],
+  Stream: ["footprint", "cachedCursorSets", "exportSeen"],
   RareParts: ["queuedMs"],
-  GroupData: ["retention", "contentTypes", "exports", "exportHook", "changed"],
+  GroupData: ["retention", "streamBytes", "contentTypes", "exports", "exportHook", "changed"],
   ColdState: ["pinsFlushed", "hot", "oldestHotMs"],
   Objects: ["added"],
   FoldTable: ["pressing"],
@@ -43,17 +43,17 @@ const PRIVATE: Readonly<Record<string, string>> = {
   BucketTable: "buckets changing tombstones onForgotten listed sorted",
   ColdRanges: "numbers count",
   ColdState: "pinned heirs",
-  CursorTable: "byId gone index withBacklog",
+  CursorTable: "byId gone index withBacklog footprint positionFootprint",
   DeadlineQueue: "idle dated",
   FoldTable: "moduleBytes",
   Objects: "records condemned watermark highest",
-  Paths: "entries reserved errands",
+  Paths: "entries reserved errands keyLength",
   Pattern: "head middle tail",
   Producers: "states byLastUse newest oldest",
   Queue: "paused failedCount",
   Recoveries: "prefixes",
   StreamLog: "full row first messages below",
-  SubscriptionTable: "byId",
+  SubscriptionTable: "byId footprint",
 };
 
 /** Returns what an object has in private fields, as far as its methods show it. */
@@ -166,6 +166,7 @@ export function liveState(state: GroupState, seen: Set<string> = new Set()): unk
       if (MAY_DIFFER[className]?.includes(name)) continue;
       let value: unknown = Reflect.get(object, name);
       // These are created when they are first needed.
+      if (object instanceof Stream && name === "type") value = object.type.text;
       if (object instanceof Stream && name === "rare") value ??= new RareParts();
       if (object instanceof RareParts && name === "folded") value ??= {};
       if (object instanceof Stream && name === "log") value ??= new StreamLog();

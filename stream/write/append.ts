@@ -50,6 +50,8 @@ export function applyAppend(state: GroupData, command: AppendStream): Outcome {
   if (refusal !== undefined) return refusal;
 
   state.exportHook?.preserve(stream);
+  const weighsMore = input !== undefined || command.streamSeq !== undefined ||
+    (producer !== undefined && (command.closed || stream.rare?.producers === undefined));
   if (input !== undefined) {
     state.countProducerBytes(setPosition(stream, copyText(input.input), copyText(input.to)));
   }
@@ -69,6 +71,7 @@ export function applyAppend(state: GroupData, command: AppendStream): Outcome {
   if (body !== undefined || command.closed) state.changed.add(stream.key);
   stream.lastWriteAtMs = state.stampMs;
   if (stream.rare?.ttlSeconds !== undefined) stream.rare.touchedMs = state.stampMs;
+  if (weighsMore) state.recount(stream);
   const facts = factsOf(stream);
   if (producer === undefined) return { ok: "appended", facts };
   return { ok: "appended", facts, producer: { epoch: producer.epoch, seq: producer.seq } };

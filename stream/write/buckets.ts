@@ -36,11 +36,8 @@ export const TOMBSTONE_MS = 60 * 60 * 1000;
 /** Maximum number of deleted buckets whose version is kept. The oldest ones are removed first. */
 const TOMBSTONES_MAX = 65_536;
 
-/**
- * Ended streams are removed from a bucket's list if there are at least this many, and at least half
- * of the list.
- */
-const ENDED_MEMBERS_MIN = 16;
+/** The sorted list of buckets is made again if it has this many more than twice their number. */
+const DELETED_LISTED_MIN = 16;
 
 /**
  * A change that isn't finished in all groups yet. `end` is a delete that can't fail any more, and
@@ -114,7 +111,8 @@ export class Bucket {
     this.streams--;
     if (stream.softDeleted) this.softDeleted--;
     this.#ended++;
-    if (this.#ended >= ENDED_MEMBERS_MIN && this.#ended * 2 > this.#members.length) this.#tidy();
+    // Ended streams take memory as long as they are in the list.
+    if (this.#ended * 8 > this.#members.length) this.#tidy();
   }
 
   /**
@@ -215,6 +213,14 @@ export class BucketTable {
     return this.#buckets.get(id);
   }
 
+  count(): number {
+    return this.#buckets.size;
+  }
+
+  tombstoneCount(): number {
+    return this.#tombstones.size;
+  }
+
   of(key: string): Bucket | undefined {
     return this.#buckets.get(bucketOf(key));
   }
@@ -257,6 +263,8 @@ export class BucketTable {
   tidy(bucket: Bucket, stampMs: number): void {
     if (bucket.phase === "open" || bucket.streams > 0 || bucket.intent !== undefined) return;
     this.#buckets.delete(bucket.id);
+    const listed = this.#listed?.length ?? 0;
+    if (listed > 2 * this.#buckets.size + DELETED_LISTED_MIN) this.#listed = undefined;
     if (bucket.version > 0) this.bury(bucket.id, { version: bucket.version, stampMs });
   }
 
@@ -299,7 +307,7 @@ export class BucketTable {
 
   #inOrder(): readonly Bucket[] {
     let listed = this.#listed;
-    if (listed === undefined || listed.length > 2 * this.#buckets.size + ENDED_MEMBERS_MIN) {
+    if (listed === undefined) {
       listed = this.#listed = [...this.#buckets.values()];
       this.#sorted = 0;
     }

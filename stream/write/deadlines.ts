@@ -35,8 +35,16 @@ export class DeadlineQueue {
 
   /** Adds a stream with a deadline. Only call this once per stream. */
   add(stream: Stream): void {
-    const heap = stream.rare?.expiresAtMs === undefined ? this.#idle : this.#dated;
-    heap.add(stream);
+    this.#heapOf(stream).add(stream);
+  }
+
+  /** Call this when a stream has ended. Otherwise, it would take memory until its deadline. */
+  remove(stream: Stream): void {
+    if (deadlineOf(stream.rare) < Infinity) this.#heapOf(stream).noteEnd();
+  }
+
+  #heapOf(stream: Stream): DeadlineHeap {
+    return stream.rare?.expiresAtMs === undefined ? this.#idle : this.#dated;
   }
 
   /**
@@ -56,6 +64,15 @@ export class DeadlineQueue {
  */
 class DeadlineHeap {
   readonly #heap = new Heap<Stream>(before);
+  /** Number of streams that have ended since the last ones were removed. */
+  #ended = 0;
+
+  /** Removes ended streams when they can be an eighth of all. */
+  noteEnd(): void {
+    if (++this.#ended * 8 < this.#heap.size) return;
+    this.#ended = 0;
+    this.#heap.keep((stream) => !stream.ended);
+  }
 
   add(stream: Stream): void {
     const rare = rareOf(stream);

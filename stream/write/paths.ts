@@ -36,6 +36,17 @@ export class Paths {
   /** Keys of reservations that aren't linked yet. */
   readonly #reserved = new Set<StreamKey>();
   readonly #errands = new Map<string, UnlinkErrand>();
+  #keyLength = 0;
+
+  /** Number of reservations, links and errands. */
+  count(): number {
+    return this.#entries.size + this.#errands.size;
+  }
+
+  /** Total length of the keys of reservations and links. */
+  keyLength(): number {
+    return this.#keyLength;
+  }
 
   /** Returns the reservation or link of a path. */
   get(key: StreamKey): PathEntry | undefined {
@@ -45,6 +56,7 @@ export class Paths {
   /** Adds a reservation or link. The path must not have one yet. */
   add(entry: PathEntry): void {
     this.#entries.set(entry.key, entry);
+    this.#keyLength += entry.key.length;
     if (!entry.linked) this.#reserved.add(entry.key);
   }
 
@@ -60,6 +72,7 @@ export class Paths {
   unlink(key: StreamKey, token: number): void {
     if (this.#entries.get(key)?.token !== token) return;
     this.#entries.delete(key);
+    this.#keyLength -= key.length;
     this.#reserved.delete(key);
   }
 

@@ -18,7 +18,7 @@ export const FIRST_PRODUCERS_MAX = 4096;
 export const FIRST_PRODUCER_IDLE_MS = 7 * 24 * 60 * 60 * 1000;
 
 /** Memory per producer in addition to its id, as measured with 100,000 producers. */
-const PRODUCER_OVERHEAD_BYTES = 100;
+const PRODUCER_OVERHEAD_BYTES = 140;
 
 /** The state of a producer. Copies share it, so it must never change. */
 export interface ProducerState {

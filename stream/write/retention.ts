@@ -71,6 +71,7 @@ export function applyTrim(state: GroupData, { cuts }: CommandOf<"trim">): Outcom
     const needed = isStuck(stream) ? Infinity : neededFrom(state.folds, stream);
     deleteBefore(state, stream, Math.min(to, stream.tail, needed));
     state.retention.refresh(stream);
+    state.recount(stream);
   }
   return { ok: "done" };
 }

@@ -86,7 +86,18 @@ export class RetentionQueue {
   /** Removes a stream that has ended. */
   remove(stream: Stream): void {
     this.#full.delete(stream);
-    this.#checks.delete(stream);
+    if (this.#checks.delete(stream)) this.#tidy();
+  }
+
+  /** Number of streams that wait for a check of their age. */
+  checkCount(): number {
+    return this.#checks.size;
+  }
+
+  /** Checks that aren't valid any more would keep their streams in memory until they are due. */
+  #tidy(): void {
+    if (this.#aging.size * 7 <= this.#checks.size * 8) return;
+    this.#aging.keep((check) => this.#checks.get(check.stream) === check);
   }
 
   /**
@@ -145,6 +156,7 @@ export class RetentionQueue {
     const check = { stream, checkAtMs };
     this.#checks.set(stream, check);
     this.#aging.push(check);
+    this.#tidy();
   }
 }
 

@@ -1,0 +1,242 @@
+import assert from "node:assert/strict";
+import v8 from "node:v8";
+import { runInNewContext } from "node:vm";
+import { appendOf, bodyOf, createOf, openBucketOf } from "../fixtures/commands.ts";
+import { COMMAND_VERSION } from "../../stream/codec/codec.ts";
+import type { Command } from "../../stream/commands.ts";
+import { footprintOf, stateBytesOf } from "../../stream/footprint.ts";
+import { newSlab } from "../../stream/hot/log.ts";
+import { GroupState } from "../../stream/state.ts";
+
+v8.setFlagsFromString("--expose-gc");
+const collect = runInNewContext("gc") as () => void;
+
+const COUNT = 12_000;
+const NOW_MS = 1_800_000_000_000;
+const BODY = bodyOf("a short message");
+const PARALLEL = { concurrency: 10 };
+const FOLD = { contentType: "text/plain", takes: "all", storeEvery: 1, trims: false } as const;
+
+function heapBytes(): number {
+  collect();
+  const { used_heap_size, external_memory } = v8.getHeapStatistics();
+  return used_heap_size + external_memory;
+}
+
+function apply(state: GroupState, command: Command): void {
+  const outcome = state.apply(command, state.index + 1, NOW_MS + state.index);
+  assert.ok("ok" in outcome, `${command.type}: ${JSON.stringify(outcome)}`);
+}
+
+function emptyState(): GroupState {
+  const state = new GroupState({ group: 0, formation: "abcdefgh" });
+  apply(state, { type: "use_version", version: COMMAND_VERSION });
+  apply(state, openBucketOf("demo"));
+  apply(state, createOf("demo/one", { body: BODY }));
+  return state;
+}
+
+function flush(state: GroupState): void {
+  while (state.hotBytes > 0) {
+    const { ranges, length } = state.cold.planFlush({ maxBytes: 1 << 20 });
+    apply(state, {
+      type: "flush",
+      object: { number: state.cold.nextNumber, term: 1, length },
+      ranges,
+    });
+  }
+}
+
+/** A text with its own memory, as it comes from the log. */
+const nameOf = (n: number, length = 36) =>
+  JSON.parse(`"${String(n).padStart(length, "x")}"`) as string;
+const keyOf = (n: number) => `demo/${nameOf(n)}`;
+const create = (n: number, more = {}) => createOf(keyOf(n), { body: BODY, ...more });
+const remove = (n: number): Command => ({ type: "delete", key: keyOf(n) });
+const cursors = (n: number, more = {}): Command => (
+  {
+    type: "open_cursors",
+    id: `/${nameOf(n)}`,
+    version: 1,
+    revision: 1,
+    home: 0,
+    links: [],
+    ...more,
+  }
+);
+const close = (n: number): Command => ({ type: "close_cursors", id: `/${nameOf(n)}`, revision: 2 });
+
+/** A kind of thing that clients can fill a node with. */
+interface Kind {
+  /** How many of them make a few megabytes. @default COUNT */
+  readonly count?: number;
+  readonly before?: readonly Command[];
+  readonly add: (n: number, state: GroupState) => Command[];
+  /** Deletes them. Undefined if a part stays for an hour. */
+  readonly remove?: (n: number) => Command[];
+}
+
+const KINDS: Record<string, Kind> = {
+  "streams": { add: (n) => [create(n)], remove: (n) => [remove(n)] },
+  "streams with long names and types": {
+    count: 3_000,
+    add: (
+      n,
+    ) => [
+      createOf(`demo/ж${nameOf(n, 500)}`, { body: BODY, contentType: `a/b;${nameOf(n, 500)}` }),
+    ],
+  },
+  "streams with a TTL": {
+    add: (n) => [create(n, { ttlSeconds: 1_000_000 })],
+    remove: (n) => [remove(n)],
+  },
+  "streams with limits": {
+    add: (n) => [create(n, { retention: { maxAgeSeconds: 1_000_000 } })],
+    remove: (n) => [remove(n)],
+  },
+  "closed streams of a producer": {
+    add: (n) => [
+      create(n),
+      appendOf(keyOf(n), "", {
+        body: BODY,
+        closed: true,
+        producer: { id: nameOf(n), epoch: 0, seq: 0 },
+      }),
+    ],
+    remove: (n) => [remove(n)],
+  },
+  "producers": {
+    count: 4 * COUNT,
+    add: (
+      n,
+    ) => [appendOf("demo/one", "", { body: BODY, producer: { id: nameOf(n), epoch: 0, seq: 0 } })],
+  },
+  "inputs": {
+    count: 4 * COUNT,
+    add: (n) => [
+      appendOf("demo/one", "", {
+        body: undefined,
+        input: { input: keyOf(n), from: "-1", to: nameOf(n) },
+      }),
+    ],
+  },
+  "forks": {
+    add: (n) => [createOf(keyOf(n), { fork: { source: "demo/one", subOffset: 0 } })],
+    remove: (n) => [remove(n)],
+  },
+  "links to forks": {
+    count: 2 * COUNT,
+    add: (n, { index }) => [
+      { type: "reserve", key: keyOf(n), target: 1, deadlineMs: NOW_MS },
+      { type: "link", key: keyOf(n), token: index + 1 },
+    ],
+  },
+  "buckets": {
+    count: 2 * COUNT,
+    add: (n) => [{ type: "intend_bucket", bucket: nameOf(n), action: "create", group: 1 }],
+  },
+  "deleted buckets": {
+    count: 3 * COUNT,
+    add: (n) => [{ type: "set_bucket", bucket: nameOf(n), phase: "closed", version: 2 }],
+  },
+  "subscriptions": {
+    count: 5_000,
+    add: (n) => [{
+      type: "subscribe",
+      id: `/${nameOf(n)}`,
+      digest: nameOf(n, 64),
+      delivery: "webhook",
+      pattern: `${nameOf(n)}/*`,
+      url: `https://example.com/${nameOf(n)}`,
+      leaseMs: 30_000,
+      origin: "https://example.com",
+      links: [],
+    }],
+  },
+  "cursor sets": { count: 3_000, add: (n) => [cursors(n, { pattern: `${nameOf(n)}/*` })] },
+  "cursor sets with concurrency": {
+    count: 3_000,
+    add: (n) => [cursors(n, { pattern: `${nameOf(n)}/*`, parallel: PARALLEL })],
+  },
+  "streams that subscriptions name": {
+    count: 20,
+    add: (
+      n,
+    ) => [cursors(n, { links: Array.from({ length: 1_000 }, (_, i) => keyOf(1_000 * n + i)) })],
+  },
+  "positions": {
+    count: 1_500,
+    before: Array.from({ length: 50 }, (_, n) => cursors(n, { pattern: "demo/*" })),
+    add: (n) => [create(n)],
+    remove: (n) => [remove(n)],
+  },
+  "positions with concurrency": {
+    count: 1_500,
+    before: Array.from(
+      { length: 50 },
+      (_, n) => cursors(n, { pattern: "demo/*", parallel: PARALLEL }),
+    ),
+    add: (n) => [create(n)],
+    remove: (n) => n < 50 ? [close(n)] : [],
+  },
+  "folds": {
+    add: (n) => [create(n), { type: "fold", key: keyOf(n), settings: { ...FOLD, fold: "count" } }],
+    remove: (n) => [remove(n)],
+  },
+  "modules": {
+    count: 500,
+    add: (n) => [
+      create(n),
+      {
+        type: "fold",
+        key: keyOf(n),
+        settings: { ...FOLD, fold: nameOf(n) },
+        body: bodyOf(nameOf(n, 10_000)),
+      },
+    ],
+    remove: (n) => [remove(n)],
+  },
+  "references to objects": {
+    count: 2 * COUNT,
+    add: (_, state) => (flush(state), [appendOf("demo/one", "", { body: BODY })]),
+  },
+};
+
+for (const [name, { count = COUNT, before = [], add, remove }] of Object.entries(KINDS)) {
+  Deno.test(`footprintOf() is close to the heap with ${name}`, () => {
+    const state = emptyState();
+    for (const command of before) apply(state, command);
+    const empty = { heap: heapBytes(), counted: stateBytesOf(state) };
+    const growth = () => ({
+      heap: heapBytes() - empty.heap,
+      counted: stateBytesOf(state) - empty.counted,
+    });
+    for (let n = 0; n < count; n++) for (const command of add(n, state)) apply(state, command);
+    flush(state);
+    const full = growth();
+    // Tables grow in steps, so the heap differs by that much with another number of things.
+    assert.ok(full.heap < 1.15 * full.counted, JSON.stringify(full));
+    assert.ok(full.heap > 0.65 * full.counted, JSON.stringify(full));
+    if (remove === undefined) return;
+    for (let n = 0; n < count; n++) for (const command of remove(n)) apply(state, command);
+    const left = growth();
+    assert.ok(left.counted < full.counted / 5, JSON.stringify(left));
+    assert.ok(left.heap < full.heap / 3, JSON.stringify(left));
+  });
+}
+
+Deno.test("footprintOf() is the same after an import", async () => {
+  const state = emptyState();
+  for (const [at, { before = [], add }] of Object.values(KINDS).entries()) {
+    for (const command of [...before.slice(0, 1), ...add(100 + at, state)]) apply(state, command);
+  }
+  const { group, formation } = state;
+  const copy = await GroupState.import(state.export(), { group, formation, allocate: newSlab });
+  assert.deepEqual(footprintOf(copy), footprintOf(state));
+});
+
+Deno.test("export() takes more deleted subscriptions than a call can have arguments", () => {
+  const state = emptyState();
+  for (let n = 0; n < 150_000; n++) state.cursorSets.remove(`/${n}`, 1, NOW_MS);
+  assert.equal(state.export().next().done, false);
+});
