@@ -249,9 +249,9 @@ export class PeerPlane {
     this.#context.diskLow = diskLow;
   }
 
-  /** Sets how full this node's memory is. Peers learn a new fullness at once. */
+  /** Sets how full this node's memory is. Peers learn a change at once. */
   set memory(memory: PeerMemory) {
-    const isNews = memory.fullness !== (this.#context.memory?.fullness ?? 0);
+    const isNews = memory.usedPart !== (this.#context.memory?.usedPart ?? 0);
     this.#context.memory = memory;
     if (isNews) { for (const session of this.#sessions()) session.ping(); }
   }

@@ -43,13 +43,17 @@ Deno.test("the format of a ping never changes", () => {
   assert.equal(Buffer.from(encodePing(ping)).toString("hex"), hex);
 });
 
-Deno.test("a ping says how full the memory is, and never promises more room than there is", () => {
+Deno.test("a ping says how full the memory is", () => {
   const ping = { wallMs: 1, draining: true, diskLow: false, versionUsed: 1, reaches: [2] };
-  for (const [fullness, roomBytes] of [[3, 0], [0, 1_000], [0, 7e9], [1, 2 ** 50]] as const) {
-    const { memory, ...rest } =
-      decodePing(encodePing({ ...ping, memory: { fullness, roomBytes } })) ??
-        assert.fail();
-    assert.deepEqual([rest, memory?.fullness], [ping, fullness]);
-    assert.ok(memory && memory.roomBytes <= roomBytes && memory.roomBytes >= 0.998 * roomBytes);
+  const rows = [[1e5, 0, 0], [7e9, 0.99, 31 / 32], [2 ** 42, 1.25, 1.25], [
+    1e6,
+    9,
+    63 / 32,
+  ]] as const;
+  for (const [bytesMax, usedPart, known] of rows) {
+    const sent = encodePing({ ...ping, memory: { bytesMax, usedPart } });
+    const { memory, ...rest } = decodePing(sent) ?? assert.fail();
+    assert.deepEqual([rest, memory?.usedPart], [ping, known]);
+    assert.ok(memory && memory.bytesMax <= bytesMax && memory.bytesMax >= 0.999 * bytesMax);
   }
 });

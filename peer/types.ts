@@ -60,10 +60,10 @@ export interface PeerInfo {
 
 /** How full the memory for the replicated state of a node is. */
 export interface PeerMemory {
-  /** From 0, if it has room, to 3. The higher, the more commands leaders refuse. */
-  readonly fullness: number;
-  /** How much more fits. Peers learn it with an error of a thousandth. */
-  readonly roomBytes: number;
+  /** Its limit. Peers learn it with an error of a thousandth. */
+  readonly bytesMax: number;
+  /** How much of that is in use, rounded down to a multiple of 1/32. Peers learn at most 63/32. */
+  readonly usedPart: number;
 }
 
 /** Address of a peer's plane. */
