@@ -117,9 +117,7 @@ export const SILENT_MS_MAX: number = 2 * RAFT_TIMING.electionTimeoutMs;
 /** A learner that is missing fewer entries can become a voter, because it keeps up. */
 export const LEARNER_LAG_ENTRIES_MAX = 256;
 
-/** Entries of all groups that can stay in memory for followers that are missing them, in bytes. */
-const RETAINED_BYTES_MAX = 512 * 1024 * 1024;
-/** Entries of one group that can stay in memory for such followers, in bytes. */
+/** Entries of one group that can stay in memory for followers that are missing them, in bytes. */
 const GROUP_RETAINED_BYTES_MAX = 16 * 1024 * 1024;
 
 /**
@@ -134,7 +132,7 @@ export const FOLLOWING_BYTES_MAX = 256 * 1024;
  */
 export const MEMORY_CATCH_UP_BYTES_MAX = 128 * 1024 * 1024;
 
-/** What each of `groups` groups can keep for followers, in bytes. */
-export function retainedBytesMax(groups: number): number {
-  return Math.min(GROUP_RETAINED_BYTES_MAX, Math.floor(RETAINED_BYTES_MAX / groups));
+/** What each of `groups` groups can keep for followers, in bytes. @param allBytesMax for all of them */
+export function retainedBytesMax(groups: number, allBytesMax = Infinity): number {
+  return Math.min(GROUP_RETAINED_BYTES_MAX, Math.floor(allBytesMax / groups));
 }

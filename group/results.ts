@@ -44,6 +44,8 @@ export interface Unavailable {
   readonly object?: string;
   /** With `overloaded`: the limit is free space on disks. Older nodes don't say so. */
   readonly isDiskFull?: boolean;
+  /** With `overloaded`: the memory of this node is full, mostly with this. Older nodes don't say so. */
+  readonly fullMemory?: { readonly node: number; readonly use: string };
 }
 
 /** The result of a command. */

@@ -3,6 +3,7 @@ import {
   type ErrorCode,
   ERRORS,
   formatOffset,
+  memoryWords,
   outcomeUnknownStatus,
   PRODUCER_EPOCH,
   PRODUCER_EXPECTED_SEQ,
@@ -130,10 +131,15 @@ const REPEAT_APPEND_HINT =
   "the server does not know whether the append was applied; repeat it with the same producer headers";
 
 function respondUnavailable(
-  { unavailable: reason, object, isDiskFull }: Unavailable,
+  { unavailable: reason, object, isDiskFull, fullMemory }: Unavailable,
   hasProducer: boolean,
 ): Reply {
   if (isDiskFull) return respondError("disk_full");
+  if (fullMemory !== undefined) {
+    const { what, help } = memoryWords(fullMemory.use);
+    const message = `the memory of node ${fullMemory.node} is full, mostly with ${what}: ${help}`;
+    return respondError("memory_full", {}, { message });
+  }
   if (reason === "stopping") return respondError("shutting_down");
   if (reason === "not_leader") return respondError("no_leader");
   if (reason === "cold_damaged" && object !== undefined) {

@@ -15,17 +15,49 @@ const MiB = 2 ** 20;
 /** What the program and the runtime take without any data, in the first thread and in each other. */
 const PROGRAM_BYTES = 96 * MiB;
 const THREAD_BYTES = 32 * MiB;
+/** Memory that V8 doesn't count: the program's file, connections, and what the allocator keeps. */
+const UNCOUNTED_BYTES = 120 * MiB;
+/** What the program takes of a heap. */
+const PROGRAM_HEAP_BYTES = 24 * MiB;
+/**
+ * The part of a heap for the state. The rest is for what a full node still accepts, for RaftSnapshots
+ * that are written or arrive, for requests, and for garbage.
+ */
+const STATE_PART_OF_HEAP = 0.6;
 /** Memory of a waiting reader. Most of it is the buffer that Deno allocates for its response. */
-const READER_BYTES = 68 * 1024;
+export const READER_BYTES: number = 68 * 1024;
 /** If all clients take their responses at once, these are copied again. */
 const OUTGOING_BYTES_MAX = 256 * MiB;
+const RETAINED_BYTES_MAX = 512 * MiB;
+const KEPT_BYTES_MAX = 64 * MiB;
 
 /** The parts of a node's memory, in bytes. Each is for the whole node, and its shards divide it. */
 export interface MemoryBudget {
-  /** All that the node may use. */
+  /** Memory of the machine, or the limit of the container or service. */
+  readonly availableBytes: number;
+  /** All that the node may use of it. */
   readonly totalBytes: number;
+  /** What the program leaves of it. Live readers only get what isn't stored there. */
+  readonly dataBytes: number;
   /** Replicated state: streams, producers, subscriptions and all else that lasts until deleted. */
   readonly stateBytes: number;
+  /** How much of it the heap of one thread can hold. */
+  readonly threadStateBytes: number;
+  /** State and hot data together. The more state there is, the less room is left for hot data. */
+  readonly storedBytes: number;
+  /** Limit for the heap of each thread that the node starts for its shards. */
+  readonly heapBytes: number;
+  /**
+   * In a container, a thread refuses large bodies if its heap and its buffers would exceed this. It
+   * ignores `--max-memory`, because the heap of an embedded node is also that of its program.
+   */
+  readonly threadBytes: number;
+  /** If the process takes more, its threads collect their garbage early. */
+  readonly shortBytes: number;
+  /** Log entries that leaders keep for followers that are missing them. */
+  readonly retainedBytes: number;
+  /** Trimmed data that bootstraps still have to send. */
+  readonly keptBytes: number;
   /** Messages that are not in cold storage yet. */
   readonly hotBytes: number;
   /** Bodies of requests. */
@@ -51,8 +83,15 @@ export type MemoryOptions = Pick<
   | "maxLiveReaders"
 >;
 
-/** @param availableBytes memory of the machine, or the limit of the container or service */
-export function memoryBudgetOf(options: MemoryOptions, availableBytes: number): MemoryBudget {
+/**
+ * @param availableBytes memory of the machine, or the limit of the container or service
+ * @param heapBytes limit for the heap of the node's first thread
+ */
+export function memoryBudgetOf(
+  options: MemoryOptions,
+  availableBytes: number,
+  heapBytes: number = availableBytes,
+): MemoryBudget {
   const totalBytes = Math.min(options.maxMemoryBytes ?? Infinity, availableBytes);
   const programBytes = PROGRAM_BYTES + (options.cores - 1) * THREAD_BYTES;
   const dataBytes = Math.max(totalBytes - programBytes, totalBytes / 2);
@@ -61,8 +100,19 @@ export function memoryBudgetOf(options: MemoryOptions, availableBytes: number): 
   const chosenOr = (key: "maxBodyBytesInFlight" | "coldCacheBytes", bytes: number) =>
     options[key] === usual[key] ? Math.min(options[key], Math.floor(bytes)) : options[key];
   return {
+    availableBytes,
     totalBytes,
-    stateBytes: Math.floor(dataBytes * 2 / 5),
+    dataBytes,
+    stateBytes: Math.floor(dataBytes * 0.45),
+    threadStateBytes: Math.floor(
+      Math.max(heapBytes - PROGRAM_HEAP_BYTES, heapBytes / 4) * STATE_PART_OF_HEAP,
+    ),
+    storedBytes: Math.floor(dataBytes * 0.7),
+    heapBytes: Math.max(heapBytes, Math.floor(totalBytes * 0.8)),
+    threadBytes: Math.max(availableBytes - UNCOUNTED_BYTES, availableBytes / 2),
+    shortBytes: Math.floor(totalBytes * 0.7),
+    retainedBytes: Math.floor(Math.min(RETAINED_BYTES_MAX, totalBytes / 8)),
+    keptBytes: Math.floor(Math.min(KEPT_BYTES_MAX, totalBytes / 16)),
     hotBytes: Math.floor(totalBytes / 4),
     bodyBytes: chosenOr("maxBodyBytesInFlight", totalBytes / 4),
     outgoingBytes: Math.floor(Math.min(OUTGOING_BYTES_MAX, totalBytes / 16)),
@@ -70,4 +120,9 @@ export function memoryBudgetOf(options: MemoryOptions, availableBytes: number): 
     foldBytes: Math.floor(dataBytes / 3),
     liveReaders: Math.min(options.maxLiveReaders, Math.ceil(totalBytes / 2 / READER_BYTES)),
   };
+}
+
+/** Whether the heap of the first thread leaves more memory unused than another thread would take. */
+export function needsLargerHeap({ stateBytes, threadStateBytes }: MemoryBudget): boolean {
+  return stateBytes - threadStateBytes > 2 * THREAD_BYTES;
 }

@@ -7,6 +7,7 @@ import {
   ownersOf,
   type PlacementSetup,
   type ShardSetup,
+  sharedCounts,
 } from "../shard/mod.ts";
 import { type ColdStore, openColdStore } from "../storage/cold/mod.ts";
 import {
@@ -23,7 +24,7 @@ import { ClusterMember } from "./formation/cluster_member.ts";
 import { oldDataIn, restoredIn } from "./formation/old_data.ts";
 import { openStore, type Store } from "./formation/store.ts";
 import type { Log } from "./log.ts";
-import type { MemoryBudget } from "./memory_budget.ts";
+import { type MemoryBudget, READER_BYTES } from "./memory_budget.ts";
 import { commonSettingsOf } from "./placement/common_settings.ts";
 import type { Probe } from "./probe.ts";
 import { Recovery } from "./recovery/recovery.ts";
@@ -65,6 +66,8 @@ export class Node {
   readonly #config: Config;
   readonly #parts: NodeParts;
   readonly #store: Store;
+  /** What each shard has stored. */
+  #memoryCounts: Int32Array | undefined;
   /** Prevents other nodes from using the folder of cold objects. */
   readonly #coldLock: DiskLock | undefined;
   readonly #cluster: ClusterMember;
@@ -342,7 +345,10 @@ export class Node {
     const { cores, raftGroupCount, fsync } = this.#config;
     const { journalCount, formation, member, founders, directory, hasStarted } = this.#store;
     const { memory } = this.#parts;
-    const shareOf = (bytes: number) => Math.floor(bytes / Math.min(ownersOf(cores), journalCount));
+    const owners = Math.min(ownersOf(cores), journalCount);
+    const shareOf = (bytes: number) => Math.floor(bytes / owners);
+    // Journals are divided among the threads, and the one with the most is full first.
+    const heaps = journalCount / Math.ceil(journalCount / owners);
     return {
       journalCount,
       formation,
@@ -357,6 +363,16 @@ export class Node {
       fsync: fsync === "always",
       hotBytesMax: shareOf(memory.hotBytes),
       foldBytesMax: shareOf(memory.foldBytes),
+      keptBytesMax: shareOf(memory.keptBytes),
+      allRetainedBytesMax: memory.retainedBytes,
+      memory: {
+        stateBytesMax: Math.min(memory.stateBytes, Math.floor(memory.threadStateBytes * heaps)),
+        storedBytesMax: memory.storedBytes,
+        dataBytes: memory.dataBytes,
+        hotBytesMax: memory.hotBytes,
+        readerBytesMax: memory.liveReaders * READER_BYTES,
+        counts: this.#memoryCounts ??= sharedCounts(cores),
+      },
       appendWaitMsMax: this.#config.maxAppendWaitMs,
       eraseMs: this.#config.eraseIntervalMs || undefined,
       decodeOwn: false,

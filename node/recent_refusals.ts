@@ -46,10 +46,12 @@ export class RecentRefusals {
 }
 
 function countsOf(
-  { hotBytes, disk, writes, plane, kept, groups, cold }: Counted,
+  { hotBytes, memory, disk, writes, plane, kept, groups, cold }: Counted,
 ): Record<RefusedFor, number> {
   return {
     hot_bytes: hotBytes.refused,
+    state_bytes: memory?.refused ?? 0,
+    memory_room: plane?.room?.refused ?? 0,
     disk_free_bytes: disk.refused,
     writes_in_flight: writes.refused,
     body_bytes_in_flight: plane?.bodies.refused ?? 0,

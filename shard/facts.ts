@@ -6,6 +6,7 @@ import type { Journal } from "../storage/journal/mod.ts";
 import type { GroupSize } from "../stream/mod.ts";
 import type { ColdFacts, ColdTrouble } from "./cold/facts.ts";
 import type { ColdWork } from "./cold/work.ts";
+import type { MemoryFacts } from "./load/state_memory.ts";
 import type { Stalled, StalledFollowers } from "./replication/stalled_followers.ts";
 
 /** What a leader knows about another member. */
@@ -87,6 +88,11 @@ export interface PlaneFacts {
   readonly liveReaders: BoundFacts;
   /** Bytes of request bodies. */
   readonly bodies: BoundFacts;
+  /** Large bodies that the process had no memory for, and the readers that take some of it. */
+  readonly room?: {
+    readonly refused: number;
+    readonly readerBytes: number;
+  };
   /** Statistics of its responses. Only the server knows what the numbers mean. */
   readonly traffic: TrafficFacts;
   /** Requests that were refused because of their sender, by the limit. */
@@ -206,6 +212,8 @@ export interface ShardOwnFacts {
   readonly terms: number;
   /** Bytes of streams in memory. */
   readonly hotBytes: BoundFacts;
+  /** Memory for all other state. */
+  readonly memory?: MemoryFacts;
   /** Writes in progress, and those refused because all of them waited too long. */
   readonly writes: BoundFacts;
   /**
@@ -274,6 +282,8 @@ export interface ShardFacts extends ShardOwnFacts {
 /** Why requests can be refused. Most are the names of limits. */
 export type RefusedFor =
   | "hot_bytes"
+  | "state_bytes"
+  | "memory_room"
   | "disk_free_bytes"
   | "writes_in_flight"
   | "body_bytes_in_flight"

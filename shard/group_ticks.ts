@@ -1,5 +1,5 @@
 import type { Group } from "../group/mod.ts";
-import type { Command } from "../stream/mod.ts";
+import { type Command, stateBytesOf } from "../stream/mod.ts";
 import type { Lane } from "./lane.ts";
 import type { Wall } from "./wall_clock.ts";
 
@@ -10,8 +10,10 @@ const CHECK_MS = 100;
 export class GroupTicks {
   /** Bytes of all groups' streams in memory. */
   hotBytes = 0;
-  /** Bytes of each group's streams in memory, as last counted. */
-  readonly #hotBytes = new Map<Group, number>();
+  /** Bytes of all their other state. */
+  stateBytes = 0;
+  /** Both for each group, as last counted. */
+  readonly #counted = new Map<Group, { hot: number; state: number }>();
   readonly #lanes: readonly Lane[];
   readonly #wall: Wall;
   readonly #isSingle: () => boolean;
@@ -39,9 +41,7 @@ export class GroupTicks {
     if (all) this.#checkedMs = nowMs;
     for (const { groups, active } of this.#lanes) {
       for (const group of all ? groups : active) {
-        const { hotFootprint } = group.state;
-        this.hotBytes += hotFootprint - (this.#hotBytes.get(group) ?? 0);
-        this.#hotBytes.set(group, hotFootprint);
+        this.#count(group);
         if (group.tickDueMs <= nowMs) this.#tickGroup(group, nowMs, wallMs);
         if (group.tickDueMs < nowMs + CHECK_MS) active.add(group);
         else active.delete(group);
@@ -63,6 +63,16 @@ export class GroupTicks {
         group.acceptEntries(hasRoom || group.leads || exceptions.has(group.id));
       }
     }
+  }
+
+  #count(group: Group): void {
+    let counted = this.#counted.get(group);
+    if (counted === undefined) this.#counted.set(group, counted = { hot: 0, state: 0 });
+    const hot = group.state.hotFootprint, state = stateBytesOf(group.state);
+    this.hotBytes += hot - counted.hot;
+    this.stateBytes += state - counted.state;
+    counted.hot = hot;
+    counted.state = state;
   }
 
   #tickGroup(group: Group, nowMs: number, wallMs: number | undefined): void {

@@ -57,6 +57,7 @@ export { BusyStreams } from "./load/busy_streams.ts";
 export { Feed, FeedBatch, type FeedReader, Feeds } from "./feed.ts";
 export { foldedBuckets, type FoldedState, type FoldQuestion } from "./folds/fields.ts";
 export type { GroupAccess } from "./group_access.ts";
+export { sharedCounts } from "./load/state_memory.ts";
 export { Line, type LineEnd, newLine } from "./rpc/line.ts";
 export { Mailbox } from "./rpc/mailbox.ts";
 export { NodeGroups } from "./rpc/node_groups.ts";

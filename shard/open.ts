@@ -4,7 +4,6 @@ import {
   FOLLOWING_BYTES_MAX,
   Group,
   type HasObjects,
-  KEPT_BYTES_MAX,
   KeptBytes,
   MEMORY_CATCH_UP_BYTES_MAX,
   type RaftMessage,
@@ -129,6 +128,7 @@ function clusterPartsOf(
   const storeOf = (group: number) => laneOf(group)?.store;
   const schedulerOf = (group: number) => laneOf(group)?.scheduler;
   return {
+    peers,
     bodies: new EarlyBodies(clock, Math.min(WAITING_BYTES_MAX, setup.hotBytesMax)),
     heartbeats: new Heartbeats(peers, lanes.flatMap(({ lane }) => lane.groups)),
     sender,
@@ -233,7 +233,7 @@ export async function openShard(
     clock: io.clock,
     random: io.random,
     log: hooks.log,
-    bounds: { hotBytesMax: setup.hotBytesMax, appendWaitMsMax: setup.appendWaitMsMax },
+    bounds: setup,
     lanes: lanes.map(({ lane }) => lane),
     schedulers: lanes.flatMap(({ scheduler }) => scheduler ?? []),
     contention,
@@ -327,10 +327,10 @@ function ordersOf(
 
 /** Bootstraps can take as long as unreferenced objects are kept. */
 function bootstrapBounds(
-  { ownerCount, cold }: ShardSetup,
+  { keptBytesMax, cold }: ShardSetup,
   { log }: ShardHooks,
 ): BootstrapBounds {
-  const kept = new KeptBytes(Math.floor(KEPT_BYTES_MAX / ownerCount), log);
+  const kept = new KeptBytes(keptBytesMax, log);
   return { kept, ageMsMax: cold?.keepsMs ?? BOOTSTRAP_AGE_MS_MAX };
 }
 
@@ -386,7 +386,8 @@ async function openLane(
           snapshotPieceBytes: setup.snapshotPieceBytes,
           messageBytesMax: setup.messageBytesMax,
           readLease: setup.cluster.readLease,
-          retainedBytesMax: setup.retainedBytesMax ?? retainedBytesMax(setup.groupCount),
+          retainedBytesMax: setup.retainedBytesMax ??
+            retainedBytesMax(setup.groupCount, setup.allRetainedBytesMax),
           followingBytesMax: files === undefined ? Infinity : FOLLOWING_BYTES_MAX,
           catchUpBytesMax: files === undefined ? MEMORY_CATCH_UP_BYTES_MAX : 0,
           bootstraps,

@@ -5,6 +5,7 @@ import type { MemberId } from "../raft/mod.ts";
 import type { ColdBackend, ColdStore, LivesTiming } from "../storage/cold/mod.ts";
 import type { RecordLog, StoredGroup } from "../storage/types.ts";
 import type { Command, GroupState } from "../stream/mod.ts";
+import type { MemorySetup } from "./load/state_memory.ts";
 
 /** What a shard needs to know about the cluster. */
 export interface ClusterSetup {
@@ -143,6 +144,12 @@ export interface ShardSetup {
   readonly hotBytesMax: number;
   /** Limit for the heap of this shard's thread for folds, in bytes. Undefined in tests. */
   readonly foldBytesMax?: number;
+  /** Limits for the state of the whole node. Undefined in tests, like the next two. */
+  readonly memory?: MemorySetup;
+  /** Limit for trimmed data that this shard keeps for bootstraps, in bytes. */
+  readonly keptBytesMax?: number;
+  /** Limit for the entries of all groups that stay in memory for other replicas, in bytes. */
+  readonly allRetainedBytesMax?: number;
   /** Writes are refused if all of them wait longer than this. */
   readonly appendWaitMsMax?: number;
   /**

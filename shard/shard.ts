@@ -29,6 +29,8 @@ import { Admission } from "./load/admission.ts";
 import type { DiskPace, DiskRoom } from "./load/disk.ts";
 import { Durations } from "./load/durations.ts";
 import { addsBytes, HotBytes } from "./load/hot_bytes.ts";
+import { MemoryGuard } from "./load/memory_guard.ts";
+import { type MemorySetup, StateMemory } from "./load/state_memory.ts";
 import { Elections } from "./replication/elections.ts";
 import type { Heartbeats } from "./replication/heartbeats.ts";
 import { type LeaderBalancer, LeaderChanges } from "./replication/leader_balancer.ts";
@@ -41,6 +43,7 @@ import type {
 import type { Removals } from "./replication/removals.ts";
 import type { StalledFollowers } from "./replication/stalled_followers.ts";
 import type { EarlyBodies } from "./rpc/early_bodies.ts";
+import type { Peers } from "./rpc/peers.ts";
 import type { ShardHooks, Submit } from "./setup.ts";
 import type { Wall } from "./wall_clock.ts";
 
@@ -65,12 +68,15 @@ const NO_TROUBLE: ColdTrouble = { uploads: undefined, reads: undefined };
 export interface ShardBounds {
   /** Bytes of streams in memory. Above this, commands that add data are refused as `overloaded`. */
   readonly hotBytesMax: number;
+  /** Limits of the node's state; undefined without any. */
+  readonly memory?: MemorySetup | undefined;
   /** If all writes wait longer than this, some are refused as `overloaded`. */
   readonly appendWaitMsMax?: number | undefined;
 }
 
 /** Parts of a shard that work with other nodes. */
 export interface ClusterParts {
+  readonly peers: Peers;
   readonly heartbeats: Heartbeats;
   readonly bodies: EarlyBodies;
   readonly sender: RaftSnapshotSender;
@@ -95,6 +101,9 @@ export class Shard {
   readonly #journal: (() => JournalFacts) | undefined;
   readonly #groups = new Map<number, Group>();
   readonly #hot: HotBytes;
+  /** How much of the node's memory is in use. */
+  readonly memory: StateMemory;
+  readonly #memoryGuard: MemoryGuard;
   #appends = 0;
   #appendBytes = 0;
   #reads = 0;
@@ -163,6 +172,8 @@ export class Shard {
     this.groupCount = options.groupCount;
     this.#clock = options.clock;
     this.#hot = new HotBytes(options.bounds.hotBytesMax, options.log);
+    this.memory = new StateMemory(options.bounds.memory, options.index, options.log);
+    this.#memoryGuard = new MemoryGuard(this.memory, options.cluster.peers);
     this.admission = new Admission(options.clock, options.log, options.bounds.appendWaitMsMax);
     this.#lanes = options.lanes;
     this.#schedulers = options.schedulers;
@@ -233,6 +244,11 @@ export class Shard {
       const refusal = this.refusal(group);
       if (refusal !== undefined) return done(refusal);
     }
+    if (leads && this.#memoryGuard.concerns(replica)) {
+      const admitted = this.#memoryGuard.admit(replica, command, done);
+      if (admitted === undefined) return;
+      done = admitted;
+    }
     if (leads && command.type === "append") {
       this.#appends++;
       if (command.body !== undefined) {
@@ -294,6 +310,7 @@ export class Shard {
       diskSlow: this.#pace?.slow ?? false,
       journal: this.#journal?.(),
       hotBytes: { now, max, refused },
+      memory: this.memory.facts(this.#groups.values().map(({ state }) => state)),
       writes: this.admission.facts(),
       kept: { now: kept.bytes, max: kept.bytesMax, refused: kept.brokenOff },
       disk: {
@@ -456,7 +473,10 @@ export class Shard {
     this.#cluster.heartbeats.tick(nowMs);
     const all = this.#ticks.tick(nowMs);
     if (all) { for (const one of this.#schedulers) one.consider(this.#disk?.freeBytes); }
-    this.#hot.observe(this.#ticks.hotBytes + (this.cold?.memoryBytes ?? 0));
+    const hotBytes = this.#ticks.hotBytes + (this.cold?.memoryBytes ?? 0);
+    this.memory.observe(nowMs, this.#ticks.stateBytes, hotBytes);
+    this.#hot.observe(hotBytes, this.memory.hotPart);
+    this.#memoryGuard.tick();
     this.#disk?.tick?.();
     this.#mayLackRoom = this.#hot.overloaded || this.#diskLow || this.#groupsOutOfDisk.size > 0;
     this.cold?.tick(nowMs, this.#hot);

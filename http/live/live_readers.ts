@@ -39,6 +39,7 @@ export class LiveReaders {
   readonly turns: TaskQueue;
   readonly #clock: Clock;
   readonly #max: number;
+  readonly #part: () => number;
   readonly #handles: FileHandleMonitor | undefined;
   readonly #readers = new DenseList<LiveReader>();
   /** Streams of all readers. */
@@ -53,8 +54,12 @@ export class LiveReaders {
   /** Who has how many streams. Only known while there is no room, until the next check. */
   #shares: Shares | undefined;
 
-  /** @param handles refuses new reads while file handles are scarce, as each needs a connection */
-  constructor(clock: Clock, max: number, handles?: FileHandleMonitor) {
+  /**
+   * @param handles refuses new reads while file handles are scarce, as each needs a connection
+   * @param part returns how much of `max` there is memory for, from 0 to 1
+   */
+  constructor(clock: Clock, max: number, handles?: FileHandleMonitor, part = (): number => 1) {
+    this.#part = part;
     this.turns = new TaskQueue(clock);
     this.#clock = clock;
     this.#max = max;
@@ -77,7 +82,7 @@ export class LiveReaders {
   }
 
   get max(): number {
-    return this.#max;
+    return Math.ceil(this.#max * this.#part());
   }
 
   /**
@@ -103,7 +108,7 @@ export class LiveReaders {
    * has many more, or cancels the feed.
    */
   admits(usage: Usage | undefined, feed?: Feed, streams = 1): boolean {
-    const lacking = this.#streams + streams - this.#max;
+    const lacking = this.#streams + streams - this.max;
     const hasRoom = lacking <= 0 && this.#handles?.scarce !== true;
     if (!this.#closed && (hasRoom || this.#makeRoom(usage?.share, Math.max(1, lacking)))) {
       return true;

@@ -11,16 +11,18 @@ const ROOM_AGAIN = 7 / 8;
 
 /** Bytes of streams in a shard's memory, and their limit. */
 export class HotBytes {
-  readonly bytesMax: number;
+  /** The limit at the last check. */
+  bytesMax: number;
   /** Bytes at the last check. */
   bytes = 0;
   /** How many requests were refused because of the limit. */
   refused = 0;
+  readonly #bytesMax: number;
   readonly #log: LogLine;
   #warned = false;
 
   constructor(bytesMax: number, log: LogLine) {
-    this.bytesMax = bytesMax;
+    this.bytesMax = this.#bytesMax = bytesMax;
     this.#log = log;
   }
 
@@ -31,11 +33,12 @@ export class HotBytes {
 
   /** Whether this node accepts no more entries from other leaders. */
   get full(): boolean {
-    return this.bytes > this.bytesMax * (1 + RESERVE);
+    return this.bytes > this.bytesMax + this.#bytesMax * RESERVE;
   }
 
-  /** Sets the current number of bytes. */
-  observe(bytes: number): void {
+  /** Sets the current number of bytes. @param part how much of the limit applies, from 0 to 1 */
+  observe(bytes: number, part = 1): void {
+    this.bytesMax = Math.floor(this.#bytesMax * part);
     this.bytes = bytes;
     if (this.#warned ? bytes > this.bytesMax * ROOM_AGAIN : bytes <= this.bytesMax) return;
     this.#warned = !this.#warned;

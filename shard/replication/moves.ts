@@ -1,7 +1,8 @@
 import { DROP_VERSION, type Group } from "../../group/mod.ts";
 import type { MemberId, MembershipChange, RaftStatus } from "../../raft/mod.ts";
 import { nodeOf } from "../../storage/member.ts";
-import type { GroupSize } from "../../stream/mod.ts";
+import { type GroupSize, stateBytesOf } from "../../stream/mod.ts";
+import { hasRoomFor } from "../load/state_memory.ts";
 import { connectedMember, type Peers } from "../rpc/peers.ts";
 import { areSame, canLead, isSettled, type LearnersSource, mayVote } from "./members.ts";
 
@@ -33,8 +34,8 @@ export interface Place {
  * How far a group is on its way to other voters.
  *
  * - `arrived`: it has the wanted voters, and no other members.
- * - `waiting`: too many groups get new replicas now, a node that it needs can't be reached, the
- *   upgrade isn't finished, or members have to stay because there would be too few.
+ * - `waiting`: too many groups get new replicas now, a node that it needs can't be reached or has
+ *   too little memory, the upgrade isn't finished, or members have to stay because there would be too few.
  * - `copying`: new replicas get its data.
  * - `changing`: its membership or its leader changes.
  * - `refused`: a new node runs a release that can't read the group's log.
@@ -63,8 +64,8 @@ export interface Obstacle {
 export class Moves {
   readonly #peers: Peers;
   readonly #learners: LearnersSource | undefined;
-  /** Groups whose new replicas get data. */
-  readonly #copying = new Set<number>();
+  /** Groups whose new replicas get data, with the bytes of their state. */
+  readonly #copying = new Map<number, number>();
   readonly #obstacles = new Map<number, Obstacle>();
 
   /** @param learners tells which learners have all objects; undefined if none can be missing */
@@ -113,6 +114,10 @@ export class Moves {
         return `node ${nodeOf(group.member)} doesn't reach node ${node}`;
       }
       if (this.#peers.peer(node)?.diskLow) return `the disk of node ${node} is almost full`;
+      const isNew = !others.some(({ id }) => id === member);
+      if (isNew && !this.#hasRoom(group, member, voters.length, 0)) {
+        return `node ${node} has too little memory`;
+      }
     }
   }
 
@@ -155,7 +160,7 @@ export class Moves {
       return { progress: "waiting" };
     }
     if (late.length > 0) {
-      if (hasNewVoters) this.#copying.add(group.id);
+      if (hasNewVoters) this.#copying.set(group.id, stateBytesOf(group.state));
       return { progress: "copying" };
     }
     this.#copying.delete(group.id);
@@ -178,15 +183,29 @@ export class Moves {
   #begin(group: Group, coming: readonly MemberId[], aim: GroupSize): MoveProgress {
     const { voters, learners } = group.status().membership;
     const { hotBytes, cold } = group.state;
-    const isSmall = hotBytes + cold.objects.liveBytes < SMALL_BYTES;
+    const isSmall = hotBytes + cold.objects.liveBytes + stateBytesOf(group.state) < SMALL_BYTES;
     if (this.#copying.size >= (isSmall ? COPYING_SMALL_MAX : COPYING_MAX)) return "waiting";
     const isPresent = (member: MemberId) => connectedMember(this.#peers, nodeOf(member)) === member;
     if (voters.length >= VOTERS_ENOUGH && !coming.every(isPresent)) return "waiting";
-    const added = coming.filter((member) => !learners.includes(member) && isPresent(member));
+    // The node doesn't count what is on its way yet, and the leaders of other groups send as much.
+    const sentBytes = VOTERS_ENOUGH * this.#copying.values().reduce((sum, bytes) => sum + bytes, 0);
+    const added = coming.filter((member) =>
+      !learners.includes(member) && isPresent(member) &&
+      this.#hasRoom(group, member, aim.voters, sentBytes)
+    );
     if (added.length === 0) return "waiting";
     const progress = change(group, { voters, learners: [...learners, ...added] }, aim);
-    if (progress === "changing") this.#copying.add(group.id);
+    if (progress === "changing") this.#copying.set(group.id, stateBytesOf(group.state));
     return progress;
+  }
+
+  /** Whether a node has memory for a new replica of a group that should have this many voters. */
+  #hasRoom(group: Group, member: MemberId, votersWanted: number, sentBytes: number): boolean {
+    const status = group.status();
+    const isUrgent =
+      status.membership.voters.filter((id) => isUp(id, status)).length < votersWanted;
+    const memory = this.#peers.peer(nodeOf(member))?.memory;
+    return hasRoomFor(memory, stateBytesOf(group.state) + sentBytes, isUrgent);
   }
 }
 

@@ -114,7 +114,8 @@ class MovingGroup {
 
   get #peers(): Peers {
     const peer = (nodeId: number) =>
-      this.#running(nodeId) && { nodeId, storeId: "a" } as unknown as PeerInfo;
+      this.#running(nodeId) &&
+      { nodeId, storeId: "a", memory: this.shards.memory.get(nodeId) } as unknown as PeerInfo;
     return { peer } as unknown as Peers; // the part that Moves use
   }
 }
@@ -290,5 +291,27 @@ Deno.test("step() gives a third node a copy while the second one is down", async
   moving.shards.kill(2);
   await moving.keepTrying([1, 2, 3]);
   assert.deepEqual([moving.voters, moving.learners], [["1.a"], ["3.a"]]);
+  await moving.shards.stop();
+});
+
+Deno.test("step() only moves a group to a node with memory for it, unless it lacks a replica", async () => {
+  const moving = new MovingGroup([1, 2, 3, 4]);
+  await moving.start();
+  const setUsed = (usedPart: number) => moving.shards.memory.set(4, { bytesMax: 1e6, usedPart });
+  const { id: leader } = moving.shards.leader;
+  const [staying = 0, leaving = 0] = [1, 2, 3].filter((id) => id !== leader);
+  const wanted = [leader, staying, 4];
+  setUsed(31 / 32);
+  await moving.keepTrying(wanted);
+  assert.deepEqual([moving.learners, moving.obstacle?.reason], [
+    [],
+    "node 4 has too little memory",
+  ]);
+  moving.shards.cut = (from, to) => from === leaving || to === leaving;
+  setUsed(5 / 4);
+  await moving.keepTrying(wanted);
+  assert.deepEqual(moving.learners, []);
+  setUsed(1);
+  await moving.until(wanted);
   await moving.shards.stop();
 });

@@ -128,6 +128,7 @@ const unavailable: Field<Unavailable> = record({
   leader: optional(text),
   object: optional(text),
   isDiskFull: optional(flag),
+  fullMemory: optional(record({ node: uint, use: text })),
 });
 
 const groupBytes = new Uint8Array(GROUP_BYTES);

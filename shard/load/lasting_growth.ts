@@ -1,0 +1,88 @@
+/**
+ * Which commands add something to the state that lasts, and when a full node refuses them.
+ *
+ * @module
+ */
+
+import { type Command, type GroupState, POSITION_BYTES, storedAppend } from "../../stream/mod.ts";
+import { FULLNESS } from "./state_memory.ts";
+
+/** The {@linkcode FULLNESS} from which a command is refused; infinite if it adds nothing that lasts. */
+export function refusedFrom(state: GroupState, command: Command): number {
+  const ifNew = (exists: boolean) => exists ? Infinity : FULLNESS.full;
+  switch (command.type) {
+    case "append":
+      return appendRefusedFrom(state, command);
+    case "create": {
+      const { key, producer } = command;
+      const stream = state.streams.get(key);
+      if (stream === undefined) return ifNew(state.paths.get(key) !== undefined);
+      const isKnown = producer === undefined || stream.rare?.producers?.get(producer.id);
+      return isKnown ? Infinity : FULLNESS.fuller;
+    }
+    case "reserve":
+      return ifNew(state.streams.has(command.key) || state.paths.get(command.key) !== undefined);
+    case "intend_bucket":
+      return ifNew(command.action !== "create" || state.buckets.get(command.bucket) !== undefined);
+    case "subscribe":
+      return ifNew(state.subscriptions.get(command.id) !== undefined);
+    case "relink": {
+      const links = state.subscriptions.get(command.id)?.links;
+      const adds = command.links.some(({ key, linked }) => linked && links?.has(key) === false);
+      return ifNew(command.again === true || !adds);
+    }
+    case "fold": {
+      const own = state.streams.get(command.key)?.rare?.fold?.settings;
+      return ifNew(command.settings === undefined || command.settings.fold === own?.fold);
+    }
+    case "fold_bucket": {
+      const { settings, version, bucket } = command;
+      const own = state.folds.buckets.get(bucket)?.settings;
+      // With a version, the home group has already decided.
+      return ifNew(version > 0 || settings === undefined || settings.fold === own?.fold);
+    }
+    case "backfill":
+      return FULLNESS.fuller;
+    case "store_state":
+      return state.streams.get(command.key)?.rare?.folded ? Infinity : FULLNESS.fullest;
+    default:
+      return Infinity;
+  }
+}
+
+type Append = Extract<Command, { type: "append" }>;
+
+function appendRefusedFrom(state: GroupState, command: Append): number {
+  const { key, body, closed, producer, input, streamSeq } = command;
+  const stream = state.streams.get(key);
+  if (stream === undefined || stream.closed || storedAppend(state, command)) return Infinity;
+  if (closed && body === undefined && input === undefined) return Infinity;
+  // Without wakes and without a place for failures, workers couldn't catch up.
+  const isOwn = state.cursorSets.naming(key)
+    .some(({ wakeStream, deadLetters }) => key === wakeStream || key === deadLetters);
+  if (isOwn) return Infinity;
+  const { rare } = stream;
+  const adds = (producer !== undefined && rare?.producers?.get(producer.id) === undefined) ||
+    (input !== undefined && rare?.inputs?.has(input.input) !== true) ||
+    (streamSeq !== undefined && rare?.lastStreamSeq === undefined) ||
+    newPositions(state, command) > 0;
+  return adds ? FULLNESS.fuller : FULLNESS.fullest;
+}
+
+/** Bytes of positions that a command will add. With many subscriptions, they must count at once. */
+export function promisedBytesOf(state: GroupState, command: Command): number {
+  if (command.type !== "append" && command.type !== "create") return 0;
+  return POSITION_BYTES * newPositions(state, command);
+}
+
+function newPositions(
+  { streams, cursorSets }: GroupState,
+  { type, key, body }: Extract<Command, { type: "append" | "create" }>,
+): number {
+  if (body === undefined) return 0;
+  const stream = streams.get(key);
+  if (stream === undefined) return type === "create" ? cursorSets.matching(key).length : 0;
+  let count = 0;
+  for (const { cursors } of cursorSets.of(stream)) if (!cursors.has(stream)) count++;
+  return count;
+}

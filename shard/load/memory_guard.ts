@@ -1,0 +1,80 @@
+import type { CommandResult, Group } from "../../group/mod.ts";
+import { largestUse } from "../../protocol/mod.ts";
+import { everyMember } from "../../raft/mod.ts";
+import { nodeOf } from "../../storage/member.ts";
+import { type Command, footprintOf } from "../../stream/mod.ts";
+import type { Peers } from "../rpc/peers.ts";
+import { promisedBytesOf, refusedFrom } from "./lasting_growth.ts";
+import { FULLNESS, type StateMemory } from "./state_memory.ts";
+
+/** V8 can't enlarge a `Map` with more entries once some were deleted, and throws. */
+const STREAMS_PER_GROUP_MAX = 8_000_000;
+/** With fewer subscriptions, the commands in progress can't add much between two counts. */
+const MANY_SUBSCRIPTIONS = 16;
+
+type Done = (result: CommandResult) => void;
+
+/** Refuses the commands of a leader for which a member of the group has no memory. */
+export class MemoryGuard {
+  readonly #memory: StateMemory;
+  readonly #peers: Peers;
+  /** Whether any node was full at the last tick. */
+  #isAnyFull = false;
+
+  constructor(memory: StateMemory, peers: Peers) {
+    this.#memory = memory;
+    this.#peers = peers;
+  }
+
+  /** Tells the other nodes how full this one is, and looks how full they are. */
+  tick(): void {
+    const peers = this.#peers;
+    const { usedPart, bytesMax } = this.#memory;
+    if (bytesMax < Infinity) peers.memory = { usedPart, bytesMax };
+    this.#isAnyFull = usedPart >= FULLNESS.full ||
+      (peers.nodes?.some((node) => this.#usedPartOf(node) >= FULLNESS.full) ?? false);
+  }
+
+  /** Whether the group's commands have to pass {@linkcode MemoryGuard.admit}. This is cheap. */
+  concerns({ state }: Group): boolean {
+    return this.#isAnyFull || state.cursorSets.size >= MANY_SUBSCRIPTIONS ||
+      state.streams.size >= STREAMS_PER_GROUP_MAX;
+  }
+
+  /** Returns the callback to propose the command with, or refuses it and returns undefined. */
+  admit(group: Group, command: Command, done: Done): Done | undefined {
+    const { state } = group;
+    const { node, usedPart } = this.#fullest(group);
+    if (usedPart >= FULLNESS.full && usedPart >= refusedFrom(state, command)) {
+      this.#memory.refused++;
+      // Groups are filled alike, so this one also shows what takes the memory of another node.
+      done({
+        unavailable: "overloaded",
+        fullMemory: { node, use: largestUse(footprintOf(state)) },
+      });
+      return undefined;
+    }
+    const bytes = promisedBytesOf(state, command);
+    if (bytes === 0) return done;
+    const end = this.#memory.promise(bytes);
+    return (result) => {
+      end();
+      done(result);
+    };
+  }
+
+  #fullest({ member, state, core }: Group): { readonly node: number; readonly usedPart: number } {
+    const least = state.streams.size >= STREAMS_PER_GROUP_MAX ? FULLNESS.full : 0;
+    let fullest = { node: nodeOf(member), usedPart: Math.max(least, this.#memory.usedPart) };
+    if (!this.#isAnyFull) return fullest;
+    for (const other of everyMember(core.membership)) {
+      const node = nodeOf(other), usedPart = other === member ? 0 : this.#usedPartOf(node);
+      if (usedPart > fullest.usedPart) fullest = { node, usedPart };
+    }
+    return fullest;
+  }
+
+  #usedPartOf(node: number): number {
+    return this.#peers.peer(node)?.memory?.usedPart ?? 0;
+  }
+}
