@@ -7,8 +7,7 @@
 import { closeSync, openSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { availableParallelism, totalmem } from "node:os";
 import process from "node:process";
-import v8 from "node:v8";
-import type { Clock, CoreTime } from "./mod.ts";
+import type { CoreTime } from "./mod.ts";
 
 /** The cgroups of this process, one per line: `0::/a/b` for v2, `4:memory:/a/b` for v1. */
 const CGROUPS_FILE = "/proc/self/cgroup";
@@ -64,39 +63,6 @@ export function availableMemoryBytes(
   return Math.min(machineBytes, ...limits.filter((limit) => limit > 0));
 }
 
-/** Memory that V8 doesn't count: the program's file, connections, and what the allocator keeps. */
-const UNCOUNTED_BYTES = 120 << 20;
-/** V8 collects garbage after it has created such a buffer. Nobody writes to it, so it takes no memory. */
-const PRESSURE_BYTES = 256 << 20;
-/** Time for other work between collections. */
-const COLLECT_MS = 250;
-
-/**
- * Returns a function that says whether this thread has room for more bytes. Garbage takes room, and
- * V8 lets about 100 MiB of buffers pile up. So if there is no room, it is told to collect them, which
- * it does in small steps.
- *
- * @param bytesMax limit for the process; there is always room without one
- */
-export function memoryRoom(clock: Clock, bytesMax = Infinity): (bytes: number) => boolean {
-  const countedMax = bytesMax - Math.min(UNCOUNTED_BYTES, bytesMax / 2);
-  let collectedMs = -Infinity;
-  return (bytes) => {
-    const { total_heap_size, external_memory } = v8.getHeapStatistics();
-    if (total_heap_size + external_memory + bytes <= countedMax) return true;
-    const nowMs = clock.monotonicMs();
-    if (nowMs - collectedMs >= COLLECT_MS) {
-      collectedMs = nowMs;
-      try {
-        new ArrayBuffer(PRESSURE_BYTES).transfer(0);
-      } catch {
-        // Before it reports that the system refuses the buffer, V8 collects garbage as well.
-      }
-    }
-    return false;
-  };
-}
-
 /** Resources that this process uses, including all workers. */
 export interface ProcessUsage {
   /** Physical memory in bytes. */
@@ -119,7 +85,8 @@ export function processUsage(): ProcessUsage {
 /** The last known values, because the system only tells them through another file handle. */
 const last = { residentBytes: 0, handlesMax: 0 };
 
-function residentBytes(): number {
+/** Physical memory of this process, in bytes. */
+export function residentBytes(): number {
   try {
     last.residentBytes = process.memoryUsage.rss();
   } catch {
@@ -164,7 +131,7 @@ function openHandles(): number {
 /** Statistics of the thread: nanoseconds on a core, nanoseconds waiting for one, time slices. */
 const THREAD_FILE = "/proc/thread-self/schedstat";
 
-/** See {@linkcode Clock.coreTime}. `readText` is as for {@linkcode availableMemoryBytes}. */
+/** See `Clock.coreTime`. `readText` is as for {@linkcode availableMemoryBytes}. */
 export function threadCoreTime(
   readText: (path: string) => string | undefined = textOf,
 ): CoreTime | undefined {

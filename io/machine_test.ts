@@ -1,14 +1,5 @@
 import assert from "node:assert/strict";
-import v8 from "node:v8";
-import { runInNewContext } from "node:vm";
-import { SimClock } from "../tests/sim/clock.ts";
-import {
-  availableCores,
-  availableMemoryBytes,
-  handleUse,
-  memoryRoom,
-  threadCoreTime,
-} from "./machine.ts";
+import { availableCores, availableMemoryBytes, handleUse, threadCoreTime } from "./machine.ts";
 
 const GiB = 2 ** 30;
 
@@ -136,24 +127,4 @@ Deno.test("availableCores() is the limit of the cgroup, if the machine has more"
   };
   assert.equal(coresWith({ ...v1, "/sys/fs/cgroup/cpu/cpu.cfs_quota_us": "-1\n" }), 32);
   assert.equal(coresWith({ ...v1, "/sys/fs/cgroup/cpu/cpu.cfs_quota_us": "300000\n" }), 3);
-});
-
-Deno.test("memoryRoom() has V8 collect garbage if there is no room", async () => {
-  const MiB = 2 ** 20;
-  const clock = new SimClock();
-  // Garbage of earlier tests would be freed in the background, and make room. The second collection
-  // waits until the first one has finished.
-  v8.setFlagsFromString("--expose-gc");
-  runInNewContext("gc(); gc()");
-  let garbage = Array.from({ length: 16 }, () => new Uint8Array(4 * MiB));
-  const { total_heap_size, external_memory } = v8.getHeapStatistics();
-  const hasRoom = memoryRoom(clock, total_heap_size + external_memory + 130 * MiB);
-  assert.deepEqual([hasRoom(5 * MiB), hasRoom(40 * MiB)], [true, false]);
-  garbage = [];
-  while (!hasRoom(40 * MiB)) {
-    await clock.run(10);
-    await new Promise((resolve) => setTimeout(resolve, 10));
-  }
-  assert.equal(garbage.length, 0);
-  assert.ok(memoryRoom(clock)(Number.MAX_SAFE_INTEGER), "without a limit");
 });

@@ -67,7 +67,10 @@ export async function createNode(input: ConfigInput = {}): Promise<UrsulaNode> {
     (line) => console.error(line.trimEnd()),
     Date.now,
   );
-  return await startNode(config, log);
+  const machine = systemMachine();
+  // When to collect garbage in this thread is up to the program, whose heap it is.
+  const heap = machine.heap && { ...machine.heap, limitGarbage: () => {} };
+  return await startNode(config, log, { ...machine, heap });
 }
 
 /**
@@ -136,7 +139,8 @@ async function prepareParts(
   const network = machine.networkOf(security.setup);
   const config = await withKnownNodes(given, { clock, random, disk, network }, lineLogOf(log));
   const tracer = await machine.openTracer(VERSION);
-  const memory = memoryBudgetOf(config, machine.memoryBytes());
+  const memory = memoryBudgetOf(config, machine.memoryBytes(), machine.heap?.limitBytes());
+  machine.heap?.limitGarbage(memory.shortBytes);
   const warning = memoryWarning(config.profile, memory.totalBytes);
   if (warning !== undefined) log("warn", warning);
   const settings = settingsOf(config, memory, machine.totalMemoryBytes());
@@ -173,6 +177,7 @@ function openNode(parts: Parts, onFatal: (reason: Error) => void): Promise<Node>
   const extra: PlaneSetup = {
     settings,
     identity,
+    shortBytes: memory.shortBytes,
     // The current state, because shards can start much later if the cluster has to form first.
     get security() {
       return security.setup;
@@ -185,7 +190,7 @@ function openNode(parts: Parts, onFatal: (reason: Error) => void): Promise<Node>
     memory,
     bootId: machine.bootId(),
     sharesPorts: machine.canSharePort(),
-    spawn: machine.spawn,
+    spawn: () => machine.spawn(memory.heapBytes),
     extra,
     onFatal,
     probe: machine.probe,

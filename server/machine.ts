@@ -1,11 +1,12 @@
 import { totalmem } from "node:os";
-import { Worker } from "node:worker_threads";
+import type { Worker } from "node:worker_threads";
 import type { HttpSettings } from "../http/settings.ts";
 import { listen } from "../http/transport/mod.ts";
 import { SystemClock } from "../io/clock.ts";
 import { findCommit } from "../io/commit.ts";
 import { type Connections, ownConnections } from "../io/connections.ts";
 import { systemDisk } from "../io/disk.ts";
+import { heapLimitBytes, limitGarbage } from "../io/heap.ts";
 import {
   availableMemoryBytes,
   bootId,
@@ -13,6 +14,7 @@ import {
   handleUse,
   type ProcessUsage,
   processUsage,
+  residentBytes,
 } from "../io/machine.ts";
 import type { Clock, Disk, Network, Random } from "../io/mod.ts";
 import { systemRandom } from "../io/random.ts";
@@ -22,6 +24,7 @@ import type { Probe } from "../node/mod.ts";
 import type { Webhooks } from "../node/subscriptions/delivery.ts";
 import { type SettingsFiles, systemFiles } from "./file_watch.ts";
 import { networkOf, type SecuritySetup } from "./security.ts";
+import { spawnWorker } from "./spawn.ts";
 import { webhooksOf } from "./webhooks.ts";
 
 /** The I/O with which `startNode()` assembles a node. A simulation can pass its own. */
@@ -42,12 +45,18 @@ export interface Machine {
   readonly connections: () => Connections | undefined;
   /** Whether several shards can listen on one port. */
   readonly canSharePort: () => boolean;
-  /** Starts the thread of another shard, which creates its own I/O. */
-  readonly spawn: () => Worker;
+  /** Starts the thread of another shard, which creates its own I/O, with this limit for its heap. */
+  readonly spawn: (heapBytes: number) => Worker;
   /** Bytes of memory that the process can use. */
   readonly memoryBytes: () => number;
   /** Bytes of memory of the whole machine. If the process can use less, it watches its heap. */
   readonly totalMemoryBytes: () => number;
+  /** V8's heap in this thread. A simulated machine has none. */
+  readonly heap?: {
+    readonly limitBytes: () => number;
+    /** Collects garbage early while the process takes more than these bytes. */
+    readonly limitGarbage: (shortBytes: number) => void;
+  };
   /** Id of this boot of the machine; empty if it is unknown. */
   readonly bootId: () => string;
   /** Git commit of the program; null if it is unknown. */
@@ -63,8 +72,9 @@ export interface Machine {
 
 /** The real machine, with a new clock. Each node needs its own, because it closes the clock. */
 export function systemMachine(): Machine {
+  const clock = new SystemClock();
   return {
-    clock: new SystemClock(),
+    clock,
     random: systemRandom,
     disk: systemDisk,
     files: systemFiles,
@@ -73,9 +83,13 @@ export function systemMachine(): Machine {
     listen,
     connections: ownConnections,
     canSharePort,
-    spawn: () => new Worker(new URL("./worker.ts", import.meta.url)),
+    spawn: spawnWorker,
     memoryBytes: availableMemoryBytes,
     totalMemoryBytes: totalmem,
+    heap: {
+      limitBytes: () => heapLimitBytes(availableMemoryBytes()),
+      limitGarbage: (shortBytes) => limitGarbage(clock, () => residentBytes() > shortBytes),
+    },
     bootId,
     commit: findCommit,
     usage: processUsage,

@@ -7,18 +7,21 @@
 import { readFile, stat } from "node:fs/promises";
 import { resolve } from "node:path";
 import process from "node:process";
-import { availableCores } from "../io/machine.ts";
+import manifest from "../deno.json" with { type: "json" };
+import { heapLimitBytes } from "../io/heap.ts";
+import { availableCores, availableMemoryBytes } from "../io/machine.ts";
 import { noProxyOf } from "../io/mod.ts";
 import { endWithNpm } from "../io/npm.ts";
 import { isDeno } from "../io/runtime.ts";
 import { readCommandLine } from "../node/config/cli.ts";
 import { asksForTokens, type Config } from "../node/config/mod.ts";
 import { createLog, type Log } from "../node/log.ts";
+import { memoryBudgetOf, needsLargerHeap } from "../node/memory_budget.ts";
 import { decodeText } from "../protocol/mod.ts";
-import { startNode, VERSION } from "./embed.ts";
 import { exit, exitWithin } from "./exit.ts";
+import { type ProgramNode, startNodeInThread } from "./node_thread.ts";
 import { StandardError } from "./standard_error.ts";
-import type { ListenAddress, UrsulaNode } from "./ursula_node.ts";
+import type { ListenAddress } from "./ursula_node.ts";
 
 /** Exit code of a node that could not start, or has a bug. It can be started again. */
 const EXIT_FAILED = 1;
@@ -46,7 +49,7 @@ export async function main(): Promise<void> {
     env,
     readFile: async (path) => decodeText(await readFile(path)),
     machine: { cores: availableCores(), home: env.HOME ?? env.USERPROFILE },
-    version: VERSION,
+    version: manifest.version,
     reader: {
       command: process.argv[1] === resolve("mod.ts") ? CHECKOUT : "ursula",
       columns: process.stdout.columns,
@@ -81,10 +84,10 @@ export async function main(): Promise<void> {
   };
   endOnErrors();
   for (const warning of warnings) log("warn", warning);
-  let node: UrsulaNode;
+  let node: ProgramNode;
   let address: ListenAddress;
   let admin: ListenAddress;
-  const starting = startNode(config, log);
+  const starting = start(config, log);
   reloadOnSignal(starting);
   try {
     node = await starting;
@@ -104,6 +107,15 @@ export async function main(): Promise<void> {
   void print(startUpLines(config, address, admin));
   const failure = await node.closed;
   await end(failure === undefined ? 0 : exitCodeOf(failure));
+}
+
+/** Starts the node in this thread, unless its heap is too small for the machine. */
+async function start(config: Config, log: Log): Promise<ProgramNode> {
+  const available = availableMemoryBytes();
+  const memory = memoryBudgetOf(config, available, heapLimitBytes(available));
+  if (needsLargerHeap(memory)) return await startNodeInThread(config, log, memory.heapBytes);
+  const { startNode } = await import("./embed.ts");
+  return await startNode(config, log);
 }
 
 function exitCodeOf(reason: unknown): number {
@@ -133,7 +145,7 @@ function startUpLines(config: Config, { url }: ListenAddress, admin: ListenAddre
   // A node that joins a cluster gets the number from there.
   const groups = config.cluster.join ? "" : `, for ${config.raftGroupCount} Raft groups`;
   return [
-    `ursula ${VERSION} listening on ${url}`,
+    `ursula ${manifest.version} listening on ${url}`,
     `  admin   ${admin.url}`,
     `  data    ${data}`,
     `  shards  ${config.cores}${groups}`,
@@ -149,7 +161,7 @@ function startUpLines(config: Config, { url }: ListenAddress, admin: ListenAddre
  * The first signal stops the node normally, and a later one ends the process immediately. A single
  * Ctrl-C can arrive several times: from the terminal, and from `npx` or another parent process.
  */
-function stopOnSignals(node: UrsulaNode): void {
+function stopOnSignals(node: ProgramNode): void {
   let stopping = false;
   let isLater = false;
   const stop = () => {
@@ -172,7 +184,7 @@ function stopOnSignals(node: UrsulaNode): void {
  * Also needed without files to read again, and while the node starts. The signal would end the process
  * otherwise, and systemd wouldn't restart it.
  */
-function reloadOnSignal(starting: Promise<UrsulaNode>): void {
+function reloadOnSignal(starting: Promise<ProgramNode>): void {
   // Windows doesn't have this signal.
   if (process.platform === "win32") return;
   // If the start fails, the process ends.

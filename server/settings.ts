@@ -38,7 +38,7 @@ export function settingsOf(
       config.maxSnapshotBytes + config.maxAppendBytes,
       memory.bodyBytes / shards,
     ),
-    memoryBytesMax: memory.totalBytes < machineBytes ? memory.totalBytes : undefined,
+    memoryBytesMax: memory.availableBytes < machineBytes ? memory.threadBytes : undefined,
     outgoingBytesMax: memory.outgoingBytes / shards,
     auditLog: config.auditLog && resolve(config.auditLog),
     logRequests: config.logRequests,
@@ -64,4 +64,6 @@ export interface PlaneSetup {
   readonly settings: HttpSettings;
   readonly identity: NodeIdentity;
   readonly security: SecuritySetup;
+  /** See `MemoryBudget.shortBytes`. */
+  readonly shortBytes: number;
 }

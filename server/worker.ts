@@ -1,10 +1,11 @@
 /**
- * Entry point of a worker, which runs another shard of the node and handles its requests.
+ * Entry point of a worker, which runs another shard of the node and handles its requests. With
+ * `workerData`, it runs the node itself instead, see `node_thread.ts`.
  *
  * @module
  */
 
-import { type MessagePort, parentPort } from "node:worker_threads";
+import { type MessagePort, parentPort, workerData } from "node:worker_threads";
 import { auditLogOf } from "../http/audit_log.ts";
 import { Gate } from "../http/auth/mod.ts";
 import { ClientPlane } from "../http/plane.ts";
@@ -13,7 +14,8 @@ import { FileHandleMonitor, listen, type Listener } from "../http/transport/mod.
 import { SystemClock } from "../io/clock.ts";
 import { ownConnections } from "../io/connections.ts";
 import { systemDisk } from "../io/disk.ts";
-import { handleUse, processUsage } from "../io/machine.ts";
+import { limitGarbage } from "../io/heap.ts";
+import { handleUse, processUsage, residentBytes } from "../io/machine.ts";
 import type { LineLevel, Network } from "../io/mod.ts";
 import { systemRandom } from "../io/random.ts";
 import { tcpNetwork } from "../io/tcp.ts";
@@ -24,6 +26,7 @@ import { ShardRuntime } from "../node/runtime.ts";
 import type { FromWorker, ToWorker } from "../node/shard_workers.ts";
 import { PEER_KINDS } from "../shard/mod.ts";
 import { memberOf } from "../storage/member.ts";
+import { type NodeThreadData, serveNode } from "./node_thread.ts";
 import { networkOf, renewNetwork, type SecuritySetup } from "./security.ts";
 import type { PlaneSetup } from "./settings.ts";
 import { webhooksOf } from "./webhooks.ts";
@@ -54,7 +57,8 @@ const fail = (reason: unknown) => {
 async function obey(order: ToWorker): Promise<void> {
   switch (order.type) {
     case "start": {
-      const { settings, identity, security } = order.extra as PlaneSetup;
+      const { settings, identity, security, shortBytes } = order.extra as PlaneSetup;
+      limitGarbage(machine.clock, () => residentBytes() > shortBytes);
       machine.network = networkOf(security);
       certificates = expiriesOf(security);
       const { setup, lines } = order;
@@ -131,6 +135,11 @@ function describe(reason: unknown): string {
   return reason instanceof Error ? reason.stack ?? reason.message : String(reason);
 }
 
-port.on("message", (order: ToWorker) => {
-  obey(order).catch(fail);
-});
+if (workerData) {
+  const { config } = workerData as NodeThreadData;
+  serveNode(port, async (log) => await (await import("./embed.ts")).startNode(config, log));
+} else {
+  port.on("message", (order: ToWorker) => {
+    obey(order).catch(fail);
+  });
+}

@@ -6,7 +6,7 @@
  */
 
 import process from "node:process";
-import { BroadcastChannel, isMainThread } from "node:worker_threads";
+import { BroadcastChannel, isMainThread, workerData } from "node:worker_threads";
 import { systemDisk } from "../../io/disk.ts";
 import { DiskError } from "../../io/mod.ts";
 
@@ -26,8 +26,16 @@ function fail(): void {
 if (fault !== undefined) {
   const others = new BroadcastChannel("faults");
   if (isMainThread) {
-    process.on("SIGUSR2", () => place === "main" ? fail() : others.postMessage(fault));
-  } else others.onmessage = fail;
+    // On a large machine, the first shard runs in a thread of its own, which says so.
+    let hasFirstShard = true;
+    others.onmessage = () => hasFirstShard = false;
+    const onSignal = () => place === "main" && hasFirstShard ? fail() : others.postMessage(fault);
+    process.on("SIGUSR2", onSignal);
+  } else {
+    if (workerData) others.postMessage("first shard");
+    const isMeant = (place === "main") === Boolean(workerData);
+    others.onmessage = (event) => isMeant && event.data === fault && fail();
+  }
 
   const open = systemDisk.open.bind(systemDisk);
   systemDisk.open = async (path, options) => {

@@ -1,0 +1,100 @@
+/**
+ * V8's heap in this thread: its limit, and the garbage in it.
+ *
+ * @module
+ */
+
+import v8 from "node:v8";
+import type { Clock } from "./mod.ts";
+import { isDeno } from "./runtime.ts";
+
+const MiB = 2 ** 20;
+
+/** The space for new objects on machines with `YOUNG_FULL_FROM` bytes; it is smaller on others. */
+const YOUNG_BYTES_MAX = (isDeno ? 96 : 192) * MiB;
+const YOUNG_FULL_FROM = 4096 * MiB;
+
+/** V8 collects garbage after it has created such a buffer. Nobody writes to it, so it takes no memory. */
+const PRESSURE_BYTES = 256 * MiB;
+/** Time for other work between collections. */
+const COLLECT_MS = 250;
+/** A collection is worth its time if the heap has grown by this part and these bytes since the last one. */
+const GROWTH_PART = 1 / 8;
+const GROWTH_BYTES = 8 * MiB;
+
+/**
+ * Bytes that lasting objects can take in this thread before the process dies. V8 only tells the sum of
+ * that and the space for new objects.
+ *
+ * @param machineBytes memory of the machine or container, by which V8 has sized that space
+ */
+export function heapLimitBytes(machineBytes: number): number {
+  const limit = v8.getHeapStatistics().heap_size_limit;
+  const young = YOUNG_BYTES_MAX * Math.min(1, machineBytes / YOUNG_FULL_FROM);
+  return Math.max(limit - young, limit / 8);
+}
+
+/**
+ * Says whether this thread has room for more bytes. Garbage takes room, and V8 lets about 100 MiB of
+ * buffers pile up. So if there is no room, it is told to collect them.
+ */
+export class MemoryRoom {
+  /** How often there was none. */
+  refused = 0;
+  readonly #clock: Clock;
+  readonly #bytesMax: number;
+  #collectedMs = -Infinity;
+
+  /** @param bytesMax limit for heap and buffers; there is always room without one */
+  constructor(clock: Clock, bytesMax = Infinity) {
+    this.#clock = clock;
+    this.#bytesMax = bytesMax;
+  }
+
+  admits(bytes: number): boolean {
+    const { total_heap_size, external_memory } = v8.getHeapStatistics();
+    if (total_heap_size + external_memory + bytes <= this.#bytesMax) return true;
+    this.refused++;
+    const nowMs = this.#clock.monotonicMs();
+    if (nowMs - this.#collectedMs >= COLLECT_MS) {
+      this.#collectedMs = nowMs;
+      collectSoon();
+    }
+    return false;
+  }
+}
+
+/**
+ * Has V8 collect garbage early while memory is short, until the clock is closed. V8 knows neither the
+ * node's limit nor its other threads, and lets a heap grow to four times what is in use.
+ */
+export function limitGarbage(clock: Clock, isShort: () => boolean): void {
+  /** The least that was in use since the last collection. */
+  let leastBytes = Infinity;
+  const check = () => {
+    const bytes = lastingBytes();
+    leastBytes = Math.min(leastBytes, bytes);
+    if (bytes > leastBytes * (1 + GROWTH_PART) + GROWTH_BYTES && isShort()) {
+      leastBytes = bytes;
+      collectSoon();
+    }
+    clock.setTimer(COLLECT_MS, check);
+  };
+  check();
+}
+
+/** Bytes of buffers, and of objects that only a full collection frees. */
+function lastingBytes(): number {
+  const { used_heap_size, external_memory } = v8.getHeapStatistics();
+  const young = v8.getHeapSpaceStatistics().find(({ space_name }) => space_name === "new_space");
+  return used_heap_size - (young?.space_used_size ?? 0) + external_memory;
+}
+
+/** Starts a full collection, which V8 does in small steps. */
+function collectSoon(): void {
+  try {
+    new ArrayBuffer(PRESSURE_BYTES).transfer(0);
+  } catch {
+    // Before it reports that the system refuses the buffer, V8 collects garbage as well.
+  }
+}

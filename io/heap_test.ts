@@ -1,0 +1,25 @@
+import assert from "node:assert/strict";
+import v8 from "node:v8";
+import { runInNewContext } from "node:vm";
+import { SimClock } from "../tests/sim/clock.ts";
+import { MemoryRoom } from "./heap.ts";
+
+Deno.test("MemoryRoom has V8 collect garbage if there is no room", async () => {
+  const MiB = 2 ** 20;
+  const clock = new SimClock();
+  // Garbage of earlier tests would be freed in the background, and make room. The second collection
+  // waits until the first one has finished.
+  v8.setFlagsFromString("--expose-gc");
+  runInNewContext("gc(); gc()");
+  let garbage = Array.from({ length: 16 }, () => new Uint8Array(4 * MiB));
+  const { total_heap_size, external_memory } = v8.getHeapStatistics();
+  const room = new MemoryRoom(clock, total_heap_size + external_memory + 10 * MiB);
+  assert.deepEqual([room.admits(5 * MiB), room.admits(40 * MiB)], [true, false]);
+  garbage = [];
+  while (!room.admits(40 * MiB)) {
+    await clock.run(10);
+    await new Promise((resolve) => setTimeout(resolve, 10));
+  }
+  assert.equal(garbage.length, 0);
+  assert.ok(new MemoryRoom(clock).admits(Number.MAX_SAFE_INTEGER), "without a limit");
+});

@@ -1,0 +1,7 @@
+import { Worker } from "node:worker_threads";
+
+/** Starts `worker.ts` in a new thread. @param heapBytes limit for its heap */
+export function spawnWorker(heapBytes: number, workerData?: unknown): Worker {
+  const resourceLimits = { maxOldGenerationSizeMb: Math.ceil(heapBytes / 2 ** 20) };
+  return new Worker(new URL("./worker.ts", import.meta.url), { resourceLimits, workerData });
+}
