@@ -1,6 +1,8 @@
 import type { Connections } from "../io/connections.ts";
-import { memoryRoom, type ProcessUsage } from "../io/machine.ts";
+import { MemoryRoom } from "../io/heap.ts";
+import type { ProcessUsage } from "../io/machine.ts";
 import type { Clock, LogLine, MetricRow, Random, Tracer } from "../io/mod.ts";
+import { READER_BYTES } from "../node/memory_budget.ts";
 import { groupsOf, type ShardRuntime } from "../node/runtime.ts";
 import type { PlaneFacts, ShardPlane } from "../shard/mod.ts";
 import { handleForwarded } from "./admin/mod.ts";
@@ -69,6 +71,7 @@ export class ClientPlane {
   readonly context: HttpContext;
   readonly #options: PlaneOptions;
   readonly #limiter: Limiter;
+  readonly #room: MemoryRoom;
   readonly #health: HealthMonitor | undefined;
   #handleAdmin: Handler | undefined;
 
@@ -77,6 +80,7 @@ export class ClientPlane {
     this.#options = options;
     const context = this.context = createContext(options);
     this.#limiter = context.limiter;
+    this.#room = context.room;
     if (gate !== undefined) gate.onRenew = () => context.liveReaders.checkAll();
     // The first check of the health already asks the runtime about this plane.
     runtime.plane = this.#shardPlane();
@@ -157,11 +161,20 @@ export class ClientPlane {
   }
 
   #facts(): PlaneFacts {
-    const { traffic, liveReaders: readers, bodies, gate, clock } = this.context;
+    const { traffic, liveReaders: readers, bodies, outgoing, gate, clock } = this.context;
+    const { refused } = this.#room;
     return {
       traffic: { responses: traffic.responses, durations: traffic.durations },
       liveReaders: { now: readers.count, max: readers.max, refused: readers.refused },
-      bodies: { now: bodies.bytesInFlight, max: bodies.bytesMax, refused: bodies.refused },
+      bodies: {
+        now: bodies.bytesInFlight,
+        max: bodies.bytesMax,
+        refused: bodies.refused - refused,
+      },
+      room: {
+        refused,
+        readerBytes: readers.count * READER_BYTES + outgoing.bytes,
+      },
       limited: { ...this.#limiter.refused },
       keysProblem: gate?.problem,
       health: this.#health?.latest,
@@ -173,17 +186,21 @@ export class ClientPlane {
 }
 
 /** Creates the parts that handlers use, and joins them with those of the runtime. */
-function createContext(options: PlaneOptions): HttpContext & { readonly limiter: Limiter } {
+function createContext(
+  options: PlaneOptions,
+): HttpContext & { readonly limiter: Limiter; readonly room: MemoryRoom } {
   const { runtime, io, settings, onError } = options;
   const { clock } = io;
   const startedMs = clock.monotonicMs();
+  const room = new MemoryRoom(clock, settings.memoryBytesMax);
   const bodies = new BodyReader(
     clock,
     settings.bodyBytesInFlightMax,
     settings.appendBytesMax,
-    memoryRoom(clock, settings.memoryBytesMax),
+    (bytes) => room.admits(bytes),
   );
-  const liveReaders = new LiveReaders(clock, settings.liveReadersMax, options.handles);
+  const readerPart = () => runtime.shard.memory.readerPart;
+  const liveReaders = new LiveReaders(clock, settings.liveReadersMax, options.handles, readerPart);
   const stalled = new StalledClients(clock, options.connections);
   return {
     streams: runtime.streams,
@@ -200,6 +217,7 @@ function createContext(options: PlaneOptions): HttpContext & { readonly limiter:
     clock,
     random: io.random,
     tracer: io.tracer,
+    room,
     bodies,
     liveReaders,
     stalled,

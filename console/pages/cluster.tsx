@@ -2,6 +2,7 @@ import { useRef, useState } from "preact/hooks";
 import type { NodeWarning } from "../../protocol/admin/api.ts";
 import { ADMIN_PATHS } from "../../protocol/admin/api.ts";
 import { lagsOf } from "../../protocol/admin/lag.ts";
+import { memoryFullness } from "../../protocol/admin/memory.ts";
 import {
   type ClusterNode,
   drainPath,
@@ -194,7 +195,10 @@ function NodesTable(
                   <>
                     <td>{`${groups.filter(({ leads }) => leads).length} of ${groups.length}`}</td>
                     <td>{formatCount(lags.get(id) ?? 0)}</td>
-                    <td>{formatBytes(report.process?.resident_bytes ?? 0)}</td>
+                    <td>
+                      {formatBytes(report.process?.resident_bytes ?? 0)}{" "}
+                      {report.memory && <span class="minor">{memoryFullness(report.memory)}</span>}
+                    </td>
                     <td>{formatDuration(report.uptime_ms)}</td>
                     <td>
                       {report.version} <span class="minor">{report.commit?.slice(0, 8)}</span>

@@ -7,6 +7,7 @@ import { coreReport } from "./features/cores.ts";
 import { foldsReport } from "./features/folds.ts";
 import { groupsReport } from "./features/groups.ts";
 import { journalReport } from "./features/journal.ts";
+import { memoryReport } from "./features/memory.ts";
 import { nodeReport } from "./features/node.ts";
 import { requestsReport } from "./features/requests.ts";
 import { subscriptionsReport } from "./features/subscriptions.ts";
@@ -25,11 +26,13 @@ export function reportOf(facts: NodeFacts, credentials?: Credentials): JsonObjec
     coversBucket(credentials, "");
   const shown = (text: string): string => isOperator ? text : FOR_OPERATORS;
   const { shards, groups } = facts;
+  const memory = memoryReport(shards);
   return {
     ...nodeReport(facts, shown),
     cores: shards.map((shard) => coreReport(shard, shards)),
     ...groupsReport(facts, (bucket) => isOperator || coversBucket(credentials, bucket)),
     bounds: boundsReport(shards, groups),
+    memory: memory && { ...memory },
     limits: limitsReport(shards),
     journal: journalReport(shards),
     cold: coldReport(shards),

@@ -5,6 +5,7 @@ import { CORE_METRICS } from "./features/cores.ts";
 import { FOLD_METRICS } from "./features/folds.ts";
 import { GROUP_METRICS } from "./features/groups.ts";
 import { JOURNAL_METRICS } from "./features/journal.ts";
+import { MEMORY_METRICS } from "./features/memory.ts";
 import { NODE_METRICS } from "./features/node.ts";
 import { REQUEST_METRICS } from "./features/requests.ts";
 import { SUBSCRIPTION_METRICS } from "./features/subscriptions.ts";
@@ -17,6 +18,7 @@ export const SECTIONS: readonly Section[] = [
   CORE_METRICS,
   GROUP_METRICS,
   BOUND_METRICS,
+  MEMORY_METRICS,
   JOURNAL_METRICS,
   COLD_METRICS,
   BACKUP_METRICS,

@@ -3,6 +3,7 @@ import type { RefusedFor, ShardFacts } from "../../shard/mod.ts";
 import { nodeOf } from "../../storage/member.ts";
 import { expiryProblem } from "../transport/certificates.ts";
 import type { NodeFacts } from "./context.ts";
+import { roomWarning, stateWarning } from "./features/memory.ts";
 import { peerWarningsOf } from "./peers.ts";
 
 /** A warning about this node: its code and message. */
@@ -52,6 +53,8 @@ function refusalsOf({ shards, groups }: NodeFacts): Warning[] {
     const used = `${sizeOf(now)} of recent data, the limit is ${sizeOf(max)}`;
     warnings.push(["memory", `refuses writes because its memory is full: ${used}`]);
   }
+  if (lately.has("state_bytes")) warnings.push(["state_bytes", stateWarning(shards)]);
+  if (lately.has("memory_room")) warnings.push(["memory_room", roomWarning(shards)]);
   const waiting = groups.filter(({ coldFull, leads }) => coldFull && leads);
   if (waiting.length > 0 || lately.has("cold_backlog")) {
     const where = waiting.length === 0 ? "" : ` to ${countOf(waiting.length, "group")}`;

@@ -5,6 +5,7 @@
  */
 
 import type { ErrorCode } from "../errors.ts";
+import type { MemoryMetrics } from "./memory.ts";
 
 /** All paths of the admin API begin like this. */
 export const ADMIN_PREFIX = "/__ursula";
@@ -248,6 +249,8 @@ export interface NodeMetrics {
   readonly peers?: {
     readonly nodes?: Readonly<Record<string, PeerMetrics>>;
   };
+  /** Older nodes leave it out. */
+  readonly memory?: MemoryMetrics | null;
   /** The groups that the node has. */
   readonly raft_groups: readonly GroupMetrics[];
   /** Groups that only other nodes have; null if each should have all. Older nodes leave it out. */

@@ -57,6 +57,14 @@ export const HEALTH_CODES = {
     severity: "ticket",
     meaning: "Writes go on, but groups have too few voters or copies, and won't get more unaided.",
   },
+  memory_full: {
+    severity: "page",
+    meaning: "The memory of a node is full, so new streams and subscriptions are refused.",
+  },
+  memory_short: {
+    severity: "ticket",
+    meaning: "Writes go on, but the memory of a node is 80 % full. The sentence says with what.",
+  },
   catching_up: {
     severity: "ticket",
     meaning: "Writes go on, and a node still copies what it has missed, or groups that it gets.",

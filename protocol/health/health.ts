@@ -22,6 +22,7 @@ import { count, groupsOf, type GroupState, type VoterState } from "./groups.ts";
 import { areSpare, brokenLinks, haveQuorums, unstableLinks } from "./links.ts";
 import { lockoutOf, lockoutWords } from "./lockouts.ts";
 import { fragility, shortage } from "./sizes.ts";
+import { memoryTroubleOf } from "./memory.ts";
 import { disks, has, inOrder, is, named, say, utc, writes } from "./words.ts";
 
 /** What a cluster does for clients, and what can fail because of their programs. */
@@ -72,6 +73,7 @@ export type HealthMetrics =
     | "raft_groups"
     | "groups_elsewhere"
     | "disk_low"
+    | "memory"
     | "cores"
     | "peers"
     | "subscriptions"
@@ -96,7 +98,8 @@ export function healthOf(cluster: ClusterState): Health {
   const groups = groupsOf(cluster);
   if (groups.length === 0) return withoutGroups(cluster);
   const health = confirmedLost(cluster) ?? unstable(cluster, groups) ?? stopped(cluster, groups) ??
-    weakened(cluster, groups) ?? shortage(cluster, groups) ?? unused(cluster) ??
+    weakened(cluster, groups) ?? lacksMemory(cluster, "memory_full") ??
+    shortage(cluster, groups) ?? lacksMemory(cluster, "memory_short") ?? unused(cluster) ??
     working(cluster, groups);
   return lockedOut(cluster, groups, health) ?? health;
 }
@@ -123,6 +126,11 @@ function lockedOut(
     count(voters.filter(({ id }) => !lockout.ids.includes(id)), "up") > quorum
   );
   return say("node_down", `${writesGoOn(isSpare)}: ${what}. ${help}`, lockout.ids);
+}
+
+function lacksMemory({ nodes }: ClusterState, code: HealthCode): Health | undefined {
+  const trouble = memoryTroubleOf(nodes);
+  return trouble?.code === code ? say(code, trouble.sentence, trouble.ids) : undefined;
 }
 
 function writesGoOn(survivesFailure: boolean): string {

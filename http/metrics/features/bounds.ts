@@ -32,6 +32,7 @@ export const BOUND_METRICS: Section = {
     "The label `bound` is one of these:",
     "",
     "- `hot_bytes`: memory for data that is not in cold storage yet",
+    "- `state_bytes`: memory for streams, subscriptions and all else that stays until it is deleted",
     "- `writes_in_flight`: writes being processed (`--max-append-wait`)",
     "- `body_bytes_in_flight`: memory for request bodies (`--max-body-bytes-in-flight`)",
     "- `live_readers`: SSE and long-poll readers (`--max-live-readers`)",
@@ -69,6 +70,11 @@ export function boundsReport(
     proposals_in_flight: most("proposals", RAFT_TIMING.uncommittedEntriesMax),
     proposal_bytes_in_flight: most("proposalBytes", RAFT_TIMING.uncommittedBytesMax),
   };
+  const memory = shards[0]?.memory;
+  if (memory !== undefined && memory.bytesMax < Infinity) {
+    const refused = sum(shards, ({ memory }) => memory?.refused ?? 0);
+    bounds["state_bytes"] = { now: memory.bytes, max: memory.bytesMax, refused };
+  }
   if (disk?.freeBytes !== undefined) {
     const refused = sum(shards, ({ disk }) => disk.refused);
     bounds["disk_free_bytes"] = { now: disk.freeBytes, max: disk.freeBytesMin, refused };
