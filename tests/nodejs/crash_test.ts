@@ -5,6 +5,7 @@ import { onNode } from "./program.ts";
 // Must be set before these modules are loaded.
 Deno.env.set("URSULA_TEST_COMMAND", (await onNode()).join(" "));
 await Promise.all([
+  import("../crash/fill_test.ts"),
   import("../crash/kill_test.ts"),
   import("../crash/stop_test.ts"),
 ]);
