@@ -27,7 +27,7 @@ const REQUEST = new TextEncoder().encode("GET /metrics");
 /** Options of {@linkcode HealthMonitor}. */
 export interface HealthMonitorOptions {
   readonly clock: Clock;
-  readonly runtime: Pick<ShardRuntime, "peers" | "operate" | "stopping">;
+  readonly runtime: Pick<ShardRuntime, "peers" | "operate" | "stopping" | "placements">;
   readonly facts: () => Promise<NodeFacts>;
   /** Returns the hosts of all nodes, by their ids. */
   readonly hosts: () => ReadonlyMap<number, string>;
@@ -92,7 +92,11 @@ export class HealthMonitor {
     const restMs = Math.min(REST_MS_MAX, REST_MS_PER_GROUP * groups);
     this.#dueMs = this.#options.clock.monotonicMs() + restMs;
     const before = this.#latest;
-    const health = this.#latest = healthOf({ nodes, seenFrom: nodeId } satisfies ClusterState);
+    // Without a table, a node only has no groups if an operator has taken it out.
+    const wanted = (runtime.placements?.table?.nodes ?? [])
+      .filter(({ state }) => state !== "leaving").map(({ id }) => id);
+    const cluster: ClusterState = { nodes, wanted, seenFrom: nodeId };
+    const health = this.#latest = healthOf(cluster);
     // Wait for the next check, because elections and restarts are often over by then.
     const lasts = before?.code === health.code;
     if (!lasts || health.code === this.#logged || runtime.stopping) return;

@@ -104,6 +104,8 @@ export interface FollowerMetrics {
   readonly silent_ms: number;
   /** Set if it lacks entries and doesn't catch up. Older nodes leave it out. */
   readonly stalled?: StalledMetrics | null;
+  /** While it gets a RaftSnapshot: a number that grows with each piece. Older nodes leave it out. */
+  readonly snapshot_steps?: number | null;
 }
 
 /** A member that runs, but doesn't catch up with its leader. */
@@ -204,6 +206,8 @@ export type LockoutCause = "secret" | "certificate" | "tls" | "version" | "setti
 /** The connection from a node to another one. */
 export interface PeerMetrics {
   readonly connected: boolean;
+  /** The store with which the other node is connected. Older nodes leave it out. */
+  readonly store_id?: string | null;
   /** Set if it breaks again and again. */
   readonly unstable?: true;
   /** Why there is none. Continues a sentence that begins with the other node. */

@@ -130,7 +130,7 @@ function voterState(
       );
   const groups = node?.metrics?.raft_groups ?? [];
   const own = (groups.find((one) => one.id === group) ?? groups[0])?.store_id;
-  const present = own;
+  const present = own ?? link?.store_id ?? undefined;
   if (present !== undefined && store !== undefined && present !== store) return "empty";
   // Of a node without any group, older releases report no store. A new learner has none either.
   const hasNone = present === undefined && node?.metrics?.raft_groups.length === 0 &&

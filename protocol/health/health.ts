@@ -89,6 +89,8 @@ export interface ClusterState {
    * has asked all nodes directly.
    */
   readonly seenFrom?: number;
+  /** The nodes that should run even if they have no groups. @default all */
+  readonly wanted?: readonly number[];
   /** Options for `ursulactl` that say where the nodes are. @default "--config nodes.json" */
   readonly manifest?: string;
 }
@@ -138,11 +140,10 @@ function writesGoOn(survivesFailure: boolean): string {
 }
 
 /** Which nodes take no part, although no group needs them; undefined if all do. */
-function unused({ nodes, seenFrom, manifest }: ClusterState): Health | undefined {
+function unused({ nodes, wanted, seenFrom, manifest }: ClusterState): Health | undefined {
   const reports = nodes.flatMap(({ metrics }) => metrics ?? []);
-  // An operator lists the nodes that should run. A node also knows those that were removed.
   const down = nodes.filter(({ id, absence }) =>
-    absence === "down" && seenFrom === undefined &&
+    absence === "down" && wanted?.includes(id) !== false &&
     !reports.some(({ peers }) => peers?.nodes?.[id]?.connected)
   );
   if (down.length > 0) {

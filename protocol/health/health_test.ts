@@ -408,13 +408,15 @@ Deno.test("healthOf() says that a node is locked out, and not that it is down or
 /** Node 1 votes, and node 2 is its learner with the store `b`. */
 function pair(second: "up" | "down" | "empty" | "empty and older"): ClusterState {
   const voters = { 1: "a" };
-  const silent_ms = second === "up" ? 10 : 60_000;
+  // A new leader takes even an empty node for one that it has heard from.
+  const silent_ms = second === "up" || second === "empty" ? 10 : 60_000;
   const followers = [{ node_id: 2, store_id: "b", match_index: 9, silent_ms }];
   const led = { ...groupOn(1, "a", 0, { voters, leader: 1 }, voters), learners: [2], followers };
   const copy = { ...led, leads: false, votes: false, store_id: "b", followers: [] };
+  const store_id = { "up": "b", "down": null, "empty": "x", "empty and older": null }[second];
   const stores = second === "down" ? voters : { ...voters, 2: "b" };
   return changed(given(stores, [], [1, 2]), {
-    1: { raft_groups: [led], peers: { nodes: { 2: { connected: second !== "down" } } } },
+    1: { raft_groups: [led], peers: { nodes: { 2: { connected: second !== "down", store_id } } } },
     2: { raft_groups: second === "up" ? [copy] : [] },
   });
 }
@@ -452,7 +454,7 @@ Deno.test("healthOf() names a node that was left drained", () => {
 Deno.test("healthOf() names a node without groups that is down, unless it was removed", () => {
   const cluster = given(THREE, undefined, [1, 2, 3, 4]);
   assert.equal(healthOf(cluster).code, "spare_down");
-  assert.equal(healthOf({ ...cluster, seenFrom: 1 }).code, "ok");
+  assert.equal(healthOf({ ...cluster, wanted: [1, 2, 3] }).code, "ok");
 });
 
 Deno.test("healthOf() compares the voters with those that the leader says there should be", () => {

@@ -26,7 +26,9 @@ export function shortage(cluster: ClusterState, groups: readonly GroupState[]): 
   if (isPlaced(cluster)) {
     const copies = Math.max(...short.map((group) => intendedOf(group, cluster).copies));
     if (copying.length === 0 && running.length < copies) {
-      const down = cluster.nodes.filter(({ absence }) => absence === "down");
+      const down = cluster.nodes.filter(({ id, absence }) =>
+        absence === "down" && cluster.wanted?.includes(id) !== false
+      );
       const start = down.length === 0 ? "" : `start ${named(down.map(({ id }) => id))}, `;
       const help =
         `Each should be on ${copies} nodes: ${start}add a node, or ask for fewer replicas.`;
