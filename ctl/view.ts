@@ -176,9 +176,10 @@ export function progressOf(view: ClusterView, ids?: readonly number[]): Figure[]
       add(id, `${number} ${votes} ${caught_up} ${leader_id !== null}`);
       add(id, `${number} objects`, -group.cold_objects_lacking);
       if (!caught_up || lag > BEHIND_MIN) add(id, `${number} applied`, group.last_applied_index);
-      for (const { node_id, match_index } of followers) {
+      for (const { node_id, match_index, snapshot_steps } of followers) {
         const isBehind = group.committed_index - match_index > BEHIND_MIN;
         if (isBehind) add(node_id, `${number} matched`, match_index);
+        if (snapshot_steps) add(node_id, `${number} copied from ${id}`, snapshot_steps);
       }
     }
   }

@@ -25,4 +25,5 @@ Deno.test("progressOf() grows while a node copies data, but not because clients 
   assert.equal(progresses(written, (step) => ({ match_index: step })), false);
   assert.equal(progresses((step) => ({ ...written(step), lag: 500 }), () => ({})), true);
   assert.equal(progresses(() => ({}), (step) => ({ match_index: step })), true);
+  assert.equal(progresses(() => ({}), (step) => ({ snapshot_steps: step })), true);
 });

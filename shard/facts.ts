@@ -18,6 +18,8 @@ export interface FollowerFacts {
   readonly silentMs: number;
   /** Undefined if it keeps up or catches up. */
   readonly stalled: Stalled | undefined;
+  /** While it gets a RaftSnapshot: successful steps of all transfers so far. */
+  readonly snapshotSteps?: number | undefined;
 }
 
 /** Status of a group. */
@@ -327,6 +329,7 @@ export function factsOf(
       match,
       silentMs,
       stalled: stalled.get(id, member),
+      snapshotSteps: stalled.snapshotSteps(id, member),
     })),
     ready: group.ready && isWhole,
     caughtUp: group.caughtUp && isWhole,

@@ -16,6 +16,8 @@ interface Progress {
   readonly lag: number;
   /** Successful steps of all transfers of RaftSnapshots so far, which also count as progress. */
   readonly steps: number;
+  /** Whether that progress was a step of a transfer. */
+  readonly isCopying: boolean;
   /** On the monotonic clock, and since the Unix epoch. */
   readonly atMs: number;
   readonly wallMs: number;
@@ -79,6 +81,12 @@ export class StalledFollowers {
     return this.#stalled.get(group)?.get(follower);
   }
 
+  /** A number that grows while the follower gets a RaftSnapshot; undefined if it gets none. */
+  snapshotSteps(group: number, follower: MemberId): number | undefined {
+    const progress = this.#progress.get(group)?.get(follower);
+    return progress?.isCopying ? progress.steps : undefined;
+  }
+
   #lastProgress(
     { match, state }: RaftStatus["others"][number],
     lastIndex: number,
@@ -89,7 +97,7 @@ export class StalledFollowers {
     const lag = lastIndex - match;
     const isCopying = state === "snapshot" && steps !== last?.steps;
     if (last !== undefined && match < last.lastIndex && lag >= last.lag && !isCopying) return last;
-    return { lastIndex, lag, steps, atMs: nowMs, wallMs: this.#clock.wallMs() };
+    return { lastIndex, lag, steps, isCopying, atMs: nowMs, wallMs: this.#clock.wallMs() };
   }
 }
 

@@ -31,7 +31,7 @@ function given() {
     }
     return stalled.get(7, "2.b");
   };
-  return { clock, sender, leader, follower, pass };
+  return { clock, sender, leader, follower, pass, stalled };
 }
 
 Deno.test("a follower that gets none of the waiting entries has stalled since the first one", async () => {
@@ -72,10 +72,11 @@ Deno.test("a follower that falls further and further behind has stalled although
 });
 
 Deno.test("a follower that gets a RaftSnapshot only stalls if the transfer does", async () => {
-  const { leader, follower, sender, pass } = given();
+  const { leader, follower, sender, pass, stalled } = given();
   leader.lastIndex += 3;
   follower.state = "snapshot";
   assert.equal(await pass(120, () => void sender.steps++), undefined);
+  assert.equal(stalled.snapshotSteps(7, "2.b"), 120);
   assert.equal((await pass(32))?.entries, 3);
 });
 

@@ -177,11 +177,12 @@ function halted(groups: readonly GroupFacts[], reason: GroupFacts["halted"]): Js
 }
 
 function group(facts: GroupFacts): JsonObject {
-  const followers = facts.followers.map(({ member, match, silentMs, stalled }) => ({
+  const followers = facts.followers.map(({ member, match, silentMs, stalled, snapshotSteps }) => ({
     node_id: nodeOf(member),
     store_id: storeOf(member),
     match_index: match,
     silent_ms: Math.round(silentMs),
+    snapshot_steps: snapshotSteps ?? null,
     stalled: stalled === undefined
       ? null
       : { entries: stalled.entries, since_ms: Math.round(stalled.sinceMs) },
