@@ -227,6 +227,7 @@ export class GroupData {
     stream.bucket.remove(stream);
     this.buckets.tidy(stream.bucket, this.stampMs);
     this.countProducerBytes(-(stream.rare?.producers?.bytes ?? 0) - inputBytes(stream));
+    stream.bucket.inputBytes -= inputBytes(stream);
     this.folds.remove(stream);
     this.retention.remove(stream);
     this.deadlines.remove(stream);

@@ -83,6 +83,8 @@ export class RareParts {
   lastStreamSeq: string | undefined = undefined;
   producers: Producers | undefined = undefined;
   inputs: Inputs | undefined = undefined;
+  /** Memory for all inputs. */
+  inputBytes = 0;
   /** The request that has closed the stream, if it had a producer. */
   closedBy: ProducerStamp | undefined = undefined;
   fork: ForkOrigin | undefined = undefined;

@@ -97,7 +97,7 @@ Deno.test("a folder is measured in full if it has more streams than a group meas
 });
 
 Deno.test("the positions of inputs count like data, until their stream is deleted", async () => {
-  for (const patterns of [["users/17/**"]]) {
+  for (const patterns of [["users/17/**"], ["users/**"]]) {
     await using it = await given(10_000);
     const kim = await it.user("17", patterns);
     assert.equal(await kim("PUT", "users/17/a"), 201);

@@ -160,6 +160,7 @@ export const RARE_FIELDS: Description<RareParts, ImportedStream> = {
     inputs &&
     recordsOf("inputs", {}, Array.from(inputs, ([input, position]) => ({ input, position })))
   ),
+  inputBytes: derived("counted while the inputs are read"),
   forks: derived("each fork counts itself at its source"),
   queuedMs: notReplicated("the deadline queue catches up with touches when a leader asks it"),
 };

@@ -75,6 +75,7 @@ export const TABLE_FIELDS: Readonly<Record<string, Readonly<Record<string, Unsto
     streams: COUNTED,
     softDeleted: COUNTED,
     bytes: COUNTED,
+    inputBytes: COUNTED,
   } satisfies Rest<Bucket, RecordOf<"bucket">>,
   BucketIntent: {} satisfies Rest<BucketIntent, RecordOf<"bucket">>,
   Tombstone: {} satisfies Rest<Tombstone, RecordOf<"tombstone">>,

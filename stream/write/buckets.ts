@@ -86,6 +86,8 @@ export class Bucket {
   softDeleted = 0;
   /** Size of its streams in this group. */
   bytes = 0;
+  /** Memory for the inputs of these streams. */
+  inputBytes = 0;
   /** All streams and some that have ended. The first `#sorted` ones are sorted by key. */
   #members: Stream[] = [];
   #sorted = 0;

@@ -44,18 +44,17 @@ export function refuseInput(stream: Stream, { input, from }: InputStep): Outcome
  * the inputs need.
  */
 export function setPosition(stream: Stream, input: string, position: string): number {
-  const inputs = rareOf(stream).inputs ??= new Map();
+  const rare = rareOf(stream), inputs = rare.inputs ??= new Map();
   const before = inputs.get(input);
   inputs.set(input, position);
-  const added = before === undefined ? INPUT_OVERHEAD_BYTES + input.length : -before.length;
-  return added + position.length;
+  const added = position.length +
+    (before === undefined ? INPUT_OVERHEAD_BYTES + input.length : -before.length);
+  rare.inputBytes += added;
+  stream.bucket.inputBytes += added;
+  return added;
 }
 
 /** Returns the memory for all inputs of a stream. */
 export function inputBytes({ rare }: Stream): number {
-  let bytes = 0;
-  for (const [input, position] of rare?.inputs ?? []) {
-    bytes += INPUT_OVERHEAD_BYTES + input.length + position.length;
-  }
-  return bytes;
+  return rare?.inputBytes ?? 0;
 }

@@ -20,7 +20,7 @@ export function measureStreams(
 ): { readonly bytes: number; readonly last?: StreamKey | undefined } {
   const bucket = buckets.get(id);
   if (bucket === undefined) return { bytes: 0 };
-  if (prefix === `${id}/`) return { bytes: bucket.bytes };
+  if (prefix === `${id}/`) return { bytes: bucket.bytes + bucket.inputBytes };
   const streams = bucket.list(prefix, after || undefined, MEASURED_MAX);
   let bytes = 0;
   for (const stream of streams) bytes += stream.bytes + inputBytes(stream);
