@@ -81,7 +81,10 @@ export class ClientPlane {
     const context = this.context = createContext(options);
     this.#limiter = context.limiter;
     this.#room = context.room;
-    if (gate !== undefined) gate.onRenew = () => context.liveReaders.checkAll();
+    if (gate !== undefined) {
+      gate.onRenew = () => context.liveReaders.checkAll();
+      gate.hasDefaultLimits = Object.values(options.settings.limits ?? {}).some(Boolean);
+    }
     // The first check of the health already asks the runtime about this plane.
     runtime.plane = this.#shardPlane();
     this.#health = monitorHealth(options, context);

@@ -52,6 +52,7 @@ export function settingsOf(
       requests: config.limitRequests,
       bytes: config.limitBytes,
       bucketBytes: config.limitBucketBytes,
+      subscriptions: config.limitSubscriptions,
     },
     trustedProxies: config.trustedProxies,
     proxyAllow: config.proxyAllow,

@@ -71,3 +71,12 @@ Deno.test("scopes can have the names of Auth0, Cognito and Keycloak", async () =
   assert.throws(() => node.allow({}, { ...ALL, ...named("scope", { wrte: "a" }) }), /mean write/);
   assert.throws(() => node.allow({}, { ...ALL, scope_names: {} }), /scopes_claim: expected/);
 });
+
+Deno.test("the log says that tokens have no sub if only the options set limits", async () => {
+  for (const limits of [{}, { connections: 5 }]) {
+    await using node = await GuardedNode.start({ limits });
+    await scopesOf(node, {}, {});
+    const isLogged = node.given.lines.some((line) => line.includes("has no sub claim"));
+    assert.equal(isLogged, "connections" in limits);
+  }
+});

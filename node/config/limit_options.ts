@@ -65,7 +65,7 @@ export const LIMIT_OPTIONS: { readonly [K in LimitKey]: Option<OptionValues[K]> 
     "connections",
     LIMIT_KINDS.connections,
     "Live reads of a sender at a time",
-    "Further ones get 429.",
+    "Running answers of the proxy count, too. Further ones get 429.",
   ),
   limitRequests: limit(
     "requests",
@@ -83,7 +83,13 @@ export const LIMIT_OPTIONS: { readonly [K in LimitKey]: Option<OptionValues[K]> 
     "bucket-bytes",
     LIMIT_KINDS.bucket_bytes,
     "Size up to which a bucket can be filled",
-    "Further writes get 507.",
+    "A user with a folder there can fill that instead. Further writes get 507.",
+  ),
+  limitSubscriptions: limit(
+    "subscriptions",
+    LIMIT_KINDS.subscriptions,
+    "Subscriptions that a sender can have",
+    "Further ones get 409.",
   ),
   trustedProxies: {
     flag: "trusted-proxy",

@@ -179,6 +179,8 @@ export interface OptionValues {
   readonly limitBytes: Rate | undefined;
   /** Size in bytes up to which it can fill a bucket. */
   readonly limitBucketBytes: number | undefined;
+  /** Subscriptions that it can have. */
+  readonly limitSubscriptions: number | undefined;
   /** Networks of proxies that can name the address of a client. */
   readonly trustedProxies: readonly string[];
   /** Lowest level to log. */
