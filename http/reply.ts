@@ -253,13 +253,13 @@ function existingStreamMessage(
 export function respondBodyError(
   code: ErrorCode,
   bytesMax: number,
-  what: "append" | "snapshot" | "module" | "signal" = "append",
+  what: "append" | "snapshot" | "module" | "fold" | "signal" = "append",
 ): Reply {
   // Don't read the rest of the body.
   const headers: HeaderMap = { "connection": "close" };
   if (code === "body_encoded") headers["accept-encoding"] = "identity";
   if (code !== "payload_too_large") return respondError(code, headers);
-  if (what === "module" || what === "signal") {
+  if (what === "module" || what === "fold" || what === "signal") {
     const message = `a ${what} can have up to ${bytesMax} bytes`;
     return respondError(code, headers, { message });
   }

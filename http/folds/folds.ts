@@ -62,6 +62,8 @@ import { snapshotBytes } from "../streams/snapshots.ts";
 import type { FoldsContext } from "./context.ts";
 
 const WASM = "application/wasm";
+/** Settings are a few names and numbers, and are parsed at once. */
+const SETTINGS_BYTES_MAX = 64 * 1024;
 /** Default of `snapshot_every`. */
 export const STORE_EVERY: number = 1 << 20;
 /** Pause before asking again for a state without all messages. */
@@ -230,8 +232,11 @@ async function readFold(
   if (!isModule && !isJson(contentType)) {
     return notValid(`send a module as ${WASM}, or the name of a built-in fold as application/json`);
   }
-  const bytes = await context.bodies.read(request, MODULE_BYTES_MAX);
-  if (typeof bytes === "string") return respondBodyError(bytes, MODULE_BYTES_MAX, "module");
+  const bytesMax = isModule ? MODULE_BYTES_MAX : SETTINGS_BYTES_MAX;
+  const bytes = await context.bodies.read(request, bytesMax);
+  if (typeof bytes === "string") {
+    return respondBodyError(bytes, bytesMax, isModule ? "module" : "fold");
+  }
   const asked = isModule ? {} : parseObject(bytes);
   if (asked === undefined) return notValid("the body must be a JSON object");
   const { builtin, snapshot_every: every, trim, compact = false, ...others } = asked;

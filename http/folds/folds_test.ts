@@ -33,3 +33,10 @@ Deno.test("GET …/state refuses an offset after the end of the stream", async (
   assert.equal((await beyond.json()).error.code, "offset_beyond_tail");
   await node.close();
 });
+
+Deno.test("PUT …/fold doesn't parse settings that are as large as a module", async () => {
+  const node = await given();
+  const response = await node.ask("PUT", "/demo/a/fold", `[${"{},".repeat(1 << 16)}1]`, JSON_TYPE);
+  assert.equal((await response.json()).error.code, "payload_too_large");
+  await node.close();
+});
