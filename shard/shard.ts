@@ -30,6 +30,7 @@ import type { DiskPace, DiskRoom } from "./load/disk.ts";
 import { Durations } from "./load/durations.ts";
 import { addsBytes, HotBytes } from "./load/hot_bytes.ts";
 import { MemoryGuard } from "./load/memory_guard.ts";
+import { MemoryReserve } from "./load/reserve.ts";
 import { type MemorySetup, StateMemory } from "./load/state_memory.ts";
 import { Elections } from "./replication/elections.ts";
 import type { Heartbeats } from "./replication/heartbeats.ts";
@@ -101,6 +102,7 @@ export class Shard {
   readonly #journal: (() => JournalFacts) | undefined;
   readonly #groups = new Map<number, Group>();
   readonly #hot: HotBytes;
+  readonly #reserve: MemoryReserve;
   /** How much of the node's memory is in use. */
   readonly memory: StateMemory;
   readonly #memoryGuard: MemoryGuard;
@@ -202,6 +204,8 @@ export class Shard {
     for (const lane of options.lanes) {
       for (const group of lane.groups) this.#groups.set(group.id, group);
     }
+    const hotBytesPart = options.bounds.hotBytesMax / Math.max(1, this.#groups.size);
+    this.#reserve = new MemoryReserve(Math.min(hotBytesPart, this.#hotBytesPerGroupMax));
     this.#tick();
   }
 
@@ -240,8 +244,12 @@ export class Shard {
     const replica = this.group(group);
     // If another node leads, it may have room.
     const { leads } = replica;
+    const { hotBytes, cold: { pinnedBytes } } = replica.state;
+    const isGroupFull = hotBytes + pinnedBytes > this.#hotBytesPerGroupMax;
+    const isSpared = leads &&
+      this.#reserve.admits(replica.state, command, isGroupFull || this.#hot.overloaded);
     if (leads && this.#mayLackRoom && addsBytes(command)) {
-      const refusal = this.refusal(group);
+      const refusal = this.refusal(group, isSpared);
       if (refusal !== undefined) return done(refusal);
     }
     if (leads && this.#memoryGuard.concerns(replica)) {
@@ -257,11 +265,13 @@ export class Shard {
       }
     }
     const cold = this.cold;
-    const { hotBytes, cold: { pinnedBytes } } = replica.state;
-    const isPlain = cold === undefined ||
-      (command.type === "append" && hotBytes + pinnedBytes <= cold.hotBytesPerGroupMax);
+    const isPlain = cold === undefined || isSpared || (command.type === "append" && !isGroupFull);
     if (isPlain) replica.propose(command, done, sharedBody);
     else cold.propose(replica, command, done, sharedBody);
+  }
+
+  get #hotBytesPerGroupMax(): number {
+    return this.cold?.hotBytesPerGroupMax ?? Infinity;
   }
 
   submit(group: number, command: Command): Promise<CommandResult> {
@@ -440,11 +450,15 @@ export class Shard {
     return this.#disk?.low ?? false;
   }
 
-  /** Refuses a command that adds data to a group, if there is no room for it. */
-  refusal(group: number): Unavailable | undefined {
+  /**
+   * Refuses a command that adds data to a group, if there is no room for it.
+   *
+   * @param isSpared whether the reserve has memory for it
+   */
+  refusal(group: number, isSpared: boolean = false): Unavailable | undefined {
     const isDiskFull = this.#diskLow || this.#groupsOutOfDisk.has(group);
     if (isDiskFull) this.#diskRefusals++;
-    else if (this.#hot.overloaded) this.#hot.refused++;
+    else if (this.#hot.overloaded && !isSpared) this.#hot.refused++;
     else return undefined;
     return { unavailable: "overloaded", ...(isDiskFull && { isDiskFull }) };
   }

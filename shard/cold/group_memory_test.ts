@@ -121,7 +121,8 @@ Deno.test("objects that a memory store keeps count towards the shard's bound", a
   }
   const { now, max } = shard.report().hotBytes;
   assert.ok(now > 120 * KIB && now < 130 * KIB && max === 100 * KIB, `${now}`);
-  const result = await clock.until(shard.submit(0, appendOf("demo/a", "x")));
+  // A smaller one would fit into the reserve.
+  const result = await clock.until(shard.submit(0, appendOf("demo/a", "x".repeat(5 * KIB))));
   assert.deepEqual(result, { unavailable: "overloaded" });
   await clock.until(given.open.stop());
 });

@@ -1,5 +1,5 @@
 import { ownerOf } from "../../io/fair_queue.ts";
-import type { Command } from "../../stream/mod.ts";
+import type { Command, GroupState } from "../../stream/mod.ts";
 
 /** Appends up to this size can use the reserve of memory. */
 const SMALL_BYTES_MAX = 4 * 1024;
@@ -50,7 +50,8 @@ export class MemoryReserve {
   }
 
   /** Whether a command can pass the limits of memory. The reserve is renewed once there is room. */
-  admits(group: number, command: Command, isFull: boolean): boolean {
+  admits(state: GroupState, command: Command, isFull: boolean): boolean {
+    const { group } = state;
     if (!isFull) {
       if (this.#reserves.size > 0) this.#reserves.delete(group);
       return false;
@@ -58,6 +59,10 @@ export class MemoryReserve {
     if (command.type !== "append" || command.body === undefined) return false;
     const { start, end } = command.body.data;
     if (end - start > SMALL_BYTES_MAX) return false;
+    // A stream that has most of the group's memory has caused this itself.
+    const log = state.streams.get(command.key)?.log;
+    const ownBytes = log === undefined ? 0 : log.end - log.start;
+    if (ownBytes > Math.max(state.hotBytes / 2, 4 * this.#bytes)) return false;
     const reserve = this.#reserves.get(group) ?? new Reserve(this.#bytes);
     this.#reserves.set(group, reserve);
     return reserve.take(command.key, end - start + APPEND_BYTES);
