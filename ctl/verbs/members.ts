@@ -1,4 +1,5 @@
-import { CallError } from "../client.ts";
+import type { GroupMetrics } from "../../protocol/mod.ts";
+import { CallError, type NodeClient } from "../client.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Context } from "../context.ts";
 import { Aborted, CliError, UsageError } from "../errors.ts";
@@ -12,11 +13,9 @@ import {
 } from "../groups.ts";
 import { waitFor } from "../long_command.ts";
 import { duration, plural, type Screen } from "../output.ts";
-import { whyUnsafeToStop } from "../safety.ts";
 import {
   type ClusterView,
   groupIds,
-  isPlaced,
   leaderOf,
   nodeOf,
   progressOf,
@@ -47,11 +46,12 @@ export async function setVoters(context: Context, options: SetVotersOptions): Pr
   const changed = await changeGroups(
     { cluster, screen, dryRun },
     groups,
-    (group) => changeVoters({ cluster, screen }, group, voters, timeout),
+    (group) => changeMembers({ cluster, screen }, group, voters, timeout, (leader) => leader.setVoters(group, voters)),
   );
   await screen.result({ voters, ...changed, dry_run: dryRun });
   checkChanged(changed, groups.length);
-  const would = dryRun === true ? "would have" : "now have";
+  const has = changed.groups.length === 1 ? "now has" : "now have";
+  const would = dryRun === true ? "would have" : has;
   const rest = all.length - groups.length;
   const had = rest === 0 ? "" : `; ${rest} already had them`;
   await screen.line(
@@ -59,33 +59,40 @@ export async function setVoters(context: Context, options: SetVotersOptions): Pr
   );
 }
 
-/** Changes the voters of one group, and waits for new ones as long as they make progress. */
-async function changeVoters(
+/** Sends a request to a group's leader, and waits for these nodes as long as they make progress. */
+async function changeMembers(
   { cluster, screen }: { readonly cluster: Cluster; readonly screen: Screen },
   group: number,
-  voters: readonly number[],
+  nodes: readonly number[],
   limitMs: number,
+  request: (leader: NodeClient) => Promise<unknown>,
 ): Promise<void> {
   const giveUp = (why: string) => `no progress for ${duration(limitMs)}: ${why}`;
   await waitFor(screen, { limitMs, giveUp }, async () => {
     try {
-      await cluster.atLeader(group, (leader) => leader.setVoters(group, voters));
+      await cluster.atLeader(group, request);
     } catch (error) {
       if (!(error instanceof CallError) || error.code !== "not_caught_up") throw error;
-      const figures = progressOf(await cluster.recentView(), voters);
+      const figures = progressOf(await cluster.recentView(), nodes);
       return { why: `group ${group}: ${error.message}`, figures };
     }
   });
 }
 
-/** Whether the group has exactly these voters, each with its current store. */
+/** Whether the group has exactly these voters, each with its current store, and should have no more. */
 function hasVoters(view: ClusterView, group: number, voters: readonly number[]): boolean {
   const led = leaderOf(view, group)?.group;
-  return led !== undefined && led.voters.length === voters.length &&
-    voters.every((id) => {
-      const store = nodeOf(view, id)?.groups.get(group)?.store_id;
-      return led.voters.includes(id) && led.voter_stores[id] === store;
-    });
+  return led?.voters.length === voters.length &&
+    (led.intended_voters ?? voters.length) === voters.length &&
+    voters.every((id) => led.voters.includes(id) && isCurrent(view, led, id));
+}
+
+/** Whether a node is a member with the store that it has now. @param led as the leader reports it */
+function isCurrent(view: ClusterView, led: GroupMetrics, id: number): boolean {
+  const store = nodeOf(view, id)?.groups.get(led.id)?.store_id;
+  const follower = led.followers?.find(({ node_id }) => node_id === id);
+  const named = led.learners.includes(id) ? follower?.store_id : led.voter_stores[id];
+  return store !== undefined && named === store;
 }
 
 /** Why the change should not start. */
@@ -110,9 +117,7 @@ export async function addLearner(context: Context, options: RoleOptions): Promis
   await assignRole(context, options, "a learner", {
     has(view, group) {
       const led = leaderOf(view, group)?.group;
-      if (led?.learners.includes(node) === true) return true;
-      const store = nodeOf(view, node)?.groups.get(group)?.store_id;
-      return led?.voters.includes(node) === true && led.voter_stores[node] === store;
+      return led !== undefined && isCurrent(view, led, node);
     },
     assign: (leader, group) => leader.addLearner(group, node),
   });
@@ -126,13 +131,9 @@ export interface ReplaceNodeOptions {
   readonly dryRun?: boolean;
 }
 
-/** Log entries that the other voters may be behind. */
-const LAG_MAX = 1_000;
-
 /**
- * Replaces a node that lost its data with the empty node at its address. In each group, this
- * removes the old member and adds the new one, first as a learner and then as a voter. If it stops
- * early, another run continues.
+ * Replaces a node that lost its data with the empty node at its address. Each group's leader gives it
+ * the role that the old one had. If this stops early, another run continues.
  */
 export async function replaceNode(context: Context, options: ReplaceNodeOptions): Promise<void> {
   const { node: id, timeout, dryRun } = options;
@@ -144,19 +145,19 @@ export async function replaceNode(context: Context, options: ReplaceNodeOptions)
   const changed = await changeGroups(
     { cluster, screen, dryRun },
     groups,
-    (group) => replaceIn({ cluster, screen }, group, id, timeout),
+    (group) => changeMembers({ cluster, screen }, group, [id], timeout, (leader) => replaceIn(leader, group, id)),
   );
   await screen.result({ node_id: id, ...changed, dry_run: dryRun });
   checkChanged(changed, groups.length);
   const would = dryRun === true ? "would be replaced" : "was replaced";
   await screen.line(
     groups.length === 0
-      ? `node ${id} is already a voter in every group; nothing to replace`
+      ? `node ${id} already has its place in every group; nothing to replace`
       : `node ${id} ${would} in ${plural(changed.groups.length, "group")}`,
   );
 }
 
-/** Groups in which the new node does not vote yet. */
+/** Groups in which the new node doesn't have its place yet. */
 function groupsToDo(view: ClusterView, id: number): number[] {
   const node = nodeOf(view, id);
   if (node?.metrics === undefined) {
@@ -165,60 +166,25 @@ function groupsToDo(view: ClusterView, id: number): number[] {
   const groups = groupIds(view);
   const withoutLeader = groups.find((group) => leaderOf(view, group) === undefined);
   if (withoutLeader !== undefined) throw new Aborted(whyNoLeader(view, withoutLeader));
-  const isMemberOf = (group: number) => {
-    const led = leaderOf(view, group)?.group;
-    return led?.voters.includes(id) || led?.learners.includes(id);
-  };
-  if (!groups.some(isMemberOf)) {
+  const its = groups.flatMap((group) => leaderOf(view, group)?.group ?? [])
+    .filter(({ voters, learners }) => voters.includes(id) || learners.includes(id));
+  if (its.length === 0) {
     throw new CliError(
       `node ${id} is not a member of any group; use ursulactl set-voters to add it`,
     );
   }
-  // If nodes only have some of the groups, the others don't matter for this node.
-  return groups.filter((group) =>
-    stageOf(view, group, id) !== "done" && (!isPlaced(node) || isMemberOf(group))
-  );
+  const lacksVote = ({ voters, intended_voters = Infinity }: GroupMetrics) =>
+    !voters.includes(id) && voters.length < intended_voters;
+  return its.filter((led) => !isCurrent(view, led, id) || lacksVote(led)).map((led) => led.id);
 }
 
-async function replaceIn(
-  { cluster, screen }: { readonly cluster: Cluster; readonly screen: Screen },
-  group: number,
-  id: number,
-  timeoutMs: number,
-): Promise<void> {
-  const recent = await cluster.recentView();
-  const view = leaderOf(recent, group) === undefined ? await cluster.ledView() : recent;
-  // Only the leader says who else votes. Without that, the new node would become the only voter.
-  const voters = leaderOf(view, group)?.group.voters;
-  if (voters === undefined) throw new Aborted(whyNoLeader(view, group));
-  const stage = stageOf(view, group, id);
-  if (stage === "done") return;
-  const node = nodeOf(view, id);
-  if (voters.length === 1 && node !== undefined && isPlaced(node)) {
-    // Naming two voters would cost another learner its copy. The cluster knows when they should vote.
-    await cluster.atLeader(group, (leader) => leader.addLearner(group, id));
-    return;
+async function replaceIn(leader: NodeClient, group: number, id: number): Promise<void> {
+  try {
+    await leader.replace(group, id);
+  } catch (error) {
+    if (!(error instanceof CallError) || error.status !== 404) throw error;
+    // Older releases have to be told each step. The second of two nodes doesn't vote.
+    const { voters } = await leader.addLearner(group, id);
+    if (voters.length > 1 && !voters.includes(id)) await leader.setVoters(group, [...voters, id]);
   }
-  if (stage === "out") {
-    // Look again before giving up: the problem may be a leadership that is moving.
-    const problem = whyUnsafeToStop(view, id, LAG_MAX) &&
-      whyUnsafeToStop(await cluster.ledView(), id, LAG_MAX);
-    if (problem !== undefined) throw new Aborted(problem);
-    await cluster.atLeader(group, (leader) => leader.addLearner(group, id));
-  }
-  const others = voters.filter((voter) => voter !== id);
-  await changeVoters(
-    { cluster, screen },
-    group,
-    [...others, id].sort((one, other) => one - other),
-    timeoutMs,
-  );
-}
-
-/** The state of a group: the new node is no member yet, a learner, or a voter. */
-function stageOf(view: ClusterView, group: number, id: number): "out" | "learner" | "done" {
-  const led = leaderOf(view, group)?.group;
-  const store = nodeOf(view, id)?.groups.get(group)?.store_id;
-  if (led?.voters.includes(id)) return led.voter_stores[id] === store ? "done" : "out";
-  return led?.learners.includes(id) ? "learner" : "out";
 }

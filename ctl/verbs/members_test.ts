@@ -1,66 +1,84 @@
 import assert from "node:assert/strict";
 import { GivenCluster } from "../../tests/fixtures/ctl_cluster.ts";
+import { CallError } from "../client.ts";
 import type { Context } from "../context.ts";
-import { type ClusterView, nodeView } from "../view.ts";
-import { replaceNode } from "./members.ts";
+import { replaceNode, setVoters } from "./members.ts";
 
-/** Returns the same view while no node leads a group. */
-function withoutLeaders({ atMs, nodes }: ClusterView): ClusterView {
-  return {
-    atMs,
-    nodes: nodes.map(({ id, metrics }) => {
-      const raft_groups = metrics?.raft_groups.map((group) => ({ ...group, leads: false })) ?? [];
-      return nodeView(id, metrics && { ...metrics, raft_groups });
-    }),
-  };
-}
-
-/** A cluster in which node 3 has lost its data, and whose leaders move after the first look. */
-function given(areLeadersBack: boolean) {
+/**
+ * A cluster in which node 3 has lost its data.
+ *
+ * @param older the voters that the leader of an older release names once node 3 is a learner
+ */
+function given(older?: readonly number[]) {
   const view = new GivenCluster().view();
   for (const group of view.nodes[2]?.groups.values() ?? []) {
     Object.assign(group, { store_id: "empty" });
   }
-  const changes = new Set<string>();
-  const added = new Set<number>();
+  const requests = new Set<string>();
+  const lines: string[] = [];
   const leader = {
-    addLearner: (_group: number, node: number) => added.add(node),
-    setVoters: (_group: number, voters: number[]) => changes.add(voters.join()),
+    replace(_group: number, node: number) {
+      if (older !== undefined) throw new CallError("no such route", 404);
+      requests.add(`replace ${node}`);
+    },
+    addLearner(_group: number, node: number) {
+      requests.add(`learner ${node}`);
+      return { voters: older };
+    },
+    setVoters: (_group: number, voters: number[]) => requests.add(`voters ${voters}`),
   };
-  let looks = 0;
   const cluster = {
     node: () => {},
-    ledView: () => Promise.resolve(looks++ === 0 || areLeadersBack ? view : withoutLeaders(view)),
-    recentView: () => Promise.resolve(withoutLeaders(view)),
+    ledView: () => Promise.resolve(view),
     atLeader: (_group: number, act: (node: typeof leader) => unknown) => act(leader),
     async each(groups: number[], act: (group: number) => Promise<void>) {
       for (const group of groups) await act(group);
     },
   };
-  const screen = { progress: () => {}, line: () => {}, result: () => {} };
+  const screen = { progress: () => {}, line: (line: string) => lines.push(line), result: () => {} };
   // The only parts that are used.
   const context = { cluster: () => cluster, screen } as unknown as Context;
-  return { context, changes, added, view };
+  const change = (fields: object) => {
+    for (const { groups } of view.nodes) for (const group of groups.values()) Object.assign(group, fields);
+  };
+  return { context, requests, lines, view, change };
 }
 
-Deno.test("replaceNode() keeps the other voters of a group whose leader is changing", async () => {
-  const { context, changes } = given(true);
+Deno.test("replaceNode() names no voters, and goes on although another node is empty", async () => {
+  const { context, requests, view } = given();
+  for (const group of view.nodes[1]?.groups.values() ?? []) Object.assign(group, { store_id: "" });
   await replaceNode(context, { node: 3, timeout: 1_000 });
-  assert.deepEqual([...changes], ["1,2,3"]);
+  assert.deepEqual([...requests], ["replace 3"]);
 });
 
-Deno.test("replaceNode() changes nothing in a group that stays without a leader", async () => {
-  const { context, changes } = given(false);
+Deno.test("replaceNode() changes nothing while a group has no leader", async () => {
+  const { context, requests, change } = given();
+  change({ leads: false });
   await assert.rejects(replaceNode(context, { node: 3, timeout: 1_000 }), /group 0 has no leader/);
-  assert.deepEqual([...changes], []);
+  assert.deepEqual([...requests], []);
 });
 
-Deno.test("replaceNode() names no voters while a cluster grows from one server", async () => {
-  const { context, changes, added, view } = given(true);
-  for (const { metrics, groups } of view.nodes) {
-    Object.assign(metrics ?? {}, { groups_elsewhere: 0 });
-    for (const group of groups.values()) Object.assign(group, { voters: [1], learners: [2, 3] });
+Deno.test("replaceNode() goes on with a learner only if its group lacks a voter", async () => {
+  for (const [intended_voters, expected] of [[2, []], [3, ["replace 3"]]] as const) {
+    const { context, requests, change } = given();
+    const followers = [{ node_id: 3, store_id: "empty" }];
+    change({ voters: [1, 2], learners: [3], followers, intended_voters });
+    await replaceNode(context, { node: 3, timeout: 1_000 });
+    assert.deepEqual([...requests], expected);
   }
-  await replaceNode(context, { node: 3, timeout: 1_000 });
-  assert.deepEqual([[...added], [...changes]], [[3], []]);
+});
+
+Deno.test("replaceNode() tells an older release each step, with the voters of its leader", async () => {
+  for (const [older, more] of [[[1, 4], ["voters 1,4,3"]], [[1], []]] as const) {
+    const { context, requests } = given(older);
+    await replaceNode(context, { node: 3, timeout: 1_000 });
+    assert.deepEqual([...requests], ["learner 3", ...more]);
+  }
+});
+
+Deno.test("setVoters() confirms the voters of a group that should have had more", async () => {
+  const { context, requests, lines, change } = given();
+  change({ voters: [1, 2], intended_voters: 3 });
+  await setVoters(context, { voters: [1, 2], group: [0], timeout: 1_000 });
+  assert.deepEqual([[...requests], lines], [["voters 1,2"], ["1 group now has the voters 1, 2"]]);
 });

@@ -56,6 +56,16 @@ export const RAFT_ROUTES: readonly AdminRoute[] = [
     },
   }),
   withParameters({
+    path: "/__ursula/raft/{group}/replace/{node}",
+    parameters: groupAndNodeIn,
+    methods: {
+      POST: {
+        purpose: "Give a node that has lost its data the place that it had",
+        handle: (target, { group, node }) => runOrder(target, group, { order: "replace", node }),
+      },
+    },
+  }),
+  withParameters({
     path: "/__ursula/raft/{group}/membership",
     parameters: groupIn,
     query: "?voters=1,2,3",

@@ -88,9 +88,10 @@ export class Memberships {
       });
       if ("refused" in known) return known;
       const learner = members.find((member) => known.learners.includes(member));
-      if (learner === undefined || !lacksVoter(group)) return known;
-      return await this.#caughtUp(group, [learner]) ??
-        await this.#settle(group, (now) => promoted(now, learner));
+      if (learner === undefined) return known;
+      const failure = await this.#caughtUp(group, [learner]);
+      if (failure !== undefined || !lacksVoter(group)) return failure ?? known;
+      return await this.#settle(group, (now) => promoted(now, learner));
     });
   }
 
