@@ -48,7 +48,12 @@ export class MemberGuard {
 
   /** The size that the group should have. Only the leader knows what the table says. */
   get intended(): GroupSize {
-    return larger(this.#size, this.#group.leads ? this.#term.planned : undefined);
+    const { leads, state, core: { membership: { voters, learners } } } = this.#group;
+    const planned = leads ? this.#term.planned : undefined;
+    if (planned !== undefined || state.intendedSize !== undefined) return larger(this.#size, planned);
+    // Nothing says so, but an even number of voters with a learner is a replacement that isn't complete.
+    const count = voters.length + (voters.length % 2 === 0 && learners.length > 0 ? 1 : 0);
+    return larger(this.#size, { voters: count, copies: count });
   }
 
   /** The size that the guard keeps. Undefined until the upgrade is finished, so that logs can have one. */

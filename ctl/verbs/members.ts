@@ -152,12 +152,12 @@ export async function replaceNode(context: Context, options: ReplaceNodeOptions)
   const would = dryRun === true ? "would be replaced" : "was replaced";
   await screen.line(
     groups.length === 0
-      ? `node ${id} already has its place in every group; nothing to replace`
+      ? `node ${id} is already a voter in every group; nothing to replace`
       : `node ${id} ${would} in ${plural(changed.groups.length, "group")}`,
   );
 }
 
-/** Groups in which the new node doesn't have its place yet. */
+/** Groups in which the new node does not vote yet. */
 function groupsToDo(view: ClusterView, id: number): number[] {
   const node = nodeOf(view, id);
   if (node?.metrics === undefined) {
@@ -173,9 +173,8 @@ function groupsToDo(view: ClusterView, id: number): number[] {
       `node ${id} is not a member of any group; use ursulactl set-voters to add it`,
     );
   }
-  const lacksVote = ({ voters, intended_voters = Infinity }: GroupMetrics) =>
-    !voters.includes(id) && voters.length < intended_voters;
-  return its.filter((led) => !isCurrent(view, led, id) || lacksVote(led)).map((led) => led.id);
+  // An earlier run may have stopped at a learner. Its leader knows whether it should vote.
+  return its.filter((led) => !isCurrent(view, led, id) || led.learners.includes(id)).map((led) => led.id);
 }
 
 async function replaceIn(leader: NodeClient, group: number, id: number): Promise<void> {

@@ -58,14 +58,12 @@ Deno.test("replaceNode() changes nothing while a group has no leader", async () 
   assert.deepEqual([...requests], []);
 });
 
-Deno.test("replaceNode() goes on with a learner only if its group lacks a voter", async () => {
-  for (const [intended_voters, expected] of [[2, []], [3, ["replace 3"]]] as const) {
-    const { context, requests, change } = given();
-    const followers = [{ node_id: 3, store_id: "empty" }];
-    change({ voters: [1, 2], learners: [3], followers, intended_voters });
-    await replaceNode(context, { node: 3, timeout: 1_000 });
-    assert.deepEqual([...requests], expected);
-  }
+Deno.test("replaceNode() leaves out groups that the node isn't a member of", async () => {
+  const { context, lines, view } = given();
+  for (const { groups } of view.nodes) Object.assign(groups.get(0) ?? {}, { voters: [1, 2] });
+  await replaceNode(context, { node: 3, timeout: 1_000 });
+  const count = (view.nodes[0]?.groups.size ?? 0) - 1;
+  assert.deepEqual(lines, [`node 3 was replaced in ${count} groups`]);
 });
 
 Deno.test("replaceNode() tells an older release each step, with the voters of its leader", async () => {

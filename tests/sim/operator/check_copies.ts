@@ -5,10 +5,8 @@
  * @module
  */
 
-import { nodeOf } from "../../../storage/member.ts";
 import type { SeenResponse } from "../http.ts";
 import { Violation } from "../violation.ts";
-import type { Excuses } from "./known_faults.ts";
 import { describeMembers, type Members, type MemberWatch } from "./members.ts";
 import { isRefusal, type MemberRequest } from "./requests.ts";
 import type { Site } from "./site.ts";
@@ -17,6 +15,9 @@ import type { Site } from "./site.ts";
 const REPLICAS = 3;
 /** A leader only looks at its learners about once a second, so it knows later that one is done. */
 const COMPLETE_MS = 3_000;
+
+/** For this long, a leader can't know that a disk is lost, or its change is still on the way. */
+const UNNOTICED_MS = 2_000;
 
 /** A command has asked for this number of voters, in one group or in all. */
 interface Permission {
@@ -28,19 +29,19 @@ interface Permission {
 export class CopyChecker {
   readonly #site: Site;
   readonly #members: MemberWatch;
-  readonly #excuses: Excuses;
   /** They never end, because a group may get there much later. */
   readonly #permissions = new Set<Permission>();
   /** By group and learner: when it first had everything, and whether it has kept up since. */
   readonly #learners = new Map<string, { readonly sinceMs: number; isComplete: boolean }>();
+  /** By member: when its disk last existed. */
+  readonly #keptMs = new Map<string, number>();
 
   /** @param listed number of nodes with which the cluster has formed */
-  constructor(site: Site, members: MemberWatch, excuses: Excuses, listed: number) {
+  constructor(site: Site, members: MemberWatch, listed: number) {
     this.#site = site;
     this.#members = members;
-    this.#excuses = excuses;
     this.#permissions.add({ group: undefined, count: Math.max(REPLICAS, listed) });
-    members.onChange = (group, before, after) => this.#check(group, before, after);
+    members.onChange.add((group, before, after) => this.#check(group, before, after));
   }
 
   /** The fewest voters that a command has asked for. */
@@ -61,15 +62,14 @@ export class CopyChecker {
     const permission = { group, count };
     this.#permissions.add(permission);
     return (response) => {
-      // With `not_leader`, the request may have taken effect, which another checker reports.
-      const isOpen = response.code === "not_leader" && this.#isProposed(group, count);
-      if (isRefusal(response) && !isOpen) this.#permissions.delete(permission);
+      if (isRefusal(response)) this.#permissions.delete(permission);
     };
   }
 
   /** Notes which learners have everything. Call this several times a second. */
   sample(): void {
-    const { nowMs } = this.#site;
+    const { nowMs, machines } = this.#site;
+    for (const { member, isWiped } of machines) if (!isWiped) this.#keptMs.set(member, nowMs);
     for (const [group, { learners }] of this.#members.groups.entries()) {
       const status = learners.length > 0 ? this.#members.leaderOf(group)?.status() : undefined;
       for (const { id, match, silentMs } of status?.others ?? []) {
@@ -83,12 +83,11 @@ export class CopyChecker {
     }
   }
 
-  #isProposed(group: number | undefined, count: number): boolean {
-    return this.#members.quorumsOf(group ?? 0).some(({ length }) => length === count);
-  }
 
   #check(group: number, before: Members, after: Members): void {
-    const isKept = (member: string) => this.#site.holderOf(member) !== undefined;
+    const isKept = (member: string) =>
+      this.#site.holderOf(member) !== undefined ||
+      this.#site.nowMs - (this.#keptMs.get(member) ?? -Infinity) < UNNOTICED_MS;
     const isComplete = (member: string) => this.#learners.get(`${group} ${member}`)?.isComplete;
     const copiesOf = ({ voters, learners }: Members) => [
       ...voters,
@@ -99,18 +98,10 @@ export class CopyChecker {
       ["complete copies", copiesOf(before), copiesOf(after)],
     ] as const;
     for (const [what, old, now] of counted) {
-      const had = old.filter(isKept).length;
+      const had = old.filter((member) => this.#site.holderOf(member) !== undefined).length;
       // A new member may have lost its disk after the change was proposed.
       const has = now.filter((member) => isKept(member) || !old.includes(member)).length;
       if (has >= Math.min(had, this.floorOf(group))) continue;
-      const isPadded = now.length >= Math.min(had, this.floorOf(group));
-      if (isPadded && this.#excuses.covers("lost_disk_counts")) continue;
-      const gone = old.filter((member) => isKept(member) && !now.includes(member));
-      if (this.#areGivenUp(gone) && this.#excuses.covers("given_up_without_successor")) continue;
-      const wanted = this.#members.table?.groups[group];
-      const isUnwanted = (member: string) =>
-        before.learners.includes(member) && wanted?.includes(nodeOf(member)) === false;
-      if (has > 1 && gone.every(isUnwanted) && this.#excuses.covers("third_copy_dropped")) continue;
       const change = `from ${describeMembers(before)} to ${describeMembers(after)}`;
       const detail = `group ${group} goes from ${had} ${what} to ${has}, unasked: ${change}`;
       this.#site.fail(new Violation("copies", detail));
@@ -118,13 +109,5 @@ export class CopyChecker {
     for (const member of before.learners) {
       if (!after.learners.includes(member)) this.#learners.delete(`${group} ${member}`);
     }
-  }
-
-  /** Whether the table does without these members, and has too few nodes since it gave one up. */
-  #areGivenUp(members: readonly string[]): boolean {
-    const { nodes = [], replicas = 0 } = this.#members.table ?? {};
-    const active = nodes.filter(({ state }) => state === "active").map(({ id }) => id);
-    return nodes.some(({ state }) => state === "lost") && active.length < replicas &&
-      members.every((member) => !active.includes(nodeOf(member)));
   }
 }

@@ -7,10 +7,8 @@
  * @module
  */
 
-import { nodeOf } from "../../../storage/member.ts";
 import type { SeenRequest, SeenResponse } from "../http.ts";
 import { Violation } from "../violation.ts";
-import type { Excuses, KnownFault } from "./known_faults.ts";
 import { describeMembers, type Members, type MemberWatch } from "./members.ts";
 import { isRefusal, type MemberRequest } from "./requests.ts";
 import type { Site } from "./site.ts";
@@ -21,9 +19,6 @@ const AT_WORK_MS = 45_000;
 /** A request, and the group as it has found it. */
 interface Suspect {
   readonly line: string;
-  readonly request: MemberRequest;
-  /** Whether it was sent to the leader, the only node that gets beyond the first check. */
-  readonly isAtLeader: boolean;
   readonly members: Members;
   readonly place: string;
   readonly nodes: string;
@@ -34,15 +29,13 @@ interface Suspect {
 export class RefusalChecker {
   readonly #site: Site;
   readonly #members: MemberWatch;
-  readonly #excuses: Excuses;
   /** By group. */
   readonly #suspects = new Map<number, Suspect>();
   readonly #atWork = new Set<{ readonly groups: readonly number[]; readonly untilMs: number }>();
 
-  constructor(site: Site, members: MemberWatch, excuses: Excuses) {
+  constructor(site: Site, members: MemberWatch) {
     this.#site = site;
     this.#members = members;
-    this.#excuses = excuses;
   }
 
   /** A request arrives. Returns what to call with the response. */
@@ -58,21 +51,23 @@ export class RefusalChecker {
         one.groups.includes(group) && one.untilMs > nowMs
       );
       if (isBusy || members === undefined || !this.#members.isAtRest(group)) continue;
-      const isAtLeader = this.#site.at(url.hostname)?.groups
-        .some(({ id, leads }) => id === group && leads) === true;
       const [line, place, nodes] = [`${method} ${url}`, this.#placeOf(group), this.#nodes()];
-      const suspect = { line, request, isAtLeader, members, place, nodes };
+      const suspect = { line, members, place, nodes };
       this.#suspects.set(group, suspect);
       suspects.push(suspect);
     }
     const work = { groups, untilMs: nowMs + AT_WORK_MS };
     this.#atWork.add(work);
     return (response) => {
-      // A leader that was deposed may have left a proposal behind, which would blame the next request.
-      const isOpen = response.code === "not_leader" && suspects.some((one) => one.isAtLeader);
-      if (response.status < 500 && !isOpen) this.#atWork.delete(work);
+      if (response.status < 500) this.#atWork.delete(work);
       if (isRefusal(response)) { for (const suspect of suspects) suspect.refusal = response; }
     };
+  }
+
+  /** Something other than a request changes the table now. */
+  forget(): void {
+    this.#suspects.clear();
+    this.#atWork.add({ groups: [...this.#members.groups.keys()], untilMs: this.#site.nowMs + AT_WORK_MS });
   }
 
   /** Call this several times a second. */
@@ -87,7 +82,6 @@ export class RefusalChecker {
       const [was, is] = [describeMembers(before), describeMembers(after)];
       if (was === is && place === suspect.place) continue;
       this.#suspects.delete(group);
-      if (place === suspect.place && this.#excuses.covers(knownFaultOf(suspect, after))) continue;
       const detail = `${line} got ${refusal.status} ${refusal.code}, but group ${group} went ` +
         `from ${was} (${suspect.place}) to ${is} (${place})`;
       this.#site.fail(new Violation("refusals", detail));
@@ -104,20 +98,4 @@ export class RefusalChecker {
     const nodes = this.#members.table?.nodes ?? [];
     return nodes.map(({ id, store, state }) => `${id} ${store} ${state}`).join();
   }
-}
-
-function knownFaultOf(suspect: Suspect, after: Members): KnownFault | undefined {
-  const { request: { voters, learner }, members: before, refusal, isAtLeader } = suspect;
-  const named = voters ?? [learner];
-  if (!isAtLeader || !["not_leader", "node_absent"].includes(`${refusal?.code}`)) return undefined;
-  const isNamed = (member: string) => named.includes(nodeOf(member));
-  const added = after.learners.filter((member) => !before.learners.includes(member));
-  // The old store of a node goes when its new one becomes a learner.
-  const isReplaced = (member: string) => added.some((one) => nodeOf(one) === nodeOf(member));
-  const staying = before.voters.filter((member) => !isReplaced(member));
-  if (added.length > 0 && added.every(isNamed) && `${staying}` === `${after.voters}`) {
-    return "refused_after_learners";
-  }
-  const isDone = after.voters.length === voters?.length && after.voters.every(isNamed);
-  return isDone && refusal?.code === "not_leader" ? "refused_after_proposal" : undefined;
 }

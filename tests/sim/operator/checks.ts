@@ -9,6 +9,7 @@ import type { SeenRequest, SeenResponse } from "../http.ts";
 import { Violation } from "../violation.ts";
 import { CopyChecker } from "./check_copies.ts";
 import { HealthChecker } from "./check_health.ts";
+import { PlaceChecker } from "./check_places.ts";
 import { RefusalChecker } from "./check_refusals.ts";
 import type { Excuses } from "./known_faults.ts";
 import { MemberWatch } from "./members.ts";
@@ -22,7 +23,8 @@ export class Checks {
   readonly members: MemberWatch;
   readonly copies: CopyChecker;
   readonly health: HealthChecker;
-  readonly #refusals: RefusalChecker;
+  readonly refusals: RefusalChecker;
+  readonly #places: PlaceChecker;
   readonly #site: Site;
   #sampleMs = 0;
 
@@ -30,9 +32,10 @@ export class Checks {
   constructor(site: Site, excuses: Excuses, listed: number) {
     this.#site = site;
     this.members = new MemberWatch(site);
-    this.copies = new CopyChecker(site, this.members, excuses, listed);
+    this.copies = new CopyChecker(site, this.members, listed);
     this.health = new HealthChecker(site, this.members, this.copies, excuses);
-    this.#refusals = new RefusalChecker(site, this.members, excuses);
+    this.refusals = new RefusalChecker(site, this.members);
+    this.#places = new PlaceChecker(site, this.members);
   }
 
   /** Call this after every event. @throws Violation */
@@ -42,7 +45,8 @@ export class Checks {
     this.#sampleMs = this.#site.nowMs + SAMPLE_MS;
     this.copies.sample();
     this.health.sample();
-    this.#refusals.sample();
+    this.refusals.sample();
+    this.#places.sample();
     this.#checkIds();
   }
 
@@ -54,7 +58,8 @@ export class Checks {
   arrived(seen: SeenRequest, isIntended: boolean): (response: SeenResponse) => void {
     const { method, url } = seen;
     const request = memberRequestOf(seen);
-    const refused = request && this.#refusals.arrived(seen, request);
+    if (request !== undefined && isIntended) this.#places.asked(request);
+    const refused = request && this.refusals.arrived(seen, request);
     const asked = request && isIntended ? this.copies.asked(request) : undefined;
     return (response) => {
       refused?.(response);

@@ -9,6 +9,7 @@ import { oneOf } from "../plan.ts";
 import type { SimNode } from "../sim_node.ts";
 import type { Operator, Step } from "./operator.ts";
 import { peerAddress } from "./site.ts";
+import { writeWrongTable } from "./wrong_table.ts";
 
 /** Longer than the 10 seconds after which nodes and moves give up on a node. */
 const LONG_MS = 14_000;
@@ -36,6 +37,12 @@ export const FAULTS: Readonly<Record<string, Step>> = {
     weight: 5,
     when: ({ nodes }) => nodes.length > 1,
     run: (operator) => restartEmpty(operator, operator.anyNode()),
+  },
+  "a bug writes a wrong table": {
+    weight: 1.5,
+    // Until an upgrade is finished, leaders have to believe the table.
+    when: ({ site, checks }) => site.plan.commandVersion === undefined && !!checks.members.table,
+    run: writeWrongTable,
   },
   "connections of programs break": {
     weight: 1,
@@ -100,15 +107,13 @@ export async function restartEmpty(operator: Operator, machine: SimNode): Promis
 
 /** Stops a machine and empties its disk, unless that would cost a majority. Returns whether it did. */
 function loseDisk(operator: Operator, machine: SimNode): boolean {
-  const { site, checks: { members, copies }, excuses } = operator;
+  const { site, checks: { members, copies } } = operator;
   const isLost = (member: string) => (site.holderOf(member) ?? machine) === machine;
   const groups = [...members.groups.keys()];
   const quorums = groups.flatMap((group) => members.quorumsOf(group));
   if (quorums.some((voters) => 2 * voters.filter(isLost).length >= voters.length)) return false;
   // A learner may be about to become one of very few voters.
   if (groups.some((group) => copies.floorOf(group) < 3)) return false;
-  const isSecond = quorums.some((voters) => voters.filter(isLost).length > 1);
-  if (isSecond && excuses.covers("two_lost_disks")) return false;
   operator.recent = machine;
   if (machine.running) machine.cutPower();
   machine.wipe();

@@ -23,7 +23,9 @@ export class MemberWatch {
   readonly groups: Members[];
   table: PlacementTable | undefined;
   /** Called after each change of a group's members. */
-  onChange: (group: number, before: Members, after: Members) => void = () => {};
+  readonly onChange = new Set<(group: number, before: Members, after: Members) => void>();
+  /** Called after each change of the table, except for the first. */
+  onTable: (before: PlacementTable, after: PlacementTable) => void = () => {};
   readonly #site: Site;
   readonly #leaders = new Leaders();
   /** By group: the index of its members in the log. */
@@ -104,9 +106,11 @@ export class MemberWatch {
     if (term > (this.#terms[id]?.term ?? -1)) this.#terms[id] = { term, sinceMs: this.#site.nowMs };
     if (id === 0 && state.placement.version > this.#tableVersion) {
       this.#tableVersion = state.placement.version;
+      const before = this.table;
       const { nodes, groups } = this.table = readTable(state.placement.table);
       const states = nodes.map(({ id, state }) => `${id} ${state}`).join(", ");
       this.#site.trace.line(`table: ${states}; groups on ${groups.join(" ")}`);
+      if (before !== undefined) this.onTable(before, this.table);
     }
     const isSettled = index <= commitIndex && after.outgoing.length === 0;
     if (!isSettled || index <= (this.#indexes[id] ?? -1)) return;
@@ -114,7 +118,7 @@ export class MemberWatch {
     this.#indexes[id] = index;
     this.groups[id] = after;
     this.#site.trace.line(`group ${id} has ${describeMembers(after)}`);
-    if (before !== undefined) this.onChange(id, before, after);
+    if (before !== undefined) { for (const listener of this.onChange) listener(id, before, after); }
   }
 }
 

@@ -12,6 +12,7 @@ export interface MemberRequest {
   readonly group?: number;
   readonly voters?: readonly number[];
   readonly learner?: number;
+  readonly replaced?: number;
   readonly replicas?: number;
   readonly leaving?: number;
 }
@@ -28,6 +29,7 @@ export function memberRequestOf({ method, url }: SeenRequest): MemberRequest | u
   }
   if (kind !== "raft") return undefined;
   if (action === "learners") return { group: Number(id), learner: Number(node) };
+  if (action === "replace") return { group: Number(id), replaced: Number(node) };
   if (action !== "membership") return undefined;
   return { group: Number(id), voters: query("voters").split(",").map(Number) };
 }

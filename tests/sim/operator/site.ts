@@ -123,8 +123,6 @@ export class Site implements FeatureWorld {
   start(machine: SimNode): void {
     if (machine.running) return;
     machine.start().catch((reason) => {
-      const isItself = describe(reason).includes(`another process, at ${peerAddress(machine)},`);
-      if (isItself && this.excuses.covers("copy_of_itself")) return this.start(machine);
       this.fail(new Violation("life", `machine ${machine.id} doesn't start: ${describe(reason)}`));
     });
   }
