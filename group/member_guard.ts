@@ -50,7 +50,9 @@ export class MemberGuard {
   get intended(): GroupSize {
     const { leads, state, core: { membership: { voters, learners } } } = this.#group;
     const planned = leads ? this.#term.planned : undefined;
-    if (planned !== undefined || state.intendedSize !== undefined) return larger(this.#size, planned);
+    if (planned !== undefined || state.intendedSize !== undefined) {
+      return larger(this.#size, planned);
+    }
     // Nothing says so, but an even number of voters with a learner is a replacement that isn't complete.
     const count = voters.length + (voters.length % 2 === 0 && learners.length > 0 ? 1 : 0);
     return larger(this.#size, { voters: count, copies: count });

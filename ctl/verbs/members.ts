@@ -46,7 +46,14 @@ export async function setVoters(context: Context, options: SetVotersOptions): Pr
   const changed = await changeGroups(
     { cluster, screen, dryRun },
     groups,
-    (group) => changeMembers({ cluster, screen }, group, voters, timeout, (leader) => leader.setVoters(group, voters)),
+    (group) =>
+      changeMembers(
+        { cluster, screen },
+        group,
+        voters,
+        timeout,
+        (leader) => leader.setVoters(group, voters),
+      ),
   );
   await screen.result({ voters, ...changed, dry_run: dryRun });
   checkChanged(changed, groups.length);
@@ -145,7 +152,14 @@ export async function replaceNode(context: Context, options: ReplaceNodeOptions)
   const changed = await changeGroups(
     { cluster, screen, dryRun },
     groups,
-    (group) => changeMembers({ cluster, screen }, group, [id], timeout, (leader) => replaceIn(leader, group, id)),
+    (group) =>
+      changeMembers(
+        { cluster, screen },
+        group,
+        [id],
+        timeout,
+        (leader) => replaceIn(leader, group, id),
+      ),
   );
   await screen.result({ node_id: id, ...changed, dry_run: dryRun });
   checkChanged(changed, groups.length);
@@ -174,7 +188,9 @@ function groupsToDo(view: ClusterView, id: number): number[] {
     );
   }
   // An earlier run may have stopped at a learner. Its leader knows whether it should vote.
-  return its.filter((led) => !isCurrent(view, led, id) || led.learners.includes(id)).map((led) => led.id);
+  return its.filter((led) => !isCurrent(view, led, id) || led.learners.includes(id)).map((led) =>
+    led.id
+  );
 }
 
 async function replaceIn(leader: NodeClient, group: number, id: number): Promise<void> {

@@ -39,7 +39,9 @@ function given(older?: readonly number[]) {
   // The only parts that are used.
   const context = { cluster: () => cluster, screen } as unknown as Context;
   const change = (fields: object) => {
-    for (const { groups } of view.nodes) for (const group of groups.values()) Object.assign(group, fields);
+    for (const { groups } of view.nodes) {
+      for (const group of groups.values()) Object.assign(group, fields);
+    }
   };
   return { context, requests, lines, view, change };
 }

@@ -139,3 +139,15 @@ Deno.test("warningsOf() reports failed folds", () => {
     "folds: can't fold messages of 2 streams; to find out why, run: ursulactl folds",
   ]);
 });
+
+Deno.test("warningsOf() names each node that keeps groups that should leave it", () => {
+  const groups = [
+    groupFacts({ heldBack: ["3.c"] }),
+    groupFacts({ id: 1, heldBack: ["3.c", "4.d"] }),
+  ];
+  const warnings = warningsOf({ ...nodeFacts([shardFacts({ groups })]), groups });
+  assert.deepEqual(warnings.map(({ code, node_id }) => `${code} ${node_id}`), [
+    "held_back 3",
+    "held_back 4",
+  ]);
+});

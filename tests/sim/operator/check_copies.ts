@@ -83,7 +83,6 @@ export class CopyChecker {
     }
   }
 
-
   #check(group: number, before: Members, after: Members): void {
     const isKept = (member: string) =>
       this.#site.holderOf(member) !== undefined ||

@@ -67,7 +67,10 @@ export class RefusalChecker {
   /** Something other than a request changes the table now. */
   forget(): void {
     this.#suspects.clear();
-    this.#atWork.add({ groups: [...this.#members.groups.keys()], untilMs: this.#site.nowMs + AT_WORK_MS });
+    this.#atWork.add({
+      groups: [...this.#members.groups.keys()],
+      untilMs: this.#site.nowMs + AT_WORK_MS,
+    });
   }
 
   /** Call this several times a second. */

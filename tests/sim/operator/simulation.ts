@@ -17,7 +17,7 @@ import { COMMANDS } from "./commands.ts";
 import { ambush, FAULTS } from "./faults.ts";
 import type { KnownFault } from "./known_faults.ts";
 import { Operator, type Step } from "./operator.ts";
-import { drawOperatorPlan } from "./plan.ts";
+import { drawOperatorPlan, type OperatorPlan } from "./plan.ts";
 import { Site } from "./site.ts";
 import { Writer } from "./users.ts";
 
@@ -37,15 +37,19 @@ export interface OperatorOptions {
   readonly show?: string;
   /** Features to use meanwhile. With any, there is no recovery, since they expect to lose nothing. */
   readonly features?: readonly Feature[];
+  /** Parts of the plan that don't depend on the seed. */
+  readonly plan?: Partial<OperatorPlan>;
+  /** What a careful operator does instead of random steps. */
+  readonly story?: Step["run"];
 }
 
 /** Runs the simulation with an operator for a seed. */
 export async function simulateOperator(
   seed: number,
-  { nodes, print, show, features = [] }: OperatorOptions = {},
+  { nodes, print, show, features = [], plan: given, story }: OperatorOptions = {},
 ): Promise<Outcome & { readonly excused: readonly KnownFault[] }> {
   const random = new SimRandom(seed);
-  const plan = drawOperatorPlan(random.fork(), nodes);
+  const plan = { ...drawOperatorPlan(random.fork(), nodes), ...given };
   const site = new Site(plan, random.fork(), print, show);
   const { clock, trace, http, excuses } = site;
   trace.line(JSON.stringify(plan));
@@ -63,7 +67,9 @@ export async function simulateOperator(
     .filter(([name]) => features.length === 0 || name !== "recover from a backup")
     // Each seed does without some rows, so that the others meet more often.
     .filter(([name]) => name === "status" || random.chance(0.8));
-  await drive(operator, run(operator, steps, createUsers)).catch((error) => site.fail(error));
+  await drive(operator, run(operator, steps, createUsers, story)).catch((error) =>
+    site.fail(error)
+  );
   const { failure } = site;
   if (failure !== undefined) trace.line(`failed: ${failure.message}`);
   for (const machine of site.machines) {
@@ -78,6 +84,7 @@ async function run(
   operator: Operator,
   steps: readonly [string, Step][],
   createUsers: () => readonly FeatureUsers[],
+  story: Step["run"] | undefined,
 ): Promise<void> {
   const { site, random } = operator;
   const inBackground = (work: Promise<unknown>) => work.catch((error) => site.fail(error));
@@ -93,7 +100,11 @@ async function run(
     operator.isCareful = true;
     await Promise.all(begun);
   };
-  for (let count = 0; count < site.plan.steps; count++) {
+  if (story !== undefined) {
+    await calmDown();
+    await story(operator);
+  }
+  for (let count = 0; story === undefined && count < site.plan.steps; count++) {
     const [name, step] = choose(operator, steps);
     site.trace.line(`step: ${name}`);
     if (step.isProcedure) {

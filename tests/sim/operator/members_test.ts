@@ -1,0 +1,104 @@
+import assert from "node:assert/strict";
+import type { SimNode } from "../sim_node.ts";
+import { restartEmpty } from "./faults.ts";
+import type { Operator } from "./operator.ts";
+import type { OperatorPlan } from "./plan.ts";
+import { join, retire } from "./procedures.ts";
+import { recoverJoined } from "./recover_joined.ts";
+import { simulateOperator } from "./simulation.ts";
+import { writeWrongTable } from "./wrong_table.ts";
+
+/** Runs a story with all checkers. Afterwards, the advice of `status` has to repair the cluster. */
+function test(
+  name: string,
+  plan: Partial<OperatorPlan>,
+  story: (operator: Operator, machines: SimNode[]) => Promise<unknown>,
+): void {
+  Deno.test(name, async () => {
+    const usual = { groups: 2, commandVersion: undefined, replaceAfterMs: 900_000 };
+    const { failure, tail } = await simulateOperator(1, {
+      plan: { ...usual, ...plan },
+      story: (operator) => story(operator, operator.site.machines),
+    });
+    assert.equal(failure, undefined, `${tail}`);
+  });
+}
+
+/** Lets a single server grow to this number of nodes. */
+async function grow(operator: Operator, nodes: number): Promise<void> {
+  const { site, checks: { members } } = operator;
+  while (site.machines.length < nodes) await join(operator);
+  await site.until(() => members.groups.every((_, group) => members.isAtRest(group)), 30_000);
+}
+
+async function succeed(operator: Operator, line: string): Promise<string> {
+  const { code, stdout, stderr } = await operator.ctl(line);
+  assert.equal(code, 0, stderr);
+  return stdout;
+}
+
+function sizesOf({ checks }: Operator): number[][] {
+  return checks.members.groups.map(({ voters, learners }) => [voters.length, learners.length]);
+}
+
+test(
+  "two lost disks of five are replaced one after the other",
+  { nodes: 5 },
+  async (operator, all) => {
+    for (const machine of all.slice(3)) assert.ok(await restartEmpty(operator, machine));
+    for (const id of [4, 5]) await succeed(operator, `replace-node --node ${id}`);
+    assert.deepEqual(sizesOf(operator), [[5, 0], [5, 0]]);
+  },
+);
+
+test("the second of two nodes is replaced without a vote, and can be forgotten", {
+  nodes: 1,
+}, async (operator, all) => {
+  await grow(operator, 2);
+  for (const machine of all.slice(1)) await restartEmpty(operator, machine);
+  await succeed(operator, "replace-node --node 2");
+  await operator.site.pause(8_000);
+  assert.deepEqual([sizesOf(operator), operator.checks.members.emptyNodes()], [
+    [[1, 1], [1, 1]],
+    [],
+  ]);
+  await succeed(operator, "remove-node --node 2");
+  for (const machine of all.slice(1)) await retire(operator, machine);
+  await operator.site.pause(12_000);
+  assert.match(await succeed(operator, "remove-node --node 2"), /node 2 is forgotten/);
+});
+
+test("one of three nodes keeps its vote however long it is off, until it is removed", {
+  nodes: 1,
+  replaceAfterMs: 1_000,
+}, async (operator, all) => {
+  await grow(operator, 3);
+  for (const machine of all.slice(2)) await retire(operator, machine);
+  await operator.site.pause(16_000);
+  assert.deepEqual(sizesOf(operator), [[3, 0], [3, 0]]);
+  await succeed(operator, "remove-node --node 3");
+  assert.match(await succeed(operator, "remove-node --node 3"), /node 3 is forgotten/);
+  assert.deepEqual(sizesOf(operator), [[2, 0], [2, 0]]);
+});
+
+test("a wrong table costs no voter, but replicas does", { nodes: 5 }, async (operator) => {
+  await succeed(operator, "replicas 5");
+  await operator.site.pause(12_000);
+  await writeWrongTable(operator);
+  assert.deepEqual(sizesOf(operator), [[5, 0], [5, 0]]);
+  await succeed(operator, "replicas 3");
+  await operator.site.pause(8_000);
+  assert.deepEqual(sizesOf(operator), [[3, 0], [3, 0]]);
+});
+
+test("a cluster that grew with --join is recovered, and its nodes keep their ids", {
+  nodes: 1,
+  coldBackend: "s3",
+}, async (operator, all) => {
+  await grow(operator, 4);
+  // So the first node of the backup isn't node 1.
+  await succeed(operator, "remove-node --node 1");
+  for (const machine of all.slice(0, 1)) await retire(operator, machine);
+  await recoverJoined(operator);
+  assert.ok(operator.site.isRecovered);
+});
