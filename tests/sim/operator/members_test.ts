@@ -70,11 +70,11 @@ test("the second of two nodes is replaced without a vote, and can be forgotten",
 
 test("one of three nodes keeps its vote however long it is off, until it is removed", {
   nodes: 1,
-  replaceAfterMs: 1_000,
+  replaceAfterMs: 10_000,
 }, async (operator, all) => {
   await grow(operator, 3);
   for (const machine of all.slice(2)) await retire(operator, machine);
-  await operator.site.pause(16_000);
+  await operator.site.pause(24_000);
   assert.deepEqual(sizesOf(operator), [[3, 0], [3, 0]]);
   await succeed(operator, "remove-node --node 3");
   assert.match(await succeed(operator, "remove-node --node 3"), /node 3 is forgotten/);

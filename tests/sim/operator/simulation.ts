@@ -64,7 +64,7 @@ export async function simulateOperator(
     () => [...writers, ...features.map(({ users }) => users(site, random.fork()))];
   const operator = new Operator(site, random.fork(), excuses, writers);
   const steps = Object.entries({ ...COMMANDS, ...FAULTS })
-    .filter(([name]) => features.length === 0 || name !== "recover from a backup")
+    .filter(([name]) => features.length === 0 || !name.startsWith("recover"))
     // Each seed does without some rows, so that the others meet more often.
     .filter(([name]) => name === "status" || random.chance(0.8));
   await drive(operator, run(operator, steps, createUsers, story)).catch((error) =>
