@@ -10,7 +10,7 @@
  * is used.
  *
  * One seed in five has an operator and another one features, unless one of those flags shapes the
- * runs. `--operator` and `--features` give them to every seed. `--show NAME` or `--show all` stops excusing `operator/known_faults.ts`.
+ * runs. `--operator` and `--features` give them to every seed.
  *
  * @module
  */
@@ -47,7 +47,7 @@ const FIRST_SEED_MAX = 2 ** 31;
 
 const FLAGS =
   "--seeds, --from, --seed, --nodes, --subscriptions, --folds, --replicas, --jobs, --verbose, --marks, " +
-  "--operator, --features, --show";
+  "--operator, --features";
 
 /** The options of the command line. */
 interface Options {
@@ -57,7 +57,6 @@ interface Options {
   readonly marks: boolean;
   readonly operator: boolean;
   readonly features: boolean;
-  readonly show: string | undefined;
   readonly nodes: number | undefined;
   readonly subscriptions: number | undefined;
   readonly folds: number | undefined;
@@ -74,7 +73,6 @@ function parse(args: readonly string[]): Options {
   let folds: number | undefined;
   let replicas: number | undefined;
   let jobs = 1;
-  let show: string | undefined;
   for (let at = 0; at < args.length; at++) {
     const flag = args[at];
     if (flag === "--verbose") {
@@ -82,11 +80,6 @@ function parse(args: readonly string[]): Options {
       continue;
     }
     if (flag === "--marks" || flag === "--operator" || flag === "--features") continue;
-    if (flag === "--show") {
-      show = args[++at];
-      if (show === undefined) throw new Error("--show takes the name of a known fault, or all");
-      continue;
-    }
     if (!FLAGS.split(", ").includes(`${flag}`)) {
       throw new Error(`unknown flag ${flag}; there are ${FLAGS}`);
     }
@@ -105,7 +98,7 @@ function parse(args: readonly string[]): Options {
   const [marks, operator] = [args.includes("--marks"), args.includes("--operator")];
   const features = args.includes("--features");
   const shape = { nodes, subscriptions, folds, replicas };
-  return { first, count, verbose, marks, operator, features, show, jobs, ...shape };
+  return { first, count, verbose, marks, operator, features, jobs, ...shape };
 }
 
 /** The features for a run with an operator, whose commands have no token. */
@@ -119,8 +112,8 @@ function featuresOf(seed: number): Feature[] {
 let stray: unknown;
 
 async function main(options: Options): Promise<number> {
-  const { first, count, verbose, nodes, subscriptions, folds, replicas, jobs, show } = options;
-  const flags = Object.entries({ nodes, subscriptions, folds, replicas, show })
+  const { first, count, verbose, nodes, subscriptions, folds, replicas, jobs } = options;
+  const flags = Object.entries({ nodes, subscriptions, folds, replicas })
     .flatMap(([name, value]) => value === undefined ? [] : [`--${name}`, `${value}`]);
   if (options.operator) flags.push("--operator");
   if (options.features) flags.push("--features");
@@ -155,7 +148,6 @@ async function main(options: Options): Promise<number> {
       ? await simulateOperator(seed, {
         print,
         nodes,
-        show,
         features: hasFeatures ? featuresOf(seed) : [],
       })
       : await simulate(seed, { print, nodes, plan });

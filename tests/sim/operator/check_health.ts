@@ -28,7 +28,7 @@ export class HealthChecker {
   /** By host name: the life of the process that was drained. */
   readonly #drained = new Map<string, number | undefined>();
 
-  constructor(site: Site, members: MemberWatch, copies: CopyChecker, _excuses?: unknown) {
+  constructor(site: Site, members: MemberWatch, copies: CopyChecker) {
     this.#site = site;
     this.#members = members;
     this.#copies = copies;

@@ -11,7 +11,6 @@ import { CopyChecker } from "./check_copies.ts";
 import { HealthChecker } from "./check_health.ts";
 import { PlaceChecker } from "./check_places.ts";
 import { RefusalChecker } from "./check_refusals.ts";
-import type { Excuses } from "./known_faults.ts";
 import { MemberWatch } from "./members.ts";
 import { memberRequestOf } from "./requests.ts";
 import type { Site } from "./site.ts";
@@ -29,11 +28,11 @@ export class Checks {
   #sampleMs = 0;
 
   /** @param listed number of nodes with which the cluster forms */
-  constructor(site: Site, excuses: Excuses, listed: number) {
+  constructor(site: Site, listed: number) {
     this.#site = site;
     this.members = new MemberWatch(site);
     this.copies = new CopyChecker(site, this.members, listed);
-    this.health = new HealthChecker(site, this.members, this.copies, excuses);
+    this.health = new HealthChecker(site, this.members, this.copies);
     this.refusals = new RefusalChecker(site, this.members);
     this.#places = new PlaceChecker(site, this.members);
   }

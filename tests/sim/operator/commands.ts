@@ -9,6 +9,7 @@ import { oneOf } from "../plan.ts";
 import { restartEmpty } from "./faults.ts";
 import type { Operator, Step } from "./operator.ts";
 import { bootRemoved, join, moveColdStorage, recover, removeNode, upgrade } from "./procedures.ts";
+import { joinedMachines, recoverJoined } from "./recover_joined.ts";
 import { changeSecret } from "./secret.ts";
 
 const MACHINES_MAX = 6;
@@ -127,6 +128,11 @@ export const COMMANDS: Readonly<Record<string, Step>> = {
     run: (operator) =>
       operator.request("POST", ADMIN_PATHS.learner(operator.anyGroup(), operator.typed())),
   },
+  "request to replace a node": {
+    weight: 0.5,
+    run: (operator) =>
+      operator.request("POST", ADMIN_PATHS.replace(operator.anyGroup(), operator.typed())),
+  },
   "request to remove a node": {
     weight: 0.5,
     run: (operator) => operator.request("DELETE", ADMIN_PATHS.node(operator.typed())),
@@ -144,5 +150,13 @@ export const COMMANDS: Readonly<Record<string, Step>> = {
     when: ({ site }) => site.options.coldBackend === "s3" && !site.isRecovered,
     isProcedure: true,
     run: recover,
+  },
+  "recover a cluster that joined": {
+    weight: 4,
+    when: (operator) =>
+      operator.site.options.coldBackend === "s3" && !operator.site.isRecovered &&
+      joinedMachines(operator).length > 1,
+    isProcedure: true,
+    run: recoverJoined,
   },
 };

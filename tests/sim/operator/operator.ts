@@ -12,7 +12,6 @@ import { oneOf } from "../plan.ts";
 import type { SimRandom } from "../random.ts";
 import type { SimNode } from "../sim_node.ts";
 import { Checks } from "./checks.ts";
-import type { Excuses } from "./known_faults.ts";
 import { adminUrl, clientUrl, type Site } from "./site.ts";
 import type { Writer } from "./users.ts";
 
@@ -25,7 +24,6 @@ const PATIENCE_MS = 40_000;
 export class Operator {
   readonly site: Site;
   readonly random: SimRandom;
-  readonly excuses: Excuses;
   readonly writers: readonly Writer[];
   checks: Checks;
   /** Whether it makes no mistakes, and nothing interrupts it. */
@@ -40,12 +38,11 @@ export class Operator {
   /** By content: the name of each manifest that was written. */
   readonly #manifests = new Map<string, Promise<string>>();
 
-  constructor(site: Site, random: SimRandom, excuses: Excuses, writers: readonly Writer[]) {
+  constructor(site: Site, random: SimRandom, writers: readonly Writer[]) {
     this.site = site;
     this.random = random;
-    this.excuses = excuses;
     this.writers = writers;
-    this.checks = new Checks(site, excuses, site.plan.nodes);
+    this.checks = new Checks(site, site.plan.nodes);
     this.#ctl = new SimCtl({ clock: site.clock, random: random.fork(), trace: site.trace });
     site.http.observers.add((request) => {
       const verb = this.#verbs.get(request.sender);

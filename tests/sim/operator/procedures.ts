@@ -62,10 +62,8 @@ export async function retire(operator: Operator, machine: SimNode): Promise<void
 
 /** A machine that was removed boots again, with its old disk. */
 export async function bootRemoved(operator: Operator): Promise<void> {
-  const { site, excuses } = operator;
+  const { site } = operator;
   const machine = oneOf(operator.random, [...site.retired]);
-  const isTaken = operator.nodes.some(({ nodeId }) => nodeId === machine.nodeId);
-  if (isTaken && excuses.covers("id_of_removed_node")) return;
   site.retired.delete(machine);
   machine.options = { ...machine.options, ...site.options };
   machine.commandVersion = site.commandVersion;
@@ -110,7 +108,7 @@ export async function recover(operator: Operator): Promise<void> {
     { length: oneOf(random, [1, 3]) },
     (_, at) => site.machines.length + at + 1,
   );
-  operator.checks = new Checks(site, operator.excuses, ids.length);
+  operator.checks = new Checks(site, ids.length);
   const raftPeers = ids.length > 1 ? peerList(ids) : undefined;
   const machines = ids.map(() => site.addMachine({ raftPeers, recover: "latest" }));
   for (const machine of machines) site.start(machine);
@@ -131,7 +129,7 @@ async function restartWith(operator: Operator, options: ConfigInput): Promise<vo
 }
 
 /** Repeats a command until it succeeds, and prints what is expected. */
-async function insist(operator: Operator, line: string, expected = /^/): Promise<void> {
+export async function insist(operator: Operator, line: string, expected = /^/): Promise<void> {
   for (let tries = 1;; tries++) {
     const { code, stdout, stderr } = await operator.ctl(line);
     if (code === 0 && expected.test(stdout)) return;

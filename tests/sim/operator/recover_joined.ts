@@ -40,7 +40,7 @@ export async function recoverJoined(operator: Operator): Promise<void> {
     if (!machines.includes(machine)) site.retired.add(machine);
   }
   site.isRecovered = true;
-  operator.checks = new Checks(site, operator.excuses, 1);
+  operator.checks = new Checks(site, 1);
   for (const [at, machine] of machines.entries()) {
     const through = oneOf(random, at === 0 ? others : machines.slice(0, at));
     // Not everybody adds `--join` to the first server.

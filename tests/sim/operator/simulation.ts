@@ -15,7 +15,6 @@ import { followAdvice, repair } from "./advice.ts";
 import { NOTICED_MS } from "./check_health.ts";
 import { COMMANDS } from "./commands.ts";
 import { ambush, FAULTS } from "./faults.ts";
-import type { KnownFault } from "./known_faults.ts";
 import { Operator, type Step } from "./operator.ts";
 import { drawOperatorPlan, type OperatorPlan } from "./plan.ts";
 import { Site } from "./site.ts";
@@ -33,8 +32,6 @@ export interface OperatorOptions {
   readonly nodes?: number;
   /** Receives every line of the trace immediately. */
   readonly print?: (line: string) => void;
-  /** A known fault that isn't excused, or `all`. */
-  readonly show?: string;
   /** Features to use meanwhile. With any, there is no recovery, since they expect to lose nothing. */
   readonly features?: readonly Feature[];
   /** Parts of the plan that don't depend on the seed. */
@@ -46,12 +43,12 @@ export interface OperatorOptions {
 /** Runs the simulation with an operator for a seed. */
 export async function simulateOperator(
   seed: number,
-  { nodes, print, show, features = [], plan: given, story }: OperatorOptions = {},
-): Promise<Outcome & { readonly excused: readonly KnownFault[] }> {
+  { nodes, print, features = [], plan: given, story }: OperatorOptions = {},
+): Promise<Outcome> {
   const random = new SimRandom(seed);
   const plan = { ...drawOperatorPlan(random.fork(), nodes), ...given };
-  const site = new Site(plan, random.fork(), print, show);
-  const { clock, trace, http, excuses } = site;
+  const site = new Site(plan, random.fork(), print);
+  const { clock, trace, http } = site;
   trace.line(JSON.stringify(plan));
   for (const { options } of features) site.options = { ...site.options, ...options };
   using _globals = simulateGlobals({ clock, random: random.fork(), fetch: http.fetch });
@@ -62,7 +59,7 @@ export async function simulateOperator(
   // Users of features connect when they are created, so the first machines have to exist by then.
   const createUsers =
     () => [...writers, ...features.map(({ users }) => users(site, random.fork()))];
-  const operator = new Operator(site, random.fork(), excuses, writers);
+  const operator = new Operator(site, random.fork(), writers);
   const steps = Object.entries({ ...COMMANDS, ...FAULTS })
     .filter(([name]) => features.length === 0 || !name.startsWith("recover"))
     // Each seed does without some rows, so that the others meet more often.
@@ -77,7 +74,7 @@ export async function simulateOperator(
     trace.disk(machine.disk);
   }
   const tail = trace.tail();
-  return { seed, plan, digest: trace.digest(), failure, tail, excused: [...excuses.used] };
+  return { seed, plan, digest: trace.digest(), failure, tail };
 }
 
 async function run(

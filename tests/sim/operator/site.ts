@@ -18,7 +18,6 @@ import type { SimRandom } from "../random.ts";
 import { describe, SimNode } from "../sim_node.ts";
 import { Trace } from "../trace.ts";
 import { Violation } from "../violation.ts";
-import { Excuses } from "./known_faults.ts";
 import { type OperatorPlan, optionsOf } from "./plan.ts";
 
 /** How often somebody looks who waits for something. */
@@ -29,7 +28,6 @@ export class Site implements FeatureWorld {
   readonly plan: OperatorPlan;
   readonly clock = new SimClock();
   readonly trace: Trace;
-  readonly excuses: Excuses;
   readonly network: SimNetwork;
   readonly http: SimHttp;
   /** Only watches the first cluster, since a recovered one doesn't begin with an empty log. */
@@ -48,17 +46,14 @@ export class Site implements FeatureWorld {
   readonly #buckets: SimBuckets;
   readonly #startedMs = new Map<SimNode, number>();
 
-  /** @param show a known fault that isn't excused, or `all` */
   constructor(
     plan: OperatorPlan,
     random: SimRandom,
     print?: (line: string) => void,
-    show?: string,
   ) {
     const { clock } = this;
     const trace = this.trace = new Trace(clock, print);
     this.plan = plan;
-    this.excuses = new Excuses(show, trace);
     this.options = optionsOf(plan);
     this.commandVersion = plan.commandVersion;
     this.#random = random;
