@@ -13,9 +13,8 @@ import type { Site } from "./site.ts";
 
 /** The number of voters that a cluster grows to by itself. */
 const REPLICAS = 3;
-/** A leader only looks at its learners about once a second, so it knows later that one is done. */
-const COMPLETE_MS = 3_000;
-
+/** A learner may get everything while the change that removes it is on its way. */
+const COMPLETE_MS = 1_000;
 /** For this long, a leader can't know that a disk is lost, or its change is still on the way. */
 const UNNOTICED_MS = 2_000;
 
@@ -87,7 +86,11 @@ export class CopyChecker {
     const isKept = (member: string) =>
       this.#site.holderOf(member) !== undefined ||
       this.#site.nowMs - (this.#keptMs.get(member) ?? -Infinity) < UNNOTICED_MS;
-    const isComplete = (member: string) => this.#learners.get(`${group} ${member}`)?.isComplete;
+    this.sample();
+    const isComplete = (member: string) => {
+      const known = this.#learners.get(`${group} ${member}`);
+      return after.learners.includes(member) ? known !== undefined : known?.isComplete;
+    };
     const copiesOf = ({ voters, learners }: Members) => [
       ...voters,
       ...learners.filter((member) => isComplete(member) || before.voters.includes(member)),
