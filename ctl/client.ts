@@ -145,6 +145,10 @@ export class NodeClient {
     return this.#act("POST", ADMIN_PATHS.learner(group, node));
   }
 
+  replace(group: number, node: number): Promise<GroupMembers> {
+    return this.#act("POST", ADMIN_PATHS.replace(group, node));
+  }
+
   setVoters(group: number, voters: readonly number[]): Promise<GroupMembers> {
     return this.#act("POST", ADMIN_PATHS.membership(group, voters));
   }

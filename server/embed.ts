@@ -99,8 +99,10 @@ export async function startNode(
     const hasFormed = node.formed;
     const serving = beginServing(parts, node, embedded);
     // If the cluster has to form first, the node already responds that it isn't ready.
-    if (hasFormed) await serving;
+    // A failure ends all timers, so `serving` may never settle then.
+    if (hasFormed) failure = await Promise.race([serving.then(() => undefined), embedded.closed]);
     else serving.catch(onFatal);
+    if (failure !== undefined) throw failure;
     return embedded;
   } catch (reason) {
     security?.close();
@@ -137,7 +139,8 @@ async function prepareParts(
   const { auth } = security.setup;
   const gate = auth && new Gate(auth, clock, (line) => log("warn", line));
   const network = machine.networkOf(security.setup);
-  const config = await withKnownNodes(given, { clock, random, disk, network }, lineLogOf(log));
+  const basics = { clock, random, disk, network, ...machine.probe?.io };
+  const config = await withKnownNodes(given, basics, lineLogOf(log));
   const tracer = await machine.openTracer(VERSION);
   const memory = memoryBudgetOf(config, machine.memoryBytes(), machine.heap?.limitBytes());
   machine.heap?.limitGarbage(memory.shortBytes);

@@ -24,6 +24,7 @@ export const ADMIN_PATHS = {
   /** `POST`: {@linkcode GroupMembers}. */
   learner: (group: number, node: number): string =>
     `${ADMIN_PREFIX}/raft/${group}/learners/${node}`,
+  replace: (group: number, node: number): string => `${ADMIN_PREFIX}/raft/${group}/replace/${node}`,
   /** `POST`: {@linkcode GroupMembers}. */
   membership: (group: number, voters: readonly number[]): string =>
     `${ADMIN_PREFIX}/raft/${group}/membership?voters=${voters.join(",")}`,
