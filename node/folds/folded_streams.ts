@@ -40,6 +40,8 @@ const SMALL_BYTES = 256 << 10;
  * large states, up to the second limit.
  */
 const FOLD_BYTES = { min: 256 << 10, max: 4 << 20 };
+/** No more is read once there are so many messages, because each is an object in the shard's heap. */
+const FOLD_MESSAGES = 16 * 1024;
 
 const NOTHING = new Uint8Array(0);
 
@@ -258,7 +260,7 @@ export class FoldedStreams {
     let { position, state } = beginning;
     for (let isLast = false; !isLast && !isTimeUp();) {
       const bytesMin = Math.min(Math.max(FOLD_BYTES.min, state.length), FOLD_BYTES.max);
-      while (!isLast && reader.bytes < bytesMin) {
+      while (!isLast && reader.bytes < bytesMin && reader.count < FOLD_MESSAGES) {
         const stretch = await next();
         if ("broken" in stretch) {
           if (stream.ended) return;

@@ -21,6 +21,11 @@ export class MessageReader {
     this.#isJson = isJson;
   }
 
+  /** Number of messages that can be taken. */
+  get count(): number {
+    return this.#messages.length;
+  }
+
   /** Adds the next stretch. */
   add({ bytes, ends }: Pick<BootstrapStretch, "bytes" | "ends">): void {
     let from = 0;

@@ -144,6 +144,11 @@ const FOLDS: Maker[] = [
     const folded = foldedOf(state, one);
     return folded && { type: "fail_fold", ...folded, reason: "trapped", detail: "unreachable" };
   },
+  (state, one) => {
+    const folded = foldedOf(state, one);
+    const failure = folded && state.streams.get(folded.key)?.rare?.folded?.failure;
+    return folded && failure && { type: "retry_fold", ...folded, position: failure.position };
+  },
 ];
 
 const lease: Maker = ({ subscriptions, index }, one) => {
