@@ -6,7 +6,7 @@
  *
  * ```text
  * Authorization ─► gate.identify ─► visitor ─┐
- * route, method ─► needsOf ───────► needs ───┴─► refusalOf ─► 401, 403, or nothing: go on
+ * route, method ─► needsFor ──────► needs ───┴─► refusalOf ─► 401, 403, or nothing: go on
  * ```
  *
  * At the admin address, all routes except for health checks need {@linkcode ADMIN_NEED}. Without a

@@ -7,8 +7,9 @@
  *                 429            503              429             507
  * ```
  *
- * Without limits, only live reads take this way, unless the shard is overloaded or an operator
- * watches it. Begin with {@linkcode Limiter.admit}, which leads a request through these steps.
+ * Without limits, only requests that stay open or store something elsewhere take this way, unless the
+ * shard is overloaded or an operator watches it. Begin with {@linkcode Limiter.admit}, which leads a
+ * request through these steps.
  *
  * @module
  */
