@@ -75,6 +75,10 @@ export class HealthChecker {
       const wanted = Math.min(this.#copies.floorOf(group), staying.length < 3 ? 1 : staying.length);
       if (voters.length < wanted) yield `group ${group} has too few voters`;
     }
+    for (const { hostname, nodeId, running } of staying) {
+      const isKnown = this.#members.table?.nodes.some(({ id }) => id === nodeId);
+      if (!running && isKnown) yield `${hostname} is down`;
+    }
     for (const { hostname, lives, running } of inService) {
       if (running && this.#drained.get(hostname) === lives) yield `${hostname} is drained`;
     }

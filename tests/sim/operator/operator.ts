@@ -11,6 +11,7 @@ import { SimProcess } from "../globals.ts";
 import { oneOf } from "../plan.ts";
 import type { SimRandom } from "../random.ts";
 import type { SimNode } from "../sim_node.ts";
+import { checkProgress } from "./check_progress.ts";
 import { Checks } from "./checks.ts";
 import { adminUrl, clientUrl, type Site } from "./site.ts";
 import type { Writer } from "./users.ts";
@@ -96,6 +97,7 @@ export class Operator {
       if (machine !== undefined) await site.restart(machine);
       return 0;
     };
+    const startedMs = site.nowMs;
     const command = this.#ctl.start([...args, ...nodes], { shell });
     this.#verbs.set(command.name, args[0]);
     const timers = [site.clock.setTimer(PATIENCE_MS, command.kill)];
@@ -105,6 +107,7 @@ export class Operator {
     }
     const result = await command.result;
     for (const timer of timers) timer.cancel();
+    checkProgress(line, result, site.nowMs - startedMs);
     // A row that no longer fits the verb would test nothing.
     if (/unknown (option|command)|required option/.test(result.stderr)) {
       throw new Error(`${line}: ${result.stderr}`);

@@ -1,0 +1,27 @@
+/**
+ * Checks that long commands aren't silent, neither while they run nor when they are interrupted.
+ *
+ * @module
+ */
+
+import type { CtlResult } from "../../ctl/ctl.ts";
+import { INTERRUPTED } from "../ctl.ts";
+import { Violation } from "../violation.ts";
+
+/** They only look, and give up by themselves. */
+const SHORT = ["status", "change", "nodes", "replicas", "undrain"];
+/** They first look at the cluster, and have nothing to say about an interruption until then. */
+const LOOK_FIRST = ["restart", "backup"];
+const SILENT_MS_MAX = 20_000;
+
+/** Call this when a command has ended after `ms`. @throws Violation */
+export function checkProgress(line: string, { code, stderr }: CtlResult, ms: number): void {
+  const [verb = ""] = line.split(" ");
+  if (SHORT.includes(verb)) return;
+  if (ms > SILENT_MS_MAX && !/^after .*: /m.test(stderr)) {
+    throw new Violation("progress", `${line} shows no progress for ${Math.round(ms)} ms`);
+  }
+  if (code === INTERRUPTED && !LOOK_FIRST.includes(verb) && !stderr.includes("interrupted: ")) {
+    throw new Violation("advice", `${line} is interrupted, and doesn't say what to do`);
+  }
+}
