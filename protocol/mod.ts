@@ -28,6 +28,7 @@ export {
   MEMORY_WARNING_PART,
   memoryFullness,
   type MemoryMetrics,
+  memoryPercent,
   type MemoryUse,
   memoryWords,
 } from "./admin/memory.ts";

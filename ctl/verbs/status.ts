@@ -1,6 +1,8 @@
 import {
   type Health,
   healthOf,
+  memoryFullness,
+  memoryPercent,
   named,
   type NodeWarning,
   type Severity,
@@ -79,6 +81,17 @@ export async function status(context: Context): Promise<void> {
   const isWarned = warnings.some(({ code }) => code.startsWith("certificate_"));
   const expiry = isWarned ? undefined : firstExpiry(view);
   if (expiry !== undefined) await screen.line(expiry, "dim");
+  const memory = health.code.startsWith("memory_") ? undefined : fullestMemory(view);
+  if (memory !== undefined) await screen.line(memory, "dim");
+}
+
+/** Describes the node whose memory is fullest; undefined if all are almost empty. */
+function fullestMemory({ nodes }: ClusterView): string | undefined {
+  const [fullest] = nodes
+    .flatMap(({ id, metrics }) => metrics?.memory ? { id, memory: metrics.memory } : [])
+    .sort((one, other) => memoryPercent(other.memory) - memoryPercent(one.memory));
+  if (fullest === undefined || memoryPercent(fullest.memory) === 0) return undefined;
+  return `the memory of node ${fullest.id} is ${memoryFullness(fullest.memory)}`;
 }
 
 /** If the cluster is well, says which nodes have moved or are missing in the manifest. */
@@ -135,6 +148,7 @@ function reportOf(node: NodeView, behind: ReadonlyMap<number, number>) {
     commit: metrics?.commit ?? null,
     peer_protocol: metrics?.peer_protocol ?? null,
     certificates: metrics?.certificates ?? null,
+    memory: metrics?.memory ?? null,
     clock_ahead_ms: metrics?.clock?.ahead_ms ?? null,
   };
 }

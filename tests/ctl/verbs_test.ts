@@ -55,6 +55,21 @@ Deno.test("status says that the manifest is out of date if the others reach a no
   );
 });
 
+Deno.test("status says how full the fullest memory is, and warns when it is short", async () => {
+  await using planes = new GivenPlanes(new GivenCluster());
+  const statusAt = async (state_bytes: number) => {
+    const uses = { streams: 1, positions: 2 };
+    const memory = { state_bytes, state_bytes_max: 100, uses, full_in_ms: 9 * 86_400_000 };
+    Object.assign(planes.cluster.node(2), { extra: { memory } });
+    return (await run(planes, ["status"])).stdout;
+  };
+  assert.match(
+    await statusAt(40),
+    /\nthe memory of node 2 is 40 % full, mostly with events .* 9 days/,
+  );
+  assert.match(await statusAt(85), /^Writes go on, but the memory of node 2 is 85 % full/);
+});
+
 Deno.test("status names a node that the manifest lacks", async () => {
   await using planes = new GivenPlanes(new GivenCluster());
   const nodes = JSON.parse(planes.manifest).nodes.slice(0, 2);
