@@ -29,6 +29,7 @@ import { jobQueue } from "./scenarios/jobs.ts";
 import { liveSpread } from "./scenarios/live_spread.ts";
 import { manyStreams } from "./scenarios/many_streams.ts";
 import { memoryAppend } from "./scenarios/memory_append.ts";
+import { millions } from "./scenarios/millions.ts";
 import { overload } from "./scenarios/overload.ts";
 import { pages } from "./scenarios/pages.ts";
 import { raftSnapshot } from "./scenarios/raft_snapshot.ts";
@@ -63,6 +64,7 @@ const SCENARIOS: Scenario[] = [
   history,
   coldSize,
   emptyStreams,
+  millions,
   threeNodes,
   threeNodesMemory,
   growing,
