@@ -184,6 +184,24 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} will soon refuse writes: recent data fills its memory."
           runbook: docs/alerts.md#ursulamemoryfills
+      - alert: UrsulaStateFull
+        expr: ursula_bound_value{bound="state_bytes"} >= ursula_bound_limit{bound="state_bytes"}
+        for: 1m
+        labels: { severity: page }
+        annotations:
+          summary: "New streams are refused, because the memory of {{ $labels.instance }} is full."
+          runbook: docs/alerts.md#ursulastatefull
+      - alert: UrsulaStateFills
+        expr: >-
+          ursula_bound_value{bound="state_bytes"} > 0.8 * ursula_bound_limit{bound="state_bytes"}
+          or predict_linear(ursula_bound_value{bound="state_bytes"}[6h], 3 * 24 * 3600)
+          > ursula_bound_limit{bound="state_bytes"}
+          and ursula_bound_value{bound="state_bytes"} > 0.3 * ursula_bound_limit{bound="state_bytes"}
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The memory of {{ $labels.instance }} is 80 % full, or will be full within three days."
+          runbook: docs/alerts.md#ursulastatefills
       - alert: UrsulaHandlesScarce
         expr: process_open_fds{job="ursula"} / process_max_fds{job="ursula"} > 0.85
         for: 1m
