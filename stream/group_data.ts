@@ -128,8 +128,11 @@ export class GroupData {
     stream.tail += length;
     updateSize(stream);
     this.hotBytes += length;
-    this.hotFootprint += length + overheadOf(1, ends?.length ?? 1);
-    if (log.chunks === 1) this.cold.hot.add(stream, this.stampMs);
+    if (log.chunks === 1) {
+      log.setKey(stream.key);
+      this.cold.hot.add(stream, this.stampMs);
+    }
+    this.hotFootprint += length + overheadOf(1, ends?.length ?? 1) + log.keyBytes();
     if (this.folds.any) this.folds.refresh(stream);
     if (this.retention.isUsed) this.retention.refresh(stream);
   }

@@ -151,3 +151,14 @@ Deno.test("warningsOf() names each node that keeps groups that should leave it",
     "held_back 4",
   ]);
 });
+
+Deno.test("warningsOf() names the readers if they take the memory that large bodies need", () => {
+  const none = { now: 0, max: 0, refused: 0 };
+  const room = { refused: 1, readerBytes: 40 * 1024 ** 2 };
+  const plane = { room, bodies: none } as unknown as ShardFacts["plane"]; // the part that it uses
+  const hotBytes = { now: 3 * 1024 ** 2, max: 0, refused: 0 };
+  assert.deepEqual(warningsWith({ plane, hotBytes, refusedLately: ["memory_room"] }), [
+    "memory_room: refused large requests within the last minute, because its memory is short " +
+    "(40 MiB for slow and live readers, 3 MiB for recent data)",
+  ]);
+});

@@ -31,9 +31,12 @@ export class HotBytes {
     return this.bytes > this.bytesMax;
   }
 
-  /** Whether this node accepts no more entries from other leaders. */
+  /**
+   * Whether this node accepts no more entries from other leaders. This doesn't get lower with the limit,
+   * or a growing state could keep out the deletes that would help.
+   */
   get full(): boolean {
-    return this.bytes > this.bytesMax + this.#bytesMax * RESERVE;
+    return this.bytes > this.#bytesMax * (1 + RESERVE);
   }
 
   /** Sets the current number of bytes. @param part how much of the limit applies, from 0 to 1 */

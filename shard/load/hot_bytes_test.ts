@@ -25,6 +25,12 @@ Deno.test("HotBytes refuses above the bound, and takes nothing in a quarter abov
   ], "once, however often it goes up and down there");
 });
 
+Deno.test("HotBytes still takes entries of other leaders when its limit shrinks", () => {
+  const hot = new HotBytes(1_000, () => {});
+  hot.observe(1_000, 1 / 2);
+  assert.deepEqual([hot.overloaded, hot.full], [true, false]);
+});
+
 Deno.test("a shard whose memory is full refuses what adds bytes, and takes the rest", async () => {
   const { clock, shard, open, lines } = await givenShard({
     groupCount: 2,

@@ -138,3 +138,14 @@ Deno.test("sparse() returns objects with few live bytes, and unreferenced() thos
   ) => [key, piece.from, piece.to]);
   assert.deepEqual(held, [["demo/a", 0, 4]]);
 });
+
+Deno.test("hotFootprint counts a long key with each append, until the data leaves the memory", () => {
+  const script = new Script();
+  const key = `demo/${"x".repeat(1_000)}`;
+  script.run(`set demo open 2\nput ${key} body=a\npost ${key} body=b`);
+  assert.ok(script.state.hotFootprint > 2 * key.length);
+  script.flush(1, 1);
+  script.run(`post ${key} body=c\ndelete ${key}`);
+  for (const number of script.state.cold.pinnedObjects()) script.state.cold.unpin(number);
+  assert.equal(script.state.hotFootprint, 0);
+});

@@ -11,6 +11,8 @@ import { countUpTo, retreatEnds } from "./message_ends.ts";
 
 /** Memory for an append besides its data: its chunk, and the header of its log entry. */
 const CHUNK_OVERHEAD_BYTES = 128;
+/** That is enough for a key of this length in the header. */
+const USUAL_KEY_LENGTH = 64;
 
 /** Returns the additional memory for several appends. */
 export function overheadOf(chunks: number, messages: number): number {
@@ -34,6 +36,8 @@ class Below {
   /** The log with the inherited data of a fork, and its length. */
   origin: StreamLog | undefined = undefined;
   inherited = 0;
+  /** Memory that each chunk needs in addition, because the key of the stream is long. */
+  keyBytes = 0;
 }
 
 /**
@@ -134,7 +138,19 @@ export class StreamLog {
 
   /** Memory for the chunks, in bytes. */
   get footprint(): number {
-    return this.end - this.start + overheadOf(this.chunks, this.#messages);
+    const { chunks } = this;
+    return this.end - this.start + overheadOf(chunks, this.#messages) + chunks * this.keyBytes();
+  }
+
+  /** Counts a long key with each chunk, because a slab has the whole log entry. */
+  setKey(key: string): void {
+    if (key.length <= USUAL_KEY_LENGTH) return;
+    (this.#below ??= new Below()).keyBytes = key.length - USUAL_KEY_LENGTH;
+  }
+
+  /** What {@linkcode StreamLog.setKey} adds for each chunk. */
+  keyBytes(): number {
+    return this.#below === undefined ? 0 : this.#below.keyBytes;
   }
 
   /** Adds a chunk. For `ends`, see {@linkcode messageEnds}, for `timeMs` {@linkcode timeOf}. */
@@ -164,6 +180,7 @@ export class StreamLog {
     const begun = i < this.chunks && this.startOf(i) < to;
     const cut = begun ? to - this.#endsFrom(i) : 0;
     if (below.cut > 0) (taken.#below ??= new Below()).cut = below.cut;
+    if (below.keyBytes > 0) (taken.#below ??= new Below()).keyBytes = below.keyBytes;
     const rows = [...this.#full ?? [], this.#row];
     const behind = this.#first + (begun ? i + 1 : i);
     if (behind > this.#first) {
