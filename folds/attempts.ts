@@ -20,6 +20,8 @@ const TURN_MS = 50;
 const TURN_PER_OPENING = 3;
 /** But never longer than this. */
 const LONG_TURN_MS = 1_000;
+/** The heap is checked this often, because that takes longer than a small message. */
+const HEAP_CHECK_MS = 1;
 /** A quick order is given up after this time. */
 const QUICK_MS = 250;
 /**
@@ -42,6 +44,8 @@ export interface Surroundings {
   readonly ranMs: () => number | undefined;
   /** Throws if this thread has too many objects. */
   readonly checkHeap?: (() => void) | undefined;
+  /** Whether the heap is almost full, including garbage. */
+  readonly isHeapFull?: () => boolean;
 }
 
 /** Why an attempt has ended early. */
@@ -84,7 +88,10 @@ export function foldSome(
         continue;
       }
     }
-    return { state, folded: 0, skipped: 0, failure };
+    // In a heap that is almost full, the time goes to collecting garbage.
+    const isFull = failure.reason === "timeout" && surroundings.isHeapFull?.() === true;
+    const reason = isFull ? "out_of_memory" : failure.reason;
+    return { state, folded: 0, skipped: 0, failure: { ...failure, reason } };
   }
 }
 
@@ -128,11 +135,16 @@ function attempt(
     const end = opened + turnMs;
     if (messages.length > 0) {
       const foldAll = () => {
+        let nowMs = opened, checkedMs = -Infinity;
         do {
           if (!reducer.fold(messages[folded] as Uint8Array)) skipped++; // folded < messages.length
-          checkHeap?.();
+          nowMs = now();
+          if (nowMs - checkedMs >= HEAP_CHECK_MS) {
+            checkHeap?.();
+            checkedMs = nowMs;
+          }
           folded++;
-        } while (folded < messages.length && now() < end);
+        } while (folded < messages.length && nowMs < end);
       };
       if (limitMs === undefined) foldAll();
       else guarded(foldAll, turnMs + limitMs);

@@ -189,3 +189,8 @@ Deno.test("foldQuickly() gives up on whatever is slow or fails, also on reading 
   assert.equal(quickly((state) => new Letters(state, { a: forever })), undefined);
   assert.equal(quickly((state) => new Letters(state, { a: throws(new Error()) })), undefined);
 });
+
+Deno.test("foldSome() blames the memory if a message times out in a full heap", () => {
+  const effects = { b: throws(new FoldError("timeout", "slow")) };
+  assert.equal(run("ab", effects, { isHeapFull: () => true }).failure, "out_of_memory");
+});

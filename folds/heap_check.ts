@@ -7,15 +7,15 @@ const WITH_GARBAGE = 1.25;
 
 /**
  * Returns a function that throws a `FoldError` if this thread has more objects than it may have.
- * Undefined if V8 sees to that, which also works within a message. It doesn't if the process has the
- * flag `--max-old-space-size`, because that replaces the limits of all workers.
+ * V8 usually ends the worker before that, even within a message. But the flag `--max-old-space-size`
+ * replaces the limits of all workers. And Deno raises the limit while it ends a worker, which goes on
+ * if a message times out in that moment.
  */
 export function heapCheck(
   heapBytes: number,
-  statistics: () => { used_heap_size: number; heap_size_limit: number } = getHeapStatistics,
+  statistics: () => { used_heap_size: number } = getHeapStatistics,
   collect: () => void = collector(),
-): (() => void) | undefined {
-  if (statistics().heap_size_limit <= heapBytes * WITH_GARBAGE) return undefined;
+): () => void {
   return () => {
     if (statistics().used_heap_size <= heapBytes * WITH_GARBAGE) return;
     collect();

@@ -1,13 +1,10 @@
 import assert from "node:assert/strict";
 import { heapCheck } from "./heap_check.ts";
 
-Deno.test("heapCheck() fails a fold above its heap if V8 doesn't, but not for garbage", () => {
-  const heap = { used_heap_size: 0, heap_size_limit: 112 };
-  assert.equal(heapCheck(100, () => heap), undefined);
-  heap.heap_size_limit = 4_000;
+Deno.test("heapCheck() fails a fold above its heap, but not for garbage", () => {
+  const heap = { used_heap_size: 0 };
   let live = 90;
   const check = heapCheck(100, () => heap, () => heap.used_heap_size = live);
-  assert.ok(check !== undefined);
   heap.used_heap_size = 500;
   check();
   heap.used_heap_size = live = 130;

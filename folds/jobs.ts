@@ -52,6 +52,8 @@ export class FoldJob implements Job {
   /** One of the messages before this one has crashed the worker, so it gets half of them at a time. */
   #suspects = 0;
   #isSlow = false;
+  /** Whether a worker has run out of memory with it. On Deno, this can also leave one hanging. */
+  #wasTooLarge = false;
 
   /** @param outOfMemory the failure if it doesn't fit */
   constructor(
@@ -132,9 +134,10 @@ export class FoldJob implements Job {
     }
     if (outcome.type !== "crashed") return false;
     this.#suspects = this.#folded + this.#sent;
+    this.#wasTooLarge ||= outcome.isOutOfMemory;
     if (++this.#crashes < CRASHES_MAX || this.#sent > 1) return false;
-    const { isOutOfMemory, reason: detail } = outcome;
-    return this.#end({ reason: isOutOfMemory ? "out_of_memory" : "crashed", detail });
+    const reason = this.#wasTooLarge ? "out_of_memory" : "crashed";
+    return this.#end({ reason, detail: outcome.reason });
   }
 
   #goOn({ state, folded, skipped, failure }: FoldResult): boolean {

@@ -5,6 +5,7 @@
  */
 
 import { setImmediate } from "node:timers";
+import { getHeapStatistics } from "node:v8";
 import { parentPort, workerData } from "node:worker_threads";
 import { threadCoreTime } from "../io/machine.ts";
 import { heapCheck } from "./heap_check.ts";
@@ -12,11 +13,15 @@ import { workerMemoryOf } from "./memory.ts";
 import { failed, OrderDesk } from "./order_desk.ts";
 import type { Order, WorkerReply } from "./orders.ts";
 
+/** From this part on, the heap counts as full. */
+const FULL_PART = 0.8;
+
 const heapBytes: number = workerData;
 const desk = new OrderDesk({
   now: () => performance.now(),
   ranMs: () => threadCoreTime()?.ranMs,
   checkHeap: heapCheck(heapBytes),
+  isHeapFull: () => getHeapStatistics().used_heap_size > heapBytes * FULL_PART,
 }, workerMemoryOf(heapBytes));
 
 /** Moves the state instead of copying it, unless `Builtins` keeps it. */
