@@ -165,11 +165,14 @@ export async function* batchesOf<T, S>(
   }
 
   let isConnected = false;
+  /** Whether a response with many streams may last longer, so that they are rarely named again. */
+  let isLasting = true;
   for (let pauseMs = RECONNECT_MS;; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
     const fields = [...places].flatMap(([name, place]) => [["stream", name], ["from", place]]);
     fields.push(["pattern", pattern], ["ids", "first"]);
     // Older servers name streams in its first part, which continue at `from`.
     if (id) fields.push(["id", id.slice(id.indexOf(MATCHED))]);
+    if (isLasting) fields.push(["lasting", "true"]);
     const response = await connection.send("/__ursula/live", {
       method: "POST",
       body: `${new URLSearchParams(fields)}`,
@@ -179,10 +182,16 @@ export async function* batchesOf<T, S>(
     }).catch((reason) => {
       // The request was sent, and has neither failed nor got a response.
       if (reason?.code === "unreachable" && reason.url && !reason.cause) {
+        // A shorter one may be complete in time.
+        if (isLasting) return;
         reason.message += "; maybe a proxy holds it back until it is complete";
       }
       throw reason;
     });
+    if (!response) {
+      isLasting = false;
+      continue;
+    }
     if (!/^text\/event-stream/.test(typeOf(response))) {
       await response.body?.cancel();
       throw alteredResponseError();

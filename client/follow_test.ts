@@ -204,7 +204,7 @@ Deno.test("follow() reads a snapshot that has replaced messages, and continues a
   assert.deepEqual(found, [["a/1", "state"], ["a/1", "after"], ["a/2", "other"], ["a/1", "new"]]);
   assert.equal(
     `${asked.at(-1)}`,
-    "stream=a%2F1&from=16%7Ei&stream=a%2F2&from=2%7Ei&pattern=a%2F*&ids=first&id=%7E3",
+    "stream=a%2F1&from=16%7Ei&stream=a%2F2&from=2%7Ei&pattern=a%2F*&ids=first&id=%7E3&lasting=true",
   );
   await assert.rejects(time.until(reading()), { code: "snapshot_ignored" });
 });

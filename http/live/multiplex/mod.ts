@@ -51,7 +51,7 @@ export async function readLive(context: MultiplexContext, exchange: Exchange): P
   const streamsMax = isPost ? BODY_STREAMS_MAX : URL_STREAMS_MAX;
   const params = await parseLiveParams(text, headers, streamsMax, new TimeSlices(context.clock));
   if ("code" in params) return respondError(params.code, {}, { message: params.message });
-  const { streams, known, patterns, channels, places, hasOneId } = params;
+  const { streams, known, patterns, channels, places, hasOneId, isLasting } = params;
   const count = streams.length + known.length;
   if (!context.liveReaders.admits(usage, undefined, count)) return respondError("overloaded");
   const limits = !isPost ? HEADER_LIMITS : hasOneId ? ONE_ID_LIMITS : BODY_LIMITS;
@@ -75,7 +75,7 @@ export async function readLive(context: MultiplexContext, exchange: Exchange): P
     return respond(200, { ...headersOfAll, [CONTENT_TYPE]: "application/json" }, body);
   }
   const hasIds = !isPost || patterns.length > 0;
-  const options = { hasIds, hasOneId, isEventSource: isEventSource(headers) };
+  const options = { hasIds, hasOneId, isLasting, isEventSource: isEventSource(headers) };
   return respond(200, {
     ...headersOfAll,
     ...eventHeaders(headers),

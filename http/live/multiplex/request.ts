@@ -46,6 +46,8 @@ export interface LiveParams {
   readonly channels: readonly NamedChannel[];
   /** Whether the client keeps its places itself, so that only the first event needs an `id`. */
   readonly hasOneId: boolean;
+  /** Whether the response may last longer if it has many streams. */
+  readonly isLasting: boolean;
   /** Undefined if the client hasn't been here before. */
   readonly places: Places | undefined;
   readonly live: "sse" | "long-poll";
@@ -160,7 +162,18 @@ export async function parseLiveParams(
     }
   }
   const places = id ? parsePlaces(id) : undefined;
-  return { streams: named, known, patterns, channels, hasOneId, places, live, timeoutMs };
+  const isLasting = fields.get("lasting") === "true";
+  return {
+    streams: named,
+    known,
+    patterns,
+    channels,
+    hasOneId,
+    isLasting,
+    places,
+    live,
+    timeoutMs,
+  };
 }
 
 /** Returns the key of a stream such as `demo/a/b`. The first part is the bucket. */

@@ -14,6 +14,11 @@ const STALL_MS = 30_000;
  * TypeScript client closes a connection after twice this time.
  */
 const KEEP_ALIVE_MS = 7_000;
+/**
+ * A lasting response gets the maximum age once for every so many streams. The next request has to name
+ * them all, so this keeps the cost of reconnecting per minute the same for any number.
+ */
+const STREAMS_PER_AGE = 100;
 
 const encoder = new TextEncoder();
 
@@ -23,16 +28,16 @@ abstract class LiveBody implements Outlet {
   protected readonly context: MultiplexContext;
   protected readonly reader: StreamsReader;
   readonly #sender: Pick<Wanted, "credentials" | "usage">;
-  readonly #endsAtMs: number;
+  readonly #beganMs: number;
+  readonly #expiresAtMs: number;
   #controller!: ReadableStreamDefaultController<Uint8Array>;
   #lastSentMs: number;
 
-  constructor(context: MultiplexContext, wanted: Wanted, maxAgeMs: number) {
+  constructor(context: MultiplexContext, wanted: Wanted) {
     this.context = context;
     this.#sender = { credentials: wanted.credentials, usage: wanted.usage };
-    this.#lastSentMs = context.clock.monotonicMs();
-    this.#endsAtMs = this.#lastSentMs +
-      Math.min(maxAgeMs, msUntilTokenExpires(wanted, context.clock));
+    this.#beganMs = this.#lastSentMs = context.clock.monotonicMs();
+    this.#expiresAtMs = this.#beganMs + msUntilTokenExpires(wanted, context.clock);
     this.body = new ReadableStream<Uint8Array<ArrayBuffer>>({
       start: (controller) => {
         this.#controller = controller;
@@ -48,13 +53,16 @@ abstract class LiveBody implements Outlet {
 
   abstract write(event: Uint8Array, isNew: boolean): void;
   abstract onIdle(isUpToDate: boolean): void;
+  /** After this time, the response ends. */
+  protected abstract readonly maxAgeMs: number;
   /** Sent when there are no events for a while. */
   protected abstract readonly sign: Uint8Array;
   /** Returns the end of the response. @param isOld whether it ends because of its age */
   protected abstract last(isOld: boolean): Uint8Array;
 
   onTime(nowMs: number, isWithin: boolean): void {
-    const isOld = nowMs >= this.#endsAtMs || isRevoked(this.#sender, nowMs);
+    const endsAtMs = Math.min(this.#beganMs + this.maxAgeMs, this.#expiresAtMs);
+    const isOld = nowMs >= endsAtMs || isRevoked(this.#sender, nowMs);
     if (isOld && !isWithin) return this.finish(true);
     const silenceMs = nowMs - this.#lastSentMs;
     if (this.hasRoom) {
@@ -98,6 +106,7 @@ export class EventStream extends LiveBody {
   /** Whether the next event has an `id`. */
   #needsId: boolean;
   readonly #hasOneId: boolean;
+  readonly #isLasting: boolean;
   readonly #isEventSource: boolean;
   #isUpToDate = false;
 
@@ -109,13 +118,16 @@ export class EventStream extends LiveBody {
       readonly hasIds: boolean;
       /** Whether only the first event has one, because the client keeps its places itself. */
       readonly hasOneId: boolean;
+      /** Whether it lasts longer if it has many streams. */
+      readonly isLasting: boolean;
       /** Whether the client is an `EventSource`, which ignores comments. */
       readonly isEventSource: boolean;
     },
   ) {
-    super(context, wanted, context.settings.sseMaxAgeMs);
+    super(context, wanted);
     this.#needsId = options.hasIds;
     this.#hasOneId = options.hasOneId;
+    this.#isLasting = options.isLasting;
     this.#isEventSource = options.isEventSource;
     const { liveReaders, random } = context;
     this.send(opening(liveReaders.retryMs(random.next())));
@@ -135,6 +147,11 @@ export class EventStream extends LiveBody {
     this.write(controlEvent({ upToDate: true }), true);
   }
 
+  protected get maxAgeMs(): number {
+    const ages = this.#isLasting ? Math.max(1, this.reader.streamCount / STREAMS_PER_AGE) : 1;
+    return ages * this.context.settings.sseMaxAgeMs;
+  }
+
   protected get sign(): Uint8Array {
     return this.#isEventSource ? ALIVE : KEEP_ALIVE;
   }
@@ -152,10 +169,12 @@ const SPACE = encoder.encode(" ");
 /** Sends the events as JSON: all existing ones, or else the next ones. */
 export class EventList extends LiveBody {
   protected readonly sign: Uint8Array = SPACE;
+  protected readonly maxAgeMs: number;
   #hasEvents = false;
 
   constructor(context: MultiplexContext, wanted: Wanted, waitMs: number) {
-    super(context, wanted, waitMs);
+    super(context, wanted);
+    this.maxAgeMs = waitMs;
     this.send(encoder.encode('{"events":['));
     this.reader.begin();
   }
