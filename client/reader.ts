@@ -5,7 +5,7 @@
  * @module
  */
 
-import { abortable, raceWithTimeout } from "./abort.ts";
+import { abortable, onAbort, raceWithTimeout } from "./abort.ts";
 import { alteredResponseError, truncated, UrsulaError } from "./errors.ts";
 import type { Batch, Session } from "./session.ts";
 
@@ -87,6 +87,8 @@ export function createReader<T, S>(
     let isGone = from === "state" || (from === "-1" && !since && onSnapshot !== undefined);
     let offset = from;
     let wasUpToDate = false;
+    // The program may never ask for the next batch.
+    const forget = onAbort(signal, session.end);
     try {
       for (;;) {
         try {
@@ -117,6 +119,7 @@ export function createReader<T, S>(
         }
       }
     } finally {
+      forget();
       session.end();
     }
   }

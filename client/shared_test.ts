@@ -8,8 +8,12 @@ function given() {
   let events: ReadableStreamDefaultController<Uint8Array> | undefined;
   const send: Connection["send"] = (path, { body, signal } = {}) => {
     asked.push(`${path} ${body}`);
-    signal?.addEventListener("abort", () => events?.error(signal.reason));
-    const stream = new ReadableStream<Uint8Array>({ start: (control) => void (events = control) });
+    const stream = new ReadableStream<Uint8Array>({
+      start(control) {
+        events = control;
+        signal?.addEventListener("abort", () => control.error(signal.reason));
+      },
+    });
     return Promise.resolve(new Response(stream));
   };
   // The only parts that are used.
@@ -78,5 +82,21 @@ Deno.test("a loop that has missed a message reads it by itself", async () => {
   // The server hasn't sent this one's data.
   await tell({ stream: "a", offset: "4~i" });
   assert.equal(await later, undefined);
+  await leave();
+});
+
+Deno.test("a loop that asks for the same offset again doesn't get the messages after it", async () => {
+  const { follow, fill, tell, leave, asked } = given();
+  await fill();
+  const { follower, next } = follow("a", "0");
+  await tell(message("a", "2~i", 1));
+  await tell(message("a", "4~i", 2));
+  await next;
+  // For example, the request for the times of the first message has failed.
+  const again = follower.next("0", "i");
+  while (asked.length < 2) await new Promise((resolve) => setTimeout(resolve, 5));
+  assert.equal(asked[1], "/__ursula/live stream=a&from=0%7Ei");
+  await tell(message("a", "2~i", 1));
+  assert.equal((await again)?.headers.get("stream-next-offset"), "2");
   await leave();
 });

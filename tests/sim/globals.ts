@@ -24,6 +24,7 @@ import "../../client/given_up.ts";
 import "../../client/listing.ts";
 import "../../client/locate.ts";
 import "../../client/page.ts";
+import "../../client/multiplexer.ts";
 import "../../client/signals.ts";
 import "../../client/source.ts";
 import "../../client/subscription_settings.ts";

@@ -10,7 +10,7 @@ import { compactingFolds, failingFolds, folds, trimmingFolds } from "./folds.ts"
 import { erasures, forks, replacements } from "./lifecycle.ts";
 import { limits } from "./limits.ts";
 import { mistakes, trespasses } from "./mistakes.ts";
-import { follower, readers } from "./readers.ts";
+import { follower, readers, visitors } from "./readers.ts";
 import { Scene, type TraitOf } from "./scene.ts";
 import { snapshots } from "./snapshots.ts";
 import { loneWorkers, parallelWorkers, webhooks } from "./subscriptions.ts";
@@ -33,6 +33,8 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   webhooks: row(webhooks),
   follow: row(follower),
   answers: row(manyAnswers),
+  // The end of a response would hide that a reader is stuck.
+  visitors: row(visitors, { options: { sseMaxAgeMs: 3_600_000 } }),
   erase: row(erasures, { options: { eraseIntervalMs: 3_000 } }),
   tokens: row(trespasses, {
     options: { authFile: "/auth.json" },

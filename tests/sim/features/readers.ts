@@ -4,6 +4,7 @@
  * @module
  */
 
+import { onAbort } from "../../../client/abort.ts";
 import { Caller, unless } from "./caller.ts";
 import type { History } from "./history.ts";
 import { Progress } from "./progress.ts";
@@ -12,6 +13,10 @@ import { BUCKET, type Scene, type Trait } from "./scene.ts";
 /** Readers are sometimes so slow that their next messages are deleted. */
 const NAP_CHANCE = 0.1;
 const NAP_MS_MAX = 3_000;
+/** How many visitors each stream has, how often each comes back, and for how long. */
+const SEATS = 3;
+const VISITS = 8;
+const VISIT_MS_MAX = 1_000;
 const ENDED = /stream_not_found|stream_gone|incarnation_mismatch/;
 
 /** Each stream has a reader. They share a connection. */
@@ -35,6 +40,45 @@ export function readers(scene: Scene): Trait {
   }
 
   return { onStream: (history) => scene.spawn(readToEnd(history)), audit: () => progress.audit() };
+}
+
+/** Readers of one program come and go, so that its shared responses keep changing. */
+export function visitors(scene: Scene): Trait {
+  const { random } = scene;
+  const { ursula } = new Caller(scene.world, "reader");
+  const seats = Array.from({ length: SEATS }, () => new Progress(scene, "a visitor"));
+
+  /** Reads a stream in short visits, each from where the last has ended. The last one stays. */
+  async function visit(history: History, progress: Progress): Promise<void> {
+    const { name, owner: { incarnation } } = history;
+    let from = "-1";
+    for (let left = VISITS; left >= 0; left--) {
+      await scene.pause(VISIT_MS_MAX);
+      const leave = new AbortController();
+      const forget = onAbort(scene.signal, () => leave.abort(scene.signal.reason));
+      if (left > 0) scene.spawn(scene.pause(VISIT_MS_MAX).then(() => leave.abort()));
+      try {
+        scene.signal.throwIfAborted();
+        const reader = ursula.stream(name).open({ from, incarnation, signal: leave.signal });
+        for await (const batch of reader.batches()) {
+          progress.got(name, batch);
+          from = batch.offset;
+        }
+        return;
+      } catch (reason) {
+        if (scene.signal.aborted || !leave.signal.aborted) throw reason;
+      } finally {
+        forget();
+      }
+    }
+  }
+
+  return {
+    onStream(history) {
+      for (const progress of seats) scene.spawn(unless(ENDED, visit(history, progress)));
+    },
+    audit: () => Promise.all(seats.map((progress) => progress.audit())),
+  };
 }
 
 /** One reader follows all streams. */
