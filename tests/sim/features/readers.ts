@@ -44,7 +44,6 @@ export function readers(scene: Scene): Trait {
 
 /** Readers of one program come and go, so that its shared responses keep changing. */
 export function visitors(scene: Scene): Trait {
-  const { random } = scene;
   const { ursula } = new Caller(scene.world, "reader");
   const seats = Array.from({ length: SEATS }, () => new Progress(scene, "a visitor"));
 
