@@ -1,8 +1,11 @@
 import assert from "node:assert/strict";
 import { cp, readdir } from "node:fs/promises";
+import type { Worker } from "node:worker_threads";
+import { configFromInput } from "../node/mod.ts";
 import { startS3 } from "../tests/cold/s3_servers.ts";
 import { eventually } from "../tests/http/expect.ts";
-import { createNode } from "./embed.ts";
+import { createNode, startNode } from "./embed.ts";
+import { systemMachine } from "./machine.ts";
 import type { UrsulaNode } from "./ursula_node.ts";
 import { authFileOf } from "../tests/fixtures/tokens.ts";
 
@@ -198,4 +201,15 @@ test("a server whose disk was restored tells its readers, once for each value of
     const moved = (await readdir(dataDir)).filter((name) => name.startsWith("restored"));
     assert.deepEqual(moved, ["restored-monday"]);
   });
+});
+
+Deno.test("startNode() rejects if the node fails while its start waits for something", async () => {
+  const machine = systemMachine();
+  let worker: Worker | undefined;
+  const starting = startNode(configFromInput({ ...MEMORY, cores: 2 }, { cores: 2 }), () => {}, {
+    ...machine,
+    spawn: () => worker = machine.spawn(),
+    exportMetrics: () => new Promise(() => worker?.emit("error", new Error("no memory"))),
+  });
+  await assert.rejects(starting, /shard 1 failed: no memory/);
 });
