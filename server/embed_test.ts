@@ -208,7 +208,7 @@ Deno.test("startNode() rejects if the node fails while its start waits for somet
   let worker: Worker | undefined;
   const starting = startNode(configFromInput({ ...MEMORY, cores: 2 }, { cores: 2 }), () => {}, {
     ...machine,
-    spawn: () => worker = machine.spawn(),
+    spawn: (...given) => worker = machine.spawn(...given),
     exportMetrics: () => new Promise(() => worker?.emit("error", new Error("no memory"))),
   });
   await assert.rejects(starting, /shard 1 failed: no memory/);

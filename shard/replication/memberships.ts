@@ -1,4 +1,4 @@
-import { type CommandResult, type Group, isSameSize } from "../../group/mod.ts";
+import { type CommandResult, type Group, isSameSize, RAFT_TIMING } from "../../group/mod.ts";
 import type { MemberId, MembershipChange, RaftStatus } from "../../raft/mod.ts";
 import { nodeOf } from "../../storage/member.ts";
 import type { GroupSize } from "../../stream/mod.ts";
@@ -188,14 +188,21 @@ export class Memberships {
   /** Waits until learners can vote. Returns why that failed. */
   async #caughtUp(group: Group, coming: readonly MemberId[]): Promise<OrderRefused | undefined> {
     const { polling, present } = this.#options;
-    const untilMs = polling.nowMs() + CATCH_UP_MS_MAX;
+    const beganMs = polling.nowMs();
+    const untilMs = beganMs + CATCH_UP_MS_MAX;
     while (!polling.isOver()) {
       if (!group.leads) return notLeader(group.status());
       const gone = coming.filter((member) => present(nodeOf(member)) !== member);
       if (gone.length > 0) return { refused: "node_absent", nodes: gone.map(nodeOf) };
       const nowMs = polling.nowMs();
+      // One that was up to date may have just failed, and its vote could cost the majority.
+      const { others } = group.status();
+      const isHeard = (member: MemberId) =>
+        others.some(({ id, silentMs }) =>
+          id === member && silentMs + RAFT_TIMING.heartbeatIntervalMs < nowMs - beganMs
+        );
       const late = coming.filter((member) =>
-        !mayVote(group, member, this.#options.learners, nowMs)
+        !mayVote(group, member, this.#options.learners, nowMs) || !isHeard(member)
       );
       if (late.length === 0) return undefined;
       if (nowMs >= untilMs) return { refused: "not_caught_up", nodes: late.map(nodeOf) };

@@ -175,6 +175,22 @@ Deno.test("an order that is proposed isn't refused when its leader steps down", 
   assert.deepEqual(await shards.clock.until(waiting), { refused: "outcome_unknown" });
 });
 
+Deno.test("a learner that has just failed gets no vote, although it was up to date", async () => {
+  const shards = await given();
+  await obeyed(shards, 1, { order: "membership", voters: [1] });
+  await obeyed(shards, 1, { order: "learner", node: 2 });
+  await shards.clock.run(2_000);
+  // The leader asks this about learners, so it knows that this one has all objects.
+  await obeyed(shards, 1, { order: "replace", node: 2 });
+  // As after a power failure, its connection still seems to be open.
+  Object.assign(shards.at(2).group, { step: () => {} });
+  Object.assign(shards.at(2).group.core.coalesced, { hear: () => false });
+  const result = await obeyed(shards, 1, { order: "membership", voters: [1, 2] });
+  assert.deepEqual(result, { refused: "not_caught_up", nodes: [2] });
+  await submit(shards, appendOf(KEY, "still by the first"));
+  await shards.stop();
+});
+
 Deno.test("a leader that is to go hands over before it changes anything", async () => {
   const shards = await given();
   await obeyed(shards, 1, { order: "membership", voters: [1, 2] });

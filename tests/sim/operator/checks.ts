@@ -25,6 +25,8 @@ export class Checks {
   readonly refusals: RefusalChecker;
   readonly #places: PlaceChecker;
   readonly #site: Site;
+  /** By host name: the last request to drain it, or to end that. Responses can come in another order. */
+  readonly #drains = new Map<string, SeenRequest>();
   #sampleMs = 0;
 
   /** @param listed number of nodes with which the cluster forms */
@@ -60,13 +62,14 @@ export class Checks {
     if (request !== undefined && isIntended) this.#places.asked(request);
     const refused = request && this.refusals.arrived(seen, request);
     const asked = request && isIntended ? this.copies.asked(request) : undefined;
+    if (url.pathname === ADMIN_PATHS.maintenance) this.#drains.set(url.hostname, seen);
     return (response) => {
       refused?.(response);
       asked?.(response);
       if (response.status === 500) {
         this.#site.fail(new Violation("requests", `${method} ${url} got 500 ${response.code}`));
       }
-      if (url.pathname === ADMIN_PATHS.maintenance && response.status === 200) {
+      if (this.#drains.get(url.hostname) === seen && response.status === 200) {
         this.health.drained(url.hostname, method === "POST");
       }
     };

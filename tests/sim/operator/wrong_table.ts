@@ -38,6 +38,9 @@ export async function writeWrongTable(operator: Operator): Promise<void> {
       throw new Violation("health", `status doesn't name what is held back: ${stdout}`);
     }
   }
-  // Every change of the table does this.
-  for (let tries = 0; tries < 5 && !await write(); tries++) await site.pause(WRONG_MS / 5);
+  // Every change of the table does this. Group 0 may only get a leader after the operator's repairs.
+  const plan = async () => {
+    while (!await write()) await site.pause(WRONG_MS / 5);
+  };
+  await Promise.race([plan(), site.pause(WRONG_MS)]);
 }
