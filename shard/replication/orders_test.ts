@@ -187,6 +187,7 @@ Deno.test("a learner that has just failed gets no vote, although it was up to da
   Object.assign(shards.at(2).group.core.coalesced, { hear: () => false });
   const result = await obeyed(shards, 1, { order: "membership", voters: [1, 2] });
   assert.deepEqual(result, { refused: "not_caught_up", nodes: [2] });
+  shards.kill(2);
   await submit(shards, appendOf(KEY, "still by the first"));
   await shards.stop();
 });
