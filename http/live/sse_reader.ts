@@ -62,6 +62,8 @@ import {
 const QUEUE_BYTES_MAX = 256 * 1024;
 /** Number of bytes to read at once when a reader catches up. */
 export const CATCH_UP_BYTES = 256 * 1024;
+/** However many readers there are, each can read this much at once. */
+const SHARE_BYTES_MIN = 64 * 1024;
 /** A reader that reads nothing for this long is disconnected, if data waits for it. */
 const STALL_MS = 30_000;
 /** After this time without an event, a comment line is sent. */
@@ -274,6 +276,12 @@ export class SseReader implements FeedReader, LiveReader {
     }
   }
 
+  /** How much it may read for itself at once. All readers may be slow, and keep what they have read. */
+  get #shareBytes(): number {
+    const { settings, liveReaders } = this.#context;
+    return Math.max(SHARE_BYTES_MIN, Math.floor(settings.outgoingBytesMax / liveReaders.count));
+  }
+
   get #hasRoom(): boolean {
     const isOverLimit = this.usage?.isOverLimit(this.#context.liveReaders.nowMs);
     return (this.#controller.desiredSize ?? 0) > 0 && (this.#isWithin || !isOverLimit);
@@ -345,7 +353,7 @@ export class SseReader implements FeedReader, LiveReader {
         const result = await this.#context.streams.read({
           key: this.#key,
           from: this.#offset,
-          maxBytes: this.#maxBytes,
+          maxBytes: Math.min(this.#maxBytes, this.#shareBytes),
           incarnation: this.#facts.incarnation,
           touch: false,
         });
@@ -409,7 +417,13 @@ export class SseReader implements FeedReader, LiveReader {
       await this.#room();
       if (this.#done) return false;
       try {
-        bytes = await readOn(this.#context, this.#key, plan, at, end);
+        bytes = await readOn(
+          this.#context,
+          this.#key,
+          plan,
+          at,
+          Math.min(end, at + this.#shareBytes),
+        );
       } catch {
         // The stream is gone, or its group has no leader.
         this.#close();
