@@ -42,6 +42,11 @@ export interface FlushedNow {
 export class Flusher implements ColdJob {
   readonly #parts: ColdParts;
   readonly #flushes = new Map<number, Flush>();
+  /**
+   * The last flush that was only due because of its age. These run one at a time: they often have
+   * thousands of short streams each, and together they would hold up appends for a second.
+   */
+  #unhurried: Flush | undefined;
   #hot: HotBytes | undefined;
   #stopped = false;
 
@@ -117,7 +122,14 @@ export class Flusher implements ColdJob {
       if (isShort || urgency >= 1) due.push({ group, urgency });
     }
     due.sort((a, b) => b.urgency - a.urgency);
-    for (const { group } of due.slice(0, setup.flushesMax - this.#flushes.size)) this.#start(group);
+    for (const { group } of due) {
+      if (this.#flushes.size >= setup.flushesMax) return;
+      const isUrgent = isShort || group.state.hotBytes >= setup.flushMinHotBytes;
+      if (isUrgent) this.#start(group);
+      else if (!this.#flushes.values().some((flush) => flush === this.#unhurried)) {
+        this.#unhurried = this.#start(group);
+      }
+    }
   }
 
   /**

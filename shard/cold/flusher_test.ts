@@ -299,3 +299,16 @@ Deno.test("who leads alone flushes, and breaks off once it leads no more", async
   for (const { state } of replicas.groups) assert.equal(state.hotBytes, 0);
   assert.deepEqual(lines, []);
 });
+
+Deno.test("flushes that are only due because of their age run one at a time", async () => {
+  const store = new GivenStore(true);
+  const given = await givenCold({ store, groupCount: 3, ...FLUSHES, flushesMax: 3 });
+  const hold = store.hold("put");
+  for (let group = 0; group < 3; group++) await append(given, `s${group}`, "little", group);
+  await given.clock.run(302_000);
+  assert.equal(store.askedTo("put").length, 1);
+  hold.release();
+  await given.clock.run(100);
+  assert.deepEqual(hotOf(given), [0, 0, 0]);
+  await given.clock.until(given.open.stop());
+});
