@@ -9,7 +9,7 @@ import type { Scenario } from "./scenario.ts";
 
 const MEMORY_BYTES = 16 * 2 ** 30;
 const COUNTS = [1_000_000, 10_000_000];
-/** Long enough for a flush, and for RaftSnapshots of all groups, which the load asks for. */
+/** How long appends are timed. Meanwhile, streams are created and RaftSnapshots are taken. */
 const LOAD_MS = 40_000;
 const CREATORS = 8;
 const TEXT = { "content-type": "text/plain" };
@@ -80,30 +80,28 @@ async function waitsUnderLoad(url: string, adminUrl: string): Promise<Figures> {
   const repeat = async (step: () => Promise<unknown>) => {
     while (performance.now() < untilMs) await step();
   };
-  const succeed = async (method: string, target: string, body?: string) => {
-    const status = await statusOf(method, target, body);
-    if (status >= 300) throw new Error(`${method} ${target} got ${status}`);
+  let failed = 0;
+  const send = async (method: string, target: string, body?: string) => {
+    if (await statusOf(method, target, body) >= 300) failed++;
   };
-  await succeed("PUT", `${url}/jobs/timed`);
+  await send("PUT", `${url}/jobs/timed`);
   const waits: number[] = [];
   let group = 0;
   await Promise.all([
     repeat(async () => {
       const sentMs = performance.now();
-      await succeed("POST", `${url}/jobs/timed`, "x");
+      await send("POST", `${url}/jobs/timed`, "x");
       waits.push(performance.now() - sentMs);
       await sleep(5);
     }),
     repeat(() =>
-      succeed("POST", `${adminUrl}/__ursula/raft/${group++ % 64}/snapshot`).then(() => sleep(200))
+      send("POST", `${adminUrl}/__ursula/raft/${group++ % 64}/snapshot`).then(() => sleep(200))
     ),
     ...Array.from(
       { length: CREATORS },
       () =>
         repeat(() =>
-          succeed("PUT", `${url}/jobs/${crypto.randomUUID()}`, "a short message").then(() =>
-            sleep(5)
-          )
+          send("PUT", `${url}/jobs/${crypto.randomUUID()}`, "a short message").then(() => sleep(5))
         ),
     ),
   ]);
@@ -111,6 +109,7 @@ async function waitsUnderLoad(url: string, adminUrl: string): Promise<Figures> {
   return {
     "p99 wait ms": waits[Math.floor(waits.length * 0.99)] ?? NaN,
     "longest wait ms": waits.at(-1) ?? NaN,
+    "failed requests": failed,
   };
 }
 
