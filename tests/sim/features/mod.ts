@@ -9,6 +9,7 @@ import type { Feature, FeatureWorld } from "./feature.ts";
 import { compactingFolds, failingFolds, folds, trimmingFolds } from "./folds.ts";
 import { erasures, forks, replacements } from "./lifecycle.ts";
 import { limits } from "./limits.ts";
+import { fullMemory, LITTLE_MEMORY_BYTES } from "./memory.ts";
 import { mistakes, trespasses } from "./mistakes.ts";
 import { follower, readers, visitors } from "./readers.ts";
 import { Scene, type TraitOf } from "./scene.ts";
@@ -36,6 +37,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   // The end of a response would hide that a reader is stuck.
   visitors: row(visitors, { options: { sseMaxAgeMs: 3_600_000 } }),
   erase: row(erasures, { options: { eraseIntervalMs: 3_000 } }),
+  full_memory: row(fullMemory, { options: { maxMemoryBytes: LITTLE_MEMORY_BYTES } }),
   tokens: row(trespasses, {
     options: { authFile: "/auth.json" },
     files: { "/auth.json": AUTH_FILE },

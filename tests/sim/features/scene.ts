@@ -130,6 +130,11 @@ export class Scene implements FeatureUsers, Settings {
     await this.adopt(history);
   }
 
+  /** Returns a message that no stream has yet. */
+  nextMessage(): unknown {
+    return this.kind.message(this.#messages++);
+  }
+
   /** Begins to append, once the previous append to this stream is stored. */
   async append(history: History, messages: readonly unknown[]): Promise<void> {
     await history.appending;
@@ -169,7 +174,7 @@ export class Scene implements FeatureUsers, Settings {
         const length = 1 + random.below(4);
         await this.append(
           history,
-          Array.from({ length }, () => this.kind.message(this.#messages++)),
+          Array.from({ length }, () => this.nextMessage()),
         );
       } else {
         const [name, action] = oneOf(random, actions);
