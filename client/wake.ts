@@ -78,9 +78,9 @@ export interface ClaimedStream {
   readonly acked_offset: string;
   readonly tail_offset: string;
   readonly has_pending: boolean;
-  /** The last two only exist if the subscription has `concurrency`. */
+  /** Older servers only send it if the subscription has `concurrency`. */
   readonly incarnation?: string;
-  /** 2 if the first event has failed once. */
+  /** 2 if the first event has failed once. Only with `concurrency`. */
   readonly attempt?: number;
   /** Whether these are events that were given up before. */
   readonly retry?: boolean;

@@ -150,7 +150,7 @@ export async function processClaim<T, S>(
       try {
         for await (const batch of input.open(options).batches()) return batch;
       } catch (reason) {
-        // Claims only have the incarnation if the subscription has `concurrency`.
+        // Older servers only send the incarnation if the subscription has `concurrency`.
         const isUnsure = !incarnation && codeOf(reason).endsWith("offset_not_boundary");
         if (!isUnsure || !mayBeReplaced?.(stream, reason as UrsulaError)) throw reason;
       }

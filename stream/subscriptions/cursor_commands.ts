@@ -174,7 +174,12 @@ export function applyOfferStreams(state: GroupData, command: CommandOf<"offer_st
   if (!isPeek && given.length > 0) claim(cursorSet, generation, given, stampMs);
   const more = cursorSet.open > given.length;
   if (given.length > 0 || more) {
-    return { ok: "offered", streams: given.map((one) => offered(cursorSet, one)), more, over: 0 };
+    // The stream can be replaced before the worker reads it.
+    const streams = given.map((one) => ({
+      ...offered(cursorSet, one),
+      incarnation: one[0].incarnation,
+    }));
+    return { ok: "offered", streams, more, over: 0 };
   }
   cursorSet.isOver = true;
   cursorSets.unreported.delete(cursorSet);

@@ -71,3 +71,22 @@ Deno.test("older pages don't come from another stream", async () => {
   await fill("again/pages", ["d", "e", "f"]);
   await assert.rejects(stream.last(1, { before, incarnation }), MISMATCH);
 });
+
+Deno.test("a claim doesn't get the events of a stream that has replaced its own", async () => {
+  const subscription = ursula.subscription("again");
+  await subscription.create({ pattern: "claimed/*", wakeStream: "wakes/again" });
+  await fill("claimed/1", ["a"]);
+  const claim = async () => {
+    for (;; await new Promise((resolve) => setTimeout(resolve, 20))) {
+      const wake = await subscription.claim();
+      if (wake) return wake;
+    }
+  };
+  const wake = await claim();
+  await fill("claimed/1", ["b", "c"]);
+  const got: unknown[] = [];
+  await wake.process(({ messages }) => got.push(...messages));
+  assert.equal(got.length, 0);
+  await (await claim()).process(({ messages }) => got.push(...messages));
+  assert.deepEqual(got, ["b", "c"]);
+});
