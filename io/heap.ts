@@ -4,9 +4,10 @@
  * @module
  */
 
+import process from "node:process";
 import v8 from "node:v8";
 import type { Clock } from "./mod.ts";
-import { isDeno } from "./runtime.ts";
+import { isDeno, isGranted } from "./runtime.ts";
 
 const MiB = 2 ** 20;
 
@@ -24,14 +25,24 @@ const GROWTH_BYTES = 8 * MiB;
 
 /**
  * Bytes that lasting objects can take in this thread before the process dies. V8 only tells the sum of
- * that and the space for new objects.
+ * that and the space for new objects, so this is an estimate unless a flag has set it.
  *
  * @param machineBytes memory of the machine or container, by which V8 has sized that space
+ * @param flags those of V8 that the program can see
  */
-export function heapLimitBytes(machineBytes: number): number {
+export function heapLimitBytes(machineBytes: number, flags: string = visibleFlags()): number {
   const limit = v8.getHeapStatistics().heap_size_limit;
+  const given = [...flags.matchAll(/max[-_]old[-_]space[-_]size=([1-9]\d*)/g)].at(-1)?.[1];
+  if (given !== undefined) return Math.min(limit, Number(given) * MiB);
   const young = YOUNG_BYTES_MAX * Math.min(1, machineBytes / YOUNG_FULL_FROM);
   return Math.max(limit - young, limit / 8);
+}
+
+/** Deno doesn't show the flags on its command line. */
+function visibleFlags(): string {
+  if (!isDeno) return [process.env.NODE_OPTIONS, ...process.execArgv].join(" ");
+  const variable = "DENO_V8_FLAGS";
+  return isGranted({ name: "env", variable }) ? process.env[variable] ?? "" : "";
 }
 
 /**

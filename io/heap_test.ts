@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import v8 from "node:v8";
 import { runInNewContext } from "node:vm";
 import { SimClock } from "../tests/sim/clock.ts";
-import { MemoryRoom } from "./heap.ts";
+import { heapLimitBytes, MemoryRoom } from "./heap.ts";
 
 Deno.test("MemoryRoom has V8 collect garbage if there is no room", async () => {
   const MiB = 2 ** 20;
@@ -22,4 +22,10 @@ Deno.test("MemoryRoom has V8 collect garbage if there is no room", async () => {
   }
   assert.equal(garbage.length, 0);
   assert.ok(new MemoryRoom(clock).admits(Number.MAX_SAFE_INTEGER), "without a limit");
+});
+
+Deno.test("heapLimitBytes() believes the last flag, and otherwise leaves out the new objects", () => {
+  const flags = "--max-old-space-size=64 --max-semi-space-size=2 --max_old_space_size=128";
+  assert.equal(heapLimitBytes(2 ** 34, flags), 128 * 2 ** 20);
+  assert.equal(heapLimitBytes(2 ** 34, ""), v8.getHeapStatistics().heap_size_limit - 96 * 2 ** 20);
 });
