@@ -72,6 +72,8 @@ export interface GroupFacts {
   readonly hotBytes: number;
   /** Bytes of objects that streams refer to. */
   readonly coldBytes: number;
+  /** Size of its objects in the store, after compression. Undefined without cold storage. */
+  readonly coldStoredBytes?: number | undefined;
   readonly streams: number;
   /** Whether all members support a newer command version, which only an operator can begin. */
   readonly awaitsUpgrade: boolean;
@@ -343,6 +345,7 @@ export function factsOf(
     overloads,
     hotBytes: state.hotBytes,
     coldBytes: state.cold.objects.liveBytes,
+    coldStoredBytes: cold?.storedBytes(id),
     streams: state.streamCount,
     awaitsUpgrade: group.versions.awaitsOperator(state.commandVersion, membership),
   };

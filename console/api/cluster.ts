@@ -34,6 +34,8 @@ export interface NodeReport extends NodeMetrics {
   readonly journal?: { readonly bytes: number } | null;
   /** Null without cold storage. */
   readonly cold?: {
+    /** Older nodes leave it out. */
+    readonly stored_bytes?: number;
     readonly objects: number;
     readonly bytes: number;
     readonly backlog_bytes: number;

@@ -44,7 +44,15 @@ export function StoragePage() {
 }
 
 function DisksTable({ nodes }: { nodes: readonly ClusterNode[] }) {
-  const columns = ["Node", "Free disk", "Journal", "Cold storage", "Still to store", "Failures"];
+  const columns = [
+    "Node",
+    "Free disk",
+    "Journal",
+    "Cold storage",
+    "Stored size",
+    "Still to store",
+    "Failures",
+  ];
   return (
     <div class="wide">
       <table>
@@ -66,6 +74,7 @@ function DisksTable({ nodes }: { nodes: readonly ClusterNode[] }) {
                     ? `${formatBytes(cold.bytes)} in ${formatCount(cold.objects)} objects`
                     : "–"}
                 </td>
+                <td>{cold?.stored_bytes === undefined ? "–" : formatBytes(cold.stored_bytes)}</td>
                 <td>{cold ? formatBytes(cold.backlog_bytes) : "–"}</td>
                 <td class={failures > 0 ? "problem" : ""}>{cold ? formatCount(failures) : "–"}</td>
               </tr>

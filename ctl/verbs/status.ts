@@ -9,7 +9,7 @@ import {
 } from "../../protocol/mod.ts";
 import { UNKNOWN_ID } from "../cluster.ts";
 import type { Context } from "../context.ts";
-import { type Colour, duration, numberList, plural, table } from "../output.ts";
+import { type Colour, duration, numberList, plural, sizeText, table } from "../output.ts";
 import { VERSION_HEAD, versionCells, versionsDiffer } from "../versions.ts";
 import {
   type ClusterView,
@@ -42,7 +42,15 @@ export async function status(context: Context): Promise<void> {
   const found = healthOf({ ...state, manifest: context.nodeOptions });
   const silent = nodes.filter(({ id, state }) => id !== null && state === "down");
   const health = withManifest(found, silent, context.hasManifest ? unlisted : []);
-  await screen.result({ health, nodes, unlisted, groups_without_leader: without, warnings });
+  const cold = coldSizes(view);
+  await screen.result({
+    health,
+    nodes,
+    unlisted,
+    groups_without_leader: without,
+    warnings,
+    ...cold && { cold },
+  });
   await screen.line(health.sentence, HEALTH_COLOURS[health.severity]);
   for (const line of health.commands.flatMap((command) => command.split("\n"))) {
     await screen.line(`  ${line}`);
@@ -83,6 +91,26 @@ export async function status(context: Context): Promise<void> {
   if (expiry !== undefined) await screen.line(expiry, "dim");
   const memory = health.code.startsWith("memory_") ? undefined : fullestMemory(view);
   if (memory !== undefined) await screen.line(memory, "dim");
+  if (cold === undefined) return;
+  const [real, stored] = [sizeText(cold.bytes), sizeText(cold.stored_bytes)];
+  await screen.line(`cold storage has ${real} of streams, stored in ${stored}`, "dim");
+}
+
+/** Sizes of one copy of all cold data; undefined if there is none, or no node knows them. */
+function coldSizes({ nodes }: ClusterView): { bytes: number; stored_bytes: number } | undefined {
+  const sizes = { bytes: 0, stored_bytes: 0 };
+  const counted = new Set<number>();
+  for (
+    const { id, cold_bytes, cold_stored_bytes } of nodes.flatMap((
+      { groups },
+    ) => [...groups.values()])
+  ) {
+    if (!cold_stored_bytes || counted.has(id)) continue;
+    counted.add(id);
+    sizes.bytes += cold_bytes;
+    sizes.stored_bytes += cold_stored_bytes;
+  }
+  return counted.size === 0 ? undefined : sizes;
 }
 
 /** Describes the node whose memory is fullest; undefined if all are almost empty. */

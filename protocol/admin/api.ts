@@ -157,6 +157,8 @@ export interface GroupMetrics {
   readonly halted?: "lost_elsewhere" | "lost_here" | null;
   readonly hot_bytes: number;
   readonly cold_bytes: number;
+  /** Size of its objects in the store, after compression. Older nodes leave it out. */
+  readonly cold_stored_bytes?: number;
   readonly streams: number;
   /** Objects that it still has to copy to its own store. */
   readonly cold_objects_lacking: number;

@@ -13,6 +13,11 @@ export const COLD_METRICS: Section = {
     ),
     gauge("ursula_cold_bytes", "cold.bytes", "Bytes of streams in these objects."),
     gauge(
+      "ursula_cold_stored_bytes",
+      "cold.stored_bytes",
+      "Size of these objects in the store: compressed, and with deleted data that is still there.",
+    ),
+    gauge(
       "ursula_cold_hot_bytes",
       "cold.hot_bytes",
       "Bytes of streams that are not in cold storage yet.",
@@ -23,7 +28,11 @@ export const COLD_METRICS: Section = {
       "Bytes in memory until this node has stored its own copy of their object.",
     ),
     counter("ursula_cold_flushes_total", "cold.flushes", "Objects written with new data."),
-    counter("ursula_cold_flushed_bytes_total", "cold.flushed_bytes", "Size of these objects."),
+    counter(
+      "ursula_cold_flushed_bytes_total",
+      "cold.flushed_bytes",
+      "Size of these objects before compression.",
+    ),
     counter(
       "ursula_cold_upload_failures_total",
       "cold.upload_failures",
@@ -78,6 +87,10 @@ export function coldReport(shards: readonly ShardFacts[]): JsonObject | null {
   return {
     objects: total("objects"),
     bytes: total("bytes"),
+    stored_bytes: sum(
+      shards.flatMap(({ groups }) => groups),
+      (group) => group.coldStoredBytes ?? 0,
+    ),
     hot_bytes: total("hotBytes"),
     pinned_bytes: total("pinnedBytes"),
     flushes: total("flushes"),

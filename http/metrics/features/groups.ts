@@ -215,6 +215,7 @@ function group(facts: GroupFacts): JsonObject {
     proposals_refused: facts.overloads,
     hot_bytes: facts.hotBytes,
     cold_bytes: facts.coldBytes,
+    cold_stored_bytes: facts.coldStoredBytes ?? 0,
     cold_objects_lacking: facts.coldLacking,
     streams: facts.streams,
   };
