@@ -173,6 +173,7 @@ Deno.test("metricsJson() adds up the cold tiers of the shards", () => {
   assert.deepEqual(jsonOf(nodeFacts(shards)).cold, {
     objects: 101,
     bytes: 4,
+    stored_bytes: 0,
     hot_bytes: 6,
     pinned_bytes: 8,
     backlog_bytes: 14,
