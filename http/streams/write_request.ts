@@ -242,10 +242,23 @@ export function storedBody(
   if (bytes.length === 0) return undefined;
   if (!isJson(contentType)) return { data: sliceOf(bytes) };
   const text = bytes.subarray(markLength(bytes));
-  const output = new Uint8Array(normalizedBytesMax(text.length));
+  const output = roomFor(normalizedBytesMax(text.length));
   const normalized = normalizeJson(text, output, 0, FLATTEN);
   if ("fault" in normalized) return invalidJson("body", text, normalized);
   return messagesBody(output.subarray(0, normalized.written), normalized.lengths);
+}
+
+/** Short bodies share a buffer until the log has copied them. Allocating one takes longer than parsing. */
+const SHORT_BYTES_MAX = 512;
+const POOL_BYTES = 8 * 1024;
+let pool = new ArrayBuffer(0);
+let poolAt = 0;
+
+function roomFor(length: number): Uint8Array {
+  if (length > SHORT_BYTES_MAX) return new Uint8Array(length);
+  if (poolAt + length > pool.byteLength) [pool, poolAt] = [new ArrayBuffer(POOL_BYTES), 0];
+  poolAt += length;
+  return new Uint8Array(pool, poolAt - length, length);
 }
 
 /** Creates a body from messages with these lengths; undefined if there are none. */
