@@ -5,6 +5,8 @@
  * @module
  */
 
+import process from "node:process";
+
 /** Where the server is. */
 export interface Place {
   /** Its port on 127.0.0.1. */
@@ -276,7 +278,7 @@ export interface BootstrapResult {
 
 /** The plan that this program was started with. */
 export function planOf<T>(): T {
-  return JSON.parse(Deno.args[0] ?? "{}") as T;
+  return JSON.parse(process.argv[2] ?? "{}") as T;
 }
 
 /** Answers the program that started this one. */
@@ -345,4 +347,30 @@ export interface RowsResult {
   needed: number;
   /** The server's time for each further read of these rows. */
   cpuMicros: number;
+}
+
+/** For `waiting.ts` and `backend.ts`: a backend that appends tokens to many JSON streams. */
+export interface BackendPlan {
+  port: number;
+  /** All processes of the server. */
+  pids: readonly number[];
+  /** The client, or `plain` for a bare socket for each stream. */
+  client: "ursula" | "official" | "redis" | "plain";
+  /** See `ConnectOptions`. */
+  collect?: boolean;
+  streams: number;
+  /** Tokens per second for each stream; only for `backend.ts`. */
+  perSecond?: number;
+  warmSeconds: number;
+  seconds: number;
+  /** The folder with the packages of other clients. */
+  modules: string;
+}
+
+/** CPU times are per token. The median is that to the result, or to the reader if there is one. */
+export interface BackendResult {
+  serverMicros: number;
+  writerMicros: number;
+  p50Ms: number;
+  othersShare: number;
 }

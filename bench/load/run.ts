@@ -4,6 +4,7 @@
  * @module
  */
 
+import { node24 } from "../../tests/nodejs/install.ts";
 import { LOAD_CORE } from "../peers/cores.ts";
 import { cpuMs, Window } from "./window.ts";
 
@@ -166,10 +167,11 @@ async function run(
 export async function runLoad<T>(
   program: string,
   plan: unknown,
-  { niceness = 0, modules, hasTestPackages }: {
+  { niceness = 0, modules, hasTestPackages, runtime }: {
     niceness?: number;
     modules?: string | undefined;
     hasTestPackages?: boolean;
+    runtime?: "Deno" | "Node";
   } = {},
 ): Promise<T> {
   const script = new URL(program, import.meta.url).pathname;
@@ -177,8 +179,8 @@ export async function runLoad<T>(
   if (hasTestPackages) {
     resolution.push("--config", new URL("../../tests/deno.json", import.meta.url).pathname);
   }
-  const deno = ["deno", "run", "-A", ...resolution, script];
-  const pinned = ["taskset", "-c", String(LOAD_CORE), ...deno];
+  const start = runtime === "Node" ? [await node24()] : ["deno", "run", "-A", ...resolution];
+  const pinned = ["taskset", "-c", String(LOAD_CORE), ...start, script];
   const output = await new Deno.Command("nice", {
     args: ["-n", String(niceness), ...pinned, JSON.stringify(plan)],
     cwd: modules && `${modules}/..`,

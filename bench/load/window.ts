@@ -5,6 +5,7 @@
  * @module
  */
 
+import { readdirSync, readFileSync } from "node:fs";
 import { CORES } from "../peers/cores.ts";
 
 /** Linux counts CPU time in `/proc` in ticks of 10 ms. */
@@ -16,7 +17,7 @@ const SYSTEM_FIELD = 12;
 
 /** CPU time of a process since its start, in milliseconds, to 10 ms. */
 export function cpuMs(pid: number | "self"): number {
-  const stat = Deno.readTextFileSync(`/proc/${pid}/stat`);
+  const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
   return (Number(fields[USER_FIELD]) + Number(fields[SYSTEM_FIELD])) * TICK_MS;
 }
@@ -26,7 +27,7 @@ export function cpuMs(pid: number | "self"): number {
  * Interrupts are left out: the packets of the measurement itself cause them.
  */
 function coreMs(core: number): number {
-  const stat = Deno.readTextFileSync("/proc/stat");
+  const stat = readFileSync("/proc/stat", "utf8");
   const line = new RegExp(`^cpu${core} (.*)$`, "m").exec(stat)?.[1] ?? "";
   const [user, nice, system, , , , , steal] = line.split(" ").map(Number);
   return ((user ?? 0) + (nice ?? 0) + (system ?? 0) + (steal ?? 0)) * TICK_MS;
@@ -34,7 +35,7 @@ function coreMs(core: number): number {
 
 /** CPU time of a process and its children, in ms. */
 export function familyCpuMs(pid: number): number {
-  const children = Deno.readTextFileSync(`/proc/${pid}/task/${pid}/children`).split(" ");
+  const children = readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").split(" ");
   return cpuMs(pid) +
     children.reduce((sum, child) => sum + (child && cpuMs(Number(child)) || 0), 0);
 }
@@ -60,7 +61,7 @@ export async function quiet(share: number, patienceMs: number): Promise<void> {
 
 /** Resident memory of a process in bytes. */
 export function residentBytes(pid: number): number {
-  const status = Deno.readTextFileSync(`/proc/${pid}/status`);
+  const status = readFileSync(`/proc/${pid}/status`, "utf8");
   return Number(/^VmRSS:\s+(\d+) kB$/m.exec(status)?.[1]) * 1024;
 }
 
@@ -72,7 +73,7 @@ function cpuOf(pids: readonly number[]): number {
 function switchesOf(pids: readonly number[]): number {
   let sum = 0;
   for (const pid of pids) {
-    for (const { name } of Deno.readDirSync(`/proc/${pid}/task`)) {
+    for (const name of readdirSync(`/proc/${pid}/task`)) {
       const status = statusOf(`${pid}/task/${name}`);
       // Matches the lines of voluntary and of other ones.
       const counts = status.matchAll(/voluntary_ctxt_switches:\s+(\d+)/g);
@@ -85,7 +86,7 @@ function switchesOf(pids: readonly number[]): number {
 /** Empty if the thread has just ended. */
 function statusOf(thread: string): string {
   try {
-    return Deno.readTextFileSync(`/proc/${thread}/status`);
+    return readFileSync(`/proc/${thread}/status`, "utf8");
   } catch {
     return "";
   }

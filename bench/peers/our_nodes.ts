@@ -4,6 +4,7 @@
  * @module
  */
 
+import { onNode } from "../../tests/nodejs/program.ts";
 import { NODES, type RunningNodes } from "./nodes.ts";
 import type { Peer, Running } from "./peer.ts";
 import { freePort, scratchFolder, startProcess } from "./process.ts";
@@ -34,6 +35,8 @@ export interface GroupReport {
 /** What is not as usual. */
 interface NodesOptions {
   readonly memory?: boolean;
+  /** @default "Deno" */
+  readonly runtime?: "Deno" | "Node";
   /** Raft groups; left out for the server's default. */
   readonly groups?: number | undefined;
   /** How many there are. */
@@ -51,17 +54,19 @@ export class OurNodes implements RunningNodes {
   readonly #scratch: string;
   readonly #groups: number | undefined;
   readonly #memory: boolean;
+  readonly #runtime: NodesOptions["runtime"];
   readonly #replicas: number | undefined;
   /** By place: how each node was when it was looked at last. */
   readonly #found: string[] = [];
 
   private constructor(
     scratch: string,
-    { groups, memory = false, nodes = NODES, replicas }: NodesOptions,
+    { groups, memory = false, nodes = NODES, replicas, runtime }: NodesOptions,
   ) {
     this.#scratch = scratch;
     this.#groups = groups;
     this.#memory = memory;
+    this.#runtime = runtime;
     this.#replicas = replicas;
     this.#ports = Array.from({ length: nodes }, freePort);
     this.#peerPorts = Array.from({ length: nodes }, freePort);
@@ -103,10 +108,13 @@ export class OurNodes implements RunningNodes {
       "--raft-peer",
       `${other + 1}=http://127.0.0.1:${port},cluster=127.0.0.1:${this.#peerPorts[other]}`,
     ]);
+    const [command = "", ...first] = this.#runtime === "Node"
+      ? await onNode()
+      : [START.program, ...START.args];
     this.#nodes[at] = await startProcess({
-      command: START.program,
+      command,
       args: [
-        ...START.args,
+        ...first,
         ...["--listen", `127.0.0.1:${this.#ports[at]}`],
         ...["--admin-listen", "127.0.0.1:0"],
         ...["--cluster-listen", `127.0.0.1:${this.#peerPorts[at]}`],
