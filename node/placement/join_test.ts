@@ -144,6 +144,17 @@ Deno.test("setGroup() changes a table that this node hasn't read yet", async () 
   assert.deepEqual(placements.table?.groups[1], [3, 2]);
 });
 
+Deno.test("a group keeps more voters than replicas until a command sets all sizes", async () => {
+  const { placements, join, remove } = given();
+  await join();
+  await setGroup(placements, 1, [1, 2, 3, 4], []);
+  await join({ store: "e" }, "10.0.0.10:1");
+  const sizes = () => placements.table?.groups.map(({ length }) => length);
+  assert.deepEqual(sizes(), [3, 4, 3, 3]);
+  await remove(5);
+  assert.deepEqual(sizes(), [3, 3, 3, 3]);
+});
+
 Deno.test("readJoinRequest() refuses what is no request", () => {
   const bytes = (value: unknown) => new TextEncoder().encode(JSON.stringify(value));
   assert.deepEqual(readJoinRequest(bytes(REQUEST)), REQUEST);

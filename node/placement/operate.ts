@@ -210,7 +210,10 @@ export async function setGroup(
     const isPair = voters.length === 1 && table.replicas > 2;
     const second = learners.filter((id) => isPair && table.groups[group]?.includes(id)).slice(0, 1);
     const nodes = [...voters, ...second];
-    return { ...table, groups: table.groups.map((now, at) => at === group ? nodes : now) };
+    // Its leader wouldn't accept a later plan with fewer.
+    const { [group]: _, ...others } = table.larger ?? {};
+    const larger = voters.length > table.replicas ? { ...others, [group]: voters.length } : others;
+    return { ...table, larger, groups: table.groups.map((now, at) => at === group ? nodes : now) };
   }, (table) => table);
   // Without a table, voters can also be set while group 0 has no leader.
   return changed === undefined || "groups" in changed || placements.table === undefined;
@@ -229,7 +232,7 @@ async function decided(
     const table = present ?? first;
     const next = table === undefined ? { refused: "invalid_node" } as const : decide(table, groups);
     failure = "refused" in next ? next : undefined;
-    return "refused" in next ? undefined : next;
+    return "refused" in next ? undefined : { ...next, larger: undefined };
   });
   if (failure !== undefined) return failure;
   if (changed === undefined || "refused" in changed || isUnavailable(changed)) return changed;

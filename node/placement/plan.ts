@@ -14,17 +14,18 @@ export interface Candidate {
  *
  * @param groups the present voters of each group, by id; the first one should lead
  * @param nodes nodes that can have replicas
+ * @param larger by group: a number of voters that replaces `replicas`
  * @returns the new voters, in the same form
  */
 export function planGroups(
   groups: readonly (readonly number[])[],
   nodes: readonly Candidate[],
   replicas: number,
+  larger: Readonly<Record<number, number>> = {},
 ): number[][] {
   if (nodes.length === 0) return groups.map((voters) => [...voters]);
   const plan = new Plan(groups, nodes);
-  const size = Math.min(replicas, nodes.length);
-  plan.resize(size);
+  plan.resize((group) => Math.min(larger[group] ?? replicas, nodes.length));
   plan.spreadOverZones();
   while (plan.evenOut());
   while (plan.evenOutLeaders());
@@ -52,9 +53,10 @@ class Plan {
     for (const id of this.groups.flat()) this.#add(id, 1);
   }
 
-  /** Adds or removes voters until each group has `size`. */
-  resize(size: number): void {
-    for (const voters of this.groups) {
+  /** Adds or removes voters until each group has its size. */
+  resize(sizeOf: (group: number) => number): void {
+    for (const [group, voters] of this.groups.entries()) {
+      const size = sizeOf(group);
       while (voters.length > size) {
         // The preferred leader stays.
         const [, ...others] = voters;

@@ -46,6 +46,8 @@ export interface PlacementTable {
   readonly nodes: readonly PlacedNode[];
   /** Ids of the nodes that should have each group. The first one should lead. */
   readonly groups: readonly (readonly number[])[];
+  /** By group: its number of voters, if an operator has given it more than `replicas`. */
+  readonly larger?: Readonly<Record<number, number>> | undefined;
   /** The highest id that a node has had, if that node may be forgotten. Ids are never given out again. */
   readonly lastId?: number | undefined;
   /** The nodes of the cluster that this one was recovered from. They get their ids back when they join. */
@@ -72,7 +74,7 @@ export function readTable(text: string): PlacementTable {
 /** A copy of the table, with groups on the nodes that should have them now. */
 export function planned(table: PlacementTable): PlacementTable {
   const nodes = table.nodes.toSorted((one, other) => one.id - other.id);
-  const groups = planGroups(table.groups, nodes.filter(hasReplicas), table.replicas);
+  const groups = planGroups(table.groups, nodes.filter(hasReplicas), table.replicas, table.larger);
   return { ...table, nodes, groups };
 }
 
