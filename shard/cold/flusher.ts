@@ -170,7 +170,9 @@ export class Flusher implements ColdJob {
       this.#flushes.delete(group.id);
       span?.end({ "ursula.bytes": bytes });
       // If nothing could be flushed, wait for the next poll. Otherwise, this would never end.
-      if (bytes > 0) this.#begin();
+      // Old data of more streams than one flush takes waits, too, or it would keep the thread busy.
+      const hasMore = flush === this.#unhurried && this.#urgency(group) >= 1;
+      if (bytes > 0 && !hasMore) this.#begin();
       return bytes;
     });
     return flush;

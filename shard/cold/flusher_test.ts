@@ -312,3 +312,18 @@ Deno.test("flushes that are only due because of their age run one at a time", as
   assert.deepEqual(hotOf(given), [0, 0, 0]);
   await given.clock.until(given.open.stop());
 });
+
+Deno.test("old data of very many streams is flushed in one part for each poll", async () => {
+  const given = await givenCold({ store: new GivenStore(true), ...FLUSHES });
+  const { clock, shard } = given;
+  const create = (_: unknown, n: number) =>
+    shard.submit(0, createOf(`demo/t${n}`, { body: bodyOf("x") }));
+  await clock.until(Promise.all(Array.from({ length: 5 * KIB }, create)));
+  await clock.run(298_000);
+  while (hotOf(given)[0] === 5) await clock.run(100);
+  await clock.run(100);
+  assert.deepEqual(hotOf(given), [3]);
+  await clock.run(2_000);
+  assert.deepEqual(hotOf(given), [0]);
+  await clock.until(given.open.stop());
+});
