@@ -36,6 +36,7 @@ export interface ConnectOptions {
   /**
    * Whether writes to different streams may share a request. While others are under way, they then
    * wait for about 15 ms, and take a fraction of the CPU time. Only equal tokens share a request.
+   * With your own `fetch`, this also decides whether readers on a server share responses.
    *
    * @default true, unless you set `fetch`, which may depend on its caller or the URL, or the program
    * runs on Cloudflare Workers, where one invocation can't send the request of another

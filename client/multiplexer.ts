@@ -17,7 +17,35 @@ import { raceWithTimeout } from "./abort.ts";
 import type { Connection, RequestFields } from "./connection.ts";
 import { BYTES_TYPE, JSON_TYPE } from "./content.ts";
 import { bytesOf, eventsOf, type LiveEvent } from "./events.ts";
-import type { CreateFollower } from "./shared.ts";
+import type { Follower } from "./shared.ts";
+
+/** A loop that shares responses. */
+export interface Member extends Follower {
+  /** Takes it out of its response. After what has arrived, `next()` returns undefined. */
+  release(): void;
+}
+
+/**
+ * Creates a loop over a stream.
+ *
+ * @param mayStay asked before each request for it; it is released otherwise. Must not reject.
+ */
+export type CreateMember = (name: string, mayStay?: () => Promise<boolean>) => Member;
+
+/** What is known about the way to the server. */
+export interface Network {
+  /** Whether events have got through, with no failure since. */
+  isProven: boolean;
+}
+
+/** How loops share responses. */
+export interface Sharing {
+  /** For these responses. */
+  readonly headers?: RequestFields;
+  /** So many loops send their own requests, until a shared response is known to get through. */
+  readonly aloneMax?: number;
+  readonly network?: Network;
+}
 
 /** A place in a stream. Signals have an empty offset. */
 interface Place {
@@ -28,6 +56,7 @@ interface Place {
 /** What is known about a loop. Its place is the end of what has arrived for it. */
 interface Loop extends Place {
   readonly name: string;
+  readonly mayStay: (() => Promise<boolean>) | undefined;
   /** What it hasn't taken yet, with the offset at which each begins. */
   queue: [from: string, response: Response][];
   /** The loops of its response, or those that wait for one. Undefined if it reads by itself. */
@@ -57,9 +86,8 @@ interface Shared {
   isStale?: boolean;
 }
 
-/** So many loops send their own requests, until a shared response is known to get through. */
 const ALONE_MAX = 2;
-/** Such a loop tries a shared response after so many requests with news. */
+/** A loop that sends its own requests tries a shared response after so many requests with news. */
 const BUSY_POLLS = 3;
 /** Streams that are added within this time share a new response. */
 const GATHER_MS = 20;
@@ -80,16 +108,11 @@ const PAUSE_MS = 60_000;
 /** Timers can't wait for ever. */
 const LONG_MS = 1 << 30;
 
-/**
- * Creates loops that share responses.
- *
- * @param headers for these responses
- */
+/** Creates loops that share responses. */
 export function createFollowers(
   { send }: Connection,
-  headers?: RequestFields,
-  aloneMax: number = ALONE_MAX,
-): CreateFollower {
+  { headers, aloneMax = ALONE_MAX, network = { isProven: false } }: Sharing = {},
+): CreateMember {
   /** All loops that have ever waited and haven't left, by their streams. */
   const byName = new Map<string, Set<Loop>>();
   let loopCount = 0;
@@ -98,9 +121,7 @@ export function createFollowers(
   /** The oldest first. The last one may still be starting. */
   const responses = new Set<Shared>();
   let isStarting = false;
-  /** Whether events have got through, with no failure since. */
-  let isProven = false;
-  /** The same, but only since there have been loops. The network may be another one by now. */
+  /** Like `isProven`, but only since there have been loops. The network may be another one by now. */
   let isFlowing = false;
   let pausedUntilMs = 0;
 
@@ -161,6 +182,7 @@ export function createFollowers(
       try {
         await raceWithTimeout(GATHER_MS, [], signal);
         older = fill(next);
+        await confirm([next, ...older]);
         const fields = [...next.places].flatMap(([name, { offset, incarnation }]) => {
           return [["stream", name], ["from", `${offset}~${incarnation}`]];
         });
@@ -220,9 +242,15 @@ export function createFollowers(
     });
   }
 
+  /** Releases the loops of these responses that no longer belong with the others. */
+  async function confirm(all: readonly Shared[]): Promise<void> {
+    const asked = all.flatMap(({ loops }) => [...loops]).filter(({ mayStay }) => mayStay);
+    await Promise.all(asked.map(async (loop) => await loop.mayStay?.() || release(loop)));
+  }
+
   /** The loops of these responses find out by themselves what is wrong. */
   function fail(failed: readonly Shared[]): void {
-    isProven = isFlowing = false;
+    network.isProven = isFlowing = false;
     pausedUntilMs = Date.now() + PAUSE_MS;
     failed.forEach(end);
     for (const loops of [joining, ...failed.map(({ loops }) => loops)]) loops.forEach(release);
@@ -235,7 +263,7 @@ export function createFollowers(
       for await (const events of eventsOf(response)) {
         for (const event of events) {
           if (shared.control.signal.aborted) return;
-          hasEvents = isProven = isFlowing = true;
+          hasEvents = network.isProven = isFlowing = true;
           pass(event, shared);
         }
       }
@@ -273,7 +301,7 @@ export function createFollowers(
         if (closed) move(loop);
         loop.wake?.();
       } else if (isOwn && !(isNews && to && to <= loop.offset && !closed)) {
-        // If the stream exists, the response has the token of another loop, which doesn't cover it.
+        // If the stream exists, the token of the response doesn't cover it.
         if (error?.status === 404 && loop.offset) loop.aloneUntilMs = Date.now() + PAUSE_MS;
         release(loop);
       }
@@ -283,8 +311,8 @@ export function createFollowers(
     if (shared.wastedBytes > ENTRY_BYTES * loops.size && !isWanted) renew(shared);
   }
 
-  return (name) => {
-    const loop: Loop = { name, offset: "", queue: [], aloneUntilMs: 0 };
+  return (name, mayStay) => {
+    const loop: Loop = { name, mayStay, offset: "", queue: [], aloneUntilMs: 0 };
     let polls = 0;
     return {
       async next(offset, incarnation) {
@@ -300,7 +328,7 @@ export function createFollowers(
         }
         if (!loop.queue.length && !loop.mustRead) {
           // It goes on with its own requests during the attempt, so a proxy that buffers delays nothing.
-          const isAlone = offset && !isProven && loopCount <= aloneMax;
+          const isAlone = offset && !network.isProven && loopCount <= aloneMax;
           if (!loop.among) {
             const isPaused = Date.now() < Math.max(pausedUntilMs, loop.aloneUntilMs);
             if (isPaused || (isAlone && polls <= BUSY_POLLS) || (offset && !incarnation)) return;
@@ -315,6 +343,7 @@ export function createFollowers(
         if (!loop.queue.length) loop.mustRead = false;
         return loop.queue.shift()?.[1];
       },
+      release: () => release(loop),
       leave() {
         move(loop);
         const namesakes = byName.get(name);

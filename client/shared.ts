@@ -27,7 +27,7 @@ export type CreateFollower = (name: string) => Follower;
 
 const followersOf = new WeakMap<Connection, Promise<CreateFollower>>();
 
-/** Sends and loads nothing yet. All loops with the same connection can share responses. */
+/** Sends and loads nothing yet. Loops with the same connection and user can share responses. */
 export function followerOf(connection: Connection, name: string): Follower {
   let follower: Promise<Follower> | undefined;
   return {
@@ -48,11 +48,14 @@ export function followerOf(connection: Connection, name: string): Follower {
 /** A page can fail to load more code, for example after its next version was deployed. */
 async function load(connection: Connection): Promise<CreateFollower> {
   const { urls: [url = ""], options } = connection;
-  const isForTabs = globalThis.location && !options.fetch && LOCAL.test(url);
+  // In a page, all callers are the same user.
+  const isPage = globalThis.location && !Object(globalThis).process?.versions?.node;
+  const isForTabs = isPage && !options.fetch && LOCAL.test(url);
   const [own, tabs] = await Promise.all([
-    import("./multiplexer.ts").catch(() => {}),
+    import("./callers.ts").catch(() => {}),
     isForTabs && import("./tabs.ts").catch(() => {}),
   ]);
+  if (own && !isPage) return own.byCaller(connection);
   if (own) {
     return tabs
       ? tabs.acrossTabs(connection, own.createFollowers)

@@ -17,7 +17,12 @@ function given() {
     return Promise.resolve(new Response(stream));
   };
   // The only parts that are used.
-  const connection = { urls: ["http://one"], options: { fetch }, send } as unknown as Connection;
+  const connection = {
+    urls: ["http://one"],
+    options: {},
+    collects: true,
+    send,
+  } as unknown as Connection;
   const followers: Follower[] = [];
   const follow = (name: string, offset: string, incarnation = "i") => {
     const follower = followerOf(connection, name);

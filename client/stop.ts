@@ -6,7 +6,7 @@
  */
 
 import { abortable, raceWithTimeout } from "./abort.ts";
-import { connect, type Connection } from "./connection.ts";
+import type { Connection } from "./connection.ts";
 import { UrsulaError } from "./errors.ts";
 import { pathsOf } from "./path.ts";
 import { offsetOf } from "./response.ts";
@@ -24,9 +24,6 @@ export interface Activity {
 const SILENT_MS = 200;
 const SILENT_MS_MAX = 800;
 const POLL_MS = 20_000;
-
-/** For each client whose token is a function, a connection for each token that is in use. */
-const byToken = new WeakMap<Connection, Map<string, { connection: Connection; users: number }>>();
 
 /**
  * Fails when somebody closes or deletes the stream. Silent sources share one live response, like
@@ -87,8 +84,7 @@ async function nextNews(
   activity: Activity,
   signal: AbortSignal,
 ): Promise<Response | undefined> {
-  const { connection, release } = await connectionOfCaller(root);
-  const follower = followerOf(connection, name);
+  const follower = followerOf(root, name);
   try {
     if (activity.isActive) return;
     return await abortable(signal, () =>
@@ -100,20 +96,5 @@ async function nextNews(
   } finally {
     activity.onActive = undefined;
     follower.leave();
-    release();
   }
-}
-
-/** The token can depend on who calls, and only equal tokens may share a response. */
-async function connectionOfCaller(
-  root: Connection,
-): Promise<{ readonly connection: Connection; readonly release: () => void }> {
-  const { urls, options } = root;
-  if (typeof options.token !== "function") return { connection: root, release: () => {} };
-  const token = await options.token();
-  const all = byToken.get(root) ?? new Map();
-  const own = all.get(token) ?? { connection: connect(urls, { ...options, token }), users: 0 };
-  byToken.set(root, all.set(token, own));
-  own.users++;
-  return { connection: own.connection, release: () => --own.users || all.delete(token) };
 }

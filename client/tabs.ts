@@ -17,7 +17,8 @@
  * @module
  */
 
-import type { Connection, RequestFields } from "./connection.ts";
+import type { Connection } from "./connection.ts";
+import type { Sharing } from "./multiplexer.ts";
 import type { CreateFollower, Follower } from "./shared.ts";
 
 /** What a loop waits for. */
@@ -90,16 +91,11 @@ for (const type of ["freeze", "resume"]) {
 /**
  * Creates loops that share a response with those of other tabs that have the same token.
  *
- * @param createOwn does the same for the loops of one tab, if there are more than `aloneMax`; the
- * response uses these headers
+ * @param createOwn does the same for the loops of one tab
  */
 export function acrossTabs(
   connection: Connection,
-  createOwn: (
-    connection: Connection,
-    headers?: RequestFields,
-    aloneMax?: number,
-  ) => CreateFollower,
+  createOwn: (connection: Connection, sharing?: Sharing) => CreateFollower,
 ): CreateFollower {
   const { urls, options: { token } } = connection;
   const alone = createOwn(connection);
@@ -121,7 +117,10 @@ export function acrossTabs(
       const secret = new TextEncoder().encode(`${urls} ${current}`);
       group = crypto.subtle.digest("SHA-256", secret).then((hash) => {
         const headers = current ? { authorization: `Bearer ${current}` } : {};
-        return share(`ursula ${new Uint8Array(hash)}`, createOwn(connection, headers, 0));
+        return share(
+          `ursula ${new Uint8Array(hash)}`,
+          createOwn(connection, { headers, aloneMax: 0 }),
+        );
       });
       groups.set(current, group);
     }

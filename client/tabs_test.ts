@@ -8,7 +8,7 @@ async function follow(token: () => string): Promise<(string | undefined)[]> {
   const connection = { urls: ["http://localhost:1"], options: { token } } as unknown as Connection; // the used parts
   const valid = () => `Bearer ${token()}`;
   const used: (string | undefined)[] = [];
-  const create = acrossTabs(connection, (_, headers): CreateFollower => () => ({
+  const create = acrossTabs(connection, (_, { headers } = {}): CreateFollower => () => ({
     next: (offset) => {
       const authorization = headers?.["authorization"];
       // The server ends responses whose token has expired.

@@ -32,6 +32,7 @@ async function until(isSo: () => boolean): Promise<void> {
 function client(change: (response: Response, path: string) => Response = (response) => response) {
   const paths: string[] = [];
   const ursula = new Ursula("http://node", {
+    collect: true,
     fetch: async (input, init) => {
       const { pathname } = new URL(`${input}`);
       paths.push(pathname);

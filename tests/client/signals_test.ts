@@ -14,6 +14,7 @@ const CLIENT = new URL("../../client/mod.ts", import.meta.url);
 Deno.test("streams and signals of a client share a response", async () => {
   const urls: string[] = [];
   const ursula = new Ursula("http://node", {
+    collect: true,
     fetch: (input, init) => {
       urls.push(`${input}`);
       return server().fetch(new Request(input, init));

@@ -17,6 +17,7 @@ import type { Clock, Timer } from "../../io/mod.ts";
 import type { SimRandom } from "./random.ts";
 // The client imports these on demand. Loading them during a run would take real time.
 import "../../client/batch.ts";
+import "../../client/callers.ts";
 import "../../client/collector.ts";
 import "../../client/fold_requests.ts";
 import "../../client/follow.ts";
@@ -24,7 +25,6 @@ import "../../client/given_up.ts";
 import "../../client/listing.ts";
 import "../../client/locate.ts";
 import "../../client/page.ts";
-import "../../client/multiplexer.ts";
 import "../../client/signals.ts";
 import "../../client/source.ts";
 import "../../client/subscription_settings.ts";

@@ -44,7 +44,7 @@ export function readers(scene: Scene): Trait {
 
 /** Readers of one program come and go, so that its shared responses keep changing. */
 export function visitors(scene: Scene): Trait {
-  const { ursula } = new Caller(scene.world, "reader");
+  const { ursula } = new Caller(scene.world, "reader", { collect: true });
   const seats = Array.from({ length: SEATS }, () => new Progress(scene, "a visitor"));
 
   /** Reads a stream in short visits, each from where the last has ended. The last one stays. */
@@ -87,7 +87,7 @@ export function follower(scene: Scene): Trait {
 
   async function follow(): Promise<void> {
     await scene.pause(NAP_MS_MAX);
-    const { ursula } = new Caller(scene.world, "reader");
+    const { ursula } = new Caller(scene.world, "reader", { collect: true });
     for await (const batch of ursula.follow(`${BUCKET}/*`, { from: "-1", signal }).batches()) {
       progress.got(batch.stream, batch);
       if (random.chance(NAP_CHANCE)) await scene.pause(NAP_MS_MAX);
