@@ -175,7 +175,7 @@ export class Shard {
     this.#clock = options.clock;
     this.#hot = new HotBytes(options.bounds.hotBytesMax, options.log);
     this.memory = new StateMemory(options.bounds.memory, options.index, options.log);
-    this.#memoryGuard = new MemoryGuard(this.memory, options.cluster.peers);
+    this.#memoryGuard = new MemoryGuard(this.memory, options.cluster.peers, options.groupCount);
     this.admission = new Admission(options.clock, options.log, options.bounds.appendWaitMsMax);
     this.#lanes = options.lanes;
     this.#schedulers = options.schedulers;

@@ -82,6 +82,28 @@ export function stateBytesOf(state: GroupData): number {
   return streams + producers + subscriptions + positions + buckets + folds + references;
 }
 
+/**
+ * Whether the streams below a bucket or folder take less than some bytes, with their producers, inputs
+ * and positions. Stops counting there.
+ *
+ * @param prefix such as `acme/` or `users/17/`
+ */
+export function takesLessThan(state: GroupData, prefix: string, bytes: number): boolean {
+  const bucket = state.buckets.of(prefix);
+  if (bucket === undefined) return true;
+  // This saves sorting a large bucket.
+  if (prefix === `${bucket.id}/` && bucket.streams * STREAM_BYTES >= bytes) return false;
+  for (const stream of bucket.inOrder(prefix)) {
+    const { footprint, rare } = stream;
+    bytes -= footprint + (rare?.producers?.bytes ?? 0) + (rare?.inputBytes ?? 0);
+    for (const { cursors } of state.cursorSets.of(stream)) {
+      if (cursors.has(stream)) bytes -= POSITION_BYTES;
+    }
+    if (bytes <= 0) return false;
+  }
+  return true;
+}
+
 /** Without the rows of its producers, inputs and ranges, which are counted as they come and go. */
 export function weighStream({ key, type, rare, ended }: Stream): number {
   if (ended) return 0;

@@ -166,7 +166,13 @@ export { needsSpare, SPARE_VERSION } from "./folds/spare_states.ts";
 export { coarseIntervalMs } from "./write/deadlines.ts";
 export type { StreamSeek } from "./write/retention_queue.ts";
 export { EXPORT_PIECE_BYTES } from "./export/export.ts";
-export { type Footprint, footprintOf, POSITION_BYTES, stateBytesOf } from "./footprint.ts";
+export {
+  type Footprint,
+  footprintOf,
+  POSITION_BYTES,
+  stateBytesOf,
+  takesLessThan,
+} from "./footprint.ts";
 export { cutBefore, GAP_BYTES, type Gaps, lastCut, offsetAt, positionAt } from "./gaps.ts";
 export type { ImportOptions } from "./export/import.ts";
 export {

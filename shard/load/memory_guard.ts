@@ -2,10 +2,11 @@ import type { CommandResult, Group } from "../../group/mod.ts";
 import { largestUse } from "../../protocol/mod.ts";
 import { everyMember } from "../../raft/mod.ts";
 import { nodeOf } from "../../storage/member.ts";
-import { type Command, footprintOf } from "../../stream/mod.ts";
+import { type Command, footprintOf, type GroupState } from "../../stream/mod.ts";
 import type { Peers } from "../rpc/peers.ts";
 import { promisedBytesOf, refusedFrom } from "./lasting_growth.ts";
-import { FULLNESS, type StateMemory } from "./state_memory.ts";
+import { SmallOwners } from "./small_owners.ts";
+import { FULLNESS, FULLNESS_PER_RANK, type StateMemory } from "./state_memory.ts";
 
 /** V8 can't enlarge a `Map` with more entries once some were deleted, and throws. */
 const STREAMS_PER_GROUP_MAX = 8_000_000;
@@ -18,12 +19,14 @@ type Done = (result: CommandResult) => void;
 export class MemoryGuard {
   readonly #memory: StateMemory;
   readonly #peers: Peers;
+  readonly #smallOwners: SmallOwners;
   /** Whether any node was full at the last tick. */
   #isAnyFull = false;
 
-  constructor(memory: StateMemory, peers: Peers) {
+  constructor(memory: StateMemory, peers: Peers, groupCount: number) {
     this.#memory = memory;
     this.#peers = peers;
+    this.#smallOwners = new SmallOwners(groupCount);
   }
 
   /** Tells the other nodes how full this one is, and looks how full they are. */
@@ -45,7 +48,9 @@ export class MemoryGuard {
   admit(group: Group, command: Command, done: Done): Done | undefined {
     const { state } = group;
     const { node, usedPart } = this.#fullest(group);
-    if (usedPart >= FULLNESS.full && usedPart >= refusedFrom(state, command)) {
+    const isFull = usedPart >= FULLNESS.full && usedPart >= refusedFrom(state, command);
+    const endSpared = isFull ? this.#spare(state, command, node, usedPart) : undefined;
+    if (isFull && endSpared === undefined) {
       this.#memory.refused++;
       // Groups are filled alike, so this one also shows what takes the memory of another node.
       done({
@@ -55,12 +60,21 @@ export class MemoryGuard {
       return undefined;
     }
     const bytes = promisedBytesOf(state, command);
-    if (bytes === 0) return done;
+    if (bytes === 0 && endSpared === undefined) return done;
     const end = this.#memory.promise(bytes);
     return (result) => {
       end();
+      endSpared?.();
       done(result);
     };
+  }
+
+  /** See {@linkcode SmallOwners.admit}. */
+  #spare(state: GroupState, command: Command, node: number, usedPart: number) {
+    if (usedPart >= FULLNESS.fullest || state.streams.size >= STREAMS_PER_GROUP_MAX) return;
+    const { bytesMax } = this.#peers.peer(node)?.memory ?? this.#memory;
+    const rank = 1 + Math.floor((usedPart - refusedFrom(state, command)) / FULLNESS_PER_RANK);
+    return this.#smallOwners.admit(state, command, rank, bytesMax);
   }
 
   #fullest({ member, state, core }: Group): { readonly node: number; readonly usedPart: number } {

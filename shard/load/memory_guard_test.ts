@@ -23,6 +23,9 @@ function limits(): MemorySetup & { readonly fill: (part: number) => void } {
   };
 }
 
+/** With so many streams, a bucket or folder no longer has little. */
+const MANY = Array.from({ length: 8 }, (_, n) => `many-${n}`);
+
 const cursors = (id: string, pattern: string): Command => (
   {
     type: "open_cursors",
@@ -52,20 +55,20 @@ const SUBSCRIBE = {
 const COMMANDS: readonly (readonly [from: number, name: string, command: Command])[] = [
   [1, "a stream", createOf("demo/new")],
   [1, "the path of a fork", { type: "reserve", key: "demo/fork", target: 1, deadlineMs: 1 }],
-  [1, "a bucket", { type: "intend_bucket", bucket: "new", action: "create" }],
+  [19 / 16, "a bucket", { type: "intend_bucket", bucket: "new", action: "create" }],
   [1, "a subscription", { ...SUBSCRIBE, id: "/new" }],
   [1, "a link", { type: "relink", id: "/old", links: [{ key: "demo/a", linked: true }] }],
   [1, "a fold", { type: "fold", key: "demo/a", settings: FOLD }],
   [1, "a bucket's fold", { type: "fold_bucket", bucket: "demo", version: 0, settings: FOLD }],
-  [9 / 8, "a producer", appendOf("demo/a", "x", stamp("new", 0))],
-  [9 / 8, "a producer in a create", createOf("demo/a", stamp("other", 0))],
+  [33 / 32, "a producer", appendOf("demo/a", "x", stamp("new", 0))],
+  [33 / 32, "a producer in a create", createOf("demo/a", stamp("other", 0))],
   [
-    9 / 8,
+    33 / 32,
     "an input",
     appendOf("demo/a", "", { body: undefined, input: { input: "demo/i", from: "-1", to: "1" } }),
   ],
-  [9 / 8, "a position", appendOf("demo/watched", "x")],
-  [9 / 8, "positions in old streams", { type: "backfill", id: "/old", version: 1, mark: 0 }],
+  [33 / 32, "a position", appendOf("demo/watched", "x")],
+  [33 / 32, "positions in old streams", { type: "backfill", id: "/old", version: 1, mark: 0 }],
   [5 / 4, "an append", appendOf("demo/a", "x")],
   [5 / 4, "an append of a known producer", appendOf("demo/a", "x", stamp("old", 1))],
   [Infinity, "a repeated append", appendOf("demo/a", "x", stamp("old", 0))],
@@ -85,13 +88,13 @@ const COMMANDS: readonly (readonly [from: number, name: string, command: Command
   [Infinity, "a delete", { type: "delete", key: "demo/a" }],
 ];
 
-for (const part of [0.9, 1, 9 / 8, 5 / 4]) {
+for (const part of [0.9, 1, 33 / 32, 19 / 16, 5 / 4]) {
   Deno.test(`a shard at ${part} of its limit refuses what adds too much, and takes the rest`, async () => {
     const memory = limits();
     const { clock, shard, open } = await givenShard({ memory });
     const submit = (command: Command) => clock.until(shard.submit(0, command));
     await submit(openBucketOf("demo"));
-    for (const name of ["a", "wakes", "watched"]) await submit(createOf(`demo/${name}`));
+    for (const name of ["a", "wakes", "watched", ...MANY]) await submit(createOf(`demo/${name}`));
     await submit(appendOf("demo/a", "x", stamp("old", 0)));
     await submit({ ...SUBSCRIBE, id: "/old" });
     await submit(cursors("/old", "demo/watched"));
@@ -106,6 +109,84 @@ for (const part of [0.9, 1, 9 / 8, 5 / 4]) {
     await clock.until(open.stop());
   });
 }
+
+/** Ways to take memory without storing anything, as commands for the folder `users/17/`. */
+const GREED: Record<string, (n: number) => readonly Command[]> = {
+  "empty streams": (n) => [createOf(`users/17/${n}`)],
+  "streams in new folders": (n) => [createOf(`users/17/${n}/${n}/a`)],
+  "producers": (n) => [createOf("users/17/a", stamp(`${n}`.padEnd(200), 0))],
+  "producers in new folders": (n) => [
+    createOf(`users/17/${n >> 4}/a`),
+    appendOf(`users/17/${n >> 4}/a`, "x", stamp(`${n}`, 0)),
+  ],
+  "forks": (n) => [createOf(`users/17/${n}`, { fork: { source: "users/17/a", subOffset: 0 } })],
+  "folds": (n) => [
+    createOf(`users/17/${n}`),
+    { type: "fold", key: `users/17/${n}`, settings: FOLD },
+  ],
+};
+
+for (const [name, commandsOf] of Object.entries(GREED)) {
+  Deno.test(`a user who fills the memory with ${name} leaves room for new users`, async () => {
+    const memory = limits();
+    const { clock, shard, open } = await givenShard({ memory });
+    const submit = (command: Command) => clock.until(shard.submit(0, command));
+    await submit(openBucketOf("users"));
+    await submit(createOf("users/17/a"));
+    memory.fill(0.98);
+    for (let n = 0, refused = 0; refused < 20; n++) {
+      assert.ok(n < 1_000, "the user is never refused");
+      const results = [];
+      for (const command of commandsOf(n)) results.push(await submit(command));
+      refused = results.some(isRefused) ? refused + 1 : 0;
+      if (n % 8 === 0) await clock.run(200);
+    }
+    for (const key of ["users/18/notes", "other/notes"]) {
+      await submit(openBucketOf("other"));
+      assert.ok("ok" in await submit(createOf(key)), key);
+      assert.ok("ok" in await submit(appendOf(key, "x", stamp("new", 0))), key);
+    }
+    const module = {
+      type: "fold",
+      key: "users/18/notes",
+      settings: FOLD,
+      body: bodyOf("x"),
+    } as const;
+    assert.ok(isRefused(await submit(module)));
+    await clock.until(open.stop());
+  });
+}
+
+Deno.test("the higher the folder that has little, the longer it gets new streams", async () => {
+  const memory = limits();
+  const { clock, shard, open } = await givenShard({ memory });
+  const submit = (command: Command) => clock.until(shard.submit(0, command));
+  for (const bucket of ["app", "other"]) await submit(openBucketOf(bucket));
+  for (const name of MANY) await submit(createOf(`app/users/17/${name}`));
+  const folders = ["app/users/17/new", "app/users/18", "app/teams", "other"];
+  for (const [step, part] of [1, 17 / 16, 18 / 16, 19 / 16].entries()) {
+    memory.fill(part);
+    await clock.run(200);
+    for (const [rank, folder] of folders.entries()) {
+      const result = await submit(createOf(`${folder}/${step}`));
+      assert.equal(isRefused(result), step >= rank, `${folder} at ${part}`);
+    }
+  }
+  await clock.until(open.stop());
+});
+
+Deno.test("a folder that has little can't take more with many commands at once", async () => {
+  const memory = limits();
+  const { clock, shard, open } = await givenShard({ memory });
+  await clock.until(shard.submit(0, openBucketOf("users")));
+  memory.fill(1);
+  await clock.run(200);
+  const created = Array.from({ length: 100 }, (_, n) => shard.submit(0, createOf(`users/17/${n}`)));
+  const results = await clock.until(Promise.all(created));
+  assert.equal(results.filter((result) => "ok" in result).length, 4);
+  assert.ok("ok" in await clock.until(shard.submit(0, createOf("users/17/later"))));
+  await clock.until(open.stop());
+});
 
 Deno.test("commands in progress count with the positions that they will add", async () => {
   const { clock, shard, open } = await givenShard({ memory: limits() });
@@ -145,7 +226,7 @@ Deno.test("a leader with room refuses new streams while one follower is full", a
   for (const [id, memory] of memories) await shards.start(id, "a", undefined, { memory });
   await shards.elected();
   await shards.submit(openBucketOf("demo"));
-  await shards.submit(createOf("demo/a"));
+  for (const name of ["a", ...MANY]) await shards.submit(createOf(`demo/${name}`));
   const node = shards.nodeIds.find((id) => id !== shards.leader.id) ?? 0;
   memories.get(node)?.fill(1);
   await shards.clock.run(200);

@@ -20,10 +20,16 @@ export const FULLNESS = {
   /** No new streams, forks, buckets, subscriptions or folds. */
   full: 1,
   /** No new producers, inputs or positions of subscriptions either. */
-  fuller: 9 / 8,
+  fuller: 33 / 32,
   /** No appends at all, because each flush leaves a reference. */
   fullest: 5 / 4,
 } as const;
+
+/**
+ * How much later than `full` and `fuller` an owner with little is refused, for each of its ranks, see
+ * `small_owners.ts`. So it can still create streams where the rank below it can add nothing.
+ */
+export const FULLNESS_PER_RANK: number = 2 / 32;
 
 /** Nodes tell each other how full they are in steps of this part. */
 const STEP = 1 / 32;

@@ -122,17 +122,25 @@ export class Bucket {
    * their UTF-8 bytes.
    */
   list(prefix: string, after: string | undefined, limit: number): Stream[] {
+    const listed: Stream[] = [];
+    for (const stream of this.inOrder(prefix, after)) {
+      if (listed.length >= limit) break;
+      if (!stream.softDeleted) listed.push(stream);
+    }
+    return listed;
+  }
+
+  /** Like {@linkcode Bucket.list}, with soft-deleted streams. Don't change the bucket meanwhile. */
+  *inOrder(prefix: string, after?: string): Generator<Stream, void, void> {
     if (this.#sorted !== this.#members.length) {
       sortTail(this.#members, this.#sorted, (a, b) => compareUtf8(a.key, b.key));
       this.#sorted = this.#members.length;
     }
-    const listed: Stream[] = [];
     for (let i = seek(this.#members, keyOf, prefix, after); i < this.#members.length; i++) {
       const stream = this.#members[i] as Stream; // i < length
-      if (listed.length >= limit || !stream.key.startsWith(prefix)) break;
-      if (!stream.ended && !stream.softDeleted) listed.push(stream);
+      if (!stream.key.startsWith(prefix)) return;
+      if (!stream.ended) yield stream;
     }
-    return listed;
   }
 
   /** Returns all streams in any order. */

@@ -105,7 +105,7 @@ const KINDS: Record<string, Kind> = {
   buckets: {
     cause: /with buckets/,
     add: (n) => ["PUT", `/b${nameOf(n)}`],
-    free: (count) => times(count / 8, (n) => ["DELETE", `/b${nameOf(n)}`]),
+    free: (count) => times(count / 2, (n) => ["DELETE", `/b${nameOf(n)}`]),
     least: 200_000,
   },
 };
