@@ -6,7 +6,7 @@ import type { Exchange } from "../exchange.ts";
 import { type Reply, respondFailure, respondJson } from "../reply.ts";
 import type { SubscriptionsContext } from "./context.ts";
 import { parallelOf } from "./requests.ts";
-import { isCreator, missingPermissionFor } from "./rights.ts";
+import { missingPermissionFor, missingPermissionToUse } from "./rights.ts";
 
 /** `GET …/__ds/subscriptions`: returns the subscriptions whose streams the token covers. */
 export async function listSubscriptions(
@@ -25,12 +25,7 @@ export async function listSubscriptions(
       if (missingPermissionFor(credentials, bucket, view.settings, []) !== undefined) continue;
       const found = await subscriptions.find(view.id);
       if ("unavailable" in found) return respondFailure(found);
-      const { pattern, creator } = view.settings;
-      // Every token covers one without streams, so only its creator and those who cover all see it.
-      const isHidden = pattern === undefined && found.links.length === 0 &&
-        !isCreator(credentials, creator);
-      const settings = isHidden ? { pattern: "**" } : view.settings;
-      if (missingPermissionFor(credentials, bucket, settings, found.links) !== undefined) continue;
+      if (missingPermissionToUse(credentials, bucket, view.settings, found.links)) continue;
     }
     covered.push(view);
   }

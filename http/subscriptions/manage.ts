@@ -26,7 +26,13 @@ import {
   streamsOf,
   trimmed,
 } from "./requests.ts";
-import { covered, creatorOf, missingPermissionFor, refusalFor } from "./rights.ts";
+import {
+  covered,
+  creatorOf,
+  missingPermissionFor,
+  missingPermissionToUse,
+  refusalFor,
+} from "./rights.ts";
 import { parseChange, parseSubscription } from "./settings.ts";
 
 /** PUT: creates a subscription, or confirms that it already exists with the same settings. */
@@ -239,7 +245,7 @@ async function describe(
   if (!("streams" in found)) return respondRefusal(found);
   const { subscription } = found;
   const { settings } = subscription;
-  const missing = missingPermissionFor(credentials, bucket, settings, [
+  const missing = missingPermissionToUse(credentials, bucket, settings, [
     ...found.links,
     ...found.streams.map(({ key }) => key),
   ]);

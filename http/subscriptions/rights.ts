@@ -1,6 +1,6 @@
 import { creatorName, storedCreator } from "../../node/subscriptions/creators.ts";
 import { bucketOf, DEFAULT_BUCKET } from "../../protocol/mod.ts";
-import type { StreamKey } from "../../stream/mod.ts";
+import type { StreamKey, SubscriptionView } from "../../stream/mod.ts";
 import { coversBucket, type Credentials, ownerOf, respondForbidden } from "../auth/mod.ts";
 import { type Reply, respondFailure } from "../reply.ts";
 import type { SubscriptionsContext } from "./context.ts";
@@ -10,12 +10,44 @@ export function creatorOf({ source: { type, name, id } }: Credentials): string {
   return type === "token" ? `${name} ${id}` : name;
 }
 
-/** Whether a stored creator stands for this token or its user. Earlier releases didn't store the user. */
-export function isCreator(credentials: Credentials, stored: string | undefined): boolean {
-  const name = creatorOf(credentials);
-  return credentials.subject === undefined
-    ? creatorName(stored) === name
-    : stored === name || stored === storedCreator(name, ownerOf(credentials));
+/**
+ * Whether a stored creator stands for this token or its user. Earlier releases didn't store the user.
+ * A token that replaces another one with the same name has another id.
+ */
+function isCreator(credentials: Credentials, stored: string | undefined): boolean {
+  const { source, subject } = credentials;
+  if (source.type === "token") return creatorName(stored)?.replace(/ \S*$/, "") === source.name;
+  return subject === undefined
+    ? creatorName(stored) === source.name
+    : stored === source.name || stored === storedCreator(source.name, ownerOf(credentials));
+}
+
+/**
+ * What a token lacks for a subscription that exists, and has these links.
+ *
+ * Every token would cover one without streams. That one is for its creator, for those who can read its
+ * wakes or failures, and for those who cover all streams.
+ */
+export function missingPermissionToUse(
+  credentials: Credentials | undefined,
+  bucket: string,
+  settings: SubscriptionView["settings"],
+  links: readonly StreamKey[],
+): string | undefined {
+  const missing = missingPermissionFor(credentials, bucket, settings, links);
+  const isEmpty = settings.pattern === undefined && links.length === 0;
+  if (missing !== undefined || credentials === undefined || !isEmpty) return missing;
+  const { streams } = credentials;
+  const isReadable = (key: StreamKey | undefined) =>
+    key !== undefined &&
+    (!streams || streams.allow("read", key) || streams.allow("subscribe", key));
+  const isOwn = isCreator(credentials, settings.creator) || isReadable(settings.wakeStream) ||
+    isReadable(settings.parallel?.deadLetters) || coversAll(credentials, bucket);
+  return isOwn ? undefined : "has not created this subscription, which has no streams yet";
+}
+
+function coversAll(credentials: Credentials, bucket: string): boolean {
+  return missingPermissionFor(credentials, bucket, { pattern: "**" }, []) === undefined;
 }
 
 /** What a token lacks for a subscription. It must cover all streams that can ever be in it. */
@@ -69,16 +101,17 @@ export async function refusalFor(
   if ("unavailable" in found) return respondFailure(found);
   if (found.subscription === undefined) return undefined;
   // A subscription can name thousands of streams. Only read them if the token may not cover them.
-  const coversAll = missingPermissionFor(credentials, bucket, { pattern: "**" }, []) === undefined;
-  if (!coversAll && covered.get(credentials)?.get(id) !== found.subscription.revision) {
+  if (coversAll(credentials, bucket)) return undefined;
+  const isCovered = covered.get(credentials)?.get(id) === found.subscription.revision;
+  if (!isCovered) {
     found = await subscriptions.find(id);
     if ("unavailable" in found) return respondFailure(found);
     if (found.subscription === undefined) return undefined;
   }
   const { settings, revision } = found.subscription;
-  const missing = missingPermissionFor(credentials, bucket, settings, [...found.links, ...links]);
+  const missing = missingPermissionFor(credentials, bucket, settings, links) ??
+    (isCovered ? undefined : missingPermissionToUse(credentials, bucket, settings, found.links));
   if (missing !== undefined) return respondForbidden(missing);
-  if (coversAll) return undefined;
   const known = covered.get(credentials) ?? new Map<string, number>();
   if (known.size >= COVERED_MAX) known.clear();
   covered.set(credentials, known.set(id, revision));
