@@ -14,7 +14,13 @@ import type { Addresses } from "./limits/address.ts";
 import type { Usage } from "./limits/usage.ts";
 import { visibleError } from "./live/event_source.ts";
 import type { ItemRequest } from "./multi_write/mod.ts";
-import { type HeaderMap, type Reply, respondError, respondFailure } from "./reply.ts";
+import {
+  type HeaderMap,
+  type Reply,
+  respondError,
+  respondFailure,
+  respondOutlasted,
+} from "./reply.ts";
 import type { HttpRequest } from "./request.ts";
 import { NO_FIELDS, type WriteFields } from "./streams/write_request.ts";
 import { type Outgoing, REPLY_BYTES_MIN } from "./transport/outgoing.ts";
@@ -116,10 +122,8 @@ export function responsesOf(
 /** Longer bodies are streamed from where they are. Clones would copy all of them. */
 const SHARED_BYTES_MAX = 256 * 1024;
 
-/** After this time, the token of a read is checked once more. */
+/** After this time, the token of a read or an upload is checked once more. */
 const WAITED_MS = 1_000;
-/** No 401, because the entry in the auth file may only have changed. The next request finds out. */
-const OUTLASTED = "the access token has expired or changed while the request waited: send it again";
 
 /** Parts that all exchanges of a plane use. */
 export interface ExchangeServices {
@@ -186,9 +190,9 @@ export class Exchange {
   /** Sends a response, with the common headers. */
   reply(reply: Reply): void {
     const { operation, request } = this;
-    if (this.method === "GET" && reply.status === 200 && this.#hasOutlastedToken) {
+    if (this.method === "GET" && reply.status === 200 && this.hasOutlastedToken) {
       if (reply.body instanceof ReadableStream) void reply.body.cancel();
-      reply = respondError("overloaded", {}, { message: OUTLASTED });
+      reply = respondOutlasted();
     }
     const { status, headers } = reply;
     if (this.span !== undefined) endSpan(this.span, reply);
@@ -205,10 +209,10 @@ export class Exchange {
   }
 
   /**
-   * Whether the token has ended while a read waited, for example for a fold. Its response could have
-   * what was written after that. Live reads end by themselves.
+   * Whether the token has ended while a body arrived, or while a read waited, for example for a fold.
+   * Its response could have what was written after that. Live reads end by themselves.
    */
-  get #hasOutlastedToken(): boolean {
+  get hasOutlastedToken(): boolean {
     const { credentials, operation } = this;
     if (credentials === undefined) return false;
     if (operation === OPERATION.sse || operation === OPERATION.long_poll) return false;

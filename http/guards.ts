@@ -143,6 +143,7 @@ function serve<Context extends SharedContext>(
   if (exchange.method !== "GET" && exchange.method !== "HEAD") {
     const { request, arrival } = exchange;
     const { origin } = exchange.fields = readFields(request.headers);
+    if (exchange.credentials !== undefined && !exchange.isItem) context.bodies.guard(exchange);
     const { refusesForeignPages, corsOrigins } = context.settings;
     // If another program contains the node, it decides itself which requests to accept.
     // A POST for many streams only reads.

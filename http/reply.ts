@@ -257,6 +257,7 @@ export function respondBodyError(
 ): Reply {
   // Don't read the rest of the body.
   const headers: HeaderMap = { "connection": "close" };
+  if (code === "unauthorized") return respondOutlasted(headers);
   if (code === "body_encoded") headers["accept-encoding"] = "identity";
   if (code !== "payload_too_large") return respondError(code, headers);
   if (what === "module" || what === "fold" || what === "signal") {
@@ -267,4 +268,13 @@ export function respondBodyError(
   const message = `the body is too large: one ${what} can have up to ${bytesMax} bytes; ` +
     `${wayOut} --max-${what}-bytes on every node`;
   return respondError(code, headers, { message });
+}
+
+/**
+ * Refuses a request whose token was valid when it began. This is no 401, because the entry in the auth
+ * file may only have changed, or the client may have a new token by now. The next request finds out.
+ */
+export function respondOutlasted(headers: HeaderMap = {}): Reply {
+  const message = "the access token has expired or changed while the request waited: send it again";
+  return respondError("overloaded", headers, { message });
 }

@@ -38,6 +38,12 @@ export interface BodyCounter {
   onEnd(length: number): Promise<ErrorCode | undefined>;
 }
 
+/** A request whose token can end while its body arrives. */
+export interface GuardedRequest {
+  readonly request: HttpRequest;
+  readonly hasOutlastedToken: boolean;
+}
+
 const EMPTY = new Uint8Array(0);
 
 /** A body that hasn't arrived completely. */
@@ -65,6 +71,7 @@ export class BodyReader {
   readonly #hasRoom: (bytes: number) => boolean;
   readonly #arriving = new Set<Arriving>();
   readonly #counters = new WeakMap<HttpRequest, BodyCounter>();
+  readonly #guarded = new WeakMap<HttpRequest, GuardedRequest>();
   #checks = 0;
   #breaksOffUntilMs = -Infinity;
   #sweep: Timer | undefined;
@@ -103,6 +110,11 @@ export class BodyReader {
   /** Has the pieces of a body counted while they arrive. */
   count(request: HttpRequest, counter: BodyCounter): void {
     this.#counters.set(request, counter);
+  }
+
+  /** Has a body refused with `unauthorized` if it outlasts its token. */
+  guard(guarded: GuardedRequest): void {
+    this.#guarded.set(guarded.request, guarded);
   }
 
   /** Reads a whole body. Returns an error code if that isn't possible. */
@@ -191,6 +203,7 @@ export class BodyReader {
       (bytes) => {
         // The announced length may be wrong if the request didn't arrive over HTTP.
         if (bytes.length > limit) end("payload_too_large");
+        else if (this.#guarded.get(request)?.hasOutlastedToken) end("unauthorized");
         else if (!this.#fits(bytes.length)) end(this.#refuse());
         else end(bytes);
       },
@@ -227,6 +240,7 @@ export class BodyReader {
       for (;;) {
         const { done, value } = await reader.read();
         if (isStalled) return "request_timeout";
+        if (this.#guarded.get(request)?.hasOutlastedToken) return "unauthorized";
         if (done) return (counter && await counter.onEnd(length)) ?? into.end();
         body.progressAtCheck = this.#checks;
         length += value.length;

@@ -46,6 +46,8 @@ export interface Sent {
   readonly body?: string | Uint8Array<ArrayBuffer> | undefined;
   /** Whether to send the body without its length. */
   readonly isChunked?: boolean;
+  /** The body only arrives once this has resolved. */
+  readonly arrives?: Promise<void>;
   readonly address?: string;
 }
 
@@ -106,12 +108,20 @@ export class GuardedNode implements AsyncDisposable {
   }
 
   /** Sends a request without letting time pass. */
-  begin({ method, path, headers, body, isChunked, address = "10.0.0.1" }: Sent): Promise<Response> {
+  begin(sent: Sent): Promise<Response> {
+    const { method, path, headers, body, isChunked, arrives, address = "10.0.0.1" } = sent;
     const bytes = typeof body === "string" ? new TextEncoder().encode(body) : body;
     const length = bytes && !isChunked ? { "content-length": String(bytes.length) } : undefined;
     // As in a server, these are no `Headers`, whose constructor takes seconds for some values.
     const all = new Map(Object.entries({ ...length, ...headers }));
-    const whole = new Request(`http://node${path}`, { method, body: bytes });
+    const late = bytes && arrives && new ReadableStream({
+      async pull(controller) {
+        await arrives;
+        controller.enqueue(bytes);
+        controller.close();
+      },
+    });
+    const whole = new Request(`http://node${path}`, { method, body: late ?? bytes });
     const request: HttpRequest = {
       ...{ method, url: whole.url, body: whole.body, signal: whole.signal },
       bytes: () => whole.bytes(),

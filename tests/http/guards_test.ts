@@ -255,6 +255,65 @@ Deno.test("every open response ends when its token expires or is removed", async
   }
 });
 
+Deno.test("a body that has outlasted its token is refused, and another slow one is not", async () => {
+  await using node = await GuardedNode.start();
+  const { clock } = node.given;
+  // Live reads end by themselves, and workers have tokens of their own.
+  const requests = routeRequests().filter(({ name, body, isPublic }) =>
+    body !== undefined && !isPublic && !FREE.test(name) && !name.includes("/__ursula/live")
+  );
+  const ends = [["stays", true], ["expires", true], ["is removed", true], ["is removed", false]];
+  for (const [end, isChunked] of ends as [string, boolean][]) {
+    await tryAll(node, async (trial) => {
+      const endMs = clock.wallMs() + (end === "expires" ? 1_000 : HOUR_MS);
+      node.allow({ [trial.tokenName]: { ...TENANT, expires_at: new Date(endMs).toISOString() } });
+      const { promise: arrives, resolve } = Promise.withResolvers<void>();
+      const followed = await trial.send({ arrives, isChunked });
+      if (end === "is removed") node.allow({});
+      resolve();
+      await trial.wait();
+      if (end === "stays") return assertServed(trial, followed);
+      assertStatus(followed, 503);
+      assert.match(followed.text, /token has expired or changed/);
+    }, requests);
+  }
+});
+
+Deno.test("only its own tenant can use a subscription without streams", async () => {
+  await using node = await GuardedNode.start();
+  node.allow({}, { scopes: ["read", "write"], buckets: ["users"] });
+  const user = async (sub: string, folder = sub) => {
+    const streams = { [`users/${folder}/**`]: ["create", "append", "read", "subscribe"] };
+    const token = await node.sign({ sub, ursula_streams: streams });
+    const headers = { authorization: `Bearer ${token}`, "content-type": "application/json" };
+    return async (method: string, path: string, body?: object) =>
+      (await node.read({ method, path, headers, body: JSON.stringify(body) })).status;
+  };
+  const kim = await user("17"), worker = await user("worker", "17"), sam = await user("18");
+  await node.prepare("PUT", "/users");
+  for (const [root, folder] of [["/v1/stream", "users/"], ["/users", ""]]) {
+    const path = `${root}/__ds/subscriptions/empty`;
+    const settings = { type: "pull-wake", streams: [], wake_stream: `${folder}17/wakes` };
+    assert.equal(await kim("PUT", path, settings), 201);
+    const statuses = [
+      await sam("GET", path),
+      await sam("PATCH", path, { description: "mine" }),
+      await sam("POST", `${path}/streams`, { streams: [`${folder}18/a`] }),
+      await sam("DELETE", `${path}/streams/${folder}18/a`),
+      await sam("POST", `${path}/claim`, { worker: "sam" }),
+      await sam("POST", `${path}/retry`, {}),
+      await sam("DELETE", path),
+    ];
+    assert.deepEqual(statuses, statuses.map(() => 403));
+    assert.equal(await kim("GET", path), 200);
+    assert.equal(await worker("POST", `${path}/claim`, { worker: "own" }), 409);
+    assert.equal(await worker("POST", `${path}/streams`, { streams: [`${folder}17/a`] }), 204);
+    assert.equal(await kim("DELETE", `${path}/streams/${folder}17/a`), 204);
+    assert.equal(await sam("DELETE", path), 403);
+    await node.prepare("DELETE", path);
+  }
+});
+
 Deno.test("a read that has waited returns nothing if its token has ended meanwhile", async () => {
   await using node = await GuardedNode.start();
   const { clock } = node.given;
