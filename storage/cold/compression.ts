@@ -21,10 +21,12 @@ const TEXT_VALUES_MAX = 180;
 
 /** Returns the frame for a block's data, in memory of its own; undefined if it saves too little. */
 export function compressBlock(payload: Uint8Array, level: number): Uint8Array | undefined {
-  const frame = zstdCompressSync(payload, {
+  // Both runtimes know `pledgedSrcSize`, but not all declarations of `node:zlib` do.
+  const options = {
     pledgedSrcSize: payload.length,
     params: { [constants.ZSTD_c_compressionLevel]: level, [constants.ZSTD_c_checksumFlag]: 1 },
-  });
+  };
+  const frame = zstdCompressSync(payload, options);
   return frame.length <= payload.length * FRAME_SHARE_MAX ? new Uint8Array(frame) : undefined;
 }
 
