@@ -133,6 +133,8 @@ async function outputOf(stage: Stage): Promise<{ output: string; success: boolea
     env: {
       NO_COLOR: "1",
       DENO_NO_UPDATE_CHECK: "1",
+      // Without a region or a key, the SDK for S3 would ask an address outside this machine.
+      AWS_EC2_METADATA_DISABLED: "true",
       DENO_JOBS: String(jobs),
       TMPDIR: folder,
     },

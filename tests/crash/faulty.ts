@@ -34,7 +34,8 @@ if (fault !== undefined) {
   } else {
     if (workerData) others.postMessage("first shard");
     const isMeant = (place === "main") === Boolean(workerData);
-    others.onmessage = (event) => isMeant && event.data === fault && fail();
+    others.onmessage = (event: unknown) =>
+      isMeant && (event as { data: unknown }).data === fault && fail();
   }
 
   const open = systemDisk.open.bind(systemDisk);

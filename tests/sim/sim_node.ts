@@ -32,6 +32,9 @@ import type { SimRandom } from "./random.ts";
 import type { Trace } from "./trace.ts";
 import { WatchedStore } from "./watched_store.ts";
 
+// If a node opens the real S3 client by mistake, that must not ask an address outside this machine.
+Deno.env.set("AWS_EC2_METADATA_DISABLED", "true");
+
 /** The result of a call if its process died before the response. */
 export interface Lost {
   readonly lost: true;
