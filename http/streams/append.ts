@@ -18,6 +18,13 @@ import {
 /** Checks a body before it is stored. Returns the response if it must not be. */
 export type BodyCheck = (bytes: Uint8Array) => MaybePromise<Reply | undefined>;
 
+/** What is different for messages of a known format. */
+export interface AppendRules {
+  readonly check: BodyCheck;
+  /** Whether to store and confirm the body whatever its producer's epoch and sequence number are. */
+  readonly ignoresProducer: boolean;
+}
+
 /**
  * Handles `POST`, which appends data, closes the stream, or does both (protocol §5.2, §5.3).
  *
@@ -29,7 +36,7 @@ export function append(
   exchange: Exchange,
   route: Route,
   query: Query,
-  check?: BodyCheck,
+  rules?: AppendRules,
 ): Reply | void {
   const { fields, request } = exchange;
   const { settings } = context;
@@ -49,8 +56,8 @@ export function append(
       const appends = body !== undefined || command.input !== undefined;
       const missing = missingWritePermission(exchange.credentials, route.key, appends, closed);
       if (missing !== undefined) return exchange.reply(respondForbidden(missing));
-      if (check === undefined) return submit(context, exchange, command, bytes.length);
-      submitChecked(context, exchange, command, bytes, check).catch((why) => exchange.fail(why));
+      if (rules === undefined) return submit(context, exchange, command, bytes.length);
+      submitChecked(context, exchange, command, bytes, rules).catch((why) => exchange.fail(why));
     } catch (reason) {
       exchange.fail(reason);
     }
@@ -97,14 +104,14 @@ async function submitChecked(
   exchange: Exchange,
   command: AppendStream,
   bytes: Uint8Array,
-  check: BodyCheck,
+  { check, ignoresProducer }: AppendRules,
 ): Promise<void> {
   const { bodies } = context;
   bodies.bytesInFlight += bytes.length;
   try {
     const refusal = await check(bytes);
     if (refusal !== undefined) exchange.reply(refusal);
-    else submit(context, exchange, command, bytes.length);
+    else submit(context, exchange, command, bytes.length, ignoresProducer);
   } finally {
     bodies.bytesInFlight -= bytes.length;
   }
@@ -115,10 +122,11 @@ function submit(
   exchange: Exchange,
   command: AppendStream,
   bodyBytes: number,
+  ignoresProducer = false,
 ): void {
   bodies.bytesInFlight += bodyBytes;
   const entered = admission.enter();
-  streams.append(command).then(
+  streams.append(ignoresProducer ? { ...command, producer: undefined } : command).then(
     (result) => {
       bodies.bytesInFlight -= bodyBytes;
       admission.leave(entered, !("unavailable" in result));
@@ -128,8 +136,9 @@ function submit(
         return exchange.reply(respondFailure(failure, command));
       }
       const isOurs = result.ok === "appended" || result.ok === "repeated";
-      if (isOurs) exchange.reply(respondAppended(result, command));
-      else exchange.fail(unexpectedResult(result.ok));
+      if (!isOurs) return exchange.fail(unexpectedResult(result.ok));
+      const confirmed = ignoresProducer ? { ...result, producer: command.producer } : result;
+      exchange.reply(respondAppended(confirmed, command));
     },
     (reason) => {
       bodies.bytesInFlight -= bodyBytes;

@@ -88,19 +88,29 @@ export function appendUpdates(
   const length = request.headers.get("content-length");
   const isEmpty = length === "0" || (length === null && request.body === null);
   if (!isClosing || !isEmpty) {
-    return append(context, exchange, route, query, async (bytes) => {
+    const check = async (bytes: Uint8Array) => {
       const refusal = await refuseUpdates(context, exchange, bytes);
       if (refusal === undefined) return undefined;
       // The protocol wants 404 for a missing document, whatever the body is.
       const asked = { key: route.key, from: "now", maxBytes: 0, touch: false } as const;
       const found = await context.streams.read(asked);
       return "refused" in found ? respondFailure(found) : refusal;
-    });
+    };
+    return append(context, exchange, route, query, { check, ignoresProducer: canRepeat(fields) });
   }
   const missing = missingWritePermission(exchange.credentials, route.key, true, false);
   if (missing !== undefined) return respondForbidden(missing);
   return head(context, exchange, route, query)
     .then((reply) => reply.status < 300 ? respond(204, reply.headers) : reply);
+}
+
+/**
+ * Whether an append can be stored twice. An update can, and the numbers of its producer prove nothing:
+ * after each reconnect, the official provider counts from 0 again, with the same id and epoch. A
+ * condition only holds once, though, and JSON isn't an update.
+ */
+function canRepeat({ contentType = "", ifMatch, streamSeq }: Exchange["fields"]): boolean {
+  return (ifMatch ?? streamSeq) === undefined && !isJson(contentType);
 }
 
 /**

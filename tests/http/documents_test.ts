@@ -37,6 +37,45 @@ Deno.test(
   },
 );
 
+Deno.test("edits after disconnect() and connect() are stored", options, async () => {
+  using anna = await new OpenDocument(api.url, "notes/again").synced();
+  for (const word of ["one ", "two ", "three"]) {
+    anna.text.insert(anna.text.length, word);
+    await anna.provider.flush();
+    await anna.provider.disconnect();
+    await anna.provider.connect();
+  }
+  using ben = await new OpenDocument(api.url, "notes/again").synced();
+  assert.equal(`${ben.text}`, "one two three");
+});
+
+Deno.test("updates are stored whatever numbers their producer gives them", async () => {
+  const path = "/v1/yjs/notes/docs/numbers";
+  assertStatus(await api.send("PUT", path), 201);
+  const bodies = updatesOf("abcde").map((update) => framed(update));
+  const post = (epoch: string, seq: string, body?: Uint8Array<ArrayBuffer>, more = {}) => {
+    const producer = { "producer-id": "anna", "producer-epoch": epoch, "producer-seq": seq };
+    return api.send("POST", path, {
+      headers: { "content-type": BYTES, ...producer, ...more },
+      body,
+    });
+  };
+  for (const [at, [epoch = "", seq = ""]] of ["00", "00", "07", "23", "10"].entries()) {
+    const { status, headers } = await post(epoch, seq, bodies[at]);
+    const confirmed = [status, headers.get("producer-epoch"), headers.get("producer-seq")];
+    assert.deepEqual(confirmed, [200, epoch, seq]);
+  }
+  assert.deepEqual(
+    (await api.get("/notes/numbers")).bytes,
+    new Uint8Array(bodies.flatMap((one) => [...one])),
+  );
+  assertStatus(await post("0", "x", bodies[0]), 400);
+  // A condition only holds once, so a repetition must still be recognized.
+  for (const status of [200, 204]) {
+    assertStatus(await post("0", "0", bodies[0], { "stream-seq": "a" }), status);
+  }
+});
+
 Deno.test("a new reader gets all updates as one", async () => {
   const path = "/v1/yjs/notes/docs/long", text = "many letters".repeat(100);
   assertStatus(await api.send("PUT", path), 201);
