@@ -1,4 +1,4 @@
-import type { BuiltinFold, CheckedModule, FoldResult } from "./types.ts";
+import type { BuiltinReducer, CheckedModule, FoldResult } from "./types.ts";
 
 /**
  * What the worker is asked to do. It gets the next order after its reply.
@@ -11,7 +11,7 @@ export type Order =
     /** Whether to give up if it takes long or fails. */
     readonly isQuick: boolean;
     /** The bytes of a module are left out if the worker has got them before. */
-    readonly fold: BuiltinFold | { readonly digest: string; readonly bytes?: ArrayBuffer };
+    readonly fold: BuiltinReducer | { readonly digest: string; readonly bytes?: ArrayBuffer };
     readonly state: ArrayBuffer;
     /** All messages, one after the other. */
     readonly messages: ArrayBuffer;

@@ -12,6 +12,14 @@ export const BUILTIN_FOLDS = {
 /** Name of a fold that the server has. */
 export type BuiltinFold = keyof typeof BUILTIN_FOLDS | typeof COMPACTING_FOLD;
 
+/** What the worker can run without a module. `yjs/trim` is `yjs` for a fold with `trims`. */
+export type BuiltinReducer = BuiltinFold | "yjs/trim";
+
+/** Whether a fold is one of those for Yjs documents. */
+export function isYjs(fold: unknown): boolean {
+  return fold === "yjs" || fold === "yjs/trim";
+}
+
 /** A module that has been checked. Store both: a later release may check new modules more strictly. */
 export interface FoldModule {
   /** SHA-256 of the module as it was uploaded, in hex. */
@@ -28,7 +36,7 @@ export interface CheckedModule {
 }
 
 /** How to get from a state and a message to the next state. */
-export type Fold = BuiltinFold | FoldModule;
+export type Fold = BuiltinReducer | FoldModule;
 
 /** Messages to fold. */
 export interface FoldRequest {

@@ -12,6 +12,7 @@ import { heapCheck } from "./heap_check.ts";
 import { workerMemoryOf } from "./memory.ts";
 import { failed, OrderDesk } from "./order_desk.ts";
 import type { Order, WorkerReply } from "./orders.ts";
+import { isYjs } from "./types.ts";
 
 /** From this part on, the heap counts as full. */
 const FULL_PART = 0.8;
@@ -26,7 +27,7 @@ const desk = new OrderDesk({
 
 /** Moves the state instead of copying it, unless `Builtins` keeps it. */
 function movable(order: Order, reply: WorkerReply): ArrayBuffer[] {
-  if (order.type !== "fold" || order.fold === "yjs" || reply.type !== "folded") return [];
+  if (order.type !== "fold" || isYjs(order.fold) || reply.type !== "folded") return [];
   return [reply.result.state.buffer as ArrayBuffer]; // no state is in shared memory
 }
 

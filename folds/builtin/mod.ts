@@ -12,7 +12,7 @@ import { Buffer } from "node:buffer";
 import { Recent } from "../../io/recent.ts";
 import { workerMemoryOf } from "../memory.ts";
 import type { Reducer } from "../reducer.ts";
-import type { BuiltinFold } from "../types.ts";
+import { type BuiltinReducer, isYjs } from "../types.ts";
 import { CompactedChanges } from "./compacted_changes.ts";
 import { JsonMergePatch } from "./json_merge_patch.ts";
 import { LatestByKey } from "./latest_by_key.ts";
@@ -43,12 +43,12 @@ export class Builtins {
   }
 
   /** Loads what the fold needs. Call it before {@linkcode open}. */
-  async load(fold: BuiltinFold): Promise<void> {
-    if (fold === "yjs") yjs ??= await import("yjs");
+  async load(fold: BuiltinReducer): Promise<void> {
+    if (isYjs(fold)) yjs ??= await import("yjs");
   }
 
   /** Returns a reducer that starts with a state. */
-  open(fold: BuiltinFold, state: Uint8Array): Reducer {
+  open(fold: BuiltinReducer, state: Uint8Array): Reducer {
     const key = keyOf(fold, state);
     const kept = this.#kept.get(key);
     if (kept !== undefined && Buffer.compare(kept.state, state) === 0) {
@@ -67,18 +67,19 @@ export class Builtins {
       case "totals-by-key":
         return new TotalsByKey(state);
       case "yjs":
+      case "yjs/trim":
         if (yjs === undefined) throw new Error("invariant: yjs is loaded");
-        return new YjsReducer(yjs, state);
+        return new YjsReducer(yjs, state, { erases: fold === "yjs/trim" });
     }
   }
 
   /** Keeps a reducer that has just returned this state. */
-  keep(fold: BuiltinFold, state: Uint8Array, reducer: Reducer): void {
+  keep(fold: BuiltinReducer, state: Uint8Array, reducer: Reducer): void {
     this.#kept.set(keyOf(fold, state), { state, reducer }, state.length + ENTRY_BYTES);
   }
 }
 
-function keyOf(fold: BuiltinFold, state: Uint8Array): string {
+function keyOf(fold: BuiltinReducer, state: Uint8Array): string {
   let key = `${fold} ${state.length}`;
   for (let sample = 1; sample <= SAMPLES; sample++) {
     key += ` ${state[Math.floor(state.length * sample / (SAMPLES + 1))]}`;

@@ -8,7 +8,8 @@ export type Yjs = typeof Y;
 /**
  * `yjs`: the updates of a Yjs document, as the official provider `y-durable-streams` sends them. A
  * message contains one or more updates, each after its length as a variable-length integer. The state
- * is a single update with the whole document, without the contents that have been deleted.
+ * is a single update with the whole document. It has the deleted contents, too, which earlier versions
+ * need, unless the reducer `erases` them.
  *
  * Messages that Yjs can't read are skipped, as the provider does: if they were a failure, one wrong
  * message would end the fold for good, because nobody can remove it from the stream.
@@ -18,16 +19,16 @@ export class YjsReducer implements Reducer {
   readonly #yjs: Yjs;
   readonly #document: Y.Doc;
 
-  constructor(yjs: Yjs, state: Uint8Array) {
+  constructor(yjs: Yjs, state: Uint8Array, { erases = false }: { erases?: boolean } = {}) {
     this.#yjs = yjs;
-    this.#document = new yjs.Doc();
+    this.#document = new yjs.Doc({ gc: erases });
     if (state.length === 0) return;
     const fault = faultOf(checkUpdate(state));
     if (fault !== undefined) {
       throw new FoldError("invalid_state", `the state isn't a Yjs update: ${fault}`);
     }
     try {
-      yjs.applyUpdate(this.#document, state);
+      this.#apply([state]);
     } catch {
       throw new FoldError("invalid_state", "the state isn't a Yjs update");
     }
@@ -37,9 +38,7 @@ export class YjsReducer implements Reducer {
     const updates: Uint8Array[] = [];
     if (faultOf(checkMessage(message, (one) => updates.push(one))) !== undefined) return false;
     try {
-      this.#yjs.transact(this.#document, () => {
-        for (const update of updates) this.#yjs.applyUpdate(this.#document, update);
-      });
+      this.#apply(updates);
     } catch {
       // A part of the update may be in the document.
       throw new UnreadableMessage();
@@ -53,5 +52,14 @@ export class YjsReducer implements Reducer {
     } catch {
       throw new UnreadableMessage();
     }
+  }
+
+  #apply(updates: readonly Uint8Array[]): void {
+    this.#yjs.transact(this.#document, (transaction) => {
+      for (const update of updates) this.#yjs.applyUpdate(this.#document, update);
+      // After a remote change, Yjs deletes marks of formats that seem needless. Editors tell each other
+      // about that, but nobody would learn it from here, and later updates can need these marks.
+      transaction.local = true;
+    });
   }
 }

@@ -16,6 +16,7 @@ import {
 import { storeAfter, type StreamKey } from "../../stream/mod.ts";
 import { SnapshotGroup } from "../streams/stream_snapshots.ts";
 import { beginningOf, FoldedStreams, type FoldedStreamsOptions, foldOf } from "./folded_streams.ts";
+import { keepsHistory, withMark } from "./yjs_history.ts";
 
 /** How often to look for work. */
 const POLL_MS = 250;
@@ -188,11 +189,13 @@ export class FoldDriver {
     if (found === undefined || known === undefined) return;
     const { stream, origin, fold } = found;
     const { incarnation } = stream;
-    const { state, position } = known;
+    const { position } = known;
     const isPressing = isUrgent || group.state.folds.pressing.has(stream);
     const lag = position - beginningOf(stream).position;
     if (lag === 0) group.state.folds.pressing.delete(stream);
     if (lag === 0 || (lag < storeAfter(stream, fold) && !isPressing)) return;
+    const isMarked = keepsHistory(fold) && known.history !== "lacking";
+    const state = isMarked ? withMark(known.state) : known.state;
     const hash = createHash("sha256");
     for (let at = 0; at < state.length; at += HASHED_BYTES) {
       hash.update(state.subarray(at, at + HASHED_BYTES));

@@ -23,6 +23,7 @@ import {
 import { withDeadline } from "../routing/retry.ts";
 import { type KnownState, KnownStates } from "./known_states.ts";
 import { MessageReader } from "./message_reader.ts";
+import { hasAllUpdates, keepsHistory, withoutMark } from "./yjs_history.ts";
 
 /** After this time, a long stream makes way for others. */
 const TURN_MS = 1_000;
@@ -44,6 +45,9 @@ const FOLD_BYTES = { min: 256 << 10, max: 4 << 20 };
 const FOLD_MESSAGES = 16 * 1024;
 
 const NOTHING = new Uint8Array(0);
+
+type Progress = Omit<KnownState, "origin">;
+type NextStretch = () => Promise<BootstrapStretch | { readonly broken: string }>;
 
 /** Options of {@linkcode FoldedStreams}. */
 export interface FoldedStreamsOptions {
@@ -200,50 +204,139 @@ export class FoldedStreams {
     const { stream } = found;
     const known = this.knownState(found), { position, object } = beginningOf(stream);
     const stateBytes = (known?.state ?? object)?.length ?? 0;
-    return stateBytes + stream.tail - (known?.position ?? position) > SMALL_BYTES
+    return stateBytes + stream.tail - (known?.position ?? position) > SMALL_BYTES ||
+        this.#draftOf(found) !== undefined
       ? "large"
       : "small";
   }
 
   async #fold(group: Group, key: StreamKey): Promise<void> {
-    const found = foldOf(group, key);
+    let found = foldOf(group, key);
+    if (found !== undefined && this.#needsStoredDocument(found)) {
+      await this.#openDocument(group, found);
+      found = foldOf(group, key);
+      if (found !== undefined && this.#needsStoredDocument(found)) return;
+    }
     if (found === undefined) return;
-    const { stream } = found;
-    const { clock, shard } = this.#options;
+    const { stream, fold } = found;
+    const { clock } = this.#options;
     const beginning = beginningOf(stream);
     const known = this.knownState(found);
     const from = known?.position ?? beginning.position;
     const failure = failureOf(stream, known);
     const to = failure?.position ?? stream.tail;
+    const origin = idOf(found), history = known?.history;
+    const keep = (reached: Progress) =>
+      this.#known.set(key, { origin, history, ...reached }, clock.monotonicMs());
+    const reached = await this.#withMessages(group, stream, from, to, async (next) => {
+      let state = known?.state ?? await this.#load(group, beginning.object);
+      // A fold with `trims` can begin with the stored state of one without.
+      const mayHaveMark = known === undefined && beginning.object !== stream.rare?.snapshot;
+      if (mayHaveMark && fold.settings.fold === "yjs") state = withoutMark(state) ?? state;
+      // Even reading this state may take more memory than there is.
+      if (from === to && state.length > 0 && failure?.reason === "out_of_memory") {
+        return void keep({ ...known, position: from, state });
+      }
+      return await this.#foldAll(group, found, { position: from, state }, next, keep);
+    });
+    if (reached?.failure !== undefined) {
+      await this.#record(group, found, reached.failure);
+      keep(reached);
+    } else if (
+      reached !== undefined && history === "restored" && reached.position > beginning.position
+    ) {
+      // The log only accepts a state with more messages than the stored one.
+      keep({ ...reached, history: undefined });
+      await this.#storeNow(group, key);
+    }
+  }
+
+  /** Whether a fold would begin with a stored state that may have to be made anew. */
+  #needsStoredDocument(found: FoldedStream): boolean {
+    return keepsHistory(found.fold) && found.stream.rare?.folded?.stored !== undefined &&
+      this.knownState(found) === undefined;
+  }
+
+  /** How far the stored state of a document has been made anew, while that is going on. */
+  #draftOf(found: FoldedStream): KnownState | undefined {
+    const draft = this.#known.get(found.stream.key);
+    const isUsable = draft?.origin === draftIdOf(found) &&
+      draft.position >= factsOf(found.stream).earliest;
+    return isUsable ? draft : undefined;
+  }
+
+  /**
+   * Brings the stored state of a document into memory. If an older release has stored it, this makes it
+   * anew from the updates instead, which can take several calls.
+   */
+  async #openDocument(group: Group, found: FoldedStream): Promise<void> {
+    const { clock, log } = this.#options;
+    const { stream } = found, { position, object } = beginningOf(stream);
+    const keep = (origin: string, reached: Progress) =>
+      this.#known.set(stream.key, { ...reached, origin }, clock.monotonicMs());
+    const keepStored = async (history?: "lacking", loaded?: Uint8Array) =>
+      keep(idOf(found), { position, history, state: loaded ?? await this.#load(group, object) });
+    const draft = this.#draftOf(found);
+    if (draft === undefined) {
+      const stored = await this.#load(group, object), state = withoutMark(stored);
+      if (state !== undefined || !hasAllUpdates(stream)) {
+        return keepStored(undefined, state ?? stored);
+      }
+      if (stream.rare?.folded?.failure !== undefined) return keepStored("lacking", stored);
+    }
+    const from = draft?.position ?? factsOf(stream).earliest, snapshot = stream.rare?.snapshot;
+    if (from > position) return; // another state has been stored in the meantime
+    try {
+      const reached = await this.#withMessages(group, stream, from, position, async (next) => {
+        const state = draft?.state ?? await this.#load(group, snapshot);
+        const keepDraft = (progress: Progress) => keep(draftIdOf(found), progress);
+        return await this.#foldAll(group, found, { position: from, state }, next, keepDraft);
+      });
+      // With its history, the document is too large. It goes on without the older part of that.
+      if (reached?.failure !== undefined) await keepStored();
+      else if (reached?.position === position) {
+        keep(idOf(found), { ...reached, history: "restored" });
+      }
+    } catch (reason) {
+      if (this.#stopping.signal.aborted || !group.leads) throw reason;
+      log(`cannot restore the history of a document in group ${group.id}: ${reason}`, "warn");
+      await keepStored("lacking");
+    }
+  }
+
+  /** Lets `use` read some messages. Returns undefined if they don't exist any more. */
+  async #withMessages<T>(
+    group: Group,
+    stream: Stream,
+    from: number,
+    to: number,
+    use: (next: NextStretch) => Promise<T>,
+  ): Promise<T | undefined> {
+    const { clock, shard } = this.#options;
     // The group keeps these messages, even if they are trimmed in the meantime.
-    const part = { key, part: { from, to }, touch: false };
-    const nowMs = clock.monotonicMs();
-    const begun = group.bootstraps.begin(group.state, part, factsOf(stream), nowMs);
+    const part = { key: stream.key, part: { from, to }, touch: false };
+    const begun = group.bootstraps.begin(group.state, part, factsOf(stream), clock.monotonicMs());
     if (!("bootstrap" in begun)) return;
     const { session } = begun.bootstrap;
     try {
-      const state = known?.state ?? await this.#load(group, beginning.object);
-      // Even reading this state may take more memory than there is.
-      if (from === to && state.length > 0 && failure?.reason === "out_of_memory") {
-        return this.#known.set(
-          key,
-          { ...known, origin: idOf(found), position: from, state },
-          nowMs,
-        );
-      }
-      const next = async () => await shard.bootstraps.next(group, session);
-      await this.#foldAll(group, found, { position: from, state }, next);
+      return await use(async () => await shard.bootstraps.next(group, session));
     } finally {
       group.bootstraps.end(session);
     }
   }
 
+  /**
+   * Folds messages for one turn. Returns how far it got; undefined if nobody needs that any more.
+   *
+   * @param onProgress gets each new state
+   */
   async #foldAll(
     group: Group,
     found: FoldedStream,
-    beginning: Pick<KnownState, "position" | "state">,
-    next: () => Promise<BootstrapStretch | { readonly broken: string }>,
-  ): Promise<void> {
+    beginning: Progress,
+    next: NextStretch,
+    onProgress: (reached: Progress) => void,
+  ): Promise<Progress | undefined> {
     const { clock, executor } = this.#options;
     const { stream, fold } = found;
     const { key, softDeleted } = stream;
@@ -283,22 +376,25 @@ export class FoldedStreams {
       state = result.state;
       this.counts.messages += result.folded;
       this.counts.skipped += result.skipped;
-      this.#known.set(key, { origin, position, state }, clock.monotonicMs());
-      if (result.failure === undefined) continue;
-      const failure = { ...result.failure, position };
-      await this.#record(group, found, failure);
-      return this.#known.set(key, { origin, position, state, failure }, clock.monotonicMs());
+      onProgress({ position, state });
+      const { failure } = result;
+      if (failure !== undefined) return { position, state, failure: { ...failure, position } };
     }
+    return { position, state };
+  }
+
+  async #storeNow(group: Group, key: StreamKey): Promise<void> {
+    await this.#store(group, key)
+      .catch((reason) => this.#options.log(`cannot store the state of a fold: ${reason}`, "warn"));
   }
 
   async #record(group: Group, found: FoldedStream, failure: FoldFailure): Promise<void> {
-    const { shard, log } = this.#options;
+    const { shard } = this.#options;
     const { stream: { key, incarnation, rare }, fold: { version }, origin } = found;
     // The last state hardly fits, so it shouldn't have to be made again after a restart. Storing it
     // later would remove the failure.
     if (failure.reason === "out_of_memory" && rare?.folded?.failure === undefined) {
-      await this.#store(group, key)
-        .catch((reason) => log(`cannot store the state of a fold: ${reason}`, "warn"));
+      await this.#storeNow(group, key);
     }
     const recorded = await shard.submit(group.id, {
       type: "fail_fold",
@@ -354,7 +450,13 @@ function idOf({ stream, fold, origin }: FoldedStream): string {
   return `${stream.incarnation} ${fold.version} ${origin}`;
 }
 
-function howToFold({ state }: Group, { settings: { fold } }: StreamFold): Fold {
+/** Takes the place of {@linkcode idOf} while a stored state is being made anew. */
+function draftIdOf(found: FoldedStream): string {
+  return `${idOf(found)} before ${foldedTo(found.stream)}`;
+}
+
+function howToFold({ state }: Group, { settings: { fold, trims } }: StreamFold): Fold {
+  if (fold === "yjs" && trims) return "yjs/trim";
   const module = state.folds.modules.get(fold);
   return module === undefined ? fold as BuiltinFold : { digest: fold, bytes: module.bytes };
 }

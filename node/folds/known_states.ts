@@ -14,6 +14,11 @@ export interface KnownState {
   readonly state: Uint8Array;
   /** Why the next message can't be folded. The log may have a later failure, from a larger node. */
   readonly failure?: FoldFailure | undefined;
+  /**
+   * Set while the stored state of a document is from an older release (see `yjs_history.ts`). This one
+   * is `restored` if it was made anew, and `lacking` if that has to be tried again later.
+   */
+  readonly history?: "restored" | "lacking" | undefined;
 }
 
 /** States in memory, so that only new messages have to be folded. */

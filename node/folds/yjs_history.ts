@@ -1,0 +1,36 @@
+/**
+ * Tells which stored states of Yjs documents have to be made anew.
+ *
+ * Older releases erase deleted text from each state, and can remove formatting. So a state that this
+ * release stores ends with a mark. Older releases can read it, because Yjs ignores what follows an
+ * update, and the states that they store next have no mark again.
+ *
+ * @module
+ */
+
+import { factsOf, type Stream, type StreamFold } from "../../stream/mod.ts";
+
+/** No update ends with this byte, because it says that a number goes on. */
+const MARK = 0x80;
+
+/** Whether the states of a fold contain deleted text. */
+export function keepsHistory({ settings }: StreamFold): boolean {
+  return settings.fold === "yjs" && !settings.trims;
+}
+
+/** Returns a state as it is stored if it needn't be made anew. */
+export function withMark(state: Uint8Array): Uint8Array {
+  const marked = new Uint8Array(state.length + 1).fill(MARK, state.length);
+  marked.set(state);
+  return marked;
+}
+
+/** Returns a stored state without its mark; undefined if it has none. */
+export function withoutMark(stored: Uint8Array): Uint8Array | undefined {
+  return stored.at(-1) === MARK ? stored.subarray(0, -1) : undefined;
+}
+
+/** Whether no message was deleted, except those that a StreamSnapshot stands for. */
+export function hasAllUpdates(stream: Stream): boolean {
+  return factsOf(stream).earliest === 0 || stream.rare?.snapshot !== undefined;
+}
