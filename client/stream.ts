@@ -73,6 +73,8 @@ export interface CreateOptions extends RequestOptions, Retention {
   readonly forkOf?: string | undefined;
   /** Fork at this offset. @default the end of the other stream */
   readonly forkOffset?: string | undefined;
+  /** Create a Yjs document. It gets the fold `yjs`, without the right to manage folds. */
+  readonly yjs?: boolean | undefined;
 }
 
 /** Information about a stream. */
@@ -196,9 +198,10 @@ export class Stream<T = unknown, S = unknown> {
    * @throws {UrsulaError} `stream_exists` if it has other settings
    */
   async create(options: CreateOptions = {}): Promise<boolean> {
-    const { ttlSeconds, expiresAt, forkOf, forkOffset, signal } = options;
-    const contentType = options.contentType ?? (forkOf ? undefined : JSON_TYPE);
-    const isNew = await this.#connection.put(this.#flat, {
+    const { ttlSeconds, expiresAt, forkOf, forkOffset, yjs, signal } = options;
+    const contentType = options.contentType ?? (forkOf ? undefined : yjs ? BYTES_TYPE : JSON_TYPE);
+    const path = yjs ? this.#flat.replace(/stream(.[^/]+)/, "yjs$1/docs") : this.#flat;
+    const isNew = await this.#connection.put(path, {
       headers: {
         [CONTENT_TYPE]: contentType,
         "stream-ttl": ttlSeconds,
@@ -208,7 +211,7 @@ export class Stream<T = unknown, S = unknown> {
         ...headersFor(options),
       },
       signal,
-      collect: true,
+      collect: !yjs,
     });
     knownOf(this.#connection, this.#flat).contentType = contentType;
     this.#contentType = contentType ? Promise.resolve(contentType) : undefined;

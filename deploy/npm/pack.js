@@ -22,9 +22,15 @@ await packLibrary("adapters", {
     "@ursula/client": `^${(await configOf("client")).version}`,
     "@assistant-ui/react": "*",
     "react": "*",
+    "y-protocols": "^1.0.6",
+    "yjs": "^13.6.0",
   },
-  // Each adapter needs at most one of them, which its app already has.
-  peerDependenciesMeta: { "@assistant-ui/react": { optional: true }, "react": { optional: true } },
+  // Each adapter only needs those that its app already has.
+  peerDependenciesMeta: Object.fromEntries(
+    ["@assistant-ui/react", "react", "y-protocols", "yjs"].map((
+      name,
+    ) => [name, { optional: true }]),
+  ),
 });
 
 /**

@@ -29,7 +29,7 @@ const PURE_PACKAGES: ReadonlySet<string> = new Set(["cbor-x"]);
 const TEST_PACKAGES: ReadonlySet<string> = new Set(["node:assert/strict", "fast-check"]);
 
 /**
- * Packages that take long to load. Except for tests and examples, files load them with `import()` when
+ * Packages that take long to load. Except for tests, examples and adapters, files load them with `import()` when
  * they are needed.
  */
 const LAZY_PACKAGES = ["@aws-sdk/client-s3", "jose", "yjs"];
@@ -74,7 +74,9 @@ export function wrongImports(files: readonly SourceFile[]): string[] {
 
 /** Complaints about imports that load a slow package when the program starts. */
 export function eagerImports(files: readonly SourceFile[]): string[] {
-  const checked = files.filter(({ path }) => !isTestFile(path) && folderOf(path) !== "docs");
+  const checked = files.filter(({ path }) =>
+    !isTestFile(path) && !["docs", "adapters"].includes(folderOf(path))
+  );
   return checked.flatMap(({ path, code }) =>
     LAZY_PACKAGES.flatMap((name) =>
       Array.from(
