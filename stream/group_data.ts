@@ -201,7 +201,7 @@ export class GroupData {
       if (source?.rare !== undefined) {
         source.rare.forks--;
         if (source.rare.forks === 0 && source.softDeleted) next = source;
-        this.cold.trimUpwards(source);
+        else this.cold.trimUpwards(source);
       }
     }
   }
