@@ -87,7 +87,9 @@ function* retriesOf({ queue }: CursorSet) {
 }
 
 function* failedOf({ queue }: CursorSet) {
-  for (const [{ key }, ends] of queue?.failed ?? []) for (const to of ends) yield { key, to };
+  for (const [{ key }, ends] of queue?.failed ?? []) {
+    for (const [to, count] of ends) for (let n = 0; n < count; n++) yield { key, to };
+  }
 }
 
 function* turnsOf({ queue }: CursorSet) {
@@ -172,8 +174,7 @@ export class SubscriptionReader {
     }
     for (const [queue, key, retry] of this.#retries) {
       const stream = streams.get(key);
-      const known = stream && queue?.retries.get(stream);
-      if (stream !== undefined) queue?.retries.set(stream, [...known ?? [], retry]);
+      if (stream !== undefined) queue?.addRetry(stream, retry);
     }
     for (const [queue, key, to] of this.#failed) {
       const stream = streams.get(key);

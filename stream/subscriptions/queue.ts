@@ -76,9 +76,9 @@ export class Queue {
   /** By number of failures. Pauses of the same length end in this order. */
   #paused: Set<Stream>[] = [];
   /** Events that were given up, and are processed once more. */
-  readonly retries = new Map<Stream, readonly Retry[]>();
-  /** Where events end that are given up now. Only since command version 8. */
-  readonly failed = new Map<Stream, readonly number[]>();
+  readonly retries = new Map<Stream, Retry[]>();
+  /** Where events end that are given up now, and how many end there. Only since command version 8. */
+  readonly failed = new Map<Stream, Map<number, number>>();
   #failedCount = 0;
   /** Number of further events that were given up: before version 8, or without room in `failed`. */
   givenUpElse = 0;
@@ -129,24 +129,36 @@ export class Queue {
       return;
     }
     this.#failedCount++;
-    this.failed.set(stream, [...this.failed.get(stream) ?? [], to]);
+    const ends = this.failed.get(stream) ?? new Map<number, number>();
+    this.failed.set(stream, ends.set(to, (ends.get(to) ?? 0) + 1));
   }
 
   /** An event is processed once more, or doesn't exist any more. */
   takeBack(stream: Stream | undefined, to: number): void {
-    const isKnown = stream !== undefined && this.failed.get(stream)?.includes(to);
-    if (isKnown) this.forget(stream, (end) => end === to);
+    const isKnown = stream !== undefined && this.failed.get(stream)?.has(to);
+    if (isKnown) this.#forgetEnd(stream, to);
     else if (this.givenUpElse > 0) this.givenUpElse--;
   }
 
   /** Events of a stream that were given up don't count any more. */
   forget(stream: Stream, isGone: (to: number) => boolean = () => true): void {
+    for (const to of this.failed.get(stream)?.keys() ?? []) {
+      if (isGone(to)) this.#forgetEnd(stream, to);
+    }
+  }
+
+  #forgetEnd(stream: Stream, to: number): void {
     const ends = this.failed.get(stream);
-    if (ends === undefined) return;
-    const rest = ends.filter((to) => !isGone(to));
-    this.#failedCount -= ends.length - rest.length;
-    if (rest.length > 0) this.failed.set(stream, rest);
-    else this.failed.delete(stream);
+    this.#failedCount -= ends?.get(to) ?? 0;
+    ends?.delete(to);
+    if (ends?.size === 0) this.failed.delete(stream);
+  }
+
+  /** Adds an event behind the other retries of its stream. */
+  addRetry(stream: Stream, retry: Retry): void {
+    const retries = this.retries.get(stream);
+    if (retries === undefined) this.retries.set(stream, [retry]);
+    else retries.push(retry);
   }
 
   /** There is another stream for events that are given up, or none. */

@@ -32,6 +32,8 @@ export function applyRetry(state: GroupData, { id, version, events }: CommandOf<
   const counts = state.commandVersion >= SINCE.failureTracking;
   const takesAnyStream = state.commandVersion < SINCE.retryingOwnStreams;
   let count = queue.retries.values().reduce((sum, { length }) => sum + length, 0);
+  /** Where the retries of each stream end. */
+  const endsOf = new Map<Stream, Set<number>>();
   for (const { key, incarnation, from: first, until } of events) {
     const stream = state.streams.get(key);
     const from = positionAt(stream?.gaps, first), to = positionAt(stream?.gaps, until);
@@ -44,11 +46,13 @@ export function applyRetry(state: GroupData, { id, version, events }: CommandOf<
       missing.push(key);
       continue;
     }
-    const retries = queue.retries.get(stream) ?? [];
-    if (retries.some((retry) => retry.to === to)) continue;
+    const ends = endsOf.get(stream) ?? new Set(queue.retries.get(stream)?.map(({ to }) => to));
+    endsOf.set(stream, ends);
+    if (ends.has(to)) continue;
+    ends.add(to);
     count++;
     if (counts) queue.takeBack(stream, to);
-    queue.retries.set(stream, [...retries, { from, to, claimedBy: 0, expiries: 0 }]);
+    queue.addRetry(stream, { from, to, claimedBy: 0, expiries: 0 });
     // A cursor at the tail would say that the existing messages are processed.
     const beginning = beginningFor(cursorSet, stream);
     if (beginning !== undefined && state.commandVersion >= SINCE.retriesDuringBackfill) {
@@ -85,9 +89,9 @@ export function ackRetry(
   if (end.as === "expired") retry.expiries++;
   const isDone = retry.from >= retry.to;
   if (!isDone && end.as !== "failed" && retry.expiries <= EXPIRIES_MORE) return false;
-  const rest = queue.retries.get(stream)?.filter((one) => one !== retry) ?? [];
-  if (rest.length > 0) queue.retries.set(stream, rest);
-  else queue.retries.delete(stream);
+  const retries = queue.retries.get(stream) ?? [];
+  retries.splice(retries.indexOf(retry), 1);
+  if (retries.length === 0) queue.retries.delete(stream);
   return !isDone;
 }
 
