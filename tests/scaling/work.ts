@@ -6,7 +6,6 @@
  */
 
 import assert from "node:assert/strict";
-import { Session } from "node:inspector";
 import { Buckets } from "../../node/streams/buckets.ts";
 import { Folds } from "../../node/folds/folds.ts";
 import { Forks } from "../../node/streams/forks.ts";
@@ -17,6 +16,7 @@ import { bodyOf, type Command, COMMAND_VERSION, encodeHeader } from "../../strea
 import { LossyAccess } from "../fixtures/access.ts";
 import { givenShard } from "../fixtures/shard.ts";
 import { SimRandom } from "../sim/random.ts";
+import { countSteps } from "./steps.ts";
 
 /** The cost of an operation. */
 export interface Work {
@@ -81,38 +81,4 @@ export async function givenNode(groupCount: number): Promise<CountedNode> {
       return { commits, bytes, steps };
     },
   };
-}
-
-/** Uses V8's coverage, which counts how often each block of code has run. */
-async function countSteps(work: () => Promise<unknown>): Promise<number> {
-  const session = new Session();
-  session.connect();
-  const ask = (method: string, options: object = {}) =>
-    new Promise<unknown>((resolve, reject) => {
-      session.post(method, options, (failure, result) => {
-        if (failure === null) resolve(result);
-        else reject(failure);
-      });
-    });
-  await ask("Profiler.enable");
-  await ask("Profiler.startPreciseCoverage", { callCount: true, detailed: true });
-  try {
-    await work();
-    const { result } = await ask("Profiler.takePreciseCoverage") as Coverage;
-    return result.filter(({ url }) => url.startsWith("file:"))
-      .flatMap(({ functions }) => functions.flatMap(({ ranges }) => ranges))
-      .reduce((sum, { count }) => sum + count, 0);
-  } finally {
-    await ask("Profiler.stopPreciseCoverage");
-    await ask("Profiler.disable");
-    session.disconnect();
-  }
-}
-
-/** A response of the inspector protocol. */
-interface Coverage {
-  readonly result: readonly {
-    readonly url: string;
-    readonly functions: readonly { readonly ranges: readonly { readonly count: number }[] }[];
-  }[];
 }
