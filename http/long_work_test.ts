@@ -1,7 +1,7 @@
-/** Requests that match many names let other requests be handled in between. */
+/** Requests that match many names or bring much JSON let other requests be handled in between. */
 
 import assert from "node:assert/strict";
-import { Pattern } from "../stream/mod.ts";
+import { JSON_PART_BYTES, Pattern } from "../stream/mod.ts";
 import { givenPlane } from "../tests/fixtures/plane.ts";
 import { authFileOf, bearer } from "../tests/fixtures/tokens.ts";
 import { SimClock } from "../tests/sim/clock.ts";
@@ -71,6 +71,51 @@ for (const [name, [method, path, body]] of Object.entries(REQUESTS)) {
     }
     assert.ok(clock.matched >= NAMES.length);
     assert.ok(clock.longest <= 10, `${clock.longest} matches in a row`);
+  });
+}
+
+/** A clock for which all work is slow, and that counts how often the event loop is given back. */
+class HastyClock extends SimClock {
+  rests = 0;
+  #looks = 0;
+
+  override monotonicMs(): number {
+    return super.monotonicMs() + 2 * this.#looks++;
+  }
+
+  override setTimer(delayMs: number, callback: () => void) {
+    if (delayMs === 0) this.rests++;
+    return super.setTimer(delayMs, callback);
+  }
+}
+
+const PARTS = 16;
+const LARGE = `[${'{ "text": "some words" },'.repeat(PARTS * JSON_PART_BYTES / 25)}1]`;
+
+function batchOf(item: string): Uint8Array<ArrayBuffer> {
+  const bytes = new TextEncoder().encode(`0000${item}`);
+  new DataView(bytes.buffer).setUint32(0, item.length);
+  return bytes;
+}
+
+const LARGE_WRITES = {
+  "create": ["PUT", "/demo/new", LARGE],
+  "batch": ["POST", "/demo/old/append-batch", batchOf(LARGE)],
+} as const;
+
+for (const [name, [method, path, body]] of Object.entries(LARGE_WRITES)) {
+  Deno.test(`a large JSON ${name} gives the event loop back`, async () => {
+    const clock = new HastyClock();
+    const node = await givenPlane({}, {}, undefined, undefined, clock);
+    const json = { "content-type": "application/json" };
+    await node.ask("PUT", "/v1/stream/demo/old", undefined, json);
+    clock.rests = 0;
+    const response = await node.ask(method, path, body, json);
+    assert.ok(response.ok, await clock.until(response.text()));
+    assert.ok(clock.rests >= PARTS - 1, `${clock.rests} rests`);
+    const last = await node.ask("GET", `${path.replace("/append-batch", "")}?offset=-1`);
+    assert.ok((await clock.until(last.text())).startsWith('[{"text":"some words"},{"text"'));
+    await node.close();
   });
 }
 

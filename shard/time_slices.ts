@@ -24,4 +24,13 @@ export class TimeSlices {
     await pause(this.#clock, 0);
     this.#sinceMs = this.#clock.monotonicMs();
   }
+
+  /** Runs work to its end. It yields where it can rest. */
+  async run<T>(work: Generator<void, T, void>): Promise<T> {
+    for (;;) {
+      const next = work.next();
+      if (next.done) return next.value;
+      if (this.isOver) await this.rest();
+    }
+  }
 }

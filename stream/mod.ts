@@ -177,10 +177,12 @@ export { cutBefore, GAP_BYTES, type Gaps, lastCut, offsetAt, positionAt } from "
 export type { ImportOptions } from "./export/import.ts";
 export {
   JSON_DEPTH_MAX,
+  JSON_PART_BYTES,
   type JsonFault,
   normalizedBytesMax,
   type NormalizedJson,
   normalizeJson,
+  normalizeJsonInParts,
   type NormalizeOptions,
 } from "./hot/json.ts";
 export {

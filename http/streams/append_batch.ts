@@ -14,12 +14,14 @@ import {
   STREAM_INPUT,
   STREAM_SEQ,
 } from "../../protocol/mod.ts";
+import { TimeSlices } from "../../shard/mod.ts";
 import {
   type AppendStream,
   type Body,
   isJson,
+  JSON_PART_BYTES,
   type NormalizedJson,
-  normalizeJson,
+  normalizeJsonInParts,
   offsetAt,
   type ProducerStamp,
   type StreamFacts,
@@ -117,7 +119,9 @@ export async function appendBatch(
   const entered = admission.enter();
   let decides = false;
   try {
-    const batch = storedBatch(bytes, lengths, params.contentType, settings.appendBytesMax);
+    const batch = isJson(params.contentType)
+      ? await new TimeSlices(context.clock).run(storedJson(bytes, lengths, settings.appendBytesMax))
+      : storedBytes(bytes, lengths, settings.appendBytesMax);
     const problem = params.producer && batch.items.find((item) => typeof item !== "number");
     if (problem !== undefined) return respondError(problem.error, {}, problem);
     const decided = await decide(context, route, params, batch.body);
@@ -250,25 +254,10 @@ export interface StoredBatch {
 }
 
 /**
- * Converts the items to the stored form for this content type. Each is handled like the body of an
- * append, and ends a message.
+ * Removes the lengths between the items, in place. Each item ends a message.
  *
- * @param bytes the request's body, which is overwritten
  * @param lengths result of `parseBatch()`
- * @param itemBytesMax maximum size of an item
  */
-function storedBatch(
-  bytes: Uint8Array,
-  lengths: readonly number[],
-  contentType: string,
-  itemBytesMax: number,
-): StoredBatch {
-  return isJson(contentType)
-    ? storedJson(bytes, lengths, itemBytesMax)
-    : storedBytes(bytes, lengths, itemBytesMax);
-}
-
-/** Removes the lengths between the items, in place. */
 function storedBytes(
   bytes: Uint8Array,
   lengths: readonly number[],
@@ -292,16 +281,17 @@ function storedBytes(
   return { body: messagesBody(bytes.subarray(0, to), stored), items };
 }
 
-function storedJson(
+/** Converts each item like the body of an append. Yields where the event loop can run. */
+function* storedJson(
   bytes: Uint8Array,
   lengths: readonly number[],
   itemBytesMax: number,
-): StoredBatch {
+): Generator<void, StoredBatch, void> {
   const items: (number | RequestProblem)[] = [];
   const stored: NormalizedJson["lengths"][] = [];
   // An item gets at most one byte longer, and its length took four.
   const output = new Uint8Array(bytes.length);
-  let from = 0, to = 0, messagesMax = MESSAGES_MAX;
+  let from = 0, to = 0, yieldedAt = 0, messagesMax = MESSAGES_MAX;
   for (const length of lengths) {
     from += BATCH_LENGTH_BYTES;
     const whole = bytes.subarray(from, from + length);
@@ -311,7 +301,14 @@ function storedJson(
       items.push(tooLarge(itemBytesMax));
       continue;
     }
-    const normalized = normalizeJson(item, output, to, { flatten: true, messagesMax });
+    if (from - yieldedAt > JSON_PART_BYTES) {
+      yieldedAt = from;
+      yield;
+    }
+    const normalized = yield* normalizeJsonInParts(item, output, to, {
+      flatten: true,
+      messagesMax,
+    });
     if ("fault" in normalized) {
       items.push(invalidJson("item", item, normalized));
     } else if (normalized.lengths.length === 0) {

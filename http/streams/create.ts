@@ -50,8 +50,10 @@ import {
   headerProblem,
   isMediaType,
   isTrue,
+  needsSlices,
   parseProducer,
   storedBody,
+  storedInSlices,
   type WriteFields,
   type WriteLimits,
 } from "./write_request.ts";
@@ -115,7 +117,9 @@ async function createWith(
     // The content type of the source decides how data in a new fork is stored.
     contentType = params.fork && await contentTypeOf(context, params.fork.source);
   }
-  const body = storedBody(bytes, contentType ?? DEFAULT_CONTENT_TYPE);
+  const body = needsSlices(bytes, contentType)
+    ? await storedInSlices(context.clock, bytes)
+    : storedBody(bytes, contentType ?? DEFAULT_CONTENT_TYPE);
   if (body !== undefined && "error" in body) return respondError(body.error, {}, body);
   const command: CreateStream = { type: "create", key: route.key, ...params, contentType, body };
   const result = await context.streams.create(command, route.flat ? "make" : "refuse");

@@ -14,6 +14,9 @@ interface Cause {
   readonly instead?: string;
 }
 
+/** To find the cause of a later error, too much would have to be read again. */
+const SEARCHED_BYTES_MAX = 4 << 20;
+
 const TO_UTF8 = "save it as UTF-8";
 const ESCAPES: Readonly<Record<number, Cause>> = {
   0x08: { what: "an unescaped backspace in a string", instead: "write it as \\b" },
@@ -67,6 +70,7 @@ function causeAt(bytes: Uint8Array, position: number): Cause | undefined {
       "(the text may be in Latin-1, Windows-1252 or another encoding)";
     return { what, instead: TO_UTF8 };
   }
+  if (position > SEARCHED_BYTES_MAX) return undefined;
   if (isInString(bytes, position)) return byte < 0x20 ? escapeOf(byte) : undefined;
   if ((byte === 0x5d || byte === 0x7d) && lastBefore(bytes, position) === 0x2c) {
     return { what: "a comma before the end of an array or object", instead: "remove the comma" };

@@ -1,3 +1,4 @@
+import type { Clock } from "../../io/mod.ts";
 import {
   agreedIncarnation,
   CONTENT_TYPE,
@@ -16,14 +17,17 @@ import {
   STREAM_INPUT,
   STREAM_SEQ,
 } from "../../protocol/mod.ts";
+import { TimeSlices } from "../../shard/mod.ts";
 import {
   type AppendStream,
   type Body,
   isJson,
+  JSON_PART_BYTES,
   type JsonFault,
   normalizedBytesMax,
   type NormalizedJson,
   normalizeJson,
+  normalizeJsonInParts,
   type NormalizeOptions,
   type ProducerStamp,
   sliceOf,
@@ -243,7 +247,30 @@ export function storedBody(
   if (!isJson(contentType)) return { data: sliceOf(bytes) };
   const text = bytes.subarray(markLength(bytes));
   const output = roomFor(normalizedBytesMax(text.length));
-  const normalized = normalizeJson(text, output, 0, FLATTEN);
+  return jsonBody(text, output, normalizeJson(text, output, 0, FLATTEN));
+}
+
+/** Whether {@linkcode storedBody} would block the event loop for too long. */
+export function needsSlices(bytes: Uint8Array, contentType: string | undefined): boolean {
+  return bytes.length > JSON_PART_BYTES && contentType !== undefined && isJson(contentType);
+}
+
+/** Like {@linkcode storedBody} for JSON, but lets the event loop run. 32 MiB can take half a second. */
+export async function storedInSlices(
+  clock: Clock,
+  bytes: Uint8Array,
+): Promise<Body | RequestProblem | undefined> {
+  const text = bytes.subarray(markLength(bytes));
+  const output = new Uint8Array(normalizedBytesMax(text.length));
+  const parts = normalizeJsonInParts(text, output, 0, FLATTEN);
+  return jsonBody(text, output, await new TimeSlices(clock).run(parts));
+}
+
+function jsonBody(
+  text: Uint8Array,
+  output: Uint8Array,
+  normalized: NormalizedJson | JsonFault,
+): Body | RequestProblem | undefined {
   if ("fault" in normalized) return invalidJson("body", text, normalized);
   return messagesBody(output.subarray(0, normalized.written), normalized.lengths);
 }

@@ -54,8 +54,25 @@ const OPEN_OBJECT = 0x7b, CLOSE_OBJECT = 0x7d;
 /** Up to this length, copying byte by byte is faster than creating a view. */
 const SHORT_RUN_BYTES = 48;
 
-const containers = new Uint8Array(JSON_DEPTH_MAX + 1);
-let ends = new Uint32Array(1024);
+/** How much of the input {@linkcode normalizeJsonInParts} reads at once: about a millisecond. */
+export const JSON_PART_BYTES: number = 128 * 1024;
+
+/** How far a body is converted. */
+class Progress {
+  i = 0;
+  /** Bytes in the output. */
+  written = 0;
+  run = 0;
+  depth = 0;
+  mode = VALUE;
+  messages = 0;
+  flat = false;
+  readonly containers = new Uint8Array(JSON_DEPTH_MAX + 1);
+  ends = new Uint32Array(1024);
+}
+
+/** For all bodies that are converted at once. Only its arrays change. */
+const AT_ONCE = new Progress();
 
 /** Returns the maximum size of the stored form. */
 export function normalizedBytesMax(inputBytes: number): number {
@@ -74,14 +91,44 @@ export function normalizeJson(
   at: number,
   options: NormalizeOptions,
 ): NormalizedJson | JsonFault {
+  // It only pauses before the end of the input.
+  return convert(input, output, at, options, AT_ONCE, input.length) as NormalizedJson | JsonFault;
+}
+
+/** Like {@linkcode normalizeJson}, but yields after each part of a large body. Tokens aren't split. */
+export function* normalizeJsonInParts(
+  input: Uint8Array,
+  output: Uint8Array,
+  at: number,
+  options: NormalizeOptions,
+  partBytes: number = JSON_PART_BYTES,
+): Generator<void, NormalizedJson | JsonFault, void> {
+  if (input.length <= partBytes) return normalizeJson(input, output, at, options);
+  for (const progress = new Progress();; yield) {
+    const until = Math.min(input.length, progress.i + partBytes);
+    const result = convert(input, output, at, options, progress, until);
+    if (result !== undefined) return result;
+  }
+}
+
+/** Converts the tokens that begin before `until`. Returns undefined if there are more. */
+function convert(
+  input: Uint8Array,
+  output: Uint8Array,
+  at: number,
+  options: NormalizeOptions,
+  progress: Progress,
+  until: number,
+): NormalizedJson | JsonFault | undefined {
   const length = input.length;
   const { messagesMax } = options;
   if (output.length - at < normalizedBytesMax(length)) {
     throw new RangeError("no room for normalized JSON");
   }
-  let i = 0, out = at, run = 0, depth = 0, mode = VALUE, messages = 0, flat = false;
-  while (true) {
-    if (i >= length) break;
+  const { containers } = progress;
+  let { i, run, depth, mode, messages, flat } = progress;
+  let out = at + progress.written;
+  while (i < until) {
     const byte = input[i] as number; // i < length
     if (byte <= 0x20) {
       if (!isSpace(byte)) return { fault: expectation(mode), position: i };
@@ -96,7 +143,7 @@ export function normalizeJson(
         i++;
         if (flat && depth === 1) {
           if (messages >= messagesMax) return tooMany(i);
-          addEnd(messages++, out + i - run - at);
+          addEnd(progress, messages++, out + i - run - at);
           mode = VALUE;
         } else {
           mode = containers[depth] === OBJECT ? KEY : VALUE;
@@ -110,7 +157,7 @@ export function normalizeJson(
         if (messages >= messagesMax) return tooMany(i);
         out = copyRun(input, run, i, output, out);
         output[out++] = COMMA;
-        addEnd(messages++, out - at);
+        addEnd(progress, messages++, out - at);
         run = i + 1;
         mode = END;
       }
@@ -170,6 +217,10 @@ export function normalizeJson(
       mode = AFTER;
     }
   }
+  if (i < length) {
+    Object.assign(progress, { i, written: out - at, run, depth, mode, messages, flat });
+    return undefined;
+  }
   if (mode !== END && !(mode === AFTER && depth === 0)) {
     return { fault: `ends early: ${expectation(mode)}`, position: length };
   }
@@ -178,7 +229,7 @@ export function normalizeJson(
     output[out++] = COMMA;
     return { written: out - at, lengths: [out - at] };
   }
-  return { written: out - at, lengths: takeLengths(messages) };
+  return { written: out - at, lengths: takeLengths(progress, messages) };
 }
 
 function tooMany(position: number): JsonFault {
@@ -223,17 +274,18 @@ function copyRun(
   return at + length;
 }
 
-function addEnd(message: number, end: number): void {
-  if (message === ends.length) {
-    const larger = new Uint32Array(ends.length * 2);
-    larger.set(ends);
-    ends = larger;
+function addEnd(progress: Progress, message: number, end: number): void {
+  if (message === progress.ends.length) {
+    const larger = new Uint32Array(2 * message);
+    larger.set(progress.ends);
+    progress.ends = larger;
   }
-  ends[message] = end;
+  progress.ends[message] = end;
 }
 
 /** Returns the lengths of all messages, in their own memory. */
-function takeLengths(messages: number): readonly number[] | Uint32Array {
+function takeLengths(progress: Progress, messages: number): readonly number[] | Uint32Array {
+  const { ends } = progress;
   if (messages <= FEW_MESSAGES) {
     const few: number[] = [];
     for (let i = 0, start = 0; i < messages; i++) {
@@ -247,6 +299,6 @@ function takeLengths(messages: number): readonly number[] | Uint32Array {
   for (let i = messages - 1; i > 0; i--) {
     lengths[i] = (lengths[i] as number) - (lengths[i - 1] as number); // both within
   }
-  if (ends.length > KEPT_MESSAGES) ends = new Uint32Array(1024);
+  if (ends.length > KEPT_MESSAGES) progress.ends = new Uint32Array(1024);
   return lengths;
 }

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { JSON_DEPTH_MAX, normalizedBytesMax, normalizeJson } from "./json.ts";
+import { JSON_DEPTH_MAX, normalizedBytesMax, normalizeJson, normalizeJsonInParts } from "./json.ts";
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
@@ -219,4 +219,20 @@ Deno.test("normalizeJson() matches JSON.parse for random tokens", () => {
     }),
     { numRuns: 3000 },
   );
+});
+
+Deno.test("normalizeJsonInParts() has the same result, whatever is converted in between", () => {
+  const damage = fc.constantFrom("", "", ",", "]", '"');
+  const body = fc.tuple(fc.array(fc.jsonValue(), { maxLength: 30 }), fc.nat(2), fc.nat(), damage);
+  fc.assert(fc.property(body, fc.integer({ min: 1, max: 20 }), ([values, indent, n, bad], part) => {
+    const text = JSON.stringify(values, null, indent), cut = n % text.length;
+    const input = encoder.encode(text.slice(0, cut) + bad + text.slice(cut));
+    const options = { flatten: true, messagesMax: 25 };
+    const whole = new Uint8Array(3 + normalizedBytesMax(input.length)), parted = whole.slice();
+    const parts = normalizeJsonInParts(input, parted, 3, options, part);
+    let next = parts.next();
+    for (; !next.done; next = parts.next()) run('[{"a":[{}]},[[2]],3]');
+    assert.deepEqual(next.value, normalizeJson(input, whole, 3, options));
+    assert.deepEqual(parted, whole);
+  }));
 });
