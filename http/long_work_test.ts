@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { JSON_PART_BYTES, Pattern } from "../stream/mod.ts";
+import { batchOf } from "../tests/fixtures/batch.ts";
 import { givenPlane } from "../tests/fixtures/plane.ts";
 import { authFileOf, bearer } from "../tests/fixtures/tokens.ts";
 import { SimClock } from "../tests/sim/clock.ts";
@@ -92,15 +93,10 @@ class HastyClock extends SimClock {
 const PARTS = 16;
 const LARGE = `[${'{ "text": "some words" },'.repeat(PARTS * JSON_PART_BYTES / 25)}1]`;
 
-function batchOf(item: string): Uint8Array<ArrayBuffer> {
-  const bytes = new TextEncoder().encode(`0000${item}`);
-  new DataView(bytes.buffer).setUint32(0, item.length);
-  return bytes;
-}
-
 const LARGE_WRITES = {
+  "append": ["POST", "/demo/old", LARGE],
   "create": ["PUT", "/demo/new", LARGE],
-  "batch": ["POST", "/demo/old/append-batch", batchOf(LARGE)],
+  "batch": ["POST", "/demo/old/append-batch", batchOf([LARGE])],
 } as const;
 
 for (const [name, [method, path, body]] of Object.entries(LARGE_WRITES)) {

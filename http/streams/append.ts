@@ -4,15 +4,23 @@ import { type AppendStream, type Body, offsetAt, type StreamFacts } from "../../
 import { missingWritePermission, respondForbidden } from "../auth/mod.ts";
 import type { SharedContext } from "../context.ts";
 import type { Exchange } from "../exchange.ts";
-import { type Reply, respondBodyError, respondError, respondFailure } from "../reply.ts";
+import {
+  type Reply,
+  type RequestProblem,
+  respondBodyError,
+  respondError,
+  respondFailure,
+} from "../reply.ts";
 import { respondAppended, unexpectedResult } from "./write_reply.ts";
 import {
   type AppendParams,
   contentTypeProblem,
   headerProblem,
   isMediaType,
+  needsSlices,
   parseAppend,
   storedBody,
+  storedInSlices,
 } from "./write_request.ts";
 
 /** Checks a body before it is stored. Returns the response if it must not be. */
@@ -50,41 +58,67 @@ export function append(
       if (typeof bytes === "string") {
         return exchange.reply(respondBodyError(bytes, settings.appendBytesMax));
       }
-      const command = commandOf(bytes, params, route, query);
-      if ("status" in command) return exchange.reply(command);
-      const { body, closed } = command;
-      const appends = body !== undefined || command.input !== undefined;
-      const missing = missingWritePermission(exchange.credentials, route.key, appends, closed);
-      if (missing !== undefined) return exchange.reply(respondForbidden(missing));
-      if (rules === undefined) return submit(context, exchange, command, bytes.length);
-      submitChecked(context, exchange, command, bytes, rules).catch((why) => exchange.fail(why));
+      const { contentType } = params;
+      if (bytes.length > 0) {
+        if (contentType === undefined) return exchange.reply(respondError("missing_content_type"));
+        // `parseAppend()` doesn't check it if the request closes the stream.
+        if (params.closed && !isMediaType(contentType)) {
+          const problem = contentTypeProblem(contentType);
+          return exchange.reply(respondError("invalid_content_type", {}, problem));
+        }
+      }
+      if (!needsSlices(bytes, contentType)) {
+        const body = storedBody(bytes, contentType ?? "");
+        return accept(
+          context,
+          exchange,
+          commandOf(bytes, body, params, route, query),
+          bytes,
+          rules,
+        );
+      }
+      context.bodies.bytesInFlight += bytes.length;
+      storedInSlices(context.clock, bytes)
+        .finally(() => context.bodies.bytesInFlight -= bytes.length)
+        .then((body) => commandOf(bytes, body, params, route, query))
+        .then((command) => accept(context, exchange, command, bytes, rules))
+        .catch((reason) => exchange.fail(reason));
     } catch (reason) {
       exchange.fail(reason);
     }
   });
 }
 
+/** Submits a command if the token allows it. */
+function accept(
+  context: SharedContext,
+  exchange: Exchange,
+  command: AppendStream | Reply,
+  bytes: Uint8Array,
+  rules: AppendRules | undefined,
+): void {
+  if ("status" in command) return exchange.reply(command);
+  const { key, body, closed } = command;
+  const appends = body !== undefined || command.input !== undefined;
+  const missing = missingWritePermission(exchange.credentials, key, appends, closed);
+  if (missing !== undefined) return exchange.reply(respondForbidden(missing));
+  if (rules === undefined) return submit(context, exchange, command, bytes.length);
+  submitChecked(context, exchange, command, bytes, rules).catch((why) => exchange.fail(why));
+}
+
+/** @param body the stored form of `bytes` */
 function commandOf(
   bytes: Uint8Array,
+  body: Body | RequestProblem | undefined,
   params: AppendParams,
   route: Route,
   query: Query,
 ): AppendStream | Reply {
   const { contentType, closed, producer, streamSeq, ifMatch, input } = params;
-  let body: Body | undefined;
-  if (bytes.length > 0) {
-    if (contentType === undefined) return respondError("missing_content_type");
-    // `parseAppend()` doesn't check it if the request closes the stream.
-    if (closed && !isMediaType(contentType)) {
-      return respondError("invalid_content_type", {}, contentTypeProblem(contentType));
-    }
-    const stored = storedBody(bytes, contentType);
-    if (stored === undefined) return respondError("empty_json_array");
-    if ("error" in stored) return respondError(stored.error, {}, stored);
-    body = stored;
-  } else if (!closed && input === undefined) {
-    return respondError("empty_body");
-  }
+  if (body === undefined) {
+    if (bytes.length > 0) return respondError("empty_json_array");
+    if (!closed && input === undefined) return respondError("empty_body");
+  } else if ("error" in body) return respondError(body.error, {}, body);
   return {
     type: "append",
     key: route.key,

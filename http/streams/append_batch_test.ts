@@ -30,6 +30,7 @@ function given(bytesInFlightMax = 1_000) {
   const context = {
     admission: new Admission(new SimClock(), () => {}),
     bodies,
+    clock: new SimClock(),
     settings: SETTINGS,
     streams: { append },
   } as unknown as SharedContext; // what a batch asks of it
