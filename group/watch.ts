@@ -53,6 +53,8 @@ export function bucketWatch(bucket: string): StreamKey {
 /** The watched streams of one group. */
 export class Watches {
   readonly streams = new Map<StreamKey, WatchedStream>();
+  /** Keys of those with a watcher that extends the TTL. A pattern can watch thousands of others. */
+  readonly #read = new Set<StreamKey>();
   /** Watchers that don't extend the TTL of their stream. */
   readonly #untouching = new WeakSet<Watcher>();
   /** Keys of streams that watchers of buckets don't know yet. */
@@ -67,10 +69,8 @@ export class Watches {
   onNews: ((of: "streams" | "subscriptions") => void) | undefined = undefined;
 
   /** Keys of the streams whose TTL is extended. */
-  *read(): Iterable<StreamKey> {
-    for (const [key, { watchers }] of this.streams) {
-      if (watchers.some((watcher) => !this.#untouching.has(watcher))) yield key;
-    }
+  read(): Iterable<StreamKey> {
+    return this.#read;
   }
 
   /** Starts to watch a stream. Events follow from its current tail on. */
@@ -80,7 +80,9 @@ export class Watches {
     if (watched === undefined || watched.incarnation !== facts.incarnation) {
       watched = { incarnation: facts.incarnation, sent: facts.tail, watchers: [] };
       this.streams.set(key, watched);
+      this.#read.delete(key);
     }
+    if (touch) this.#read.add(key);
     if (watched.watchers.length === 0) watched.watchers = [watcher];
     else watched.watchers.push(watcher);
     return facts;
@@ -123,6 +125,7 @@ export class Watches {
     const watched = this.streams.get(key);
     if (watched === undefined) return;
     watched.watchers = watched.watchers.filter((other) => other !== watcher);
+    if (watched.watchers.every((other) => this.#untouching.has(other))) this.#read.delete(key);
     if (watched.watchers.length === 0) this.streams.delete(key);
   }
 
@@ -171,6 +174,7 @@ export class Watches {
 
   #end(key: StreamKey, watched: WatchedStream, lost: boolean): void {
     this.streams.delete(key);
+    this.#read.delete(key);
     const { sent } = watched;
     const event = { from: sent, to: sent, slices: [], closed: false, ended: true, lost };
     for (const watcher of watched.watchers) watcher(event);

@@ -221,3 +221,20 @@ Deno.test("live reads end on a replica that is no member any more", async () => 
   await replicas.run(2_500);
   assert.deepEqual(flags(events), [[true, true]]);
 });
+
+Deno.test("read() has a stream only while a watcher extends its TTL", () => {
+  const stage = new Stage();
+  const { watches, facts } = stage;
+  const read = () => [...watches.read()];
+  watches.add(KEY, facts, () => {}, false);
+  assert.deepEqual(read(), []);
+  const both = [stage.watch(), stage.watch()];
+  for (const { watcher } of both) {
+    assert.deepEqual(read(), [KEY]);
+    watches.remove(KEY, watcher);
+  }
+  assert.deepEqual(read(), []);
+  stage.watch();
+  watches.endAll();
+  assert.deepEqual(read(), []);
+});
