@@ -168,14 +168,13 @@ export async function* batchesOf<T, S>(
   /** Whether a response with many streams may last longer, so that they are rarely named again. */
   let isLasting = true;
   for (let pauseMs = RECONNECT_MS;; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
-    const fields = [...places].flatMap(([name, place]) => [["stream", name], ["from", place]]);
-    fields.push(["pattern", pattern], ["ids", "first"]);
+    const fields = [["pattern", pattern], ["ids", "first"]];
     // Older servers name streams in its first part, which continue at `from`.
     if (id) fields.push(["id", id.slice(id.indexOf(MATCHED))]);
     if (isLasting) fields.push(["lasting", "true"]);
     const response = await connection.send("/__ursula/live", {
       method: "POST",
-      body: `${new URLSearchParams(fields)}`,
+      body: `${formatPlaces(places)}${new URLSearchParams(fields)}`,
       streams: true,
       signal,
       retryMs: isConnected ? Infinity : undefined,
@@ -208,7 +207,8 @@ export async function* batchesOf<T, S>(
           throw new UrsulaError("too_many_streams", message);
         }
         pauseMs = RECONNECT_MS;
-        id = event.id ?? id;
+        // From the beginning, a stream that the program hasn't heard of needs no place.
+        if (from === "now") id = event.id ?? id;
         isUpToDate ||= !!upToDate;
         if (stream && error?.code === "offset_trimmed") {
           isStale = true;
@@ -226,6 +226,16 @@ export async function* batchesOf<T, S>(
     // The response was old, or the connection broke.
     await raceWithTimeout(Math.random() * pauseMs, [], signal);
   }
+}
+
+/** Returns parameters that end with `&`. There can be thousands, so they are as short as possible. */
+function formatPlaces(places: ReadonlyMap<string, string>): string {
+  let text = "";
+  for (const [name, place] of places) {
+    const stream = encodeURIComponent(name).replaceAll("%2F", "/");
+    text += `stream=${stream}&from=${encodeURIComponent(place.replace(/^0+(?=\d)/, ""))}&`;
+  }
+  return text;
 }
 
 /** Yields the messages of all matching streams one by one, for {@linkcode PatternReader}. */

@@ -18,6 +18,8 @@ export interface NamedStream {
   readonly isOver?: boolean;
   /** Whether a pattern has found it. */
   readonly isMatch?: boolean;
+  /** Whether the client will name this match again, so that an `id` needs no place for it. */
+  readonly isNamed?: boolean;
 }
 
 /** Receives the events of all followed streams. */
@@ -53,6 +55,7 @@ export class FollowedStream implements FeedReader {
   /** Whether an earlier response has already sent the complete, closed stream. */
   readonly knowsEnd: boolean;
   readonly isMatch: boolean;
+  readonly isNamed: boolean;
   /** Whether a pattern has found another stream with this name, which is created after this one. */
   hasNext = false;
   /** Undefined until somebody asks, because most readers need no `id`. */
@@ -65,6 +68,7 @@ export class FollowedStream implements FeedReader {
     this.name = named.name;
     this.key = named.key;
     this.isMatch = named.isMatch ?? false;
+    this.isNamed = named.isNamed ?? false;
     this.from = place?.offset ?? named.from;
     this.since = place === undefined ? named.since : undefined;
     this.incarnation = place === undefined ? named.incarnation : undefined;

@@ -73,6 +73,7 @@ export function longHashOf(key: string): string {
 
 /** Returns the hash with which a client knows a key, if it does. */
 export function knownHashOf(matched: ReadonlyMap<string, Place>, key: string): string | undefined {
+  if (matched.size === 0) return undefined;
   return [longHashOf(key), hashOf(key)].find((hash) => matched.has(hash));
 }
 

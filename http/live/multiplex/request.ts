@@ -46,7 +46,7 @@ export interface LiveParams {
   readonly channels: readonly NamedChannel[];
   /** Whether the client keeps its places itself, so that only the first event needs an `id`. */
   readonly hasOneId: boolean;
-  /** Whether the response may last longer if it has many streams. */
+  /** Whether the response may last longer if it has many streams, and its `id` leaves out `known`. */
   readonly isLasting: boolean;
   /** Undefined if the client hasn't been here before. */
   readonly places: Places | undefined;
@@ -142,6 +142,7 @@ export async function parseLiveParams(
     return { code: "bad_request", message: "send at least one stream, such as stream=demo/events" };
   }
   const hasOneId = fields.get("ids") === "first";
+  const isLasting = fields.get("lasting") === "true";
   const count = streams.length + channels.length;
   const tooMany: InvalidRequest = {
     code: "bad_request",
@@ -155,14 +156,13 @@ export async function parseLiveParams(
     if (slices.isOver) await slices.rest();
     const path = nameOf(stream.key);
     const isKnown = hasOneId && patterns.some((pattern) => pattern.matches(path));
-    if (isKnown) known.push({ ...stream, isMatch: true });
+    if (isKnown) known.push({ ...stream, isMatch: true, isNamed: isLasting });
     else named.push(stream);
     if (named.length + channels.length > streamsMax || known.length > KNOWN_STREAMS_MAX) {
       return tooMany;
     }
   }
   const places = id ? parsePlaces(id) : undefined;
-  const isLasting = fields.get("lasting") === "true";
   return {
     streams: named,
     known,

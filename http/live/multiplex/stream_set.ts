@@ -98,7 +98,11 @@ export class StreamSet {
     // If a missing stream is created again, the client is told that it is another one.
     const matched = [...this.#missing].slice(-MISSING_MAX)
       .map(([hash, place]) => [hash, formatPlace(place)] as const);
-    for (const { key, place } of this.#matched.values()) matched.push([this.#hashOf(key), place]);
+    for (const stream of this.#matched.values()) {
+      // If there are more streams, the `id` decides which ones the next response has.
+      if (stream.isNamed && !this.hasMore) continue;
+      matched.push([this.#hashOf(stream.key), stream.place]);
+    }
     return named + formatMatched(matched, this.hasMore);
   }
 }

@@ -30,3 +30,12 @@ Deno.test("an id has a stream once, at its current place, and not after it was l
   assert.equal(streams.id, "~");
   assert.equal(streams.placeOf(key), undefined);
 });
+
+Deno.test("an id leaves out the streams that the client names itself, unless there are more", () => {
+  const known = { key: "demo/a", place: "1-mark", isNamed: true } as FollowedStream; // the used parts
+  const streams = new StreamSet([], [known], parsePlaces("~"), 1_000);
+  streams.add({ key: "demo/b", place: "2-mark", isNamed: false } as FollowedStream);
+  assert.equal(streams.id, formatMatched([[hashOf("demo/b"), "2-mark"]], false));
+  streams.hasMore = true;
+  assert.equal(parsePlaces(streams.id).matched?.size, 2);
+});
