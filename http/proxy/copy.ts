@@ -1,5 +1,5 @@
 import type { Readable } from "node:stream";
-import { type Clock, pause } from "../../io/mod.ts";
+import type { Clock } from "../../io/mod.ts";
 import type { ResponseWriter } from "./writer.ts";
 
 /** How often a writer shows that it is there. */
@@ -14,6 +14,8 @@ const RESPONSE_BYTES_MAX = 64 << 20;
 /** Where a response goes. `full` means that the bytes are stored, and that there is no room for more. */
 export interface Writer extends Pick<ResponseWriter, "close"> {
   write(bytes?: Uint8Array): Promise<Awaited<ReturnType<ResponseWriter["write"]>> | "full">;
+  /** Resolves when it is time to write data that has just arrived. */
+  round?(): Promise<void> | undefined;
 }
 
 /**
@@ -29,12 +31,12 @@ export async function copyResponse(
   signal: AbortSignal,
   bytesMax: number = RESPONSE_BYTES_MAX,
 ): Promise<void> {
-  using news = newsOf(source, signal);
+  using news = newsOf(source, clock, signal);
   const startMs = clock.monotonicMs();
   let heardMs = startMs;
   let length = 0;
   for (;;) {
-    const arrived = news.next();
+    news.forget();
     // All that has arrived during the last append.
     const bytes: Uint8Array | null = source.read();
     if (bytes === null && source.readableEnded) return await writer.close();
@@ -44,14 +46,9 @@ export async function copyResponse(
     const isOver = signal.aborted || length > bytesMax ||
       (bytes === null && source.destroyed) ||
       nowMs - heardMs > SILENCE_MS_MAX || nowMs - startMs > RESPONSE_MS_MAX;
-    if (bytes === null && !isOver) {
-      const beat = new AbortController();
-      const isLate = await Promise.race([
-        arrived.then(() => false),
-        pause(clock, BEAT_MS, beat.signal).then(() => true),
-      ]);
-      beat.abort();
-      if (!isLate) continue;
+    if (bytes === null && !isOver && await news.within(BEAT_MS)) {
+      await writer.round?.();
+      continue;
     }
     const next = bytes === null && isOver ? "go on" : await writer.write(bytes ?? undefined);
     if (next === "leave") return;
@@ -65,17 +62,33 @@ export async function copyResponse(
 }
 
 interface News extends Disposable {
-  /** Resolves when there is something new after the call. */
-  next(): Promise<void>;
+  /** Ignores all that has happened so far. */
+  forget(): void;
+  /** Resolves with true as soon as there is something new, or with false after this time. */
+  within(ms: number): Promise<boolean>;
 }
 
-function newsOf(source: Readable, signal: AbortSignal): News {
-  let resolve = () => {};
-  const notify = () => resolve();
+/** This runs for each token, so it does without an `AbortController`: an abort creates an error. */
+function newsOf(source: Readable, clock: Clock, signal: AbortSignal): News {
+  let hasNews = false;
+  let wake = () => {};
+  const notify = () => {
+    hasNews = true;
+    wake();
+  };
   for (const event of ["readable", "end", "error", "close"]) source.on(event, notify);
   signal.addEventListener("abort", notify);
   return {
-    next: () => new Promise((next) => resolve = next),
+    forget: () => hasNews = false,
+    within: (ms) =>
+      new Promise((resolve) => {
+        if (hasNews) return resolve(true);
+        const timer = clock.setTimer(ms, () => resolve(false));
+        wake = () => {
+          timer.cancel();
+          resolve(true);
+        };
+      }),
     // The signal lasts as long as the shard.
     [Symbol.dispose]: () => signal.removeEventListener("abort", notify),
   };

@@ -3,7 +3,8 @@ import { getEventListeners } from "node:events";
 import { PassThrough } from "node:stream";
 import { type GivenPlane, givenPlane } from "../../tests/fixtures/plane.ts";
 import { pause } from "../../io/mod.ts";
-import { copyResponse } from "./copy.ts";
+import { SimClock } from "../../tests/sim/clock.ts";
+import { copyResponse, type Writer } from "./copy.ts";
 import { WriterMonitor } from "./writer_monitor.ts";
 import { change, endOf, ResponseWriter } from "./writer.ts";
 
@@ -128,3 +129,25 @@ Deno.test("WriterMonitor closes a response if its writer has failed, and only th
     await pass(3_000);
     assert.equal(endOf(await facts()), "interrupted");
   }));
+
+Deno.test("copyResponse() appends what arrives until its round together", async () => {
+  const clock = new SimClock();
+  const source = new PassThrough();
+  const written: string[] = [];
+  const writer: Writer = {
+    round: () => pause(clock, 15),
+    write(bytes) {
+      written.push(new TextDecoder().decode(bytes));
+      return Promise.resolve("go on");
+    },
+    close: () => Promise.resolve(),
+  };
+  const copied = copyResponse(source, writer, clock, new AbortController().signal);
+  for (const token of "abc") {
+    source.write(token);
+    await clock.run(2);
+  }
+  source.end();
+  await clock.until(copied);
+  assert.deepEqual(written, ["abc"]);
+});

@@ -6,6 +6,7 @@ import { hasPlace } from "../limits/places.ts";
 import type { Usage } from "../limits/usage.ts";
 import type { HttpSettings } from "../settings.ts";
 import { copyResponse, type Writer } from "./copy.ts";
+import { Pace } from "./pace.ts";
 import { Place } from "./place.ts";
 import { Upstream, type UpstreamResponse } from "./upstream.ts";
 import { ResponseWriter } from "./writer.ts";
@@ -23,6 +24,7 @@ export class UpstreamProxy {
   readonly #clock: Clock;
   readonly #ending = new AbortController();
   readonly #monitor: WriterMonitor;
+  readonly #pace: Pace;
   /** By stream. */
   readonly #copies = new Map<StreamKey, Promise<void>>();
   readonly #onError: (reason: unknown) => void;
@@ -40,6 +42,7 @@ export class UpstreamProxy {
     this.upstream = new Upstream(settings, clock);
     this.#streams = streams;
     this.#clock = clock;
+    this.#pace = new Pace(clock);
     this.#monitor = new WriterMonitor(streams, clock, this.#ending.signal, onError);
   }
 
@@ -65,6 +68,7 @@ export class UpstreamProxy {
     const writer = new ResponseWriter(this.#streams, this.#clock, key, incarnation);
     const counted: Writer = {
       close: (mark) => writer.close(mark),
+      round: () => this.#pace.round(writer),
       async write(bytes) {
         if (bytes === undefined) return await writer.write();
         const [next, hasRoom] = await place.count(bytes.length, () => writer.write(bytes));
