@@ -1,3 +1,4 @@
+import { Buffer } from "node:buffer";
 import type { Readable } from "node:stream";
 import type { Clock } from "../../io/mod.ts";
 import type { ResponseWriter } from "./writer.ts";
@@ -38,7 +39,7 @@ export async function copyResponse(
   for (;;) {
     news.forget();
     // All that has arrived during the last append.
-    const bytes: Uint8Array | null = source.read();
+    const bytes = arrived(source);
     if (bytes === null && source.readableEnded) return await writer.close();
     const nowMs = clock.monotonicMs();
     if (bytes !== null) heardMs = nowMs;
@@ -53,12 +54,27 @@ export async function copyResponse(
     const next = bytes === null && isOver ? "go on" : await writer.write(bytes ?? undefined);
     if (next === "leave") return;
     if (next === "stop") {
-      const rest: Uint8Array | null = source.read();
+      const rest = arrived(source);
       if (rest !== null) await writer.write(rest);
       return await writer.close();
     }
     if (isOver || next === "full") return await writer.close("interrupted");
   }
+}
+
+/** Takes all that waits; null if nothing does. On Deno, `read()` only returns the first chunk. */
+function arrived(source: Readable): Uint8Array | null {
+  const length = source.readableLength;
+  const first: Uint8Array | null = source.read();
+  if (first === null || first.length >= length) return first;
+  const chunks = [first];
+  for (let taken = first.length; taken < length;) {
+    const chunk: Uint8Array | null = source.read();
+    if (chunk === null) break;
+    chunks.push(chunk);
+    taken += chunk.length;
+  }
+  return Buffer.concat(chunks);
 }
 
 interface News extends Disposable {
