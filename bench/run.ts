@@ -33,6 +33,7 @@ import { memoryAppend } from "./scenarios/memory_append.ts";
 import { millions } from "./scenarios/millions.ts";
 import { overload } from "./scenarios/overload.ts";
 import { pages } from "./scenarios/pages.ts";
+import { proxy } from "./scenarios/proxy.ts";
 import { raftSnapshot } from "./scenarios/raft_snapshot.ts";
 import { rows } from "./scenarios/rows.ts";
 import type { Scenario, Settings } from "./scenarios/scenario.ts";
@@ -56,6 +57,7 @@ const SCENARIOS: Scenario[] = [
   subscriptions,
   jobQueue,
   tokens,
+  proxy,
   backups,
   sseFanOut,
   liveSpread,
