@@ -5,6 +5,7 @@
  */
 
 import { manyAnswers } from "./answers.ts";
+import { Editors } from "./documents.ts";
 import type { Feature, FeatureWorld } from "./feature.ts";
 import { compactingFolds, failingFolds, folds, trimmingFolds } from "./folds.ts";
 import { erasures, forks, replacements } from "./lifecycle.ts";
@@ -42,6 +43,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
     options: { authFile: "/auth.json" },
     files: { "/auth.json": AUTH_FILE },
   }),
+  documents: { users: (world, random) => new Editors(world, random) },
 };
 
 /** Returns a feature that adds a trait to the scene of its world. */
