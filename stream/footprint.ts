@@ -154,7 +154,8 @@ export function weighPositions({ cursors, deleted, queue }: CursorSet): number {
   const bytes = cursors.size * POSITION_BYTES + (deleted?.size ?? 0) * ENTRY_BYTES;
   if (queue === undefined) return bytes;
   return bytes + cursors.size * ENTRY_BYTES + queue.troubles.size * TROUBLE_BYTES +
-    (queue.retries.size + queue.failed.size) * MAP_BYTES;
+    (queue.retries.size + queue.failed.size) * MAP_BYTES +
+    (queue.givenUp - queue.givenUpElse) * ENTRY_BYTES;
 }
 
 /** Number of links whose length stands for all, because there can be thousands. */
