@@ -149,3 +149,16 @@ Deno.test("hotFootprint counts a long key with each append, until the data leave
   for (const number of script.state.cold.pinnedObjects()) script.state.cold.unpin(number);
   assert.equal(script.state.hotFootprint, 0);
 });
+
+Deno.test("hotFootprint counts a long producer id with each append, until the data leaves the memory", () => {
+  const script = new Script();
+  const id = "p".repeat(1_000);
+  script.run("set demo open 2\nput demo/a");
+  for (const seq of [0, 1, 2]) script.run(`post demo/a producer=${id}/0/${seq} body=x`);
+  assert.ok(script.state.hotFootprint > 3 * id.length);
+  script.run("flush 1 len=1 demo/a:0-1");
+  for (const number of script.state.cold.pinnedObjects()) script.state.cold.unpin(number);
+  assert.equal(Math.floor(script.state.hotFootprint / id.length), 2);
+  script.run("delete demo/a");
+  assert.equal(script.state.hotFootprint, 0);
+});

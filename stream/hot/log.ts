@@ -14,6 +14,9 @@ const CHUNK_OVERHEAD_BYTES = 128;
 /** That is enough for a key of this length in the header. */
 const USUAL_KEY_LENGTH = 64;
 
+/** Other texts of an entry, such as the id of its producer, only count if they are longer together. */
+const USUAL_TEXT_LENGTH = 64;
+
 /** Returns the additional memory for several appends. */
 export function overheadOf(chunks: number, messages: number): number {
   return CHUNK_OVERHEAD_BYTES * chunks + 4 * (messages - chunks);
@@ -38,6 +41,8 @@ class Below {
   inherited = 0;
   /** Memory that each chunk needs in addition, because the key of the stream is long. */
   keyBytes = 0;
+  /** Memory that all chunks need in addition, because of other long texts in their log entries. */
+  textBytes = 0;
 }
 
 /**
@@ -139,13 +144,21 @@ export class StreamLog {
   /** Memory for the chunks, in bytes. */
   get footprint(): number {
     const { chunks } = this;
-    return this.end - this.start + overheadOf(chunks, this.#messages) + chunks * this.keyBytes();
+    return this.end - this.start + overheadOf(chunks, this.#messages) + chunks * this.keyBytes() +
+      (this.#below?.textBytes ?? 0);
   }
 
   /** Counts a long key with each chunk, because a slab has the whole log entry. */
   setKey(key: string): void {
     if (key.length <= USUAL_KEY_LENGTH) return;
     (this.#below ??= new Below()).keyBytes = key.length - USUAL_KEY_LENGTH;
+  }
+
+  /** Counts the other texts in the log entry of the last chunk. Returns what that adds to the footprint. */
+  countTexts(length: number): number {
+    if (length <= USUAL_TEXT_LENGTH) return 0;
+    (this.#below ??= new Below()).textBytes += length;
+    return length;
   }
 
   /** What {@linkcode StreamLog.setKey} adds for each chunk. */
@@ -181,6 +194,10 @@ export class StreamLog {
     const cut = begun ? to - this.#endsFrom(i) : 0;
     if (below.cut > 0) (taken.#below ??= new Below()).cut = below.cut;
     if (below.keyBytes > 0) (taken.#below ??= new Below()).keyBytes = below.keyBytes;
+    // It isn't known which chunks have the texts.
+    const textBytes = Math.floor(below.textBytes * i / Math.max(1, this.chunks));
+    if (textBytes > 0) (taken.#below ??= new Below()).textBytes = textBytes;
+    below.textBytes -= textBytes;
     const rows = [...this.#full ?? [], this.#row];
     const behind = this.#first + (begun ? i + 1 : i);
     if (behind > this.#first) {

@@ -63,6 +63,10 @@ export function applyAppend(state: GroupData, command: AppendStream): Outcome {
   if (body !== undefined) {
     const { tail } = stream;
     state.addBytes(stream, body.data, body.lengths && messageEnds(body.lengths));
+    const texts = (producer?.id.length ?? 0) + (command.streamSeq?.length ?? 0) +
+      (input === undefined ? 0 : input.input.length + input.to.length + (input.from?.length ?? 0)) +
+      (command.contentType?.length ?? 0);
+    state.hotFootprint += stream.log?.countTexts(texts) ?? 0;
     if (state.cursorSets.size > 0) {
       state.cursorSets.appended(stream, tail, state.index, state.stampMs);
     }
