@@ -275,7 +275,7 @@ export class Group {
     if (!this.caughtUp && raft.leader !== undefined) {
       this.#reads.catchUp(() => this.caughtUp = true);
     }
-    this.proposals.expire(nowMs);
+    this.proposals.tick(nowMs);
     if (this.#reads.pending.length > 0) this.#reads.expire(nowMs, raft.silentMs(nowMs));
     const groupMs = this.time.now(nowMs);
     this.deadlines.touchAll(this.state, groupMs, this.watches.read(), this.bootstraps.keys());

@@ -157,13 +157,15 @@ export function toEntries(stored: readonly StoredEntry[]): Entry<CommandPayload>
 
 /** A command without a result after this time ends with `outcome_unknown`. */
 const TIMEOUT_MS = 5_000;
+/** If a proposal has had no tick for this long, the thread has stood still. */
+const STANDSTILL_MS = 1_000;
 
 const UNKNOWN: CommandResult = { unavailable: "outcome_unknown" };
 
 interface Proposal {
   readonly index: number;
   readonly term: number;
-  readonly sinceMs: number;
+  sinceMs: number;
   readonly done: (result: CommandResult) => void;
 }
 
@@ -177,6 +179,7 @@ export class PendingProposals {
   #pending: Proposal[] = [];
   /** Finished proposals at the front. They are removed together. */
   #resolved = 0;
+  #tickMs = 0;
 
   /** Whether all proposals have their results. */
   get isEmpty(): boolean {
@@ -218,6 +221,22 @@ export class PendingProposals {
       ? []
       : this.#pending.slice(this.#resolved);
     this.#resolved = 0;
+  }
+
+  /**
+   * Like {@linkcode expire}, but without the time in which this thread stood still, as in a long garbage
+   * collection. The end of a sync or the replies of a majority may be waiting right behind this tick.
+   */
+  tick(nowMs: number): void {
+    const lastMs = this.#tickMs;
+    this.#tickMs = nowMs;
+    if (nowMs - lastMs >= STANDSTILL_MS) {
+      for (const proposal of this.#pending) {
+        const stoodMs = nowMs - Math.max(lastMs, proposal.sinceMs);
+        if (stoodMs >= STANDSTILL_MS) proposal.sinceMs += stoodMs;
+      }
+    }
+    this.expire(nowMs);
   }
 
   /** Gives up proposals that have waited too long, because no majority replies. */

@@ -143,3 +143,13 @@ Deno.test("PendingProposals.expire() gives up after 5 s, and giveUpAll() everybo
   proposals.giveUpAll();
   assert.deepEqual(answers, [[1, UNKNOWN], [2, UNKNOWN]]);
 });
+
+Deno.test("PendingProposals.tick() doesn't count the time in which the thread stood still", () => {
+  const { proposals, answers, wait } = given();
+  wait(1, 1, 0);
+  proposals.tick(500);
+  for (let nowMs = 8_000; nowMs < 12_500; nowMs += 20) proposals.tick(nowMs);
+  assert.deepEqual(answers, []);
+  proposals.tick(12_500);
+  assert.deepEqual(answers, [[1, UNKNOWN]]);
+});
