@@ -39,6 +39,8 @@ export interface GroupFacts {
   readonly intended: GroupSize;
   /** On the leader: members that keep their data although they should go. */
   readonly heldBack: readonly string[];
+  /** On the leader: a node that should get the group, but has too little memory. */
+  readonly fullNode?: number | undefined;
   readonly term: number;
   readonly lastIndex: number;
   readonly commitIndex: number;

@@ -302,7 +302,9 @@ export class Shard {
 
   /** Status of this node's replica of a group. */
   facts(group: number): GroupFacts {
-    return factsOf(this.group(group), this.#index, this.cold, this.#cluster.stalled);
+    const facts = factsOf(this.group(group), this.#index, this.cold, this.#cluster.stalled);
+    const { fullNode } = this.balancer.obstacleOf(group) ?? {};
+    return fullNode === undefined ? facts : { ...facts, fullNode };
   }
 
   /** Status of the shard and all its groups. */

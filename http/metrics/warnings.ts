@@ -30,6 +30,7 @@ export function warningsOf(facts: NodeFacts): NodeWarning[] {
     ...own.map(([code, message]) => ({ code, node_id: facts.nodeId, message })),
     ...peerWarningsOf(facts),
     ...heldBackOf(facts),
+    ...fullNodesOf(facts),
   ];
 }
 
@@ -170,6 +171,15 @@ function heldBackOf({ groups }: NodeFacts): NodeWarning[] {
     "ursulactl replicas or remove-node again";
   const nodes = new Set(groups.flatMap(({ heldBack }) => heldBack.map(nodeOf)));
   return Array.from(nodes, (node_id) => ({ code: "held_back", node_id, message }));
+}
+
+/** Nodes that should get groups that this node leads. No other node is chosen instead. */
+function fullNodesOf({ groups }: NodeFacts): NodeWarning[] {
+  const message =
+    "has too little memory for the groups that should move to it, so they stay where " +
+    "they are; give it more memory, add a node, or delete streams";
+  const nodes = new Set(groups.flatMap(({ fullNode }) => fullNode ?? []));
+  return Array.from(nodes, (node_id) => ({ code: "no_room_for_groups", node_id, message }));
 }
 
 function subscriptionProblemsOf(shards: readonly ShardFacts[]): Warning[] {

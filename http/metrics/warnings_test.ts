@@ -152,6 +152,18 @@ Deno.test("warningsOf() names each node that keeps groups that should leave it",
   ]);
 });
 
+Deno.test("warningsOf() names a node that has no memory for the groups that should move to it", () => {
+  const groups = [
+    groupFacts({ fullNode: 4 }),
+    groupFacts({ id: 1, fullNode: 4 }),
+    groupFacts({ id: 2 }),
+  ];
+  const warnings = warningsOf({ ...nodeFacts([shardFacts({ groups })]), groups });
+  assert.deepEqual(warnings.map(({ code, node_id }) => `${code} ${node_id}`), [
+    "no_room_for_groups 4",
+  ]);
+});
+
 Deno.test("warningsOf() names the readers if they take the memory that large bodies need", () => {
   const none = { now: 0, max: 0, refused: 0 };
   const room = { refused: 1, readerBytes: 40 * 1024 ** 2 };

@@ -50,6 +50,8 @@ export interface Obstacle {
   readonly ms: number;
   /** What follows "because". */
   readonly reason: string;
+  /** The node that has too little memory for the group, if that is the reason. */
+  readonly fullNode?: number;
 }
 
 /**
@@ -82,12 +84,12 @@ export class Moves {
     group.guard.notePlan(aim, kept);
     // A new replica that is given up, and added again, isn't progress.
     if (progress === "changing") return progress;
-    const reason = progress === "arrived"
+    const cause = progress === "arrived"
       ? undefined
-      : this.#reason(group, place, progress) ?? (kept.length > 0 ? TOO_FEW : undefined);
+      : this.#cause(group, place, progress) ?? (kept.length > 0 ? { reason: TOO_FEW } : undefined);
     const sinceMs = this.#obstacles.get(group.id)?.sinceMs ?? nowMs;
-    if (reason === undefined) this.#obstacles.delete(group.id);
-    else this.#obstacles.set(group.id, { sinceMs, ms: Math.round(nowMs - sinceMs), reason });
+    if (cause === undefined) this.#obstacles.delete(group.id);
+    else this.#obstacles.set(group.id, { sinceMs, ms: Math.round(nowMs - sinceMs), ...cause });
     return progress;
   }
 
@@ -96,27 +98,33 @@ export class Moves {
     return this.#obstacles.get(group);
   }
 
-  #reason(
+  #cause(
     group: Group,
     { voters, learners = [] }: Place,
     progress: MoveProgress,
-  ): string | undefined {
-    if (progress === "refused") return "a new node runs an older release";
-    if (!group.versions.isUsed(DROP_VERSION, group)) return "the upgrade isn't finished";
+  ): Pick<Obstacle, "reason" | "fullNode"> | undefined {
+    if (progress === "refused") return { reason: "a new node runs an older release" };
+    if (!group.versions.isUsed(DROP_VERSION, group)) {
+      return { reason: "the upgrade isn't finished" };
+    }
     const { others } = group.status();
     for (const member of [...voters, ...learners]) {
       if (member === group.member) continue;
       const node = nodeOf(member);
       const { silentMs = 0 } = others.find(({ id }) => id === member) ?? {};
       const present = connectedMember(this.#peers, node);
-      if (present !== undefined && present !== member) return `node ${node} has lost its data`;
-      if (present === undefined || silentMs > SILENT_MS) {
-        return `node ${nodeOf(group.member)} doesn't reach node ${node}`;
+      if (present !== undefined && present !== member) {
+        return { reason: `node ${node} has lost its data` };
       }
-      if (this.#peers.peer(node)?.diskLow) return `the disk of node ${node} is almost full`;
+      if (present === undefined || silentMs > SILENT_MS) {
+        return { reason: `node ${nodeOf(group.member)} doesn't reach node ${node}` };
+      }
+      if (this.#peers.peer(node)?.diskLow) {
+        return { reason: `the disk of node ${node} is almost full` };
+      }
       const isNew = !others.some(({ id }) => id === member);
       if (isNew && !this.#hasRoom(group, member, voters.length, 0)) {
-        return `node ${node} has too little memory`;
+        return { reason: `node ${node} has too little memory`, fullNode: node };
       }
     }
   }

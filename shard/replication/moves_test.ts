@@ -307,6 +307,7 @@ Deno.test("step() only moves a group to a node with memory for it, unless it lac
     [],
     "node 4 has too little memory",
   ]);
+  assert.equal(moving.obstacle?.fullNode, 4);
   moving.shards.cut = (from, to) => from === leaving || to === leaving;
   setUsed(5 / 4);
   await moving.keepTrying(wanted);

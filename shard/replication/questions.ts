@@ -30,7 +30,7 @@ export const MEMBER_QUESTIONS = {
         voters,
         learners,
         leader: group.member,
-        ...obstacle && { obstacle },
+        ...obstacle && { obstacle: { ms: obstacle.ms, reason: obstacle.reason } },
         ...size && { size },
       };
     },
