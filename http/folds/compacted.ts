@@ -7,15 +7,9 @@
 
 import { storedChanges } from "../../folds/mod.ts";
 import { compactedFacts, type ReadRequest } from "../../group/mod.ts";
-import {
-  COMPACTING_FOLD,
-  type ReadPlan,
-  sliceOf,
-  type StreamFacts,
-  type StreamKey,
-} from "../../stream/mod.ts";
+import { COMPACTING_FOLD, sliceOf, type StreamFacts, type StreamKey } from "../../stream/mod.ts";
 import { type Reply, respondError } from "../reply.ts";
-import { jsonArray } from "../transport/client_bytes.ts";
+import { jsonArray, type RowsPlan } from "../transport/client_bytes.ts";
 import { SharedBody } from "../transport/shared_body.ts";
 import type { FoldsContext } from "./context.ts";
 import { findFold } from "./folds.ts";
@@ -75,9 +69,10 @@ export async function readBeginning(
 }
 
 /** Gives the rows the form of a read plan, so that readers of events treat them like messages. */
-export function planOf({ facts, next, body }: Compacted): ReadPlan {
+export function planOf({ facts, next, body }: Compacted): RowsPlan {
   const array = body instanceof SharedBody ? body.bytes : body;
   return {
+    isRows: true,
     facts,
     from: 0,
     next,

@@ -7,6 +7,8 @@ import { factsOf } from "../../tests/fixtures/facts.ts";
 import type { Reply } from "../reply.ts";
 import type { HttpContext } from "../plane_context.ts";
 import type { Exchange } from "../exchange.ts";
+import { Outgoing } from "../transport/outgoing.ts";
+import { StalledClients } from "../transport/stalled_clients.ts";
 import { LiveReaders } from "./live_readers.ts";
 import { longPoll } from "./long_poll.ts";
 import type { ReadParams } from "../streams/read_request.ts";
@@ -41,6 +43,8 @@ function given(max: number) {
     random: { next: () => 0 },
     settings: SETTINGS,
     liveReaders,
+    stalled: new StalledClients(clock),
+    outgoing: new Outgoing(clock, SETTINGS.outgoingBytesMax),
     streams: {
       // In another shard or on a follower, all clients wait for the feed at the same time.
       watch: () => Promise.resolve(feed.announce()),
@@ -127,3 +131,34 @@ Deno.test("with the maximum of live readers, other requests work, and a new one 
   await events.body?.cancel();
   await close();
 });
+
+const SLOW_READS = {
+  "SSE readers": "/v1/stream/a?offset=-1&live=sse",
+  "multiplexed responses": "/__ursula/live?stream=a&from=-1",
+};
+
+for (const [name, path] of Object.entries(SLOW_READS)) {
+  Deno.test(`slow ${name} share the outgoing memory, and get everything later`, async () => {
+    const MIB = 1024 ** 2, READERS = 100;
+    const { clock, ask, begin, close } = await givenPlane({ outgoingBytesMax: MIB });
+    await ask("PUT", "/v1/stream/a", "");
+    const asked = Array.from({ length: READERS }, () => begin("GET", path));
+    const [first, ...others] = await clock.until(Promise.all(asked));
+    assert.equal((await ask("POST", "/v1/stream/a", "\0".repeat(1_200_000))).status, 204);
+    await clock.run(1_000);
+
+    let waiting = 0;
+    for (const { body } of others) {
+      const reader = (body as ReadableStream<Uint8Array>).getReader();
+      const reads = Array.from({ length: 40 }, () => reader.read());
+      await reader.cancel();
+      for (const { value } of await Promise.all(reads)) waiting += value?.length ?? 0;
+    }
+    assert.ok(waiting > 0 && waiting < MIB + READERS * 48 * 1024, `${waiting} bytes have waited`);
+    const closing = { headers: { "stream-closed": "true" } };
+    assert.equal((await clock.until(begin("POST", "/v1/stream/a", closing))).status, 204);
+    const text = await clock.until((first as Response).text());
+    assert.ok(text.length > 1_200_000 && /"(streamC|c)losed":true/.test(text));
+    await close();
+  });
+}

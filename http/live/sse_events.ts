@@ -166,6 +166,10 @@ export class DataEvent {
 
   /** Splits text at the three line breaks of events: CR LF, LF and CR. */
   #lines(text: Uint8Array): Uint8Array {
+    if (text.length > 0 && text[0] !== SPACE && !hasBreak(text)) {
+      this.#isLineStart = false;
+      return text;
+    }
     let breaks = 0;
     for (const byte of text) if (byte === LF || byte === CR) breaks++;
     const lines = new Uint8Array(text.length + breaks * (DATA_LINE.length + 1) + 1);
@@ -202,6 +206,10 @@ export class DataEvent {
     joined.set(after, before.length + bytes.length);
     return joined;
   }
+}
+
+function hasBreak(text: Uint8Array): boolean {
+  return text.includes(LF) || text.includes(CR);
 }
 
 /** Adds a line break at each position. */

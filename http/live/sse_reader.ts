@@ -27,9 +27,11 @@ import {
   mustReportStart,
   type ReadParams,
 } from "../streams/read_request.ts";
-import { readOn } from "../transport/client_bytes.ts";
+import { readOn, shortened } from "../transport/client_bytes.ts";
+import { SHARE_BYTES_MIN } from "../transport/outgoing.ts";
 import type { LiveContext } from "./context.ts";
 import { type Cursor, cursorAfter } from "./cursor.ts";
+import { EventQueue } from "./event_queue.ts";
 import type { LiveReader } from "./live_readers.ts";
 import { respondEnded, respondNothing } from "./live_replies.ts";
 import {
@@ -58,12 +60,6 @@ import {
   WHOLE,
 } from "./sse_text.ts";
 
-/** If more bytes than this wait for a reader, it gets no new ones until it has read them. */
-const QUEUE_BYTES_MAX = 256 * 1024;
-/** Number of bytes to read at once when a reader catches up. */
-export const CATCH_UP_BYTES = 256 * 1024;
-/** However many readers there are, each can read this much at once. */
-const SHARE_BYTES_MIN = 64 * 1024;
 /** A reader that reads nothing for this long is disconnected, if data waits for it. */
 const STALL_MS = 30_000;
 /** After this time without an event, a comment line is sent. */
@@ -125,6 +121,16 @@ export interface SseStart {
   readonly feed: Feed | undefined;
 }
 
+/** A message that is too long for one read. It is sent in parts, as the client takes them. */
+interface LongMessage {
+  readonly facts: StreamFacts;
+  readonly end: number;
+  readonly event: DataEvent;
+  readonly text: TextReader;
+  /** Position of the next part. */
+  at: number;
+}
+
 /**
  * A reader of a stream over SSE. Readers at the tail share the rendered events. A reader that is
  * behind reads the stream itself, at its own speed. So only a limited amount of data waits for each
@@ -145,7 +151,7 @@ export class SseReader implements FeedReader, LiveReader {
   readonly #endsAtMs: number;
   readonly #liveSlot: Slot<LiveReader>;
   readonly #feedSlot: Slot<FeedReader> | undefined;
-  #controller!: ReadableStreamDefaultController<Uint8Array>;
+  readonly #queue: EventQueue;
   #cursor: Cursor | undefined;
   #offset: number;
   /** Maximum size of an event, except for longer messages. */
@@ -156,12 +162,10 @@ export class SseReader implements FeedReader, LiveReader {
   /** The end of the text before `#offset`, or undefined if it isn't known yet. */
   #textEnd: TextEnd | undefined;
   #fetching = false;
-  /** Whether a part of an event was sent, but not its end. */
-  #isWithin = false;
+  /** Set if a part of an event was sent, but not its end. */
+  #long: LongMessage | undefined;
   /** Whether the reader already knows if a recovery has cut off data that it has read. */
   #isTruncationReported = false;
-  /** Called when there is space again. */
-  #goOn: (() => void) | undefined;
   #done = false;
 
   constructor(start: SseStart) {
@@ -175,34 +179,28 @@ export class SseReader implements FeedReader, LiveReader {
     this.#feed = start.feed;
     this.#facts = plan.facts;
     this.#offset = plan.from;
-    this.#maxBytes = Math.min(CATCH_UP_BYTES, start.params.maxBytes);
+    this.#maxBytes = start.params.maxBytes;
     this.#lastSentMs = context.clock.monotonicMs();
     const ageMs = Math.min(
       context.settings.sseMaxAgeMs,
       msUntilTokenExpires(start.params, context.clock),
     );
     this.#endsAtMs = this.#lastSentMs + ageMs;
-    this.body = new ReadableStream<Uint8Array<ArrayBuffer>>(
-      {
-        start: (controller) => {
-          this.#controller = controller;
-        },
-        cancel: () => this.#leave(),
-      },
-      { highWaterMark: QUEUE_BYTES_MAX, size: byteLength },
-    );
+    this.#queue = new EventQueue(context, () => this.#leave());
+    this.body = this.#queue.body;
     this.#liveSlot = context.liveReaders.add(this);
     this.#feedSlot = start.feed?.add(this);
     this.#opening = this.#open(plan);
     if (plan.from === 0 || start.form !== "text") this.#textEnd = WHOLE;
+    const first = shortened(plan, context.outgoing.shareBytes);
     if (this.#isTooLong(plan)) {
       this.#follow();
-    } else if (this.#isSimple(plan)) {
-      this.#sendPlan(plan, true);
+    } else if (this.#isSimple(first)) {
+      this.#sendPlan(first, true);
       this.#follow();
     } else {
       this.#fetching = true;
-      this.#sendLater(plan, true).then(() => {
+      this.#sendLater(first, true).then(() => {
         this.#fetching = false;
         this.#follow();
       }, (reason) => this.#break(reason));
@@ -240,7 +238,8 @@ export class SseReader implements FeedReader, LiveReader {
     if (this.#done || (batch.to < this.#offset && !batch.closed)) return;
     const { bytes } = batch;
     const fits = this.#offset === batch.from && bytes !== undefined &&
-      bytes.length <= this.#params.maxBytes && this.#hasRoom && !this.#fetching;
+      bytes.length <= this.#params.maxBytes && this.#hasRoom && !this.#fetching &&
+      !this.#isWithin && this.#mayRender(batch, bytes);
     // A reader that can't use the batch now catches up itself, as soon as there is space.
     if (!fits || !this.#canShare(batch, bytes)) return this.#catchUp();
     this.#send(this.#render(batch, bytes), batch.to);
@@ -248,9 +247,7 @@ export class SseReader implements FeedReader, LiveReader {
   }
 
   onRoom(): void {
-    if (this.#goOn === undefined) return this.#catchUp();
-    if (!this.#hasRoom) return this.#context.liveReaders.whenRoom(this);
-    this.#goOn();
+    this.#catchUp();
   }
 
   onEnd(): void {
@@ -265,8 +262,9 @@ export class SseReader implements FeedReader, LiveReader {
     // Don't interrupt an event. Otherwise, a client that needs longer for it would never get it.
     const isOver = nowMs >= this.#endsAtMs || isRevoked(this.#params, nowMs);
     if (isOver && !this.#isWithin) return this.#retire();
+    this.#queue.settle();
     const silenceMs = nowMs - this.#lastSentMs;
-    // This is the only step for most readers, and there can be many.
+    // Most readers stop here, and there can be many.
     if (silenceMs < KEEP_ALIVE_MS) return;
     if (this.#hasRoom) {
       if (this.#isWithin) return;
@@ -276,15 +274,20 @@ export class SseReader implements FeedReader, LiveReader {
     }
   }
 
-  /** How much it may read for itself at once. All readers may be slow, and keep what they have read. */
-  get #shareBytes(): number {
-    const { settings, liveReaders } = this.#context;
-    return Math.max(SHARE_BYTES_MIN, Math.floor(settings.outgoingBytesMax / liveReaders.count));
+  get #isWithin(): boolean {
+    return this.#long !== undefined;
+  }
+
+  /** Whether there is memory for the event of a batch. All readers of the stream do the same. */
+  #mayRender(batch: FeedBatch, { length }: Uint8Array): boolean {
+    if (length <= SHARE_BYTES_MIN) return true;
+    const { outgoing } = this.#context;
+    return batch.rendering("room", () => outgoing.hasRoomFor(length));
   }
 
   get #hasRoom(): boolean {
     const isOverLimit = this.usage?.isOverLimit(this.#context.liveReaders.nowMs);
-    return (this.#controller.desiredSize ?? 0) > 0 && (this.#isWithin || !isOverLimit);
+    return this.#queue.hasRoom && (this.#isWithin || !isOverLimit);
   }
 
   /**
@@ -331,39 +334,43 @@ export class SseReader implements FeedReader, LiveReader {
   }
 
   #catchUp(): void {
-    const feed = this.#feed;
-    if (this.#done || this.#fetching || feed === undefined || !this.#lags(feed)) return;
+    if (this.#done || this.#fetching || !this.#lags) return;
     if (!this.#hasRoom) return this.#context.liveReaders.whenRoom(this);
-    this.#fetch(feed).catch((reason) => this.#break(reason));
+    this.#fetch().catch((reason) => this.#break(reason));
   }
 
   /** Whether there is data that the reader doesn't have. */
-  #lags(feed: Feed): boolean {
-    return this.#offset < feed.position || feed.closed;
+  get #lags(): boolean {
+    const feed = this.#feed;
+    return this.#isWithin || (feed !== undefined && (this.#offset < feed.position || feed.closed));
   }
 
   /**
    * The last check and the end of `#fetching` must be synchronous. Otherwise, a batch in between
-   * would be missed.
+   * would be missed. This never waits for the client, because a plan keeps whole slabs in memory.
    */
-  async #fetch(feed: Feed): Promise<void> {
+  async #fetch(): Promise<void> {
+    const { streams, outgoing } = this.#context;
     this.#fetching = true;
     try {
       do {
-        const result = await this.#context.streams.read({
-          key: this.#key,
-          from: this.#offset,
-          maxBytes: Math.min(this.#maxBytes, this.#shareBytes),
-          incarnation: this.#facts.incarnation,
-          touch: false,
-        });
+        if (this.#long !== undefined) {
+          await outgoing.turn(outgoing.shareBytes);
+          await this.#sendNextPart(this.#long);
+          continue;
+        }
+        const maxBytes = Math.min(this.#maxBytes, outgoing.shareBytes);
+        const { incarnation } = this.#facts;
+        const asked = { key: this.#key, from: this.#offset, maxBytes, incarnation, touch: false };
+        const result = await outgoing.during(maxBytes, Promise.resolve(streams.read(asked)));
         if (this.#done) return;
         if (!("plan" in result)) return this.#close();
-        const { plan } = result;
-        if (this.#isTooLong(plan)) continue;
+        if (this.#isTooLong(result.plan)) continue;
+        const plan = shortened(result.plan, outgoing.shareBytes);
         const isSent = this.#isSimple(plan) ? this.#sendPlan(plan) : await this.#sendLater(plan);
-        if (!isSent && feed.position <= plan.next) return;
-      } while (!this.#done && this.#lags(feed) && this.#hasRoom);
+        if (!isSent && (this.#feed?.position ?? 0) <= plan.next) return;
+        if (this.#lags) await outgoing.turn(plan.next - plan.from);
+      } while (!this.#done && this.#lags && this.#hasRoom);
     } finally {
       this.#fetching = false;
     }
@@ -404,36 +411,35 @@ export class SseReader implements FeedReader, LiveReader {
     const end = plan.messageEnd;
     if (end === undefined) return this.#sendPlan(plan, isFirst);
     const { facts } = plan;
-    const closed = facts.closed && end === facts.tail;
     const event = new DataEvent(this.#form, this.#idAt(end));
     const text = new TextReader(this.#form === "text" ? this.#charset : undefined);
-    let bytes: Uint8Array = joinSlices(plan.slices);
-    this.#isWithin = true;
-    for (let at = plan.next;; at += bytes.length) {
-      const isLast = at === end;
-      const piece = this.#continued(text.read(bytes, isLast), closed && isLast);
-      this.#send(event.write(piece, isLast), isLast ? end : plan.from);
-      if (isLast) break;
-      await this.#room();
-      if (this.#done) return false;
-      try {
-        bytes = await readOn(
-          this.#context,
-          this.#key,
-          plan,
-          at,
-          Math.min(end, at + this.#shareBytes),
-        );
-      } catch {
-        // The stream is gone, or its group has no leader.
-        this.#close();
-      }
-      if (this.#done) return false;
+    this.#long = { facts, end, event, text, at: plan.from };
+    this.#sendPart(this.#long, joinSlices(plan.slices));
+    return true;
+  }
+
+  async #sendNextPart(long: LongMessage): Promise<void> {
+    let bytes: Uint8Array;
+    try {
+      bytes = await readOn(this.#context, this.#key, long, long.at, long.end);
+    } catch {
+      // The stream is gone, or its group has no leader.
+      return this.#close();
     }
-    this.#isWithin = false;
+    if (!this.#done) this.#sendPart(long, bytes);
+  }
+
+  #sendPart(long: LongMessage, bytes: Uint8Array): void {
+    const { facts, end, event, text } = long;
+    long.at += bytes.length;
+    const isLast = long.at === end;
+    const closed = isLast && facts.closed && end === facts.tail;
+    const part = event.write(this.#continued(text.read(bytes, isLast), closed), isLast);
+    this.#send(part, isLast ? end : this.#offset);
+    if (!isLast) return;
+    this.#long = undefined;
     this.#send(this.#controlOf({ facts, upToDate: end === facts.tail }, end, closed), end);
     if (closed) this.#close();
-    return true;
   }
 
   /** Returns the end of the text before a plan. */
@@ -479,24 +485,13 @@ export class SseReader implements FeedReader, LiveReader {
     return truncationHeaders(this.#facts, from)[STREAM_TRUNCATED_OFFSET];
   }
 
-  #room(): Promise<void> {
-    if (this.#hasRoom) return Promise.resolve();
-    return new Promise((resolve) => {
-      this.#goOn = () => {
-        this.#goOn = undefined;
-        resolve();
-      };
-      this.#context.liveReaders.whenRoom(this);
-    });
-  }
-
   #send(events: Uint8Array, offset: number): void {
     this.#lastSentMs = this.#context.liveReaders.nowMs;
     this.usage?.addBytes(events.length, this.#lastSentMs);
     this.#offset = offset;
     const opening = this.#opening;
     this.#opening = undefined;
-    this.#controller.enqueue(opening === undefined ? events : joinBytes(opening, events));
+    this.#queue.add(opening === undefined ? events : joinBytes(opening, events));
   }
 
   /**
@@ -515,7 +510,7 @@ export class SseReader implements FeedReader, LiveReader {
   /** Ends an old response. The client reconnects soon. */
   #retire(): void {
     const { liveReaders, random } = this.#context;
-    this.#controller.enqueue(retryLine(liveReaders.soonMs(random.next())));
+    this.#queue.add(retryLine(liveReaders.soonMs(random.next())));
     this.#close();
   }
 
@@ -530,26 +525,19 @@ export class SseReader implements FeedReader, LiveReader {
     // After a normal end, some clients would use an incomplete event.
     if (this.#isWithin) return this.#cutOff();
     this.#leave();
-    this.#controller.close();
+    this.#queue.close();
   }
 
   #cutOff(): void {
     this.#leave();
-    // Deno would log the reason of a body that has failed.
-    const fail = () =>
-      this.#controller.error(new Error("the client stopped reading, or an event broke off"));
-    this.#context.stalled.cutOff(this.body, fail);
+    this.#queue.cutOff();
   }
 
   #break(reason: unknown): void {
     if (this.#done) return;
     this.#leave();
-    this.#controller.error(reason);
+    this.#queue.fail(reason);
   }
 }
 
 const EMPTY = new Uint8Array(0);
-
-function byteLength(chunk: Uint8Array | undefined): number {
-  return chunk === undefined ? 0 : chunk.byteLength;
-}

@@ -12,6 +12,7 @@ import type { ReadParams } from "../streams/read_request.ts";
 import type { DataForm } from "./sse_events.ts";
 import { serverSentEvents, SseReader } from "./sse_reader.ts";
 import { hasLongLine } from "./sse_text.ts";
+import { Outgoing } from "../transport/outgoing.ts";
 import { StalledClients } from "../transport/stalled_clients.ts";
 
 const encoder = new TextEncoder();
@@ -31,6 +32,7 @@ const PARAMS: ReadParams = {
 class Stage {
   readonly clock = new SimClock();
   readonly liveReaders = new LiveReaders(this.clock, 10);
+  readonly outgoing = new Outgoing(this.clock, SETTINGS.outgoingBytesMax);
   readonly feed: Feed;
   idle = 0;
   reads = 0;
@@ -95,6 +97,7 @@ class Stage {
       random: { next: () => 0 },
       liveReaders: this.liveReaders,
       stalled: new StalledClients(this.clock),
+      outgoing: this.outgoing,
       settings: SETTINGS,
       streams: {
         read: async ({ from, maxBytes }: { from: ReadFrom; maxBytes: number }) => {

@@ -14,7 +14,7 @@ import type { Exchange } from "../exchange.ts";
 import { findCompacted, planOf } from "../folds/compacted.ts";
 import { cursorAfter } from "../live/cursor.ts";
 import { longPoll } from "../live/long_poll.ts";
-import { CATCH_UP_BYTES, serverSentEvents } from "../live/sse_reader.ts";
+import { serverSentEvents } from "../live/sse_reader.ts";
 import { isBeyondTail } from "../offsets.ts";
 import {
   type HeaderMap,
@@ -80,7 +80,7 @@ function find(
     isOffset: true,
     last: lastOf(params, maxBytes),
     since: params.since,
-    maxBytes: params.live === "sse" ? Math.min(maxBytes, CATCH_UP_BYTES) : maxBytes,
+    maxBytes: params.live === "sse" ? Math.min(maxBytes, context.outgoing.shareBytes) : maxBytes,
     incarnation,
     allowPartial: params.live === undefined,
     refuseIfCompacted: isCompactable(params) || undefined,

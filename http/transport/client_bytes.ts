@@ -5,14 +5,12 @@
  * @module
  */
 
-import { joinSlices } from "../../group/mod.ts";
+import { cutSlices, joinSlices } from "../../group/mod.ts";
 import { pause } from "../../io/mod.ts";
 import { type ReadPlan, type Slice, sliceOf, type StreamKey } from "../../stream/mod.ts";
 import type { SharedContext } from "../context.ts";
 import { offsetText } from "../offsets.ts";
 
-/** Size of the parts that are read at a time. */
-const PIECE_BYTES = 256 * 1024;
 /** How often a read is repeated if nobody can serve it at the moment, and the pause in between. */
 const TRIES_MAX = 30;
 const PAUSE_MS = 1_000;
@@ -26,17 +24,18 @@ export type PlanFacts = Pick<ReadPlan, "facts">;
  * @throws if they no longer exist, for example because a snapshot has replaced them
  */
 export async function readOn(
-  { streams, clock }: SharedContext,
+  { streams, clock, outgoing }: SharedContext,
   key: StreamKey,
   { facts }: PlanFacts,
   from: number,
   to: number,
 ): Promise<Uint8Array> {
-  const maxBytes = Math.min(PIECE_BYTES, to - from);
+  const maxBytes = Math.min(outgoing.shareBytes, to - from);
   const { incarnation } = facts;
   const request = { key, from, maxBytes, incarnation, midMessage: true, touch: false };
   for (let tries = 1;; tries++) {
-    const result = await streams.read(request);
+    const found = streams.read(request);
+    const result = found instanceof Promise ? await outgoing.during(maxBytes, found) : found;
     if ("plan" in result) return joinSlices(result.plan.slices);
     const passes = "unavailable" in result && result.unavailable !== "stopping" &&
       result.unavailable !== "cold_damaged";
@@ -46,6 +45,22 @@ export async function readOn(
     }
     await pause(clock, PAUSE_MS);
   }
+}
+
+/** A plan with the rows of a compacted stream. They aren't stored, so nobody can read on within them. */
+export interface RowsPlan extends ReadPlan {
+  readonly isRows: true;
+}
+
+/**
+ * Shortens a plan to `bytesMax`, so that the rest is read with {@linkcode readOn}. A read returns more
+ * than it was asked for if the first message is long.
+ */
+export function shortened(plan: ReadPlan | RowsPlan, bytesMax: number): ReadPlan {
+  const { facts, from, next, messageEnd = next, snapshot } = plan;
+  if (next - from <= bytesMax || "isRows" in plan) return plan;
+  const slices = cutSlices(plan.slices, bytesMax);
+  return { facts, from, next: from + bytesMax, messageEnd, upToDate: false, snapshot, slices };
 }
 
 /** Length of the response body for a part of a stream that isn't empty. */
@@ -63,18 +78,27 @@ export function stretchBody(
   plan: ReadPlan,
   to: number,
 ): ReadableStream<Uint8Array> {
-  const { json } = plan.facts;
-  let at = plan.from;
-  let ahead = joinSlices(plan.slices) as Uint8Array;
-  return context.outgoing.stream(Math.max(PIECE_BYTES, ahead.length), async () => {
-    if (ahead.length === 0) ahead = await readOn(context, key, plan, at, to);
-    const piece = ahead.subarray(0, PIECE_BYTES);
-    ahead = ahead.subarray(piece.length);
-    const isFirst = at === plan.from;
+  // The plan, or a view of its bytes, would keep a whole slab in memory while the client waits.
+  const { facts, from } = plan;
+  let at = from;
+  const { outgoing } = context;
+  const held = outgoing.shareBytes;
+  let first: Uint8Array | undefined = ownBytes(joinSlices(cutSlices(plan.slices, held)));
+  return outgoing.stream(held, async () => {
+    const piece = first?.length
+      ? first
+      : ownBytes(await readOn(context, key, { facts }, at, Math.min(to, at + held)));
+    first = undefined;
+    const isFirst = at === from;
     at += piece.length;
     const isLast = at === to;
-    return { piece: json ? partOfArray(piece, isFirst, isLast) : piece, isLast };
+    return { piece: facts.json ? partOfArray(piece, isFirst, isLast) : piece, isLast };
   });
+}
+
+/** Copies bytes if they would keep much more in memory than themselves. */
+export function ownBytes(bytes: Uint8Array): Uint8Array {
+  return bytes.buffer.byteLength > 2 * bytes.length ? new Uint8Array(bytes) : bytes;
 }
 
 /**

@@ -11,6 +11,10 @@ import { StalledClients } from "./stalled_clients.ts";
 export const REPLY_BYTES_MIN: number = 64 * 1024;
 /** Part of the remaining memory for a response. The less remains, the shorter they are. */
 const REPLY_PART = 1 / 8;
+/** However little memory remains, this much can be read for a client, and as much can wait for it. */
+export const SHARE_BYTES_MIN: number = 8 * 1024;
+/** Part of the remaining memory that is read for a client at once. */
+const SHARE_PART = 1 / 64;
 /** Part of the memory for responses that is kept for the next ones. */
 const POOL_PART = 1 / 8;
 /** Time for a client to take a part, or it is disconnected. 2 KiB per second are enough. */
@@ -57,12 +61,37 @@ export class Outgoing {
     return bytes <= REPLY_BYTES_MIN ? REPLY_BYTES_MIN : 2 ** Math.floor(Math.log2(bytes));
   }
 
-  /** Counts bytes in memory for a client. Call the returned function to release them. */
-  hold(bytes: Uint8Array): () => void {
+  /** How much to read at once for a response that is sent in parts, as the client may stop taking them. */
+  get shareBytes(): number {
+    const bytes = Math.floor((this.#bytesMax - this.bytes) * SHARE_PART);
+    return Math.max(SHARE_BYTES_MIN, Math.min(bytes, PIECE_BYTES));
+  }
+
+  /**
+   * Call this for each part of a live response that is behind, and wait for the result. The system takes
+   * megabytes for each connection at once, so hundreds of readers would block the thread for seconds.
+   */
+  turn(bytes: number): Promise<void> | undefined {
+    if (bytes < SHARE_BYTES_MIN / 2) return undefined;
+    return this.#turns.turn(Math.max(bytes, LARGE_BYTES_MIN));
+  }
+
+  /** Whether this many bytes fit into the remaining memory. */
+  hasRoomFor(bytes: number): boolean {
+    return this.bytes + bytes <= this.#bytesMax;
+  }
+
+  /**
+   * Counts bytes in memory for a client. Call the returned function to release them.
+   *
+   * @param ownBytes what this client takes even if others have the same bytes
+   */
+  hold(bytes: Uint8Array, ownBytes = 0): () => void {
     const holders = this.#holders.get(bytes) ?? 0;
     this.#holders.set(bytes, holders + 1);
-    if (holders === 0) this.bytes += bytes.length;
+    this.bytes += ownBytes + (holders === 0 ? bytes.length : 0);
     return () => {
+      this.bytes -= ownBytes;
       const left = (this.#holders.get(bytes) ?? 0) - 1;
       if (left > 0) return void this.#holders.set(bytes, left);
       this.#holders.delete(bytes);

@@ -14,7 +14,7 @@ import { readBeginning } from "../../folds/compacted.ts";
 import type { Usage } from "../../limits/usage.ts";
 import { isBeyondTail, offsetText } from "../../offsets.ts";
 import type { Failure } from "../../reply.ts";
-import { readOn } from "../../transport/client_bytes.ts";
+import { ownBytes, readOn, shortened } from "../../transport/client_bytes.ts";
 import { ABSENT } from "../event_source.ts";
 import type { LiveReader } from "../live_readers.ts";
 import { LINE_BYTES } from "../sse_events.ts";
@@ -309,7 +309,11 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
       for (const stream of this.#behind) {
         if (!this.#writer.isReady) return this.#context.liveReaders.whenRoom(this);
         this.#behind.delete(stream);
+        const { position } = stream;
         await this.#read(stream);
+        if (stream.lags) {
+          await this.#context.outgoing.turn(Math.min(stream.position - position, LINE_BYTES));
+        }
         if (this.#isOver) return;
         if (stream.lags) this.#behind.add(stream);
       }
@@ -333,9 +337,12 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
         : this.#context.streams.read(asked));
     if (this.#isOver || stream.feed !== feed || stream.position !== position) return;
     if (!("plan" in result)) return this.#fail(stream, result);
-    const { plan } = result;
+    const plan = shortened(result.plan, Math.max(LINE_BYTES, this.#context.outgoing.shareBytes));
     if (plan.messageEnd !== undefined) {
-      return await this.#sendLong(stream, feed, plan, plan.messageEnd);
+      // A plan keeps whole slabs in memory, so nothing may have it while the client is waited for.
+      const first = ownBytes(joinSlices(plan.slices));
+      const { facts, from, messageEnd } = plan;
+      return this.#sendLong(stream, feed, { facts, from }, first, messageEnd);
     }
     const { facts, next: to } = plan;
     const closed = plan.upToDate && facts.closed;
@@ -354,32 +361,35 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
   async #sendLong(
     stream: FollowedStream,
     feed: Feed,
-    plan: ReadPlan,
+    plan: Pick<ReadPlan, "facts" | "from">,
+    first: Uint8Array,
     end: number,
   ): Promise<void> {
     const { facts } = plan;
     const closed = facts.closed && end === facts.tail;
     const event = new LongEvent({ name: stream.name, facts, to: end, closed });
     stream.moveTo(feed, end, closed);
-    await this.#writer.writeLong(this.#partsOf(stream.key, plan, event, end));
+    await this.#writer.writeLong(this.#partsOf(stream.key, plan, first, event, end));
     if (closed && !this.#isOver) this.#close(stream);
   }
 
   /** Reads a message as fast as the client takes it, until the reader has ended. */
   async *#partsOf(
     key: StreamKey,
-    plan: ReadPlan,
+    plan: Pick<ReadPlan, "facts" | "from">,
+    first: Uint8Array,
     event: LongEvent,
     end: number,
   ): AsyncGenerator<Uint8Array, void, void> {
-    let bytes: Uint8Array = joinSlices(plan.slices);
-    for (let at = plan.next;; at += bytes.length) {
+    let bytes = first;
+    for (let at = plan.from + first.length;; at += bytes.length) {
       yield event.write(bytes, at === end);
       if (at === end) return;
       await this.#writer.room();
+      await this.#context.outgoing.turn(bytes.length);
       if (this.#isOver) return;
       try {
-        bytes = await readOn(this.#context, key, plan, at, end);
+        bytes = ownBytes(await readOn(this.#context, key, plan, at, end));
       } catch {
         // The stream is gone, or its group has no leader.
         return this.#end();

@@ -1,12 +1,11 @@
 import { isRevoked, msUntilTokenExpires } from "../../streams/read_request.ts";
+import { EventQueue } from "../event_queue.ts";
 import { ALIVE, joinBytes, KEEP_ALIVE, opening, retryLine } from "../sse_events.ts";
 import type { MultiplexContext } from "./context.ts";
 import { controlEvent, jsonOf } from "./events.ts";
 import { StreamsReader, type Wanted } from "./reader.ts";
 import type { Outlet } from "./writer.ts";
 
-/** Maximum number of bytes that wait for a client. After that, its streams fall behind. */
-const QUEUE_BYTES_MAX = 256 * 1024;
 /** The connection is closed if a client doesn't read for this time. */
 const STALL_MS = 30_000;
 /**
@@ -30,7 +29,7 @@ abstract class LiveBody implements Outlet {
   readonly #sender: Pick<Wanted, "credentials" | "usage">;
   readonly #beganMs: number;
   readonly #expiresAtMs: number;
-  #controller!: ReadableStreamDefaultController<Uint8Array>;
+  readonly #queue: EventQueue;
   #lastSentMs: number;
 
   constructor(context: MultiplexContext, wanted: Wanted) {
@@ -38,17 +37,13 @@ abstract class LiveBody implements Outlet {
     this.#sender = { credentials: wanted.credentials, usage: wanted.usage };
     this.#beganMs = this.#lastSentMs = context.clock.monotonicMs();
     this.#expiresAtMs = this.#beganMs + msUntilTokenExpires(wanted, context.clock);
-    this.body = new ReadableStream<Uint8Array<ArrayBuffer>>({
-      start: (controller) => {
-        this.#controller = controller;
-      },
-      cancel: () => this.reader.leave(),
-    }, { highWaterMark: QUEUE_BYTES_MAX, size: (chunk) => chunk?.byteLength ?? 0 });
+    this.#queue = new EventQueue(context, () => this.reader.leave());
+    this.body = this.#queue.body;
     this.reader = new StreamsReader(context, wanted, this);
   }
 
   get hasRoom(): boolean {
-    return (this.#controller.desiredSize ?? 0) > 0;
+    return this.#queue.hasRoom;
   }
 
   abstract write(event: Uint8Array, isNew: boolean): void;
@@ -74,9 +69,7 @@ abstract class LiveBody implements Outlet {
   }
 
   cutOff(): void {
-    // Deno would log the reason of a body that has failed.
-    const fail = () => this.fail(new Error("the client stopped reading, or an event broke off"));
-    this.context.stalled.cutOff(this.body, fail);
+    this.#queue.cutOff();
   }
 
   end(): void {
@@ -84,20 +77,20 @@ abstract class LiveBody implements Outlet {
   }
 
   fail(reason: unknown): void {
-    this.#controller.error(reason);
+    this.#queue.fail(reason);
   }
 
   protected send(bytes: Uint8Array): void {
     this.#lastSentMs = this.context.liveReaders.nowMs;
     this.#sender.usage?.addBytes(bytes.length, this.#lastSentMs);
-    this.#controller.enqueue(bytes);
+    this.#queue.add(bytes);
   }
 
   protected finish(isOld: boolean): void {
     this.reader.leave();
     const last = this.last(isOld);
     if (last.length > 0) this.send(last);
-    this.#controller.close();
+    this.#queue.close();
   }
 }
 
