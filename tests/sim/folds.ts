@@ -12,6 +12,7 @@
 import { createHash } from "node:crypto";
 import type { Clock } from "../../io/mod.ts";
 import type { FoldRequest } from "../../node/folds/folds.ts";
+import { withMark } from "../../node/folds/yjs_history.ts";
 import type { FoldedState } from "../../shard/mod.ts";
 import { type GroupState, sliceOf, type StreamKey } from "../../stream/mod.ts";
 import { BAD_LENGTH, SimFoldExecutor } from "./fold_executor.ts";
@@ -328,7 +329,10 @@ function auditStored({ streams }: GroupState): void {
       ...folded?.stored === undefined ? [] : [folded.stored],
     ];
     for (const { position, length, digest } of stored) {
-      if (length === position && digest === digestOf(prefixOf(position))) continue;
+      const state = prefixOf(position);
+      // The fold `yjs` marks the states that it doesn't publish as snapshots.
+      const forms = digest === snapshot?.digest ? [state] : [state, withMark(state)];
+      if (forms.some((form) => length === form.length && digest === digestOf(form))) continue;
       throw new Violation("folds", `${key}: the state at ${position} is not that of its messages`);
     }
   }
