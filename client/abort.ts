@@ -7,27 +7,41 @@
 /** Events after which the page or its network is available again. Its connections may be dead. */
 const RETURNS = ["online", "pageshow", "resume", "visibilitychange"];
 
-/** Functions to call when a signal is aborted. */
+/** Functions to call after an event. */
 class Calls extends Set<() => void> {
   handleEvent(): void {
-    for (const call of this) call();
+    // Those that begin to wait now are not meant.
+    for (const call of [...this]) if (this.has(call)) call();
   }
 }
 
-const known = new WeakMap<AbortSignal, Calls>();
+const known = new WeakMap<EventTarget, Calls>();
 
 /**
- * Calls a function when a signal is aborted. Returns how to forget it. All functions share one
- * listener of the signal, because Node warns about a leak if there are more than ten.
+ * Calls a function after events. Returns how to forget it. All functions share one listener of the
+ * target: Node warns about a leak if there are more than ten, and Deno searches all to add one.
+ *
+ * @param types always the same for a target
  */
-export function onAbort(signal: AbortSignal | undefined, call: () => void): () => void {
-  if (!signal) return () => {};
-  const calls = known.get(signal) ?? new Calls();
-  if (!calls.size) signal.addEventListener("abort", calls);
-  known.set(signal, calls.add(call));
+function listen(
+  target: EventTarget | undefined,
+  types: readonly string[],
+  call: () => void,
+  capture?: boolean,
+): () => void {
+  if (!target?.addEventListener) return () => {};
+  const calls = known.get(target) ?? new Calls();
+  if (!calls.size) { for (const type of types) target.addEventListener(type, calls, capture); }
+  known.set(target, calls.add(call));
   return () => {
-    if (calls.delete(call) && !calls.size) signal.removeEventListener("abort", calls);
+    if (!calls.delete(call) || calls.size) return;
+    for (const type of types) target.removeEventListener(type, calls, capture);
   };
+}
+
+/** Calls a function when a signal is aborted. Returns how to forget it. */
+export function onAbort(signal: AbortSignal | undefined, call: () => void): () => void {
+  return listen(signal, ["abort"], call);
 }
 
 /** Returns the result of `start`, or rejects as soon as the signal is aborted. */
@@ -52,22 +66,22 @@ export function raceWithTimeout<T>(
   onReturn?: () => void,
 ): Promise<T | undefined> {
   let stop = () => {};
-  const start = () => {
-    const late = new Promise<undefined>((resolve) => {
-      const timer = setTimeout(() => resolve(undefined), ms);
-      const listen = () => {
-        onReturn?.();
-        resolve(undefined);
-      };
-      const types = onReturn ? RETURNS : [];
-      // Not in Node. Some of these events can only be captured here.
-      for (const type of types) globalThis.addEventListener?.(type, listen, true);
-      stop = () => {
-        clearTimeout(timer);
-        for (const type of types) globalThis.removeEventListener?.(type, listen, true);
-      };
-    });
-    return Promise.race([...results, late]);
-  };
-  return abortable(signal, start).finally(() => stop());
+  // Each append waits here, so this makes as few promises as it can.
+  return new Promise<T | undefined>((resolve, reject) => {
+    signal?.throwIfAborted();
+    const end = () => resolve(undefined);
+    const timer = setTimeout(end, ms);
+    const forgetAbort = onAbort(signal, () => reject(signal?.reason));
+    // Not in Node. Some of these events can only be captured here.
+    const forgetReturn = listen(onReturn && globalThis, RETURNS, () => {
+      onReturn?.();
+      end();
+    }, true);
+    stop = () => {
+      clearTimeout(timer);
+      forgetAbort();
+      forgetReturn();
+    };
+    for (const result of results) result.then(resolve, reject);
+  }).finally(() => stop());
 }

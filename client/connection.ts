@@ -196,7 +196,9 @@ export function connect(
     const { query, body, signal, once, waitMs = 0, silenceMs } = request;
     // Throws if a value isn't valid. `fetch()` would fail as if there was no server.
     const { headers = {} } = request;
-    if (/[^ -~]/.test(`${Object.values(headers)}`)) new Headers(defined(headers));
+    for (const name in headers) {
+      if (/[^ -~]/.test(`${headers[name]}`)) new Headers(defined(headers));
+    }
     const { retryMs = options.retryMs ?? RETRY_MS } = request;
     /** An upload that takes longer than a second and shouldn't be repeated after changing tabs. */
     const isLarge = (body?.length ?? 0) > 1_000 * BYTES_PER_MS_MIN;
@@ -245,7 +247,7 @@ export function connect(
         // After the first attempt, the connection may be dead. An immediate response shows that it
         // isn't.
         const timeoutMs = waitMs && count === 1 ? waitMs : 0;
-        const entries = defined({ ...fields, timeout_ms: waitMs ? timeoutMs : undefined });
+        const entries = defined(waitMs ? { ...fields, timeout_ms: timeoutMs } : fields);
         const target = entries.length ? `${path}?${new URLSearchParams(entries)}` : path;
         const latest = start(target, request);
         attempts.push(latest);
@@ -344,6 +346,6 @@ export function toOffset(position: number): string {
   return String(position).padStart(20, "0");
 }
 
-function defined(fields: RequestFields): [string, string][] {
+function defined(fields: RequestFields = {}): [string, string][] {
   return Object.entries(fields).filter(([, value]) => value != null) as [string, string][];
 }

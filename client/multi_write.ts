@@ -15,7 +15,8 @@ export const RESULTS_TYPE = "application/x-ndjson";
 export interface EncodedItem {
   /** JSON with everything but the body. */
   readonly head: string;
-  readonly body: Uint8Array;
+  /** A text only has ASCII, so its length is that of its bytes. */
+  readonly body: string | Uint8Array;
 }
 
 /** The response to an item. */
@@ -30,6 +31,7 @@ export interface ItemResult {
 /** The server would refuse a whole multi-write for one item with such a head. */
 const HEAD_LENGTH_MAX = 8 * 1024;
 const ODD_HEAD = /[^ -~]|\\|" | "/;
+const NOT_ASCII = /[\x80-\uffff]/;
 
 /**
  * Returns undefined if it is better sent alone, because of a long or unusual header.
@@ -40,15 +42,26 @@ export function encodeItem(
   path: string,
   { method, headers, body = "" }: ServerRequest,
 ): EncodedItem | undefined {
-  const bytes = toBytes(body);
+  // Encoding a short text takes nearly as long as encoding all of them together.
+  const bytes = typeof body === "string" && NOT_ASCII.test(body) ? toBytes(body) : body;
   const head = JSON.stringify({ method, path, headers, length: bytes.length });
   return head.length > HEAD_LENGTH_MAX || ODD_HEAD.test(head) ? undefined : { head, body: bytes };
 }
 
 /** Returns the body of a multi-write. */
 export function joinItems(items: readonly EncodedItem[]): Uint8Array<ArrayBuffer> {
-  const heads = toBytes(`[${items.map(({ head }) => head)}]\n`);
-  return joinBytes([heads, ...items.map(({ body }) => body)]);
+  const pieces: Uint8Array[] = [];
+  let text = `[${items.map(({ head }) => head)}]\n`;
+  for (const { body } of items) {
+    if (typeof body === "string") {
+      text += body;
+      continue;
+    }
+    if (text) pieces.push(toBytes(text));
+    pieces.push(body);
+    text = "";
+  }
+  return joinBytes([...pieces, toBytes(text)]);
 }
 
 /** Passes on the results in a response as they arrive. @throws if it breaks off or has no JSON */

@@ -326,18 +326,16 @@ export function createProducer(
     isSending = false;
   }
 
-  return (append) => {
-    const source = append.message as Partial<ReadableStream> | undefined;
-    const entry = {
-      ...append,
-      leave: (reason) => source?.cancel?.(reason).catch(() => {}),
-    } as Waiting;
-    return abortable(append.signal, () =>
+  return ({ message, ifMatch, seq, signal }) => {
+    const source = message as Partial<ReadableStream> | undefined;
+    const leave = (reason: unknown) => source?.cancel?.(reason).catch(() => {});
+    let entry: Waiting | undefined;
+    return abortable(signal, () =>
       new Promise<string>((resolve, reject) => {
-        waiting.push(Object.assign(entry, { resolve, reject }));
+        waiting.push(entry = { message, ifMatch, seq, signal, resolve, reject, leave });
         if (!isSending) sendAll();
       })).catch((reason) => {
-        entry.leave(reason);
+        (entry?.leave ?? leave)(reason);
         throw reason;
       });
   };
