@@ -22,6 +22,8 @@ const COMMA = 0x2c;
  * KiB, such as `bufio.Scanner` in Go, and base64 or UTF-8 can double the length.
  */
 export const LINE_BYTES = 30_000;
+/** Up to this length, copying data takes less time than allocating an array for it. */
+export const SHORT_BYTES_MAX = 1_024;
 
 /** A comment that keeps the connection alive. */
 export const KEEP_ALIVE: Uint8Array = encoder.encode(":\n\n");
@@ -77,6 +79,10 @@ export interface Control {
  * have no cursor, because nobody reconnects (protocol §5.8).
  */
 export function controlEvent(control: Control): Uint8Array {
+  return encoder.encode(controlText(control));
+}
+
+function controlText(control: Control): string {
   const { nextOffset, incarnation, cursor, upToDate, closed, truncated } = control;
   const id = formatEventId(nextOffset, incarnation, closed);
   let fields = `"streamNextOffset":"${nextOffset}"`;
@@ -85,7 +91,19 @@ export function controlEvent(control: Control): Uint8Array {
   if (closed) fields += `,"streamClosed":true`;
   if (truncated) fields += `,"streamTruncatedOffset":"${truncated}"`;
   if (control.recreated) fields += `,"streamRecreated":true`;
-  return encoder.encode(`id:${id}\nevent: control\ndata:{${fields}}\n\n`);
+  return `id:${id}\nevent: control\ndata:{${fields}}\n\n`;
+}
+
+/**
+ * Creates a `data` event with up to {@linkcode SHORT_BYTES_MAX} of JSON, and its `control` event. It
+ * allocates one array instead of four, which is most of the work for a token.
+ */
+export function shortJsonEvents(stored: Uint8Array, control: Control): Uint8Array {
+  const head = `id:${formatEventId(control.nextOffset, control.incarnation)}\nevent: data\ndata:[`;
+  const json = stored.at(-1) === COMMA ? stored.subarray(0, -1) : stored;
+  const events = encoder.encode(`${head}${" ".repeat(json.length)}]\n\n${controlText(control)}`);
+  events.set(json, head.length);
+  return events;
 }
 
 /** Tells an `EventSource` how long to wait before it reconnects. */

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import fc from "fast-check";
+import { formatEventId } from "../../protocol/mod.ts";
 import { patterned } from "../../tests/cold/expectations.ts";
 import { textOf } from "../../tests/fixtures/commands.ts";
 import {
@@ -10,6 +11,7 @@ import {
   type DataForm,
   dataFormOf,
   joinBytes,
+  shortJsonEvents,
 } from "./sse_events.ts";
 
 const encoder = new TextEncoder();
@@ -154,4 +156,14 @@ Deno.test("DataEvent writes the same event for all pieces", () => {
 
 Deno.test("joinBytes() joins two arrays", () => {
   assert.equal(textOf(joinBytes(encoder.encode("ab"), encoder.encode("c"))), "abc");
+});
+
+Deno.test("shortJsonEvents() gives the same bytes as the two events", () => {
+  const values = fc.array(fc.jsonValue({ stringUnit: "binary" }), { minLength: 1 });
+  fc.assert(fc.property(values, fc.boolean(), (messages, closed) => {
+    const stored = encoder.encode(messages.map((value) => `${JSON.stringify(value)},`).join(""));
+    const control = { nextOffset: "7", incarnation: "a1", cursor: 3, upToDate: true, closed };
+    const data = dataEvent(stored, "json", formatEventId("7", "a1"));
+    assert.deepEqual(shortJsonEvents(stored, control), joinBytes(data, controlEvent(control)));
+  }));
 });

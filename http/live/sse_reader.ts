@@ -47,6 +47,8 @@ import {
   LINE_BYTES,
   opening,
   retryLine,
+  SHORT_BYTES_MAX,
+  shortJsonEvents,
 } from "./sse_events.ts";
 import {
   canFollow,
@@ -314,14 +316,10 @@ export class SseReader implements FeedReader, LiveReader {
     return batch.rendering(cursor, () => {
       const nextOffset = offsetText(this.#facts, batch.to);
       const { incarnation } = this.#facts;
-      const control = controlEvent({
-        nextOffset,
-        incarnation,
-        cursor,
-        upToDate: true,
-        closed: batch.closed,
-      });
-      if (bytes.length === 0) return control;
+      const control = { nextOffset, incarnation, cursor, upToDate: true, closed: batch.closed };
+      if (bytes.length === 0) return controlEvent(control);
+      const isShortJson = this.#form === "json" && bytes.length <= SHORT_BYTES_MAX;
+      if (isShortJson) return shortJsonEvents(bytes, control);
       const data = batch.rendering(
         this.#form,
         () => {
@@ -329,7 +327,7 @@ export class SseReader implements FeedReader, LiveReader {
           return dataEvent(this.#textOf(batch, bytes), this.#form, id);
         },
       );
-      return joinBytes(data, control);
+      return joinBytes(data, controlEvent(control));
     });
   }
 
