@@ -280,7 +280,9 @@ export class LargeReplies {
       going++;
     }
     if (going === 0) return;
-    this.#schedule();
+    this.#scheduled = true;
+    // If one deferred turn followed the other, requests and the disk would wait for 60 of them.
+    this.#clock.setTimer(0, () => this.#next());
     for (const { go } of this.#waiting.splice(0, going)) go();
   }
 }

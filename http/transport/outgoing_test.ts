@@ -149,3 +149,13 @@ Deno.test("turn() never delays short responses", async () => {
   while (await clock.step());
   assert.equal(ask(1024 * KIB, 4), 1007);
 });
+
+Deno.test("turn() lets the event loop check for I/O while responses wait", async () => {
+  const clock = new SimClock();
+  const defer = clock.defer.bind(clock);
+  let deferred = 0;
+  clock.defer = (callback) => (deferred++, defer(callback));
+  const turns = new LargeReplies(clock);
+  await clock.until(Promise.all(Array.from({ length: 20 }, () => turns.turn(4 * 1024 ** 2))));
+  assert.equal(deferred, 1);
+});
