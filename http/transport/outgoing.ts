@@ -15,6 +15,8 @@ const REPLY_PART = 1 / 8;
 export const SHARE_BYTES_MIN: number = 8 * 1024;
 /** Part of the remaining memory that is read for a client at once. */
 const SHARE_PART = 1 / 64;
+/** Events have to be rendered, so a turn only has time for a part of the bytes of other responses. */
+const EVENT_COST = 4;
 /** Part of the memory for responses that is kept for the next ones. */
 const POOL_PART = 1 / 8;
 /** Time for a client to take a part, or it is disconnected. 2 KiB per second are enough. */
@@ -73,7 +75,7 @@ export class Outgoing {
    */
   turn(bytes: number): Promise<void> | undefined {
     if (bytes < SHARE_BYTES_MIN / 2) return undefined;
-    return this.#turns.turn(Math.max(bytes, LARGE_BYTES_MIN));
+    return this.#turns.turn(EVENT_COST * Math.max(bytes, LARGE_BYTES_MIN / 2));
   }
 
   /** Whether this many bytes fit into the remaining memory. */

@@ -103,10 +103,8 @@ export class LongEvent {
     const before = this.#before;
     this.#before = EMPTY;
     const end = encoder.encode(isLast ? `${this.#json ? "]" : '"'}}${END}` : "");
-    return joinBytes(
-      joinBytes(before, this.#json ? uncomma(stored, isLast) : this.#base64(stored, isLast)),
-      end,
-    );
+    const data = this.#json ? uncomma(stored, isLast) : this.#base64(stored, isLast);
+    return before.length === 0 && !isLast ? data : joinBytes(joinBytes(before, data), end);
   }
 
   #base64(stored: Uint8Array, isLast: boolean): Uint8Array {

@@ -1,4 +1,4 @@
-import { joinSlices } from "../../../group/mod.ts";
+import { cutSlices, joinSlices } from "../../../group/mod.ts";
 import { type ErrorCode, formatOffset } from "../../../protocol/mod.ts";
 import type { Feed, FeedBatch, Slot } from "../../../shard/mod.ts";
 import {
@@ -15,6 +15,7 @@ import type { Usage } from "../../limits/usage.ts";
 import { isBeyondTail, offsetText } from "../../offsets.ts";
 import type { Failure } from "../../reply.ts";
 import { ownBytes, readOn, shortened } from "../../transport/client_bytes.ts";
+import { SHARE_BYTES_MIN } from "../../transport/outgoing.ts";
 import { ABSENT } from "../event_source.ts";
 import type { LiveReader } from "../live_readers.ts";
 import { LINE_BYTES } from "../sse_events.ts";
@@ -340,7 +341,8 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
     const plan = shortened(result.plan, Math.max(LINE_BYTES, this.#context.outgoing.shareBytes));
     if (plan.messageEnd !== undefined) {
       // A plan keeps whole slabs in memory, so nothing may have it while the client is waited for.
-      const first = ownBytes(joinSlices(plan.slices));
+      // This part is short, because all readers get here before any of their parts is counted.
+      const first = ownBytes(joinSlices(cutSlices(plan.slices, SHARE_BYTES_MIN)));
       const { facts, from, messageEnd } = plan;
       return this.#sendLong(stream, feed, { facts, from }, first, messageEnd);
     }
@@ -386,7 +388,7 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
       yield event.write(bytes, at === end);
       if (at === end) return;
       await this.#writer.room();
-      await this.#context.outgoing.turn(bytes.length);
+      await this.#context.outgoing.turn(Math.min(end - at, this.#context.outgoing.shareBytes));
       if (this.#isOver) return;
       try {
         bytes = ownBytes(await readOn(this.#context, key, plan, at, end));
