@@ -12,6 +12,7 @@ import {
   promoted,
   SILENT_MS_MAX,
 } from "./members.ts";
+import { HELD_MS } from "./memberships.ts";
 import { type MoveProgress, Moves, type Obstacle, type Place } from "./moves.ts";
 
 /**
@@ -187,6 +188,9 @@ export class LeaderBalancer {
     // The node has just begun to lead, or is about to stop.
     if (led === undefined || !group.leads || this.#stopped) return "waiting";
     led.place = place;
+    // An order that replaces all voters ends with an election, before the table has its result. The
+    // old table would raise the group's size again, and only another order could lower it.
+    if (nowMs - led.sinceMs < HELD_MS && undoesShrinking(group, place)) return "waiting";
     return this.#moves.step(group, place, nowMs);
   }
 
@@ -396,4 +400,11 @@ export class LeaderChanges {
     const line = `leaders changed in ${changed} of ${known.size} groups: ${parts.join(", ")}`;
     this.#log(line, leaderless > 0 ? "warn" : "info");
   }
+}
+
+/** Whether a place has more copies than the group's log asks for, and lacks one of its voters. */
+function undoesShrinking(group: Group, { voters, learners = [] }: Place): boolean {
+  const wanted = [...voters, ...learners];
+  return wanted.length > (group.state.intendedSize?.copies ?? Infinity) &&
+    group.core.membership.voters.some((member) => !wanted.includes(member));
 }

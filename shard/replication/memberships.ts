@@ -28,7 +28,7 @@ const CATCH_UP_POLL_MS = 100;
  * How long a group stays as an order has left it. In this time, the new voters are written to the
  * table of nodes and groups, or the operator repeats an order that isn't complete.
  */
-const HELD_MS = 5_000;
+export const HELD_MS = 5_000;
 
 /** Options of {@linkcode Memberships}. */
 export interface MembershipOptions {
