@@ -26,6 +26,8 @@ interface Result extends Counts {
 
 /** How long everything takes, as in the README. */
 const DURATION = "15 to 25 minutes on two cores";
+/** Tests that measure the heap or count steps. Other tests in their isolate would change the result. */
+const MEASURING = /^(tests\/scaling\/|io\/heap_test)/;
 const MINUTE_MS = 60_000;
 /** How long a stage can take to exit after a signal. */
 const GRACE_MS = 5000;
@@ -165,10 +167,11 @@ async function outputOf(stage: Stage): Promise<{ output: string; success: boolea
 async function importing({ folders = [] }: Stage, count: number): Promise<string[]> {
   // Other stages that run at the same time have modules with the same names.
   const own = await Deno.makeTempDir({ dir: folder });
-  return await Promise.all(Array.from({ length: count }, async (_, part) => {
-    const tests = (await paths("_test.ts"))
-      .filter((path) => folders.some((folder) => path.startsWith(`${folder}/`)))
-      .filter((_, at) => at % count === part);
+  const all = (await paths("_test.ts"))
+    .filter((path) => folders.some((folder) => path.startsWith(`${folder}/`)));
+  const shared = all.filter((path) => !MEASURING.test(path));
+  const modules = await Promise.all(Array.from({ length: count }, async (_, part) => {
+    const tests = shared.filter((_, at) => at % count === part);
     const module = `${own}/${part + 1}_test.ts`;
     await Deno.writeTextFile(
       module,
@@ -176,6 +179,7 @@ async function importing({ folders = [] }: Stage, count: number): Promise<string
     );
     return module;
   }));
+  return [...modules, ...all.filter((path) => MEASURING.test(path))];
 }
 
 /** Ends a stage and all servers that it has started, since they are in one process group. */
