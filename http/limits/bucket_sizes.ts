@@ -13,10 +13,14 @@ const KNOWN_MS_MIN = 1_000;
 const KNOWN_MS_MAX = 60_000;
 /** If a group takes longer to reply, writes to the others go on with the last known size. */
 const ASK_MS_MAX = 250;
+/** A refusal is final, so it waits for an election rather than rely on the last known size. */
+const CONFIRM_MS_MAX = 5_000;
 
 interface Known {
   bytes: number;
   askedMs: number;
+  /** Whether the groups replied then. Otherwise, `bytes` may include deleted streams. */
+  isConfirmed: boolean;
   /** What this shard has accepted since then. */
   written: number;
   /** What it has accepted for requests that have no response yet. */
@@ -54,10 +58,15 @@ export class BucketSizes {
     const room = Math.max(0, most - known.bytes);
     const knownMs = Math.min(KNOWN_MS_MAX, Math.max(KNOWN_MS_MIN, room * MS_PER_BYTE));
     const isSure = known.written + bytes <= (room - known.openBefore) * ROOM_PART ||
-      (bytes > room && !known.written);
+      (bytes > room && !known.written && known.isConfirmed);
     if (isSure && nowMs - known.askedMs < knownMs) return reserve(known, bytes, most);
-    known.asking ??= this.#ask(area, known).finally(() => known.asking = undefined);
-    return known.asking.then(() => reserve(known, bytes, most));
+    known.asking ??= this.#ask(area, known, ASK_MS_MAX);
+    return known.asking.then(() => {
+      const release = reserve(known, bytes, most);
+      if (release !== undefined || known.isConfirmed) return release;
+      known.asking ??= this.#ask(area, known, CONFIRM_MS_MAX);
+      return known.asking.then(() => reserve(known, bytes, most));
+    });
   }
 
   /** Has the next write ask for the size. */
@@ -70,6 +79,7 @@ export class BucketSizes {
     const known = {
       bytes: 0,
       askedMs: -Infinity,
+      isConfirmed: false,
       written: 0,
       open: 0,
       openBefore: 0,
@@ -79,9 +89,13 @@ export class BucketSizes {
     return known;
   }
 
-  async #ask(area: Area, known: Known): Promise<void> {
+  #ask(area: Area, known: Known, msMax: number): Promise<void> {
+    return this.#measure(area, known, msMax).finally(() => known.asking = undefined);
+  }
+
+  async #measure(area: Area, known: Known, msMax: number): Promise<void> {
     const { written, open } = known;
-    const deadlineMs = this.#clock.monotonicMs() + ASK_MS_MAX;
+    const deadlineMs = this.#clock.monotonicMs() + msMax;
     const found = await withDeadline(
       this.#clock,
       deadlineMs,
@@ -89,6 +103,7 @@ export class BucketSizes {
     );
     const isKnown = found !== undefined && !isUnavailable(found);
     known.bytes = isKnown ? found.bytes : known.bytes + written;
+    known.isConfirmed = isKnown;
     if (isKnown) known.openBefore = open;
     known.written -= written;
     known.askedMs = this.#clock.monotonicMs();

@@ -147,3 +147,16 @@ Deno.test("a bucket keeps its limit while its groups can't say how large it is",
     assert.equal(accepted, 100, sizeOf.name);
   }
 });
+
+Deno.test("an election doesn't make a bucket full again after streams were deleted", async () => {
+  const clock = new SimClock();
+  let size = Promise.resolve({ bytes: 100 });
+  const sizes = new BucketSizes(clock, { sizeOf: () => size });
+  const reserve = async () => await sizes.reserve("demo/", 10, 100, clock.monotonicMs());
+  assert.equal(await clock.until(reserve()), undefined);
+  await clock.run(20_000);
+  size = new Promise((resolve) => clock.setTimer(2_000, () => resolve({ bytes: 0 })));
+  const first = reserve();
+  await clock.run(500);
+  assert.ok((await clock.until(Promise.all([first, reserve()]))).every(Boolean));
+});
