@@ -120,7 +120,7 @@ function byToken(
   };
 }
 
-/** Returns a function that runs `call` for the present caller, whoever calls it later. */
+/** Returns a function that runs `call` in the current async context, even if a timer calls it. */
 function inThisContext<T>(call: () => Promise<T>): () => Promise<T> {
   let start = () => {};
   let result: Promise<T>;

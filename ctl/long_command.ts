@@ -37,7 +37,7 @@ export class LongCommand implements Disposable {
       const isFirst = !this.#isInterrupted;
       this.#isInterrupted = true;
       if (isFirst && stopping !== undefined) return await screen.note(`interrupted: ${stopping}`);
-      // Whoever presses it again doesn't want to wait for the clean-up, or for a full pipe.
+      // A second Ctrl-C exits without waiting for the clean-up, or for a full pipe.
       if (isFirst || stopping !== undefined) {
         await screen.note(`interrupted: ${nextStep()}`);
         await cleanUp?.();

@@ -159,7 +159,7 @@ export class TlsNetwork implements Network {
   }
 }
 
-/** Why no node accepts a certificate, whoever has signed it. */
+/** Why other nodes would refuse a certificate even if they trust its issuer. */
 function problemOf(certificate: X509Certificate): string | undefined {
   const { validFrom, validTo } = certificate;
   const nowMs = Date.now();

@@ -284,7 +284,7 @@ async function sizeByHead(store: ColdStore, object: ColdObject): Promise<number>
   try {
     return (await readLayout(store, object)).size;
   } catch (reason) {
-    // Whoever copies the backup may have it already, and finds out otherwise.
+    // The folder of the backup may have this object already. If not, copying it shows the damage.
     if (isDamage(reason)) return plainBytes(object);
     throw reason;
   }
