@@ -28,6 +28,7 @@
  * | 9 | A fold can compact a stream. |
  * | 10 | A stored state that may be the only copy of deleted messages outlasts the binding of its fold, and forks inherit it. A snapshot can skip the message at which a fold that trims has failed. An event isn't processed once more after it was deleted. A retry and the search for existing messages keep each other's events. Only events of a subscription's own streams are processed once more. A subscription forgets all about a stream that no longer belongs to it; `use_version` repairs what earlier rules have left. |
  * | 11 | A group knows how many voters and copies it should have. New objects can be compressed. A group has a reserve of places for subscriptions. A fold that has failed can be tried again. |
+ * | 12 | The rules that `SINCE` lists with this version. |
  *
  * @module
  */
@@ -40,7 +41,7 @@ import { CborWriter } from "./cbor.ts";
 import { HeaderReader, malformed } from "./fields.ts";
 
 /** Newest command version that this release supports. */
-export const COMMAND_VERSION = 11;
+export const COMMAND_VERSION = 12;
 
 /** Oldest supported command version. All commands except `use_version` are encoded with it. */
 export const COMMAND_VERSION_FIRST = 1;
