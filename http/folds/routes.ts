@@ -29,7 +29,7 @@ export const FOLD_ROUTES: Routes<FoldsContext> = {
       variant: BUILT_IN,
     },
     GET: {
-      purpose: "[See how far the fold is](#folds)",
+      purpose: "[Get the fold of a stream, and its progress](#folds)",
       access: READ,
       stores: "nothing",
       open: "briefly",
@@ -37,7 +37,7 @@ export const FOLD_ROUTES: Routes<FoldsContext> = {
       handle: getFold,
     },
     DELETE: {
-      purpose: "[End that](#folds)",
+      purpose: "[Remove the fold of a stream](#folds)",
       access: MANAGE,
       stores: "nothing",
       open: "briefly",
@@ -74,7 +74,7 @@ export const FOLD_ROUTES: Routes<FoldsContext> = {
       handle: getFold,
     },
     DELETE: {
-      purpose: "[End that](#folds)",
+      purpose: "[Remove the fold of a bucket](#folds)",
       access: MANAGE,
       stores: "nothing",
       open: "briefly",

@@ -15,7 +15,7 @@ export const LIVE_ROUTES: Routes<MultiplexContext> = {
       handle: readLive,
     },
     POST: {
-      purpose: "[The same](#many-streams-at-once) for longer lists",
+      purpose: "[Read many streams](#many-streams-at-once) that are listed in the body",
       access: READ_CHECKED_BY_ROUTE,
       stores: "nothing",
       open: "long",

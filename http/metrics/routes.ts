@@ -31,7 +31,7 @@ export const METRICS_ROUTES: Routes<MetricsContext> = {
   },
   "/metrics": {
     GET: {
-      purpose: "[Metrics for Prometheus](#health-and-metrics)",
+      purpose: "[Get metrics for Prometheus](#health-and-metrics)",
       access: READ_OR_ADMIN,
       stores: "nothing",
       open: "briefly",
@@ -41,7 +41,7 @@ export const METRICS_ROUTES: Routes<MetricsContext> = {
   },
   "/__ursula/metrics": {
     GET: {
-      purpose: "[Metrics as JSON](#health-and-metrics)",
+      purpose: "[Get metrics as JSON](#health-and-metrics)",
       access: READ_OR_ADMIN,
       stores: "nothing",
       open: "briefly",
@@ -51,7 +51,7 @@ export const METRICS_ROUTES: Routes<MetricsContext> = {
   },
   "/__ursula/health": {
     GET: {
-      purpose: "[How the cluster is, in one sentence](#health-and-metrics)",
+      purpose: "[Get the health of the cluster](#health-and-metrics)",
       access: READ_OR_ADMIN,
       stores: "nothing",
       open: "briefly",

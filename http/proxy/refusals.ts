@@ -1,7 +1,7 @@
 import { type HeaderMap, type Reply, respondJson } from "../reply.ts";
 
 /** Statuses and messages, by the error codes of the draft. */
-const REFUSALS = {
+const TABLE = {
   MISSING_UPSTREAM_URL: [400, "send the URL for the request in Upstream-URL"],
   MISSING_UPSTREAM_METHOD: [400, "send the method for the request in Upstream-Method"],
   INVALID_UPSTREAM_METHOD: [400, "Upstream-Method must be GET, POST, PUT, PATCH or DELETE"],
@@ -19,7 +19,11 @@ const REFUSALS = {
 } as const satisfies Record<string, readonly [status: number, message: string]>;
 
 /** An error code of the draft. */
-export type RefusalCode = keyof typeof REFUSALS;
+export type RefusalCode = keyof typeof TABLE;
+
+/** The status and the message of each code. */
+export const REFUSALS: Readonly<Record<RefusalCode, readonly [status: number, message: string]>> =
+  TABLE;
 
 /** Returns the error response. @param message replaces the default one */
 export function refuse(code: RefusalCode, message?: string, headers: HeaderMap = {}): Reply {

@@ -19,7 +19,7 @@ export const PROXY_ROUTES: Routes<ProxyContext> = {
   },
   "/v1/proxy/{id}": {
     GET: {
-      purpose: "[Read the response](#proxy)",
+      purpose: "[Read a stored response](#proxy)",
       access: mayRead,
       stores: "nothing",
       open: "if live",
@@ -27,7 +27,7 @@ export const PROXY_ROUTES: Routes<ProxyContext> = {
       handle: read,
     },
     HEAD: {
-      purpose: "[Get its metadata](#proxy)",
+      purpose: "[Get the metadata of a stored response](#proxy)",
       access: mayDescribe,
       stores: "nothing",
       open: "briefly",
@@ -35,7 +35,7 @@ export const PROXY_ROUTES: Routes<ProxyContext> = {
       handle: describe,
     },
     PATCH: {
-      purpose: "[Stop it](#proxy)",
+      purpose: "[Stop a response that is still arriving](#proxy)",
       access: EVERYBODY,
       stores: "nothing",
       open: "briefly",
@@ -43,7 +43,7 @@ export const PROXY_ROUTES: Routes<ProxyContext> = {
       handle: abort,
     },
     DELETE: {
-      purpose: "[Stop and delete it](#proxy)",
+      purpose: "[Stop and delete a stored response](#proxy)",
       access: mayDelete,
       stores: "nothing",
       open: "briefly",

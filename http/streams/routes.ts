@@ -38,7 +38,7 @@ export const STREAM_ROUTES: Routes<StreamsContext> = {
       handle: create,
     },
     POST: {
-      purpose: "[Append](#append), or close the stream",
+      purpose: "[Append to a stream](#append), or close it",
       access: APPEND_OR_CLOSE,
       stores: "body",
       open: "briefly",
@@ -48,7 +48,7 @@ export const STREAM_ROUTES: Routes<StreamsContext> = {
     },
     GET: {
       purpose:
-        "[Read](#read), [long-poll](#long-poll) or [server-sent events](#server-sent-events)",
+        "[Read a stream](#read), also with [long-poll](#long-poll) or [server-sent events](#server-sent-events)",
       access: READ,
       stores: "nothing",
       open: "if live",
@@ -56,7 +56,7 @@ export const STREAM_ROUTES: Routes<StreamsContext> = {
       handle: read,
     },
     HEAD: {
-      purpose: "[Get metadata](#get-metadata)",
+      purpose: "[Get the metadata of a stream](#get-metadata)",
       access: READ,
       stores: "nothing",
       open: "briefly",
@@ -72,7 +72,7 @@ export const STREAM_ROUTES: Routes<StreamsContext> = {
       handle: remove,
     },
     PATCH: {
-      purpose: "[Change how much is kept](#delete-old-messages)",
+      purpose: "[Change how much of a stream is kept](#delete-old-messages)",
       access: MANAGE,
       stores: "nothing",
       open: "briefly",
@@ -93,7 +93,7 @@ export const STREAM_ROUTES: Routes<StreamsContext> = {
   },
   "/{bucket}/{stream}/snapshot": {
     GET: {
-      purpose: "[Find the snapshot](#snapshots)",
+      purpose: "[Find the current snapshot](#snapshots)",
       access: READ,
       stores: "nothing",
       open: "briefly",
@@ -103,7 +103,7 @@ export const STREAM_ROUTES: Routes<StreamsContext> = {
   },
   "/{bucket}/{stream}/snapshot/{offset}": {
     GET: {
-      purpose: "[Read the snapshot](#snapshots)",
+      purpose: "[Read a snapshot](#snapshots)",
       access: READ,
       stores: "nothing",
       open: "briefly",
@@ -119,7 +119,7 @@ export const STREAM_ROUTES: Routes<StreamsContext> = {
       handle: publishSnapshot,
     },
     DELETE: {
-      purpose: "[Not possible](#snapshots)",
+      purpose: "[Delete a snapshot](#snapshots), which is always refused",
       access: SNAPSHOT,
       stores: "nothing",
       open: "briefly",

@@ -40,7 +40,7 @@ export const SUBSCRIPTION_ROUTES: Routes<SubscriptionsContext> = {
       handle: putSubscription,
     },
     PATCH: {
-      purpose: "[Change its settings](#subscriptions)",
+      purpose: "[Change the settings of a subscription](#subscriptions)",
       access: WRITE_CHECKED_BY_ROUTE,
       stores: "elsewhere",
       open: "briefly",
@@ -66,7 +66,7 @@ export const SUBSCRIPTION_ROUTES: Routes<SubscriptionsContext> = {
   },
   "/__ds/subscriptions/{id}/streams": {
     POST: {
-      purpose: "[Add streams by name](#subscriptions)",
+      purpose: "[Add streams to a subscription](#subscriptions)",
       access: WRITE_CHECKED_BY_ROUTE,
       stores: "nothing",
       open: "briefly",
@@ -76,7 +76,7 @@ export const SUBSCRIPTION_ROUTES: Routes<SubscriptionsContext> = {
   },
   "/__ds/subscriptions/{id}/streams/{path}": {
     DELETE: {
-      purpose: "[Remove a stream that was added by name](#subscriptions)",
+      purpose: "[Remove a stream from a subscription](#subscriptions)",
       access: WRITE_CHECKED_BY_ROUTE,
       stores: "nothing",
       open: "briefly",
@@ -86,7 +86,7 @@ export const SUBSCRIPTION_ROUTES: Routes<SubscriptionsContext> = {
   },
   "/__ds/subscriptions/{id}/claim": {
     POST: {
-      purpose: "[Get streams with new events](#subscriptions)",
+      purpose: "[Claim streams with new events](#subscriptions)",
       access: WRITE_CHECKED_BY_ROUTE,
       stores: "nothing",
       open: "briefly",
@@ -118,7 +118,7 @@ export const SUBSCRIPTION_ROUTES: Routes<SubscriptionsContext> = {
   },
   "/__ds/subscriptions/{id}/retry": {
     POST: {
-      purpose: "[Process events once more that were given up](#subscriptions)",
+      purpose: "[Retry events that were given up](#subscriptions)",
       access: WRITE_CHECKED_BY_ROUTE,
       stores: "nothing",
       open: "briefly",

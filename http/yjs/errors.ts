@@ -19,8 +19,12 @@ export function isForDocument(url: string): boolean {
 /** Replaces the code of an error with that of the Yjs protocol. */
 export function documentError(reply: Reply): Reply {
   const { error } = JSON.parse(String(reply.body)) as { error: { code: string; message: string } };
-  const isExact = error.code === "snapshot_not_found" || error.code === "STREAM_NOT_FOUND";
-  const code = isExact ? undefined : CODES[reply.status];
-  const body = JSON.stringify({ error: { ...error, code: code ?? error.code.toUpperCase() } });
-  return { ...reply, body };
+  const code = documentCode(error.code, reply.status);
+  return { ...reply, body: JSON.stringify({ error: { ...error, code } }) };
+}
+
+/** The code that the Yjs protocol has for one of ours. */
+export function documentCode(code: string, status: number): string {
+  const isExact = code === "snapshot_not_found" || code === "STREAM_NOT_FOUND";
+  return (isExact ? undefined : CODES[status]) ?? code.toUpperCase();
 }

@@ -21,7 +21,7 @@ export const YJS_ROUTES: Routes<YjsContext> = {
       variant: AWARENESS.PUT,
     },
     POST: {
-      purpose: "[Append updates](folds.md#yjs-documents)",
+      purpose: "[Append updates to a Yjs document](folds.md#yjs-documents)",
       access: APPEND,
       stores: "body",
       open: "briefly",
@@ -31,7 +31,7 @@ export const YJS_ROUTES: Routes<YjsContext> = {
       variant: AWARENESS.POST,
     },
     GET: {
-      purpose: "[Read the document or its updates](folds.md#yjs-documents)",
+      purpose: "[Read a Yjs document or its updates](folds.md#yjs-documents)",
       access: READ,
       stores: "nothing",
       open: "if live",
@@ -40,7 +40,7 @@ export const YJS_ROUTES: Routes<YjsContext> = {
       variant: AWARENESS.GET,
     },
     HEAD: {
-      purpose: "[Get metadata](#get-metadata)",
+      purpose: "[Get the metadata of a Yjs document](#get-metadata)",
       access: READ,
       stores: "nothing",
       open: "briefly",
@@ -49,7 +49,7 @@ export const YJS_ROUTES: Routes<YjsContext> = {
       variant: AWARENESS.HEAD,
     },
     DELETE: {
-      purpose: "[Delete the document](#delete-a-stream)",
+      purpose: "[Delete a Yjs document](#delete-a-stream)",
       access: DELETE,
       stores: "nothing",
       open: "briefly",

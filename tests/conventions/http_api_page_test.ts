@@ -17,7 +17,7 @@ Deno.test("withRoutes() replaces the table with all routes", () => {
   assert.doesNotMatch(page, /\| `?old/);
   const lines = page.split("\n");
   for (const text of ["a", "b"]) assert.ok(lines.includes(text), text);
-  assert.match(page, /\n\| `POST \/\{bucket\}\/\{stream\}` \| \[Append\]\(#append\)/);
+  assert.match(page, /\n\| `POST \/\{bucket\}\/\{stream\}` \| \[Append to a stream\]\(#append\)/);
   assert.match(page, /\n\| `GET \/v1\/stream\/__ds\/jwks\.json` \| /);
   assert.throws(() => withRoutes("no table"), /no table/);
 });
