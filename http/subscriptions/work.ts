@@ -45,6 +45,12 @@ import {
 } from "./requests.ts";
 import { refusalFor } from "./rights.ts";
 
+/**
+ * Limits of a pause that a worker chooses. Without any pause, a worker that always fails would never
+ * rest, and a mistake in the unit must not hold up a stream for years.
+ */
+const PAUSE_MS = { min: 100, max: 86_400_000 };
+
 /** POST …/claim: gives the streams with new events to a worker. */
 export async function claim(
   context: SubscriptionsContext,
@@ -147,11 +153,29 @@ function parseFailure(value: unknown): StreamReturn | undefined | string {
   if (typeof error !== "string") return "failed.error must be a text";
   const until = typeof end === "string" ? parseOffset(parseEventId(end).offset) : undefined;
   if (end !== undefined && typeof until !== "number") return "failed.end_offset must be an offset";
+  const decision = parseDecision((value ?? {}) as Values);
+  if (typeof decision === "string") return decision;
   return {
     as: "failed",
     error: error.slice(0, TEXT_LENGTH_MAX).toWellFormed(),
     ...(typeof until === "number" && { until }),
+    ...decision,
   };
+}
+
+/** Returns what a worker wants to happen after a failure, or what is wrong with that. */
+function parseDecision(
+  { retry_after_ms: ms, counts = true, give_up: givesUp = false }: Values,
+): Pick<StreamReturn, "pauseMs" | "isUncounted" | "givesUp"> | string {
+  if (typeof counts !== "boolean") return "failed.counts must be true or false";
+  if (typeof givesUp !== "boolean") return "failed.give_up must be true or false";
+  if (ms === undefined) {
+    return counts ? givesUp ? { givesUp } : {} : "failed.counts needs failed.retry_after_ms";
+  }
+  if (typeof ms !== "number" || ms < 0) return "failed.retry_after_ms must be a number from 0";
+  if (givesUp) return "failed can have retry_after_ms or give_up, but not both";
+  const pauseMs = Math.min(Math.max(Math.ceil(ms), PAUSE_MS.min), PAUSE_MS.max);
+  return counts ? { pauseMs } : { pauseMs, isUncounted: true };
 }
 
 /** POST …/release: ends the lease. */

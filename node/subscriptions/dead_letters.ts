@@ -17,6 +17,14 @@ import type { Streams } from "../streams/streams.ts";
 const PAUSE_MS = 5_000;
 const UNREADABLE = "an event can't be read";
 
+/** An event that is given up, between two positions. */
+interface LostEvent {
+  readonly from: number;
+  readonly to: number;
+  readonly attempts: number;
+  readonly error: string;
+}
+
 /** Options of {@linkcode DeadLetters}. */
 export interface DeadLettersOptions {
   readonly access: GroupAccess;
@@ -93,29 +101,45 @@ export class DeadLetters {
   /** Returns why it's impossible now. */
   async #giveUp(
     group: Group,
-    { id, version }: CursorSet,
+    cursorSet: CursorSet,
     queue: Queue,
     stream: Stream,
   ): Promise<string | undefined> {
-    const { access, streams, clock } = this.#options;
+    const { access, clock } = this.#options;
     const trouble = queue.troubles.get(stream);
-    const { deadLetters } = queue.settings;
-    if (trouble === undefined || deadLetters === undefined || !queue.lost.has(stream)) return;
-    const { key, incarnation, gaps } = stream;
+    if (trouble === undefined || !queue.lost.has(stream)) return;
+    const { key, incarnation } = stream;
     const { position: from, failures, expiries, error } = trouble;
     const to = trouble.end ?? await this.#endOf(stream, from);
     if (to === undefined) return UNREADABLE;
+    const attempts = failures + expiries;
+    const problem = await this.#writeLetter(cursorSet, stream, { from, to, attempts, error });
+    if (problem !== undefined) return problem;
+    const { id, version } = cursorSet;
+    const giveUp = { type: "give_up", id, version, key, incarnation, from, to } as const;
+    await submitUntilKnown(access, clock, group.id, giveUp);
+    this.count++;
+    return undefined;
+  }
+
+  /** Notes an event in the stream for failures, if there is one. Returns why it's impossible now. */
+  async #writeLetter(
+    { id, version, deadLetters }: CursorSet,
+    { key, incarnation, gaps }: Stream,
+    { from, to, attempts, error }: LostEvent,
+  ): Promise<string | undefined> {
+    if (deadLetters === undefined) return undefined;
     const bucket = bucketOf(id);
     const letter = {
       stream: pathIn(bucket, key) ?? key,
       incarnation,
       offset: formatOffset(offsetAt(gaps, from)),
       end_offset: formatOffset(offsetAt(gaps, to)),
-      attempts: failures + expiries,
+      attempts,
       error,
       subscription: id.slice(bucket.length + 1),
     };
-    const result = await streams.append({
+    const result = await this.#options.streams.append({
       type: "append",
       key: deadLetters,
       contentType: "application/json",
@@ -125,14 +149,9 @@ export class DeadLetters {
       producer: { id: `${id}#${version} ${incarnation}`, epoch: from, seq: 0 },
     });
     const isLate = "refused" in result && result.refused === "producer_epoch_stale";
-    if (!("ok" in result) && !isLate) {
-      const reason = "refused" in result ? ERRORS[result.refused].message : "it has no leader";
-      return `the stream for failures can't take them: ${reason}`;
-    }
-    const giveUp = { type: "give_up", id, version, key, incarnation, from, to } as const;
-    await submitUntilKnown(access, clock, group.id, giveUp);
-    this.count++;
-    return undefined;
+    if ("ok" in result || isLate) return undefined;
+    const reason = "refused" in result ? ERRORS[result.refused].message : "it has no leader";
+    return `the stream for failures can't take them: ${reason}`;
   }
 
   /** Where the message ends that begins at a position. */

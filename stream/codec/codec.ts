@@ -28,7 +28,7 @@
  * | 9 | A fold can compact a stream. |
  * | 10 | A stored state that may be the only copy of deleted messages outlasts the binding of its fold, and forks inherit it. A snapshot can skip the message at which a fold that trims has failed. An event isn't processed once more after it was deleted. A retry and the search for existing messages keep each other's events. Only events of a subscription's own streams are processed once more. A subscription forgets all about a stream that no longer belongs to it; `use_version` repairs what earlier rules have left. |
  * | 11 | A group knows how many voters and copies it should have. New objects can be compressed. A group has a reserve of places for subscriptions. A fold that has failed can be tried again. |
- * | 12 | The rules that `SINCE` lists with this version. |
+ * | 12 | A worker can choose the pause after a failure, keep it from counting as an attempt, or give the event up. |
  *
  * @module
  */
@@ -69,6 +69,7 @@ export const SINCE = {
   /** The leader gives new objects names with which they can be stored compressed. */
   compressedObjects: 11,
   subscriptionReserve: 11,
+  workerDecisions: 12,
 } as const;
 
 /** Commands that do something else since command version 6. */
@@ -113,6 +114,9 @@ const CHANGED_IN_10 = new Set<Command["type"]>([
 /** Returns the lowest command version whose rules support everything in a command. */
 export function versionFor(command: Command): number {
   if (command.type === "subscribe") return SINCE.subscriptionReserve;
+  if (command.type === "ack" && (command.end?.pauseMs !== undefined || command.end?.givesUp)) {
+    return SINCE.workerDecisions;
+  }
   if (CHANGED_IN_10.has(command.type)) return 10;
   if (changedIn8(command)) return 8;
   if (isNewIn7(command)) return 7;

@@ -23,6 +23,7 @@ import type {
 } from "../commands.ts";
 import type { LeasePhase } from "../outcomes.ts";
 import type { DeliveryKind } from "../subscriptions/deliveries.ts";
+import type { Decision } from "../subscriptions/queue.ts";
 import type { BucketIntent } from "../write/buckets.ts";
 import {
   bytes,
@@ -305,6 +306,10 @@ export const RECORDS = {
 
   // Since command version 11.
   intendedSize: record(34, { voters: number, copies: number }),
+
+  // Since command version 12.
+  /** What workers have decided about the failed events of the last cursor set. */
+  decisions: record(40, { rows: rows(300, { key: text, decision: oneOf<Decision>() }) }),
 };
 
 type Records = typeof RECORDS;

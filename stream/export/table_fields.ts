@@ -161,6 +161,6 @@ export const TABLE_FIELDS: Readonly<Record<string, Readonly<Record<string, Unsto
     lost: derived("from the cursors and troubles"),
     givenUp: GETTER,
   } satisfies Rest<Queue, PartOfCursorSet<"queue">>,
-  Trouble: {} satisfies Rest<Trouble, RowOf<"troubles">>,
+  Trouble: { decision: inRecords("decisions") } satisfies Rest<Trouble, RowOf<"troubles">>,
   Retry: {} satisfies Rest<Retry, RowOf<"retries">>,
 };

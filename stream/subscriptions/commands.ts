@@ -61,6 +61,10 @@ const streamReturn = {
   error: optional(text),
   /** Offset of the end of the failed event, if known. */
   until: optional(uint),
+  /** What the worker has decided about a failed event. These are ignored before command version 12. */
+  pauseMs: optional(uint),
+  isUncounted: optional(flag),
+  givesUp: optional(flag),
 };
 
 /** The rows of `COMMANDS` for subscriptions. */

@@ -82,14 +82,19 @@ export class CursorTable {
     return this.#byId.values();
   }
 
-  /** Returns cursor sets with new events. */
+  /** Returns cursor sets with new events, or with a pause for an event that is processed once more. */
   *waiting(): Iterable<CursorSet> {
     for (const cursorSet of this.#withBacklog) {
       // With several leases, workers can have all streams.
-      if (cursorSet.queue === undefined ? cursorSet.isOver : cursorSet.open === 0) {
+      if (cursorSet.queue === undefined ? cursorSet.isOver : !isWaiting(cursorSet)) {
         this.#withBacklog.delete(cursorSet);
-      } else if (cursorSet.open > 0) yield cursorSet;
+      } else if (isWaiting(cursorSet)) yield cursorSet;
     }
+  }
+
+  /** Called when a cursor set has a pause, but perhaps no new events. */
+  notePause(cursorSet: CursorSet): void {
+    this.#withBacklog.add(cursorSet);
   }
 
   /** Returns revisions of deleted subscriptions. */
@@ -178,7 +183,7 @@ export class CursorTable {
   restored(): void {
     for (const cursorSet of this.#byId.values()) {
       this.#touch(cursorSet);
-      if (cursorSet.open > 0) this.#withBacklog.add(cursorSet);
+      if (isWaiting(cursorSet)) this.#withBacklog.add(cursorSet);
       if (cursorSet.isOver) continue;
       this.#withBacklog.add(cursorSet);
       if (!cursorSet.isReported) this.unreported.add(cursorSet);
@@ -293,6 +298,10 @@ export class CursorTable {
       this.#positionFootprint.touch(cursorSet);
     }
   }
+}
+
+function isWaiting({ open, queue }: CursorSet): boolean {
+  return open > 0 || (queue !== undefined && queue.retries.size > 0 && queue.troubles.size > 0);
 }
 
 /** Removes the cursor of a stream that has ended, or no longer belongs to the subscription. */

@@ -17,7 +17,7 @@ import type { GroupData } from "../group_data.ts";
 import type { StreamKey } from "../types.ts";
 import { type Cursor, CursorSet } from "./cursor_set.ts";
 import { Pattern } from "./pattern.ts";
-import { Queue, type Retry, type Trouble } from "./queue.ts";
+import { type Decision, Queue, type Retry, type Trouble } from "./queue.ts";
 import { Subscription } from "./subscriptions.ts";
 
 /** Returns all records, or none without subscriptions. */
@@ -40,6 +40,7 @@ export function* subscriptionItems(
     yield* recordsOf("cursorSetLinks", {}, cursorSet.links);
     yield* recordsOf("cursors", {}, cursorsOf(cursorSet));
     yield* recordsOf("troubles", {}, troublesOf(cursorSet));
+    yield* recordsOf("decisions", {}, decisionsOf(cursorSet));
     yield* recordsOf("deletedEvents", {}, deletedOf(cursorSet));
     yield* recordsOf("retries", {}, retriesOf(cursorSet));
     yield* recordsOf("failedEvents", {}, failedOf(cursorSet));
@@ -76,6 +77,12 @@ function* troublesOf({ queue }: CursorSet) {
   for (const [{ key }, trouble] of queue?.troubles ?? []) yield { key, ...trouble };
 }
 
+function* decisionsOf({ queue }: CursorSet) {
+  for (const [{ key }, { decision }] of queue?.troubles ?? []) {
+    if (decision !== undefined) yield { key, decision };
+  }
+}
+
 function* deletedOf({ deleted = new Map() }: CursorSet) {
   for (const [{ key }, bytes] of deleted) yield { key, bytes };
 }
@@ -102,6 +109,7 @@ type OfCursorSet =
   | "cursorSetLinks"
   | "cursors"
   | "troubles"
+  | "decisions"
   | "deletedEvents"
   | "retries"
   | "failedEvents"
@@ -114,6 +122,7 @@ export class SubscriptionReader {
   readonly #state: GroupData;
   readonly #cursors: [CursorSet, StreamKey, Cursor][] = [];
   readonly #troubles: [Queue | undefined, StreamKey, Trouble][] = [];
+  readonly #decisions: [Queue | undefined, StreamKey, Decision][] = [];
   readonly #deleted: [CursorSet, StreamKey, number][] = [];
   readonly #retries: [Queue | undefined, StreamKey, Retry][] = [];
   readonly #failed: [Queue | undefined, StreamKey, number][] = [];
@@ -144,8 +153,11 @@ export class SubscriptionReader {
       },
       troubles: ({ rows }) => {
         for (const { key, ...trouble } of rows) {
-          this.#troubles.push([cursorSet?.queue, key, trouble]);
+          this.#troubles.push([cursorSet?.queue, key, { ...trouble, decision: undefined }]);
         }
+      },
+      decisions: ({ rows }) => {
+        for (const row of rows) this.#decisions.push([cursorSet?.queue, row.key, row.decision]);
       },
       deletedEvents: ({ rows }) => {
         for (const { key, bytes } of rows) {
@@ -171,6 +183,11 @@ export class SubscriptionReader {
     for (const [queue, key, trouble] of this.#troubles) {
       const stream = streams.get(key);
       if (stream !== undefined) queue?.troubles.set(stream, trouble);
+    }
+    for (const [queue, key, decision] of this.#decisions) {
+      const stream = streams.get(key);
+      const trouble = stream && queue?.troubles.get(stream);
+      if (trouble !== undefined) trouble.decision = decision;
     }
     for (const [queue, key, retry] of this.#retries) {
       const stream = streams.get(key);

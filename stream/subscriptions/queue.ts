@@ -19,6 +19,7 @@
 
 import type { ParallelSettings } from "../commands.ts";
 import type { Stream } from "../stream.ts";
+import { Pauses } from "./pauses.ts";
 
 /** Pause after the first failure of an event. Doubles with each further one. */
 const PAUSE_MS = 1_000;
@@ -47,7 +48,12 @@ export interface Trouble {
   end: number | undefined;
   /** Group time of the next attempt; 0 if there is no pause. */
   untilMs: number;
+  /** What the last worker has decided, if anything. Only since command version 12. */
+  decision: Decision | undefined;
 }
+
+/** The worker has chosen the length of the pause, or has given the event up. */
+export type Decision = "pause" | "give_up";
 
 /** An event that is processed once more. */
 export interface Retry {
@@ -73,8 +79,7 @@ export class Queue {
   readonly troubles = new Map<Stream, Trouble>();
   /** Streams whose next event is given up. */
   readonly lost = new Set<Stream>();
-  /** By number of failures. Pauses of the same length end in this order. */
-  #paused: Set<Stream>[] = [];
+  readonly #paused = new Pauses();
   /** Events that were given up, and are processed once more. */
   readonly retries = new Map<Stream, Retry[]>();
   /** Where events end that are given up now, and how many end there. Only since command version 8. */
@@ -91,10 +96,7 @@ export class Queue {
 
   /** Whether a group time has come for which a stream waits. */
   isDue(nowMs: number): boolean {
-    return this.#paused.some((paused) => {
-      const [first] = paused;
-      return first !== undefined && (this.troubles.get(first)?.untilMs ?? 0) <= nowMs;
-    });
+    return this.#paused.isDue(nowMs);
   }
 
   /** Adds a stream that no worker has. */
@@ -104,7 +106,10 @@ export class Queue {
     else if (trouble === undefined || trouble.untilMs === 0) {
       this.free.delete(stream);
       this.free.add(stream);
-    } else (this.#paused[levelOf(trouble)] ??= new Set()).add(stream);
+    } else {
+      const level = trouble.decision === "pause" ? undefined : levelOf(trouble);
+      this.#paused.add(stream, trouble.untilMs, level);
+    }
   }
 
   /** Forgets a stream that has ended, or no longer belongs to the subscription. */
@@ -169,15 +174,10 @@ export class Queue {
 
   /** Ends pauses. Returns their streams. */
   endPauses(nowMs: number): Stream[] {
-    const resumed: Stream[] = [];
-    for (const paused of this.#paused) {
-      for (const stream of paused ?? []) {
-        const trouble = this.troubles.get(stream);
-        if (trouble !== undefined && trouble.untilMs > nowMs) break;
-        paused.delete(stream);
-        if (trouble !== undefined) trouble.untilMs = 0;
-        resumed.push(stream);
-      }
+    const resumed = this.#paused.end(nowMs);
+    for (const stream of resumed) {
+      const trouble = this.troubles.get(stream);
+      if (trouble !== undefined) trouble.untilMs = 0;
     }
     return resumed;
   }
@@ -190,11 +190,12 @@ export class Queue {
 
   /** Takes a stream out of its place, before it gets another one. */
   leave(stream: Stream): boolean {
-    const wasPaused = this.#paused.some((paused) => paused?.delete(stream));
+    const wasPaused = this.#paused.delete(stream);
     return this.free.delete(stream) || this.lost.delete(stream) || wasPaused;
   }
 
-  #isLost({ failures, expiries }: Trouble): boolean {
+  #isLost({ failures, expiries, decision }: Trouble): boolean {
+    if (decision === "give_up") return true;
     const { maxAttempts = Infinity, deadLetters } = this.settings;
     return deadLetters !== undefined &&
       (failures >= maxAttempts || expiries >= maxAttempts + EXPIRIES_MORE);
@@ -206,7 +207,7 @@ function levelOf({ failures, expiries }: Trouble): number {
   return Math.min(failures + Math.max(0, expiries - 1), LEVEL_MAX);
 }
 
-/** Returns how long an event waits for its next attempt. */
+/** Returns how long an event waits for its next attempt, unless its worker has chosen that. */
 export function pauseMsOf(trouble: Trouble): number {
   const level = levelOf(trouble);
   return level === 0 ? 0 : Math.min(PAUSE_MS * 2 ** (level - 1), PAUSE_MS_MAX);

@@ -61,7 +61,6 @@ function offeredOne(
   generation: number,
 ): OfferedStream {
   const { key, gaps, tail, incarnation } = stream;
-  const { failures, expiries } = queue.troubles.get(stream) ?? { failures: 0, expiries: 0 };
   const explicit = cursorSet.links.has(key);
   const retry = generation > 0 ? retryOf(queue, stream, generation) : undefined;
   if (retry !== undefined) {
@@ -75,9 +74,15 @@ function offeredOne(
     acked: offsetAt(gaps, cursorSet.cursors.get(stream)?.position ?? tail),
     tail: offsetAt(gaps, tail),
     incarnation,
-    attempt: failures + expiries + 1,
+    attempt: attemptOf(queue, stream),
     lost: cursorSet.deleted?.get(stream),
   };
+}
+
+/** Number of the next attempt of a stream's next event. */
+function attemptOf(queue: Queue, stream: Stream): number {
+  const { failures = 0, expiries = 0 } = queue.troubles.get(stream) ?? {};
+  return failures + expiries + 1;
 }
 
 /**
@@ -88,8 +93,11 @@ export function ackOne(
   state: GroupData,
   cursorSet: CursorSet,
   queue: Queue,
-  { generation, acks, end, begun, turn, next }: CommandOf<"ack">,
+  { generation, acks, end: sent, begun, turn, next }: CommandOf<"ack">,
 ): Outcome {
+  const end: StreamReturn | undefined = state.commandVersion >= SINCE.workerDecisions
+    ? sent
+    : sent && { as: sent.as, error: sent.error, until: sent.until };
   const present = queue.turns.get(generation) ?? 0;
   if (turn !== undefined && turn !== present && queue.claims.has(generation)) {
     const again = queue.claims.get(generation);
@@ -124,9 +132,12 @@ export function ackOne(
   queue.turns.delete(generation);
   cursor.claimedBy = 0;
   // After the first lease, an event can only have ended its worker if that has begun.
-  const isFault = end.as === "failed" || hasBegun || !queue.troubles.has(stream);
-  if (end.as !== "done" && retry === undefined && isFault) {
-    fail(state, queue, stream, cursor.position, end.as, end);
+  const isFault = end.as === "failed" || hasBegun || attemptOf(queue, stream) === 1;
+  if (retry !== undefined && end.isUncounted && retry.from < retry.to) {
+    fail(state, queue, stream, cursor.position, { ...end, until: undefined });
+    state.cursorSets.notePause(cursorSet);
+  } else if (retry === undefined && end.as !== "done" && isFault && cursor.position < stream.tail) {
+    fail(state, queue, stream, cursor.position, end);
   }
   enqueue(cursorSet, queue, stream, cursor);
   isLost ||= queue.lost.has(stream);
@@ -152,28 +163,33 @@ function isAcked(state: GroupData, cursorSet: CursorSet, key: string, offset: nu
     positionAt(stream.gaps, offset) <= (cursor?.position ?? stream.tail);
 }
 
-/** What counts a stream that is given back without being done. */
-const COUNTED_AS = { failed: "failures", expired: "expiries" } as const;
-
+/** Notes why a stream was given back without being done, and when a worker can have it again. */
 function fail(
   { commandVersion, stampMs }: GroupData,
   queue: Queue,
   stream: Stream,
   position: number,
-  as: Exclude<StreamReturn["as"], "done">,
-  { error, until }: StreamReturn,
+  { as, error, until, pauseMs: chosenMs, isUncounted, givesUp }: StreamReturn,
 ): void {
-  if (position >= stream.tail) return;
   if (commandVersion >= SINCE.failureTracking && queue.troubles.size === 0) {
     queue.failingMs = stampMs;
   }
   const trouble = queue.troubles.get(stream) ??
-    { position, failures: 0, expiries: 0, error: "", end: undefined, untilMs: 0 };
-  trouble[COUNTED_AS[as]]++;
+    {
+      position,
+      failures: 0,
+      expiries: 0,
+      error: "",
+      end: undefined,
+      untilMs: 0,
+      decision: undefined,
+    };
+  if (!isUncounted) trouble[as === "expired" ? "expiries" : "failures"]++;
+  trouble.decision = givesUp ? "give_up" : chosenMs === undefined ? undefined : "pause";
   trouble.error = error ?? trouble.error;
   const end = until === undefined ? 0 : Math.min(positionAt(stream.gaps, until), stream.tail);
   if (end > position) trouble.end = end;
-  const pauseMs = pauseMsOf(trouble);
+  const pauseMs = chosenMs ?? pauseMsOf(trouble);
   trouble.untilMs = pauseMs === 0 ? 0 : stampMs + pauseMs;
   queue.troubles.delete(stream);
   queue.troubles.set(stream, trouble);
@@ -193,7 +209,7 @@ export function applyEndPauses(
   return { ok: "done" };
 }
 
-/** Skips an event, which is in the stream for failures now. */
+/** Skips an event, which is in the stream for failures now, if there is one. */
 export function applyGiveUp(
   state: GroupData,
   { id, version, key, incarnation, from, to }: CommandOf<"give_up">,
@@ -209,8 +225,9 @@ export function applyGiveUp(
   const end = Math.min(Math.max(from, to), stream.tail);
   moveTo(cursorSet, stream, cursor, end);
   queue.troubles.delete(stream);
-  if (state.commandVersion >= SINCE.failureTracking) queue.giveUp(stream, end);
-  else queue.givenUpElse++;
+  if (state.commandVersion < SINCE.failureTracking) queue.givenUpElse++;
+  // Otherwise, nobody could retry it, and it would count for ever.
+  else if (queue.settings.deadLetters !== undefined) queue.giveUp(stream, end);
   again(state, cursorSet, queue, stream);
   return { ok: "done" };
 }

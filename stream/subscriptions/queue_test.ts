@@ -16,8 +16,8 @@ class Given {
   #nowMs = 0;
   #wakes = 0;
 
-  constructor() {
-    this.run({ type: "use_version", version: 6 });
+  constructor(version = 6) {
+    this.run({ type: "use_version", version });
     this.run({ type: "set_bucket", bucket: "chats", phase: "open", version: 2 });
     for (const key of KEYS) {
       this.run({ type: "create", key, contentType: "text/plain", closed: false });
@@ -96,8 +96,8 @@ class Given {
     return result.streams[0];
   }
 
-  ack(generation: number, key: string, offset: number, as?: StreamReturn["as"]): string {
-    const end = as && { as };
+  ack(generation: number, key: string, offset: number, as?: StreamReturn["as"], more = {}): string {
+    const end = as && { as, ...more };
     const acks = [{ key, offset }];
     const result = this.run({ type: "ack", id: ID, version: this.version, generation, end, acks });
     this.tell();
@@ -185,6 +185,47 @@ Deno.test("if workers say that they begin, other leases count only once for an e
   assert.deepEqual(Array.from({ length: 30 }, () => attempt(false)), Array(30).fill(5));
   assert.deepEqual(Array.from({ length: 14 }, () => attempt(true)).slice(0, 3), [5, 6, 7]);
   assert.equal(given.state.cursorSets.get(ID)?.queue?.lost.size, 1);
+});
+
+Deno.test("pauses that workers have chosen end in the order of their ends, also after a restart", async () => {
+  const given = new Given(12);
+  let generation = 1;
+  for (const [at, pauseMs] of [90_000, 500, 3_000].entries()) {
+    const key = KEYS[at] ?? "";
+    given.append(key);
+    given.offer(++generation);
+    given.ack(generation, key, 0, "failed", { pauseMs });
+  }
+  await given.restart();
+  const found = [499, 1, 2_499, 1, 86_999, 1].map((ms) => {
+    given.pass(ms);
+    return given.offer(++generation)?.key;
+  });
+  assert.deepEqual(found, [undefined, "chats/b", undefined, "chats/c", undefined, "chats/a"]);
+});
+
+Deno.test("what a worker decides has no effect before command version 12", () => {
+  for (const decision of [{ pauseMs: 90_000, isUncounted: true }, { givesUp: true }]) {
+    const given = new Given(11);
+    given.append("chats/a");
+    given.offer(2);
+    given.ack(2, "chats/a", 0, "failed", decision);
+    given.pass(1_000);
+    assert.equal(given.offer(3)?.attempt, 2);
+  }
+});
+
+Deno.test("a lease that ends after an attempt that didn't count is the first one", () => {
+  const given = new Given(12);
+  given.append("chats/a");
+  given.offer(2);
+  given.run({ type: "ack", id: ID, version: given.version, generation: 2, acks: [], begun: true });
+  given.ack(2, "chats/a", 0, "failed", { pauseMs: 100, isUncounted: true });
+  given.pass(100);
+  // So its worker doesn't say that it begins.
+  assert.equal(given.offer(3)?.attempt, 1);
+  given.ack(3, "chats/a", 0, "expired");
+  assert.equal(given.offer(4)?.attempt, 2);
 });
 
 type Step = (given: Given, held: Map<string, number>) => void | Promise<void>;

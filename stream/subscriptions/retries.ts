@@ -72,7 +72,8 @@ export function retryOf(queue: Queue, stream: Stream, generation: number): Retry
 }
 
 /**
- * A worker has processed an event up to a position, or gives it back. There is no further attempt.
+ * A worker has processed an event up to a position, or gives it back. There is no further attempt,
+ * unless this one doesn't count.
  *
  * @returns whether it has failed for good
  */
@@ -88,7 +89,8 @@ export function ackRetry(
   retry.claimedBy = 0;
   if (end.as === "expired") retry.expiries++;
   const isDone = retry.from >= retry.to;
-  if (!isDone && end.as !== "failed" && retry.expiries <= EXPIRIES_MORE) return false;
+  const hasFailed = end.as === "failed" && !end.isUncounted;
+  if (!isDone && !hasFailed && retry.expiries <= EXPIRIES_MORE) return false;
   const retries = queue.retries.get(stream) ?? [];
   retries.splice(retries.indexOf(retry), 1);
   if (retries.length === 0) queue.retries.delete(stream);

@@ -115,7 +115,7 @@ const TABLES: Maker[] = [
     at: 0,
     body: bodyOf("part"),
   }),
-  (_, one) => ({ type: "use_version", version: one(6, 8, 10) }),
+  (_, one) => ({ type: "use_version", version: one(6, 8, 10, 12) }),
 ];
 
 const storeState: Maker = (state, one) => {
@@ -224,9 +224,12 @@ const ack: Maker = ({ cursorSets }, one) => {
   const { id, version, queue } = cursorSet, [{ key, gaps }, cursor] = claim;
   const generation = cursor.claimedBy, offset = offsetAt(gaps, cursor.offered);
   const as = one("done", "failed", "failed", "expired", undefined);
+  const pauseMs = one(100, 700, 5_000);
+  const decision = as === "failed" &&
+    one({}, {}, { pauseMs }, { pauseMs, isUncounted: true }, { givesUp: true });
   return {
     ...{ type: "ack", id, version, generation },
-    end: queue && as && { as, error: "no tea", until: one(undefined, offset) },
+    end: queue && as && { as, error: "no tea", until: one(undefined, offset), ...decision },
     begun: one(undefined, undefined, true),
     turn: queue?.turns.get(generation),
     next: one(undefined, true),
