@@ -216,6 +216,7 @@ function createContext(
     folds: runtime.folds,
     keys: runtime.keys,
     webhooks: runtime.webhooks,
+    log: runtime.log,
     admission: runtime.admission,
     clock,
     random: io.random,

@@ -106,6 +106,7 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
   readonly folds: Folds;
   readonly keys: KeyStore;
   readonly webhooks: Webhooks;
+  readonly log: LogLine;
   readonly #foldExecutor: FoldEngine;
   readonly #drivers: Drivers;
   readonly #open: OpenShard;
@@ -114,7 +115,6 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
   /** Streams that other nodes watch here. */
   readonly #served: ServedWatches;
   readonly #nodeGroups: NodeGroups;
-  readonly #log: LogLine;
   readonly #mailboxes: readonly (Mailbox | undefined)[];
   readonly #refusals: RecentRefusals;
   readonly #largestBuckets: LargestBuckets;
@@ -136,7 +136,7 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
     const { plane: peers } = connections;
     this.#open = open;
     this.#connections = connections;
-    this.#log = log;
+    this.log = log;
     this.#forNode = hooks.forNode;
     this.shard = shard;
     this.zone = setup.placement?.zone ?? "";
@@ -234,7 +234,7 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
     const result = this.#nodeGroups.handleCall(kind, memberOf(from), bytes);
     if (result === undefined) return this.#cluster.handleCall(kind, bytes, respond);
     result.then(respond, (reason) => {
-      this.#log(`cannot answer a request of node ${from.nodeId}: ${reason}`, "warn");
+      this.log(`cannot answer a request of node ${from.nodeId}: ${reason}`, "warn");
       respond(NOTHING);
     });
   }
@@ -242,7 +242,7 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
   #handleJoin(from: PeerInfo, bytes: Uint8Array, respond: (bytes: Uint8Array) => void): void {
     const result = this.#placement?.handleCall(from, bytes) ?? Promise.resolve(NOTHING);
     result.then(respond, (reason) => {
-      this.#log(`cannot answer a node that wants to join: ${reason}`, "warn");
+      this.log(`cannot answer a node that wants to join: ${reason}`, "warn");
       respond(NOTHING);
     });
   }

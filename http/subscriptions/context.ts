@@ -1,3 +1,4 @@
+import type { LogLine } from "../../io/mod.ts";
 import type { Webhooks } from "../../node/subscriptions/delivery.ts";
 import type { KeyStore } from "../../node/subscriptions/key_store.ts";
 import type { Subscriptions } from "../../node/subscriptions/subscriptions.ts";
@@ -12,4 +13,6 @@ export interface SubscriptionsContext extends SharedContext {
   readonly webhooks: Webhooks;
   /** Reaches the groups, wherever their leaders are. */
   readonly access: GroupAccess;
+  /** For operators. */
+  readonly log: LogLine;
 }

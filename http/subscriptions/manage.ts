@@ -25,6 +25,7 @@ import {
   respondRefusal,
   streamsOf,
   trimmed,
+  type Values,
 } from "./requests.ts";
 import {
   covered,
@@ -33,7 +34,7 @@ import {
   missingPermissionToUse,
   refusalFor,
 } from "./rights.ts";
-import { parseChange, parseSubscription } from "./settings.ts";
+import { describeConflict, ignoredIn, parseChange, parseSubscription } from "./settings.ts";
 
 /** PUT: creates a subscription, or confirms that it already exists with the same settings. */
 export async function putSubscription(
@@ -62,21 +63,24 @@ export async function putSubscription(
     const unready = failures && await createForFailures(context, exchange, bucket, failures);
     if (unready) return unready;
     let result = await context.subscriptions.change({ ...command, creator });
-    if ("refused" in result && result.refused === "subscription_exists" && !command.parallel) {
+    if ("refused" in result && result.refused === "subscription_exists") {
       const known = await context.subscriptions.find(id, true);
       const settings = "subscription" in known ? known.subscription?.settings : undefined;
-      if (settings?.parallel) {
-        // Clients that don't know `concurrency` leave it out.
-        const values = { ...body.values, ...parallelOf(bucket, settings) };
-        const whole = parseSubscription(id, bucket, values, root, nowMs);
-        if (!("status" in whole)) {
-          result = await context.subscriptions.change({ ...whole, creator });
-        }
+      if (settings === undefined) return respondRefusal(result);
+      // Clients that don't know `concurrency` leave it out.
+      const values = { ...body.values, ...(!command.parallel && parallelOf(bucket, settings)) };
+      const whole = parseSubscription(id, bucket, values, root, nowMs);
+      if ("status" in whole) return respondRefusal(result);
+      if (whole.digest !== settings.digest) {
+        const maySee = await refusalFor(context, credentials, bucket, id) === undefined;
+        return refuse(result.refused, maySee ? describeConflict(settings, whole) : undefined);
       }
+      result = await context.subscriptions.change({ ...whole, creator });
     }
     if (!("created" in result)) return respondRefusal(result);
     // Others may have added streams to one that exists.
-    return await describe(context, bucket, id, result.created ? 201 : 200, credentials);
+    const status = result.created ? 201 : 200;
+    return await describe(context, bucket, id, status, { credentials, sent: body.values });
   };
   const { limiter } = context, { usage } = exchange;
   const name = credentials && creatorOf(credentials);
@@ -118,7 +122,7 @@ export async function changeSubscription(
   );
   if ("status" in result) return result;
   if (!("created" in result)) return respondRefusal(result);
-  return await describe(context, bucket, id, 200);
+  return await describe(context, bucket, id, 200, { sent: values });
 }
 
 /** Creates the stream for events that are given up, unless it exists. Returns why it can't be used. */
@@ -151,7 +155,7 @@ export async function getSubscription(
 ): Promise<Reply> {
   const start = prefix &&
     (bucket !== "" ? `${bucket}/` : prefix.includes("/") ? "" : `${DEFAULT_BUCKET}/`) + prefix;
-  return await describe(context, bucket, id, 200, credentials, start);
+  return await describe(context, bucket, id, 200, { credentials, prefix: start });
 }
 
 /** DELETE: deletes a subscription. */
@@ -233,13 +237,21 @@ async function relink(
   return respondRefusal(result);
 }
 
+interface DescribeOptions {
+  /** Must cover all that is shown. */
+  readonly credentials?: Credentials | undefined;
+  /** Of the keys of the streams to list. */
+  readonly prefix?: string | undefined;
+  /** The settings in the request. */
+  readonly sent?: Values;
+}
+
 async function describe(
   context: SubscriptionsContext,
   bucket: string,
   id: string,
   status: number,
-  credentials?: Credentials,
-  prefix?: string,
+  { credentials, prefix, sent = {} }: DescribeOptions,
 ): Promise<Reply> {
   const found = await context.subscriptions.get(id, STREAMS_PER_WAKE_MAX, prefix);
   if (!("streams" in found)) return respondRefusal(found);
@@ -255,6 +267,11 @@ async function describe(
   const ring = DELIVERIES[settings.delivery].showsWebhook ? await context.keys.get() : undefined;
   if (ring !== undefined && "unavailable" in ring) return respondFailure(ring);
   const name = id.slice(bucket.length + 1);
+  const ignored = ignoredIn(sent, settings);
+  if (ignored.length > 0) {
+    const [which, names] = [JSON.stringify(name), JSON.stringify(ignored)];
+    context.log(`the subscription ${which} was given settings without effect: ${names}`, "warn");
+  }
   return respondJson(status, {
     id: name,
     subscription_id: name,
@@ -282,5 +299,6 @@ async function describe(
     created_at: new Date(subscription.createdAtMs).toISOString(),
     status: subscription.failures > 0 ? "failed" : "active",
     description: settings.description ?? null,
+    ...(ignored.length > 0 && { ignored_settings: ignored }),
   });
 }

@@ -118,6 +118,67 @@ const CHANGEABLE = new Set([
   ...["concurrency", "max_attempts", "dead_letter_stream"],
 ]);
 
+const AGAIN = "use another id, or delete the subscription and create it again";
+
+/** The other settings, with what to do instead of changing them. */
+const FIXED: ReadonlyMap<string, string> = new Map([
+  ...["type", "pattern", "wake_stream", "since"].map((name) => [name, AGAIN] as const),
+  ["streams", "add and remove them at …/streams"],
+]);
+
+/** Limits of the list of ignored settings, which also goes to the log. */
+const IGNORED_MAX = 20;
+const NAME_LENGTH_MAX = 100;
+
+/** Returns the names of the settings in a request that have no effect, such as `webhook.headers`. */
+export function ignoredIn(values: Values, { delivery }: SubscriptionView["settings"]): string[] {
+  const namesOf = (object: unknown) =>
+    Object.entries(object ?? {}).flatMap(([name, value]) => value === null ? [] : name);
+  const unused = delivery === "webhook" ? "wake_stream" : "webhook";
+  return namesOf(values).flatMap((name) => {
+    if (name === unused || !(CHANGEABLE.has(name) || FIXED.has(name))) return name;
+    if (name !== "webhook") return [];
+    return namesOf(values[name]).flatMap((part) => part === "url" ? [] : `webhook.${part}`);
+  }).slice(0, IGNORED_MAX).map((name) => name.slice(0, NAME_LENGTH_MAX).toWellFormed());
+}
+
+/** Says in which settings an existing subscription differs from a request, and what helps. */
+export function describeConflict(
+  known: SubscriptionView["settings"],
+  wanted: Subscribe,
+): string | undefined {
+  const { delivery, pattern, url, wakeStream, leaseMs, description, parallel } = known;
+  const described = { delivery, pattern, url, wakeStream, leaseMs, description, parallel };
+  const has = byName(known), wants = byName(wanted);
+  const names = Object.keys(has).filter((name) => has[name] !== wants[name]);
+  // Only the digest knows which streams it was created with.
+  if (digestOf(described, wanted.links) !== known.digest) names.push("streams");
+  if (names.length === 0) return undefined;
+  const fixed = names.find((name) => FIXED.has(name));
+  const help = fixed === undefined
+    ? "change them with PATCH, or with the client's createOrUpdate()"
+    : cannotChange(fixed);
+  return `the subscription exists with other settings (${names.join(", ")}); ${help}`;
+}
+
+function byName(settings: SubscriptionView["settings"]): Values {
+  const { delivery, pattern, wakeStream, url, leaseMs, description, parallel } = settings;
+  return {
+    ...{ type: delivery, pattern, wake_stream: wakeStream, "webhook.url": url },
+    ...{ lease_ttl_ms: leaseMs, description, concurrency: parallel?.concurrency },
+    ...{ dead_letter_stream: parallel?.deadLetters, max_attempts: parallel?.maxAttempts },
+  };
+}
+
+function cannotChange(name: string): string {
+  const help = FIXED.get(name);
+  return help === undefined
+    ? `${name.slice(0, NAME_LENGTH_MAX)} is no setting; these can change: ${
+      [...CHANGEABLE].join(", ")
+    }`
+    : `${name} can't change: ${help}`;
+}
+
 /** Returns the settings of a subscription after a change, or an error. */
 export function parseChange(
   bucket: string,
@@ -126,7 +187,7 @@ export function parseChange(
   changes: Values,
 ): Settings | Reply {
   const unknown = Object.keys(changes).find((name) => !CHANGEABLE.has(name));
-  if (unknown !== undefined) return NOT_VALID(`${unknown} can't change`);
+  if (unknown !== undefined) return NOT_VALID(cannotChange(unknown));
   const { delivery, pattern, url, wakeStream, leaseMs, description, origin } = settings;
   const values = {
     type: delivery,
@@ -137,7 +198,10 @@ export function parseChange(
     lease_ttl_ms: leaseMs,
     description,
     ...parallelOf(bucket, settings),
+    // The limit goes with its stream.
+    ...(changes["dead_letter_stream"] === null && { max_attempts: null }),
     ...changes,
+    ...(changes["lease_ttl_ms"] === null && { lease_ttl_ms: undefined }),
   };
   const command = parseSubscription(id, bucket, values, origin, 0);
   if ("status" in command) return command;
