@@ -1,7 +1,10 @@
 // @ts-check
 /**
  * Writes the contents of the package `@ursula/server` to `dist/npm`. npm runs this as the `prepare`
- * script.
+ * script. The client and the adapters are packages inside it, so that an installation from a git URL
+ * can link to them (`optionalDependencies` in `package.json`).
+ *
+ * The entry points of each package are the `exports` in its `deno.json`.
  *
  * @module
  */
@@ -10,13 +13,12 @@ import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import process from "node:process";
 import { pathToFileURL } from "node:url";
-import { convert, ROOT, write } from "./convert.js";
+import { convert, entriesOf, readJson, ROOT, write } from "./convert.js";
+import { buildLibrary, LIBRARIES } from "./libraries.js";
 
 const OUT = join(ROOT, "dist/npm");
 /** The commands of the package. */
 const PROGRAMS = ["mod.ts", "ctl/mod.ts"];
-/** What other programs can import. */
-const EXPORTS = [...PROGRAMS, "client/mod.ts", "client/fetch.ts"];
 /** Nothing imports it, but `deno compile` of an app can include it. */
 const OLD_WORKER = "shard/worker.ts";
 
@@ -30,8 +32,10 @@ function isPlainInstallation() {
 
 async function build() {
   await rm(OUT, { recursive: true, force: true });
-  await convert(ROOT, OUT, [...EXPORTS, OLD_WORKER], "js", PROGRAMS);
-  await convert(ROOT, OUT, EXPORTS, "d.ts");
+  const entries = entriesOf(await readJson(join(ROOT, "deno.json")));
+  await convert(ROOT, OUT, [...entries, OLD_WORKER], "js", PROGRAMS);
+  await convert(ROOT, OUT, entries, "d.ts");
+  for (const folder of LIBRARIES) await buildLibrary(folder, join(OUT, folder));
   const { findCommit } = await import(pathToFileURL(join(OUT, "io/commit.js")).href);
   const commit = findCommit(ROOT);
   if (commit !== null) await write(join(OUT, "dist/commit"), commit);

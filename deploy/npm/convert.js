@@ -10,14 +10,13 @@
 import { execSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { mkdir, readFile, writeFile } from "node:fs/promises";
-import { dirname, join } from "node:path";
+import { dirname, join, posix } from "node:path";
 import { fileURLToPath } from "node:url";
 
 const HERE = new URL("./", import.meta.url);
+const PACKAGES = new URL("node_modules/", HERE);
 /** The folder of the checkout. */
 export const ROOT = fileURLToPath(new URL("../../", HERE));
-/** Not a package of the server, because Deno would include it in executables. */
-const COMPILER = new URL("node_modules/oxc-transform/index.js", HERE);
 /** A relative path in quotes, with the attribute that imports of JSON have. */
 const REFERENCE = /"(\.\.?\/[^"\n]+\.)(ts|json)"(?: with \{ type: "json" \})?/g;
 
@@ -29,15 +28,18 @@ const REFERENCE = /"(\.\.?\/[^"\n]+\.)(ts|json)"(?: with \{ type: "json" \})?/g;
  * @param {readonly string[]} entries paths in `from`
  * @param {"js" | "d.ts"} type of the written files
  * @param {readonly string[]} programs the entries that are commands
+ * @returns {Promise<string[]>} the written files
  */
 export async function convert(from, to, entries, type, programs = []) {
   const { isolatedDeclarationSync, transformSync } = await loadCompiler();
   const transform = type === "js" ? transformSync : isolatedDeclarationSync;
   const paths = new Set(entries);
+  /** @param {string} path */
+  const fileOf = (path) => join(to, path.replace(/json$/, "json.js").replace(/ts$/, type));
   for (const path of paths) {
     const text = await readFile(join(from, path), "utf8");
     if (path.endsWith(".json")) {
-      await write(join(to, `${path}.js`), `export default ${text.trim()};\n`);
+      await write(fileOf(path), `export default ${text.trim()};\n`);
       continue;
     }
     /** @type {{ code: string, errors: readonly { message: string }[] }} */
@@ -49,8 +51,48 @@ export async function convert(from, to, entries, type, programs = []) {
     });
     const isProgram = programs.includes(path);
     const start = isProgram ? "#!/usr/bin/env node\n" : "";
-    await write(join(to, path.replace(/ts$/, type)), start + converted, isProgram ? 0o755 : 0o644);
+    await write(fileOf(path), start + converted, isProgram ? 0o755 : 0o644);
   }
+  return Array.from(paths, fileOf);
+}
+
+/**
+ * Converts modules to CommonJS, with type declarations. Jest can't load anything else by default.
+ *
+ * @param {string} from the folder of the source
+ * @param {string} to the folder for the results
+ * @param {readonly string[]} entries paths in `from`
+ */
+export async function convertToCommonJs(from, to, entries) {
+  const files = await convert(from, to, entries, "js");
+  const { transform } = await import(new URL("sucrase/dist/index.js", PACKAGES).href);
+  for (const file of files) {
+    await write(file, transform(await readFile(file, "utf8"), { transforms: ["imports"] }).code);
+  }
+  await convert(from, to, entries, "d.ts");
+  await writeJson(join(to, "package.json"), { type: "commonjs" });
+}
+
+/**
+ * The paths of a package's entry points.
+ *
+ * @param {{ exports: Record<string, string> }} config its `deno.json`
+ */
+export function entriesOf({ exports }) {
+  return Object.values(exports).map((path) => posix.normalize(path));
+}
+
+/** @param {string} file */
+export async function readJson(file) {
+  return JSON.parse(await readFile(file, "utf8"));
+}
+
+/**
+ * @param {string} file
+ * @param {unknown} value
+ */
+export function writeJson(file, value) {
+  return write(file, `${JSON.stringify(value, null, 2)}\n`);
 }
 
 /**
@@ -65,10 +107,12 @@ export async function write(file, text, mode = 0o644) {
   await writeFile(file, text, { mode });
 }
 
-function loadCompiler() {
-  if (!existsSync(COMPILER)) {
+/** The compilers aren't packages of the server, because Deno would include them in executables. */
+async function loadCompiler() {
+  const { dependencies } = await readJson(join(ROOT, "deploy/npm/package.json"));
+  if (Object.keys(dependencies).some((name) => !existsSync(new URL(name, PACKAGES)))) {
     // npm runs scripts with its own options, such as `--global`.
     execSync("npm ci --no-global --no-audit --no-fund", { cwd: HERE, stdio: ["ignore", 2, 2] });
   }
-  return import(COMPILER.href);
+  return import(new URL("oxc-transform/index.js", PACKAGES).href);
 }

@@ -18,8 +18,10 @@ export interface Dependency {
 
 /** The packages of the server, including indirect ones, and those in the console's page. */
 export function dependencies(): Dependency[] {
-  const locked = Object.entries(lock.packages).filter(([path]) => path !== "");
-  const ofServer = locked.map(([path, { version, license }]) => {
+  const ofServer = Object.entries(lock.packages).flatMap(([path, locked]) => {
+    // The project's own packages are only linked, and have no version here.
+    if (path === "" || !("version" in locked)) return [];
+    const { version, license } = locked;
     return { name: path.replace(/^.*node_modules\//, ""), version, license };
   });
   const ofConsole = [preact, uplot].map(({ name, version, license }) => ({

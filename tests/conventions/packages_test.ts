@@ -52,5 +52,5 @@ Deno.test("npm installs the same versions of the server's packages, from any reg
     assert.equal(packages[`node_modules/${name}`].version, version, name);
   }
   assert.equal(Object.keys(dependencies).length, Object.keys(imports).length);
-  assert.doesNotMatch(text, /"resolved"/, "see .npmrc");
+  assert.doesNotMatch(text, /"resolved": "\w+:/, "see .npmrc");
 });

@@ -11,6 +11,7 @@ import { assertStatus } from "../http/expect.ts";
 import { withNode24 } from "../nodejs/install.ts";
 import { startServer } from "../server.ts";
 import { OFFLINE, ROOT, run, use } from "./commands.ts";
+import { useCommonJs } from "./commonjs.ts";
 
 const folder = await Deno.makeTempDir({ prefix: "ursula-install-" });
 const NODE_24 = await withNode24();
@@ -29,6 +30,11 @@ async function emptyProject(name: string): Promise<string> {
 /** Commands of the npm package. */
 const NPX = { command: ["npx", "ursula"], env: ALONE };
 const NPX_CTL = ["npx", "ursulactl"];
+const IMPORTS = `
+import { createEventStore } from "@ursula/adapters/mcp";
+import { Ursula } from "@ursula/client";
+console.log(typeof Ursula, typeof createEventStore);
+`;
 
 Deno.test("in a checkout, npm install downloads the packages, and node runs the source", async (test) => {
   const checkout = `${folder}/checkout`;
@@ -45,10 +51,17 @@ Deno.test("in a checkout, npm install downloads the packages, and node runs the 
     ]));
 });
 
-Deno.test("npm install of a git URL", async () => {
+Deno.test("npm install of a git URL", async (test) => {
   const project = await emptyProject("git");
   await run(project, ["npm", "install", "--no-audit", `git+file://${ROOT}`]);
   await use({ ...NPX, cwd: project }, NPX_CTL);
+  await test.step("the programs of the docs find the client and the adapters", async () => {
+    await Deno.writeTextFile(`${project}/docs.mts`, IMPORTS);
+    for (const runtime of [["node"], [Deno.execPath(), "run", "-A", "--check"]]) {
+      assert.equal(await run(project, [...runtime, "docs.mts"], ALONE), "function function\n");
+    }
+  });
+  await useCommonJs(test, project);
 });
 
 Deno.test("deno run of a checkout, from another directory", async () => {
