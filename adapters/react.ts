@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { Page, Stream } from "@ursula/client";
+import type { Page, Stream, UrsulaError } from "@ursula/client";
 // @ts-types="@types/react"
 import { useCallback, useEffect, useRef, useState } from "react";
 
@@ -29,6 +29,11 @@ export interface StreamView<T> {
   readonly status: "loading" | "live" | "closed" | "failed";
   /** Why reading has failed, usually an `UrsulaError`. */
   readonly error: unknown;
+  /**
+   * Why no new messages can come at the moment, such as a limit (`status` 429) or an outage. Reading
+   * goes on by itself.
+   */
+  readonly waiting?: UrsulaError | undefined;
   /** Whether there are messages before the first one. */
   readonly hasEarlier: boolean;
   /** Adds earlier messages at the beginning. Does nothing if there are none. */
@@ -81,7 +86,7 @@ export function useStream<T>(
       show(() => firstView(page));
     };
     follow(stream, { last, page, signal, begin, show }).catch((error) => {
-      show((shown) => ({ ...shown, status: "failed", error }));
+      show((shown) => ({ ...shown, status: "failed", error, waiting: undefined }));
     });
     return () => stop.abort();
   }, [name, last]);
@@ -121,12 +126,13 @@ async function follow<T>(
   stream: Stream<T>,
   { last, page, signal, begin, show }: FollowOptions<T>,
 ): Promise<void> {
+  const onWait = (waiting: UrsulaError | undefined) => show((shown) => ({ ...shown, waiting }));
   for (let known = page;; known = undefined) {
     known ??= last === undefined ? undefined : await stream.last(last, { signal });
     begin(known);
     const { offset: from, incarnation } = known ?? {};
     try {
-      for await (const batch of stream.open({ from, incarnation, signal }).batches()) {
+      for await (const batch of stream.open({ from, incarnation, signal, onWait }).batches()) {
         if (batch.truncatedOffset !== undefined) break;
         const status = batch.closed ? "closed" : batch.upToDate ? "live" : undefined;
         show((shown) => ({

@@ -99,9 +99,9 @@ function byToken(
     }
 
     return {
-      async next(offset, incarnation) {
+      async next(...place) {
         for (;;) {
-          const response = await member?.next(offset, incarnation);
+          const response = await member?.next(...place);
           if (response) return response;
           const token = await current();
           if (isOver || token === group?.token) return;

@@ -22,7 +22,10 @@ import {
 
 /** How to reach the server. */
 export interface ConnectOptions {
-  /** An access token, or a function that returns the current one. */
+  /**
+   * An access token, or a function that returns the current one. If the function throws, the request
+   * fails with its error. Readers that were connected before ask it again until they are aborted.
+   */
   readonly token?: string | (() => string | Promise<string>) | undefined;
   /**
    * How long to repeat a request if the server can't answer. Time in which the machine sleeps
@@ -46,6 +49,9 @@ export interface ConnectOptions {
 
 /** Headers or parameters. undefined and null are left out. */
 export type RequestFields = Readonly<Record<string, string | number | boolean | null | undefined>>;
+
+/** Called with the reason before each pause, and without one when there is a response. */
+export type OnWait = (reason?: UrsulaError) => void;
 
 /** A request to the server. */
 export interface ServerRequest {
@@ -72,8 +78,9 @@ export interface ServerRequest {
    * default, this happens earlier, but a late response to the first one also counts.
    */
   readonly silenceMs?: number | undefined;
-  /** Overrides {@linkcode ConnectOptions.retryMs}. */
+  /** Overrides {@linkcode ConnectOptions.retryMs}. `Infinity` also outlasts failures of `token()`. */
   readonly retryMs?: number | undefined;
+  readonly onWait?: OnWait | undefined;
 }
 
 /** Average length of the first pause, times two. The maximum doubles with each pause. */
@@ -153,7 +160,9 @@ export function connect(
     const control = new AbortController();
     const { token, fetch = globalThis.fetch } = options;
     const begin = async () => {
-      const authorization = token && `Bearer ${typeof token === "string" ? token : await token()}`;
+      const value = typeof token === "function" ? await token() : token;
+      const authorization = token && `Bearer ${value}`;
+      attempt.hasOddToken = value !== token && /\S\s+\S|[<{]/.test(`${value}`);
       const alone = async () => {
         attempt.isSent = true;
         return await fetch(url, {
@@ -272,6 +281,7 @@ export function connect(
             isKnown = true;
             // The next node may only have been used because this one was busy.
             if (count > 1) current = node;
+            request.onWait?.();
             return result;
           }
           // Another request may have changed the node meanwhile.
@@ -286,7 +296,8 @@ export function connect(
           }
           maybeApplied ||= result.maybeApplied || attempt.maybeApplied;
           const isTransient = TRANSIENT_ERRORS.test(`${status} ${code}`) || cause ||
-            (isKnown && status && status < 400);
+            (isKnown && status && status < 400) ||
+            (status === 401 && attempt.hasOddToken && request.retryMs === Infinity);
           if (found) {
             pauseMs = Math.max(
               Math.random() * Math.min(PAUSE_MS * 2 ** count, PAUSE_MS_MAX),
@@ -297,6 +308,7 @@ export function connect(
           if (!isTransient || isOver || (once && maybeApplied)) {
             throw Object.assign(result, { maybeApplied });
           }
+          request.onWait?.(result);
         } while ((found = await next(count < urls.length ? 0 : pauseMs)));
       }
     } finally {

@@ -11,27 +11,50 @@ import { fromBytes, JSON_TYPE, toBytes } from "./content.ts";
 import { alteredResponseError, truncated, UrsulaError } from "./errors.ts";
 import { bytesOf, eventsOf, type LiveEvent } from "./events.ts";
 import { splitJson } from "./json_array.ts";
-import { RECONNECT_MS } from "./reader.ts";
+import { changesFor, RECONNECT_MS, type WaitOptions } from "./reader.ts";
 import { typeOf } from "./response.ts";
 import type { Batch } from "./session.ts";
+import { offsetFor } from "./start.ts";
 import { type RequestOptions, Stream, type StreamOptions } from "./stream.ts";
+
+/** Where to continue in a stream. Each {@linkcode FollowedBatch} has these fields. */
+export interface Position {
+  /** The position after the messages that you have. */
+  readonly offset: string;
+  /** If the stream has another one by now, you get all its messages. */
+  readonly incarnation?: string | undefined;
+}
 
 /**
  * Options of `Ursula.follow()`.
  *
  * ```ts
  * // All messages that exist, and then new ones:
- * const chats = ursula.follow("chats/*", { from: "-1", signal });
+ * const chats = ursula.follow("chats/*", { from: "beginning", signal });
  * ```
  */
-export interface FollowOptions<S = unknown> extends RequestOptions, Pick<StreamOptions, "json"> {
+export interface FollowOptions<S = unknown>
+  extends RequestOptions, WaitOptions, Pick<StreamOptions, "json"> {
   /**
-   * Where to start in the streams that exist: at their beginning (`-1`), or at their end (`now`).
-   * Streams that are created later always start at their beginning.
+   * Where to start in the streams that exist and aren't in `positions`: at their `beginning`, or at
+   * their end (`now`). Streams that are created later always start at their beginning. `-1` and
+   * `start` also mean the beginning.
    *
-   * @default "now"
+   * @default "now", but "beginning" with `positions` or `live: false`
    */
-  readonly from?: "-1" | "now" | undefined;
+  readonly from?: "beginning" | "now" | "-1" | "start" | undefined;
+  /**
+   * Where to continue, by the names of streams. Those that were deleted meanwhile come as a batch with
+   * `deleted`. Names that the pattern doesn't match are ignored.
+   */
+  readonly positions?:
+    | ReadonlyMap<string, Position>
+    | Readonly<Record<string, Position>>
+    | undefined;
+  /** Whether to wait for new messages. Otherwise, reading ends when it is up to date. @default true */
+  readonly live?: boolean | undefined;
+  /** Called once, when your loop has handled all messages that existed when it began. */
+  readonly onUpToDate?: (() => unknown) | undefined;
   /**
    * Called with a snapshot if it has replaced the next messages of a stream. Replace your state of
    * this stream with it. The next message comes after this function returns.
@@ -114,13 +137,18 @@ const NO_STREAM = {
 export async function* batchesOf<T, S>(
   connection: Connection,
   pattern: string,
-  { from = "now", json, signal }: FollowOptions<S>,
+  options: FollowOptions<S>,
 ): AsyncGenerator<FollowedBatch<T, S>, void, void> {
-  if (!/^(-1|now)$/.test(from)) throw new TypeError(`follow() can't start at ${from}`);
+  const { positions, live = true, json, signal } = options;
+  const from = offsetFor(options.from ?? (positions || !live ? "beginning" : "now"));
+  if (!/^(-1|now)$/.test(from)) {
+    throw new TypeError(`follow() can't start at ${from}: use beginning, now, or positions`);
+  }
+  const onWait = changesFor(options);
   // This is the `id` of somebody who knows no stream, so that all are new.
   let id = from === "-1" ? MATCHED : undefined;
   /** Where the program is in each stream that it has heard of. At the end of a closed one, with `!`. */
-  const places = new Map<string, string>();
+  const places = placesOf(pattern, positions);
 
   /** Returns what is new for the program. */
   function batchOf({ fields, data }: LiveEvent): FollowedBatch<T, S> | undefined {
@@ -164,7 +192,7 @@ export async function* batchesOf<T, S>(
     }
   }
 
-  let isConnected = false;
+  let isConnected = false, wasUpToDate = false;
   /** Whether a response with many streams may last longer, so that they are rarely named again. */
   let isLasting = true;
   for (let pauseMs = RECONNECT_MS;; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
@@ -178,6 +206,7 @@ export async function* batchesOf<T, S>(
       streams: true,
       signal,
       retryMs: isConnected ? Infinity : undefined,
+      onWait,
     }).catch((reason) => {
       // The request was sent, and has neither failed nor got a response.
       if (reason?.code === "unreachable" && reason.url && !reason.cause) {
@@ -219,13 +248,45 @@ export async function* batchesOf<T, S>(
         } else if (!TRANSIENT_ERRORS.test(`${error.status} ${error.code}`)) {
           const { status, code, message } = error;
           throw new UrsulaError(code, `${stream}: ${message}`, { status });
+        } else if (!wasUpToDate && (!live || options.onUpToDate)) {
+          // This response won't say when the stream has caught up.
+          isStale = true;
         }
         if (isStale && isUpToDate) break reading;
+        if (isUpToDate && !wasUpToDate) {
+          wasUpToDate = true;
+          await options.onUpToDate?.();
+          if (!live) return;
+        }
       }
     }
     // The response was old, or the connection broke.
     await raceWithTimeout(Math.random() * pauseMs, [], signal);
   }
+}
+
+/** Returns the saved positions that belong to a pattern, as the server writes them. */
+function placesOf(
+  pattern: string,
+  positions: FollowOptions["positions"] = {},
+): Map<string, string> {
+  const places = new Map<string, string>();
+  const entries: Iterable<[string, Position]> = positions instanceof Map
+    ? positions
+    : Object.entries(positions);
+  for (const [name, { offset, incarnation }] of entries) {
+    if (!matches(pattern.split("/"), name.split("/"))) continue;
+    if (typeof offset !== "string") throw new TypeError(`the position of ${name} has no offset`);
+    places.set(name, offsetFor(offset) + (incarnation ? `~${incarnation}` : ""));
+  }
+  return places;
+}
+
+/** Whether the segments of a name match those of a pattern. */
+function matches([first, ...rest]: readonly string[], name: readonly string[]): boolean {
+  if (first === "**") return [...name, ""].some((_, at) => matches(rest, name.slice(at)));
+  if (first === undefined || !name.length) return first === name[0];
+  return (first === "*" || first === name[0]) && matches(rest, name.slice(1));
 }
 
 /** Returns parameters that end with `&`. There can be thousands, so they are as short as possible. */

@@ -6,6 +6,7 @@
 
 import { type Connection, ignoreError } from "./connection.ts";
 import { toJson } from "./content.ts";
+import { offsetFor } from "./start.ts";
 import { type RequestOptions, Stream } from "./stream.ts";
 
 /** How the workers of a subscription get on. */
@@ -137,7 +138,7 @@ export async function retryEvents(
   path: string,
   { from, signal }: FailedOptions,
 ): Promise<Retried> {
-  let events = 0, gone = 0, offset = from;
+  let events = 0, gone = 0, offset = from && offsetFor(from);
   while (true) {
     const request = { method: "POST", body: toJson({ from: offset }), signal };
     const part = await (await connection.send(`${path}/retry`, request)).json();

@@ -36,7 +36,13 @@ export type { Bytes, Source, StartSource } from "./content.ts";
 export type { Appended, ClientErrorCode, ErrorCode, ErrorDetails } from "./errors.ts";
 export { UrsulaError } from "./errors.ts";
 export type { BuiltinFold, Fold, FoldInfo, FoldOptions } from "./fold.ts";
-export type { FollowedBatch, FollowedMessage, FollowOptions, PatternReader } from "./follow.ts";
+export type {
+  FollowedBatch,
+  FollowedMessage,
+  FollowOptions,
+  PatternReader,
+  Position,
+} from "./follow.ts";
 export type {
   FailedEvent,
   FailedOptions,
@@ -46,9 +52,10 @@ export type {
 } from "./given_up.ts";
 export type { Part } from "./multipart.ts";
 export { readMultipart } from "./multipart.ts";
-export type { OpenOptions, Reader } from "./reader.ts";
+export type { OpenOptions, Reader, WaitOptions } from "./reader.ts";
 export type { Retention } from "./retention.ts";
 export type { Batch } from "./session.ts";
+export type { Misspelled } from "./start.ts";
 export type {
   AppendOptions,
   Chunk,

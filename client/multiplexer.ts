@@ -14,7 +14,7 @@
  */
 
 import { raceWithTimeout } from "./abort.ts";
-import type { Connection, RequestFields } from "./connection.ts";
+import type { Connection, OnWait, RequestFields } from "./connection.ts";
 import { BYTES_TYPE, JSON_TYPE } from "./content.ts";
 import { bytesOf, eventsOf, type LiveEvent } from "./events.ts";
 import type { Follower } from "./shared.ts";
@@ -67,6 +67,7 @@ interface Loop extends Place {
   aloneUntilMs: number;
   /** Set while it waits. */
   wake?: (() => void) | undefined;
+  onWait?: OnWait | undefined;
 }
 
 /** What is known about a response. */
@@ -133,6 +134,7 @@ export function createFollowers(
     });
     move(loop, found?.loops ?? joining);
     if (!found) start();
+    else if (!isStarting) loop.onWait?.();
   }
 
   /** Also ends responses that nobody needs any more. */
@@ -188,13 +190,19 @@ export function createFollowers(
         });
         if (!fields.length) end(next);
         signal.throwIfAborted();
+        const isLasting = isFlowing && loopCount > aloneMax;
         const response = await send("/__ursula/live", {
           method: "POST",
           body: `${new URLSearchParams(fields)}`,
           streams: true,
           headers,
           signal,
-          retryMs: isFlowing && loopCount > aloneMax ? Infinity : TRY_MS,
+          retryMs: isLasting ? Infinity : TRY_MS,
+          onWait(reason) {
+            // Otherwise, the loops soon find out by themselves.
+            if (reason && !isLasting) return;
+            for (const loop of [...next.loops, ...reason ? joining : []]) loop.onWait?.(reason);
+          },
         });
         read(response, next);
         if (signal.aborted) continue;
@@ -315,7 +323,8 @@ export function createFollowers(
     const loop: Loop = { name, mayStay, offset: "", queue: [], aloneUntilMs: 0 };
     let polls = 0;
     return {
-      async next(offset, incarnation) {
+      async next(offset, incarnation, onWait) {
+        loop.onWait = onWait;
         const namesakes = byName.get(name) ?? new Set();
         if (!namesakes.has(loop)) loopCount++;
         byName.set(name, namesakes.add(loop));

@@ -6,20 +6,32 @@
  */
 
 import { abortable, onAbort, raceWithTimeout } from "./abort.ts";
+import type { OnWait } from "./connection.ts";
 import { alteredResponseError, truncated, UrsulaError } from "./errors.ts";
 import type { Batch, Session } from "./session.ts";
+import { offsetFor } from "./start.ts";
+
+/** Options of all readers that wait for new messages. */
+export interface WaitOptions {
+  /**
+   * Called with the reason when the reader has to wait, and with undefined when it goes on. The `status`
+   * is 429 for a limit of the user, and the `code` is `unreachable` without a server or a token. The
+   * reader keeps trying by itself.
+   */
+  readonly onWait?: ((reason: UrsulaError | undefined) => unknown) | undefined;
+}
 
 /** Where to start and end. */
-export interface OpenOptions<S = unknown> {
+export interface OpenOptions<S = unknown> extends WaitOptions {
   /**
    * Where to start:
    *
-   * - `-1`: the beginning
+   * - `beginning`: the first message; `-1` and `start` mean the same
    * - `now`: the end
    * - `state`: the state of a fold, which is passed to `onSnapshot`
    * - an offset, such as that of an earlier {@linkcode Batch}
    *
-   * @default "-1"
+   * @default "beginning"
    */
   readonly from?: string | undefined;
   /**
@@ -74,14 +86,18 @@ export function createReader<T, S>(
   start: () => Session,
   options: OpenOptions<S>,
 ): Reader<T, S> {
-  const { from = "-1", since, incarnation, live = true, maxBytes, signal, onSnapshot } = options;
-  if (since && options.from) throw new TypeError("use either `from` or `since`");
+  const { incarnation, live = true, maxBytes, signal, onSnapshot } = options;
+  if (options.since && options.from) throw new TypeError("use either `from` or `since`");
+  const from = offsetFor(options.from ?? "-1");
+  // Subscriptions have the beginning as `since`.
+  const since = options.since === "beginning" ? undefined : options.since;
 
   async function* batches(): AsyncGenerator<Batch<T, S>, void, void> {
     const session = start();
     session.incarnation = incarnation;
     session.since = since instanceof Date ? since.toISOString() : since;
     session.times = options.times;
+    session.onWait = changesFor(options);
     const startOver = from === "state" ? session.state : session.bootstrap;
     // Readers that expect a snapshot get it with the first request.
     let isGone = from === "state" || (from === "-1" && !since && onSnapshot !== undefined);
@@ -137,4 +153,12 @@ export function createReader<T, S>(
       }
     },
   };
+}
+
+/** Only tells the program what is new. Its errors must not reach a response that others share. */
+export function changesFor({ onWait }: WaitOptions): OnWait | undefined {
+  let code: string | undefined;
+  return onWait && ((reason) => {
+    if (code !== (code = reason?.code)) queueMicrotask(() => onWait(reason));
+  });
 }

@@ -36,6 +36,8 @@ export interface Attempt {
   readonly outcome: Promise<Outcome>;
   /** false while the user's function for the token runs, or it waits for other writes. */
   isSent: boolean;
+  /** Whether that function has returned something that looks like the text of an error page. */
+  hasOddToken?: boolean;
   /** Whether nobody needs its response any more, and whom to tell that. */
   isDropped: boolean;
   onDrop?: () => unknown;
@@ -58,7 +60,7 @@ export interface Outcome {
  */
 export async function resultOf(
   { attempt, response, reason }: Outcome,
-  { method = "GET", headers, streams, signal }: ServerRequest,
+  { method = "GET", headers, streams, signal, retryMs }: ServerRequest,
   isSlow: boolean,
   lastStatus: number,
 ): Promise<Response | UrsulaError> {
@@ -66,7 +68,7 @@ export async function resultOf(
   // After a redirect, this is the final URL.
   const url = response?.url || attempt.url;
   // The user's function has failed, but not because of the network.
-  if (reason && !isSent && !(reason instanceof TypeError)) throw reason;
+  if (reason && !isSent && !(reason instanceof TypeError) && retryMs !== Infinity) throw reason;
   let received = response;
   // Chromium accepts a response that ends within its headers.
   const isCut = received?.ok && !!headers?.["producer-id"] && !offsetOf(received);

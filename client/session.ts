@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { Connection, RequestFields, ServerRequest } from "./connection.ts";
+import type { Connection, OnWait, RequestFields, ServerRequest } from "./connection.ts";
 import { fromBytes, isJson, type JsonMode } from "./content.ts";
 import { alteredResponseError, UrsulaError } from "./errors.ts";
 import { readMultipart } from "./multipart.ts";
@@ -43,6 +43,7 @@ export interface Session {
   since: string | undefined;
   /** Whether to find out when messages were appended. */
   times?: boolean | undefined;
+  onWait?: OnWait | undefined;
   /** Sends a request for this incarnation of the stream. */
   get(path: string, query?: RequestFields, request?: ServerRequest): Promise<Response>;
   /** Reads the next messages. At the end of the stream, it can wait for new ones. */
@@ -94,6 +95,7 @@ export function startSession(
       query: { ...query, incarnation: session.incarnation },
       signal,
       retryMs: isConnected ? Infinity : undefined,
+      onWait: session.onWait,
     });
     const incarnation = response.headers.get("stream-incarnation") ?? session.incarnation;
     if (incarnation !== (session.incarnation ??= incarnation)) {
@@ -113,8 +115,10 @@ export function startSession(
       const query = { offset, since: session.since, max_bytes: maxBytes, ...poll };
       const canShare = wait && (maxBytes ?? SHARED_BYTES) >= SHARED_BYTES;
       const startMs = Date.now();
-      const response = canShare && await follower.next(offset, session.incarnation) ||
+      const response =
+        canShare && await follower.next(offset, session.incarnation, session.onWait) ||
         await get(flat, query, { waitMs: wait ? POLL_MS : 0, less: LESS });
+      session.onWait?.();
       const { headers } = response;
       const body = await bytesOf(response);
       // Differs after a search for a time, or if the oldest messages were deleted.

@@ -5,7 +5,7 @@
  */
 
 import { abortable, raceWithTimeout } from "./abort.ts";
-import { type Connection, ignoreError } from "./connection.ts";
+import { type Connection, ignoreError, type OnWait } from "./connection.ts";
 import { BYTES_TYPE, CONTENT_TYPE, isJson, JSON_TYPE, toJson } from "./content.ts";
 import { typeOf } from "./response.ts";
 import { followerOf } from "./shared.ts";
@@ -79,10 +79,15 @@ async function* listen<T>(
   { signal }: RequestOptions = {},
 ): AsyncGenerator<T, void, void> {
   const follower = followerOf(connection, name);
+  /** Once it has been connected, it tries for ever, like other readers. */
+  let retryMs: number | undefined;
+  const onWait: OnWait = (reason) => {
+    if (!reason) retryMs = Infinity;
+  };
   try {
     for (;;) {
       // Signals have no offsets.
-      const response = await abortable(signal, () => follower.next("", undefined));
+      const response = await abortable(signal, () => follower.next("", undefined, onWait));
       if (response) {
         const body = await response.arrayBuffer();
         if (!isJson(typeOf(response))) yield new Uint8Array(body) as T;
@@ -90,7 +95,7 @@ async function* listen<T>(
         continue;
       }
       // This finds out what is wrong.
-      await connection.send(flat, { query: { offset: "now" }, signal });
+      await connection.send(flat, { query: { offset: "now" }, signal, retryMs, onWait });
       await raceWithTimeout(PAUSE_MS, [], signal);
     }
   } finally {
@@ -119,7 +124,7 @@ async function* presence<T>(
   let isNews = true;
   let wake = () => {};
   let sentMs = 0, tickedMs = Date.now();
-  let isNew = true;
+  let isNew = true, hasSent = false;
   let sent: string | undefined;
   let failure: unknown;
 
@@ -145,7 +150,10 @@ async function* presence<T>(
     if (hasSlept || (json === sent && nowMs - sentMs < everyMs)) return;
     sent = json;
     sentMs = nowMs;
-    send({ id, state: own, isNew }).catch(fail);
+    send({ id, state: own, isNew }).then(() => hasSent = true, (reason) => {
+      // After a limit or a failure of `token()`, the next heartbeat can succeed.
+      if (!hasSent || /^4(?!01|29)/.test(reason?.status)) fail(reason);
+    });
   }
 
   async function hear(): Promise<void> {

@@ -19,6 +19,7 @@ import { createReader, type OpenOptions, type Reader } from "./reader.ts";
 import { offsetOf, typeOf } from "./response.ts";
 import { headersFor, type Retention } from "./retention.ts";
 import { type Session, startSession } from "./session.ts";
+import type { Misspelled } from "./start.ts";
 
 /** Messages for a stream of `T`. */
 export type Message<T> = T extends Uint8Array ? Bytes : T;
@@ -248,8 +249,13 @@ export class Stream<T = unknown, S = unknown> {
     };
   }
 
+  /** @deprecated This `from` is misspelled, so the result can't be read. */
+  open<F extends string>(
+    options: OpenOptions<S> & { readonly from: F & Misspelled<F> },
+  ): { readonly error: "from must be beginning, now, state or an offset" };
   /** Reads all messages, then waits for new ones. Sends no request before you iterate. */
-  open(options: OpenOptions<S> = {}): Reader<T, S> {
+  open(options?: OpenOptions<S>): Reader<T, S>;
+  open(options: OpenOptions<S> = {}): unknown {
     return createReader<T, S>(() => this.#session(options), options);
   }
 

@@ -6,6 +6,7 @@
 
 import { type Connection, ignoreError } from "./connection.ts";
 import { toJson } from "./content.ts";
+import { offsetFor } from "./start.ts";
 import { Stream } from "./stream.ts";
 import type { SubscribeOptions, UpdateOptions } from "./subscription.ts";
 
@@ -31,7 +32,7 @@ export async function createAt(
   path: string,
   options: SubscribeOptions,
 ): Promise<boolean> {
-  const { webhook, wakeStream, deadLetterStream, signal } = options;
+  const { webhook, wakeStream, deadLetterStream, since, signal } = options;
   for (const name of [wakeStream, deadLetterStream]) {
     // It may exist with other settings.
     if (name) await ignoreError(/stream_exists/, new Stream(connection, name).create({ signal }));
@@ -43,7 +44,7 @@ export async function createAt(
         pattern: options.pattern,
         streams: options.streams,
         wake_stream: wakeStream,
-        since: options.since,
+        since: since && offsetFor(since) === "-1" ? "beginning" : since,
         ...settingsOf({ ...options, concurrency }),
       }),
       signal,

@@ -18,6 +18,7 @@
  */
 
 import type { Connection } from "./connection.ts";
+import { UrsulaError } from "./errors.ts";
 import type { Sharing } from "./multiplexer.ts";
 import type { CreateFollower, Follower } from "./shared.ts";
 
@@ -36,6 +37,11 @@ interface SharedResponse {
   readonly from: string;
   readonly body?: ArrayBuffer | undefined;
   readonly headers?: [string, string][] | undefined;
+}
+
+/** Why the response of a loop doesn't begin, or null if it has begun. */
+interface Wait {
+  readonly wait: Pick<UrsulaError, "code" | "message" | "status"> | null;
 }
 
 /** What all tabs hear. */
@@ -132,7 +138,7 @@ export function acrossTabs(
     let follower: Follower | undefined;
     let isOver = false;
     return {
-      async next(offset, incarnation) {
+      async next(...place) {
         let tried: CreateFollower | undefined;
         for (;;) {
           const found = await find().catch(() => alone);
@@ -144,7 +150,7 @@ export function acrossTabs(
             create = found;
             follower = found(name);
           }
-          const response = await follower?.next(offset, incarnation);
+          const response = await follower?.next(...place);
           if (response) return response;
         }
       },
@@ -164,7 +170,7 @@ function share(key: string, create: CreateFollower): CreateFollower {
   /** What the loops of this tab wait for. */
   const wishes = new Map<string, Wish>();
   /** Pass responses to the loops of this tab. */
-  const loops = new Map<string, (shared: SharedResponse) => void>();
+  const loops = new Map<string, (shared: SharedResponse | Wait) => void>();
   /** The loops of all tabs, if this one leads. */
   const served = new Map<string, Served>();
   /** The request for the lock that this tab has. */
@@ -249,19 +255,22 @@ function share(key: string, create: CreateFollower): CreateFollower {
       served.set(id, loop);
     }
     loop.from = offset;
-    const response = await loop.follower.next(offset, incarnation);
+    const { responses } = loop;
+    const pass = (shared: SharedResponse | Wait) => {
+      const own = loops.get(id);
+      if (own) own(shared);
+      else responses.postMessage(shared);
+    };
+    const response = await loop.follower.next(offset, incarnation, (reason) => {
+      pass({
+        wait: reason ? { code: reason.code, message: reason.message, status: reason.status } : null,
+      });
+    });
     const body = await response?.arrayBuffer();
     if (served.get(id) !== loop) return;
     loop.from = undefined;
     loop.end = response?.headers.get("stream-next-offset") ?? undefined;
-    const shared: SharedResponse = {
-      from: offset,
-      body,
-      headers: response && [...response.headers],
-    };
-    const pass = loops.get(id);
-    if (pass) pass(shared);
-    else loop.responses.postMessage(shared);
+    pass({ from: offset, body, headers: response && [...response.headers] });
   }
 
   function start(): void {
@@ -292,9 +301,14 @@ function share(key: string, create: CreateFollower): CreateFollower {
     const id = crypto.randomUUID();
     const responses = new BroadcastChannel(id);
     return {
-      next: (offset, incarnation) =>
+      next: (offset, incarnation, onWait) =>
         new Promise((resolve) => {
-          const pass = ({ from, body, headers }: SharedResponse) => {
+          const pass = (shared: SharedResponse | Wait) => {
+            if ("wait" in shared) {
+              const { wait } = shared;
+              return onWait?.(wait ? new UrsulaError(wait.code, wait.message, wait) : undefined);
+            }
+            const { from, body, headers } = shared;
             // Two tabs may have answered.
             if (from !== wishes.get(id)?.offset) return;
             wishes.delete(id);

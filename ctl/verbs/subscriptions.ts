@@ -1,3 +1,4 @@
+import { offsetFor } from "../../client/start.ts";
 import type { SubscriptionStatus } from "../../protocol/mod.ts";
 import type { NodeClient } from "../client.ts";
 import type { Context } from "../context.ts";
@@ -80,7 +81,7 @@ async function retry(
     await screen.result({ given_up: found?.given_up ?? 0, dry_run: true });
     return await screen.line(`up to ${plural(found?.given_up ?? 0, "event")} would be retried`);
   }
-  let events = 0, gone = 0, next = from;
+  let events = 0, gone = 0, next = offsetFor(from);
   using _command = new LongCommand(context, {
     nextStep: () => `to retry the rest, run this again with --from ${next}`,
   });

@@ -2,7 +2,13 @@
 
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { type Stream, Ursula } from "../../client/mod.ts";
+import {
+  type FollowOptions,
+  type OpenOptions,
+  type Position,
+  type Stream,
+  Ursula,
+} from "../../client/mod.ts";
 import { pause } from "../http/expect.ts";
 import { nodeFixture } from "../http/node.ts";
 import { breakOff, change, type Deed, Follower, type Seen, type Written } from "./broken.ts";
@@ -90,4 +96,78 @@ Deno.test("follow() begins now, also with thousands of streams, and then returns
   await reading;
   assert.deepEqual(got.get(`${bucket}/text`), [new TextEncoder().encode("Grüße")]);
   for (const name of names) assert.deepEqual(got.get(name), ["new"]);
+});
+
+Deno.test("follow() continues at saved positions, whatever has happened to the streams since", async () => {
+  const { ursula, writer, bucket } = given();
+  const positions = new Map<string, Position>();
+  const streamOf = (name: string) => writer.stream<string>(`${bucket}/${name}`);
+  const write = async (name: string, text: string) => {
+    await streamOf(name).create();
+    await streamOf(name).append(text);
+  };
+  const read = async (pattern: string, options: FollowOptions = {}) => {
+    const seen: string[] = [];
+    const reader = ursula.follow(`${bucket}/${pattern}`, { positions, live: false, ...options });
+    for await (const { stream, messages, deleted, offset, incarnation } of reader.batches()) {
+      const name = stream.slice(bucket.length + 1);
+      if (deleted || messages.length) seen.push(`${name} ${deleted ? "deleted" : messages}`);
+      if (deleted) positions.delete(stream);
+      else positions.set(stream, { offset, incarnation });
+    }
+    return seen.sort();
+  };
+  for (const name of ["same", "longer", "gone", "again", "deep/er"]) await write(name, "old");
+  assert.equal((await read("**")).length, 5);
+  await streamOf("gone").delete();
+  await streamOf("again").delete();
+  for (const name of ["longer", "again", "added", "deep/er"]) await write(name, "new");
+  assert.deepEqual(await read("*"), ["added new", "again new", "gone deleted", "longer new"]);
+  await write("unknown", "new");
+  const saved = Object.fromEntries(positions);
+  assert.deepEqual(await read("**", { positions: saved, from: "now" }), ["deep/er new"]);
+});
+
+Deno.test("follow() says once when it has caught up, after all older messages", async () => {
+  const { ursula, writer, bucket } = given([300, 400, 500, Infinity]);
+  const streams = [1, 2, 3].map((n) => writer.stream<string>(`${bucket}/${n}`));
+  for (const stream of streams) await stream.create().then(() => stream.append("old"));
+  const seen: string[] = [];
+  const onUpToDate = () => {
+    seen.push("up to date");
+    return streams[0]?.append("new");
+  };
+  const reader = ursula.follow<string>(`${bucket}/*`, { from: "beginning", onUpToDate });
+  for await (const { message } of reader) {
+    seen.push(message);
+    if (message === "new") break;
+  }
+  assert.deepEqual(seen, ["old", "old", "old", "up to date", "new"]);
+});
+
+Deno.test("the beginning has the same names everywhere, and types catch a misspelled one", async () => {
+  const { ursula, bucket } = given();
+  const stream = ursula.stream<string>(`${bucket}/1`);
+  await stream.create();
+  const { offset } = await stream.append("first");
+  for (const from of ["beginning", "start", "-1"] as const) {
+    assert.deepEqual(await Array.fromAsync(stream.open({ from, live: false })), ["first"]);
+    const all = await Array.fromAsync(ursula.follow(`${bucket}/*`, { from, live: false }));
+    assert.equal(all.length, 1);
+  }
+  const since = stream.open({ since: "beginning", live: false });
+  assert.deepEqual(await Array.fromAsync(since), ["first"]);
+  const saved: OpenOptions = { from: offset };
+  const branded = offset as string & { readonly brand: true };
+  stream.open(saved).batches;
+  stream.open({ from: saved.from ?? "now" }).batches;
+  stream.open({ from: "00000000000000000012" }).batches;
+  stream.open({ from: branded }).batches;
+  const _wrapper = <P extends string>(from: P) => stream.open({ from }).batches;
+  stream.open({ from: JSON.parse('"now"') }).batches;
+  stream.open({ from: `0${offset}` as const }).batches;
+  // @ts-expect-error: not a place
+  stream.open({ from: "begining" }).batches;
+  // @ts-expect-error: that is for `since`
+  stream.open({ from: "10m" }).batches;
 });
