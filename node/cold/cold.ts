@@ -72,6 +72,10 @@ const MOVE_MS_MAX = 30_000;
 /** Time for rewriting objects, and for the pauses between the steps that delete one. */
 const ERASING_MS = 60 * 60_000;
 
+const LEAVES_KMS = "the keys of KMS don't move to another region or store, so the target of " +
+  "--cold-move-to encrypts as its bucket does; to choose, set --cold-move-encryption and " +
+  "--cold-move-encryption-key";
+
 /** Where objects are stored; undefined for `none`. */
 export function coldBackendOf(config: NodeColdConfig): ColdBackend | undefined {
   const { coldBackend, coldRoot } = config;
@@ -113,6 +117,8 @@ function afterMove(config: NodeColdConfig): NodeColdConfig | undefined {
     coldRoot,
     coldS3Region: config.coldMoveRegion ?? config.coldS3Region,
     coldS3Endpoint: config.coldMoveEndpoint ?? config.coldS3Endpoint,
+    coldS3AddressingStyle: config.coldMoveAddressingStyle ?? config.coldS3AddressingStyle,
+    ...encryptionAfterMove(config),
     ...coldMoveAccessKeyId !== undefined && {
       coldS3AccessKeyId: coldMoveAccessKeyId,
       coldS3SecretAccessKey: coldMoveSecretAccessKey,
@@ -122,6 +128,29 @@ function afterMove(config: NodeColdConfig): NodeColdConfig | undefined {
   };
   const isThere = idOf(after) === idOf(config) && after.coldS3Endpoint === config.coldS3Endpoint;
   return isThere ? undefined : after;
+}
+
+function encryptionAfterMove(
+  config: NodeColdConfig,
+): Pick<NodeColdConfig, "coldS3Encryption" | "coldS3EncryptionKey"> {
+  const { coldMoveEncryption: own, coldMoveEncryptionKey: key } = config;
+  if (own === "default" || leavesKms(config)) {
+    return { coldS3Encryption: undefined, coldS3EncryptionKey: undefined };
+  }
+  return {
+    coldS3Encryption: own ?? config.coldS3Encryption,
+    coldS3EncryptionKey: own === undefined ? key ?? config.coldS3EncryptionKey : key,
+  };
+}
+
+/** Whether the target has no encryption of its own, and the keys of KMS don't exist there. */
+function leavesKms(config: NodeColdConfig): boolean {
+  const { coldS3Region, coldS3Endpoint, coldS3Encryption = "" } = config;
+  const { coldMoveRegion = coldS3Region, coldMoveEndpoint = coldS3Endpoint } = config;
+  // With `fs`, all options for S3 are meant for the target.
+  return config.coldBackend === "s3" && coldS3Encryption.startsWith("aws:kms") &&
+    (config.coldMoveEncryption ?? config.coldMoveEncryptionKey) === undefined &&
+    (coldMoveRegion !== coldS3Region || coldMoveEndpoint !== coldS3Endpoint);
 }
 
 function targetOf(config: NodeColdConfig): ColdBackend | undefined {
@@ -139,15 +168,29 @@ export async function prepareMove(
   config: NodeColdConfig,
   { record, hasStarted, isMoving }: Pick<Store, "record" | "hasStarted" | "isMoving">,
   io: NodeColdIo,
+  log: Log,
 ): Promise<void> {
   const target = targetOf(config);
   if (target === undefined || record === undefined || !hasStarted || isMoving) return;
+  if (leavesKms(config)) log("warn", LEAVES_KMS);
   const move = new ColdMove(await openColdStore(target, io), record.id);
   try {
     await within(move.target, io.clock, MOVE_MS_MAX, (signal) => move.begin(signal));
+  } catch (reason) {
+    if (reason instanceof ColdError) reason.message = aboutTarget(reason.message);
+    throw reason;
   } finally {
     move.target.close();
   }
+}
+
+/** The errors of a store don't know that the target of a move has other options. */
+function aboutTarget(message: string): string {
+  return `${
+    message.replaceAll("--cold-s3-", "--cold-move-")
+  }. The target of --cold-move-to uses the ` +
+    "--cold-s3-… options, unless you set --cold-move-region, -endpoint, -addressing-style, " +
+    "-encryption, -encryption-key or -access-key-id";
 }
 
 /**

@@ -4,10 +4,11 @@ import { systemDisk } from "../../io/disk.ts";
 import { systemRandom } from "../../io/random.ts";
 import { ColdError, prepareColdFolder } from "../../storage/cold/mod.ts";
 import { type S3Server, startS3 } from "../../tests/cold/s3_servers.ts";
+import { startStrictS3 } from "../../tests/cold/strict_s3.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
 import { SimDisk } from "../../tests/sim/disk.ts";
 import { SimRandom } from "../../tests/sim/random.ts";
-import { coldPlaceOf, coldSetupOf, coldStoreOf, prepareCold } from "./cold.ts";
+import { coldPlaceOf, coldSetupOf, coldStoreOf, prepareCold, prepareMove } from "./cold.ts";
 import { configFromInput, type ConfigInput } from "../config/mod.ts";
 
 const FORMATION = "f0f0f0f0f0f0f0f0";
@@ -236,4 +237,60 @@ Deno.test("coldStoreOf() is the same where objects lie in the same place, and te
   assert.equal(of({ ...bucket, coldRoot: "a/b/", coldS3Endpoint: "http://10.0.0.9:9000" }), shared);
   const others = [of({ ...bucket, coldS3Bucket: "test" }), of({ ...bucket, coldRoot: "a" })];
   assert.equal(new Set([shared, of(bucket), ...others]).size, 4);
+});
+
+const FROM_KMS = {
+  coldBackend: "s3",
+  coldS3Bucket: "old",
+  coldS3Endpoint: "http://127.0.0.1:9",
+  coldS3AddressingStyle: "virtual",
+  coldS3Encryption: "aws:kms",
+  coldS3EncryptionKey: "old",
+  coldS3AccessKeyId: "anybody",
+  coldS3SecretAccessKey: "anything",
+  coldMoveTo: "s3://objects",
+} as const;
+
+Deno.test("coldSetupOf() gives the target of a move its own encryption and style of URLs", () => {
+  const rows: [ConfigInput, string][] = [
+    [{}, "virtual aws:kms old"],
+    [{ coldMoveAddressingStyle: "path", coldMoveEncryptionKey: "new" }, "path aws:kms new"],
+    [{ coldMoveEncryption: "aws:kms" }, "virtual aws:kms"],
+    [{ coldMoveEncryption: "AES256" }, "virtual AES256"],
+    [{ coldMoveEncryption: "default" }, "virtual"],
+    [{ coldMoveRegion: "eu-west-1" }, "virtual"],
+    [{ coldMoveRegion: "eu-west-1", coldMoveEncryptionKey: "new" }, "virtual aws:kms new"],
+    [
+      { coldBackend: "fs", coldS3Bucket: undefined, coldMoveRegion: "eu-west-1" },
+      "virtual aws:kms old",
+    ],
+  ];
+  for (const [input, expected] of rows) {
+    const to = coldSetupOf(configOf({ ...FROM_KMS, ...input }), STORE)?.move?.to;
+    assert.ok(to?.kind === "s3");
+    assert.equal([to.addressingStyle, to.encryption, to.encryptionKey].join(" ").trim(), expected);
+  }
+  assert.throws(
+    () => configOf({ ...FROM_KMS, coldMoveEncryption: "AES256", coldMoveEncryptionKey: "new" }),
+    /needs --cold-move-encryption aws:kms/,
+  );
+});
+
+Deno.test("prepareMove() sends no KMS key to another store, and names the target's options", async () => {
+  const target = startStrictS3();
+  const { lines, log } = machine();
+  const clock = new SystemClock();
+  const config = configOf({ ...FROM_KMS, coldMoveEndpoint: target.endpoint });
+  const store = { ...STORE, hasStarted: true, isMoving: false };
+  const prepare = () =>
+    prepareMove(config, store, { clock, disk: systemDisk, random: systemRandom }, log);
+  try {
+    await prepare();
+    assert.match(lines.join(), /^warn: .*--cold-move-encryption-key$/);
+    target.rules.isVirtual = true;
+    await assert.rejects(prepare(), /set --cold-move-addressing-style virtual/);
+  } finally {
+    clock.close();
+    await target.stop();
+  }
 });

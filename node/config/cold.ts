@@ -24,6 +24,15 @@ const S3_KEYS = [
   "coldS3SecretAccessKey",
   "coldS3SessionToken",
 ] as const;
+/** The options that describe the target of a move. */
+const MOVE_KEYS = [
+  "coldMoveRegion",
+  "coldMoveEndpoint",
+  "coldMoveAddressingStyle",
+  "coldMoveEncryption",
+  "coldMoveEncryptionKey",
+  "coldMoveAccessKeyId",
+] as const;
 
 /**
  * The settings of cold storage.
@@ -99,8 +108,12 @@ function checkRoot(key: OptionKey, root = ""): void {
 }
 
 function checkMove(options: OptionValues, { coldBackend }: ColdConfig): void {
-  for (const key of ["coldMoveRegion", "coldMoveEndpoint", "coldMoveAccessKeyId"] as const) {
-    needs(options, key, "coldMoveTo");
+  for (const key of MOVE_KEYS) needs(options, key, "coldMoveTo");
+  const { coldMoveEncryption = options.coldS3Encryption ?? "", coldMoveEncryptionKey } = options;
+  if (coldMoveEncryptionKey !== undefined && !coldMoveEncryption.startsWith("aws:kms")) {
+    throw new ConfigError(
+      `${named("coldMoveEncryptionKey")} needs --${OPTIONS.coldMoveEncryption.flag} aws:kms`,
+    );
   }
   needs(options, "coldMoveAccessKeyId", "coldMoveSecretAccessKey");
   needs(options, "coldMoveSecretAccessKey", "coldMoveAccessKeyId");

@@ -21,6 +21,8 @@ const REGION = kinds.text(
 );
 const KEY_ID = kinds.text("ID", /^\S{1,256}$/, "1 to 256 characters without white space");
 const SECRET_KEY = kinds.text("SECRET", /^\S{1,1024}$/, "1 to 1024 characters without white space");
+const KMS_KEY = kinds.text("ID", /^\S{1,2048}$/, "the ID or ARN of a KMS key");
+const ENCRYPTIONS = ["AES256", "aws:kms", "aws:kms:dsse"] as const;
 /** What the options for the target of a move have in common. */
 const MOVE_TARGET_OPTION = {
   group: "Cold storage",
@@ -96,7 +98,7 @@ export const COLD_OPTIONS: { readonly [K in ColdKey]: Option<OptionValues[K]> } 
   coldS3Encryption: {
     flag: "cold-s3-encryption",
     group: "Cold storage",
-    kind: kinds.choice(["AES256", "aws:kms", "aws:kms:dsse"]),
+    kind: kinds.choice(ENCRYPTIONS),
     fallback: undefined,
     fallbackText: "the bucket's",
     help: "How S3 encrypts objects",
@@ -105,7 +107,7 @@ export const COLD_OPTIONS: { readonly [K in ColdKey]: Option<OptionValues[K]> } 
   coldS3EncryptionKey: {
     flag: "cold-s3-encryption-key",
     group: "Cold storage",
-    kind: kinds.text("ID", /^\S{1,2048}$/, "the ID or ARN of a KMS key"),
+    kind: KMS_KEY,
     fallback: undefined,
     fallbackText: "the bucket's",
     help: "KMS key to encrypt with",
@@ -155,6 +157,28 @@ export const COLD_OPTIONS: { readonly [K in ColdKey]: Option<OptionValues[K]> } 
     flag: "cold-move-endpoint",
     kind: kinds.webUrl,
     help: "Its endpoint",
+  },
+  coldMoveAddressingStyle: {
+    ...MOVE_TARGET_OPTION,
+    flag: "cold-move-addressing-style",
+    kind: kinds.choice(["path", "virtual"]),
+    help: "Its style of URLs",
+    placeholder: "STYLE",
+  },
+  coldMoveEncryption: {
+    ...MOVE_TARGET_OPTION,
+    flag: "cold-move-encryption",
+    kind: kinds.choice([...ENCRYPTIONS, "default"]),
+    help: "Its encryption",
+    placeholder: "TYPE",
+    details:
+      "With `default`, the bucket decides. That is also what happens without this option if objects with KMS move to another region or endpoint.",
+  },
+  coldMoveEncryptionKey: {
+    ...MOVE_TARGET_OPTION,
+    flag: "cold-move-encryption-key",
+    kind: KMS_KEY,
+    help: "Its KMS key",
   },
   coldMoveAccessKeyId: {
     ...MOVE_TARGET_OPTION,

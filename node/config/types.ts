@@ -107,6 +107,15 @@ export interface OptionValues {
   readonly coldMoveRegion: string | undefined;
   /** URL of its store. Default: `coldS3Endpoint`. */
   readonly coldMoveEndpoint: string | undefined;
+  /** Where its URLs have the bucket. Default: `coldS3AddressingStyle`. */
+  readonly coldMoveAddressingStyle: "path" | "virtual" | undefined;
+  /**
+   * How it encrypts objects; `default` for the bucket's own setting. Default: `coldS3Encryption`, but
+   * not KMS in another region or store.
+   */
+  readonly coldMoveEncryption: "AES256" | "aws:kms" | "aws:kms:dsse" | "default" | undefined;
+  /** Its KMS key. Default: `coldS3EncryptionKey`, if the encryption is taken from there, too. */
+  readonly coldMoveEncryptionKey: string | undefined;
   /** Its access key. Default: `coldS3AccessKeyId`. */
   readonly coldMoveAccessKeyId: string | undefined;
   /** Its secret key. Goes with `coldMoveAccessKeyId`. */

@@ -148,6 +148,7 @@ function proxyOf({ bucket, region, endpoint, addressingStyle }: S3ColdStoreOptio
     : addressingStyle === "virtual"
     ? endpoint.replace("://", `://${bucket}.`)
     : endpoint;
-  const proxy = proxyFor(url, env);
+  // An IP address can't have the bucket before it, so the SDK puts that into the path.
+  const proxy = proxyFor(URL.canParse(url) ? url : endpoint ?? url, env);
   return proxy === undefined ? {} : { proxyEnv: { HTTP_PROXY: proxy, HTTPS_PROXY: proxy } };
 }
