@@ -216,9 +216,11 @@ export const corsOrigin: Kind<CorsOrigin> = {
 };
 
 /** Browsers send exactly this, so anything else would never match. */
+/** Pages in apps have schemes of their own, as in `capacitor://localhost`. */
 function isOrigin(text: string): boolean {
   const url = URL.parse(text);
-  return url !== null && /^https?:$/.test(url.protocol) && url.origin === text;
+  if (url === null || url.host === "" || /^(?:wss?|ftp|file):$/.test(url.protocol)) return false;
+  return `${url.protocol}//${url.host}` === text;
 }
 
 /** Addresses, separated by commas. */

@@ -102,12 +102,16 @@ Deno.test("corsOrigin reads everybody, nobody and lists", () => {
     "http://localhost:3000",
   ]);
   assert.deepEqual(corsOrigin.read(["https://a.example"]), ["https://a.example"]);
+  const apps = ["capacitor://localhost", "tauri://localhost", "chrome-extension://abc", "app://."];
+  assert.deepEqual(corsOrigin.read(apps.join()), apps);
   for (
     const raw of [
       "",
       "a.example",
       "https://a.example/",
       "ftp://a",
+      "localhost:3000",
+      "tauri://localhost/",
       "https://a,*",
       [],
       [1],
