@@ -24,6 +24,13 @@ const MAPPED = /^::ffff:(?=\d+\.)/i;
 /** An address in a header: `1.2.3.4`, `1.2.3.4:80`, `"[::1]:80"` or `::1`. */
 const HOP = /^"?(?:\[([^\]]+)\](?::\w+)?|([\d.]+)(?::\w+)?|([^"]+))"?$/;
 const FOR = /(?:^|;)\s*for=([^;]*)/i;
+const FOR_ANYONE = /for=/i;
+
+/** What one header says about the client. */
+interface Named {
+  readonly address: Address | undefined;
+  readonly isSilent: boolean;
+}
 
 /** A client or a proxy. */
 export interface Address {
@@ -60,24 +67,29 @@ export class Addresses {
   #behind(headers: HttpHeaders, peer: string): Address | undefined {
     if (this.#parse(peer)?.isProxy !== true) return undefined;
     const usual = headers.get("x-forwarded-for"), standard = headers.get("forwarded");
-    const one = usual === null ? undefined : this.#last(usual, (hop) => hop);
-    if (standard === null) return one;
-    const other = this.#last(standard, (hop) => FOR.exec(hop)?.[1] ?? "");
+    const one = this.#last(usual, (hop) => hop);
+    const other = this.#last(FOR_ANYONE.test(standard ?? "") ? standard : null, forOf);
+    // Only the inner proxies may write a header. It then says nothing about the client.
+    if (one.isSilent !== other.isSilent) return (one.isSilent ? other : one).address;
+    if (usual === null || standard === null) return one.address ?? other.address;
     // Most proxies write one header and pass the other on, so a client may have made up either.
-    return usual === null || one?.text === other?.text ? other : undefined;
+    return one.address?.text === other.address?.text ? one.address : undefined;
   }
 
-  /** The last address in a list that isn't a proxy. The client can write anything before it. */
-  #last(list: string, addressIn: (hop: string) => string): Address | undefined {
-    let found: Address | undefined;
-    for (let end = list.length; end > 0 && found?.isProxy !== false;) {
+  /**
+   * The last address in a list that isn't a proxy. The client can write anything before it. A list is
+   * silent if it has nothing but proxies.
+   */
+  #last(list: string | null, addressIn: (hop: string) => string): Named {
+    let address: Address | undefined;
+    for (let end = list?.length ?? 0; list !== null && end > 0;) {
       const start = list.lastIndexOf(",", end - 1);
       const next = this.#parse(addressIn(list.slice(start + 1, end)).trim());
-      if (next === undefined) break;
-      found = next;
+      if (next?.isProxy !== true) return { address: next ?? address, isSilent: false };
+      address = next;
       end = start;
     }
-    return found;
+    return { address, isSilent: true };
   }
 
   #parse(hop: string): Address | undefined {
@@ -96,6 +108,10 @@ export class Addresses {
     }
     return known ?? undefined;
   }
+}
+
+function forOf(hop: string): string {
+  return FOR.exec(hop)?.[1] ?? "";
 }
 
 function networkOf({ value }: IpAddress): string {

@@ -52,6 +52,18 @@ Deno.test("Addresses believes neither header if they differ, since one may be ma
   assert.equal(networkOf(PROXY, headers), PROXY);
 });
 
+Deno.test("Addresses believes one header if the other only names proxies", () => {
+  for (
+    const [usual, forwarded, found] of [
+      ["192.0.2.7, 10.0.0.2", "for=10.0.0.2;proto=https", "192.0.2.7"],
+      ["10.0.0.2", "for=192.0.2.7", "192.0.2.7"],
+      ["192.0.2.7", "proto=https", "192.0.2.7"],
+      ["192.0.2.7, 10.0.0.2", "for=192.0.2.8, for=10.0.0.2", PROXY],
+      ["192.0.2.7, 10.0.0.2", "for=_hidden, for=10.0.0.2", PROXY],
+    ] as const
+  ) assert.equal(networkOf(PROXY, { "x-forwarded-for": usual, forwarded }), found, forwarded);
+});
+
 Deno.test("Addresses treats an IPv6 network as one client, and mapped addresses as IPv4", () => {
   assert.equal(networkOf("2001:db8:0:1:aaaa::1"), networkOf("2001:DB8:0:1:bbbb::2"));
   assert.notEqual(networkOf("2001:db8:0:1::1"), networkOf("2001:db8:0:2::1"));
