@@ -6,6 +6,7 @@
 
 import type { CertifiedKey } from "../../io/mod.ts";
 import { isDeno } from "../../io/runtime.ts";
+import { listenOnHost } from "../../io/socket.ts";
 import type { Handler } from "../handler.ts";
 import { serveOnDeno } from "./deno_server.ts";
 import { serveOnNodejs } from "./nodejs_server.ts";
@@ -38,5 +39,9 @@ export interface HttpServer {
 
 /** Listens and handles requests. @throws if the address is in use or doesn't exist */
 export function serve(handle: Handler, options: ServerOptions): Promise<HttpServer> {
-  return isDeno ? Promise.try(() => serveOnDeno(handle, options)) : serveOnNodejs(handle, options);
+  const start = isDeno ? serveOnDeno : serveOnNodejs;
+  return listenOnHost(
+    options.hostname,
+    async (hostname) => await start(handle, { ...options, hostname }),
+  );
 }
