@@ -13,8 +13,13 @@ import { send } from "./nodejs_reply.ts";
 import { NodejsRequest } from "./nodejs_request.ts";
 import type { HttpServer, ServerOptions } from "./server.ts";
 
-/** Idle connections stay open this long. Proxies reuse theirs for up to a minute. */
-const IDLE_MS = 75_000;
+/**
+ * Idle connections stay open this long. If a load balancer keeps them longer, its requests can fail.
+ * Google's does for 10 minutes, Cloudflare for 15, and Amazon's for up to 4,000 seconds.
+ */
+const IDLE_MS = 75 * 60_000;
+/** How long the headers of a request can take to arrive. */
+const HEADERS_MS_MAX = 75_000;
 /** Maximum length of all headers of a request. */
 const HEADER_BYTES_MAX = 256 * 1024;
 /** How much of a body clients can send over HTTP/2 before the server has read the previous data. */
@@ -29,11 +34,18 @@ const NEXT_REQUEST_MS = 300;
 const LIMITS = {
   maxHeaderSize: HEADER_BYTES_MAX,
   keepAliveTimeout: IDLE_MS,
-  headersTimeout: IDLE_MS,
+  headersTimeout: HEADERS_MS_MAX,
   // `BodyReader` ends requests whose bodies have stopped arriving.
   requestTimeout: 0,
   requireHostHeader: false,
   joinDuplicateHeaders: true,
+};
+
+const HTTP2_LIMITS = {
+  settings: { initialWindowSize: WINDOW_BYTES, maxConcurrentStreams: STREAMS_MAX },
+  // In MB. Above it, Node refuses requests, and it counts responses that the client hasn't read yet.
+  // Those are limited as with HTTP/1, and `STREAMS_MAX` limits the rest.
+  maxSessionMemory: 1_000_000,
 };
 
 /** Starts a server of Node. */
@@ -63,12 +75,13 @@ class NodejsServer implements HttpServer {
     this.#handle = handle;
     this.#scheme = tls === undefined ? "http" : "https";
     const server = this.#server = tls === undefined ? createServer(LIMITS) : createSecureServer({
-      ...LIMITS,
+      ...HTTP2_LIMITS,
       allowHTTP1: true,
       cert: tls.certificate,
       key: tls.key,
-      settings: { initialWindowSize: WINDOW_BYTES, maxConcurrentStreams: STREAMS_MAX },
     });
+    // A server for both versions of HTTP ignores these as options.
+    Object.assign(server, LIMITS);
     // The types of both versions of HTTP differ, but not the functions that are used here.
     const on = server.on.bind(server) as (
       name: string,
