@@ -30,6 +30,7 @@ import {
   type WebhooksResumed,
 } from "../protocol/mod.ts";
 import { CliError, messageOf } from "./errors.ts";
+import { failureOf, type FetchFailure } from "./fetch_errors.ts";
 import type { NodeAddress } from "./manifest.ts";
 import { pause } from "./time.ts";
 
@@ -44,9 +45,6 @@ const REPEAT_MS = 100;
 
 /** Which requests are repeated: none, those without a response, or also those with a 503. */
 type Repeats = "nothing" | "lost" | "refused";
-
-/** Part of the error of `fetch` if there was no connection, so that nothing was sent. */
-const UNSENT = "client error (Connect)";
 
 /** What an error response contains besides its message. */
 export interface Refusal {
@@ -65,12 +63,12 @@ export class CallError extends CliError {
   readonly status: number;
   readonly code: ErrorCode | undefined;
   readonly refusal: Refusal;
-  /** The reason for a missing response, as in the error of `fetch`. undefined with a response. */
-  readonly #cause: string | undefined;
+  /** Why there is no response; undefined with a response. */
+  readonly #failure: FetchFailure | undefined;
 
-  constructor(message: string, status: number, refusal: Refusal = {}, cause?: string) {
+  constructor(message: string, status: number, refusal: Refusal = {}, failure?: FetchFailure) {
     super(message);
-    this.#cause = cause;
+    this.#failure = failure;
     this.status = status;
     this.code = refusal.code;
     this.refusal = refusal;
@@ -78,12 +76,12 @@ export class CallError extends CliError {
 
   /** There is no response because the node's certificate could not be verified. */
   get isUntrusted(): boolean {
-    return this.#cause !== undefined && certificateProblem(this.#cause) !== undefined;
+    return this.#failure?.isUntrusted === true;
   }
 
   /** Whether the node may have executed the request. */
   get mayBeDone(): boolean {
-    if (this.status === 0) return this.#cause?.includes(UNSENT) !== true;
+    if (this.status === 0) return this.#failure?.isUnsent !== true;
     if (this.code !== undefined) return ERRORS[this.code]?.nothingApplied !== true;
     // A proxy without a node behind it responds with 503.
     return this.status >= 500 && this.status !== 503;
@@ -354,8 +352,9 @@ function headersWith(token: string | undefined): Record<string, string> {
 
 /** @param lateMs the time limit, if it is over */
 function noResponseError(url: string, error: unknown, lateMs: number | undefined): CallError {
-  const why = lateMs === undefined ? reasonOf(error) : `no response within ${lateMs / 1000} s`;
-  return new CallError(`${new URL(url).origin}: ${why}`, 0, {}, causeOf(error));
+  const failure = failureOf(error);
+  const why = lateMs === undefined ? failure.reason : `no response within ${lateMs / 1000} s`;
+  return new CallError(`${new URL(url).origin}: ${why}`, 0, {}, failure);
 }
 
 /** The error in a response. @param epoch of the header `Producer-Epoch` */
@@ -373,15 +372,7 @@ export function refusal(status: number, text: string, epoch?: number): CallError
 
 /** The innermost cause of a failed request, such as `connection refused (os error 111)`. */
 export function reasonOf(error: unknown): string {
-  const text = causeOf(error);
-  const problem = certificateProblem(text) ?? schemeProblem(text);
-  if (problem !== undefined) return problem;
-  const last = text.split(": ").at(-1) ?? "";
-  return last.charAt(0).toLowerCase() + last.slice(1);
-}
-
-function causeOf(error: unknown): string {
-  return messageOf(error instanceof Error && error.cause instanceof Error ? error.cause : error);
+  return failureOf(error).reason;
 }
 
 function parseObject(text: string): unknown {
@@ -391,52 +382,4 @@ function parseObject(text: string): unknown {
   } catch {
     return undefined;
   }
-}
-
-/**
- * What went wrong with a TLS connection, in words that say what to do. `fetch` only has a text, which
- * comes from rustls: https://docs.rs/rustls/latest/rustls/enum.CertificateError.html
- *
- * @module
- */
-
-const REJECTED = "invalid peer certificate: ";
-/** `… but certificate is not valid after 1797714307 (3600 seconds ago)`, in Unix time. */
-const LIMIT = /not valid (?:after|before) (\d+)/;
-
-/** Why the certificate of a node can't be trusted; undefined if the request failed for other reasons. */
-export function certificateProblem(text: string): string | undefined {
-  const start = text.indexOf(REJECTED);
-  if (start < 0) return undefined;
-  const detail = text.slice(start + REJECTED.length);
-  const limit = LIMIT.exec(detail)?.[1];
-  const when = limit === undefined ? "" : ` on ${utc(Number(limit) * 1_000)}`;
-  if (/expired/i.test(detail)) return `its certificate expired${when}`;
-  if (/not ?valid ?yet/i.test(detail)) {
-    return `its certificate is not valid yet${when && `, only from${when.slice(3)}`}`;
-  }
-  if (/not ?valid ?for ?name/i.test(detail)) {
-    const names = Array.from(detail.matchAll(/\w+\("?([^")]+)"?\)/g), ([, name]) => name);
-    const valid = names.length === 0 ? "" : `, only for ${names.join(" and ")}`;
-    return `its certificate is not valid for this host name${valid}`;
-  }
-  if (/UnknownIssuer/.test(detail)) {
-    return "its certificate is signed by an unknown authority; " +
-      "set DENO_CERT to the file of the authority's certificate";
-  }
-  if (/CaUsedAsEndEntity/.test(detail)) {
-    return "its certificate is one of an authority (CA:TRUE), which nodes can't use";
-  }
-  return `its certificate can't be verified (${detail})`;
-}
-
-/** Whether one side speaks TLS and the other doesn't; undefined if that isn't the problem. */
-export function schemeProblem(text: string): string | undefined {
-  if (text.includes("InvalidContentType")) return "this port does not use TLS; try http://";
-  if (text.includes("invalid HTTP version parsed")) return "this port may use TLS; try https://";
-}
-
-/** Such as `2026-12-19 21:05 UTC`. */
-function utc(ms: number): string {
-  return `${new Date(ms).toISOString().slice(0, 16).replace("T", " ")} UTC`;
 }

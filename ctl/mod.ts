@@ -40,8 +40,8 @@ export async function ursulactl(args: readonly string[]): Promise<number> {
 
 async function main(): Promise<void> {
   endWithNpm();
-  const { bypassProxyForLoopback } = await import("./own_machine.ts");
-  bypassProxyForLoopback();
+  const { configureFetch } = await import("./own_machine.ts");
+  configureFetch();
   process.exit(await ursulactl(process.argv.slice(2)));
 }
 

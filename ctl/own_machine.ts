@@ -15,6 +15,9 @@ import { dirname } from "node:path";
 import process from "node:process";
 import { Readable } from "node:stream";
 import type { WriteStream } from "node:tty";
+import { trustAuthorities } from "../io/authorities.ts";
+import { noProxyOf } from "../io/egress/proxies.ts";
+import { fetchWithProxy, proxyWarning } from "../io/fetch.ts";
 import { lockedFile } from "../io/lock.ts";
 import { decodeText } from "../protocol/mod.ts";
 import { BrokenPipe } from "./errors.ts";
@@ -26,20 +29,18 @@ const COLUMNS = 80;
 /** Bytes of a file that are read at a time. */
 const PART_BYTES = 1 << 20;
 
-/** Variables that name a proxy. */
-const PROXIES = ["http_proxy", "https_proxy", "all_proxy"];
-
 /**
- * Has `fetch` reach nodes on this machine directly, whatever proxy the environment names: it can't
- * reach them. To be called before the first request.
+ * Has `fetch` use the proxies and the authorities that the environment names, but reach nodes on this
+ * machine directly. To be called before the first request.
  */
-export function bypassProxyForLoopback(): void {
-  const { env } = process;
-  if (!PROXIES.some((name) => env[name] || env[name.toUpperCase()])) return;
-  const exceptions = env.no_proxy || env.NO_PROXY;
-  if (exceptions === "*") return;
-  const all = [exceptions, "localhost", "127.0.0.0/8", "::1"].filter(Boolean);
-  env.NO_PROXY = all.join(",");
+export function configureFetch(): void {
+  const noProxy = noProxyOf(process.env);
+  if (noProxy !== undefined) process.env.NO_PROXY = noProxy;
+  const direct = fetch;
+  globalThis.fetch = (input, init) => fetchWithProxy(input, init, direct);
+  for (const warning of [trustAuthorities(), proxyWarning(process.env)]) {
+    if (warning !== undefined) console.error(`ursulactl: ${warning}`);
+  }
 }
 
 const ownFiles: Files = {

@@ -33,6 +33,11 @@ export function isGranted(permission: Deno.PermissionDescriptor): boolean {
 /** Whether this is Deno, and not Node. */
 export const isDeno: boolean = "Deno" in globalThis;
 
+/** Whether this is an earlier version of Node. */
+export function isNodeBefore(version: string): boolean {
+  return !isDeno && rankOf(process.versions.node) < rankOf(version);
+}
+
 /**
  * Writes to standard error. If it is a pipe whose reader hangs, only this promise waits. On Deno,
  * `process.stderr` would block the thread.

@@ -25,6 +25,7 @@ import {
 } from "../http/transport/mod.ts";
 import { availableCores } from "../io/machine.ts";
 import { formatHostPort, type LogLine, type Network } from "../io/mod.ts";
+import { isDeno } from "../io/runtime.ts";
 import {
   adminProblem,
   asksForTokens,
@@ -302,7 +303,8 @@ class EmbeddedNode implements UrsulaNode {
     if (this.#listener !== undefined) throw new Error("the node is already listening");
     const { hostname, port } = { ...this.#config.listen, ...address };
     const shared = this.#config.cores > 1 && this.#machine.canSharePort();
-    if (this.#config.cores > 1 && !shared) {
+    // Where Node can't share a port, no setting helps.
+    if (this.#config.cores > 1 && !shared && isDeno) {
       this.#log(
         "warn",
         "only the first shard accepts connections; run deno with --unstable-net to use all of them",
@@ -407,7 +409,9 @@ class EmbeddedNode implements UrsulaNode {
       });
     } catch (reason) {
       const detail = reason instanceof Error ? reason.message : String(reason);
-      throw new Error(`cannot listen on ${options.hostname}:${options.port} (${flag}): ${detail}`);
+      throw new Error(
+        `cannot listen on ${formatHostPort(options.hostname, options.port)} (${flag}): ${detail}`,
+      );
     }
   }
 

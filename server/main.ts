@@ -8,6 +8,8 @@ import { readFile, stat } from "node:fs/promises";
 import { resolve } from "node:path";
 import process from "node:process";
 import manifest from "../deno.json" with { type: "json" };
+import { trustAuthorities } from "../io/authorities.ts";
+import { proxyWarning } from "../io/fetch.ts";
 import { heapLimitBytes } from "../io/heap.ts";
 import { availableCores, availableMemoryBytes } from "../io/machine.ts";
 import { noProxyOf } from "../io/mod.ts";
@@ -83,7 +85,9 @@ export async function main(): Promise<void> {
     exit(code);
   };
   endOnErrors();
-  for (const warning of warnings) log("warn", warning);
+  for (const warning of [...warnings, trustAuthorities(), proxyWarning(env)]) {
+    if (warning !== undefined) log("warn", warning);
+  }
   let node: ProgramNode;
   let address: ListenAddress;
   let admin: ListenAddress;

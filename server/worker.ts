@@ -11,6 +11,7 @@ import { Gate } from "../http/auth/mod.ts";
 import { ClientPlane } from "../http/plane.ts";
 import { type CertificateFacts, expiriesOf } from "../http/transport/certificates.ts";
 import { FileHandleMonitor, listen, type Listener } from "../http/transport/mod.ts";
+import { trustAuthorities } from "../io/authorities.ts";
 import { SystemClock } from "../io/clock.ts";
 import { ownConnections } from "../io/connections.ts";
 import { systemDisk } from "../io/disk.ts";
@@ -30,6 +31,9 @@ import { type NodeThreadData, serveNode } from "./node_thread.ts";
 import { networkOf, renewNetwork, type SecuritySetup } from "./security.ts";
 import type { PlaneSetup } from "./settings.ts";
 import { webhooksOf } from "./webhooks.ts";
+
+// Each thread has its own authorities. The main thread logs what is wrong with them.
+trustAuthorities();
 
 const port = parentPort as MessagePort;
 const machine = {

@@ -1,5 +1,7 @@
 import type { JSONWebKeySet, JWTPayload, JWTVerifyGetKey, JWTVerifyOptions } from "jose";
+import { isUnknownAuthority, UNKNOWN_AUTHORITY } from "../../io/authorities.ts";
 import { UrlPatterns, urlPatterns } from "../../io/egress/mod.ts";
+import { fetchWithProxy } from "../../io/fetch.ts";
 import type { Clock } from "../../io/mod.ts";
 import { type IssuerEntry, parseText } from "./auth_file.ts";
 import { claimIn, type ClaimValue, type RequiredClaims } from "./claims.ts";
@@ -469,7 +471,7 @@ class FetchedKeySet implements KeySet {
   }
 
   async #fetch(): Promise<JSONWebKeySet> {
-    const response = await fetch(this.#url, {
+    const response = await fetchWithProxy(this.#url, {
       headers: { accept: "application/json" },
       redirect: "error",
       signal: AbortSignal.timeout(FETCH_MS_MAX),
@@ -498,5 +500,8 @@ async function bounded(response: Response): Promise<string> {
 function detailOf(reason: unknown): string {
   const { message, cause } = reason instanceof Error ? reason : new Error(String(reason));
   if (!(cause instanceof Error)) return message;
-  return cause.message.replace(/^error sending request for url \(.*?\): /, "");
+  // With several addresses, Node's error only has a code.
+  const { code = "" } = cause as NodeJS.ErrnoException;
+  const detail = cause.message.replace(/^error sending request for url \(.*?\): /, "") || code;
+  return isUnknownAuthority(cause) ? UNKNOWN_AUTHORITY : detail;
 }

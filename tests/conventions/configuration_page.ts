@@ -113,9 +113,13 @@ export function configurationPage(): string {
     "",
     "## Proxies",
     "",
-    "The server reaches S3 and the keys of JWTs through the proxy in `HTTP_PROXY` or `HTTPS_PROXY`, " +
-    "except for the domains, addresses and networks in `NO_PROXY`. Connections between nodes never " +
-    "use it, but `ursulactl` does, so add your nodes to `NO_PROXY`.",
+    "The server reaches S3, the keys of JWTs, webhooks and the URLs of `/v1/proxy` through the proxy " +
+    "in `HTTP_PROXY` or `HTTPS_PROXY`, except for the domains, addresses and networks in `NO_PROXY`. " +
+    "Connections between nodes never use it, but `ursulactl` does, so add your nodes to `NO_PROXY`. " +
+    "On Node, this needs version 24.5.",
+    "",
+    "If the proxy or a server has a certificate from a private authority, put the authority's file " +
+    "into `NODE_EXTRA_CA_CERTS`. This works on Deno, too.",
     "",
     "## The cluster file",
     "",

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { certificateProblem, schemeProblem } from "./client.ts";
+import { certificateProblem, failureOf, schemeProblem } from "./fetch_errors.ts";
 
 /** How `fetch` begins what it says about a node. */
 const START = "error sending request for url (https://10.0.0.1:4438/): client error (Connect): ";
@@ -40,4 +40,24 @@ Deno.test("schemeProblem() detects a port with another protocol", () => {
     /https/,
   );
   assert.equal(schemeProblem("connection refused"), undefined);
+});
+
+Deno.test("failureOf() knows from Node's codes whether a request can have arrived", () => {
+  const errorWith = (fields: object) => Object.assign(new Error("Other"), fields);
+  const refused = errorWith({ code: "ECONNREFUSED", syscall: "connect" });
+  const rows: [cause: Error, reason: RegExp, isUnsent: boolean, isUntrusted: boolean][] = [
+    [refused, /^connection refused$/, true, false],
+    [new AggregateError([refused, refused]), /^connection refused$/, true, false],
+    [errorWith({ code: "ENOTFOUND", syscall: "getaddrinfo" }), /no address/, true, false],
+    [errorWith({ code: "ERR_SSL_WRONG_VERSION_NUMBER" }), /try http:/, true, false],
+    [errorWith({ code: "CERT_HAS_EXPIRED" }), /expired$/, true, true],
+    [errorWith({ code: "SELF_SIGNED_CERT_IN_CHAIN" }), /NODE_EXTRA_CA_CERTS/, true, true],
+    [errorWith({ code: "ECONNRESET", syscall: "read" }), /^other$/, false, false],
+    [errorWith({ code: "UND_ERR_SOCKET" }), /^connection closed/, false, false],
+  ];
+  for (const [cause, reason, ...flags] of rows) {
+    const failure = failureOf(new TypeError("fetch failed", { cause }));
+    assert.match(failure.reason, reason);
+    assert.deepEqual([failure.isUnsent, failure.isUntrusted], flags, failure.reason);
+  }
 });

@@ -1,0 +1,40 @@
+/**
+ * Private certificate authorities. Both runtimes read `NODE_EXTRA_CA_CERTS`, but only Deno reads
+ * `DENO_CERT`.
+ *
+ * @module
+ */
+
+import { readFileSync } from "node:fs";
+import process from "node:process";
+import tls from "node:tls";
+import { isDeno, isNodeBefore } from "./runtime.ts";
+
+/** The first version in which a program can add authorities. */
+const NODE_WITH_AUTHORITIES = "24.5.0";
+
+/** What to say if {@linkcode isUnknownAuthority}. */
+export const UNKNOWN_AUTHORITY: string = "its certificate is signed by an unknown authority; " +
+  "set NODE_EXTRA_CA_CERTS to the file of the authority's certificate";
+
+/** Whether a connection has failed because nobody trusted has signed the server's certificate. */
+export function isUnknownAuthority({ code = "", message }: NodeJS.ErrnoException): boolean {
+  // The error of Deno's `fetch` has no code.
+  return /SELF_SIGNED|^UNABLE_TO_(?:GET_ISSUER|VERIFY_LEAF)/.test(code) ||
+    message.includes("UnknownIssuer");
+}
+
+/**
+ * On Node, has the calling thread trust the authorities in the file `DENO_CERT`, too. Returns a warning
+ * if that isn't possible.
+ */
+export function trustAuthorities(): string | undefined {
+  const path = isDeno ? undefined : process.env.DENO_CERT;
+  if (!path) return undefined;
+  if (isNodeBefore(NODE_WITH_AUTHORITIES)) return "ignored DENO_CERT; set NODE_EXTRA_CA_CERTS";
+  try {
+    tls.setDefaultCACertificates([...tls.getCACertificates(), readFileSync(path, "utf8")]);
+  } catch (reason) {
+    return `ignored DENO_CERT: ${(reason as Error).message}`;
+  }
+}

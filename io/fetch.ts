@@ -1,0 +1,117 @@
+/**
+ * A `fetch` that uses the proxies of the environment on both runtimes. Node's own only does with a
+ * flag, and then has other exceptions than `egress/proxies.ts`.
+ *
+ * @module
+ */
+
+import * as http from "node:http";
+import * as https from "node:https";
+import process from "node:process";
+import type { Readable } from "node:stream";
+import { type Environment, noProxyOf, proxyFor } from "./egress/proxies.ts";
+import { isDeno, isNodeBefore } from "./runtime.ts";
+
+/** The first version whose HTTP agents can use a proxy. */
+const NODE_WITH_PROXIES = "24.5.0";
+const REDIRECTS_MAX = 20;
+const WITHOUT_BODY = [204, 205, 304];
+
+/** Like `fetch`. Through a proxy on Node, only redirects of GET and HEAD are followed. */
+export function fetchWithProxy(
+  input: string | URL | Request,
+  init?: RequestInit,
+  direct: typeof fetch = fetch,
+): Promise<Response> {
+  const url = input instanceof Request ? input.url : String(input);
+  const proxy = isDeno ? undefined : proxyFor(url, process.env);
+  return proxy === undefined ? direct(input, init) : follow(input, init, proxy);
+}
+
+/** A warning if the environment names a proxy that this version of Node would go around. */
+export function proxyWarning(env: Environment): string | undefined {
+  if (noProxyOf(env) === undefined || !isNodeBefore(NODE_WITH_PROXIES)) return undefined;
+  return `HTTP_PROXY and HTTPS_PROXY need Node ${NODE_WITH_PROXIES} or later`;
+}
+
+/** Takes the signal from `init`, because that of a `Request` stops working once it is collected. */
+async function follow(
+  input: string | URL | Request,
+  init: RequestInit | undefined,
+  proxy: string,
+): Promise<Response> {
+  const request = new Request(input, init);
+  const { method, headers, redirect } = request;
+  const signal = init?.signal ?? request.signal;
+  const body = request.body === null ? undefined : await request.bytes();
+  let url = new URL(request.url);
+  try {
+    for (let count = 0;; count++) {
+      const response = await send(url, { method, headers, body, signal }, proxy);
+      const location = response.status >= 300 && response.status < 400
+        ? response.headers.get("location")
+        : null;
+      if (location === null || redirect === "manual") return response;
+      await response.body?.cancel();
+      const next = new URL(location, url);
+      const mayFollow = redirect === "follow" && count < REDIRECTS_MAX &&
+        /^(GET|HEAD)$/.test(method);
+      if (!mayFollow) throw new Error("unexpected redirect");
+      if (next.origin !== url.origin) headers.delete("authorization");
+      url = next;
+    }
+  } catch (cause) {
+    signal.throwIfAborted();
+    // Node's message can have the proxy's URL, with its password.
+    if (cause instanceof Error) cause.message = cause.message.replace(/(?<=:\/\/)\S*@/g, "");
+    throw new TypeError("fetch failed", { cause });
+  }
+}
+
+interface Sent {
+  readonly method: string;
+  readonly headers: Headers;
+  readonly body: Uint8Array | undefined;
+  readonly signal: AbortSignal;
+}
+
+function send(url: URL, { method, headers, body, signal }: Sent, proxy: string): Promise<Response> {
+  const { Agent, request } = url.protocol === "https:" ? https : http;
+  const agent = new Agent({ proxyEnv: { HTTP_PROXY: proxy, HTTPS_PROXY: proxy } });
+  return new Promise<http.IncomingMessage>((resolve, reject) => {
+    const options = { method, headers: Object.fromEntries(headers), agent, signal };
+    // While the proxy hasn't opened the tunnel, the request itself doesn't report an abort.
+    const abort = () => reject(signal.reason);
+    signal.addEventListener("abort", abort);
+    request(url, options, resolve)
+      .on("error", reject)
+      .on("close", () => signal.removeEventListener("abort", abort))
+      .end(body);
+  }).then((message) => responseOf(message, url, signal));
+}
+
+function responseOf(message: http.IncomingMessage, url: URL, signal: AbortSignal): Response {
+  const { statusCode: status = 0, headersDistinct } = message;
+  const headers = new Headers();
+  for (const [name, values] of Object.entries(headersDistinct)) headers.set(name, `${values}`);
+  const isEmpty = WITHOUT_BODY.includes(status);
+  if (isEmpty) message.resume();
+  const response = new Response(isEmpty ? null : bodyOf(message, signal), { status, headers });
+  return Object.defineProperty(response, "url", { value: url.href });
+}
+
+/** Fails with the same errors as the body of `fetch`, by which readers know that they can continue. */
+function bodyOf(message: Readable, signal: AbortSignal): ReadableStream<Uint8Array> {
+  const pieces = message[Symbol.asyncIterator]();
+  return new ReadableStream({
+    async pull(controller) {
+      const { done, value } = await pieces.next().catch((cause) => {
+        signal.throwIfAborted();
+        throw new TypeError("terminated", { cause });
+      });
+      if (done) controller.close();
+      else controller.enqueue(new Uint8Array(value));
+    },
+    cancel: () => void message.destroy(),
+  });
+}

@@ -1,0 +1,159 @@
+/** What depends on the runtime must work alike on Deno and on Node. */
+
+import assert from "node:assert/strict";
+import { Buffer } from "node:buffer";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import { connect as connectHttp2 } from "node:http2";
+import { request } from "node:https";
+import { type AddressInfo, connect, type Socket } from "node:net";
+import { exportJWK, generateKeyPair, SignJWT } from "jose";
+import { deadUrl } from "../ctl/front.ts";
+import { certify, makeAuthority, writeCertified } from "../fixtures/certificates.ts";
+import { startServer } from "../server.ts";
+import { ON_DENO, onNode } from "./program.ts";
+
+/** Only the proxy knows where it is. */
+const HOST = "inside.test";
+const PASSWORD = "secret";
+const TEXT = { "content-type": "text/plain" };
+
+const folder = await Deno.makeTempDir({ prefix: "ursula-alike-" });
+const authority = await makeAuthority();
+const certified = await certify(authority, { hosts: ["127.0.0.1", HOST] });
+const files = await writeCertified(`${folder}/node`, certified);
+const AUTHORITY_FILE = `${folder}/authority.pem`;
+const TLS = ["--tls-cert", files.certificate, "--tls-key", files.key];
+await Deno.writeTextFile(AUTHORITY_FILE, authority.pem);
+
+Deno.test.afterAll(() => Deno.remove(folder, { recursive: true }));
+
+/** A company's proxy, which only opens tunnels to `HOST`. They end on this machine. */
+async function givenProxy() {
+  const sockets: Socket[] = [];
+  const server = createServer().on("connect", ({ url = "", headers }, near: Socket) => {
+    const [host, port] = url.split(":");
+    const user = Buffer.from(headers["proxy-authorization"]?.slice(6) ?? "", "base64").toString();
+    sockets.push(near.on("error", () => {}));
+    if (host !== HOST || user !== `kim:${PASSWORD}`) {
+      return void near.end("HTTP/1.1 403 No\r\n\r\n");
+    }
+    const far = connect(Number(port), "127.0.0.1", () => {
+      near.write("HTTP/1.1 200 OK\r\n\r\n");
+      near.pipe(far).pipe(near);
+    });
+    sockets.push(far.on("error", () => {}));
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const url = `http://kim:${PASSWORD}@127.0.0.1:${(server.address() as AddressInfo).port}`;
+  return {
+    env: { https_proxy: url, no_proxy: "10.0.0.0/8" },
+    async [Symbol.asyncDispose]() {
+      for (const socket of sockets) socket.destroy();
+      await once(server.close(), "close");
+    },
+  };
+}
+
+/** A login service with HTTPS, an auth file that names its keys, and a token. */
+async function givenLogin() {
+  const { publicKey, privateKey } = await generateKeyPair("ES256");
+  const keys = { keys: [await exportJWK(publicKey)] };
+  const tls = { cert: certified.certificate, key: certified.key };
+  const options = { hostname: "127.0.0.1", port: 0, ...tls, onListen() {} };
+  const server = Deno.serve(options, () => Response.json(keys));
+  const names = { name: "login", issuer: "login", audience: "ursula" };
+  const jwks_url = `https://${HOST}:${server.addr.port}/keys`;
+  const issuers = [{ ...names, scopes: ["read"], buckets: ["*"], jwks_url }];
+  await Deno.writeTextFile(`${folder}/auth.json`, JSON.stringify({ issuers }));
+  const token = await new SignJWT({ sub: "kim", iss: "login", aud: "ursula" })
+    .setProtectedHeader({ alg: "ES256" }).setExpirationTime("10m").sign(privateKey);
+  return {
+    args: ["--auth-file", `${folder}/auth.json`],
+    headers: { authorization: `Bearer ${token}` },
+    [Symbol.asyncDispose]: () => server.shutdown(),
+  };
+}
+
+async function statusOf(url: string, init?: RequestInit): Promise<number> {
+  const response = await fetch(url, init);
+  await response.body?.cancel();
+  return response.status;
+}
+
+for (const [runtime, command] of [["Deno", ON_DENO], ["Node", await onNode()]] as const) {
+  const start = (args: readonly string[], env = {}) =>
+    startServer({ command, memory: true, args: ["--profile", "tiny", ...args], env });
+
+  /** Returns all that `ursulactl` prints. */
+  const ctl = async (args: readonly string[], env = {}) => {
+    const [program = "", ...first] = command.map((part) => part.replace(/mod\.ts$/, "ctl/mod.ts"));
+    const options = { args: [...first, ...args], env: { NO_COLOR: "1", ...env } };
+    const { stdout, stderr } = await new Deno.Command(program, options).output();
+    return Buffer.concat([stdout, stderr]).toString();
+  };
+
+  Deno.test(`on ${runtime}, keys of JWTs come through a proxy, from a private authority`, async () => {
+    await using proxy = await givenProxy();
+    await using login = await givenLogin();
+    const { args, headers } = login;
+    await using trusting = await start(args, { ...proxy.env, DENO_CERT: AUTHORITY_FILE });
+    assert.equal(await statusOf(`${trusting.url}/a/b`, { headers }), 404, await trusting.stderr());
+    await using server = await start(args, proxy.env);
+    assert.equal(await statusOf(`${server.url}/a/b`, { headers }), 503);
+    assert.match(await server.stderr(), /unknown authority; set NODE_EXTRA_CA_CERTS/);
+  });
+
+  Deno.test(`on ${runtime}, ursulactl uses a proxy, and says why it can't connect`, async () => {
+    await using proxy = await givenProxy();
+    await using server = await start(TLS);
+    const trusting = { ...proxy.env, DENO_CERT: AUTHORITY_FILE };
+    const check = (url: string, env = {}) => ctl(["check-url", url, "--open", "1s"], env);
+    const at = (host: string) => server.url.replace("127.0.0.1", host);
+    assert.match(await check(at(HOST), trusting), /programs can use/);
+    const refused = await check(at("other.test"), trusting);
+    assert.match(refused, /tunnel/);
+    assert.doesNotMatch(refused, new RegExp(PASSWORD));
+
+    assert.match(await check(server.url), /unknown authority; set (DENO_CERT|NODE_EXTRA_CA_CERTS)/);
+    assert.match(
+      await check(at("localhost"), { NODE_EXTRA_CA_CERTS: AUTHORITY_FILE }),
+      /name, only for .*inside\.test/,
+    );
+    assert.match(await check(server.url.replace("https", "http")), /TLS.* https:\/\/\n/);
+    assert.match(await check(deadUrl()), /: connection refused/);
+  });
+
+  Deno.test(`on ${runtime}, a port with TLS has the same limits as one without`, async (test) => {
+    await using server = await start(TLS);
+    const ca = authority.pem;
+
+    await test.step("unread responses don't stop other requests of their connection", async () => {
+      const session = connectHttp2(server.url, { ca });
+      const send = async (method: string, body?: Uint8Array) => {
+        const stream = session.request({ ":method": method, ":path": "/v1/stream/a", ...TEXT });
+        const [headers] = await once(stream.end(body).pause(), "response");
+        return headers[":status"];
+      };
+      try {
+        assert.equal(await send("PUT", new Uint8Array(400_000).fill(0x20)), 201);
+        for (let count = 0; count < 60; count++) assert.equal(await send("GET"), 200);
+        assert.equal(await send("POST", Uint8Array.of(0x20)), 204);
+      } finally {
+        session.destroy();
+      }
+    });
+
+    await test.step("with HTTP/1, headers can be long, and idle connections stay", async () => {
+      const headers = { cookie: "a".repeat(30_000), connection: "keep-alive" };
+      const sent = request(`${server.url}/healthz`, { ca, headers, agent: false }).end();
+      const [{ statusCode, headers: { "keep-alive": limit = "timeout=Infinity" } }] = await once(
+        sent,
+        "response",
+      );
+      sent.destroy();
+      assert.equal(statusCode, 200);
+      assert.ok(Number(limit.replace("timeout=", "")) > 4_000, limit);
+    });
+  });
+}
