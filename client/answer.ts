@@ -1,3 +1,5 @@
+import { onAbort } from "./abort.ts";
+import type { Cancellation } from "./cancellation.ts";
 import { type Connection, ignoreError } from "./connection.ts";
 import type { Source, StartSource } from "./content.ts";
 import { UrsulaError } from "./errors.ts";
@@ -14,14 +16,16 @@ export class Answers {
   readonly #connection: Connection;
   readonly #producer: string;
   readonly #generation: number;
+  readonly #job: Cancellation;
   /** Paths and incarnations of those that aren't complete. */
   readonly #unfinished = new Map<string, string>();
 
   /** @param path path for acknowledging events. It distinguishes the generations of subscriptions. */
-  constructor(connection: Connection, path: string, { generation }: Claim) {
+  constructor(connection: Connection, path: string, { generation }: Claim, job: Cancellation) {
     this.#connection = connection;
     this.#producer = path.slice(-ID_LENGTH_MAX);
     this.#generation = generation;
+    this.#job = job;
   }
 
   /** Writes an answer, instead of what earlier workers have written. See `Events.write()`. */
@@ -35,7 +39,14 @@ export class Answers {
     let path = "", incarnation = "", contentType: string | undefined;
 
     const put: Connection["put"] = async (flat, request) => {
-      const { headers } = await this.#begin(flat, request);
+      // If the job is cancelled meanwhile, only the response says what must be deleted.
+      const stop = new AbortController();
+      signal?.throwIfAborted();
+      const forget = onAbort(signal, () => this.#job.signal.aborted || stop.abort(signal?.reason));
+      const begun = this.#begin(flat, { ...request, signal: stop.signal }).finally(forget);
+      // The answer can replace the question.
+      this.#job.noteDeletion(flat, begun);
+      const { headers } = await begun;
       path = flat;
       incarnation = headers.get("stream-incarnation") ?? "";
       contentType = headers.get("content-type") ?? undefined;
@@ -44,7 +55,10 @@ export class Answers {
     };
 
     const write = async () => {
+      await this.#job.check(signal);
       await new Stream({ ...this.#connection, put }, name).create(options);
+      // Whoever deletes the input after this can find the answer, too.
+      await this.#job.check(signal);
       const send: Connection["send"] = (path, request) =>
         // Otherwise, this could end up in the answer of another worker.
         this.#connection.send(path, {
@@ -53,11 +67,21 @@ export class Answers {
         });
       const answer = new Stream({ ...this.#connection, send }, name, { json, contentType });
       await answer.append(source, { signal });
+      await this.#job.check(signal);
       await answer.close({ signal });
     };
 
-    // It is complete, or a reader has stopped it.
-    await ignoreError(/stream_closed/, write());
+    try {
+      // It is complete, or a reader has stopped it.
+      await ignoreError(/stream_closed/, write());
+    } catch (reason) {
+      // The source may have failed because of the same deletion.
+      if (path) await this.#job.check(signal).catch(() => {});
+      // The handler can go on for long. The worker tries again after that, and reports an error.
+      if (this.#job.signal.aborted) await this.discard().catch(() => {});
+      this.#job.signal.throwIfAborted();
+      throw reason;
+    }
     this.#unfinished.delete(path);
   }
 
@@ -66,6 +90,7 @@ export class Answers {
     await Promise.all(Array.from(this.#unfinished, async ([path, incarnation]) => {
       const request = { method: "DELETE", query: { incarnation } };
       await ignoreError(/^404|incarnation_mismatch/, this.#connection.send(path, request));
+      this.#unfinished.delete(path);
     }));
   }
 

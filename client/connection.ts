@@ -7,6 +7,7 @@
 import { raceWithTimeout } from "./abort.ts";
 import { baseUrls } from "./address.ts";
 import type { Collect } from "./collector.ts";
+import { deletions } from "./deletions.ts";
 import { UrsulaError } from "./errors.ts";
 import type { KnownStream } from "./known.ts";
 import {
@@ -329,7 +330,9 @@ export function connect(
       return (await send(path, { ...request, method: "PUT" })).status === 201;
     },
     async remove(path, options) {
-      return !!await ignoreError(/^404/, send(path, { ...options, method: "DELETE" }));
+      const response = send(path, { ...options, method: "DELETE" });
+      deletions.onSend?.(path, response);
+      return !!await ignoreError(/^404/, response);
     },
   };
   return connection;

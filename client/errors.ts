@@ -4,6 +4,8 @@ import type { ServerErrorCode } from "./codes.ts";
 export type ClientErrorCode =
   /** The webhook has no valid signature of the server, or it is too old. */
   | "invalid_signature"
+  /** Somebody has deleted the stream whose events a handler processes. */
+  | "job_cancelled"
   /** The stream starts with a snapshot, and `open()` has no `onSnapshot`. */
   | "snapshot_ignored"
   /**

@@ -33,6 +33,8 @@ export type {
 export type { ServerErrorCode } from "./codes.ts";
 export type { ConnectOptions } from "./connection.ts";
 export type { Bytes, Source, StartSource } from "./content.ts";
+export type { RetryLaterOptions } from "./decisions.ts";
+export { GiveUp, RetryLater } from "./decisions.ts";
 export type { Appended, ClientErrorCode, ErrorCode, ErrorDetails } from "./errors.ts";
 export { UrsulaError } from "./errors.ts";
 export type { BuiltinFold, Fold, FoldInfo, FoldOptions } from "./fold.ts";

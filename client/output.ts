@@ -4,10 +4,12 @@
  * @module
  */
 
-import { type Connection, ignoreError } from "./connection.ts";
+import type { Cancellation } from "./cancellation.ts";
+import { type Connection, ignoreError, toOffset } from "./connection.ts";
 import { arrayOf, CONTENT_TYPE, isJson, isSource, joinBytes, toBytes, toJson } from "./content.ts";
 import { UrsulaError } from "./errors.ts";
 import { pathsOf } from "./path.ts";
+import { offsetOf } from "./response.ts";
 import { Stream } from "./stream.ts";
 import type { Output } from "./wake.ts";
 
@@ -18,6 +20,8 @@ export interface Target {
   readonly contentType: string;
   /** The position after the last event with an answer: `OFFSET~INCARNATION`, or `-1`. */
   readonly position: string;
+  /** Its incarnation, if this worker has created it and stored nothing yet. */
+  readonly created?: string | undefined;
 }
 
 /** Waits for what a handler returns, and for the promises in it. Returns the messages. */
@@ -30,12 +34,14 @@ export async function messagesOf(answer: unknown): Promise<unknown[]> {
  * Finds the output for the events of a stream, and its position. Creates it if necessary.
  *
  * @param answers under which path the output remembers the position
+ * @throws {UrsulaError} `job_cancelled` instead of creating it
  */
 export async function targetOf(
   connection: Connection,
   output: Output,
   input: string,
   answers: string,
+  job: Cancellation,
   signal: AbortSignal,
 ): Promise<Target> {
   const found = typeof output === "function" ? output(input) : output;
@@ -43,9 +49,14 @@ export async function targetOf(
   const path = pathsOf(stream.name).flat;
   const head = () => connection.send(path, { method: "HEAD", query: { input: answers }, signal });
   let response = await ignoreError(/^404/, head());
+  let created: string | undefined;
   if (!response) {
-    await stream.create({ signal });
+    await job.check(signal);
+    const isNew = await stream.create({ signal });
     response = await head();
+    if (isNew && Number(offsetOf(response)) === 0) {
+      created = response.headers.get("stream-incarnation") ?? undefined;
+    }
   }
   const position = response.headers.get("stream-input");
   if (!position) {
@@ -55,7 +66,28 @@ export async function targetOf(
     );
   }
   const contentType = response.headers.get(CONTENT_TYPE) ?? "";
-  return { path, json: stream.json, contentType, position };
+  return { path, json: stream.json, contentType, position, created };
+}
+
+/**
+ * Deletes an output that was created for a job that is cancelled now, unless it has the answer to
+ * another one. Only closing a stream can depend on its end, so that comes first.
+ */
+export async function removeIfUnused(
+  { send }: Connection,
+  { path, created }: Target,
+): Promise<void> {
+  if (created === undefined) return;
+  const remove = (incarnation: string) =>
+    ignoreError(
+      /^404|incarnation_mismatch/,
+      send(path, { method: "DELETE", query: { incarnation } }),
+    );
+  // This deletes nothing, but fails without the right to. The output must not stay closed then.
+  await remove("none");
+  const headers = { "stream-closed": true, "if-match": toOffset(0), "stream-incarnation": created };
+  const closed = send(path, { method: "POST", headers });
+  if (await ignoreError(/^404|_mismatch|stream_closed/, closed)) await remove(created);
 }
 
 /** Whether this is a generator, or the result of a method such as `values()`. */
@@ -92,5 +124,5 @@ export async function store(
     },
     body: messages.length ? body : undefined,
   });
-  return { ...target, position };
+  return { ...target, position, created: undefined };
 }

@@ -56,7 +56,7 @@ export interface WorkOptions extends ProcessOptions {
   readonly graceMs?: number | undefined;
   /**
    * Called with the error of a handler if the subscription has `concurrency`. The event comes again
-   * later, or is given up. Also called, once, if the server answers so slowly that workers can lose
+   * later, or is given up. A cancelled job and a `RetryLater` that doesn't count aren't errors. Also called, once, if the server answers so slowly that workers can lose
    * their leases. Errors of this function are printed. @default console.error
    */
   readonly onError?: ((error: unknown) => void) | undefined;
@@ -67,9 +67,18 @@ export interface Subscription {
   /**
    * Creates the subscription. Returns false if it already exists with the same settings.
    *
-   * @throws {UrsulaError} `SUBSCRIPTION_ALREADY_EXISTS` if it has other settings
+   * @throws {UrsulaError} `SUBSCRIPTION_ALREADY_EXISTS` if it has other settings. The message names
+   * them.
    */
   create(options: SubscribeOptions): Promise<boolean>;
+  /**
+   * Creates the subscription, or changes it to have these settings. Those that you leave out get their
+   * defaults. `streams` are added, but none are removed. No event gets lost.
+   *
+   * @returns false if it already existed
+   * @throws {UrsulaError} `SUBSCRIPTION_ALREADY_EXISTS` if it has another `pattern` or `wakeStream`
+   */
+  createOrUpdate(options: SubscribeOptions): Promise<boolean>;
   /** Changes settings, and leaves the others as they are. No event gets lost. */
   update(options: UpdateOptions): Promise<void>;
   /** Returns how its workers get on, or undefined if it doesn't exist. */
@@ -110,6 +119,7 @@ export function subscriptionOf(connection: Connection, id: string): Subscription
 
   return {
     create: async (options) => (await change()).createAt(connection, path, options),
+    createOrUpdate: async (options) => (await change()).createOrUpdateAt(connection, path, options),
     update: async (options) => (await change()).updateAt(connection, path, options),
     delete: (options) => connection.remove(path, options),
     info: async (options = {}) => (await load()).infoOf(connection, path, options),

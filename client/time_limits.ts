@@ -94,6 +94,8 @@ export interface HandlerLimits {
   readonly timeoutMs?: number | undefined;
   /** Aborted if another worker may have the same events. */
   readonly lost: AbortSignal;
+  /** Aborted if the job is cancelled. */
+  readonly cancelled?: AbortSignal | undefined;
   /** Aborted if the worker has no more time. */
   readonly over?: AbortSignal | undefined;
 }
@@ -106,7 +108,7 @@ export interface HandlerLimits {
  */
 export async function callHandler<R>(
   handler: (signal: AbortSignal) => Promise<R>,
-  { timeoutMs = Infinity, lost, over }: HandlerLimits,
+  { timeoutMs = Infinity, lost, cancelled, over }: HandlerLimits,
 ): Promise<R> {
   const control = new AbortController();
   const { signal } = control;
@@ -125,6 +127,7 @@ export async function callHandler<R>(
     end(timeout = new DOMException(message, "TimeoutError"));
   });
   const forgetLost = onAbort(lost, () => control.abort(lost.reason));
+  const forgetJob = onAbort(cancelled, () => control.abort(cancelled?.reason));
   const forgetOver = onAbort(over, () => end(over?.reason));
   try {
     const result = await Promise.race([handler(signal), ended]);
@@ -133,6 +136,6 @@ export async function callHandler<R>(
   } catch (reason) {
     throw timeout ?? reason;
   } finally {
-    for (const cancel of [cancelTimeout, cancelEnd, forgetLost, forgetOver]) cancel();
+    for (const cancel of [cancelTimeout, cancelEnd, forgetLost, forgetJob, forgetOver]) cancel();
   }
 }

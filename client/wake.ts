@@ -7,18 +7,26 @@ import type { CreateOptions, RequestOptions, Stream } from "./stream.ts";
 export interface Events<T = unknown, S = unknown> extends Batch<T, S> {
   /** The name of the stream, such as `shop/orders`. */
   readonly stream: string;
-  /** Aborted if another worker may have these events too, or if this one should stop. */
+  /**
+   * Which attempt this is for the first event: 1, then 2 after it has failed once. Always 1 if the
+   * subscription has no `concurrency`.
+   */
+  readonly attempt: number;
+  /**
+   * Aborted if another worker may have these events too, if this one should stop, or if the job is
+   * cancelled. In the last case, the reason has the code `job_cancelled`.
+   */
   readonly signal: AbortSignal;
   /**
    * Writes an answer that comes bit by bit, such as that of a language model, and closes its stream
    * at the end. If a worker dies in the middle, the next one replaces what it has written. If the
-   * stream is already closed, this does nothing. If the event is given up, the unfinished answer is
-   * deleted, so that its readers learn of that.
+   * stream is already closed, this does nothing. If the event is given up or the job is cancelled,
+   * the unfinished answer is deleted, so that its readers learn of that.
    *
    * @param to a stream that has only this answer, or its name. Created if necessary.
    * @param source where the answer comes from, or a function that starts it
    * @param options settings for a new stream
-   * @throws the error of the source
+   * @throws the error of the source; {@linkcode UrsulaError} `job_cancelled`
    */
   write(
     to: Stream | string,
@@ -30,7 +38,7 @@ export interface Events<T = unknown, S = unknown> extends Batch<T, S> {
 /**
  * Processes events. They are processed when it returns, and when the promises that it returns have
  * settled. With an `output`, it returns the answer: a message, an array of messages, or `undefined`
- * for none.
+ * for none. To decide what happens after a failure, it throws a `RetryLater` or a `GiveUp`.
  */
 export type Handler<T = unknown, S = unknown, R = unknown> = (events: Events<T, S>) => R;
 
@@ -51,6 +59,12 @@ export interface ProcessOptions extends RequestOptions {
    * @default Infinity
    */
   readonly timeoutMs?: number | undefined;
+  /**
+   * Whether deleting a stream cancels its job: the handler's `signal` is aborted, and its answer isn't
+   * stored. This doesn't apply if the handler deletes the stream itself, with this package.
+   * @default true
+   */
+  readonly cancelOnDelete?: boolean | undefined;
 }
 
 /** What an output can't store. */
@@ -120,8 +134,8 @@ export interface Wake {
    * Reads the new events and calls `handler` with them. The events of a stream come in order.
    * Extends the lease until everything is done, then acknowledges all processed events.
    *
-   * @throws the error of the handler; {@linkcode UrsulaError} `FENCED` if another worker has taken
-   * over
+   * @throws the error of the handler, except a `RetryLater` that doesn't count;
+   * {@linkcode UrsulaError} `FENCED` if another worker has taken over
    */
   process<T = unknown, S = unknown, R = unknown>(
     handler: Handler<T, S, R>,
@@ -145,7 +159,17 @@ interface End {
   /** Whether the handler is about to begin. */
   readonly begun?: true;
   /** The event at the acknowledged offset has failed. */
-  readonly failed?: { readonly error: string; readonly end_offset: string } | undefined;
+  readonly failed?: Failure | undefined;
+}
+
+/** What a worker says about an event that has failed. */
+export interface Failure {
+  readonly error: string;
+  /** Where the event ends. By default, after one message. */
+  readonly end_offset?: string | undefined;
+  readonly retry_after_ms?: number;
+  readonly counts?: boolean;
+  readonly give_up?: true;
 }
 
 /** Acknowledges events. */

@@ -7,10 +7,12 @@
 
 import { abortable, onAbort, raceWithTimeout } from "./abort.ts";
 import { Answers } from "./answer.ts";
+import { Cancellation } from "./cancellation.ts";
 import { type Connection, ignoreError, TRANSIENT_ERRORS } from "./connection.ts";
 import { toJson } from "./content.ts";
-import { UrsulaError } from "./errors.ts";
-import { messagesOf, store, type Target, targetOf } from "./output.ts";
+import type { UrsulaError } from "./errors.ts";
+import { codeOf, decisionOf, describe } from "./failures.ts";
+import { messagesOf, removeIfUnused, store, type Target, targetOf } from "./output.ts";
 import { pathsOf } from "./path.ts";
 import type { Batch } from "./session.ts";
 import { Stream } from "./stream.ts";
@@ -21,6 +23,7 @@ import {
   type Claim,
   type ClaimedStream,
   type Events,
+  type Failure,
   type Handler,
   type ProcessOptions,
 } from "./wake.ts";
@@ -41,8 +44,11 @@ const PAUSE_MS_MAX = 2_000;
  */
 const REST_MS = 12;
 const MISSES_MAX = 5;
-/** How much the server stores of the reason why an event has failed. */
-const REASON_LENGTH_MAX = 1_024;
+/**
+ * How many events come one by one in a later attempt. The failure may have concerned any of them, and
+ * each further try of several would begin with another pause.
+ */
+const SINGLES = 100;
 /**
  * How long to wait for an answer that can have events. Another request could get others, and those in
  * the late answer would wait until their lease ends.
@@ -80,13 +86,21 @@ interface WorkerContext {
   readonly mayBeReplaced?: (stream: string, reason: UrsulaError) => boolean;
 }
 
+/** What a worker has made for the events of a stream. */
+interface Made {
+  /** Their output. */
+  target?: Target | undefined;
+  /** What the last call of the handler has written. */
+  answers?: Answers;
+}
+
 /** Calls the handler with the events of a claim, and acknowledges them. See `Wake.process()`. */
 export async function processClaim<T, S>(
   connection: Connection,
   path: string,
   claim: Claim,
   handler: Handler<T, S>,
-  { signal, concurrency = 1, output, timeoutMs }: ProcessOptions = {},
+  { signal, concurrency = 1, output, timeoutMs, cancelOnDelete = true }: ProcessOptions = {},
   { over, requestNext, onSlow = () => {}, mayBeReplaced }: WorkerContext = {},
 ): Promise<Outcome> {
   const offsets = new Map<string, string>();
@@ -95,7 +109,11 @@ export async function processClaim<T, S>(
   let isApart = false;
   /** What the last call of the handler has written. */
   let answers: Answers | undefined;
-  let failed: { readonly error: string; readonly end_offset: string } | undefined;
+  let failed: Failure | undefined;
+  /** Whether the handler has said what should follow. */
+  let isDecided = false;
+  /** Why something of a cancelled job is left. */
+  let leftover: Outcome["failure"];
   // Not `AbortSignal.any()`: in Node 20, each call needs memory as long as the user's signal
   // exists.
   const stop = new AbortController();
@@ -130,15 +148,34 @@ export async function processClaim<T, S>(
   }
 
   async function processStream(pending: ClaimedStream): Promise<void> {
+    const job = new Cancellation(connection, pending.path, cancelOnDelete);
+    const made: Made = {};
+    await processEvents(pending, job, made).catch((reason) => {
+      if (!job.signal.aborted) throw reason;
+    });
+    if (!job.signal.aborted) return;
+    const { target } = made;
+    await Promise.all([made.answers?.discard(), target && removeIfUnused(connection, target)])
+      .catch((cause) => {
+        const what = `the answer to the cancelled job in ${pending.path} can't be deleted`;
+        leftover ??= { reason: new Error(`${what}: ${cause}`, { cause }) };
+      });
+  }
+
+  async function processEvents(
+    pending: ClaimedStream,
+    job: Cancellation,
+    made: Made,
+  ): Promise<void> {
     const { path: stream, tail_offset, attempt, retry } = pending;
     let { acked_offset: from, incarnation } = pending;
     // Events that are processed once more have a position of their own.
     const inputPath = pathsOf(retry ? `${stream}/${from}` : stream).flat;
     const input = new Stream<T, S>(connection, stream);
-    let target: Target | undefined;
     /** Whether to pass on events one by one, to find the one that fails. */
     let isSingle = retry || (attempt !== undefined && attempt > 1);
     let singleTo = retry ? tail_offset : "";
+    let singles = isSingle ? SINGLES : 0;
     let isBegun = !isSingle;
     isApart = attempt !== undefined;
 
@@ -157,18 +194,19 @@ export async function processClaim<T, S>(
     }
 
     if (output) incarnation ??= (await input.info({ signal: stop.signal }))?.incarnation;
+    job.incarnation = incarnation;
     while (from < tail_offset) {
       /** Why this event can't have an answer. */
       let problem: Outcome["failure"];
-      if (output && !target) {
+      if (output && !made.target) {
         try {
-          target = await targetOf(connection, output, stream, inputPath, stop.signal);
+          made.target = await targetOf(connection, output, stream, inputPath, job, stop.signal);
         } catch (reason) {
-          if (!isFault(reason)) throw reason;
+          if (job.signal.aborted || !isFault(reason)) throw reason;
           problem = { reason };
           isSingle = true;
         }
-        const [answered = "", of] = target?.position.split("~") ?? [];
+        const [answered = "", of] = made.target?.position.split("~") ?? [];
         // The acknowledged offset can be higher, because an event that was given up has no answer.
         if (of === incarnation && answered > from) {
           goTo(answered);
@@ -176,8 +214,8 @@ export async function processClaim<T, S>(
         }
       }
       const batch = await ignoreError(DELETED, next());
-      if (!batch) return;
-      incarnation ??= batch.incarnation;
+      if (!batch) return await job.noteEnd();
+      job.incarnation = incarnation ??= batch.incarnation;
       const { messages, snapshot, offset } = batch;
       // A recovery has cut off the other events.
       if (!messages.length && offset <= from) return;
@@ -194,34 +232,47 @@ export async function processClaim<T, S>(
         if (messages.length || snapshot) {
           stop.signal.throwIfAborted();
           isOfHandler = true;
-          const answer = await callHandler(
-            (signal) => {
-              const written = answers = new Answers(connection, path, claim);
-              const write: Events["write"] = (to, source, options) =>
-                written.write(to, source, { signal, ...options });
-              return messagesOf(handler({ ...batch, stream, signal, write }));
-            },
-            { timeoutMs, lost: lost.signal, over },
-          );
+          const count = from === pending.acked_offset ? attempt ?? 1 : 1;
+          const call = (signal: AbortSignal) => {
+            const written = answers = made.answers = new Answers(connection, path, claim, job);
+            const write: Events["write"] = (to, source, options) =>
+              written.write(to, source, { signal, ...options });
+            return messagesOf(handler({ ...batch, stream, attempt: count, signal, write }));
+          };
+          const limits = { timeoutMs, lost: lost.signal, cancelled: job.signal, over };
+          const answer = await job.watch(() => callHandler(call, limits));
           isOfHandler = false;
           // After the end of the lease, the handler may have stopped in the middle.
-          if (failure) return;
-          if (target) {
+          if (failure || job.signal.aborted) return;
+          if (made.target) {
+            await job.check(lost.signal);
             const position = `${offset}~${incarnation}`;
-            target = await ignoreError(
-              OUTRUN,
-              store(connection, target, inputPath, position, answer),
-            );
-            if (!target) continue;
+            const stored = store(connection, made.target, inputPath, position, answer);
+            made.target = await ignoreError(OUTRUN, stored);
+            if (!made.target) continue;
           }
         }
       } catch (reason) {
+        if (job.signal.aborted) return;
         const isAlone = isSingle || (messages.length < 2 && !(messages[0] instanceof Uint8Array));
+        // A handler that was told to stop may take that for a failure of its event.
+        const mayDecide = isOfHandler && !lost.signal.aborted && !over?.aborted;
+        const decision = mayDecide ? decisionOf(reason) : undefined;
+        if (decision && !isApart) {
+          const message = "RetryLater and GiveUp need a subscription with concurrency";
+          throw new Error(message, { cause: reason });
+        }
         // Answers that are too long together can fit one by one.
         const canHelp = !isAlone && !isOfHandler && codeOf(reason).startsWith("413");
-        if (!canHelp && !isFault(reason, isOfHandler)) throw reason;
-        if (isAlone) {
-          failed = { error: describe(reason), end_offset: offset };
+        if (!canHelp && !decision && !isFault(reason, isOfHandler)) throw reason;
+        // A handler that wants a pause must not be called again at once.
+        if (isAlone || decision?.retry_after_ms !== undefined) {
+          failed = {
+            error: describe(reason),
+            end_offset: isAlone ? offset : undefined,
+            ...decision,
+          };
+          isDecided = !!decision;
           throw reason;
         }
         isSingle = true;
@@ -229,7 +280,7 @@ export async function processClaim<T, S>(
         continue;
       }
       goTo(offset);
-      if (offset >= singleTo) isSingle = false;
+      if (--singles <= 0 && offset >= singleTo) isSingle = false;
     }
   }
 
@@ -242,7 +293,7 @@ export async function processClaim<T, S>(
   await Promise.all(Array.from({ length: concurrency }, () => work().catch(fail)));
   lease.end();
   forget();
-  if (signal?.aborted) failed = undefined;
+  if (signal?.aborted && !isDecided) failed = undefined;
   const isWell = !failure || !!failed || !!signal?.aborted;
   if (isLost) return { failure, isFault: !!failed, refusal: failure };
   let refusal: Outcome["refusal"];
@@ -272,29 +323,16 @@ export async function processClaim<T, S>(
   // Nobody finishes them any more.
   if (answer?.given_up) await answers?.discard().catch(() => {});
   const next = answer?.next && { ...answer.next, sentMs };
-  return { next, failure, isFault: !!failed, refusal, isLast: mayHaveNext && !!answer && !next };
-}
-
-/** Returns the status and code of an error of the client. Others can have any properties. */
-function codeOf(reason: unknown): string {
-  try {
-    return reason instanceof UrsulaError ? `${reason.status} ${reason.code}` : "";
-  } catch {
-    return "";
-  }
-}
-
-/** Returns a text for anything that can be thrown. */
-function describe(reason: unknown): string {
-  let text: string | undefined;
-  try {
-    text = String(reason);
-    if (text === "[object Object]") text = JSON.stringify(reason);
-  } catch {
-    // Not even its text can be read.
-  }
-  // The server refuses half a character.
-  return (text ?? "an error without a text").slice(0, REASON_LENGTH_MAX).toWellFormed();
+  const isLast = mayHaveNext && !!answer && !next;
+  // Waiting isn't an error.
+  if (failed?.counts === false) return { next, failure: refusal, isFault: false, isLast };
+  return {
+    next,
+    failure: failure ?? leftover,
+    isFault: !!(failure ? failed : leftover),
+    refusal,
+    isLast,
+  };
 }
 
 /** Gets the next events of a subscription, unless there are none. */
