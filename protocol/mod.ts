@@ -42,3 +42,4 @@ export * from "./offset.ts";
 export * from "./path.ts";
 export * from "./query.ts";
 export * from "./timestamp.ts";
+export * from "./values.ts";
