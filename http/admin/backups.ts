@@ -2,10 +2,13 @@ import type { Backups } from "../../node/backups/backups.ts";
 import type { FileFailure } from "../../node/backups/stored_files.ts";
 import {
   type BackupDeleted,
+  type BackupHeld,
   type BackupList,
+  CONTENT_RANGE,
   CONTENT_SECURITY_POLICY,
   type ErrorCode,
   type Operation,
+  parseDecimal,
 } from "../../protocol/mod.ts";
 import type { MaybePromise } from "../../shard/mod.ts";
 import { ColdError } from "../../storage/cold/mod.ts";
@@ -23,6 +26,7 @@ import { type AdminRoute, type OnNode, type Segments, withParameters } from "./r
 /** Formats of path segments. They can be loose, since they are only compared with what exists. */
 const KEY = /^(?:[a-z0-9_-]+\/)+[a-z0-9_-]+\.[a-z0-9]+$/;
 const OPERATION = /^[0-9a-f]{1,64}$/;
+const READER = /^[0-9a-f]{1,32}$/;
 const BACKUP = /^[0-9a-z-]{1,64}$/;
 /** Query of a request for the objects of a state. */
 const OBJECTS = "?objects";
@@ -59,6 +63,18 @@ export const BACKUP_ROUTES: readonly AdminRoute[] = [
     },
   }),
   withParameters({
+    path: "/__ursula/backups/{backup}/holds/{reader}",
+    parameters: ({ backup: id = "", reader = "" }) =>
+      BACKUP.test(id) && READER.test(reader) ? { id, reader } : "not_found",
+    methods: {
+      POST: {
+        purpose: "Keep a backup for ten minutes while you read it, and get its manifest",
+        handle: withBackups(hold),
+      },
+      DELETE: { purpose: "End that", handle: withBackups(release) },
+    },
+  }),
+  withParameters({
     path: "/__ursula/operations/{operation}",
     parameters: ({ operation: id = "" }) => OPERATION.test(id) ? { id } : "not_found",
     methods: {
@@ -77,9 +93,13 @@ export const BACKUP_ROUTES: readonly AdminRoute[] = [
     auditsRead: ({ key }) => key.endsWith(".state"),
     methods: {
       GET: {
-        purpose: "Get a file of a backup; with `?objects`, list what a group's state refers to",
+        purpose:
+          "Get a file of a backup, or a part with `?from=0&length=9`; with `?objects`, list what a " +
+          "group's state refers to",
         handle: withBackups((backups, { key, search }) =>
-          search === OBJECTS ? objects(backups, key) : file(backups, key)
+          search === OBJECTS
+            ? objects(backups, key)
+            : file(backups, key, new URLSearchParams(search))
         ),
       },
     },
@@ -89,6 +109,10 @@ export const BACKUP_ROUTES: readonly AdminRoute[] = [
 /** The backup or operation that a path names. */
 interface WithId {
   readonly id: string;
+}
+
+interface WithReader extends WithId {
+  readonly reader: string;
 }
 
 function backupIn({ backup: id = "" }: Segments): WithId | ErrorCode {
@@ -118,6 +142,17 @@ function begin(backups: Backups): Reply {
   return respondJson(202, backups.begin() satisfies Operation);
 }
 
+async function hold(backups: Backups, { id, reader }: WithReader): Promise<Reply> {
+  const manifest = await backups.hold(id, reader);
+  if (manifest === undefined) return notFound(NO_BACKUP);
+  return respondJson(200, { id, manifest } satisfies BackupHeld);
+}
+
+async function release(backups: Backups, { id, reader }: WithReader): Promise<Reply> {
+  await backups.release(id, reader);
+  return respondJson(200, { id });
+}
+
 async function remove(backups: Backups, { id }: WithId): Promise<Reply> {
   if (!await backups.remove(id)) return notFound(NO_BACKUP);
   return respondJson(200, { id } satisfies BackupDeleted);
@@ -139,17 +174,37 @@ async function objects({ files }: Backups, key: string): Promise<Reply> {
   return "failed" in found ? failure(found) : respondJson(200, found);
 }
 
-async function file({ files }: Backups, key: string): Promise<Reply> {
-  const found = await files.open(key);
+const FILE_HEADERS = {
+  "content-type": "application/octet-stream",
+  [CONTENT_SECURITY_POLICY]: CLIENT_DATA_CSP,
+  "cache-control": "no-store",
+};
+
+async function file(backups: Backups, key: string, query: URLSearchParams): Promise<Reply> {
+  if (query.has("from") || query.has("length")) return await filePart(backups, key, query);
+  const found = await backups.files.open(key);
   if ("unavailable" in found) return respondFailure(found);
   if ("failed" in found) return failure(found);
-  const headers = {
-    "content-type": "application/octet-stream",
-    [CONTENT_SECURITY_POLICY]: CLIENT_DATA_CSP,
-    "content-length": String(found.size),
-    "cache-control": "no-store",
-  };
+  const headers = { ...FILE_HEADERS, "content-length": String(found.size) };
   return respond(200, headers, ReadableStream.from(found.bytes));
+}
+
+async function filePart({ files }: Backups, key: string, query: URLSearchParams): Promise<Reply> {
+  const from = parseDecimal(query.get("from") ?? "");
+  const length = parseDecimal(query.get("length") ?? "");
+  if (from === undefined || !length) {
+    const message = "from and length must be numbers of bytes, and length at least 1";
+    return respondError("invalid_query", {}, { message });
+  }
+  const found = await files.part(key, from, length);
+  if ("unavailable" in found) return respondFailure(found);
+  if ("failed" in found) return failure(found);
+  const { size, bytes } = found;
+  if (bytes.length === 0) {
+    return respondError("range_not_satisfiable", { [CONTENT_RANGE]: `bytes */${size}` });
+  }
+  const range = `bytes ${from}-${from + bytes.length - 1}/${size}`;
+  return respond(206, { ...FILE_HEADERS, [CONTENT_RANGE]: range }, bytes);
 }
 
 function failure({ failed, message }: FileFailure): Reply {

@@ -9,9 +9,12 @@ import {
 import type { BackupRounds, GroupAccess, OpenShard, ShardSetup } from "../../shard/mod.ts";
 import {
   BackupPruner,
+  heldBackups,
+  holdBackup,
   listBackups,
   manifestKey,
   readManifest,
+  releaseBackup,
   timeOfBackup,
   verifyBackup,
 } from "../../storage/backups/mod.ts";
@@ -134,6 +137,36 @@ export class Backups {
       if (manifest !== undefined) found.push(backupSummary({ id, manifest }));
     }
     return found;
+  }
+
+  /**
+   * Keeps a backup for a while, and returns its manifest; undefined if there is none with this id.
+   *
+   * @param reader hex digits, different for everybody who reads it
+   * @throws ColdError
+   */
+  async hold(id: string, reader: string): Promise<BackupManifest | undefined> {
+    const { store, setup: { formation } } = this.#options;
+    if (store === undefined || !isBackupId(id)) return undefined;
+    await holdBackup(store, { formation, id, reader }, this.#task.signal);
+    const manifest = await this.#read(id);
+    if (manifest === undefined) await this.release(id, reader);
+    return manifest;
+  }
+
+  /** Ends a hold, if there is one. @throws ColdError */
+  async release(id: string, reader: string): Promise<void> {
+    const { store, setup: { formation } } = this.#options;
+    if (store === undefined || !isBackupId(id)) return;
+    await releaseBackup(store, { formation, id, reader }, this.#task.signal);
+  }
+
+  /** Whether somebody reads a backup. @throws ColdError */
+  async isHeld(id: string): Promise<boolean> {
+    const { store, setup: { formation }, clock } = this.#options;
+    const nowMs = clock.wallMs() - SKEW_MS_MAX;
+    return store !== undefined &&
+      (await heldBackups(store, formation, nowMs, this.#task.signal)).has(id);
   }
 
   /**

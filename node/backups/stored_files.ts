@@ -65,6 +65,18 @@ export class StoredFiles {
     return { size, bytes: bytes() };
   }
 
+  /** Reads a part of a file, up to its end. Also returns the size of the file. */
+  async part(
+    key: string,
+    offset: number,
+    length: number,
+  ): Promise<{ readonly size: number; readonly bytes: Uint8Array } | FileFailure | Unavailable> {
+    const group = this.#groupOf(key);
+    if (group === undefined) return noFile(key);
+    const part = { key, offset, length: Math.min(length, FETCH_BYTES_MAX) };
+    return await this.local.ask(group, "stored_file", part);
+  }
+
   /** Objects that a group's state refers to. @param key of the state's first file */
   async objects(key: string): Promise<BackupObjects | FileFailure | Unavailable> {
     const group = this.#groupOf(key);

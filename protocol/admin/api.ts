@@ -41,10 +41,16 @@ export const ADMIN_PATHS = {
   backup: (id: string): string => `${ADMIN_PREFIX}/backups/${encodeURIComponent(id)}`,
   /** `POST` checks all bytes of a backup: {@linkcode Operation}. */
   verifyBackup: (id: string): string => `${ADMIN_PREFIX}/backups/${encodeURIComponent(id)}/verify`,
+  /** `POST` begins or renews a hold: {@linkcode BackupHeld}. `DELETE` ends it. */
+  backupHold: (id: string, reader: string): string =>
+    `${ADMIN_PREFIX}/backups/${encodeURIComponent(id)}/holds/${reader}`,
   /** `GET`: {@linkcode Operation}. */
   operation: (id: string): string => `${ADMIN_PREFIX}/operations/${encodeURIComponent(id)}`,
   /** `GET`: a file in this node's cold store. */
   file: (key: string): string => `${ADMIN_PREFIX}/files/${key}`,
+  /** `GET`: up to 1 MiB of such a file, with the size of the file in `Content-Range`. */
+  filePart: (key: string, from: number, length: number): string =>
+    `${ADMIN_PREFIX}/files/${key}?from=${from}&length=${length}`,
   /** `GET`: {@linkcode BackupObjects}. The key is that of a group's state in a backup. */
   fileObjects: (key: string): string => `${ADMIN_PREFIX}/files/${key}?objects`,
   /** `POST`: {@linkcode UpgradeFinished}. */
@@ -391,6 +397,15 @@ export interface BackupSummary {
 /** Backups of this cluster in its store, newest first. */
 export interface BackupList {
   readonly backups: readonly BackupSummary[];
+}
+
+/** How long a hold keeps a backup from being deleted, unless it is renewed. */
+export const BACKUP_HOLD_MS: number = 10 * 60_000;
+
+/** The backup stays for {@linkcode BACKUP_HOLD_MS}. */
+export interface BackupHeld {
+  readonly id: string;
+  readonly manifest: BackupManifest;
 }
 
 /** The backup was deleted. */

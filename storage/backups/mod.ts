@@ -30,6 +30,7 @@ export {
   statePartKey,
   statePartOf,
 } from "./keys.ts";
+export { heldBackups, holdBackup, releaseBackup } from "./holds.ts";
 export { decodeManifest, encodeManifest } from "./manifest.ts";
 export { BackupPruner } from "./prune.ts";
 export { verifyBackup, type VerifyOptions } from "./verify.ts";

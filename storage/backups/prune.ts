@@ -1,6 +1,7 @@
 import type { BackupManifest } from "../../protocol/mod.ts";
 import type { ColdStore } from "../cold/mod.ts";
 import { readManifest } from "./backups.ts";
+import { heldBackups } from "./holds.ts";
 import { backupIdOf, backupsPrefix, manifestKey, statePartOf } from "./keys.ts";
 
 /** Number of backups to keep, besides those that an operator keeps. */
@@ -49,7 +50,10 @@ export class BackupPruner {
       manifests.set(id, known ?? await readManifest(store, this.#formation, id, signal));
     }
     const replaced = [...manifests].filter(([, { kept }]) => !kept).slice(BACKUPS_KEPT);
+    // As late as possible, since a reader can begin at any time.
+    const held = await heldBackups(store, this.#formation, nowMs, signal);
     for (const [id] of replaced) {
+      if (held.has(id)) continue;
       // mark: an old backup is deleted
       await store.delete(manifestKey(this.#formation, id), signal);
       manifests.delete(id);

@@ -1,7 +1,15 @@
 import assert from "node:assert/strict";
-import type { BackupManifest } from "../../protocol/mod.ts";
+import { BACKUP_HOLD_MS, type BackupManifest } from "../../protocol/mod.ts";
 import { MemoryColdStore, type ObjectStat } from "../cold/mod.ts";
-import { backupIdAt, BackupPruner, listBackups, statePartKey, writeManifest } from "./mod.ts";
+import {
+  backupIdAt,
+  BackupPruner,
+  holdBackup,
+  listBackups,
+  releaseBackup,
+  statePartKey,
+  writeManifest,
+} from "./mod.ts";
 
 const FORMATION = "f0";
 const HOUR_MS = 3_600_000;
@@ -94,4 +102,21 @@ Deno.test("prune() deletes nothing if a manifest can't be read", async () => {
   await assert.rejects(prune());
   assert.equal((await ids()).length, 6);
   assert.equal(await has(state), true);
+});
+
+Deno.test("prune() keeps a backup while any reader holds it, and forgets readers that went silent", async () => {
+  const { store, backUp, prune, ids, has } = given();
+  const { id, key } = await backUp(1);
+  for (let index = 2; index <= 5; index++) await backUp(index);
+  store.nowMs += 2 * HOUR_MS;
+  const hold = (reader: string) => ({ formation: FORMATION, id, reader });
+  await holdBackup(store, hold("a1"));
+  await holdBackup(store, hold("b2"));
+  await releaseBackup(store, hold("a1"));
+  for (const [passedMs, isThere] of [[0, true], [BACKUP_HOLD_MS, true], [1, false]] as const) {
+    store.nowMs += passedMs;
+    await prune();
+    assert.deepEqual([(await ids()).includes(id), await has(key)], [isThere, isThere]);
+  }
+  assert.deepEqual(await Array.fromAsync(store.list(`${FORMATION}/backups/holds/`)), []);
 });

@@ -144,6 +144,9 @@ Deno.test("a backup in a bucket is listed, verified and deleted", async () => {
       };
       const { state, problems, done, total } = await verify();
       assert.deepEqual([state, problems, done], ["done", [], total]);
+      const hold = ADMIN_PATHS.backupHold(id, "0a");
+      assert.deepEqual(await askJson(server, hold, "POST"), { id, manifest });
+      assert.deepEqual(await askJson(server, hold, "DELETE"), { id });
       // A client can repeat the request if it gets no response.
       for (const _ of [1, 2]) {
         assert.deepEqual(await askJson(server, ADMIN_PATHS.backup(id), "DELETE"), { id });
@@ -151,6 +154,7 @@ Deno.test("a backup in a bucket is listed, verified and deleted", async () => {
       assert.deepEqual(await askJson(server, ADMIN_PATHS.backups), { backups: [] });
       const gone = await send(server.adminUrl + ADMIN_PATHS.verifyBackup(id), "POST");
       assertStatus(gone, 404);
+      assertStatus(await send(server.adminUrl + hold, "POST"), 404);
     });
   } finally {
     await s3.stop();
@@ -177,9 +181,18 @@ Deno.test("only files of backups can be read", () =>
     ];
     for (const key of others) {
       const path = `/__ursula/files/${key}`;
-      for (const query of ["", "?objects"]) {
+      for (const query of ["", "?objects", "?from=0&length=1"]) {
         assertStatus(await send(server.adminUrl + path + query, "GET"), 404);
       }
     }
     assertStatus(await send(server.adminUrl + ADMIN_PATHS.file(state), "POST"), 405);
+    const part = (from: number, length: number) =>
+      send(server.adminUrl + ADMIN_PATHS.filePart(state, from, length), "GET");
+    const size = manifest.groups[0]?.files[0]?.size ?? 0;
+    const end = await part(size - 3, 9);
+    assert.equal(end.headers.get("content-range"), `bytes ${size - 3}-${size - 1}/${size}`);
+    assertStatus(await part(size, 1), 416);
+    for (const [from, length] of [[-1, 1], [0, 0], [0.5, 1]] as const) {
+      assertStatus(await part(from, length), 400);
+    }
   }));

@@ -1,0 +1,66 @@
+/**
+ * Holds, which keep a backup from being deleted while somebody reads it.
+ *
+ * A hold is an empty object, `FORMATION/backups/holds/ID-READER.hold`, because any node can be the
+ * next one that removes old backups. Its reader stores it again and again, so a hold whose reader was
+ * killed ends by itself.
+ *
+ * @module
+ */
+
+import { BACKUP_HOLD_MS } from "../../protocol/mod.ts";
+import { checkedKey } from "../cold/keys.ts";
+import type { ColdStore } from "../cold/mod.ts";
+import { backupsPrefix } from "./keys.ts";
+
+const HOLD = /\/([^/]+)-[0-9a-f]+\.hold$/;
+
+/** One reader's hold on a backup. */
+export interface Hold {
+  readonly formation: string;
+  /** Id of the backup. */
+  readonly id: string;
+  /** Hex digits that the reader has chosen. */
+  readonly reader: string;
+}
+
+/** Begins or renews a hold. @throws ColdError */
+export function holdBackup(store: ColdStore, hold: Hold, signal?: AbortSignal): Promise<void> {
+  return store.put(holdKey(hold), 0, [new Uint8Array(0)], signal);
+}
+
+/** Ends a hold, if there is one. @throws ColdError */
+export function releaseBackup(store: ColdStore, hold: Hold, signal?: AbortSignal): Promise<void> {
+  return store.delete(holdKey(hold), signal);
+}
+
+/**
+ * Ids of the backups that somebody reads. Removes holds that have ended.
+ *
+ * @param nowMs the time by the store's clock, or earlier
+ * @throws ColdError
+ */
+export async function heldBackups(
+  store: ColdStore,
+  formation: string,
+  nowMs: number,
+  signal?: AbortSignal,
+): Promise<Set<string>> {
+  const held = new Set<string>();
+  for await (const key of store.list(holdsPrefix(formation), signal)) {
+    const [, id] = HOLD.exec(key) ?? [];
+    const stat = await store.stat(key, signal);
+    if (id === undefined || stat === undefined) continue;
+    if (nowMs - (stat.modifiedMs ?? Infinity) <= BACKUP_HOLD_MS) held.add(id);
+    else await store.delete(key, signal);
+  }
+  return held;
+}
+
+function holdsPrefix(formation: string): string {
+  return `${backupsPrefix(formation)}holds/`;
+}
+
+function holdKey({ formation, id, reader }: Hold): string {
+  return checkedKey(`${holdsPrefix(formation)}${id}-${reader}.hold`);
+}
