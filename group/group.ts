@@ -182,6 +182,10 @@ export class Group {
     if (raft.lastIndex !== this.#placed) this.#drainCore();
     const nowMs = this.#turnNowMs();
     const stampMs = this.time.now(nowMs);
+    if (command.type === "append" && command.later?.isDelay) {
+      const ms = Math.ceil(this.time.wallDate(this.#clock.monotonicMs())) + command.later.ms;
+      command = { ...command, later: { ...command.later, ms, isDelay: false } };
+    }
     const payload = placeCommand(this.#log, command, stampMs, sharedBody);
     if (this.#decodeOwn) payload.command = undefined;
     const proposed = raft.propose(payload);

@@ -47,6 +47,8 @@ export class GroupTime {
   /** How far the date is ahead of the monotonic clock. */
   #dateOffset: number;
   #followed = false;
+  /** How far the wall clock that it has last followed is ahead of the monotonic clock. */
+  #wallOffset = 0;
   /** Since when a wall clock has been further ahead of the date than a restart explains. */
   #doubtedMs: number | undefined;
   /** Deadlines up to this one were skipped by a jump. */
@@ -84,6 +86,16 @@ export class GroupTime {
     // The last timestamp may come from a wrong clock.
     if (!this.#followed && monotonicMs - this.#beganMs < SETTLE_MS) return 0;
     return Math.min(this.#dateOffset + monotonicMs, this.now(monotonicMs));
+  }
+
+  /** The date from which a delay counts: that of the wall clock, also while it is doubted. */
+  wallDate(monotonicMs: number): number {
+    return this.#followed ? this.#wallOffset + monotonicMs : this.#clock.wallMs();
+  }
+
+  /** While {@linkcode GroupTime.date} doesn't trust the wall clock: the date that it has jumped to. */
+  jumpedTo(): number | undefined {
+    return this.#doubtedMs === undefined ? undefined : this.#wallOffset + this.#doubtedMs;
   }
 
   /**
@@ -138,6 +150,7 @@ export class GroupTime {
     if (this.known) this.#compare(wallMs, this.now(monotonicMs));
     this.#followDate(wallMs, monotonicMs, isAlone);
     this.known = this.#followed = true;
+    this.#wallOffset = wallMs - monotonicMs;
     this.#offset = Math.max(this.#offset, wallMs - monotonicMs);
   }
 

@@ -48,6 +48,8 @@ export interface Action<Context> {
   readonly limits?: "none" | "items";
   /** The precondition that `handle` checks. Writes with any other one are refused. */
   readonly precondition?: Precondition | "ignored";
+  /** Whether `handle` accepts messages for later. Other writes with their headers are refused. */
+  readonly canWait?: true;
   /** Another row for some of its requests. Parameters select a whole row, and never lift a guard. */
   readonly variant?: Variant<Context>;
   /** Returns the response, or undefined if it uses the exchange itself. */
@@ -79,6 +81,8 @@ export const READ: Access = { scopes: ["read"], rights: ["read"] };
 export const APPEND: Access = { scopes: ["write"], rights: ["append"] };
 /** The handler checks which of the rights a request needs, with `missingWritePermission()`. */
 export const APPEND_OR_CLOSE: Access = { scopes: ["write"], rights: ["append", "close"] };
+/** The group checks whether a message is the sender's own, or needs the right to delete. */
+export const APPEND_OR_DELETE: Access = { scopes: ["write"], rights: ["append", "delete"] };
 export const CREATE: Access = { scopes: ["write"], rights: ["create"] };
 /** The handler checks whether a request needs the right to create or to read. */
 export const CREATE_OR_READ: Access = {

@@ -157,6 +157,8 @@ function serve<Context extends SharedContext>(
   const { precondition } = action;
   const refusal = precondition === "ignored"
     ? undefined
+    : exchange.fields.delivery !== undefined && !action.canWait
+    ? respondError("invalid_delivery")
     : refusePrecondition(exchange.fields, precondition);
   const reply = refusal ?? action.handle(context, exchange, route, query);
   if (reply !== undefined) exchange.replyWith(reply);

@@ -203,6 +203,9 @@ export function refusalMessage(why: RefusalDetails, requested: RequestValues): s
     case "producer_gap":
     case "producer_epoch_stale":
       return producerMessage(why, requested.producer);
+    case "forbidden":
+      return "the message that waits is another sender's, and the access token lacks the right " +
+        "delete for this stream";
     case "stream_exists":
       return facts === undefined
         ? "a deleted stream holds this path until its last fork is deleted"

@@ -3,6 +3,7 @@ import type { Clock, LogLine, Random, Tracer } from "../io/mod.ts";
 import type { OpenShard } from "../shard/mod.ts";
 import { FoldDriver } from "./folds/driver.ts";
 import type { Folds } from "./folds/folds.ts";
+import { DeliveryDriver } from "./later/driver.ts";
 import type { ShardRouting } from "./routing/shard_routing.ts";
 import type { Buckets } from "./streams/buckets.ts";
 import type { Forks } from "./streams/forks.ts";
@@ -42,13 +43,15 @@ export interface DriversOptions {
 
 /**
  * The background work of a shard for the groups that it leads: it wakes subscribers, runs folds,
- * finishes interrupted changes, and trims streams. The work begins when this is created.
+ * delivers messages for later, finishes interrupted changes, and trims streams. The work begins when
+ * this is created.
  */
 export class Drivers {
   /** Finds an older cluster with the same data, so that only one of the two sends webhooks. */
   readonly otherLife: OtherLife;
   readonly subscriptions: SubscriptionDriver;
   readonly folds: FoldDriver;
+  readonly later: DeliveryDriver;
   readonly #sweep: Sweep;
   readonly #retention: RetentionDriver;
 
@@ -74,6 +77,7 @@ export class Drivers {
       log,
     });
     this.folds = new FoldDriver({ shard, access: local, executor, memoryBytes, tier, clock, log });
+    this.later = new DeliveryDriver(shard, clock, log);
     this.#sweep = new Sweep({
       access: local,
       clock,
@@ -93,6 +97,7 @@ export class Drivers {
     this.otherLife.stop();
     this.subscriptions.stop();
     this.folds.stop();
+    this.later.stop();
     this.#retention.stop();
   }
 }

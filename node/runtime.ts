@@ -294,6 +294,7 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
       plane: this.plane?.facts(),
       subscriptions: this.#drivers.subscriptions.facts(),
       folds: this.#drivers.folds.facts(),
+      later: this.#drivers.later.facts(),
       backups: shard.backups && {
         storedBytes: shard.backups.storedBytes,
         rounds: this.backups?.facts(),

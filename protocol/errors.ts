@@ -182,6 +182,21 @@ const TABLE = {
     "this needs data formats that older nodes can't read; run ursulactl upgrade --finish first",
   ),
 
+  // Messages for later.
+  invalid_delivery: refused(
+    400,
+    "only an append to one stream can have Stream-Deliver-At, Stream-Delay or Stream-Message-Key, " +
+      "so nothing was changed",
+  ),
+  stream_expires_first: refused(
+    409,
+    "the message would never appear: its time is after the Stream-Expires-At of the stream",
+  ),
+  message_not_found: refused(
+    404,
+    "no such message waits: it has appeared in the stream, was cancelled or replaced, or was never sent",
+  ),
+
   // Append batch.
   batch_empty: refused(
     400,

@@ -91,6 +91,17 @@ export const STREAM_TRUNCATED_OFFSET = "stream-truncated-offset";
  */
 export const STREAM_INPUT = "stream-input";
 
+/** When an append should appear in its stream, as an RFC 3339 time. The response confirms it. */
+export const STREAM_DELIVER_AT = "stream-deliver-at";
+/** Seconds after which an append should appear in its stream. */
+export const STREAM_DELAY = "stream-delay";
+/** Name of a message for later, with which it can be replaced or cancelled. */
+export const STREAM_MESSAGE_KEY = "stream-message-key";
+/** Id of a message for later, in the response that accepts it. */
+export const STREAM_MESSAGE_ID = "stream-message-id";
+/** `true` if a message for later also waits until an operator lets it go. */
+export const STREAM_HELD = "stream-held";
+
 /** Why a fold can't process all messages. */
 export const STREAM_FOLD_ERROR = "stream-fold-error";
 
@@ -126,6 +137,8 @@ export const EXPOSED_HEADERS: readonly string[] = [
   STREAM_SNAPSHOT_OFFSET,
   STREAM_TRUNCATED_OFFSET,
   STREAM_INPUT,
+  STREAM_DELIVER_AT,
+  STREAM_MESSAGE_ID,
   STREAM_FOLD_ERROR,
   PRODUCER_EPOCH,
   PRODUCER_SEQ,
@@ -167,6 +180,10 @@ export const ALLOWED_REQUEST_HEADERS: readonly string[] = [
   STREAM_REPLACE,
   STREAM_INCARNATION,
   STREAM_INPUT,
+  STREAM_DELIVER_AT,
+  STREAM_DELAY,
+  STREAM_MESSAGE_KEY,
+  STREAM_HELD,
   PRODUCER_ID,
   PRODUCER_EPOCH,
   PRODUCER_SEQ,

@@ -9,7 +9,13 @@ Deno.test("header names are in lower case, and each is at most once in a list", 
 });
 
 Deno.test("EXPOSED_HEADERS contains all protocol headers of responses", () => {
-  const requestsOnly = new Set<string>([headers.PRODUCER_ID, headers.STREAM_REPLACE]);
+  const requestsOnly = new Set<string>([
+    headers.PRODUCER_ID,
+    headers.STREAM_REPLACE,
+    headers.STREAM_DELAY,
+    headers.STREAM_MESSAGE_KEY,
+    headers.STREAM_HELD,
+  ]);
   for (const name of Object.values(headers)) {
     if (typeof name !== "string" || !/^(stream|producer)-/.test(name)) continue;
     assert.equal(headers.EXPOSED_HEADERS.includes(name), !requestsOnly.has(name), name);

@@ -38,6 +38,8 @@ const FLAT_PREFIX = "/v1/stream/";
 const FLAT_BATCH_PREFIX = "/v1/append-batch/";
 /** Other servers have streams at these paths. Ursula's own routes below a stream win. */
 const PLURAL_PREFIX = "/v1/streams/";
+/** Below `/v1/`, this stays the path of a stream, although there is a route with its name. */
+const LATER_STREAM = "streams/later";
 const PROXY = "/v1/proxy";
 const ANSWER = `${PROXY}/{id}`;
 /** Documents for `YjsProvider` are below this path. */
@@ -216,6 +218,7 @@ function belowStream(
   const [name = "", offset] = segments;
   const last = name === "signals" ? "/{channel}" : "/{offset}";
   const pattern = `${STREAM}/${name}${offset === undefined ? "" : last}`;
+  if (bucket === "v1" && `${id}/${name}` === LATER_STREAM) return "not_found";
   // An encoded slash doesn't separate segments.
   if (id === "streams" && segments.length === 1 && name === "fold") {
     return bucketRoute("/{bucket}/streams/fold", bucket);

@@ -52,6 +52,9 @@ export interface Query {
   readonly token: string | undefined;
   /** Yjs documents: name of the channel for cursors and the like. */
   readonly awareness: string | undefined;
+  /** Messages for later: the key or the id of one. */
+  readonly key: string | undefined;
+  readonly id: string | undefined;
 }
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
@@ -152,6 +155,8 @@ function emptyQuery(): Mutable<Query> {
     input: undefined,
     token: undefined,
     awareness: undefined,
+    key: undefined,
+    id: undefined,
   };
 }
 
@@ -177,6 +182,8 @@ function assign(query: Mutable<Query>, name: string, value: string): void {
     case "input":
     case "token":
     case "awareness":
+    case "key":
+    case "id":
       query[name] ??= value;
       break;
     case "snapshot_every":

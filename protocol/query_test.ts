@@ -13,7 +13,8 @@ import {
 
 Deno.test("parseQuery() reads all known parameters", () => {
   const search = "?offset=-1&live=sse&cursor=9&timeout_ms=5&max_bytes=6&incarnation=i&prefix=p" +
-    "&after=a&limit=7&last=8&until=9&since=1m&snapshot_every=8&trim=true&input=a/b&awareness=w";
+    "&after=a&limit=7&last=8&until=9&since=1m&snapshot_every=8&trim=true&input=a/b&awareness=w" +
+    "&key=k&id=d";
   assert.deepEqual({ ...Object(parseQuery(search)) }, {
     offset: "-1",
     live: "sse",
@@ -33,6 +34,8 @@ Deno.test("parseQuery() reads all known parameters", () => {
     trim: "true",
     input: "a/b",
     awareness: "w",
+    key: "k",
+    id: "d",
   });
 });
 

@@ -145,6 +145,17 @@ export interface SubscriptionFacts {
   readonly failed: number;
 }
 
+/** Status of the messages for later in the groups that a shard leads. */
+export interface LaterFacts {
+  readonly waiting: number;
+  /** Those that also wait for an operator. */
+  readonly held: number;
+  /** How long ago the first of the others was due, in ms; 0 if none is. */
+  readonly overdueMs: number;
+  /** Since the start. */
+  readonly delivered: number;
+}
+
 /** Status of the folds in the groups that a shard leads. */
 export interface FoldFacts {
   /** Streams with a fold of their own. */
@@ -275,6 +286,8 @@ export interface ShardFacts extends ShardOwnFacts {
   readonly subscriptions: SubscriptionFacts | undefined;
   /** Undefined while the shard starts. */
   readonly folds?: FoldFacts | undefined;
+  /** Undefined while the shard starts. */
+  readonly later?: LaterFacts | undefined;
   /** Undefined if the node makes no backups. */
   readonly backups: BackupFacts | undefined;
   /** What the shard's connections know about the other nodes. */

@@ -46,6 +46,7 @@ export type {
   FoldFacts,
   GroupFacts,
   JournalFacts,
+  LaterFacts,
   PlaneFacts,
   RefusedFor,
   ShardFacts,

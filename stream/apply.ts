@@ -9,6 +9,7 @@ import { COLD_HANDLERS } from "./cold/apply.ts";
 import type { Command, COMMANDS, Handlers } from "./commands.ts";
 import { FOLD_HANDLERS } from "./folds/apply.ts";
 import type { GroupData } from "./group_data.ts";
+import { LATER_HANDLERS } from "./later/apply.ts";
 import type { Outcome } from "./outcomes.ts";
 import { SIZE_HANDLERS } from "./group_size.ts";
 import { PLACEMENT_HANDLERS } from "./placement.ts";
@@ -21,6 +22,7 @@ const HANDLERS: Handlers<typeof COMMANDS> = {
   ...COLD_HANDLERS,
   ...SUBSCRIPTION_HANDLERS,
   ...FOLD_HANDLERS,
+  ...LATER_HANDLERS,
   ...PLACEMENT_HANDLERS,
   ...SIZE_HANDLERS,
   use_version(state, { version }) {

@@ -11,6 +11,7 @@ import { COLD_COMMANDS } from "./cold/commands.ts";
 import { FOLD_COMMANDS } from "./folds/commands.ts";
 import type { GroupData } from "./group_data.ts";
 import { SIZE_COMMANDS } from "./group_size.ts";
+import { LATER_COMMANDS } from "./later/commands.ts";
 import type { Outcome } from "./outcomes.ts";
 import { PLACEMENT_COMMANDS } from "./placement.ts";
 import { SUBSCRIPTION_COMMANDS } from "./subscriptions/commands.ts";
@@ -19,6 +20,7 @@ import { WRITE_COMMANDS } from "./write/commands.ts";
 export type { CommandKind };
 export type * from "./cold/commands.ts";
 export type * from "./folds/commands.ts";
+export type * from "./later/commands.ts";
 export type * from "./subscriptions/commands.ts";
 export type * from "./write/commands.ts";
 export { foldSettings } from "./folds/commands.ts";
@@ -31,6 +33,7 @@ export const COMMANDS = {
   ...COLD_COMMANDS,
   ...SUBSCRIPTION_COMMANDS,
   ...FOLD_COMMANDS,
+  ...LATER_COMMANDS,
   ...PLACEMENT_COMMANDS,
   ...SIZE_COMMANDS,
   /** All later entries follow the rules of this command version. */
@@ -55,6 +58,7 @@ export type Handlers<Rows> = {
 export type CreateStream = CommandOf<"create">;
 export type AppendStream = CommandOf<"append">;
 export type DeleteStream = CommandOf<"delete">;
+export type CancelMessage = CommandOf<"cancel_message">;
 export type RetainStream = CommandOf<"retain">;
 export type StageObject = CommandOf<"stage">;
 export type StoreState = CommandOf<"store_state">;

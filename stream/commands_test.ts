@@ -3,6 +3,7 @@ import { COLD_COMMANDS } from "./cold/commands.ts";
 import { COMMANDS } from "./commands.ts";
 import { FOLD_COMMANDS } from "./folds/commands.ts";
 import { SIZE_COMMANDS } from "./group_size.ts";
+import { LATER_COMMANDS } from "./later/commands.ts";
 import { PLACEMENT_COMMANDS } from "./placement.ts";
 import { SUBSCRIPTION_COMMANDS } from "./subscriptions/commands.ts";
 import { WRITE_COMMANDS } from "./write/commands.ts";
@@ -13,6 +14,7 @@ Deno.test("COMMANDS has the rows of all features, and no two have the same name"
     COLD_COMMANDS,
     SUBSCRIPTION_COMMANDS,
     FOLD_COMMANDS,
+    LATER_COMMANDS,
     PLACEMENT_COMMANDS,
     SIZE_COMMANDS,
   ];

@@ -28,6 +28,8 @@ export interface Footprint {
   readonly folds: number;
   /** References to data in cold storage. */
   readonly references: number;
+  /** Messages that wait for their time, with their data. */
+  readonly later: number;
 }
 
 /** A stream with its log, because an empty stream gets one with its first append. */
@@ -71,6 +73,7 @@ export function footprintOf(state: GroupData): Footprint {
     folds: folds.moduleBytes() + folds.modules.size * BUCKET_FOLD_BYTES +
       folds.buckets.size * BUCKET_FOLD_BYTES + (folds.due.size + folds.failed.size) * ENTRY_BYTES,
     references: cold.objects.count * OBJECT_BYTES + cold.objects.references * RANGE_BYTES,
+    later: state.waiting.bytes,
   };
 }
 
@@ -79,12 +82,13 @@ export function stateBytesOf(state: GroupData): number {
   const { streams, producers, subscriptions, positions, buckets, folds, references } = footprintOf(
     state,
   );
-  return streams + producers + subscriptions + positions + buckets + folds + references;
+  return streams + producers + subscriptions + positions + buckets + folds + references +
+    state.waiting.bytes;
 }
 
 /**
- * Whether the streams below a bucket or folder take less than some bytes, with their producers, inputs
- * and positions. Stops counting there.
+ * Whether the streams below a bucket or folder take less than some bytes, with their producers, inputs,
+ * positions and messages for later. Stops counting there.
  *
  * @param prefix such as `acme/` or `users/17/`
  */
@@ -94,8 +98,8 @@ export function takesLessThan(state: GroupData, prefix: string, bytes: number): 
   // This saves sorting a large bucket.
   if (prefix === `${bucket.id}/` && bucket.streams * STREAM_BYTES >= bytes) return false;
   for (const stream of bucket.inOrder(prefix)) {
-    const { footprint, rare } = stream;
-    bytes -= footprint + (rare?.producers?.bytes ?? 0) + (rare?.inputBytes ?? 0);
+    const { footprint, waitingBytes, rare } = stream;
+    bytes -= footprint + waitingBytes + (rare?.producers?.bytes ?? 0) + (rare?.inputBytes ?? 0);
     for (const { cursors } of state.cursorSets.of(stream)) {
       if (cursors.has(stream)) bytes -= POSITION_BYTES;
     }

@@ -12,6 +12,7 @@ import { FoldTable } from "./folds/folds.ts";
 import { changeFold } from "./folds/spare_states.ts";
 import { weighStream } from "./footprint.ts";
 import { overheadOf, StreamLog } from "./hot/log.ts";
+import { WaitingTable } from "./later/table.ts";
 import type { Outcome } from "./outcomes.ts";
 import type { GroupSize } from "./group_size.ts";
 import { NO_PLACEMENT, type Placement } from "./placement.ts";
@@ -45,6 +46,8 @@ export class GroupData {
   /** How far each subscription is in the streams of this group. */
   readonly cursorSets: CursorTable = new CursorTable();
   readonly folds: FoldTable = new FoldTable();
+  /** Messages for later. */
+  readonly waiting: WaitingTable = new WaitingTable();
   /** Streams that have reached a limit. */
   readonly retention: RetentionQueue = new RetentionQueue();
   /** The nodes of the cluster, and which ones should have which groups. */
@@ -180,6 +183,7 @@ export class GroupData {
     // mark: a deleted stream stays for its forks
     this.exportHook?.preserve(stream);
     this.cursorSets.ended(stream);
+    this.waiting.removeAll(stream);
     this.changed.add(stream.key);
     stream.softDeleted = true;
     stream.bucket.softDeleted++;
@@ -224,6 +228,7 @@ export class GroupData {
   #drop(stream: Stream): void {
     this.exportHook?.preserve(stream);
     this.cursorSets.ended(stream);
+    this.waiting.removeAll(stream);
     stream.ended = true;
     updateSize(stream);
     this.streams.delete(stream.key);

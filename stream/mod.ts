@@ -85,6 +85,7 @@
  * | `cold/` | which data is in objects, and how it is packed there | `cold/state.ts` |
  * | `subscriptions/` | settings and leases in the home group, cursors in the groups of streams | `subscriptions/subscriptions.ts`, `subscriptions/cursor_table.ts` |
  * | `folds/` | which stream has which fold, and its stored states | `folds/folds.ts` |
+ * | `later/` | messages that wait for their time | `later/table.ts` |
  * | `codec/` | commands as bytes, and command versions | `codec/codec.ts` |
  * | `export/` | the state as bytes, for RaftSnapshots, hashes and recoveries | `export/records.ts` |
  * | `testing/`, `testdata/` | scripts, random histories, and the exports of older releases | `testing/script_test.ts` |
@@ -163,6 +164,9 @@ export {
   type UnsettledFold,
 } from "./folds/folds.ts";
 export { needsSpare, SPARE_VERSION } from "./folds/spare_states.ts";
+export { replacedBy } from "./later/apply.ts";
+export { messageId } from "./later/commands.ts";
+export { bytesOf, type WaitingMessage } from "./later/message.ts";
 export { coarseIntervalMs } from "./write/deadlines.ts";
 export type { StreamSeek } from "./write/retention_queue.ts";
 export { EXPORT_PIECE_BYTES } from "./export/export.ts";

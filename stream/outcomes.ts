@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { BucketPhase, CommandOf, ObjectName, Retention } from "./commands.ts";
+import type { BucketPhase, CommandOf, MessageId, ObjectName, Retention } from "./commands.ts";
 import type { Gaps } from "./gaps.ts";
 import type { Refusal, StreamKey } from "./types.ts";
 
@@ -50,6 +50,8 @@ export type Outcome =
     readonly facts: StreamFacts;
     /** Highest accepted number, if the request had a producer. */
     readonly producer?: { readonly epoch: number; readonly seq: number };
+    /** If it was accepted for later. */
+    readonly waiting?: MessageId;
   }
   | { readonly ok: "deleted"; readonly incarnation: string }
   | { readonly ok: "done" }

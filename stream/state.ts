@@ -42,6 +42,8 @@ export interface IdleTime {
 export interface ListedStream {
   readonly streamId: string;
   readonly facts: StreamFacts;
+  /** How many messages wait for their time; absent if none do. */
+  readonly waiting?: number | undefined;
 }
 
 /**
@@ -173,6 +175,7 @@ export class GroupState extends GroupData {
     return record.list(`${bucket}/${prefix}`, behind, limit).map((stream) => ({
       streamId: stream.key.slice(bucket.length + 1),
       facts: factsOf(stream),
+      ...stream.waitingBytes > 0 && { waiting: this.waiting.countOf(stream) },
     }));
   }
 

@@ -130,6 +130,8 @@ export class Stream {
   cachedCursorSets: CachedCursorSets | undefined = undefined;
   /** What it adds to the size of its bucket, see {@linkcode updateSize}. */
   bytes = 0;
+  /** What its messages for later count as; 0 if none wait. */
+  waitingBytes = 0;
   /** What it adds to the memory of its group, see `GroupData.recount()`. Not replicated. */
   footprint = 0;
   /** Number of the last export that already has this stream, or started before its creation. */
@@ -183,13 +185,16 @@ export function beginningOf(stream: Stream): number {
   return stream.rare?.snapshot === undefined ? earliestOf(stream) : 0;
 }
 
-/** Updates the size of a stream and its bucket: what can be read, also if forks share it. */
+/**
+ * Updates the size of a stream and its bucket: what can be read, also if forks share it, and what waits
+ * for later.
+ */
 export function updateSize(stream: Stream): void {
   const { rare, tail, ended, softDeleted } = stream;
   const gone = rare === undefined
     ? 0
     : Math.min(tail, rare.earliest) - (rare.snapshot?.length ?? 0);
-  const bytes = ended || softDeleted ? 0 : tail - gone;
+  const bytes = ended || softDeleted ? 0 : tail - gone + stream.waitingBytes;
   stream.bucket.bytes += bytes - stream.bytes;
   stream.bytes = bytes;
 }

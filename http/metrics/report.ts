@@ -7,6 +7,7 @@ import { coreReport } from "./features/cores.ts";
 import { foldsReport } from "./features/folds.ts";
 import { groupsReport } from "./features/groups.ts";
 import { journalReport } from "./features/journal.ts";
+import { laterReport } from "./features/later.ts";
 import { memoryReport } from "./features/memory.ts";
 import { nodeReport } from "./features/node.ts";
 import { requestsReport } from "./features/requests.ts";
@@ -38,6 +39,7 @@ export function reportOf(facts: NodeFacts, credentials?: Credentials): JsonObjec
     cold: coldReport(shards),
     backups: backupsReport(shards, shown),
     subscriptions: subscriptionsReport(shards),
+    later: laterReport(shards),
     folds: foldsReport(shards),
     http: requestsReport(shards),
   };

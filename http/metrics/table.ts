@@ -5,6 +5,7 @@ import { CORE_METRICS } from "./features/cores.ts";
 import { FOLD_METRICS } from "./features/folds.ts";
 import { GROUP_METRICS } from "./features/groups.ts";
 import { JOURNAL_METRICS } from "./features/journal.ts";
+import { LATER_METRICS } from "./features/later.ts";
 import { MEMORY_METRICS } from "./features/memory.ts";
 import { NODE_METRICS } from "./features/node.ts";
 import { REQUEST_METRICS } from "./features/requests.ts";
@@ -23,6 +24,7 @@ export const SECTIONS: readonly Section[] = [
   COLD_METRICS,
   BACKUP_METRICS,
   SUBSCRIPTION_METRICS,
+  LATER_METRICS,
   FOLD_METRICS,
 ];
 

@@ -24,6 +24,7 @@ export function warningsOf(facts: NodeFacts): NodeWarning[] {
     ...expiriesOf(facts),
     ...unfinishedUpgradeOf(facts),
     ...subscriptionProblemsOf(facts.shards),
+    ...laterProblemsOf(facts.shards),
     ...failedFoldsOf(facts.shards),
   ];
   return [
@@ -180,6 +181,30 @@ function fullNodesOf({ groups }: NodeFacts): NodeWarning[] {
     "they are; give it more memory, add a node, or delete streams";
   const nodes = new Set(groups.flatMap(({ fullNode }) => fullNode ?? []));
   return Array.from(nodes, (node_id) => ({ code: "no_room_for_groups", node_id, message }));
+}
+
+/** A burst of messages for later takes less time than this. */
+const OVERDUE_MS_MAX = 60_000;
+
+function laterProblemsOf(shards: readonly ShardFacts[]): Warning[] {
+  const facts = shards.flatMap(({ later }) => later ?? []);
+  const held = facts.reduce((sum, { held }) => sum + held, 0);
+  const warnings: Warning[] = [];
+  if (held > 0) {
+    warnings.push([
+      "messages_held",
+      `holds back ${countOf(held, "message")} for later, which another cluster may have ` +
+      "delivered; if that is no problem, run: ursulactl subscriptions resume",
+    ]);
+  }
+  if (facts.some(({ overdueMs }) => overdueMs > OVERDUE_MS_MAX)) {
+    warnings.push([
+      "messages_overdue",
+      "has messages for later that are more than a minute late, because it has no room for " +
+      "writes, or doesn't trust its clock yet after a jump",
+    ]);
+  }
+  return warnings;
 }
 
 function subscriptionProblemsOf(shards: readonly ShardFacts[]): Warning[] {

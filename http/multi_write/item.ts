@@ -93,9 +93,10 @@ export function refuseItem(
   { pattern }: Route,
 ): Reply | undefined {
   if (pattern === "/{bucket}/{stream}") return undefined;
+  if (pattern === "/{bucket}/{stream}/later" && method === "POST") return undefined;
   const isBatch = pattern === "/{bucket}/{stream}/append-batch" && method === "POST";
   if (isBatch && headers.has(PRODUCER_ID)) return undefined;
-  const message = "the path of an item must be that of a stream, or of a batch with a producer: " +
-    "send this request by itself";
+  const message = "the path of an item must be that of a stream, of its messages for later, or " +
+    "of a batch with a producer: send this request by itself";
   return respondError("bad_request", {}, { message });
 }

@@ -4,6 +4,7 @@ import { type AppendStream, type Body, offsetAt, type StreamFacts } from "../../
 import { missingWritePermission, respondForbidden } from "../auth/mod.ts";
 import type { SharedContext } from "../context.ts";
 import type { Exchange } from "../exchange.ts";
+import { LATER_BYTES_MAX, parseDelivery, respondTooLarge, senderOf } from "../later/request.ts";
 import {
   type Reply,
   type RequestProblem,
@@ -46,18 +47,16 @@ export function append(
   query: Query,
   rules?: AppendRules,
 ): Reply | void {
-  const { fields, request } = exchange;
   const { settings } = context;
   if (!context.admission.admitsTo(route.key)) return respondError("overloaded");
-  const params = parseAppend(fields, settings);
-  if (typeof params === "string") {
-    return respondError(params, {}, headerProblem(params, fields, settings));
-  }
-  context.bodies.readThen(request, settings.appendBytesMax, (bytes) => {
+  const params = paramsOf(context, exchange, route);
+  if ("status" in params) return params;
+  const isLimited = params.later !== undefined && LATER_BYTES_MAX < settings.appendBytesMax;
+  const bytesMax = isLimited ? LATER_BYTES_MAX : settings.appendBytesMax;
+  context.bodies.readThen(exchange.request, bytesMax, (bytes) => {
     try {
-      if (typeof bytes === "string") {
-        return exchange.reply(respondBodyError(bytes, settings.appendBytesMax));
-      }
+      if (isLimited && bytes === "payload_too_large") return exchange.reply(respondTooLarge());
+      if (typeof bytes === "string") return exchange.reply(respondBodyError(bytes, bytesMax));
       const { contentType } = params;
       if (bytes.length > 0) {
         if (contentType === undefined) return exchange.reply(respondError("missing_content_type"));
@@ -89,6 +88,21 @@ export function append(
   });
 }
 
+/** Returns the headers of an append, or the response if they aren't valid. */
+function paramsOf(
+  { settings }: SharedContext,
+  { fields, credentials }: Exchange,
+  { key }: Route,
+): AppendParams | Reply {
+  const params = parseAppend(fields, settings);
+  if (typeof params === "string") {
+    return respondError(params, {}, headerProblem(params, fields, settings));
+  }
+  if (fields.delivery === undefined) return params;
+  const later = parseDelivery(fields.delivery, params.closed, senderOf(credentials, key));
+  return "error" in later ? respondError(later.error, {}, later) : { ...params, later };
+}
+
 /** Submits a command if the token allows it. */
 function accept(
   context: SharedContext,
@@ -114,10 +128,10 @@ function commandOf(
   route: Route,
   query: Query,
 ): AppendStream | Reply {
-  const { contentType, closed, producer, streamSeq, ifMatch, input } = params;
+  const { contentType, closed, producer, streamSeq, ifMatch, input, later } = params;
   if (body === undefined) {
     if (bytes.length > 0) return respondError("empty_json_array");
-    if (!closed && input === undefined) return respondError("empty_body");
+    if (later !== undefined || (!closed && input === undefined)) return respondError("empty_body");
   } else if ("error" in body) return respondError(body.error, {}, body);
   return {
     type: "append",
@@ -130,6 +144,7 @@ function commandOf(
     ifMatch,
     incarnation: query.incarnation ?? params.incarnation,
     input,
+    later,
   };
 }
 

@@ -186,7 +186,10 @@ export async function covered<T>(
   }
 }
 
-function renderStream({ streamId, facts }: ListedStream, credentials: Credentials | undefined) {
+function renderStream(
+  { streamId, facts, waiting }: ListedStream,
+  credentials: Credentials | undefined,
+) {
   const { origin } = facts;
   // The name of a fork's source is only for those who can read that.
   const showsOrigin = origin !== undefined && (credentials === undefined ||
@@ -200,6 +203,7 @@ function renderStream({ streamId, facts }: ListedStream, credentials: Credential
     bytes: facts.tail - Math.min(facts.tail, facts.earliest),
     created_at_ms: facts.createdAtMs,
     last_write_at_ms: facts.lastWriteAtMs,
+    ...waiting !== undefined && { messages_for_later: waiting },
     ...showsOrigin && { forked_from: origin.key, fork_offset: offsetAt(facts.gaps, origin.anchor) },
   };
 }

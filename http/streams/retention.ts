@@ -46,7 +46,7 @@ export async function changeStream(
   }
   if ("error" in retention) return respondError(retention.error, {}, retention);
   const incarnation = incarnationOf(query, headers);
-  const result = await context.streams.retain({ type: "retain", key, incarnation, retention });
+  const result = await context.streams.change({ type: "retain", key, incarnation, retention });
   if (!("ok" in result)) return respondFailure(result);
   if (result.ok !== "retained") throw unexpectedResult(result.ok);
   return respond(204, retentionHeaders(result.facts.retention));

@@ -44,6 +44,7 @@ export const STREAM_ROUTES: Routes<StreamsContext> = {
       open: "briefly",
       operation: OPERATION.append,
       precondition: IF_MATCH,
+      canWait: true,
       handle: append,
     },
     GET: {

@@ -13,8 +13,12 @@ import {
   PRODUCER_ID,
   PRODUCER_SEQ,
   STREAM_CLOSED,
+  STREAM_DELAY,
+  STREAM_DELIVER_AT,
+  STREAM_HELD,
   STREAM_INCARNATION,
   STREAM_INPUT,
+  STREAM_MESSAGE_KEY,
   STREAM_SEQ,
 } from "../../protocol/mod.ts";
 import { TimeSlices } from "../../shard/mod.ts";
@@ -46,6 +50,14 @@ export interface WriteLimits {
   readonly streamSeqBytesMax: number;
 }
 
+/** Headers of a message for later. */
+export interface DeliveryFields {
+  readonly deliverAt?: string | undefined;
+  readonly delay?: string | undefined;
+  readonly messageKey?: string | undefined;
+  readonly held?: string | undefined;
+}
+
 /** Headers of a write. Undefined if they are missing. */
 export interface WriteFields {
   contentType: string | undefined;
@@ -58,6 +70,7 @@ export interface WriteFields {
   ifNoneMatch: string | undefined;
   incarnation: string | undefined;
   input: string | undefined;
+  delivery: DeliveryFields | undefined;
   /** Origin of the web page that has sent the request. */
   origin: string | undefined;
   /** Name of a precondition that no write supports. */
@@ -83,9 +96,18 @@ export function readFields(headers: HttpHeaders): WriteFields {
     ifNoneMatch: headers.get(IF_NONE_MATCH) ?? undefined,
     incarnation: headers.get(STREAM_INCARNATION) ?? undefined,
     input: headers.get(STREAM_INPUT) ?? undefined,
+    delivery: readDelivery(headers),
     origin: headers.get("origin") ?? undefined,
     unsupported,
   };
+}
+
+function readDelivery(headers: HttpHeaders): DeliveryFields | undefined {
+  const deliverAt = headers.get(STREAM_DELIVER_AT) ?? undefined;
+  const delay = headers.get(STREAM_DELAY) ?? undefined;
+  const messageKey = headers.get(STREAM_MESSAGE_KEY) ?? undefined;
+  if ((deliverAt ?? delay ?? messageKey) === undefined) return undefined;
+  return { deliverAt, delay, messageKey, held: headers.get(STREAM_HELD) ?? undefined };
 }
 
 /** No header at all. */
@@ -130,6 +152,7 @@ export interface AppendParams {
   readonly ifMatch: number | undefined;
   readonly incarnation: string | undefined;
   readonly input: AppendStream["input"];
+  readonly later?: AppendStream["later"];
 }
 
 export function parseAppend(fields: WriteFields, limits: WriteLimits): AppendParams | ErrorCode {

@@ -12,7 +12,7 @@ import {
   type Replicas,
 } from "../../shard/mod.ts";
 import { decodeResult, encodeQuestion, encodeSubmit } from "../../shard/rpc/call_codec.ts";
-import { type Command, encodeHeader } from "../../stream/mod.ts";
+import { type Command, encodeHeader, SINCE, sinceOf } from "../../stream/mod.ts";
 import type { SentBody } from "./large_bodies.ts";
 import { RETRY_PAUSE_MS, RETRY_TIMEOUT_MS } from "./retry.ts";
 
@@ -54,6 +54,9 @@ export interface ForwarderOptions {
 export const REDIRECTS_MAX = 2;
 /** How often calls in flight are checked for timeouts. */
 const TIMEOUT_CHECK_MS = 100;
+
+/** The version of the peer protocol from which nodes can read the commands of `SINCE.waitingMessages`. */
+const WAITING_PROTOCOL = 11;
 
 const NO_LEADER: CommandResult = { unavailable: "no_leader" };
 const UNKNOWN: CommandResult = { unavailable: "outcome_unknown" };
@@ -195,9 +198,14 @@ export class Forwarder {
 
   #send(submission: Submission, node: number): void {
     const { group, command } = submission;
+    const { peers, tracer } = this.#options;
+    const isOlder = (peers.peer?.(node)?.protocol ?? Infinity) < WAITING_PROTOCOL;
+    // It couldn't even refuse the command.
+    if (isOlder && sinceOf(command) >= SINCE.waitingMessages) {
+      return this.#complete(submission, { refused: "upgrade_unfinished" });
+    }
     const slot = this.#inFlight.add(submission);
     this.#checkTimeouts();
-    const { peers, tracer } = this.#options;
     const span = tracer?.begin("forward", { "ursula.group": group, "ursula.node": node });
     const early = submission.earlyFor(node);
     const call = early === undefined

@@ -9,6 +9,7 @@ import type { Clock } from "../../io/mod.ts";
 import { type GroupAccess, groupOf } from "../../shard/mod.ts";
 import type {
   AppendStream,
+  CancelMessage,
   Command,
   CreateStream,
   DeleteStream,
@@ -80,7 +81,7 @@ export class Forks {
   /** Sends a command on if its path has a link. `result` is what the home group said. */
   async submit(
     result: CommandResult,
-    command: AppendStream | RetainStream,
+    command: AppendStream | CancelMessage | RetainStream,
   ): Promise<CommandResult> {
     const moved = await this.#linked(result, command.key);
     return isMoved(moved) ? await this.#access.submit(moved.target, command) : moved;

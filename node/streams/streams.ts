@@ -20,8 +20,10 @@ import {
   groupOf,
   type MaybePromise,
 } from "../../shard/mod.ts";
+import type { WaitingPage, WaitingQuestion } from "../../shard/later/questions.ts";
 import type {
   AppendStream,
+  CancelMessage,
   CreateStream,
   DeleteStream,
   RetainStream,
@@ -123,8 +125,20 @@ export class Streams {
     });
   }
 
-  /** Changes the limits of a stream. */
-  async retain(command: RetainStream): Promise<CommandResult> {
+  /** A page of the messages that wait for their time. */
+  async waiting(question: WaitingQuestion): Promise<WaitingPage | Refused | Unavailable> {
+    const { key, incarnation } = question;
+    const read = await this.read({ key, incarnation, from: "now", maxBytes: 0, touch: false });
+    if (!("plan" in read)) return read;
+    const { facts } = read.plan;
+    const group = facts.origin === undefined ? this.homeOf(key) : await this.findGroup(key);
+    if (typeof group !== "number") return group ?? NOT_FOUND;
+    const found = await this.#access.ask(group, "waiting", question);
+    return "unavailable" in found ? found : found.page ?? NOT_FOUND;
+  }
+
+  /** Changes the limits of a stream, or cancels one of its messages for later. */
+  async change(command: RetainStream | CancelMessage): Promise<CommandResult> {
     const result = await this.#access.submit(this.homeOf(command.key), command);
     return isElsewhere(result) ? await this.#forks.submit(result, command) : result;
   }
@@ -207,6 +221,9 @@ export class Streams {
   }
 }
 
+type Refused = Extract<CommandResult, { refused: unknown }>;
+
+const NOT_FOUND = { refused: "stream_not_found" } as const;
 const NO_LEADER: CommandResult = { unavailable: "no_leader" };
 const BUCKET_MISSING: CommandResult = { refused: "bucket_not_found" };
 const BUCKET_BUSY: CommandResult = { refused: "bucket_busy" };
@@ -239,8 +256,6 @@ export type BootstrapRefusal = Exclude<
   BootstrapResult,
   { bootstrap: unknown } | Moved
 >;
-
-const NOT_FOUND: BootstrapRefusal = { refused: "stream_not_found" };
 
 /** A bootstrap in progress, in the group that has the stream. */
 export class Bootstrap {

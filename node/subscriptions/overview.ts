@@ -41,7 +41,7 @@ export async function listSubscriptions(
 }
 
 /**
- * Allows webhooks that are held back because another cluster may have sent them.
+ * Allows webhooks and messages for later that are held back because another cluster may have sent them.
  *
  * @param otherLife of an older cluster that has the same data
  */
@@ -54,7 +54,9 @@ export async function resumeWebhooks(
   if (!Array.isArray(homes)) return homes;
   const command = { type: "resume", beside: otherLife ?? "" } as const;
   const paused = Array.from(homes.keys()).filter((group) => homes[group]?.isPaused);
-  const results = await submitToGroups(access, clock, paused.map((group) => [group, command]));
+  const holding = Array.from(homes.keys())
+    .filter((group) => homes[group]?.isPaused || homes[group]?.heldMessages);
+  const results = await submitToGroups(access, clock, holding.map((group) => [group, command]));
   if (!Array.isArray(results)) return results;
   if (results.some((result) => "refused" in result)) return { refused: "upgrade_unfinished" };
   return {

@@ -12,7 +12,8 @@ export type MemoryUse =
   | "positions"
   | "buckets"
   | "folds"
-  | "references";
+  | "references"
+  | "later";
 
 /** `memory` in the metrics of a node. */
 export interface MemoryMetrics {
@@ -43,6 +44,7 @@ const WORDS: Readonly<Record<MemoryUse, readonly [what: string, help: string]>> 
   buckets: ["buckets", "delete buckets"],
   folds: ["folds and their modules", "remove folds"],
   references: ["references to cold storage", "delete streams or limit their size"],
+  later: ["messages for later", "cancel them, delete their streams"],
 };
 
 /** The use that takes the most. */

@@ -9,6 +9,7 @@ const NONE = {
   buckets: 0,
   folds: 0,
   references: 0,
+  later: 0,
 };
 
 function node(id: number, percent: number, full_in_ms: number | null = null, use = "streams") {

@@ -59,6 +59,7 @@ export class HotBytes {
 export function addsBytes(command: Command): boolean {
   switch (command.type) {
     case "create":
+    case "deliver":
       return true;
     case "append":
     case "stage":

@@ -4,7 +4,13 @@
  * @module
  */
 
-import { type Command, type GroupState, POSITION_BYTES, storedAppend } from "../../stream/mod.ts";
+import {
+  type Command,
+  type GroupState,
+  POSITION_BYTES,
+  replacedBy,
+  storedAppend,
+} from "../../stream/mod.ts";
 import { FULLNESS } from "./state_memory.ts";
 
 /** The {@linkcode FULLNESS} from which a command is refused; infinite if it adds nothing that lasts. */
@@ -53,14 +59,15 @@ export function refusedFrom(state: GroupState, command: Command): number {
 type Append = Extract<Command, { type: "append" }>;
 
 function appendRefusedFrom(state: GroupState, command: Append): number {
-  const { key, body, closed, producer, input, streamSeq } = command;
+  const { key, body, closed, producer, input, streamSeq, later } = command;
   const stream = state.streams.get(key);
   if (stream === undefined || stream.closed || storedAppend(state, command)) return Infinity;
   if (closed && body === undefined && input === undefined) return Infinity;
+  if (later !== undefined && replacedBy(state, stream, later) === undefined) return FULLNESS.full;
   // Without wakes and without a place for failures, workers couldn't catch up.
   const isOwn = state.cursorSets.naming(key)
     .some(({ wakeStream, deadLetters }) => key === wakeStream || key === deadLetters);
-  if (isOwn) return Infinity;
+  if (isOwn && later === undefined) return Infinity;
   const { rare } = stream;
   const adds = (producer !== undefined && rare?.producers?.get(producer.id) === undefined) ||
     (input !== undefined && rare?.inputs?.has(input.input) !== true) ||
@@ -69,9 +76,14 @@ function appendRefusedFrom(state: GroupState, command: Append): number {
   return adds ? FULLNESS.fuller : FULLNESS.fullest;
 }
 
-/** Bytes of positions that a command will add. With many subscriptions, they must count at once. */
+/**
+ * Bytes of positions that a command will add, or of its message for later. With many subscriptions,
+ * positions must count at once.
+ */
 export function promisedBytesOf(state: GroupState, command: Command): number {
   if (command.type !== "append" && command.type !== "create") return 0;
+  const waiting = command.type === "append" && command.later && command.body?.data;
+  if (waiting) return waiting.end - waiting.start;
   return POSITION_BYTES * newPositions(state, command);
 }
 

@@ -183,6 +183,7 @@ export function footprintOfAll(states: Iterable<GroupState>): Footprint {
     buckets: 0,
     folds: 0,
     references: 0,
+    later: 0,
   };
   const uses = Object.keys(sum) as (keyof Footprint)[];
   for (const state of states) {

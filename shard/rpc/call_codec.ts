@@ -28,6 +28,7 @@ import {
   encodeHeader,
   type Gaps,
   isCommand,
+  messageId,
   retention,
   type StreamFacts,
 } from "../../stream/mod.ts";
@@ -66,7 +67,7 @@ const appended = record({ facts: streamFacts, producer });
 export const OUTCOMES: ReadonlyMap<unknown, Field<unknown>> = new Map(Object.entries({
   created: appended,
   existed: appended,
-  appended,
+  appended: record({ facts: streamFacts, producer, waiting: optional(record(messageId)) }),
   repeated: appended,
   deleted: record({ incarnation: text }),
   done: record({}),
@@ -160,7 +161,7 @@ export function encodeResult(result: CommandResult): Uint8Array {
   if ("ok" in result && (result.ok === "appended" || result.ok === "repeated")) {
     const { facts, producer } = result;
     const form = result.ok === "appended" ? APPENDED : REPEATED;
-    if (isShort(facts)) return writeAppended(form, facts, producer);
+    if (isShort(facts) && result.waiting === undefined) return writeAppended(form, facts, producer);
   }
   return encodeValue(result);
 }

@@ -10,6 +10,7 @@ import type { MaybePromise, Unavailable } from "../../group/mod.ts";
 import { BACKUP_QUESTIONS } from "../backups/questions.ts";
 import { COLD_QUESTIONS } from "../cold/questions.ts";
 import { FOLD_QUESTIONS } from "../folds/questions.ts";
+import { LATER_QUESTIONS } from "../later/questions.ts";
 import { LOAD_QUESTIONS } from "../load/questions.ts";
 import { NODE_QUESTIONS } from "../node_questions.ts";
 import { MEMBER_QUESTIONS } from "../replication/questions.ts";
@@ -50,6 +51,7 @@ export const QUESTIONS = joinQuestions(
   READ_QUESTIONS,
   LARGE_BODY_QUESTIONS,
   FOLD_QUESTIONS,
+  LATER_QUESTIONS,
   SUBSCRIPTION_QUESTIONS,
   BACKUP_QUESTIONS,
   COLD_QUESTIONS,

@@ -66,7 +66,7 @@ export const STREAM_QUESTIONS = {
   /** Streams of a bucket, in byte order of their ids. */
   streams: toLeader(
     { bucket, page },
-    list(record({ streamId: text, facts: streamFacts })),
+    list(record({ streamId: text, facts: streamFacts, waiting: optional(uint) })),
     (group, { bucket, page: { prefix, after, limit } }) =>
       group.state.listStreams(bucket, prefix, after || undefined, limit)
         .map((stream) => dated(group, stream)),
@@ -129,8 +129,9 @@ export const STREAM_QUESTIONS = {
 } as const;
 
 /** Replaces group time by dates for people, because group time can be ahead of them. */
-function dated({ time }: Group, { streamId, facts }: ListedStream): ListedStream {
+function dated({ time }: Group, stream: ListedStream): ListedStream {
+  const { facts } = stream;
   const createdAtMs = time.dateOf(facts.createdAtMs);
   const lastWriteAtMs = time.dateOf(facts.lastWriteAtMs);
-  return { streamId, facts: { ...facts, createdAtMs, lastWriteAtMs } };
+  return { ...stream, facts: { ...facts, createdAtMs, lastWriteAtMs } };
 }

@@ -42,14 +42,21 @@ export const SUBSCRIPTION_QUESTIONS = {
   ),
   /**
    * All subscriptions whose home is this group, with dates instead of group time, and whether their
-   * webhooks are held back: after a recovery, or `beside` the life of an older cluster.
+   * webhooks are held back: after a recovery, or `beside` the life of an older cluster. Also how
+   * many messages for later are held; older releases have none.
    */
   subscriptions: toLeader(
     { beside: optional(text) },
-    record({ isPaused: flag, isRecovered: flag, subscriptions: list(subscription) }),
+    record({
+      isPaused: flag,
+      isRecovered: flag,
+      subscriptions: list(subscription),
+      heldMessages: optional(uint),
+    }),
     ({ state, time }, { beside }) => ({
       isPaused: isPaused(state, beside),
       isRecovered: isPaused(state, undefined),
+      heldMessages: state.waiting.held.size,
       subscriptions: Array.from(state.subscriptions.all()).filter(({ isDeleted }) => !isDeleted)
         .map((found) => {
           const { untilMs, retryMs } = found;

@@ -28,7 +28,7 @@
  * | 9 | A fold can compact a stream. |
  * | 10 | A stored state that may be the only copy of deleted messages outlasts the binding of its fold, and forks inherit it. A snapshot can skip the message at which a fold that trims has failed. An event isn't processed once more after it was deleted. A retry and the search for existing messages keep each other's events. Only events of a subscription's own streams are processed once more. A subscription forgets all about a stream that no longer belongs to it; `use_version` repairs what earlier rules have left. |
  * | 11 | A group knows how many voters and copies it should have. New objects can be compressed. A group has a reserve of places for subscriptions. A fold that has failed can be tried again. |
- * | 12 | A worker can choose the pause after a failure, keep it from counting as an attempt, or give the event up. |
+ * | 12 | A worker can choose the pause after a failure, keep it from counting as an attempt, or give the event up. An append can wait for a time, and `resume` also lets go of those that are held. |
  *
  * @module
  */
@@ -70,6 +70,7 @@ export const SINCE = {
   compressedObjects: 11,
   subscriptionReserve: 11,
   workerDecisions: 12,
+  waitingMessages: 12,
 } as const;
 
 /** Commands that do something else since command version 6. */
@@ -121,6 +122,7 @@ export function versionFor(command: Command): number {
   if (changedIn8(command)) return 8;
   if (isNewIn7(command)) return 7;
   if (command.type === "append") {
+    if (command.later !== undefined) return SINCE.waitingMessages;
     return command.input !== undefined ? 6 : command.producer === undefined ? 1 : 2;
   }
   if (CHANGED_IN_6.has(command.type)) return 6;
@@ -131,6 +133,7 @@ export function versionFor(command: Command): number {
 
 /** Returns the command version before which a log must not contain a command. */
 export function sinceOf(command: Command): number {
+  if (command.type === "append" && command.later !== undefined) return SINCE.waitingMessages;
   if (isNewIn9(command)) return 9;
   if (isNewIn8(command)) return 8;
   if (isNewIn7(command)) return 7;
@@ -159,6 +162,8 @@ const SHORT_TEXTS = 16 * 1024;
 
 const CLOSED = 1;
 const INPUT_FIELDS = 3;
+/** Most items in the header of an append that isn't for later. Those have code of their own, for speed. */
+const USUAL_APPEND_FIELDS = 14;
 
 const TYPES: ReadonlyMap<number, Command["type"]> = new Map(
   Object.entries(COMMANDS).map(([type, { number }]) => [number, type as Command["type"]]),
@@ -177,7 +182,7 @@ export function encodeHeader(command: Command, stampMs: number): Uint8Array {
   const lengths = bodyOf(command)?.lengths;
   const extra = lengths === undefined ? 0 : rowBytesOf(lengths);
   out.restart(PREFIX_BYTES);
-  if (command.type === "append" && isShort(command)) writeAppend(command, stampMs, extra);
+  if (command.type === "append" && isUsual(command)) writeAppend(command, stampMs, extra);
   else writeAny(command, stampMs);
   const headerBytes = out.at - PREFIX_BYTES;
   if (headerBytes > HEADER_BYTES_MAX) {
@@ -222,7 +227,7 @@ export function decode(slab: Slab, start: number, end: number): DecodedCommand {
     throw new Error(`command version ${version}, but this version of Ursula reads ${readable}`);
   }
   const number = reader.number();
-  return number === COMMANDS.append.number
+  return number === COMMANDS.append.number && fields <= USUAL_APPEND_FIELDS
     ? readAppend(fields, to)
     : readAny(fields, number, to, end);
 }
@@ -337,10 +342,10 @@ function readAny(fields: number, number: number, to: number, end: number): Decod
   return { command, stampMs };
 }
 
-function isShort(command: AppendStream): boolean {
+function isUsual(command: AppendStream): boolean {
   const { key, contentType, producer, streamSeq, incarnation, input } = command;
   const texts = key.length + (contentType?.length ?? 0) + (producer?.id.length ?? 0) +
     (streamSeq?.length ?? 0) + (incarnation?.length ?? 0) +
     (input === undefined ? 0 : input.input.length + input.from.length + input.to.length);
-  return texts < SHORT_TEXTS;
+  return texts < SHORT_TEXTS && command.later === undefined;
 }

@@ -9,6 +9,7 @@
 
 import { encodeCbor } from "../codec/cbor.ts";
 import type { GroupData } from "../group_data.ts";
+import { waitingItems } from "../later/items.ts";
 import type { ExportHook, Stream } from "../stream.ts";
 import { pinnedItems, tableItems } from "./items.ts";
 import { type Item, recordOf } from "./records.ts";
@@ -68,6 +69,7 @@ export function* exportState(
   pieceBytes: number,
 ): Generator<Uint8Array, void, void> {
   const writer = new PieceWriter(pieceBytes);
+  const waiting = waitingItems(state.waiting);
   const streams = new FrozenStreams(state);
   try {
     let full: Uint8Array | undefined;
@@ -79,6 +81,7 @@ export function* exportState(
       if (items === undefined) continue;
       for (const item of items) if ((full = writer.add(item))) yield full;
     }
+    for (const item of waiting) if ((full = writer.add(item))) yield full;
     full = writer.add(recordOf("end", { items: writer.items }));
     if (full !== undefined) yield full;
     yield writer.take();
@@ -178,6 +181,7 @@ export function hashState(state: GroupData): string {
     add(record);
     for (const item of items) add(item);
   }
+  for (const item of waitingItems(state.waiting)) add(item);
   return hash.digest();
 }
 

@@ -11,6 +11,7 @@ import type { PinnedRange } from "../cold/state.ts";
 import { foldReaders } from "../folds/items.ts";
 import type { GroupData } from "../group_data.ts";
 import { SLAB_BYTES, type SlabAllocator, StreamLog } from "../hot/log.ts";
+import { waitingReaders } from "../later/items.ts";
 import { rareOf, type Stream, updateSize } from "../stream.ts";
 import { SubscriptionReader } from "../subscriptions/items.ts";
 import type { Slab, Slice } from "../types.ts";
@@ -203,6 +204,7 @@ class Builder {
       },
       ...this.#subscriptions.readers,
       ...foldReaders(state),
+      ...waitingReaders(state, options.recoveredFrom !== undefined),
     };
   }
 

@@ -310,6 +310,19 @@ export const RECORDS = {
   // Since command version 12.
   /** What workers have decided about the failed events of the last cursor set. */
   decisions: record(40, { rows: rows(300, { key: text, decision: oneOf<Decision>() }) }),
+  /** Messages for later, after all streams. `stream` is the index of their stream. */
+  waiting: record(35, {
+    isHeld: flag,
+    rows: rows(32, {
+      stream: number,
+      atMs: number,
+      index: number,
+      key: optional(text),
+      sender: optional(text),
+      data: bytes,
+      lengthsBytes: number,
+    }),
+  }),
 };
 
 type Records = typeof RECORDS;

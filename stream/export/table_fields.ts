@@ -13,6 +13,8 @@ import type { ColdState } from "../cold/state.ts";
 import type { BucketFold, FoldTable, Module } from "../folds/folds.ts";
 import type { GroupData } from "../group_data.ts";
 import type { GroupSize } from "../group_size.ts";
+import type { WaitingMessage } from "../later/message.ts";
+import type { WaitingTable } from "../later/table.ts";
 import type { SubscriptionSettings } from "../outcomes.ts";
 import type { Placement } from "../placement.ts";
 import type { FoldProgress } from "../stream.ts";
@@ -45,6 +47,7 @@ export const TABLE_FIELDS: Readonly<Record<string, Readonly<Record<string, Unsto
     subscriptions: inRecords("subscription", "keys"),
     cursorSets: inRecords("cursorSet", "closedCursorSet"),
     folds: inRecords("module", "bucketFold"),
+    waiting: inRecords("waiting"),
     placement: inRecords("placement"),
     intendedSize: inRecords("intendedSize"),
     cold: inRecords("objects", "condemned"),
@@ -123,6 +126,15 @@ export const TABLE_FIELDS: Readonly<Record<string, Readonly<Record<string, Unsto
   FoldProgress: { stored: inRecords("stream"), failure: inRecords("stream") } satisfies Rest<
     FoldProgress
   >,
+
+  WaitingTable: {
+    scheduled: inRecords("waiting"),
+    held: inRecords("waiting"),
+    byStream: INDEX,
+    byKey: INDEX,
+    bytes: derived("counted while the messages are read"),
+  } satisfies Rest<WaitingTable>,
+  WaitingMessage: {} satisfies Rest<WaitingMessage, RowOf<"waiting">>,
 
   SubscriptionTable: {
     keysVersion: inRecords("keys"),

@@ -23,13 +23,14 @@ import {
   viewOf,
 } from "./subscriptions.ts";
 
-/** Allows webhooks again. */
+/** Allows webhooks again, and the delivery of messages for later that are held. */
 export function applyResume(
-  { subscriptions, index }: GroupData,
+  { subscriptions, waiting, index }: GroupData,
   { beside }: CommandOf<"resume">,
 ): Outcome {
   subscriptions.resumedAt = index;
   subscriptions.resumedBeside = beside;
+  waiting.release();
   return { ok: "done" };
 }
 

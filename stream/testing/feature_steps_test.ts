@@ -1,6 +1,6 @@
 /**
- * Random steps for the features whose commands must fit the state: inputs, limits, folds and
- * subscriptions. They use the keys of `history_test.ts`.
+ * Random steps for the features whose commands must fit the state: inputs, limits, folds,
+ * subscriptions and messages for later. They use the keys of `history_test.ts`.
  *
  * @module
  */
@@ -102,6 +102,26 @@ const LIMITS: Maker[] = [
         cuts: [{ key: stream.key, incarnation: stream.incarnation, to: stream.tail }],
       };
   },
+];
+
+const later: Maker = (state, one) => {
+  const command = append(state, one);
+  if (command?.type !== "append") return undefined;
+  const when = { ms: state.stampMs + one(0, 1, 500), isDelay: false, isHeld: one(false, true) };
+  const who = { sender: one(undefined, "ada"), mayDelete: one(false, true) };
+  return { ...command, later: { ...when, ...who, messageKey: one(undefined, "a", "b") } };
+};
+
+const LATER: Maker[] = [
+  later,
+  later,
+  later,
+  (_, one) => ({ type: "cancel_message", key: one(...KEYS), messageKey: "a", mayDelete: true }),
+  ({ waiting }, one) => ({
+    type: "deliver",
+    messages: waiting.byStream.all().filter(() => one(false, true)),
+  }),
+  () => ({ type: "resume", beside: "" }),
 ];
 
 const TABLES: Maker[] = [
@@ -287,7 +307,8 @@ const FEATURES = {
   folds: FOLDS,
   home: HOME,
   cursors: [...CURSORS, ...CURSORS, ...LIMITS],
-  all: [...FOLDS, ...HOME, ...CURSORS, ...TABLES],
+  later: LATER,
+  all: [...FOLDS, ...HOME, ...CURSORS, ...TABLES, ...LATER],
 };
 
 /** The name of a set of steps. */
@@ -295,7 +316,7 @@ export type Feature = keyof typeof FEATURES;
 
 /** Any set of steps. */
 export function feature(): fc.Arbitrary<Feature> {
-  return fc.constantFrom("folds", "home", "cursors", "cursors", "all");
+  return fc.constantFrom("folds", "home", "cursors", "cursors", "later", "all");
 }
 
 /** The choices of one step. */

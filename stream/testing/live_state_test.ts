@@ -11,6 +11,7 @@ import { Objects } from "../cold/objects.ts";
 import { ColdState } from "../cold/state.ts";
 import { FoldTable } from "../folds/folds.ts";
 import { copySlices, StreamLog } from "../hot/log.ts";
+import { SortedList } from "../later/sorted_list.ts";
 import { GroupState } from "../state.ts";
 import { RareParts, Stream } from "../stream.ts";
 import { CursorSet } from "../subscriptions/cursor_set.ts";
@@ -52,6 +53,7 @@ const PRIVATE: Readonly<Record<string, string>> = {
   Producers: "states byLastUse newest oldest",
   Queue: "paused failedCount",
   Recoveries: "prefixes",
+  SortedList: "compare chunks",
   StreamLog: "full row first messages below",
   SubscriptionTable: "byId footprint",
 };
@@ -84,6 +86,7 @@ function privateParts(object: object, state: GroupState): unknown {
   if (object instanceof Queue) {
     return [0, 500, 1000, 2000, 1e9].map((ms) => object.isDue(stampMs + ms));
   }
+  if (object instanceof SortedList) return object.all();
   if (object instanceof StreamLog) return chunksOf(object);
   if (object instanceof SubscriptionTable) return object.all();
   return undefined;

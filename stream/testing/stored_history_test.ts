@@ -29,7 +29,7 @@ function append(key: string, text: string, more: Partial<AppendStream> = {}): Ap
 const JSON_TYPE = "application/json";
 const producer = { id: "p\u00e9", epoch: 70_000, seq: 0 };
 
-type Known = Pick<GroupState, "find" | "streams" | "folds" | "subscriptions">;
+type Known = Pick<GroupState, "find" | "index" | "streams" | "folds" | "subscriptions">;
 
 /** A command, or a function that creates one from the current state. */
 type Step = Command | ((state: Known) => Command);
@@ -353,7 +353,7 @@ const TURNS: Step[] = [
   },
 ];
 
-/** Commands of this release. */
+/** Commands up to version 10. */
 const NEWEST: Step[] = [
   { type: "use_version", version: 10 },
   create("demo/spare", { body: bodyOf("rows"), retention: { maxBytes: 1 } }),
@@ -368,9 +368,32 @@ const NEWEST: Step[] = [
   { type: "fold", key: "demo/spare", settings: undefined, body: undefined },
 ];
 
-/** Applies all commands up to a release: 0 is the first one, 5 the current one. */
-export function applyHistory(state: GroupState, release: 0 | 1 | 2 | 3 | 4 | 5): void {
-  for (const step of [FIRST, LATER, SHARING, BEGUN, TURNS, NEWEST].slice(0, release + 1).flat()) {
+const IN_2040 = { ms: Date.UTC(2040, 0, 1), isDelay: false, isHeld: false, mayDelete: false };
+
+/** Messages for later, of command version 12. */
+const WAITING: Step[] = [
+  { type: "use_version", version: 12 },
+  create("demo/later", { ttlSeconds: 1 }),
+  append("demo/later", "delivered", { later: { ...IN_2040, ms: BEGAN_MS } }),
+  ({ index }) => ({ type: "deliver", messages: [{ atMs: BEGAN_MS, index }] }),
+  append("demo/later", "replaced", { later: { ...IN_2040, messageKey: "a", sender: "ada" } }),
+  append("demo/later", "caf\u00e9", { later: { ...IN_2040, messageKey: "a", sender: "ada" } }),
+  append("demo/later", "cancelled", { later: { ...IN_2040, messageKey: "b" } }),
+  { type: "cancel_message", key: "demo/later", messageKey: "b", mayDelete: false },
+  append("demo/later", "held", { later: { ...IN_2040, isHeld: true }, producer }),
+  append("demo/json", "", {
+    contentType: JSON_TYPE,
+    body: bodyOf("5,66,", [2, 3]),
+    later: IN_2040,
+  }),
+  { type: "expire", keys: ["demo/later"] },
+];
+
+const RELEASES = [FIRST, LATER, SHARING, BEGUN, TURNS, NEWEST, WAITING];
+
+/** Applies all commands up to a release: 0 is the first one, 6 the current one. */
+export function applyHistory(state: GroupState, release: number): void {
+  for (const step of RELEASES.slice(0, release + 1).flat()) {
     const command = typeof step === "function" ? step(state) : step;
     const index = state.index + 1;
     const outcome = state.apply(command, index, BEGAN_MS + 1_000 * index);

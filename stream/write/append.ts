@@ -10,6 +10,7 @@ import type { AppendId, AppendStream, ProducerStamp } from "../commands.ts";
 import { offsetAt } from "../gaps.ts";
 import type { GroupData } from "../group_data.ts";
 import { messageEnds } from "../hot/message_ends.ts";
+import { refuseDelivery, schedule } from "../later/apply.ts";
 import type { Outcome } from "../outcomes.ts";
 import { factsOf, rareOf, refuse, sameMediaType, type Stream } from "../stream.ts";
 import { compareUtf8, copyText } from "../text.ts";
@@ -26,7 +27,7 @@ export function applyAppend(state: GroupData, command: AppendStream): Outcome {
     return refuse("incarnation_mismatch", stream);
   }
   const body = bodyOf(command);
-  const { producer, input } = command;
+  const { producer, input, later } = command;
   if (isAnswered(stream, input)) return { ok: "repeated", facts: factsOf(stream) };
   if (stream.closed) return onClosed(stream, command, body);
   if (producer !== undefined) {
@@ -46,7 +47,8 @@ export function applyAppend(state: GroupData, command: AppendStream): Outcome {
   ) {
     return { refused: "stream_seq_conflict", facts: factsOf(stream), lastStreamSeq: last };
   }
-  const refusal = input && refuseInput(stream, input);
+  const refusal = (input && refuseInput(stream, input)) ??
+    (later && refuseDelivery(state, stream, later));
   if (refusal !== undefined) return refusal;
 
   state.exportHook?.preserve(stream);
@@ -60,7 +62,9 @@ export function applyAppend(state: GroupData, command: AppendStream): Outcome {
     if (command.closed) rareOf(stream).closedBy = { ...producer };
   }
   if (command.streamSeq !== undefined) rareOf(stream).lastStreamSeq = copyText(command.streamSeq);
-  if (body !== undefined) {
+  const waiting = later && body && schedule(state, stream, body, later);
+  if (body !== undefined && waiting === undefined) {
+    state.changed.add(stream.key);
     const { tail } = stream;
     state.addBytes(stream, body.data, body.lengths && messageEnds(body.lengths));
     const texts = (producer?.id.length ?? 0) + (command.streamSeq?.length ?? 0) +
@@ -71,14 +75,23 @@ export function applyAppend(state: GroupData, command: AppendStream): Outcome {
       state.cursorSets.appended(stream, tail, state.index, state.stampMs);
     }
   }
-  if (command.closed) stream.closed = true;
-  if (body !== undefined || command.closed) state.changed.add(stream.key);
+  if (command.closed) close(state, stream);
   stream.lastWriteAtMs = state.stampMs;
   if (stream.rare?.ttlSeconds !== undefined) stream.rare.touchedMs = state.stampMs;
   if (weighsMore) state.recount(stream);
   const facts = factsOf(stream);
-  if (producer === undefined) return { ok: "appended", facts };
-  return { ok: "appended", facts, producer: { epoch: producer.epoch, seq: producer.seq } };
+  const outcome: AppendOutcome = producer === undefined
+    ? { ok: "appended", facts }
+    : { ok: "appended", facts, producer: { epoch: producer.epoch, seq: producer.seq } };
+  return waiting === undefined ? outcome : { ...outcome, waiting };
+}
+
+/** Nothing follows the end of a stream, so messages for later go, and no longer hold up its TTL. */
+function close(state: GroupData, stream: Stream): void {
+  stream.closed = true;
+  state.changed.add(stream.key);
+  state.waiting.removeAll(stream);
+  state.deadlines.restore(stream);
 }
 
 /** The outcome of an append that the stream has already; undefined if it doesn't have it. */

@@ -24,6 +24,7 @@ import {
   uint,
 } from "../codec/fields.ts";
 import { objectName } from "../cold/commands.ts";
+import { delivery } from "../later/commands.ts";
 
 /** Maximum number of keys in a `touch` or `expire`, so that the header isn't too large. */
 export const KEYS_PER_COMMAND_MAX = 60;
@@ -142,6 +143,8 @@ export const WRITE_COMMANDS = {
     incarnation: optional(text),
     /** Since command version 6. */
     input: optional(record(inputStep)),
+    /** Since command version 12: the body only appears in the stream at this time. */
+    later: optional(record(delivery)),
   }),
 
   /** DELETE (protocol §5.4). */

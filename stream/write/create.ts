@@ -130,7 +130,7 @@ function replace(state: GroupData, stream: Stream, producer: ProducerStamp): Out
   if (outcome !== undefined) {
     return "ok" in outcome ? created("existed", stream, outcome.producer) : outcome;
   }
-  if (tail === 0 && rare?.producers === undefined) {
+  if (tail === 0 && rare?.producers === undefined && stream.waitingBytes === 0) {
     // Nobody could have written to it. So it can stay, together with readers that wait for the data.
     state.exportHook?.preserve(stream);
     state.acceptProducer(stream, producer);

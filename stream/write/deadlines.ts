@@ -27,6 +27,14 @@ export function deadlineOf(rare: RareParts | undefined): number {
   return deadline;
 }
 
+/** Whether the TTL of a stream doesn't run, because messages wait for it. */
+export function isKept({ waitingBytes, rare }: Stream): boolean {
+  return waitingBytes > 0 && rare?.ttlSeconds !== undefined;
+}
+
+/** `queuedMs` of a stream that has left the queue because it is kept. */
+const NOT_QUEUED = -Infinity;
+
 /** Streams with a deadline. Not replicated, because it follows from the state of the streams. */
 export class DeadlineQueue {
   readonly #idle = new DeadlineHeap();
@@ -36,6 +44,11 @@ export class DeadlineQueue {
   /** Adds a stream with a deadline. Only call this once per stream. */
   add(stream: Stream): void {
     this.#heapOf(stream).add(stream);
+  }
+
+  /** Call this when a stream may no longer be kept, see {@linkcode isKept}. */
+  restore(stream: Stream): void {
+    if (stream.rare?.queuedMs === NOT_QUEUED && !isKept(stream)) this.add(stream);
   }
 
   /** Call this when a stream has ended. Otherwise, it would take memory until its deadline. */
@@ -85,8 +98,9 @@ class DeadlineHeap {
     while (due.length < limit) {
       const top = this.#heap.first;
       if (top === undefined || queuedMs(top) > nowMs) break;
-      if (top.ended || top.softDeleted) {
+      if (top.ended || top.softDeleted || isKept(top)) {
         this.#heap.shift();
+        rareOf(top).queuedMs = NOT_QUEUED;
         continue;
       }
       const deadline = deadlineOf(top.rare);

@@ -8,7 +8,7 @@ import type { CommandOf, DeleteStream } from "../commands.ts";
 import type { GroupData } from "../group_data.ts";
 import type { Outcome } from "../outcomes.ts";
 import { Stream } from "../stream.ts";
-import { coarseIntervalMs, deadlineOf } from "./deadlines.ts";
+import { coarseIntervalMs, deadlineOf, isKept } from "./deadlines.ts";
 
 /** Deletes a stream, or hides it if it still has forks. */
 export function applyDelete(state: GroupData, command: DeleteStream): Outcome {
@@ -36,7 +36,7 @@ export function applyExpire(state: GroupData, command: CommandOf<"expire">): Out
     if (stream === undefined || stream.softDeleted || deadlineOf(stream.rare) > state.stampMs) {
       continue;
     }
-    retire(state, stream);
+    if (!isKept(stream)) retire(state, stream);
   }
   return { ok: "done" };
 }

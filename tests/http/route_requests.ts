@@ -47,6 +47,7 @@ const PARTS: Readonly<Record<string, string>> = {
 const JSON_TYPE = { "content-type": "application/json" };
 const TEXT = { "content-type": "text/plain" };
 const BYTES = { "content-type": "application/octet-stream" };
+const LATER = { ...TEXT, "stream-delay": "3600", "stream-message-key": "reminder" };
 const CLOSE = { ...TEXT, "stream-closed": "true" };
 const STREAM = "/orders/1";
 const SNAPSHOT = `${STREAM}/snapshot/${PARTS["{offset}"]}`;
@@ -66,6 +67,7 @@ const MODULE = { headers: { "content-type": "application/wasm" }, body: "\0asm" 
 
 const json = (value: object) => ({ headers: JSON_TYPE, body: JSON.stringify(value) });
 const without = (path: string) => (node: GuardedNode) => node.prepare("DELETE", path);
+const withWaiting = (node: GuardedNode) => node.prepare("POST", STREAM, LATER, "x");
 const withSnapshot = (node: GuardedNode) => node.prepare("PUT", SNAPSHOT, TEXT, "a");
 
 async function withJson(node: GuardedNode): Promise<void> {
@@ -162,6 +164,7 @@ const EXAMPLES: Readonly<Record<string, Readonly<Record<string, Example>>>> = {
       body: '[{"a":[1,"b"]},2]',
     },
     "with only an input": { headers: { "stream-input": "orders/2 -1 00000000000000000001~1" } },
+    "for later": { headers: { ...TEXT, "stream-delay": "3600" }, body: "x" },
     "to close": { headers: CLOSE },
     "to close with a message": { headers: CLOSE, body: "x" },
   },
@@ -180,6 +183,12 @@ const EXAMPLES: Readonly<Record<string, Readonly<Record<string, Example>>>> = {
   "PUT /{bucket}": only(),
   "GET /{bucket}": only(),
   "DELETE /{bucket}": only({ status: 409 }),
+  "POST /{bucket}/{stream}/later": {
+    "": { headers: { ...TEXT, "stream-deliver-at": "2999-01-31T12:00:00Z" }, body: "x" },
+    "with another sender's key": { before: withWaiting, headers: LATER, body: "long" },
+  },
+  "GET /{bucket}/{stream}/later": only({ before: withWaiting, query: "limit=10" }),
+  "DELETE /{bucket}/{stream}/later": only({ before: withWaiting, query: "key=reminder" }),
   "PUT /{bucket}/{stream}/fold": {
     "": { before: withJson, ...MODULE },
     "built-in": { before: withJson, ...json(FOLD) },

@@ -196,6 +196,17 @@ const KINDS: Record<string, Kind> = {
     ],
     remove: (n) => [remove(n)],
   },
+  "messages for later": {
+    count: 3 * COUNT,
+    add: (n) => {
+      const named = { messageKey: nameOf(n), sender: nameOf(n, 22), mayDelete: false };
+      const later = { ms: 2 * NOW_MS - n % 1_000, isDelay: false, isHeld: false, ...named };
+      return [appendOf("demo/one", "", { body: BODY, later })];
+    },
+    remove: (n) => [
+      { type: "cancel_message", key: "demo/one", messageKey: nameOf(n), mayDelete: true },
+    ],
+  },
   "references to objects": {
     count: 2 * COUNT,
     add: (_, state) => (flush(state), [appendOf("demo/one", "", { body: BODY })]),

@@ -33,8 +33,8 @@ export const MEMORY_METRICS: Section = {
     ),
   ],
   notes: [
-    "The label `use` is `streams`, `producers`, `subscriptions`, `positions`, `buckets`, `folds` or",
-    "`references`. See [When memory is full](operations.md#when-memory-is-full).",
+    "The label `use` is `streams`, `producers`, `subscriptions`, `positions`, `buckets`, `folds`,",
+    "`references` or `later`. See [When memory is full](operations.md#when-memory-is-full).",
   ],
 };
 

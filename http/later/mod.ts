@@ -1,0 +1,10 @@
+/**
+ * Messages for later: appends that appear in their stream at a given time.
+ *
+ * Begin with `routes.ts`. `streams/append.ts` accepts them, `stream/later/` keeps them, and
+ * `node/later/driver.ts` delivers them.
+ *
+ * @module
+ */
+
+export { LATER_ROUTES } from "./routes.ts";

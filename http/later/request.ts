@@ -1,0 +1,81 @@
+/**
+ * The headers of an append for later, and the ids of messages that wait.
+ *
+ * @module
+ */
+
+import { parseTimestamp } from "../../protocol/mod.ts";
+import type { Delivery, MessageId, Sender, StreamKey } from "../../stream/mod.ts";
+import { type Credentials, missingWritePermission, ownerOf } from "../auth/mod.ts";
+import { type Reply, type RequestProblem, respondError } from "../reply.ts";
+import { type DeliveryFields, isTrue } from "../streams/write_request.ts";
+
+/** Maximum size of an append for later. It stays in memory, and is part of every RaftSnapshot. */
+export const LATER_BYTES_MAX: number = 64 * 1024;
+
+/** 100 years, as for `Stream-TTL`. */
+const DELAY_SECONDS_MAX = 3_155_760_000;
+const DELAY = /^\d{1,10}(?:\.\d{1,3})?$/;
+const KEY = /^(?! )[ -~]{1,256}(?<! )$/;
+const ID = /^([0-9a-z]{1,10})-([0-9a-z]{1,10})$/;
+
+/** When an append should appear, or what is wrong with its headers. */
+export function parseDelivery(
+  { deliverAt, delay, messageKey, held }: DeliveryFields,
+  closes: boolean,
+  sender: Sender,
+): Delivery | RequestProblem {
+  if (closes) return invalid("a stream can't be closed later: send Stream-Closed by itself");
+  if ((deliverAt === undefined) === (delay === undefined)) {
+    return invalid("a message for later needs either Stream-Deliver-At or Stream-Delay");
+  }
+  const ms = deliverAt === undefined ? parseDelay(delay ?? "") : parseTimestamp(deliverAt);
+  if (ms === undefined) {
+    return invalid(
+      deliverAt === undefined
+        ? "Stream-Delay is not valid: send seconds, such as 600 or 0.25, for up to 100 years"
+        : "Stream-Deliver-At is not valid: send an RFC 3339 time such as 2030-01-31T12:00:00Z",
+    );
+  }
+  if (messageKey !== undefined && !KEY.test(messageKey)) {
+    return invalid("Stream-Message-Key is not valid: send 1 to 256 printable ASCII characters");
+  }
+  const isDelay = delay !== undefined;
+  return { ms: Math.max(0, ms), isDelay, messageKey, isHeld: isTrue(held), ...sender };
+}
+
+function parseDelay(text: string): number | undefined {
+  const isValid = DELAY.test(text) && Number(text) <= DELAY_SECONDS_MAX;
+  return isValid ? Math.round(Number(text) * 1_000) : undefined;
+}
+
+function invalid(message: string): RequestProblem {
+  return { error: "invalid_delivery", message };
+}
+
+/** Whose messages of a stream a token can replace and cancel. */
+export function senderOf(credentials: Credentials | undefined, key: StreamKey): Sender {
+  return {
+    sender: credentials && ownerOf(credentials),
+    mayDelete: missingWritePermission(credentials, key, false, false, true) === undefined,
+  };
+}
+
+/** Refuses a body above {@linkcode LATER_BYTES_MAX}. The rest of it isn't read. */
+export function respondTooLarge(): Reply {
+  const message = `a message for later can have up to ${LATER_BYTES_MAX} bytes: append the data ` +
+    "to another stream now, and send its path";
+  return respondError("payload_too_large", { "connection": "close" }, { message });
+}
+
+/** The id of a message as clients see it. */
+export function formatId({ atMs, index }: MessageId): string {
+  return `${atMs.toString(36)}-${index.toString(36)}`;
+}
+
+/** The opposite of {@linkcode formatId}; undefined for other texts. */
+export function parseId(text: string): MessageId | undefined {
+  const [, atMs, index] = ID.exec(text) ?? [];
+  if (atMs === undefined || index === undefined) return undefined;
+  return { atMs: parseInt(atMs, 36), index: parseInt(index, 36) };
+}

@@ -1,0 +1,39 @@
+import type { ShardFacts } from "../../../shard/mod.ts";
+import { type JsonObject, sum } from "../json.ts";
+import { counter, gauge, type Section } from "../metric.ts";
+
+/** Metrics of messages for later. */
+export const LATER_METRICS: Section = {
+  title: "Messages for later",
+  metrics: [
+    gauge("ursula_later_messages", "later.waiting", "Messages that wait for their time."),
+    gauge(
+      "ursula_later_messages_held",
+      "later.held",
+      "Those that also wait for `ursulactl subscriptions resume`.",
+    ),
+    gauge(
+      "ursula_later_overdue_seconds",
+      "later.overdue_ms",
+      "How long ago the first of the others should have appeared. Normally below a second.",
+    ),
+    counter(
+      "ursula_later_messages_delivered_total",
+      "later.delivered",
+      "Messages that have appeared in their streams.",
+    ),
+  ],
+  notes: ["Each node counts the messages of the groups that it leads."],
+};
+
+/** `later` in the JSON report; null if no shard reports on it. */
+export function laterReport(shards: readonly ShardFacts[]): JsonObject | null {
+  const facts = shards.flatMap(({ later }) => later ?? []);
+  if (facts.length === 0) return null;
+  return {
+    waiting: sum(facts, ({ waiting }) => waiting),
+    held: sum(facts, ({ held }) => held),
+    overdue_ms: Math.max(...facts.map(({ overdueMs }) => overdueMs)),
+    delivered: sum(facts, ({ delivered }) => delivered),
+  };
+}

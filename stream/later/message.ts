@@ -1,0 +1,82 @@
+/**
+ * A message that waits for its time. This is one append, so for JSON it can be several messages.
+ *
+ * @module
+ */
+
+import { readLengths, rowBytesOf, writeLengths } from "../hot/message_ends.ts";
+import type { Stream } from "../stream.ts";
+import type { Body, Slab } from "../types.ts";
+import type { MessageId } from "./commands.ts";
+
+/** It never changes, so an export can keep it while entries are applied. */
+export interface WaitingMessage extends MessageId {
+  readonly stream: Stream;
+  /** Unique among those of its stream. */
+  readonly key: string | undefined;
+  /** Who has sent it; undefined if the server checks no tokens. */
+  readonly sender: string | undefined;
+  /**
+   * The lengths of its messages, then their bytes, as in a log entry. Each character is a byte. A part
+   * of the entry would keep its whole slab in memory, and a `Uint8Array` takes 200 bytes more.
+   */
+  readonly data: string;
+  /** How much of `data` is lengths. */
+  readonly lengthsBytes: number;
+}
+
+/** Memory for a message besides its data and key: the object, its sender and its places in lists. */
+const OVERHEAD_BYTES = 250;
+
+/** A call can only have so many arguments. */
+const CHARACTERS_PER_CALL = 8 * 1024;
+
+/** What a message counts as, for memory and for the size of its bucket. */
+export function weighMessage({ data, key }: WaitingMessage): number {
+  return OVERHEAD_BYTES + data.length + (key?.length ?? 0);
+}
+
+/** The order of delivery: by time, then as they were accepted. */
+export function compareIds(one: MessageId, other: MessageId): number {
+  return one.atMs - other.atMs || one.index - other.index;
+}
+
+/** Copies a body into the fields of a message. */
+export function packBody({ data, lengths }: Body): Pick<WaitingMessage, "data" | "lengthsBytes"> {
+  const messages = data.slab.bytes.subarray(data.start, data.end);
+  const lengthsBytes = rowBytesOf(lengths);
+  if (lengths === undefined || lengthsBytes === 0) return { data: textOf(messages), lengthsBytes };
+  const bytes = new Uint8Array(lengthsBytes + messages.length);
+  writeLengths(lengths, bytes, 0);
+  bytes.set(messages, lengthsBytes);
+  return { data: textOf(bytes), lengthsBytes };
+}
+
+/** Copies the data of a message into a slab, and returns it as a body. */
+export function unpackBody({ data, lengthsBytes }: WaitingMessage, slab: Slab, at: number): Body {
+  const start = at + lengthsBytes, end = at + data.length;
+  copyBytes(data, slab.bytes, at);
+  const lengths = lengthsBytes === 0 ? undefined : readLengths(slab.bytes, at, start, end - start);
+  return { data: { slab, start, end }, lengths };
+}
+
+/** Returns a text with a character for each byte. */
+export function textOf(bytes: Uint8Array): string {
+  const parts: string[] = [];
+  for (let at = 0; at < bytes.length; at += CHARACTERS_PER_CALL) {
+    const part = bytes.subarray(at, at + CHARACTERS_PER_CALL);
+    parts.push(Reflect.apply(String.fromCharCode, undefined, part));
+  }
+  return parts.join("");
+}
+
+/** The opposite of {@linkcode textOf}. */
+export function bytesOf(text: string): Uint8Array {
+  const bytes = new Uint8Array(text.length);
+  copyBytes(text, bytes, 0);
+  return bytes;
+}
+
+function copyBytes(text: string, into: Uint8Array, at: number): void {
+  for (let i = 0; i < text.length; i++) into[at + i] = text.charCodeAt(i);
+}

@@ -1,0 +1,108 @@
+/** Most items in a chunk. Adding or removing one moves up to this many. */
+const CHUNK_ITEMS_MAX = 512;
+
+/** Whether an item is before a place in the list. True for a beginning of the list, then false. */
+export type IsBefore<T> = (item: T) => boolean;
+
+/** Items in order, in chunks, so that a change moves few of them. No two may compare as equal. */
+export class SortedList<T> {
+  readonly #compare: (one: T, other: T) => number;
+  /** None is empty. */
+  #chunks: T[][] = [];
+  size = 0;
+
+  constructor(compare: (one: T, other: T) => number) {
+    this.#compare = compare;
+  }
+
+  get first(): T | undefined {
+    return this.#chunks[0]?.[0];
+  }
+
+  add(item: T): void {
+    const chunks = this.#chunks, isBefore = this.#before(item);
+    const at = Math.min(this.#chunkAt(isBefore), chunks.length - 1);
+    const chunk = chunks[at];
+    this.size++;
+    if (chunk === undefined) return void chunks.push([item]);
+    chunk.splice(countBefore(chunk, isBefore), 0, item);
+    if (chunk.length <= CHUNK_ITEMS_MAX) return;
+    chunks.splice(at, 1, chunk.slice(0, CHUNK_ITEMS_MAX / 2), chunk.slice(CHUNK_ITEMS_MAX / 2));
+  }
+
+  has(item: T): boolean {
+    return this.find(this.#before(item)) === item;
+  }
+
+  /** Returns whether it was in the list. */
+  delete(item: T): boolean {
+    const isBefore = this.#before(item), at = this.#chunkAt(isBefore);
+    const chunk = this.#chunks[at] ?? [], place = countBefore(chunk, isBefore);
+    if (chunk[place] !== item) return false;
+    chunk.splice(place, 1);
+    if (chunk.length === 0) this.#chunks.splice(at, 1);
+    this.size--;
+    return true;
+  }
+
+  /** Returns the first item from a place on. */
+  find(isBefore: IsBefore<T>): T | undefined {
+    const chunk = this.#chunks[this.#chunkAt(isBefore)];
+    return chunk?.[countBefore(chunk, isBefore)];
+  }
+
+  /** Yields the items from a place on. The list must not change meanwhile. */
+  *from(isBefore: IsBefore<T>): Generator<T, void, void> {
+    const first = this.#chunkAt(isBefore);
+    for (let at = first; at < this.#chunks.length; at++) {
+      const chunk = this.#chunks[at] as T[]; // at < length
+      for (let i = at === first ? countBefore(chunk, isBefore) : 0; i < chunk.length; i++) {
+        yield chunk[i] as T; // i < length
+      }
+    }
+  }
+
+  /** Returns the number of items between two places. */
+  count(from: IsBefore<T>, to: IsBefore<T>): number {
+    const chunks = this.#chunks, first = this.#chunkAt(from), last = this.#chunkAt(to);
+    let count = countBefore(chunks[last] ?? [], to) - countBefore(chunks[first] ?? [], from);
+    for (let at = first; at < last; at++) count += chunks[at]?.length ?? 0;
+    return count;
+  }
+
+  /** Returns a copy of all items. */
+  all(): T[] {
+    const items = new Array<T>(this.size);
+    let at = 0;
+    for (const chunk of this.#chunks) for (const item of chunk) items[at++] = item;
+    return items;
+  }
+
+  /** Replaces all items. @param items in order */
+  reset(items: readonly T[]): void {
+    this.#chunks = [];
+    for (let at = 0; at < items.length; at += CHUNK_ITEMS_MAX / 2) {
+      this.#chunks.push(items.slice(at, at + CHUNK_ITEMS_MAX / 2));
+    }
+    this.size = items.length;
+  }
+
+  #before(item: T): IsBefore<T> {
+    return (other) => this.#compare(other, item) < 0;
+  }
+
+  /** Returns the first chunk that reaches a place, or the number of chunks. */
+  #chunkAt(isBefore: IsBefore<T>): number {
+    return countBefore(this.#chunks, (chunk) => isBefore(chunk[chunk.length - 1] as T));
+  }
+}
+
+function countBefore<T>(items: readonly T[], isBefore: IsBefore<T>): number {
+  let low = 0, high = items.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (isBefore(items[middle] as T)) low = middle + 1; // middle < length
+    else high = middle;
+  }
+  return low;
+}

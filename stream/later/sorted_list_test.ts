@@ -1,0 +1,25 @@
+import assert from "node:assert/strict";
+import fc from "fast-check";
+import { SortedList } from "./sorted_list.ts";
+
+Deno.test("SortedList agrees with a sorted array, across many chunks", () => {
+  const run = fc.record({ adds: fc.boolean(), from: fc.nat(4_000), step: fc.nat(3) });
+  const property = fc.property(fc.array(run, { maxLength: 12 }), fc.nat(4_000), (runs, from) => {
+    const list = new SortedList<number>((one, other) => one - other), model = new Set<number>();
+    for (const { adds, from, step } of runs) {
+      for (let i = 0; i < 900; i++) {
+        const item = (from + i * (step * 7 + 1)) % 4_001;
+        assert.equal(list.has(item), model.has(item));
+        if (!adds) assert.equal(list.delete(item), model.delete(item));
+        else if (!model.has(item)) [list, model].forEach((all) => all.add(item));
+      }
+    }
+    const sorted = [...model].sort((one, other) => one - other);
+    const rest = sorted.filter((item) => item >= from), start = (item: number) => item < from;
+    assert.deepEqual([list.all(), list.size, list.first], [sorted, sorted.length, sorted[0]]);
+    assert.deepEqual([[...list.from(start)], list.find(start)], [rest, rest[0]]);
+    const end = (item: number) => item < from + 1_500;
+    assert.equal(list.count(start, end), rest.filter(end).length);
+  });
+  fc.assert(property, { numRuns: 50 });
+});

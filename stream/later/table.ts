@@ -1,0 +1,109 @@
+import { type Stream, updateSize } from "../stream.ts";
+import type { MessageId } from "./commands.ts";
+import { compareIds, type WaitingMessage, weighMessage } from "./message.ts";
+import { type IsBefore, SortedList } from "./sorted_list.ts";
+
+/** With this part of all messages, one pass over the lists is faster than a search for each. */
+const BULK_PART = 1 / 32;
+
+/**
+ * The messages of a group that wait for their time. The lists are those of the whole group, because
+ * many streams have one message, and tables of their own would take more memory than that.
+ */
+export class WaitingTable {
+  /** Those that only wait for their time, in the order of delivery. */
+  readonly scheduled: SortedList<WaitingMessage> = new SortedList<WaitingMessage>(compareIds);
+  /** The others, which also wait for an operator. */
+  readonly held: SortedList<WaitingMessage> = new SortedList<WaitingMessage>(compareIds);
+  /** All, by stream and then in the order of delivery. */
+  readonly byStream: SortedList<WaitingMessage> = new SortedList(
+    (one, other) => one.stream.index - other.stream.index || compareIds(one, other),
+  );
+  /** Those with a key, by stream and key. */
+  readonly byKey: SortedList<WaitingMessage> = new SortedList(
+    (one, other) => one.stream.index - other.stream.index || compareKeys(one.key, other.key),
+  );
+  /** Memory for all of them. */
+  bytes = 0;
+
+  /** Adds a message whose key is free. */
+  add(message: WaitingMessage, isHeld: boolean): void {
+    (isHeld ? this.held : this.scheduled).add(message);
+    this.byStream.add(message);
+    if (message.key !== undefined) this.byKey.add(message);
+    this.#count(message.stream, weighMessage(message));
+  }
+
+  remove(message: WaitingMessage): void {
+    if (!this.scheduled.delete(message)) this.held.delete(message);
+    this.byStream.delete(message);
+    if (message.key !== undefined) this.byKey.delete(message);
+    this.#count(message.stream, -weighMessage(message));
+  }
+
+  /** Removes all messages of a stream. */
+  removeAll(stream: Stream): void {
+    if (stream.waitingBytes === 0) return;
+    if (this.countOf(stream) < this.byStream.size * BULK_PART) {
+      for (const message of [...this.of(stream)]) this.remove(message);
+      return;
+    }
+    for (const list of [this.scheduled, this.held, this.byStream, this.byKey]) {
+      list.reset(list.all().filter((message) => message.stream !== stream));
+    }
+    this.#count(stream, -stream.waitingBytes);
+  }
+
+  /** From now on, the messages that are held only wait for their time. */
+  release(): void {
+    if (this.held.size === 0) return;
+    this.scheduled.reset(this.scheduled.all().concat(this.held.all()).sort(compareIds));
+    this.held.reset([]);
+  }
+
+  /** Returns a message of any stream, unless it is held. */
+  get(id: MessageId): WaitingMessage | undefined {
+    const found = this.scheduled.find((message) => compareIds(message, id) < 0);
+    return found !== undefined && compareIds(found, id) === 0 ? found : undefined;
+  }
+
+  withId(stream: Stream, id: MessageId): WaitingMessage | undefined {
+    const found = this.byStream.find(placeIn(stream, (message) => compareIds(message, id) < 0));
+    return found?.stream === stream && compareIds(found, id) === 0 ? found : undefined;
+  }
+
+  withKey(stream: Stream, key: string): WaitingMessage | undefined {
+    const found = this.byKey.find(placeIn(stream, (message) => compareKeys(message.key, key) < 0));
+    return found?.stream === stream && found.key === key ? found : undefined;
+  }
+
+  /** Yields the messages of a stream in the order of delivery, all or those after one. */
+  *of(stream: Stream, after?: MessageId): Generator<WaitingMessage, void, void> {
+    const start = placeIn(stream, (one) => after !== undefined && compareIds(one, after) <= 0);
+    for (const message of this.byStream.from(start)) {
+      if (message.stream !== stream) return;
+      yield message;
+    }
+  }
+
+  countOf(stream: Stream): number {
+    if (stream.waitingBytes === 0) return 0;
+    return this.byStream.count(placeIn(stream, () => false), placeIn(stream, () => true));
+  }
+
+  #count(stream: Stream, bytes: number): void {
+    this.bytes += bytes;
+    stream.waitingBytes += bytes;
+    updateSize(stream);
+  }
+}
+
+/** A place among the messages of a stream, in a list that is sorted by stream first. */
+function placeIn(stream: Stream, isBefore: IsBefore<WaitingMessage>): IsBefore<WaitingMessage> {
+  return (message) =>
+    message.stream === stream ? isBefore(message) : message.stream.index < stream.index;
+}
+
+function compareKeys(one = "", other = ""): number {
+  return one < other ? -1 : Number(one > other);
+}
