@@ -14,6 +14,7 @@ const { version: clientVersion } = await readJson(join(ROOT, "client/deno.json")
 /** Each adapter only needs those that its app already has. */
 const OPTIONAL_PEERS = {
   "@assistant-ui/react": "*",
+  "ai": ">=6.0.0",
   "react": "*",
   "y-protocols": "^1.0.6",
   "yjs": "^13.6.0",

@@ -1,0 +1,212 @@
+/**
+ * Writes the stream of an attempt, and moves its result to the chat's log. Any process can end an
+ * attempt, and several can do so at once.
+ *
+ * @module
+ */
+
+import type { Stream, Ursula } from "@ursula/client";
+import type { UIMessage, UIMessageChunk } from "ai";
+import {
+  chunksOf,
+  hasContent,
+  INTERRUPTED,
+  type Item,
+  messagesOf,
+  streamOfAttempt,
+} from "./chunks.ts";
+import { type Attempt, type ChatEvent, codeOf, type Ending, isGone, readChat } from "./log.ts";
+import { pause } from "./pause.ts";
+import { settle } from "./tools.ts";
+
+/** A stored answer. */
+export interface Ended {
+  readonly message: UIMessage;
+  readonly ending: Ending | undefined;
+}
+
+/** An attempt counts as dead if it misses this many beats. */
+export const BEATS_MISSED_MAX = 4;
+/** Removes the stream of an attempt that nobody ends. */
+const TTL_SECONDS = 3_600;
+const FAILED: Ending = { reason: "failed", text: "The model has failed to answer." };
+const TOO_LARGE: Ending = { reason: "failed", text: "The answer is too large to be stored." };
+
+/** The stream of one attempt. */
+export class AttemptStream {
+  readonly #ursula: Ursula;
+  readonly #chat: string;
+  readonly #attempt: Attempt;
+  readonly #stream: Stream<Item>;
+
+  /** @param chat the name of the chat's stream */
+  constructor(ursula: Ursula, chat: string, attempt: Attempt) {
+    this.#ursula = ursula;
+    this.#chat = chat;
+    this.#attempt = attempt;
+    this.#stream = ursula.stream(streamOfAttempt(chat, attempt));
+  }
+
+  /** Comes before the event that names it, so that pages never wait for a stream. */
+  async create(): Promise<void> {
+    await this.#stream.create({ ttlSeconds: TTL_SECONDS });
+  }
+
+  /** Also stops its writer. */
+  async delete(): Promise<void> {
+    await this.#stream.delete();
+  }
+
+  /**
+   * Appends an answer until it ends, the stream is closed, or the chat is deleted.
+   *
+   * @param incarnation of the chat
+   * @param stop aborted when the answer ends early, and can be aborted to end it
+   * @returns why the answer is incomplete
+   */
+  async write(
+    answer: () => Promise<AsyncIterable<UIMessageChunk>>,
+    errorText: (error: unknown) => string,
+    incarnation: string | undefined,
+    stop: AbortController,
+  ): Promise<Ending | undefined> {
+    let ending: Ending | undefined;
+    async function* texts(): AsyncGenerator<string> {
+      try {
+        for await (const chunk of await answer()) {
+          ending = endingOf(chunk);
+          if (chunk.type !== "error") yield JSON.stringify(chunk);
+          if (ending) return;
+        }
+      } catch (error) {
+        if (stop.signal.aborted) return;
+        console.error(error);
+        ending = { reason: "failed", text: errorText(error) };
+      }
+    }
+
+    const written = new AbortController();
+    const beating = this.#beat(incarnation, written.signal).then(() => {
+      if (!written.signal.aborted) stop.abort();
+    });
+    try {
+      const stream = this.#ursula.stream<string>(this.#stream.name, { json: "text" });
+      await stream.append(texts(), { signal: stop.signal });
+      if (stop.signal.aborted) ending = INTERRUPTED;
+    } catch (error) {
+      if (!stop.signal.aborted && !isOver(error)) console.error(error);
+      ending = codeOf(error) === "payload_too_large" ? TOO_LARGE : INTERRUPTED;
+    }
+    if (ending) stop.abort();
+    written.abort();
+    await beating;
+    return ending;
+  }
+
+  /** Watches the stream for some beats, and returns whether nothing was appended. Needs no clock. */
+  async isDead(signal: AbortSignal): Promise<boolean> {
+    const { beatMs } = this.#attempt;
+    const first = await this.#stream.info();
+    if (!first || first.closed) return true;
+    for (let missed = 0; missed < BEATS_MISSED_MAX;) {
+      await pause(beatMs, signal);
+      const askedAt = performance.now();
+      if (signal.aborted || (await this.#stream.info())?.offset !== first.offset) return false;
+      // If the server was away, the writer couldn't reach it either.
+      missed = performance.now() - askedAt > beatMs ? 0 : missed + 1;
+    }
+    return true;
+  }
+
+  /** Ends the stream, unless it has an end. Its writer notices that, and stops the model. */
+  async close(ending: Ending | undefined): Promise<void> {
+    try {
+      // A full bucket refuses the end, but lets a stream be closed.
+      await this.#stream.append({ type: "end", ending }).finally(() => this.#stream.close());
+    } catch (error) {
+      if (!isOver(error)) throw error;
+    }
+  }
+
+  /** Appends the message of the closed stream to the log. Returns nothing if another was faster. */
+  async store(): Promise<Ended | undefined> {
+    // In this order: the stream is only deleted when the log doesn't need it any more.
+    const items = await this.#items();
+    const ended = await this.#append(items);
+    // Transient parts aren't in the message, so pages that are behind still need the stream.
+    if (!items.some((item) => "transient" in item && item.transient)) await this.delete();
+    return ended;
+  }
+
+  async #items(): Promise<Item[]> {
+    const items: Item[] = [];
+    try {
+      for await (const item of this.#stream.open({ live: false })) items.push(item);
+    } catch (error) {
+      if (!isGone(error)) throw error;
+    }
+    return items;
+  }
+
+  async #append(items: readonly Item[]): Promise<Ended | undefined> {
+    for (let isTooLarge = false;;) {
+      const { messages, attempt, isRunning, offset } = await readChat(this.#ursula, this.#chat);
+      const start = messages.at(-1);
+      if (!start || !isRunning || attempt?.key !== this.#attempt.key) return;
+      const ended = isTooLarge
+        ? { message: settle(start), ending: TOO_LARGE }
+        : await endedOf(start, items);
+      try {
+        await this.#ursula.stream<ChatEvent>(this.#chat)
+          .append({ type: "end", ...ended }, { ifMatch: offset });
+        return ended;
+      } catch (error) {
+        if (codeOf(error) === "payload_too_large" && !isTooLarge) isTooLarge = true;
+        else if (codeOf(error) !== "offset_mismatch" && !isGone(error)) throw error;
+      }
+    }
+  }
+
+  /** Shows that the writer is alive, until the signal is aborted or the answer isn't wanted. */
+  async #beat(incarnation: string | undefined, signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      await pause(this.#attempt.beatMs, signal);
+      try {
+        await this.#stream.append({ type: "beat" }, { signal });
+        const chat = await this.#ursula.stream(this.#chat).info({ signal });
+        if (chat?.incarnation !== incarnation) return;
+      } catch (error) {
+        if (isOver(error)) return;
+      }
+    }
+  }
+}
+
+function isOver(error: unknown): boolean {
+  return codeOf(error) === "stream_closed" || isGone(error);
+}
+
+/** The SDK reports a failure as a chunk, and then ends its stream normally. */
+function endingOf(chunk: UIMessageChunk): Ending | undefined {
+  if (chunk.type === "error") return { reason: "failed", text: chunk.errorText };
+  if (chunk.type === "abort") return INTERRUPTED;
+  const reason: string | undefined = chunk.type === "finish" ? chunk.finishReason : undefined;
+  return reason === "error" ? FAILED : reason === "interrupted" ? INTERRUPTED : undefined;
+}
+
+async function endedOf(start: UIMessage, items: readonly Item[]): Promise<Ended> {
+  const end = items.find((item) => item.type === "end");
+  let ending = end ? end.ending : INTERRUPTED;
+  let message = start;
+  const fail = (error: unknown) => {
+    console.error(error);
+    ending ??= FAILED;
+  };
+  for await (message of messagesOf(start, chunksOf(items), fail));
+  if (!hasContent(message)) ending ??= FAILED;
+  const isCutOff = message.parts.some((part) =>
+    "state" in part && /streaming/.test(part.state ?? "")
+  );
+  if (isCutOff) ending ??= INTERRUPTED;
+  return { message: ending ? settle(message) : message, ending };
+}

@@ -1,0 +1,178 @@
+/**
+ * Reads a chat for a page: its log, and the answer that is being written.
+ *
+ * @module
+ */
+
+import type { Ursula } from "@ursula/client";
+import type { UIMessage, UIMessageChunk } from "ai";
+import { chunksOf, type Item, messagesOf, streamOfAttempt } from "./chunks.ts";
+import { apply, type Attempt, type ChatEvent, type Conversation, EMPTY, isGone } from "./log.ts";
+import { pause, retryMs } from "./pause.ts";
+
+/** What a {@linkcode Follower} reports. */
+export interface FollowerListener {
+  /** One of its fields has changed. */
+  onChange(): void;
+  /** An answer has ended since the chat was loaded. */
+  onEnd(event: ChatEvent & { readonly type: "end" }): void;
+  onChunk(chunk: UIMessageChunk): void;
+  /** The attempt has missed some beats. Called again after it has returned, until that changes. */
+  onSilence(attempt: Attempt): Promise<void>;
+}
+
+const BEATS_MISSED_MAX = 2;
+/** A chat has no stream before its first question. Pages look for it less and less often. */
+const LOOK_MS_MIN = 500;
+const LOOK_MS_MAX = 5_000;
+const LOOK_GROWTH = 1.05;
+
+/** The newest state of a chat that a page knows. */
+export class Follower {
+  /** The log so far. */
+  chat: Conversation = EMPTY;
+  /** The message of the running attempt so far. */
+  answer: UIMessage | undefined;
+  /** Whether the end of the log was reached once. */
+  isLoaded = false;
+  /** Why the log can't be read at the moment. */
+  error: unknown;
+  /** Whether the reader of the log waits for a connection or a limit. */
+  isWaiting = false;
+  /** Counts how often the log was deleted or cut off. */
+  losses = 0;
+
+  readonly #ursula: Ursula;
+  readonly #name: string;
+  readonly #listener: FollowerListener;
+  #hurry = new AbortController();
+  #isExpected = false;
+  /** The attempt whose stream is being read. */
+  #key: string | undefined;
+
+  /** @param name of the chat's stream */
+  constructor(ursula: Ursula, name: string, listener: FollowerListener) {
+    this.#ursula = ursula;
+    this.#name = name;
+    this.#listener = listener;
+  }
+
+  /** The backend has stored something: looks for the log now, and counts a loss if there is none. */
+  expect(): void {
+    this.#isExpected = true;
+    this.#hurry.abort();
+  }
+
+  /** Reads until the signal is aborted, whatever fails. */
+  async run(signal: AbortSignal): Promise<void> {
+    this.#key = undefined;
+    for (let failures = 0, lookMs = LOOK_MS_MIN; !signal.aborted;) {
+      const hurry = this.#hurry = new AbortController();
+      const isExpected = this.#isExpected;
+      this.#isExpected = false;
+      try {
+        await this.#readLog(signal);
+      } catch (error) {
+        if (signal.aborted) return;
+        const hadProblem = this.isWaiting || this.error;
+        this.isWaiting = false;
+        if (isGone(error)) {
+          const isLost = isExpected || this.chat.changes.length > 0;
+          if (isLost) this.losses++;
+          if (isLost || hadProblem || !this.isLoaded) this.#show(EMPTY, signal);
+          lookMs = Math.min(lookMs * LOOK_GROWTH, LOOK_MS_MAX);
+          await pause(lookMs, signal, hurry.signal);
+        } else {
+          this.error = error;
+          this.#listener.onChange();
+          await pause(retryMs(failures++), signal, hurry.signal);
+        }
+      }
+    }
+  }
+
+  /** Reads the log from its beginning. Returns if a recovery has cut it off. */
+  async #readLog(signal: AbortSignal): Promise<void> {
+    let chat = EMPTY;
+    let isLive = false;
+    const onWait = (reason: unknown) => {
+      this.isWaiting = reason !== undefined;
+      this.#listener.onChange();
+    };
+    const batches = this.#ursula.stream<ChatEvent>(this.#name).open({ signal, onWait }).batches();
+    for await (const { messages, upToDate, truncatedOffset } of batches) {
+      if (truncatedOffset !== undefined) return void this.losses++;
+      chat = messages.reduce(apply, chat);
+      if (!isLive && !upToDate) continue;
+      const isNews = isLive || (this.isLoaded && this.chat.changes.length === 0);
+      isLive = true;
+      this.#show(chat, signal);
+      for (const event of isNews ? messages : []) {
+        if (event?.type === "end") this.#listener.onEnd(event);
+      }
+    }
+    // Somebody has closed the stream, so the chat stays as it is.
+    while (!signal.aborted) await pause(LOOK_MS_MAX, signal);
+  }
+
+  #show(chat: Conversation, signal: AbortSignal): void {
+    const attempt = chat.isRunning ? chat.attempt : undefined;
+    const start = chat.messages.at(-1);
+    this.chat = chat;
+    this.isLoaded = true;
+    this.error = undefined;
+    if (attempt?.key !== this.#key) {
+      this.#key = attempt?.key;
+      this.answer = undefined;
+      if (attempt && start) this.#readAnswer(attempt, start, signal);
+    }
+    this.#listener.onChange();
+  }
+
+  async #readAnswer(attempt: Attempt, start: UIMessage, signal: AbortSignal): Promise<void> {
+    const isCurrent = () => this.#key === attempt.key && !signal.aborted;
+    let heardAt = performance.now();
+    const watch = async () => {
+      while (isCurrent()) {
+        await pause(attempt.beatMs, signal);
+        const isSilent = performance.now() - heardAt > BEATS_MISSED_MAX * attempt.beatMs;
+        if (isSilent && isCurrent()) await this.#listener.onSilence(attempt);
+      }
+    };
+    watch();
+    const chunks = this.#chunks(attempt, signal, isCurrent, () => heardAt = performance.now());
+    // The backend finds the same error, and ends the answer with it.
+    for await (const message of messagesOf(start, chunks, () => {})) {
+      if (!isCurrent()) continue;
+      this.answer = message;
+      this.#listener.onChange();
+    }
+  }
+
+  async *#chunks(
+    attempt: Attempt,
+    signal: AbortSignal,
+    isCurrent: () => boolean,
+    onBatch: () => void,
+  ): AsyncGenerator<UIMessageChunk> {
+    const stream = this.#ursula.stream<Item>(streamOfAttempt(this.#name, attempt));
+    let from: string | undefined;
+    for (let failures = 0; isCurrent(); await pause(retryMs(failures++), signal)) {
+      try {
+        for await (const { messages, offset } of stream.open({ from, signal }).batches()) {
+          from = offset;
+          onBatch();
+          for (const chunk of chunksOf(messages)) {
+            this.#listener.onChunk(chunk);
+            yield chunk;
+          }
+          if (messages.some(({ type }) => type === "end")) break;
+        }
+        return;
+      } catch (error) {
+        // The log gets the whole message in any case.
+        if (isGone(error)) return;
+      }
+    }
+  }
+}

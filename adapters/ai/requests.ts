@@ -1,0 +1,103 @@
+/**
+ * Reads the requests of pages. Nothing in them is trusted: a page only sends its own messages, and
+ * the rest of the conversation comes from the log.
+ *
+ * @module
+ */
+
+import { safeValidateUIMessages } from "ai";
+import type { Change } from "./changes.ts";
+
+/** The body of a request. */
+export interface ChangeRequest {
+  /** The name of the stream that the page reads. Its last part is the id of the chat. */
+  readonly stream: string;
+  readonly change: Change;
+  /** What the app has added. */
+  readonly body: Record<string, unknown>;
+}
+
+const ID = /^[\w-]{1,64}$/;
+/** The types that the fields of each change can have. */
+const FIELDS: Record<Change["type"], Record<string, RegExp>> = {
+  question: { message: /object/ },
+  edit: { message: /object/, seen: /string/ },
+  regenerate: { messageId: /string/, seen: /string/ },
+  retry: { seen: /string/ },
+  stop: { seen: /string/ },
+  check: { seen: /string/ },
+  approval: { approvalId: /string/, approved: /boolean/, reason: /string|undefined/ },
+  output: { toolCallId: /string/, errorText: /string|undefined/ },
+};
+
+/** Returns the id of the chat in a stream. */
+export function idOf(stream: string): string {
+  return stream.slice(stream.lastIndexOf("/") + 1);
+}
+
+/** Returns a response whose text a page can show. */
+export function refusal(status: number, text: string, headers = {}): Response {
+  return new Response(text, { status, headers });
+}
+
+/** Returns the content of a request, or the response that refuses it. */
+export async function readRequest(
+  request: Request,
+  maxBytes: number,
+): Promise<ChangeRequest | Response> {
+  if (request.method !== "POST") {
+    return refusal(405, "A chat only accepts POST.", { allow: "POST" });
+  }
+  // Other sites can't send this type with the user's cookie, unless the app allows it with CORS.
+  if (!/^application\/json\s*(;|$)/i.test(request.headers.get("content-type") ?? "")) {
+    return refusal(415, "A chat only accepts application/json.");
+  }
+  const text = await textOf(request, maxBytes);
+  if (text === undefined) return refusal(413, `A message can have at most ${maxBytes} bytes.`);
+  const { stream, change, body } = Object(parse(text));
+  if (typeof stream !== "string" || !Object.hasOwn(FIELDS, String(change?.type))) {
+    return refusal(400, "This request is not from useDurableChat().");
+  }
+  const problem = ID.test(idOf(stream))
+    ? await problemOf(change)
+    : "The id of a chat has up to 64 letters, digits, - and _.";
+  return problem ? refusal(400, problem) : { stream, change, body: Object(body) };
+}
+
+async function problemOf(change: Change): Promise<string | undefined> {
+  if (typeof change.id !== "string" || !ID.test(change.id)) return "The change has no valid id.";
+  for (const [name, type] of Object.entries(FIELDS[change.type])) {
+    if (!type.test(typeof Object(change)[name])) return `The change has no valid ${name}.`;
+  }
+  if (change.type !== "question" && change.type !== "edit") return;
+  const { message } = change;
+  const { success } = await safeValidateUIMessages({ messages: [message] });
+  if (!success || message.id === change.id) return "This is not a valid message.";
+  if (message.role !== "user") return "A page can only send messages with the role user.";
+  for (const part of message.parts) {
+    if (!/^(text$|file$|data-)/.test(part.type)) return `A user can't send a part ${part.type}.`;
+    // Every later answer would fail.
+    if (part.type === "file" && !URL.canParse(part.url)) return "A file needs an absolute URL.";
+  }
+}
+
+/** Returns undefined for a body that is too large. */
+async function textOf({ body }: Request, maxBytes: number): Promise<string | undefined> {
+  const decoder = new TextDecoder();
+  let text = "";
+  let bytes = 0;
+  for await (const chunk of body ?? []) {
+    bytes += chunk.length;
+    // Reads on, because a browser that can't finish its upload doesn't get the response.
+    if (bytes <= maxBytes) text += decoder.decode(chunk, { stream: true });
+  }
+  return bytes > maxBytes ? undefined : text;
+}
+
+function parse(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,393 @@
+/**
+ * A chat in a page, without a framework.
+ *
+ * @module
+ */
+
+import type { Ursula } from "@ursula/client";
+import {
+  type AbstractChat,
+  type ChatInit,
+  type ChatRequestOptions,
+  convertFileListToFileUIParts,
+  generateId,
+  getToolName,
+  type UIMessage,
+} from "ai";
+import { type Intent, waitsForAnswer } from "./changes.ts";
+import { hasContent } from "./chunks.ts";
+import { Follower } from "./follower.ts";
+import { type Attempt, codeOf, type Ending } from "./log.ts";
+import { type BackendOptions, type Entry, forget, post, save, savedEntries } from "./outbox.ts";
+import { pause, retryMs } from "./pause.ts";
+import { needsOutput } from "./tools.ts";
+import { type ChatView, predict, type Prediction, shownMessages } from "./view.ts";
+
+/** Options of a {@linkcode ChatSession}. The callbacks are those of `useChat()`. */
+export interface ChatSessionOptions<M extends UIMessage = UIMessage>
+  extends
+    BackendOptions,
+    Partial<Pick<ChatInit<M>, "onToolCall" | "onData" | "onFinish" | "onError">> {
+  /** Its token needs `read` for the chat's stream and those below it. */
+  readonly ursula: Ursula;
+  /** The name that the backend's `streamOf()` returns. Its last part is the id of the chat. */
+  readonly stream: string;
+}
+
+interface ToolOutput {
+  readonly toolCallId: string;
+  readonly output?: unknown;
+  readonly errorText?: string | undefined;
+  readonly options?: ChatRequestOptions | undefined;
+}
+
+/** The page that has asked runs a tool at once. Others wait this long, in case it was closed. */
+const TOOL_TAKEOVER_MS = 5_000;
+const OUTDATED = "The chat has changed in the meantime, so your edit was not saved.";
+
+/** Shows a chat and changes it. The functions that `useChat()` also has take the same arguments. */
+export class ChatSession<M extends UIMessage = UIMessage> {
+  /** Can be replaced, except for `ursula` and `stream`. */
+  options: ChatSessionOptions<M>;
+  #view: ChatView<M>;
+  readonly #stream: string;
+  readonly #follower: Follower;
+  readonly #listeners = new Set<() => void>();
+  #entries: Entry[] = [];
+  /** The ids of the changes from this page. */
+  readonly #own = new Set<string>();
+  /** The tool calls that this page has run or is about to. */
+  readonly #toolCalls = new Set<string>();
+  /** Exists while somebody listens, or a change has to be sent. */
+  #running: AbortController | undefined;
+  /** Aborted and replaced whenever something happens. */
+  #changed = new AbortController();
+  #isUnreachable = false;
+  #losses = 0;
+  /** Why the backend can't end a silent answer. */
+  #checkError: Error | undefined;
+  /** The failure of the newest attempt, and whether `clearError()` has hidden it. */
+  #failure: { key: string | undefined; error: Error; isCleared?: boolean } | undefined;
+
+  /** Sends no request before the first listener or change. */
+  constructor(options: ChatSessionOptions<M>) {
+    this.options = options;
+    this.#stream = options.stream;
+    this.#follower = new Follower(options.ursula, options.stream, {
+      onChange: () => this.#update(),
+      onEnd: ({ message, ending }) => this.#onEnd(message as M, ending),
+      onChunk: (chunk) => {
+        if (chunk.type.startsWith("data-")) this.#call(this.options.onData, chunk);
+      },
+      onSilence: (attempt) => this.#check(attempt),
+    });
+    this.#view = this.#viewOf(this.#predict());
+  }
+
+  /** What to show. It is another object after each change. */
+  get view(): ChatView<M> {
+    return this.#view;
+  }
+
+  /** Follows the chat until the returned function is called. That doesn't stop an answer. */
+  readonly subscribe = (listener: () => void): () => void => {
+    this.#listeners.add(listener);
+    this.#start();
+    return () => {
+      this.#listeners.delete(listener);
+      // React's strict mode subscribes again at once.
+      queueMicrotask(() => this.#endIfIdle());
+    };
+  };
+
+  /**
+   * Asks a question, after the running answer if there is one. With `messageId`, it replaces that
+   * question and all that follows. Without a message, it is {@linkcode retry}.
+   */
+  readonly sendMessage = async (
+    given?: Parameters<AbstractChat<M>["sendMessage"]>[0],
+    options?: ChatRequestOptions,
+  ): Promise<void> => {
+    if (!given) return await this.retry(options);
+    const { text, files, parts, id, messageId, metadata, role = "user" } = Object(given);
+    const fileParts = files && !Array.isArray(files)
+      ? await convertFileListToFileUIParts(files)
+      : files ?? [];
+    const message = {
+      id: messageId ?? id ?? generateId(),
+      role,
+      metadata,
+      parts: parts ?? [...fileParts, ...text === undefined ? [] : [{ type: "text", text }]],
+    };
+    const isEdit = messageId !== undefined && !this.#refusedQuestion(messageId);
+    await this.#ask(
+      isEdit ? { type: "edit", message, seen: this.#seen() } : { type: "question", message },
+      options,
+    );
+  };
+
+  /** Replaces an answer and all that follows. */
+  readonly regenerate = async (
+    options: ChatRequestOptions & { readonly messageId?: string | undefined } = {},
+  ): Promise<void> => {
+    const { messageId = this.#view.messages.at(-1)?.id } = options;
+    if (messageId === undefined) return;
+    if (this.#refusedQuestion(messageId)) return await this.retry(options);
+    await this.#ask({ type: "regenerate", messageId, seen: this.#seen() }, options);
+  };
+
+  /**
+   * Sends a refused change again, or tries the last answer again if it is incomplete. Unlike
+   * `regenerate()`, this keeps the tools that have run, with their results.
+   */
+  readonly retry = async (options?: ChatRequestOptions): Promise<void> => {
+    const refused = this.#entries.filter(({ error }) => error);
+    if (refused.length === 0) {
+      return await this.#ask({ type: "retry", seen: this.#seen() }, options);
+    }
+    this.#remove(refused);
+    await Promise.all(refused.map((entry) => {
+      // By now, the user has seen what the edit removes.
+      const seen = entry.change.type === "edit" && { seen: this.#seen() };
+      return this.#send({ ...entry, change: { ...entry.change, ...seen }, error: undefined });
+    }));
+  };
+
+  /** Stops the model, whichever page has asked. */
+  readonly stop = async (): Promise<void> => {
+    const [seen] = this.#predict().active;
+    if (seen) await this.#send({ change: { type: "stop", seen, id: generateId() } });
+  };
+
+  /** The first response of any page counts. The answer goes on when no tool waits any more. */
+  readonly addToolApprovalResponse: AbstractChat<M>["addToolApprovalResponse"] = (response) => {
+    const { id: approvalId, approved, reason, options } = response;
+    this.#ask({ type: "approval", approvalId, approved, reason }, options);
+  };
+
+  /** The first output of any page counts. The answer goes on when no tool waits any more. */
+  readonly addToolOutput: AbstractChat<M>["addToolOutput"] = (result: ToolOutput) => {
+    const { toolCallId, output, errorText, options } = result;
+    this.#ask({ type: "output", toolCallId, output, errorText }, options);
+  };
+
+  /** Hides the error in this page, and drops the changes that were refused. */
+  readonly clearError = (): void => {
+    if (this.#failure) this.#failure.isCleared = true;
+    this.#remove(this.#entries.filter(({ error }) => error));
+    this.#update();
+  };
+
+  #predict(): Prediction {
+    return predict(this.#follower.chat, this.#follower.answer, this.#entries);
+  }
+
+  #seen(): string {
+    return this.#predict().chat.attempt?.id ?? "";
+  }
+
+  #refusedQuestion(messageId: string): boolean {
+    return this.#entries.some(({ change, error }) =>
+      error && change.type === "question" && change.message.id === messageId
+    );
+  }
+
+  #ask(intent: Intent, { body, headers }: ChatRequestOptions = {}): Promise<void> {
+    // The user has moved on from what was refused. An output can come without the user.
+    if (intent.type !== "output") this.#remove(this.#entries.filter(({ error }) => error));
+    return this.#send({ change: { ...intent, id: generateId() }, body, headers });
+  }
+
+  /** Returns when the change is refused, its answer has ended, or the chat is left. */
+  async #send(entry: Entry): Promise<void> {
+    const { id } = entry.change;
+    const { signal } = this.#start();
+    this.#entries.push(entry);
+    this.#own.add(id);
+    save(this.#stream, entry);
+    this.#update();
+    while (!signal.aborted && !entry.error) {
+      const { isRunning, attempt } = this.#follower.chat;
+      if (!this.#entries.includes(entry) && !(isRunning && attempt?.id === id)) return;
+      await this.#nextChange();
+    }
+  }
+
+  #nextChange(): Promise<unknown> {
+    return new Promise((resolve) => this.#changed.signal.addEventListener("abort", resolve));
+  }
+
+  #remove(entries: readonly Entry[]): void {
+    for (const entry of entries) forget(this.#stream, entry);
+    this.#entries = this.#entries.filter((entry) => !entries.includes(entry));
+  }
+
+  #start(): AbortController {
+    if (this.#running) return this.#running;
+    const running = this.#running = new AbortController();
+    if (this.#entries.length === 0) this.#entries = savedEntries(this.#stream);
+    for (const { change } of this.#entries) this.#own.add(change.id);
+    this.#toolCalls.clear();
+    this.#follower.run(running.signal);
+    this.#sendAll(running.signal);
+    return running;
+  }
+
+  #endIfIdle(): void {
+    const isSending = this.#entries.some(({ isStored, error }) => !isStored && !error);
+    if (this.#listeners.size > 0 || isSending) return;
+    this.#running?.abort();
+    this.#running = undefined;
+    this.#wake();
+  }
+
+  #wake(): void {
+    const changed = this.#changed;
+    this.#changed = new AbortController();
+    changed.abort();
+  }
+
+  /** Changes keep their order, except that _Stop_ doesn't wait for those that wait for its answer. */
+  #nextEntry(): Entry | undefined {
+    const unsent = this.#entries.filter(({ isStored, error }) => !isStored && !error);
+    const [first] = unsent;
+    if (!first || !waitsForAnswer(first.change) || !this.#follower.chat.isRunning) return first;
+    return unsent.find(({ change }) =>
+      change.type === "stop" && change.seen === this.#follower.chat.attempt?.id
+    );
+  }
+
+  async #sendAll(signal: AbortSignal): Promise<void> {
+    for (let failures = 0; !signal.aborted;) {
+      const entry = this.#nextEntry();
+      if (!entry) {
+        await this.#nextChange();
+        continue;
+      }
+      const isDone = await this.#sendOnce(entry, signal);
+      if (entry.isStored) this.#follower.expect();
+      this.#update();
+      failures = isDone ? 0 : failures + 1;
+      if (!isDone) await pause(retryMs(failures - 1), signal);
+    }
+  }
+
+  /** Returns false if it has to be sent again. */
+  async #sendOnce(entry: Entry, signal: AbortSignal): Promise<boolean> {
+    const { type } = entry.change;
+    try {
+      const receipt = await post(this.#stream, entry, this.options, signal);
+      this.#isUnreachable = !receipt;
+      if (!receipt || receipt.result === "busy") return false;
+      if (receipt.result === "stored") entry.isStored = true;
+      else if (type === "edit") throw new Error(OUTDATED);
+      else this.#remove([entry]);
+    } catch (error) {
+      this.#isUnreachable = false;
+      entry.error = errorOf(error);
+      // The user may have to log in again, and shouldn't have to type the question again.
+      if (type !== "question") forget(this.#stream, entry);
+      this.#call(this.options.onError, entry.error);
+    }
+    return true;
+  }
+
+  async #check({ id: seen }: Attempt): Promise<void> {
+    if (!this.#running) return;
+    const change = { type: "check", seen, id: generateId() } as const;
+    this.#checkError = await post(this.#stream, { change }, this.options, this.#running.signal)
+      .then(() => undefined, errorOf);
+    this.#update();
+  }
+
+  #update(): void {
+    const { chat, losses } = this.#follower;
+    const isLost = losses !== this.#losses;
+    this.#losses = losses;
+    this.#remove(this.#entries.filter(({ change, isStored }) => {
+      if (isStored && isLost) return true;
+      if (change.type !== "stop") return chat.changes.includes(change.id);
+      return chat.changes.includes(change.seen) &&
+        !(chat.isRunning && chat.attempt?.id === change.seen);
+    }));
+    if (!chat.isRunning) this.#checkError = undefined;
+    const prediction = this.#predict();
+    this.#view = this.#viewOf(prediction);
+    for (const listener of this.#listeners) listener();
+    this.#runTools(prediction);
+    this.#wake();
+    this.#endIfIdle();
+  }
+
+  #viewOf({ chat, active }: Prediction): ChatView<M> {
+    const { answer, chat: stored, error: readError, isLoaded, isWaiting } = this.#follower;
+    const isOffline = codeOf(readError) === "unreachable";
+    const error = this.#entries.find(({ error }) => error)?.error ?? this.#checkError ??
+      (readError && !isOffline ? errorOf(readError) : this.#failureOf(chat));
+    const isStreaming = active[0] === stored.attempt?.id && answer && hasContent(answer);
+    const idle = error ? "error" : "ready";
+    return {
+      messages: shownMessages(chat) as M[],
+      status: active.length === 0 ? idle : isStreaming ? "streaming" : "submitted",
+      error,
+      endings: chat.endings,
+      isLoading: !isLoaded && !readError,
+      isReconnecting: isOffline || isWaiting ||
+        (this.#isUnreachable && this.#nextEntry() !== undefined),
+    };
+  }
+
+  /** Returns the same error for as long as the same answer is the last one. */
+  #failureOf({ messages, endings, attempt }: Prediction["chat"]): Error | undefined {
+    const ending = endings.get(messages.at(-1)?.id ?? "");
+    if (!ending || ending.reason === "stopped") return;
+    if (!this.#failure || this.#failure.key !== attempt?.key) {
+      this.#failure = { key: attempt?.key, error: new Error(ending.text) };
+    }
+    return this.#failure.isCleared ? undefined : this.#failure.error;
+  }
+
+  #onEnd(message: M, ending: Ending | undefined): void {
+    const isAbort = ending?.reason === "stopped";
+    const isError = ending !== undefined && !isAbort;
+    const { messages } = this.#view;
+    if (isError) this.#call(this.options.onError, new Error(ending.text));
+    this.#call(this.options.onFinish, { message, messages, isAbort, isError, isDisconnect: false });
+  }
+
+  /** Calls `onToolCall` for the calls of a finished answer that have no output. */
+  #runTools({ chat, active }: Prediction): void {
+    const { signal } = this.#running ?? {};
+    if (!signal || active.length > 0 || !this.options.onToolCall) return;
+    const waitMs = this.#own.has(chat.attempt?.id ?? "") ? 0 : TOOL_TAKEOVER_MS;
+    for (const part of chat.messages.at(-1)?.parts.filter(needsOutput) ?? []) {
+      const { toolCallId, input, type } = part;
+      // Some providers use the same ids in every answer.
+      const key = `${chat.attempt?.id} ${toolCallId}`;
+      if (this.#toolCalls.has(key)) continue;
+      this.#toolCalls.add(key);
+      const dynamic = type === "dynamic-tool";
+      const toolCall = { toolCallId, toolName: getToolName(part), input, dynamic };
+      pause(waitMs, signal).then(async () => {
+        const now = this.#predict().chat;
+        const isOpen = now.attempt === chat.attempt && now.messages.at(-1)?.parts
+          .some((other) => needsOutput(other) && other.toolCallId === toolCallId);
+        if (!isOpen || signal.aborted || this.#listeners.size === 0) return;
+        try {
+          await this.options.onToolCall?.({ toolCall } as never);
+        } catch (error) {
+          this.#ask({ type: "output", toolCallId, errorText: errorOf(error).message });
+        }
+      });
+    }
+  }
+
+  /** Calls the app, unless the chat was left. What it throws doesn't disturb the chat. */
+  #call(callback: ((value: never) => unknown) | undefined, value: unknown): void {
+    if (callback && this.#listeners.size > 0) queueMicrotask(() => callback(value as never));
+  }
+}
+
+function errorOf(error: unknown): Error {
+  return error instanceof Error ? error : new Error(String(error));
+}

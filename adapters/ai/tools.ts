@@ -1,0 +1,58 @@
+/**
+ * The tool calls in a message.
+ *
+ * @module
+ */
+
+import { type DynamicToolUIPart, isToolUIPart, type ToolUIPart, type UIMessage } from "ai";
+
+/** A tool call, in any state. */
+export type ToolPart = ToolUIPart | DynamicToolUIPart;
+type Part = UIMessage["parts"][number];
+
+const NO_RESULT = "The answer ended before this tool had a result. The tool may have run.";
+
+/** Whether this call waits for an output from a page, once its answer has ended. */
+export function needsOutput(part: Part): part is ToolPart {
+  return isToolUIPart(part) && part.state === "input-available" && !part.providerExecuted;
+}
+
+/** Whether the model can't go on before a page has responded to a call in this message. */
+export function waitsForPage({ parts }: UIMessage): boolean {
+  return parts.some((part) =>
+    isToolUIPart(part) && part.state === "approval-requested" || needsOutput(part)
+  );
+}
+
+/**
+ * Closes everything that is open in a message. Providers refuse a conversation with an empty text or
+ * a call without a result, so it could never go on. And an approval must not run its tool again.
+ */
+export function settle(message: UIMessage): UIMessage {
+  const parts = message.parts.flatMap((part): Part[] => {
+    if (isToolUIPart(part)) return part.state === "input-streaming" ? [] : [withResult(part)];
+    if (part.type !== "text" && part.type !== "reasoning") return [part];
+    if (part.state !== "streaming") return [part];
+    return part.text === "" ? [] : [{ ...part, state: "done" }];
+  });
+  return { ...message, parts };
+}
+
+/** Returns the steps of a message up to its last tool call, which another attempt must not repeat. */
+export function throughLastTool(message: UIMessage): UIMessage {
+  const { parts } = message;
+  const end = parts.map((part) => isToolUIPart(part)).lastIndexOf(true) + 1;
+  return { ...message, parts: parts.slice(0, end) };
+}
+
+function withResult(part: ToolPart): ToolPart {
+  const isFinal = part.state === "output-available"
+    ? !part.preliminary
+    : part.state === "output-error" || part.state === "output-denied";
+  if (isFinal) return part;
+  const { approval } = part;
+  const result = approval && !approval.approved
+    ? { state: "output-denied", approval: { ...approval, approved: false } }
+    : { state: "output-error", errorText: NO_RESULT, output: undefined, preliminary: undefined };
+  return { ...part, ...result } as ToolPart;
+}

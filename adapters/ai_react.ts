@@ -1,0 +1,76 @@
+/**
+ * `useChat()` of the AI SDK, for a chat that `createChatHandler()` keeps in a stream.
+ *
+ * @module
+ */
+
+import type { UIMessage } from "ai";
+// @ts-types="@types/react"
+import { useEffect, useMemo, useState } from "react";
+import { idOf } from "./ai/requests.ts";
+import { ChatSession, type ChatSessionOptions } from "./ai/session.ts";
+import type { ChatView } from "./ai/view.ts";
+
+export type { Ending } from "./ai/log.ts";
+
+/** Options of {@linkcode useDurableChat}. */
+export interface UseDurableChatOptions<M extends UIMessage = UIMessage>
+  extends ChatSessionOptions<M> {
+  /** Renders new words at most once in this many milliseconds. @default 0 */
+  readonly throttle?: number | undefined;
+}
+
+/** What `useChat()` returns, except that only the chat's stream can set its messages. */
+export type DurableChat<M extends UIMessage = UIMessage> =
+  & { readonly id: string }
+  & ChatView<M>
+  & Omit<ChatSession<M>, "options" | "view" | "subscribe">;
+
+/**
+ * Replaces `useChat()`. Every page with the same stream shows the same conversation, and only
+ * `stop()` stops the model.
+ *
+ * ```tsx
+ * const { messages, sendMessage, stop } = useDurableChat({ ursula, stream: `chats/${user}/${id}` });
+ * ```
+ *
+ * @param options `ursula` must be the same object in each call
+ */
+export function useDurableChat<M extends UIMessage = UIMessage>(
+  options: UseDurableChatOptions<M>,
+): DurableChat<M> {
+  const { ursula, stream, throttle = 0 } = options;
+  const session = useMemo(() => new ChatSession(options), [ursula, stream]);
+  const [shown, setShown] = useState({ session, view: session.view });
+  useEffect(() => {
+    session.options = options;
+  });
+  useEffect(() => {
+    let status = session.view.status;
+    let timer: ReturnType<typeof setTimeout> | undefined;
+    const show = () => {
+      clearTimeout(timer);
+      timer = undefined;
+      ({ status } = session.view);
+      setShown({ session, view: session.view });
+    };
+    const unsubscribe = session.subscribe(() => {
+      const isMoreWords = status === "streaming" && session.view.status === "streaming";
+      if (throttle > 0 && isMoreWords) timer ??= setTimeout(show, throttle);
+      else show();
+    });
+    return () => {
+      clearTimeout(timer);
+      unsubscribe();
+    };
+  }, [session, throttle]);
+
+  const { sendMessage, regenerate, retry, stop, clearError } = session;
+  const { addToolOutput, addToolApprovalResponse } = session;
+  return {
+    id: idOf(stream),
+    // Until the first change, the state is that of another chat.
+    ...(shown.session === session ? shown.view : session.view),
+    ...{ sendMessage, regenerate, retry, stop, clearError, addToolOutput, addToolApprovalResponse },
+  };
+}

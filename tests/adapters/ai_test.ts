@@ -1,0 +1,461 @@
+/**
+ * `@ursula/adapters/ai` with version 6 of the AI SDK, without a browser. `tests/chat/` runs it with
+ * version 7, in React.
+ */
+
+import assert from "node:assert/strict";
+import { convertToModelMessages, jsonSchema, stepCountIs, streamText, type UIMessage } from "ai";
+import {
+  type ChatHandler,
+  type ChatHandlerOptions,
+  ChatSession,
+  createChatHandler,
+  readChat,
+} from "../../adapters/ai.ts";
+import { Ursula } from "../../client/mod.ts";
+import { serve } from "../http/client.ts";
+import { eventually } from "../http/expect.ts";
+
+const api = serve();
+const USAGE = { inputTokens: {}, outputTokens: {} };
+
+type ToolCall = { toolName: string; toolCallId: string };
+
+/** One call of the model, which says what the test tells it to. */
+class Call {
+  readonly stream: ReadableStream;
+  readonly prompt: string;
+  readonly signal: AbortSignal | undefined;
+  #controller: ReadableStreamDefaultController | undefined;
+  #hasText = false;
+
+  constructor(prompt: unknown, signal: AbortSignal | undefined) {
+    this.prompt = JSON.stringify(prompt);
+    this.signal = signal;
+    this.stream = new ReadableStream({
+      start: (controller) => void (this.#controller = controller),
+    });
+  }
+
+  say(delta: string): this {
+    if (!this.#hasText) this.#controller?.enqueue({ type: "text-start", id: "t" });
+    this.#hasText = true;
+    this.#controller?.enqueue({ type: "text-delta", id: "t", delta });
+    return this;
+  }
+
+  use(toolName: string): this {
+    this.#controller?.enqueue({ type: "tool-call", toolCallId: toolName, toolName, input: "{}" });
+    return this;
+  }
+
+  end(unified = "stop"): void {
+    if (this.#hasText) this.#controller?.enqueue({ type: "text-end", id: "t" });
+    this.#controller?.enqueue({ type: "finish", finishReason: { unified }, usage: USAGE });
+    this.#controller?.close();
+  }
+
+  fail(): void {
+    this.#controller?.enqueue({ type: "error", error: new Error("key sk-123 is wrong") });
+    this.#controller?.close();
+  }
+
+  breakOff(): void {
+    this.#controller?.close();
+  }
+}
+
+/** A chat with its backends and pages. */
+class App implements AsyncDisposable {
+  readonly ursula = new Ursula(api.url);
+  readonly stream = `chats/kim/${crypto.randomUUID()}`;
+  readonly calls: Call[] = [];
+  payments = 0;
+  /** What the tool `pay` waits for. */
+  bank: Promise<unknown> = Promise.resolve();
+  /** Gets the requests of pages. */
+  backend: (request: Request) => Promise<Response>;
+  readonly #handlers: ChatHandler[] = [];
+  readonly #leaves = new Map<ChatSession, () => void>();
+
+  constructor(options: Partial<ChatHandlerOptions> = {}) {
+    this.backend = this.start(options);
+  }
+
+  start(options: Partial<ChatHandlerOptions> = {}): ChatHandler {
+    const model = {
+      ...{ specificationVersion: "v3", provider: "test", modelId: "test" } as const,
+      supportedUrls: {},
+      doGenerate: () => Promise.reject(new Error("a chat only streams")),
+      doStream: ({ prompt, abortSignal }: { prompt: unknown; abortSignal?: AbortSignal }) => {
+        const call = new Call(prompt, abortSignal);
+        this.calls.push(call);
+        return Promise.resolve({ stream: call.stream });
+      },
+    };
+    const inputSchema = jsonSchema({ type: "object" });
+    const execute = () => {
+      this.payments++;
+      return this.bank.then(() => "paid");
+    };
+    const tools = { pay: { inputSchema, needsApproval: true, execute }, locate: { inputSchema } };
+    const handler = createChatHandler({
+      ursula: this.ursula,
+      streamOf: ({ request, id }) => {
+        const user = request.headers.get("cookie");
+        return user ? `chats/${user}/${id}` : undefined;
+      },
+      answer: async ({ messages, abortSignal }) =>
+        streamText({
+          ...{ model, tools, abortSignal, stopWhen: stepCountIs(5), onError: () => {} },
+          messages: await convertToModelMessages(messages),
+        }),
+      ...options,
+    });
+    this.#handlers.push(handler);
+    return handler;
+  }
+
+  async open(onToolCall?: (event: { toolCall: ToolCall }) => void): Promise<ChatSession> {
+    const page = new ChatSession({
+      ursula: this.ursula,
+      stream: this.stream,
+      api: "http://app.test/api/chat",
+      headers: { cookie: "kim" },
+      fetch: (url, init) => this.backend(new Request(url, init)),
+      onToolCall,
+    });
+    this.#leaves.set(page, page.subscribe(() => {}));
+    await until(() => !page.view.isLoading, "the page has loaded");
+    return page;
+  }
+
+  leave(page: ChatSession): void {
+    this.#leaves.get(page)?.();
+  }
+
+  /** Waits for a call of the model. The first one is 1. */
+  async call(number: number): Promise<Call> {
+    await until(() => this.calls.length >= number, `call ${number} of the model`);
+    return this.calls[number - 1] as Call;
+  }
+
+  /** Waits until these pages, and one that is opened now, show this. */
+  async shows(expected: string, ...pages: ChatSession[]): Promise<void> {
+    const reloaded = await this.open();
+    for (const page of [...pages, reloaded]) {
+      await until(() => textOf(page) === expected, expected)
+        .catch(() => assert.equal(textOf(page), expected));
+    }
+    this.leave(reloaded);
+  }
+
+  post(change: object, headers = {}, stream = this.stream): Promise<Response> {
+    return this.backend(
+      new Request("http://app.test/api/chat", {
+        method: "POST",
+        headers: { "content-type": "application/json", cookie: "kim", ...headers },
+        body: JSON.stringify({ stream, change }),
+      }),
+    );
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const leave of this.#leaves.values()) leave();
+    for (const handler of this.#handlers) await handler.close();
+  }
+}
+
+function until(condition: () => boolean, what: string): Promise<void> {
+  return eventually(() => Promise.resolve(condition()), what);
+}
+
+function textOf({ view: { messages, endings, status } }: ChatSession): string {
+  const lines = messages.map(({ id, parts }) => {
+    const words = parts.flatMap((part) =>
+      part.type === "text"
+        ? [part.text]
+        : "toolCallId" in part
+        ? [`${part.type}:${part.state}`]
+        : []
+    );
+    const ending = endings.get(id);
+    return [...words, ...ending ? [`(${ending.reason})`] : []].join(" ");
+  });
+  return [...lines, status].join(" | ");
+}
+
+function question(id: string, fields: Partial<UIMessage> = {}): object {
+  const message = { id: `m${id}`, role: "user", parts: [{ type: "text", text: id }], ...fields };
+  return { type: "question", id, message };
+}
+
+function approve(page: ChatSession, approved = true): void {
+  const part = page.view.messages.at(-1)?.parts.find((part) => "approval" in part);
+  page.addToolApprovalResponse({ id: Object(part).approval.id, approved });
+}
+
+Deno.test("an answer goes on when its page leaves, and all pages show it", async () => {
+  const ends: string[] = [];
+  await using app = new App({ onEnd: ({ stream }) => ends.push(stream) });
+  const [page, phone] = [await app.open(), await app.open()];
+  page.sendMessage({ text: "Hi" });
+  app.leave(page);
+  const call = await app.call(1);
+  await app.shows("Hi | submitted", phone);
+  call.say("Hel");
+  await app.shows("Hi | Hel | streaming", phone);
+  call.say("lo").end();
+  await app.shows("Hi | Hello | ready", phone);
+  await until(() => ends.length > 0, "onEnd() is called");
+  assert.deepEqual([ends, app.calls.length], [[app.stream], 1]);
+  const prefix = app.stream.replace("chats/", "");
+  const streams = await Array.fromAsync(app.ursula.bucket("chats").streams({ prefix }));
+  assert.equal(streams.length, 1, "the stream of the answer is deleted");
+});
+
+Deno.test("stop() reaches a model in another process, and keeps its words", async () => {
+  await using app = new App();
+  const [page, phone] = [await app.open(), await app.open()];
+  page.sendMessage({ text: "Hi" });
+  const call = (await app.call(1)).say("Hel");
+  await app.shows("Hi | Hel | streaming", phone);
+  app.backend = app.start();
+  await phone.stop();
+  await until(() => !!call.signal?.aborted, "the model is stopped");
+  await app.shows("Hi | Hel (stopped) | ready", page, phone);
+
+  page.sendMessage({ text: "Oops" });
+  await page.stop();
+  await app.shows("Hi | Hel (stopped) | Oops | (stopped) | ready", page, phone);
+});
+
+Deno.test("questions during an answer wait for their turn, but stop() doesn't", async () => {
+  await using app = new App();
+  const page = await app.open();
+  page.sendMessage({ text: "A" });
+  page.sendMessage({ text: "B" });
+  (await app.call(1)).say("a");
+  await until(() => textOf(page) === "A | a | B | streaming", "both questions are shown");
+  page.stop();
+  (await app.call(2)).say("b").end();
+  await app.shows("A | a (stopped) | B | b | ready", page);
+});
+
+Deno.test("regenerating and editing replace what follows, once", async () => {
+  await using app = new App();
+  const [page, phone] = [await app.open(), await app.open()];
+  page.sendMessage({ text: "A" });
+  (await app.call(1)).say("a").end();
+  await app.shows("A | a | ready", page, phone);
+  page.regenerate();
+  phone.regenerate();
+  const second = (await app.call(2)).say("again");
+  await app.shows("A | again | streaming", page, phone);
+  phone.sendMessage({ text: "B", messageId: phone.view.messages[0]?.id });
+  (await app.call(3)).say("b").end();
+  await app.shows("B | b | ready", page, phone);
+  assert.ok(second.signal?.aborted);
+  assert.equal(app.calls.length, 3);
+  assert.doesNotMatch((await app.call(3)).prompt, /"A"|again/);
+});
+
+Deno.test("a page that is out of date removes and stops nothing", async () => {
+  await using app = new App();
+  await app.post(question("A"));
+  (await app.call(1)).say("a").end();
+  await app.shows("A | a | ready");
+  await app.post(question("B"));
+  const late = [{ type: "stop" }, { type: "regenerate", messageId: "A" }];
+  for (const change of [...late, { ...question("A"), type: "edit" }]) {
+    const response = await app.post({ ...change, id: "late", seen: "A" });
+    assert.deepEqual(await response.json(), { result: "outdated" });
+  }
+  await app.shows("A | a | B | submitted");
+});
+
+Deno.test("a request that is repeated asks the model once", async () => {
+  await using app = new App();
+  await Promise.all([1, 2, 3].map(() => app.post(question("A"))));
+  (await app.call(1)).say("a").end();
+  await app.shows("A | a | ready");
+  await app.post(question("A"));
+
+  const { backend } = app;
+  app.backend = async (request) => {
+    await backend(request);
+    app.backend = backend;
+    throw new TypeError("the response is lost");
+  };
+  const page = await app.open();
+  page.sendMessage({ text: "B" });
+  (await app.call(2)).say("b").end();
+  await app.shows("A | a | B | b | ready", page);
+  assert.equal(app.calls.length, 2);
+});
+
+Deno.test("an answer that fails, breaks off or is empty shows that, and can be retried", async () => {
+  await using app = new App();
+  const page = await app.open();
+  page.sendMessage({ text: "A" });
+  (await app.call(1)).say("a").fail();
+  await app.shows("A | a (failed) | error", page);
+  assert.equal(page.view.error?.message, "Something has gone wrong.");
+  page.retry();
+  (await app.call(2)).say("b").breakOff();
+  await app.shows("A | b (interrupted) | error", page);
+  page.regenerate();
+  (await app.call(3)).end();
+  await app.shows("A | (failed) | error", page);
+  page.sendMessage({ text: "B" });
+  (await app.call(4)).say("b").end();
+  await app.shows("A | (failed) | B | b | ready", page);
+});
+
+Deno.test("an approved tool runs once, even if its answer fails and is retried", async () => {
+  await using app = new App();
+  const [page, phone] = [await app.open(), await app.open()];
+  page.sendMessage({ text: "Pay" });
+  (await app.call(1)).use("pay").end("tool-calls");
+  await app.shows("Pay | tool-pay:approval-requested | ready", page, phone);
+  approve(page);
+  approve(phone);
+  (await app.call(2)).say("Do").fail();
+  await app.shows("Pay | tool-pay:output-available Do (failed) | error", page, phone);
+  phone.retry();
+  (await app.call(3)).say("Done").end();
+  await app.shows("Pay | tool-pay:output-available Done | ready", page, phone);
+  assert.deepEqual([app.payments, app.calls.length], [1, 3]);
+});
+
+Deno.test("a tool that was stopped without a result doesn't run again", async () => {
+  await using app = new App();
+  const bank = Promise.withResolvers<void>();
+  app.bank = bank.promise;
+  const page = await app.open();
+  page.sendMessage({ text: "Pay" });
+  (await app.call(1)).use("pay").end("tool-calls");
+  await app.shows("Pay | tool-pay:approval-requested | ready", page);
+  approve(page);
+  await until(() => app.payments === 1, "the tool runs");
+  await page.stop();
+  page.retry();
+  (await app.call(2)).say("Please check").end();
+  await app.shows("Pay | tool-pay:output-error Please check | ready", page);
+  assert.equal(app.payments, 1);
+  bank.resolve();
+});
+
+Deno.test("the model goes on when all tools in the page have their response", async () => {
+  await using app = new App();
+  let runs = 0;
+  const page: ChatSession = await app.open(({ toolCall: { toolName: tool, toolCallId } }) => {
+    runs++;
+    page.addToolOutput({ tool, toolCallId, output: "Oslo" });
+  });
+  page.sendMessage({ text: "Go" });
+  (await app.call(1)).use("locate").use("pay").end("tool-calls");
+  await app.shows("Go | tool-locate:output-available tool-pay:approval-requested | ready", page);
+  approve(page, false);
+  (await app.call(2)).say("Fine").end();
+  await app.shows("Go | tool-locate:output-available tool-pay:output-denied Fine | ready", page);
+  assert.match((await app.call(2)).prompt, /Oslo/);
+  assert.deepEqual([runs, app.payments, app.calls.length], [1, 0, 2]);
+});
+
+Deno.test("a question closes the tools that still wait", async () => {
+  await using app = new App();
+  const page = await app.open();
+  page.sendMessage({ text: "Go" });
+  (await app.call(1)).use("locate").use("pay").end("tool-calls");
+  page.sendMessage({ text: "No" });
+  (await app.call(2)).say("Fine").end();
+  await app.shows("Go | tool-locate:output-error tool-pay:output-denied | No | Fine | ready", page);
+});
+
+Deno.test("an answer is interrupted when its backend has gone", async () => {
+  await using app = new App();
+  let power = Promise.resolve();
+  const back = Promise.withResolvers<void>();
+  const freezing = new Ursula(api.url, {
+    fetch: async (url, init) => {
+      await power;
+      return await fetch(url, init);
+    },
+  });
+  app.backend = app.start({ ursula: freezing, silenceMs: 200 });
+  const page = await app.open();
+  page.sendMessage({ text: "A" });
+  const call = (await app.call(1)).say("a");
+  await app.shows("A | a | streaming", page);
+  power = back.promise;
+  const next = app.backend = app.start();
+  await app.shows("A | a (interrupted) | error", page);
+  back.resolve();
+  await until(() => !!call.signal?.aborted, "the old backend stops its model when it wakes up");
+
+  page.retry();
+  (await app.call(2)).say("b");
+  await app.shows("A | b | streaming", page);
+  await next.close();
+  await app.shows("A | b (interrupted) | error", page);
+});
+
+Deno.test("a check from another process leaves a silent model alone", async () => {
+  await using app = new App({ silenceMs: 8_000 });
+  await app.post(question("A"));
+  app.backend = app.start();
+  const response = await app.post({ type: "check", id: "c", seen: "A" });
+  assert.deepEqual(await response.json(), { result: "outdated" });
+  assert.ok((await readChat(app.ursula, app.stream)).isRunning);
+});
+
+Deno.test("deleting a chat stops its model, and the chat stays deleted", async () => {
+  await using app = new App({ silenceMs: 200 });
+  const page = await app.open();
+  page.sendMessage({ text: "A" });
+  const call = (await app.call(1)).say("a");
+  await app.shows("A | a | streaming", page);
+  await app.ursula.stream(app.stream).delete();
+  await until(() => !!call.signal?.aborted, "the model is stopped");
+  await app.shows("ready", page);
+  const prefix = app.stream.replace("chats/", "");
+  const left = () => Array.fromAsync(app.ursula.bucket("chats").streams({ prefix }));
+  await eventually(async () => (await left()).length === 0, "no stream is left");
+});
+
+Deno.test("a refused question stays in its page, and can be sent again", async () => {
+  let isFull = true;
+  const admit = () => isFull ? new Response("Wait a minute.", { status: 429 }) : undefined;
+  await using app = new App({ admit });
+  const page = await app.open();
+  await page.sendMessage({ text: "A" });
+  assert.deepEqual([textOf(page), page.view.error?.message], ["A | error", "Wait a minute."]);
+  assert.equal(await app.ursula.stream(app.stream).info(), undefined);
+  isFull = false;
+  page.regenerate();
+  (await app.call(1)).say("a").end();
+  await app.shows("A | a | ready", page);
+});
+
+Deno.test("the backend refuses the chats of others, and messages that aren't a user's", async () => {
+  await using app = new App({ maxBytes: 1_000 });
+  const tool = { type: "tool-pay", toolCallId: "1", state: "input-available", input: {} } as const;
+  const refusals: [number, Promise<Response>][] = [
+    [403, app.post(question("A"), { cookie: "sam" })],
+    [403, app.post(question("A"), { cookie: "" })],
+    [403, app.post(question("A"), {}, `${app.stream}/x`)],
+    [400, app.post(question("A"), {}, "chats/kim/..")],
+    [415, app.post(question("A"), { "content-type": "text/plain" })],
+    [400, app.post(question("A", { role: "system" }))],
+    [400, app.post(question("A", { parts: [tool] }))],
+    [400, app.post(question("A", { parts: [{ type: "file", mediaType: "a/b", url: "x" }] }))],
+    [413, app.post(question("A", { metadata: "x".repeat(1_000) }))],
+    [400, app.post({ type: "question", id: "A", message: null })],
+    [400, app.post({ type: "approval", id: "A", approvalId: "1", approved: "no" })],
+    [400, app.post({ type: "toString", id: "A" })],
+  ];
+  const statuses = await Promise.all(refusals.map(async ([, sent]) => (await sent).status));
+  assert.deepEqual(statuses, refusals.map(([status]) => status));
+  assert.equal(await app.ursula.stream(app.stream).info(), undefined);
+});
