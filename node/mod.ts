@@ -31,6 +31,7 @@ export {
   type ConfigInput,
   isAlone,
   memoryWarning,
+  narrowPatternWarnings,
 } from "./config/mod.ts";
 export { createLog, type Log } from "./log.ts";
 export { type MemoryBudget, memoryBudgetOf } from "./memory_budget.ts";

@@ -40,6 +40,7 @@ import {
   type MemoryBudget,
   memoryBudgetOf,
   memoryWarning,
+  narrowPatternWarnings,
   Node,
   peersOf,
   type ShardRuntime,
@@ -68,6 +69,7 @@ export async function createNode(input: ConfigInput = {}): Promise<UrsulaNode> {
     (line) => console.error(line.trimEnd()),
     Date.now,
   );
+  for (const warning of narrowPatternWarnings(config)) log("warn", warning);
   const machine = systemMachine();
   // When to collect garbage in this thread is up to the program, whose heap it is.
   const heap = machine.heap && { ...machine.heap, limitGarbage: () => {} };

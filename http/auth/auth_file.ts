@@ -5,7 +5,7 @@
  */
 
 import { Buffer } from "node:buffer";
-import { UrlPatterns, urlPatterns } from "../../io/egress/mod.ts";
+import { doubtUrlPattern, UrlPatterns, urlPatterns } from "../../io/egress/mod.ts";
 import { duration } from "../../node/config/kinds.ts";
 import { DuplicateKey, parseJsonc } from "../../protocol/mod.ts";
 import { readRequiredClaims, type RequiredClaims } from "./claims.ts";
@@ -114,7 +114,11 @@ function refuseSame(list: string, field: string, values: readonly string[]): voi
 /** Finds valid settings that are probably mistakes. Returns lines with the field, but no values. */
 export function authFileWarnings({ tokens, issuers }: AuthFile): string[] {
   const lines: string[] = [];
-  const check = (where: string, { buckets }: Rights) => {
+  const check = (where: string, { buckets, upstreams }: Rights) => {
+    upstreams?.texts.forEach((pattern, at) => {
+      const doubt = doubtUrlPattern(pattern);
+      if (doubt !== undefined) lines.push(`${where}.upstreams[${at}] ${doubt}`);
+    });
     const at = buckets.findIndex((pattern) => /^\s|\/|\s$/.test(pattern));
     if (at < 0) return;
     lines.push(`${where}.buckets[${at}] matches no bucket: leave out slashes and white space`);

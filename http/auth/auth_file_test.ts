@@ -118,6 +118,9 @@ Deno.test("authFileWarnings() finds valid settings that are probably mistakes", 
     "issuers[0].clock_tolerance means 30ms; add the unit, such as 30s",
   ]);
   assert.deepEqual(odd(issuer({ clock_tolerance: 30_000 })), []);
+  assert.deepEqual(odd(token({ upstreams: ["https://a.example/v1"] })), [
+    "tokens[0].upstreams[0] allows no URL below it: write https://a.example/v1/*",
+  ]);
 });
 
 Deno.test("parseAuthFile() only throws AuthFileError, whatever the file contains", () => {

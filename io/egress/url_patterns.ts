@@ -1,9 +1,12 @@
 /** URLs that an operator allows, such as `https://api.openai.com/*`. Only `*` is a wildcard. */
 export class UrlPatterns {
+  /** As they were written. */
+  readonly texts: readonly string[];
   readonly #patterns: readonly URLPattern[];
 
   /** @param patterns valid ones, see {@linkcode urlPatterns} */
   constructor(patterns: readonly string[]) {
+    this.texts = patterns;
     this.#patterns = patterns.map(compile);
   }
 
@@ -28,6 +31,20 @@ export const urlPatterns = {
   },
   write: (patterns: readonly string[]): string => patterns.join(","),
 };
+
+/** The end of a path that SDKs take as their base, and that nobody requests itself. */
+const BASE = /\/(?:api|openai|anthropic|v\d+\w*)?$/;
+
+/** Says why a valid pattern probably matches too little, and how to write it. */
+export function doubtUrlPattern(pattern: string): string | undefined {
+  if (/\shttps?:\/\//.test(pattern)) {
+    return `is one URL with a space in it: write ${pattern.replace(/\s+(?=https?:)/g, ",")}`;
+  }
+  const { pathname, search } = compile(pattern);
+  if (search === "*" && BASE.test(pathname)) {
+    return `allows no URL below it: write ${pattern.replace(/\/?$/, "/*")}`;
+  }
+}
 
 function isPattern(text: string): boolean {
   // Without a scheme and a host, a pattern could match more than its author thinks.

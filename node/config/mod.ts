@@ -11,6 +11,7 @@ export { isAlone, isAnyHost } from "./cluster.ts";
 export { asksForTokens } from "./security_options.ts";
 export { type CorsOrigin, type HostPort, isLoopback, type RaftPeer } from "./kinds.ts";
 export { printConfig } from "./print.ts";
+export { narrowPatternWarnings } from "./narrow_patterns.ts";
 export { memoryWarning } from "./profiles.ts";
 export {
   configFromInput,

@@ -8,6 +8,7 @@ import { DuplicateKey, parseJsonc } from "../../protocol/mod.ts";
 import { adminListenOf } from "./admin.ts";
 import { clusterFileEntries, clusterOf } from "./cluster.ts";
 import { coldOf } from "./cold.ts";
+import { narrowPatternWarnings } from "./narrow_patterns.ts";
 import {
   envName,
   fallbackOf,
@@ -94,13 +95,7 @@ export async function resolveConfig(sources: ConfigSources): Promise<ResolvedCon
   const given = [...fromFile, ...fromCluster, ...explicit];
   for (const one of given) warnings.push(...unitWarnings(one, home));
   const resolved = layer(given, sources.machine);
-  const { corsOrigin } = resolved.config;
-  const patterns = typeof corsOrigin === "string"
-    ? []
-    : corsOrigin.filter((one) => one.includes("*"));
-  for (const pattern of patterns) {
-    warnings.push(`--cors-origin ${pattern} matches no page: name each origin, or use * alone`);
-  }
+  warnings.push(...narrowPatternWarnings(resolved.config));
   const dataDir = given.findLast(({ key }) => key === "dataDir")?.raw;
   return {
     ...resolved,
