@@ -73,6 +73,8 @@ export const STREAM_SSE_DATA_ENCODING = "stream-sse-data-encoding";
 export const STREAM_REPLACE = "stream-replace";
 /** Incarnation of the stream in a response, or the one that a request is for. */
 export const STREAM_INCARNATION = "stream-incarnation";
+/** In the response to `HEAD`: the size of the messages that can still be read. */
+export const STREAM_BYTES = "stream-bytes";
 /** The earliest offset that can still be read. */
 export const STREAM_EARLIEST_OFFSET = "stream-earliest-offset";
 /**
@@ -132,6 +134,7 @@ export const EXPOSED_HEADERS: readonly string[] = [
   STREAM_FORK_SUB_OFFSET,
   STREAM_SSE_DATA_ENCODING,
   STREAM_INCARNATION,
+  STREAM_BYTES,
   STREAM_EARLIEST_OFFSET,
   STREAM_FIRST_OFFSET,
   STREAM_SNAPSHOT_OFFSET,

@@ -35,6 +35,8 @@ export interface ListedStream {
 export interface StreamFacts {
   readonly contentType: string;
   readonly tail: number;
+  /** The size of the messages that it still has. */
+  readonly bytes: number;
   readonly isClosed: boolean;
   readonly incarnation: string;
   /** In seconds. */
@@ -141,6 +143,7 @@ export async function readFacts(name: StreamName, signal: AbortSignal): Promise<
   return {
     contentType: headers.get("content-type") ?? "application/octet-stream",
     tail: Number(headers.get("stream-next-offset")),
+    bytes: Number(headers.get("stream-bytes")),
     isClosed: headers.get("stream-closed") === "true",
     incarnation: headers.get("stream-incarnation") ?? "",
     ttl: headers.get("stream-ttl"),

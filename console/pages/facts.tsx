@@ -26,7 +26,7 @@ export function FactsView(
   },
 ) {
   const sights = useMemo(() => new Growth(), []);
-  const growth = useMemo(() => sights.see(facts.incarnation, facts.tail - facts.earliest), [facts]);
+  const growth = useMemo(() => sights.see(facts.incarnation, facts.bytes), [facts]);
   const { contentType, tail, isClosed, ttl, expiresAt, earliest, snapshot, seq } = facts;
   return (
     <>
@@ -34,7 +34,7 @@ export function FactsView(
       <dl class="facts">
         <Fact name="Content type">{visibleLine(contentType)}</Fact>
         <Fact name="State">{isClosed ? "Closed" : "Open"}</Fact>
-        <Fact name="Size">{formatBytes(tail - earliest)}</Fact>
+        <Fact name="Size">{formatBytes(facts.bytes)}</Fact>
         <Fact name="Growth">{formatGrowth(growth)}</Fact>
         <Origin name={name} incarnation={facts.incarnation} />
         {isForOperators ? <BusyFacts name={name} /> : null}

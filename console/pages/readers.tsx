@@ -1,4 +1,5 @@
 import { type LinkedStream, readLinked, readSubscriptions } from "../api/cluster.ts";
+import { bytesBetween } from "../api/offsets.ts";
 import type { StreamName } from "../api/streams.ts";
 import { hashOf } from "../route.ts";
 import { formatBytes } from "../text/numbers.ts";
@@ -43,7 +44,7 @@ export function Readers({ name }: { name: StreamName }) {
 
 /** How much of a stream a subscription hasn't processed. */
 export function bytesBehind({ tail_offset, acked_offset }: LinkedStream): number {
-  return Number(tail_offset) - Math.max(0, Number(acked_offset));
+  return bytesBetween(Math.max(0, Number(acked_offset)), Number(tail_offset));
 }
 
 async function readersOf({ bucket, stream }: StreamName, signal: AbortSignal): Promise<Reader[]> {

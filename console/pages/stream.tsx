@@ -151,7 +151,7 @@ export function StreamPage(
         isText={kind === "bytes" ? undefined : isText}
         searching={searching}
         state={state}
-        tail={facts?.tail}
+        facts={facts}
         isGone={isGone.current && facts !== undefined}
         isPaused={isPaused}
         onPause={pause}

@@ -1,6 +1,7 @@
 import { useRef, useState } from "preact/hooks";
+import { bytesBetween } from "../api/offsets.ts";
 import { connection } from "../api/server.ts";
-import { readSince, type StreamName } from "../api/streams.ts";
+import { readSince, type StreamFacts, type StreamName } from "../api/streams.ts";
 import type { FeedStart, FeedState } from "../messages/feed.ts";
 import { goTo } from "../route.ts";
 import { sinceOf } from "../text/moment.ts";
@@ -12,7 +13,7 @@ import { MessageSearch, type Searching, SearchProgress } from "./search.tsx";
 
 /** Selects where to read, finds messages, and pauses the list. */
 export function Toolbar(
-  { name, from, find, isText, searching, state, tail, isGone, isPaused, onPause }: {
+  { name, from, find, isText, searching, state, facts, isGone, isPaused, onPause }: {
     readonly name: StreamName;
     readonly from: FeedStart;
     readonly find: string | undefined;
@@ -20,7 +21,7 @@ export function Toolbar(
     readonly isText: boolean | undefined;
     readonly searching: Searching | undefined;
     readonly state: FeedState;
-    readonly tail: number | undefined;
+    readonly facts: StreamFacts | undefined;
     readonly isGone: boolean;
     readonly isPaused: boolean;
     readonly onPause: (isPaused: boolean) => void;
@@ -65,7 +66,7 @@ export function Toolbar(
         ? <p class="live" role="status">The stream was deleted</p>
         : searching !== undefined
         ? <SearchProgress {...searching} />
-        : <LiveState state={state} tail={tail} isPaused={isPaused} onPause={onPause} />}
+        : <LiveState state={state} facts={facts} isPaused={isPaused} onPause={onPause} />}
     </div>
   );
 }
@@ -115,18 +116,19 @@ function PlaceInput(
 }
 
 function LiveState(
-  { state, tail, isPaused, onPause }: {
+  { state, facts, isPaused, onPause }: {
     state: FeedState;
-    tail: number | undefined;
+    facts: StreamFacts | undefined;
     isPaused: boolean;
     onPause: (isPaused: boolean) => void;
   },
 ) {
   const { isUp } = useStore(connection);
   const { isUpToDate, isClosed, next, error } = state;
-  if (tail === undefined) return null;
+  if (facts === undefined) return null;
+  const { tail, bytes } = facts;
   if (isUpToDate && isClosed) return <p class="live" role="status">End of the stream</p>;
-  const behind = formatBytes(Math.max(0, tail - next));
+  const behind = formatBytes(bytesBetween(next, tail, bytes));
   const text = isPaused
     ? tail > next ? `Paused, ${behind} new` : "Paused"
     : !isUp || error !== undefined

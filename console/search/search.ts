@@ -9,6 +9,7 @@
  * @module
  */
 
+import { bytesBetween } from "../api/offsets.ts";
 import { isJson } from "../../client/content.ts";
 import { readBody, send, urlOf } from "../api/server.ts";
 import { readBetween, type StreamFacts, type StreamName, streamPath } from "../api/streams.ts";
@@ -155,13 +156,15 @@ export class Search {
     if (this.#abort.signal.aborted) return;
     this.#shownMs = Date.now();
     const { messages, firstNumber } = this.#found;
+    const { earliest, tail, bytes } = this.#facts;
+    const size = bytes + bytesBetween(tail, this.#tail);
     this.#state.value = {
       ...this.#state.value,
       messages,
       firstNumber,
       problem: this.#problem,
-      bytes: this.#next - this.#first,
-      allBytes: this.#tail - (this.#isNewestFirst ? this.#facts.earliest : this.#first),
+      bytes: bytesBetween(this.#first, this.#next, size),
+      allBytes: bytesBetween(this.#isNewestFirst ? earliest : this.#first, this.#tail, size),
       isLoading: changes.isRunning ?? true,
       isUpToDate: changes.isRunning === false,
       ...changes,

@@ -113,8 +113,8 @@ async function startOfLast(
   return page.start;
 }
 
-/** Width of the column for offsets. */
-const OFFSET_WIDTH = 13;
+/** Width of the column for sizes. */
+const SIZE_WIDTH = 13;
 
 /** Lists the buckets, the streams in `/demo`, or those that start with `/demo/se`. */
 export async function ls(
@@ -142,6 +142,7 @@ export async function ls(
       status: statusOf(stream),
       content_type: stream.contentType,
       tail_offset: Number(stream.offset),
+      bytes: stream.bytes,
       created_at_ms: stream.createdAt.getTime(),
       last_write_at_ms: stream.lastWriteAt.getTime(),
     });
@@ -155,7 +156,7 @@ function statusOf({ closed }: ListedStream): string {
 
 function facts(stream: ListedStream): string {
   const written = stream.lastWriteAt.toISOString().replace(/\.\d+Z$/, "Z");
-  const offset = String(Number(stream.offset)).padStart(OFFSET_WIDTH);
+  const size = String(stream.bytes).padStart(SIZE_WIDTH);
   const status = statusOf(stream).toLowerCase().padEnd(6);
-  return `${status}  ${offset}  ${written}  ${stream.contentType.padEnd(24)}`;
+  return `${status}  ${size}  ${written}  ${stream.contentType.padEnd(24)}`;
 }

@@ -5,6 +5,7 @@ import {
   IF_NONE_MATCH,
   type Query,
   type Route,
+  STREAM_BYTES,
   STREAM_EARLIEST_OFFSET,
   STREAM_EXPIRES_AT,
   STREAM_FIRST_OFFSET,
@@ -143,6 +144,7 @@ function headHeaders({ facts, snapshot }: ReadPlan): HeaderMap {
     headers[STREAM_EXPIRES_AT] = new Date(facts.expiresAtMs).toISOString();
   }
   Object.assign(headers, retentionHeaders(facts.retention));
+  headers[STREAM_BYTES] = String(Math.max(0, facts.tail - facts.earliest));
   if (facts.earliest > 0) headers[STREAM_EARLIEST_OFFSET] = offsetText(facts, facts.earliest);
   if (snapshot !== undefined) headers[STREAM_SNAPSHOT_OFFSET] = offsetText(facts, snapshot.offset);
   if (facts.streamSeq !== undefined) headers[STREAM_SEQ] = headerSafe(facts.streamSeq);

@@ -219,6 +219,7 @@ Deno.test("clients that were ahead of the backup never get wrong data", async ()
     });
     await withCluster({ ...options, args: [...args, "--recover", backup] }, async (recovered) => {
       const url = recovered.node(1).url + path;
+      assert.equal((await send(url, "HEAD")).headers.get("stream-bytes"), "5");
       const ifMatch = { ...text, "if-match": tail };
       assertStatus(await send(url, "POST", { headers: ifMatch, body: "x" }), 412);
       const gap = await send(url, "POST", { headers: producer(2), body: "x" });
