@@ -154,9 +154,10 @@ function startUpLines(config: Config, { url }: ListenAddress, admin: ListenAddre
     `  data    ${data}`,
     `  shards  ${config.cores}${groups}`,
     "Try:",
-    `  curl -X PUT ${url}/v1/stream/hello${token} -H 'Content-Type: application/json'`,
-    `  curl -X POST ${url}/v1/stream/hello${token} -H 'Content-Type: application/json' -d '{"text": "Hello, world"}'`,
-    `  curl ${url}/v1/stream/hello${token}`,
+    `  curl -X PUT ${url}/demo${token}`,
+    `  curl -X PUT ${url}/demo/hello${token} -H 'Content-Type: application/json'`,
+    `  curl -X POST ${url}/demo/hello${token} -H 'Content-Type: application/json' -d '{"text": "Hello, world"}'`,
+    `  curl ${url}/demo/hello${token}`,
     "",
   ].join("\n");
 }
