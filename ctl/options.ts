@@ -1,19 +1,11 @@
 import { InvalidArgumentError } from "commander";
-import { parseSince } from "../protocol/mod.ts";
+import { parseDuration as parseWithUnit, parseSince, splitList } from "../protocol/mod.ts";
 
-const UNITS: Readonly<Record<string, number>> = {
-  ms: 1,
-  s: 1_000,
-  m: 60_000,
-  h: 3_600_000,
-  d: 86_400_000,
-};
-
-/** Parses `30s`, `500ms`, `5m`, or seconds without a unit. Returns ms. */
+/** Parses `30s`, `500ms`, `5 min`, or seconds without a unit. Returns ms. */
 export function parseDuration(text: string): number {
-  const match = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)?$/.exec(text);
-  if (match === null) throw new InvalidArgumentError("Expected a duration such as 30s or 5m.");
-  return Number(match[1]) * (UNITS[match[2] ?? "s"] ?? 0);
+  const ms = parseWithUnit(text) ?? parseWithUnit(/^[\d.]+$/.test(text) ? `${text}s` : "");
+  if (ms === undefined) throw new InvalidArgumentError("Expected a duration such as 30s or 5m.");
+  return ms;
 }
 
 /** Checks a time, such as `2030-01-31T14:05:00Z` or `10m`. */
@@ -44,17 +36,23 @@ export function parseCount(text: string): number {
 
 /** Comma-separated node ids. A repeated option adds more. */
 export function parseNodeIds(text: string, before: readonly number[] = []): readonly number[] {
-  return [...before, ...text.split(",").map(parseNodeId)];
+  return [...before, ...itemsOf(text).map(parseNodeId)];
 }
 
 /** Comma-separated group numbers. A repeated option adds more. */
 export function parseGroups(text: string, before: readonly number[] = []): readonly number[] {
-  return [...before, ...text.split(",").map(parseCount)];
+  return [...before, ...itemsOf(text).map(parseCount)];
 }
 
 /** Comma-separated texts. A repeated option adds more. */
 export function parseTexts(text: string, before: readonly string[] = []): readonly string[] {
-  return [...before, ...text.split(",")];
+  return [...before, ...itemsOf(text)];
+}
+
+/** An empty list, as from a variable that isn't set, must not mean the default, such as all groups. */
+function itemsOf(text: string): string[] {
+  const items = splitList(text);
+  return items.length === 0 ? [""] : items;
 }
 
 const TIMEOUT = "--timeout";

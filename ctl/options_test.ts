@@ -19,9 +19,10 @@ Deno.test("parseDuration() accepts units, and seconds without one", () => {
     ["5m", 300_000],
     ["7d", 604_800_000],
     ["1h", 3_600_000],
+    ["2 min", 120_000],
   ];
   for (const [text, ms] of rows) assert.equal(parseDuration(text), ms);
-  for (const text of ["", "s", "-1", "1w", "1 s"]) {
+  for (const text of ["", "s", "-1", "1M", "1h30"]) {
     assert.throws(() => parseDuration(text), InvalidArgumentError, text);
   }
 });
@@ -38,6 +39,7 @@ Deno.test("unitNote() explains a timeout without a unit", () => {
 Deno.test("parseNodeIds() and parseGroups() accept lists, also repeatedly", () => {
   assert.deepEqual(parseNodeIds("1,2,3"), [1, 2, 3]);
   assert.deepEqual(parseNodeIds("3", [1]), [1, 3]);
+  assert.deepEqual(parseNodeIds("1, 2 3"), [1, 2, 3]);
   assert.deepEqual(parseGroups("0,7"), [0, 7]);
   for (const text of ["", "1,", "0", "a", "1.5", "-1"]) {
     assert.throws(() => parseNodeIds(text), InvalidArgumentError, text);

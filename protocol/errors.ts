@@ -75,10 +75,13 @@ const TABLE = {
   ),
   invalid_live: refused(400, "live is not valid: send long-poll or sse"),
   invalid_cursor: refused(400, "cursor is not valid: send the last Stream-Cursor, or leave it out"),
-  invalid_timeout: refused(400, "timeout_ms is not valid: send a whole number from 0 to 60000"),
+  invalid_timeout: refused(
+    400,
+    "timeout_ms is not valid: send 0 to 60000, or a duration such as 30s",
+  ),
   invalid_max_bytes: refused(
     400,
-    "max_bytes is not valid: send a whole number greater than 0, or all",
+    "max_bytes is not valid: send a whole number greater than 0, a size such as 1MiB, or all",
   ),
   invalid_last: refused(400, "last is not valid: send a whole number greater than 0"),
   invalid_since: refused(

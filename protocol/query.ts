@@ -8,6 +8,7 @@ import { parseDecimal } from "./decimal.ts";
 import type { ErrorCode } from "./errors.ts";
 import { parseEventId } from "./offset.ts";
 import { parseTimestamp } from "./timestamp.ts";
+import { parseDuration, parseSize } from "./values.ts";
 
 /** Maximum of `timeout_ms`. */
 export const TIMEOUT_MS_MAX = 60_000;
@@ -98,15 +99,15 @@ export function parseLive(text: string): "long-poll" | "sse" | undefined {
   return text === "long-poll" || text === "sse" ? text : undefined;
 }
 
-/** Parses `timeout_ms`, from 0 to 60000. Returns undefined for anything else. */
+/** Parses `timeout_ms`, from 0 to 60000, or a duration. Returns undefined for anything else. */
 export function parseTimeoutMs(text: string): number | undefined {
-  return within(parseDecimal(text), 0, TIMEOUT_MS_MAX);
+  return within(parseDecimal(text) ?? parseDuration(text), 0, TIMEOUT_MS_MAX);
 }
 
-/** Parses `max_bytes`, which is at least 1, or `all`. Returns undefined for anything else. */
+/** Parses `max_bytes`, a number or size of at least 1, or `all`. Returns undefined for anything else. */
 export function parseMaxBytes(text: string): number | undefined {
   if (text === "all") return Infinity;
-  return within(parseDecimal(text), 1, Number.MAX_SAFE_INTEGER);
+  return within(parseDecimal(text) ?? parseSize(text), 1, Number.MAX_SAFE_INTEGER);
 }
 
 /** Parses `last`, which is at least 1. Returns undefined for anything else. */
@@ -120,12 +121,10 @@ export interface SinceTime {
   readonly isAgo: boolean;
 }
 
-const UNITS_MS: Readonly<Record<string, number>> = { s: 1e3, m: 60e3, h: 3_600e3, d: 86_400e3 };
-
-/** Parses `since`: an RFC 3339 time, or `90s`, `10m`, `2h`, `7d`. Otherwise returns undefined. */
+/** Parses `since`: an RFC 3339 time, or a duration such as `10m`. Otherwise returns undefined. */
 export function parseSince(text: string): SinceTime | undefined {
-  const [, amount, unit = ""] = /^(\d{1,9})([smhd])$/.exec(text) ?? [];
-  if (amount !== undefined) return { ms: Number(amount) * (UNITS_MS[unit] ?? 0), isAgo: true };
+  const agoMs = parseDuration(text);
+  if (agoMs !== undefined) return { ms: agoMs, isAgo: true };
   const ms = parseTimestamp(text);
   return ms === undefined ? undefined : { ms: Math.max(0, ms), isAgo: false };
 }

@@ -85,7 +85,7 @@ Deno.test("parseSince() accepts times and durations", () => {
   for (const [text, ms] of rows) assert.deepEqual(parseSince(text), { ms, isAgo: true });
   assert.deepEqual(parseSince("1970-01-01T00:00:01Z"), { ms: 1_000, isAgo: false });
   assert.deepEqual(parseSince("1969-12-31T00:00:00Z"), { ms: 0, isAgo: false });
-  for (const text of ["", "5", "m", "-5m", "1.5h", "10 m", "10w", "2030-01-31"]) {
+  for (const text of ["", "5", "m", "-5m", "10M", "1y", "2030-01-31"]) {
     assert.equal(parseSince(text), undefined, text);
   }
 });

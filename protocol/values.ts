@@ -72,9 +72,12 @@ export function parseSwitch(text: string): boolean | undefined {
   return /^\s*(?:off|false|no|0)\s*$/i.test(text) ? false : undefined;
 }
 
-/** Splits a list whose items can't contain white space, at commas or white space. */
+/**
+ * Splits a list whose items can't contain white space, at commas or white space. Empty items stay,
+ * because they often come from a variable that isn't set.
+ */
 export function splitList(text: string): string[] {
-  return text.split(/[\s,]+/).filter((item) => item !== "");
+  return text.trim() === "" ? [] : text.split(",").flatMap((part) => part.trim().split(/\s+/));
 }
 
 /** Rounds, but never to 0, which often means "never" or "no limit". */

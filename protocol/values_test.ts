@@ -72,6 +72,6 @@ Deno.test("parseSwitch() reads the usual words in any case", () => {
 });
 
 Deno.test("splitList() splits at commas and white space", () => {
-  assert.deepEqual(splitList(" a, b ,c\n d,"), ["a", "b", "c", "d"]);
+  assert.deepEqual(splitList(" a, b ,c\n d,"), ["a", "b", "c", "d", ""]);
   assert.deepEqual(splitList(" "), []);
 });

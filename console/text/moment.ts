@@ -1,5 +1,6 @@
+import { parseDuration } from "../../protocol/values.ts";
+
 const CLOCK = /^(\d{1,2}):(\d{2})(?::(\d{2}))?$/;
-const AGO = /^\d+ ?[smhd]$/;
 
 /**
  * Understands a time as people write it, in their time zone: `14:05`, `2030-01-31 14:05` or `10m`
@@ -9,7 +10,7 @@ const AGO = /^\d+ ?[smhd]$/;
  */
 export function sinceOf(text: string, now: Date): string | undefined {
   const entry = text.trim().toLowerCase();
-  if (AGO.test(entry)) return entry.replace(" ", "");
+  if (parseDuration(entry) !== undefined) return entry.replaceAll(" ", "");
   const clock = CLOCK.exec(entry);
   const [hour = 0, minute = 0, second = 0] = clock?.slice(1).map((part) => Number(part ?? 0)) ?? [];
   // Without a time, `Date` would take midnight in UTC.

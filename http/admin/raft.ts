@@ -114,7 +114,7 @@ function parseVoters(search: string): number[] | undefined {
   if (part === undefined || parts.length > 1) return undefined;
   const voters: number[] = [];
   for (const text of part.slice(VOTERS.length).replaceAll(/%2c/gi, ",").split(",")) {
-    const node = parseNodeId(text);
+    const node = parseNodeId(text.replace(/^(?:\+|%20)+/, ""));
     if (node === undefined || voters.includes(node)) return undefined;
     voters.push(node);
   }

@@ -11,7 +11,7 @@ Deno.test("readLimits() reads amounts in a time, and names a field that is wrong
   });
   assert.deepEqual(requests, { amount: 50, periodMs: 10_000 });
   assert.deepEqual([bytes, bucketBytes], [{ amount: 2 ** 20, periodMs: 60_000 }, 2 ** 41]);
-  for (const requests of [10, "10", "0/s", "10/ms", "10/d", "1.5/s", "1KiB/s", null]) {
+  for (const requests of [10, "10", "0/s", "10/ms", "10/2d", "1.5/s", "1KiB/s", null]) {
     assert.throws(() => read({ requests }), /limits\.requests: expected .* such as 100\/s/);
   }
   assert.throws(() => read({ conections: 1 }), /did you mean connections/);

@@ -21,6 +21,8 @@ import {
   IF_NONE_MATCH,
   parseDecimal,
   parseOffset,
+  parseSize,
+  parseSwitch,
   PREFER,
   type Query,
   type Route,
@@ -242,10 +244,10 @@ async function readFold(
   const { builtin, snapshot_every: every, trim, compact = false, ...others } = asked;
   const [unknown] = Object.keys(others);
   if (unknown !== undefined) return notValid(`there is no setting ${JSON.stringify(unknown)}`);
-  const storeEvery = every ??
-    (query.snapshotEvery === undefined ? STORE_EVERY : parseDecimal(query.snapshotEvery));
+  const size = every ?? query.snapshotEvery ?? STORE_EVERY;
+  const storeEvery = typeof size === "string" ? parseDecimal(size) ?? parseSize(size) : size;
   if (typeof storeEvery !== "number" || !Number.isSafeInteger(storeEvery) || storeEvery < 1) {
-    return notValid("snapshot_every must be a number of bytes, at least 1");
+    return notValid("snapshot_every must be a number of bytes, at least 1, or a size such as 1MiB");
   }
   const trims = trim ?? flagOf(query.trim);
   if (typeof trims !== "boolean") return notValid("trim must be true or false");
@@ -271,8 +273,7 @@ async function readFold(
 
 /** Parses a flag in a query. `?trim` without a value also sets it. */
 function flagOf(text: string | undefined): boolean | undefined {
-  if (text === undefined || text === "false") return false;
-  return text === "true" || text === "" ? true : undefined;
+  return text === undefined ? false : text === "" || parseSwitch(text);
 }
 
 function notValid(message: string): Reply {

@@ -6,6 +6,8 @@
 
 import {
   parseDecimal,
+  parseDuration,
+  parseSize,
   type Query,
   type Route,
   STREAM_MAX_AGE,
@@ -56,25 +58,34 @@ export async function changeStream(
 export function parseRetention(headers: HttpHeaders): Retention | undefined | RequestProblem {
   const age = headers.get(STREAM_MAX_AGE), bytes = headers.get(STREAM_MAX_BYTES);
   if (age === null && bytes === null) return undefined;
-  const maxAgeSeconds = parseLimit(age, AGE_SECONDS_MAX);
-  const maxBytes = parseLimit(bytes, Number.MAX_SAFE_INTEGER);
+  const maxAgeSeconds = parseLimit(
+    age,
+    AGE_SECONDS_MAX,
+    (text) => (parseDuration(text) ?? 0) / 1000,
+  );
+  const maxBytes = parseLimit(bytes, Number.MAX_SAFE_INTEGER, parseSize);
   if (Number.isNaN(maxAgeSeconds)) {
-    const message = `Stream-Max-Age must be ${NONE}, or 1 to ${AGE_SECONDS_MAX} seconds`;
+    const message =
+      `Stream-Max-Age must be ${NONE}, or 1 to ${AGE_SECONDS_MAX} seconds, such as 3600 or 7d`;
     return { error: "invalid_retention", message };
   }
   if (Number.isNaN(maxBytes)) {
-    const message = `Stream-Max-Bytes must be ${NONE}, or a number of bytes, at least 1`;
+    const message = `Stream-Max-Bytes must be ${NONE}, or at least 1 byte, such as 4096 or 10MB`;
     return { error: "invalid_retention", message };
   }
   return { maxAgeSeconds, maxBytes };
 }
 
 /** Returns NaN if the limit isn't valid. */
-function parseLimit(text: string | null, max: number): number | undefined {
+function parseLimit(
+  text: string | null,
+  max: number,
+  withUnit: (text: string) => number | undefined,
+): number | undefined {
   if (text === null) return undefined;
   if (text === NONE) return 0;
-  const limit = parseDecimal(text) ?? 0;
-  return limit > 0 && limit <= max ? limit : NaN;
+  const limit = parseDecimal(text) ?? withUnit(text) ?? 0;
+  return Number.isInteger(limit) && limit > 0 && limit <= max ? limit : NaN;
 }
 
 /** Returns the headers with the limits of a stream. */

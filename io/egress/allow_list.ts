@@ -12,7 +12,7 @@ export const webhookAllowList = {
   expected: "networks, IP addresses or host names, such as 10.0.0.0/8 or worker.internal",
   read(raw: unknown): WebhookAllowList | undefined {
     if (raw === "") return [];
-    const items = typeof raw === "string" ? raw.split(",") : raw;
+    const items = typeof raw === "string" ? raw.trim().split(/\s*,\s*|\s+/) : raw;
     if (!Array.isArray(items)) return undefined;
     const entries: string[] = [];
     for (const item of items) {

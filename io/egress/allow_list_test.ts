@@ -22,7 +22,7 @@ Deno.test("webhookAllowList refuses what can't match any URL", () => {
     "worker.internal/8",
     "[::1]",
     "*.internal",
-    "a b",
+    ["a b"],
     "a,,b",
     "münchen.example",
     7,

@@ -41,7 +41,7 @@ Deno.test("hostNames reads names parted by commas, in lower case", () => {
   assert.deepEqual(hostNames.read("Ursula-1, b.Example"), ["ursula-1", "b.example"]);
   assert.deepEqual(hostNames.read(["A"]), ["a"]);
   assert.deepEqual(hostNames.read(""), []);
-  for (const wrong of ["a,,b", "a b", "http://a", "a:1", "*", [1], 1, { a: 1 }]) {
+  for (const wrong of ["a,,b", ["a b"], "http://a", "a:1", "*", [1], 1, { a: 1 }]) {
     assert.equal(hostNames.read(wrong), undefined, JSON.stringify(wrong));
   }
 });

@@ -5,6 +5,7 @@
  */
 
 import { formatHostPort } from "../../io/host_port.ts";
+import { parseDuration, parseSize, parseSwitch, sizeHint, splitList } from "../../protocol/mod.ts";
 
 /** A kind of value. */
 export interface Kind<T> {
@@ -37,6 +38,7 @@ export interface HostPort {
 /** Web pages that can call the server: all, none, or those of some origins. */
 export type CorsOrigin = "*" | "off" | readonly string[];
 
+/** The units in which values are written. `protocol/values.ts` reads more. */
 const MS_PER_UNIT: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 };
 const BYTES_PER_UNIT: Readonly<Record<string, number>> = {
   B: 1,
@@ -46,14 +48,14 @@ const BYTES_PER_UNIT: Readonly<Record<string, number>> = {
   TiB: 2 ** 40,
 };
 
-/** Milliseconds: `500ms`, `20s`, `5m`, `1h`, or a bare number. */
+/** Milliseconds: `500ms`, `20s`, `5m`, `7d`, or a bare number. */
 export function duration(least: number, most: number): Kind<number> {
   const write = (ms: number) => writeUnits(ms, MS_PER_UNIT);
   return {
     placeholder: "TIME",
     expected: `a duration from ${write(least)} to ${write(most)}, such as 500ms, 20s, 5m or 1h`,
     range: `${write(least)} to ${write(most)}`,
-    read: (raw) => within(readUnits(raw, MS_PER_UNIT), least, most),
+    read: (raw) => within(readAmount(raw, parseDuration), least, most),
     write,
     hint: (text) => /^[0-9]+$/.test(text) ? `; without a unit, ${text} means ${text}ms` : undefined,
     bareUnit: "ms",
@@ -71,15 +73,19 @@ export function durationOrNever(least: number, most: number): Kind<number> {
   };
 }
 
-/** Bytes: `64KiB`, `8MiB`, `1GiB`, or a bare number. */
+/** Bytes: `64KiB`, `10MB`, `1.5GiB`, or a bare number. */
 export function size(least: number, most: number): Kind<number> {
   const write = (bytes: number) => writeUnits(bytes, BYTES_PER_UNIT);
   return {
     placeholder: "SIZE",
     expected: `a size from ${write(least)} to ${write(most)}, such as 64KiB, 8MiB or 1GiB`,
     range: `${write(least)} to ${write(most)}`,
-    read: (raw) => within(readUnits(raw, BYTES_PER_UNIT), least, most),
+    read: (raw) => within(readAmount(raw, parseSize), least, most),
     write,
+    hint(text) {
+      const hint = sizeHint(text);
+      return hint && `; ${hint}`;
+    },
   };
 }
 
@@ -89,7 +95,7 @@ export function integer(least: number, most: number): Kind<number> {
     placeholder: "N",
     expected: `a whole number from ${least} to ${most}`,
     range: `${least} to ${most}`,
-    read: (raw) => within(readUnits(raw, {}), least, most),
+    read: (raw) => within(readAmount(raw), least, most),
     write: String,
   };
 }
@@ -99,19 +105,21 @@ export function choice<const T extends string>(words: readonly T[]): Kind<T> {
   return {
     placeholder: words.join("|"),
     expected: `one of ${words.join(", ")}`,
-    read: (raw) => words.find((word) => word === raw),
+    read: (raw) =>
+      typeof raw === "string"
+        ? words.find((word) => word.toLowerCase() === raw.toLowerCase())
+        : undefined,
     write: (value) => value,
   };
 }
 
-/** A switch: `on` or `off`, or a boolean in JSON. */
+/** A switch: `on` or `off` and their usual synonyms, or a boolean in JSON. */
 export const onOff: Kind<boolean> = {
   placeholder: "on|off",
   expected: "on or off",
   read(raw) {
-    if (raw === true || raw === "on" || raw === "true") return true;
-    if (raw === false || raw === "off" || raw === "false") return false;
-    return undefined;
+    if (typeof raw === "string") return parseSwitch(raw);
+    return typeof raw === "boolean" ? raw : undefined;
   },
   write: (value) => value ? "on" : "off",
 };
@@ -196,8 +204,9 @@ export const corsOrigin: Kind<CorsOrigin> = {
   expected:
     "*, off, or origins separated by commas, such as https://app.example,http://localhost:3000",
   read(raw) {
-    if (raw === "*" || raw === "off") return raw;
-    const parts = typeof raw === "string" ? raw.split(",") : raw;
+    if (raw === "*") return raw;
+    if (typeof raw === "string" && parseSwitch(raw) === false) return "off";
+    const parts = typeof raw === "string" ? splitList(raw) : raw;
     if (!Array.isArray(parts) || parts.length === 0) return undefined;
     const origins: string[] = [];
     for (const part of parts) {
@@ -228,7 +237,7 @@ export const hostPorts: Kind<readonly HostPort[]> = {
   placeholder: "HOST:PORT",
   expected: "HOST:PORT, such as node-1:14437; several are separated by commas",
   read(raw) {
-    const parts = typeof raw === "string" ? raw.split(",").map((part) => part.trim()) : raw;
+    const parts = typeof raw === "string" ? splitList(raw) : raw;
     if (!Array.isArray(parts)) return undefined;
     const found = parts.filter((part) => part !== "").map((part) => hostPort.read(part));
     const addresses = found.filter((address) => address !== undefined && address.port > 0);
@@ -249,13 +258,14 @@ function writeHostPort({ hostname, port }: HostPort): string {
   return formatHostPort(hostname, port);
 }
 
-function readUnits(raw: unknown, units: Readonly<Record<string, number>>): number | undefined {
+/** @param withUnit parses a text that isn't a bare number */
+function readAmount(
+  raw: unknown,
+  withUnit?: (text: string) => number | undefined,
+): number | undefined {
   if (typeof raw === "number") return raw;
   if (typeof raw !== "string") return undefined;
-  const match = /^([0-9]+)([A-Za-z]*)$/.exec(raw);
-  if (match === null) return undefined;
-  const unit = match[2] === "" ? 1 : units[match[2] ?? ""];
-  return unit === undefined ? undefined : Number(match[1]) * unit;
+  return /^\s*[0-9]+\s*$/.test(raw) ? Number(raw) : withUnit?.(raw);
 }
 
 /** Uses the largest unit without a remainder. */
@@ -280,8 +290,7 @@ export const hostNames: Kind<readonly string[]> = {
   placeholder: "NAME",
   expected: "host names separated by commas, such as ursula-1,ursula-1.example",
   read(raw) {
-    if (raw === "") return [];
-    const names = typeof raw === "string" ? raw.split(",").map((name) => name.trim()) : raw;
+    const names = typeof raw === "string" ? splitList(raw) : raw;
     if (!Array.isArray(names)) return undefined;
     const isName = (name: unknown) => typeof name === "string" && HOST_NAME.test(name);
     return names.every(isName) ? names.map((name: string) => name.toLowerCase()) : undefined;
@@ -331,7 +340,7 @@ function writePeer({ nodeId, url, cluster }: RaftPeer): string {
 /** Splits a list. `cluster=` belongs to the peer before it. */
 function itemsOf(text: string): string[] {
   const items: string[] = [];
-  for (const part of text.split(/[,\s]+/)) {
+  for (const part of splitList(text)) {
     const last = items.length - 1;
     if (part.startsWith("cluster=") && last >= 0) items[last] += `,${part}`;
     else if (part !== "") items.push(part);

@@ -4,7 +4,9 @@ import {
   choice,
   corsOrigin,
   duration,
+  hostNames,
   hostPort,
+  hostPorts,
   integer,
   onOff,
   path,
@@ -12,6 +14,7 @@ import {
   size,
   webUrl,
 } from "./kinds.ts";
+import { LIMIT_KINDS } from "./limit_options.ts";
 
 const anyDuration = duration(0, Number.MAX_SAFE_INTEGER);
 const anySize = size(0, Number.MAX_SAFE_INTEGER);
@@ -24,11 +27,12 @@ Deno.test("duration() reads units and bare milliseconds", () => {
     ["1h", 3_600_000],
     ["250", 250],
     [250, 250],
-    ["1.5s", undefined],
+    ["1.5s", 1_500],
+    ["1.5", undefined],
     ["-1s", undefined],
-    ["5 m", undefined],
+    ["5 m", 300_000],
     ["5M", undefined],
-    ["5d", undefined],
+    ["5d", 432_000_000],
     ["", undefined],
     [1.5, undefined],
     [true, undefined],
@@ -45,8 +49,9 @@ Deno.test("size() reads units and bare bytes", () => {
     ["1GiB", 1_073_741_824],
     ["12B", 12],
     ["12", 12],
-    ["1KB", undefined],
-    ["1kib", undefined],
+    ["1KB", 1_000],
+    ["1.5 Mi", 1_572_864],
+    ["1k", undefined],
   ];
   for (const [raw, bytes] of rows) assert.equal(anySize.read(raw), bytes, String(raw));
 });
@@ -124,7 +129,7 @@ Deno.test("corsOrigin reads everybody, nobody and lists", () => {
 
 Deno.test("onOff, choice() and path take what they name alone", () => {
   assert.deepEqual(["on", "off", true, false].map(onOff.read), [true, false, true, false]);
-  assert.deepEqual(["yes", 1, ""].map(onOff.read), [undefined, undefined, undefined]);
+  assert.deepEqual(["maybe", 1, ""].map(onOff.read), [undefined, undefined, undefined]);
   assert.equal(choice(["a", "b"]).read("b"), "b");
   assert.equal(choice(["a", "b"]).read("c"), undefined);
   assert.equal(path.read("./x y"), "./x y");
@@ -202,4 +207,28 @@ Deno.test("raftPeers refuses ids twice, and what is no peer", () => {
     Array.from({ length: 65 }, (_, at) => `${at + 1}=http://a:${at + 1}`),
   ];
   for (const raw of refused) assert.equal(raftPeers.read(raw), undefined, JSON.stringify(raw));
+});
+
+Deno.test("lists take white space in place of commas, and words take any case", () => {
+  const origins = ["https://a.example", "https://b.example"];
+  assert.deepEqual(corsOrigin.read(origins.join(" ")), origins);
+  assert.deepEqual(hostNames.read("a, b c"), ["a", "b", "c"]);
+  assert.equal(hostPorts.read("a:1 b:2")?.length, 2);
+  assert.equal(choice(["always", "never"]).read("Always"), "always");
+  assert.deepEqual(["TRUE", "No"].map(onOff.read), [true, false]);
+  assert.equal(corsOrigin.read("OFF"), "off");
+});
+
+Deno.test("limits take rates as people write them", () => {
+  const { requests, bytes } = LIMIT_KINDS;
+  for (const text of ["100/m", "100/min", "100 / min", "100 per minute", "100/60s", "100/1 min"]) {
+    assert.deepEqual(requests.read(text), { amount: 100, periodMs: 60_000 }, text);
+  }
+  assert.deepEqual(requests.read("1000/d"), { amount: 1_000, periodMs: 86_400_000 });
+  assert.deepEqual(bytes.read("1.5 MB/s"), { amount: 1_500_000, periodMs: 1_000 });
+  for (const text of ["100/60", "100/M", "1/w", "1.5/s", "100", "/s", "1/s/s"]) {
+    assert.equal(requests.read(text), undefined, text);
+  }
+  assert.equal(bytes.read("10Mb/s"), undefined);
+  assert.match(bytes.hint?.("10Mb/s") ?? "", /bytes, not bits/);
 });

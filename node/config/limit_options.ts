@@ -5,6 +5,7 @@
  */
 
 import { parseRange } from "../../io/egress/addresses.ts";
+import { splitList } from "../../protocol/mod.ts";
 import { duration, integer, type Kind, size } from "./kinds.ts";
 import type { Option } from "./options.ts";
 import type { OptionValues, Rate } from "./types.ts";
@@ -13,7 +14,7 @@ const COUNT_MAX = 1_000_000_000;
 const BYTES_MAX = 2 ** 50;
 const period = duration(1_000, 24 * 3_600_000);
 
-/** An amount in a time: `100/s`, `600/m`, `50/10s`. */
+/** An amount in a time: `100/s`, `600 / min`, `50/10s`, `1000 per day`. */
 function rate(amounts: Kind<number>, examples: string): Kind<Rate> {
   return {
     placeholder: `${amounts.placeholder}/TIME`,
@@ -27,12 +28,15 @@ function rate(amounts: Kind<number>, examples: string): Kind<Rate> {
     },
     write: ({ amount, periodMs }) =>
       `${amounts.write(amount)}/${period.write(periodMs).replace(/^1(?=\D)/, "")}`,
+    hint: (text) => amounts.hint?.(partsOf(text).amount ?? ""),
   };
 }
 
 function partsOf(text: string): { amount?: string; periodMs?: string } {
-  const [, amount, count, unit] = /^(\w+) ?\/ ?(\d*)([a-z]+)$/.exec(text) ?? [];
-  return { amount, periodMs: `${count || 1}${unit}` };
+  const [amount, time = "", more] = text.split(/\/|\sper\s/i).map((part) => part.trim());
+  // A period without a unit would be in milliseconds.
+  if (more !== undefined || !/[a-z]$/i.test(time)) return {};
+  return { amount, periodMs: /^\d/.test(time) ? time : `1${time}` };
 }
 
 /** The kinds of limits, by their names in the auth file and in claims. */
@@ -49,8 +53,7 @@ const networks: Kind<readonly string[]> = {
   placeholder: "CIDR",
   expected: "networks or IP addresses, such as 10.0.0.0/8 or 127.0.0.1",
   read(raw) {
-    if (raw === "") return [];
-    const items = typeof raw === "string" ? raw.split(",").map((item) => item.trim()) : raw;
+    const items = typeof raw === "string" ? splitList(raw) : raw;
     if (!Array.isArray(items)) return undefined;
     return items.every((item) => typeof item === "string" && parseRange(item)) ? items : undefined;
   },

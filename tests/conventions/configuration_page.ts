@@ -87,8 +87,12 @@ export function configurationPage(): string {
     "}",
     "```",
     "",
-    "Write times as `500ms`, `20s`, `5m` or `1h`, and sizes as `64KiB`, `8MiB` or `1GiB`. If a " +
-    "value below ends with `…`, you can repeat the flag, or separate several values with commas. " +
+    "Write times as `500ms`, `20s`, `5 min`, `1h30m` or `7d`, sizes as `10MB`, `10 MiB`, `10Mi` or " +
+    "`1.5GiB`, and rates as `100/s` or `1000/day`. A MB has 1,000,000 bytes and a MiB 1,048,576; " +
+    "`10M` is refused, because programs disagree on its meaning. Switches take `on`, `true`, `yes` " +
+    "or `1`, and their opposites. Values mean the same in flags, variables, files and queries.",
+    "",
+    "If a value below ends with `…`, you can repeat the flag, or separate several values with commas. " +
     "Defaults and ranges are in parentheses. Secrets have no flags, because all users of a machine can read those.",
     "",
     "`--print-config` shows all values and where they come from. There are also `--help` and " +

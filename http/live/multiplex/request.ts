@@ -7,6 +7,7 @@ import {
   parseOffset,
   parsePath,
   parseSince,
+  parseSwitch,
   parseTimeoutMs,
   STREAM_KEY_BYTES_MAX,
 } from "../../../protocol/mod.ts";
@@ -142,7 +143,7 @@ export async function parseLiveParams(
     return { code: "bad_request", message: "send at least one stream, such as stream=demo/events" };
   }
   const hasOneId = fields.get("ids") === "first";
-  const isLasting = fields.get("lasting") === "true";
+  const isLasting = parseSwitch(fields.get("lasting") ?? "") === true;
   const count = streams.length + channels.length;
   const tooMany: InvalidRequest = {
     code: "bad_request",
