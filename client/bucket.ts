@@ -27,6 +27,8 @@ export interface ListedStream {
   readonly createdAt: Date;
   /** When it was last appended to. */
   readonly lastWriteAt: Date;
+  /** How many messages wait for their time. Missing if none do. */
+  readonly waiting?: number;
 }
 
 /** Which streams to delete. */

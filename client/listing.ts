@@ -29,6 +29,7 @@ interface ListPage {
     readonly bytes?: number;
     readonly created_at_ms: number;
     readonly last_write_at_ms: number;
+    readonly messages_for_later?: number;
   }[];
   readonly next_cursor: string | null;
 }
@@ -74,6 +75,7 @@ export async function* streamsOf(
         closed: stream.status === "Closed",
         createdAt: new Date(stream.created_at_ms),
         lastWriteAt: new Date(stream.last_write_at_ms),
+        ...stream.messages_for_later && { waiting: stream.messages_for_later },
       };
     }
   }

@@ -52,6 +52,7 @@ export type {
   Retried,
   SubscriptionInfo,
 } from "./given_up.ts";
+export type { DeliveryOptions, LaterOptions, Scheduled, Waiting, WaitingOptions } from "./later.ts";
 export type { Part } from "./multipart.ts";
 export { readMultipart } from "./multipart.ts";
 export type { OpenOptions, Reader, WaitOptions } from "./reader.ts";

@@ -13,6 +13,7 @@ import {
 import type { Appended } from "./errors.ts";
 import { type Fold, foldOf } from "./fold.ts";
 import { knownOf } from "./known.ts";
+import type { DeliveryOptions, LaterOptions, Scheduled, Waiting, WaitingOptions } from "./later.ts";
 import { pathsOf } from "./path.ts";
 import { type Append, createProducer } from "./producer.ts";
 import { createReader, type OpenOptions, type Reader } from "./reader.ts";
@@ -288,6 +289,15 @@ export class Stream<T = unknown, S = unknown> {
    */
   append(source: StartSource<Chunk<T>>, options?: AppendOptions): Promise<Appended>;
   /**
+   * Stores a message now, and lets it appear in the stream at `deliverAt` or after `delayMs`: exactly
+   * once, and never early. It can have up to 64 KiB.
+   *
+   * ```ts
+   * await reminders.append({ text: "Tea" }, { delayMs: 600_000, key: "tea" });
+   * ```
+   */
+  append(message: Message<T>, options: LaterOptions): Promise<Scheduled>;
+  /**
    * Appends a message exactly once.
    *
    * Messages of one `Stream` object keep the order of the calls. You don't have to wait for one
@@ -300,8 +310,49 @@ export class Stream<T = unknown, S = unknown> {
    * stored after your next one.
    */
   append(message: Message<T> | Source<Chunk<T>>, options?: AppendOptions): Promise<Appended>;
-  async append(message: unknown, { ifMatch, seq, signal }: AppendOptions = {}): Promise<Appended> {
-    return { offset: await this.#send({ message: copyIfMutable(message), ifMatch, seq, signal }) };
+  async append(message: unknown, options: DeliveryOptions = {}): Promise<Appended> {
+    const { ifMatch, seq, signal, deliverAt, delayMs, key } = options;
+    let scheduled: object | undefined;
+    const send: Append["send"] = (deliverAt ?? delayMs ?? key) === undefined
+      ? undefined
+      : async (...given) => {
+        const { schedule } = await import("./later.ts");
+        scheduled = await schedule(this.#later, { deliverAt, delayMs, key }, ...given);
+      };
+    const offset = await this.#send({
+      message: copyIfMutable(message),
+      ifMatch,
+      seq,
+      signal,
+      send,
+    });
+    return { offset, ...scheduled };
+  }
+
+  /** Lists the messages that wait for their time, in the order in which they will appear. */
+  async *waiting(options?: WaitingOptions): AsyncGenerator<Waiting<T>, void, void> {
+    const { waitingAt } = await import("./later.ts");
+    yield* waitingAt<T>(this.#connection, this.#later, this.json, options);
+  }
+
+  /**
+   * Cancels a message that waits for its time, after the earlier appends of this object.
+   *
+   * @param which its key, or its id
+   * @returns true if it will never appear; false if it no longer waits, so that it may have appeared
+   */
+  async cancel(
+    which: string | { readonly id: string },
+    { signal }: RequestOptions = {},
+  ): Promise<boolean> {
+    let isCancelled = false;
+    const send: Append["send"] = async (_, requests) => {
+      const { cancel } = await import("./later.ts");
+      isCancelled = await cancel(this.#connection, this.#later, which, signal);
+      requests.offset = "now";
+    };
+    await this.#send({ message: undefined, signal, send });
+    return isCancelled;
   }
 
   /**
@@ -384,6 +435,10 @@ export class Stream<T = unknown, S = unknown> {
   async state(options: RequestOptions = {}): Promise<State<S>> {
     const { snapshot, offset, error, incarnation } = await this.#session(options).state();
     return { state: snapshot?.state as S, offset, error, incarnation };
+  }
+
+  get #later(): string {
+    return `${this.#bucketed}/later`;
   }
 
   #session({ signal }: RequestOptions): Session {

@@ -24,6 +24,7 @@ import { flushCold, store } from "./verbs/cold_storage.ts";
 import { folds } from "./verbs/folds.ts";
 import { checkUrl } from "./verbs/check_url.ts";
 import { drain, transfer, undrain } from "./verbs/leadership.ts";
+import { later } from "./verbs/later.ts";
 import { addLearner, replaceNode, setVoters } from "./verbs/members.ts";
 import { nodes, removeNode, replicas } from "./verbs/nodes.ts";
 import { purge, snapshot } from "./verbs/raft_log.ts";
@@ -285,8 +286,8 @@ export function buildProgram(
   verb("subscriptions", "show all subscriptions and what their workers do", [
     new Argument(
       "[action]",
-      "resume: send webhooks that are held back after a recovery; failed: show events that were given up; " +
-        "retry: process them again",
+      "resume: let go of the webhooks and messages for later that a recovery holds back; " +
+        "failed: show events that were given up; retry: process them again",
     ).choices(SUBSCRIPTION_ACTIONS),
     new Argument("[subscription]", "with failed and retry: its name"),
     flag("--bucket <bucket>", "with retry: the bucket of the subscription, if it has one"),
@@ -326,8 +327,18 @@ export function buildProgram(
       "--content-type <type>",
       "content type of a new stream (default: application/octet-stream)",
     ),
+    flag("--delay <duration>", "let the message appear after this time, such as 10m")
+      .argParser(parseDuration),
+    flag("--at <time>", "let it appear at this time, such as 2030-01-31T14:05:00Z"),
+    flag("--key <key>", "with --delay or --at: replace the waiting message that has this key"),
     DRY_RUN,
   ], append);
+  verb("later <place>", "show the messages for later of a stream or bucket, or cancel one", [
+    flag("--key <key>", "only the message with this key"),
+    flag("--id <id>", "only the message with this id"),
+    flag("--cancel", "cancel that message"),
+    DRY_RUN,
+  ], later);
   verb("cat <stream>", "print a stream up to its current end", [
     FROM("beginning"),
     LAST,

@@ -1,4 +1,5 @@
-import { type Stream, UrsulaError } from "../../client/mod.ts";
+import { type LaterOptions, type Stream, UrsulaError } from "../../client/mod.ts";
+import { parseTimestamp } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
 import { CliError, UsageError } from "../errors.ts";
 import { batchesOfLines, inUtf8, wholeOf } from "../lines.ts";
@@ -14,6 +15,10 @@ export interface AppendOptions {
   /** Create the stream if it does not exist. */
   readonly create?: boolean;
   readonly contentType?: string;
+  /** For a message for later: in ms, or an RFC 3339 time. */
+  readonly delay?: number;
+  readonly at?: string;
+  readonly key?: string;
   readonly dryRun?: boolean;
 }
 
@@ -39,6 +44,7 @@ export async function append(
   if (options.batch === true && options.lines !== true) {
     throw new UsageError("--batch requires --lines");
   }
+  const later = laterOf(options);
   context.refuseManifestFromStdin();
   const stream: Messages = (await context.streams()).stream(key, { json: "text", whole: true });
   const contentType = await typeOf(stream, options);
@@ -72,11 +78,32 @@ export async function append(
   } else {
     const body = await wholeOf(isJson ? inUtf8(machine.stdin) : machine.stdin, BODY_BYTES_MAX);
     if (body.length === 0) throw new CliError("standard input is empty; nothing was appended");
+    if (later !== undefined) {
+      const { id = null, deliverAt } = await stream.append(body, later);
+      const at = deliverAt?.toISOString() ?? null;
+      await screen.result({ stream: name, messages: 1, id, deliver_at: at });
+      return await screen.line(at === null ? "the message waits" : `the message appears at ${at}`);
+    }
     nextOffset = (await stream.append(body)).offset;
     messages = 1;
   }
   await screen.result({ stream: name, messages, next_offset: nextOffset });
   if (nextOffset !== "") await screen.line(nextOffset);
+}
+
+/** When the message should appear; undefined for now. @throws {UsageError} */
+function laterOf({ delay, at, key, lines }: AppendOptions): LaterOptions | undefined {
+  if ((delay ?? at ?? key) === undefined) return undefined;
+  if (lines === true) throw new UsageError("a message for later can't be appended with --lines");
+  if ((delay === undefined) === (at === undefined)) {
+    throw new UsageError("a message for later needs either --delay or --at");
+  }
+  if (at === undefined) return { delayMs: delay ?? 0, key };
+  const atMs = parseTimestamp(at);
+  if (atMs === undefined) {
+    throw new UsageError("--at: expected a time such as 2030-01-31T14:05:00Z");
+  }
+  return { deliverAt: new Date(atMs), key };
 }
 
 /** The content type of the stream. Creates the stream if requested. */

@@ -1,0 +1,58 @@
+/** Messages for later with ursulactl and the client, on a real node. */
+
+import assert from "node:assert/strict";
+import { Ursula } from "../../client/mod.ts";
+import { serverFixture } from "../server.ts";
+import { ctl } from "./ctl.ts";
+
+const server = serverFixture({ memory: true });
+
+async function run(line: string, stdin?: string): Promise<string> {
+  const { stdout, stderr } = await ctl([...line.split(" "), "--url", server().url], { stdin });
+  return stdout + stderr;
+}
+
+Deno.test("later shows and cancels what append has left for later", async () => {
+  const append = "append /demo/a/b --create --content-type application/json";
+  assert.equal(
+    await run(`${append} --at 2999-01-31T12:00:00Z --key k`, '[1.0,{"a":2}]'),
+    "the message appears at 2999-01-31T12:00:00.000Z\n",
+  );
+  const { id } = JSON.parse(await run(`${append} --delay 1d --json`, "3"));
+  assert.match(
+    await run("later /demo/a/b"),
+    /^\S+ {2}\S+ {2}- {2}3\n2999\S+ +\S+ +k +1\.0 \{"a":2}\n$/,
+  );
+  assert.equal(await run("later /demo"), "/demo/a/b: 2 messages\n");
+  assert.match(await run("later /demo/a/b --cancel"), /needs either --key or --id/);
+  assert.match(await run("later /demo/a/b --cancel --key k --dry-run"), /would be cancelled/);
+  for (const which of ["--key k", `--id ${id}`]) {
+    assert.equal(await run(`later /demo/a/b --cancel ${which}`), "the message is cancelled\n");
+    assert.match(await run(`later /demo/a/b --cancel ${which}`), /no such message waits/);
+  }
+  assert.equal(await run("later /demo/a/b"), "no messages wait\n");
+  for (const wrong of ["--key k", "--at soon", "--delay 1s --lines"]) {
+    assert.match(await run(`${append} ${wrong}`, "4"), /usage/);
+  }
+  assert.equal(await run("cat /demo/a/b"), "");
+});
+
+Deno.test("the client lists more messages than a page has, and readers get them", async () => {
+  const ursula = new Ursula(server().url);
+  const streams = ["one", "two", "three"].map((name) => ursula.stream<Uint8Array>(`bytes/${name}`));
+  const data = new Uint8Array(60_000).fill(0xfe);
+  await Promise.all(streams.map(async (stream) => {
+    await stream.create({ contentType: "application/octet-stream" });
+    for (let n = 0; n < 12; n++) await stream.append(data, { delayMs: 1e7 + n, key: `${n}` });
+    const waiting = await Array.fromAsync(stream.waiting());
+    assert.equal(waiting.map(({ key }) => key).join(), "0,1,2,3,4,5,6,7,8,9,10,11");
+    assert.deepEqual(waiting[11]?.messages, [data]);
+    const { deliverAt } = await stream.append(Uint8Array.of(7), { delayMs: 300, key: "0" });
+    for await (const message of stream.open()) {
+      assert.deepEqual(message, Uint8Array.of(7));
+      assert.ok(Date.now() >= Number(deliverAt) - 1);
+      break;
+    }
+    assert.deepEqual([await stream.cancel("0"), await stream.cancel("1")], [false, true]);
+  }));
+});
