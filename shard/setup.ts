@@ -95,6 +95,8 @@ export interface BackupSetup {
   readonly version: string;
   /** Time between backups in a store that all nodes share; 0 if none are made. */
   readonly intervalMs: number;
+  /** How far they reach back; undefined if the operator hasn't said so. */
+  readonly retentionMs?: number | undefined;
 }
 
 /** What the shards need to know about where groups should be. */

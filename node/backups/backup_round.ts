@@ -65,12 +65,14 @@ export async function makeBackup(
   const older = store === undefined ? [] : await olderFormations(store, formation, signal);
   const failing = new AbortController();
   const round = new Round(parts, last, AbortSignal.any([signal, failing.signal]));
+  const retentionMs = kept ? 0 : setup.retentionMs ?? 0;
   const groups: BackupGroup[] = [];
   const left = Array.from({ length: groupCount }, (_, group) => group).values();
   let saved = 0;
   const saveSome = async () => {
     for (const group of left) {
-      groups[group] = await round.save(group);
+      const { stamp_ms, ...rest } = await round.save(group);
+      groups[group] = { ...rest, ...retentionMs > 0 && stamp_ms !== undefined && { stamp_ms } };
       onGroup(++saved);
     }
   };
@@ -92,6 +94,7 @@ export async function makeBackup(
     began_at: beganAt,
     ended_at: isoTime(clock.wallMs()),
     kept,
+    ...retentionMs > 0 && { retention_ms: retentionMs },
     groups,
   };
   const id = idAfter(newest, clock.wallMs());
@@ -166,10 +169,10 @@ class Round {
 }
 
 function groupOf(group: number, step: BackupStep, last: BackupGroup | undefined): BackupGroup {
-  const at = isoTime(step.atMs);
-  if (step.progress === "unchanged" && last !== undefined) return { ...last, at };
+  const times = { at: isoTime(step.atMs), stamp_ms: step.stampMs };
+  if (step.progress === "unchanged" && last !== undefined) return { ...last, ...times };
   const { index, streams, files, nodeId } = step;
-  return { group, at, index, streams, files, ...nodeId !== undefined && { node_id: nodeId } };
+  return { group, ...times, index, streams, files, ...nodeId !== undefined && { node_id: nodeId } };
 }
 
 /** The manifest of the last backup; undefined if it can't be read. */

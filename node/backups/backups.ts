@@ -86,7 +86,12 @@ export class Backups {
     this.#dueMs = clock.monotonicMs() + Math.min(FIRST_MS, setup.intervalMs);
     this.files = new StoredFiles(options.local, setup.formation);
     this.#pruner = store &&
-      new BackupPruner(store, setup.formation, users?.backupMs ?? OWN_BACKUP_MS_MAX);
+      new BackupPruner(
+        store,
+        setup.formation,
+        users?.backupMs ?? OWN_BACKUP_MS_MAX,
+        setup.retentionMs,
+      );
     this.#task = new BackgroundTask({
       step: () => this.#backUpIfDue(),
       onError: logFailure(options.log, "cannot make backups", "error"),

@@ -240,11 +240,15 @@ export function erasedWithinMs(config: Config): number | undefined {
 
 /** What each shard needs to know about backups. @param store must belong to a formation */
 export function backupSetupOf(
-  { clusterId, backupIntervalMs }: Pick<Config, "clusterId" | "backupIntervalMs">,
+  config:
+    & Pick<Config, "clusterId" | "backupIntervalMs">
+    & Partial<Pick<Config, "backupRetentionMs">>,
   { record }: Pick<Store, "record">,
   version: string,
 ): BackupSetup | undefined {
-  return record && { formation: record.id, clusterId, version, intervalMs: backupIntervalMs };
+  const { clusterId, backupIntervalMs: intervalMs, backupRetentionMs: retentionMs } = config;
+  const retention = retentionMs !== undefined && { retentionMs };
+  return record && { formation: record.id, clusterId, version, intervalMs, ...retention };
 }
 
 /**

@@ -35,7 +35,8 @@ type ColdKey =
   | Extract<keyof OptionValues, `cold${string}`>
   | "bootstrapMaxAgeMs"
   | "eraseIntervalMs"
-  | "backupIntervalMs";
+  | "backupIntervalMs"
+  | "backupRetentionMs";
 
 /** The options under "Cold storage". */
 export const COLD_OPTIONS: { readonly [K in ColdKey]: Option<OptionValues[K]> } = {
@@ -270,5 +271,15 @@ export const COLD_OPTIONS: { readonly [K in ColdKey]: Option<OptionValues[K]> } 
     fallback: 5 * 60_000,
     help: "Time between backups",
     details: "It needs `s3`, which keeps the last three. `0` makes none.",
+  },
+  backupRetentionMs: {
+    flag: "backup-retention",
+    group: "Cold storage",
+    kind: kinds.durationOrNever(HOUR_MS, 366 * 24 * HOUR_MS),
+    fallback: undefined,
+    fallbackText: "the last three",
+    help: "How far backups reach back",
+    details:
+      "Keeps one backup for each hour of the last day, and one for each day before. Deleted data stays for as long. Without the option, existing backups stay for the time that they were made with; `0` deletes them.",
   },
 };

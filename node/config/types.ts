@@ -138,6 +138,8 @@ export interface OptionValues {
   readonly bootstrapMaxAgeMs: number;
   /** Time between backups to a store that all nodes share, in ms; 0 if none are made. */
   readonly backupIntervalMs: number;
+  /** How far automatic backups reach back; undefined leaves that to the backups that exist. */
+  readonly backupRetentionMs: number | undefined;
   /** How often everything is rewritten that has deleted data, in ms; 0 for never. */
   readonly eraseIntervalMs: number;
   /** How long a long-poll waits, in ms. */

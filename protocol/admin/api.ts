@@ -354,6 +354,8 @@ export interface BackupGroup {
   readonly at: string;
   /** Index of the last log entry in the state. */
   readonly index: number;
+  /** Timestamp of that entry, in the group's own time. Only in backups with a `retention_ms`. */
+  readonly stamp_ms?: number;
   readonly streams: number;
   /** The state, cut into files. */
   readonly files: readonly BackupFile[];
@@ -376,6 +378,8 @@ export interface BackupManifest {
   readonly ended_at: string;
   /** Whether only an operator deletes it. Others are replaced by later ones. */
   readonly kept: boolean;
+  /** Of an automatic backup: the `--backup-retention` of its node, if that had one. */
+  readonly retention_ms?: number;
   readonly groups: readonly BackupGroup[];
   /** Files of all objects, if the backup is in a folder of its own. */
   readonly objects?: readonly BackupFile[];

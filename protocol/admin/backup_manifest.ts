@@ -103,6 +103,7 @@ class Reader {
       began_at: this.time("began_at"),
       ended_at: this.time("ended_at"),
       kept: this.#checked(isFlag, this.#values.kept, "kept"),
+      ...this.#values.retention_ms !== undefined && { retention_ms: this.whole("retention_ms") },
       groups,
       ...this.#values.objects !== undefined &&
         { objects: this.list("objects", (reader) => reader.file()) },
@@ -116,6 +117,7 @@ class Reader {
       group: this.whole("group"),
       at: this.time("at"),
       index: this.whole("index"),
+      ...this.#values.stamp_ms !== undefined && { stamp_ms: this.whole("stamp_ms") },
       streams: this.whole("streams"),
       files,
       ...this.#values.node_id !== undefined && { node_id: this.whole("node_id") },

@@ -66,6 +66,8 @@ export const backupStep: Field<BackupStep> = record({
   /** Objects that the state refers to stay for at least so long. */
   keepsMs: uint,
   index: uint,
+  /** Group time of the last entry in the state. Older releases leave it out. */
+  stampMs: optional(uint),
   streams: uint,
   files: list(record(stateFile)),
   /** The node whose own store has the files; undefined if all nodes share one. */
@@ -79,6 +81,7 @@ export type BackupStep = ObjectOf<{
   atMs: Field<number>;
   keepsMs: Field<number>;
   index: Field<number>;
+  stampMs: Field<number | undefined>;
   streams: Field<number>;
   files: Field<readonly BackupFile[]>;
   nodeId: Field<number | undefined>;
@@ -229,6 +232,7 @@ export class GroupBackups {
       atMs: Math.floor(clock.wallMs()),
       keepsMs,
       index: group.status().appliedIndex,
+      stampMs: Math.floor(group.state.stampMs),
       streams: group.state.streamCount,
       files: [],
       ...isOwn && { nodeId: nodeOf(group.member) },

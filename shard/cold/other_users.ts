@@ -25,6 +25,8 @@ import { isOfOldRelease } from "./object_numbers.ts";
 export interface UnneededObject extends ColdObjectName {
   /** How long it has had no reference, in ms; undefined if the group never knew it. */
   readonly idleMs?: number | undefined;
+  /** The group time since which that is so. */
+  readonly unreferencedMs?: number | undefined;
 }
 
 /** How long the store can take to forget a life. */
@@ -134,11 +136,12 @@ export class OtherUsers {
   }
 
   /** Whether somebody else or a backup may need the object, as far as is known. */
-  mustStay({ idleMs, ...name }: UnneededObject): boolean {
+  mustStay({ idleMs, unreferencedMs: stampMs, ...name }: UnneededObject): boolean {
     // Nobody can tell who created these, and whether that release still runs somewhere.
     if (idleMs === undefined && isOfOldRelease(name)) return true;
     const modifiedMs = this.#known(objectKey(name));
-    return modifiedMs !== undefined && !this.#users?.mayDelete({ modifiedMs, idleMs });
+    const lost = stampMs === undefined ? undefined : { group: name.group, stampMs };
+    return modifiedMs !== undefined && !this.#users?.mayDelete({ modifiedMs, idleMs, lost });
   }
 
   /** Whether it is certain that nobody else and no backup needs the object. @throws ColdError */

@@ -168,7 +168,7 @@ export class Sweeper extends GroupJob {
 
 function unneeded(tier: ColdTier, group: Group, object: ObjectView): UnneededObject {
   const { unreferencedMs = group.nowMs } = object;
-  return { ...tier.object(group.id, object), idleMs: group.nowMs - unreferencedMs };
+  return { ...tier.object(group.id, object), idleMs: group.nowMs - unreferencedMs, unreferencedMs };
 }
 
 /** The lowest number of an object that has had a piece staged since `sinceMs`. */

@@ -3,9 +3,8 @@ import type { ColdStore } from "../cold/mod.ts";
 import { readManifest } from "./backups.ts";
 import { heldBackups } from "./holds.ts";
 import { backupIdOf, backupsPrefix, manifestKey, statePartOf } from "./keys.ts";
+import { type AutomaticBackup, replacedOf } from "./retention.ts";
 
-/** Number of backups to keep, besides those that an operator keeps. */
-const BACKUPS_KEPT = 3;
 /** Maximum number of requests to the store at the same time. */
 const REQUESTS_MAX = 8;
 
@@ -14,6 +13,9 @@ export class BackupPruner {
   readonly #store: ColdStore;
   readonly #formation: string;
   readonly #stateMs: number;
+  readonly #retentionMs: number | undefined;
+  /** By id: when the store got the manifests, as far as that was needed. */
+  #storedMs: ReadonlyMap<string, number> = new Map();
   /** Manifests never change. */
   #manifests: ReadonlyMap<string, BackupManifest> = new Map();
   /** By key: when the store got the states that no backup contains. */
@@ -22,8 +24,11 @@ export class BackupPruner {
   /**
    * @param stateMs age at which states without a backup are deleted. Younger ones may belong to a
    * backup that is being made
+   * @param retentionMs how far backups reach back. By default, each stays for as long as its manifest
+   * says, so that a node that was started without the option deletes no history
    */
-  constructor(store: ColdStore, formation: string, stateMs: number) {
+  constructor(store: ColdStore, formation: string, stateMs: number, retentionMs?: number) {
+    this.#retentionMs = retentionMs;
     this.#store = store;
     this.#formation = formation;
     this.#stateMs = stateMs;
@@ -49,10 +54,10 @@ export class BackupPruner {
       const known = this.#manifests.get(id);
       manifests.set(id, known ?? await readManifest(store, this.#formation, id, signal));
     }
-    const replaced = [...manifests].filter(([, { kept }]) => !kept).slice(BACKUPS_KEPT);
+    const replaced = replacedOf(await this.#automatic(manifests, signal));
     // As late as possible, since a reader can begin at any time.
     const held = await heldBackups(store, this.#formation, nowMs, signal);
-    for (const [id] of replaced) {
+    for (const id of replaced) {
       if (held.has(id)) continue;
       // mark: an old backup is deleted
       await store.delete(manifestKey(this.#formation, id), signal);
@@ -60,6 +65,26 @@ export class BackupPruner {
     }
     this.#manifests = manifests;
     await this.#pruneStates(states, nowMs, signal);
+  }
+
+  /** The automatic ones among these backups, in the same order. */
+  async #automatic(
+    manifests: ReadonlyMap<string, BackupManifest>,
+    signal: AbortSignal | undefined,
+  ): Promise<AutomaticBackup[]> {
+    const found = [...manifests].filter(([, { kept }]) => !kept).map(([id, manifest]) => {
+      const retentionMs = this.#retentionMs ?? manifest.retention_ms ?? 0;
+      return { id, madeMs: Date.parse(manifest.ended_at), retentionMs };
+    });
+    const storedMs = new Map<string, number>();
+    for (const { id } of found.some(({ retentionMs }) => retentionMs > 0) ? found : []) {
+      const ms = this.#storedMs.get(id) ??
+        (await this.#store.stat(manifestKey(this.#formation, id), signal))?.modifiedMs;
+      if (ms !== undefined) storedMs.set(id, ms);
+    }
+    this.#storedMs = storedMs;
+    const [newestMs = 0] = storedMs.values();
+    return found.map((one) => ({ ...one, ageMs: newestMs - (storedMs.get(one.id) ?? newestMs) }));
   }
 
   async #pruneStates(

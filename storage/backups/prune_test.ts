@@ -42,7 +42,7 @@ function given() {
     return key;
   };
   /** Makes a backup of a state, a minute after the last one. */
-  const backUp = async (index: number, kept = false) => {
+  const backUp = async (index: number, kept = false, more: Partial<BackupManifest> = {}) => {
     const files = [{ key: await save(index), size: 1, sha256: "0".repeat(64) }];
     store.nowMs += 60_000;
     const at = new Date(store.nowMs).toISOString();
@@ -57,6 +57,7 @@ function given() {
       ended_at: at,
       kept,
       groups: [{ group: 0, at, index, streams: 1, files }],
+      ...more,
     };
     const id = backupIdAt(store.nowMs);
     await writeManifest(store, id, manifest);
@@ -119,4 +120,23 @@ Deno.test("prune() keeps a backup while any reader holds it, and forgets readers
     assert.deepEqual([(await ids()).includes(id), await has(key)], [isThere, isThere]);
   }
   assert.deepEqual(await Array.fromAsync(store.list(`${FORMATION}/backups/holds/`)), []);
+});
+
+Deno.test("prune() only shortens a history if it is told to, whatever the clocks of nodes say", async () => {
+  const { store, backUp, prune, ids, has } = given();
+  const keys: string[] = [];
+  for (let day = 0; day < 6; day++) {
+    keys.push((await backUp(day, false, { retention_ms: 30 * 24 * HOUR_MS })).key);
+    store.nowMs += 24 * HOUR_MS;
+  }
+  // A node without the option, and with a clock that is years ahead.
+  for (let index = 6; index < 12; index++) {
+    await backUp(index, false, { ended_at: "2040-01-01T00:00:00Z" });
+  }
+  await prune();
+  assert.deepEqual([(await ids()).length, await has(keys[0] ?? "")], [6 + 3, true]);
+  await new BackupPruner(store, FORMATION, HOUR_MS, 60 * HOUR_MS).prune(store.nowMs);
+  assert.deepEqual([(await ids()).length, await has(keys[0] ?? "")], [2 + 3, false]);
+  await new BackupPruner(store, FORMATION, HOUR_MS, 0).prune(store.nowMs);
+  assert.equal((await ids()).length, 3);
 });

@@ -37,7 +37,10 @@ async function storedBackup(
   try {
     const manifest = await readManifest(store, formation, id, signal);
     const isRecovering = manifest.older_formations.length > 0;
-    return { storedMs, life: lifeOf(manifest), kept: manifest.kept, isRecovering };
+    const { kept, retention_ms: retentionMs, groups } = manifest;
+    const history = retentionMs !== undefined &&
+      { history: { retentionMs, stampsMs: groups.map(({ stamp_ms }) => stamp_ms) } };
+    return { storedMs, life: lifeOf(manifest), kept, isRecovering, ...history };
   } catch (reason) {
     if (!(reason instanceof ColdError)) throw reason;
     if (reason.kind === "not_found") return undefined;

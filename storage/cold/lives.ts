@@ -72,10 +72,16 @@ export interface StoredBackup {
   readonly storedMs: number;
   /** Id of the life that made it, or its start; undefined if it is unknown. */
   readonly life: string | undefined;
-  /** Whether only an operator deletes it. Others are replaced soon. */
+  /** Whether only an operator deletes it. Others are replaced soon, unless they have a `history`. */
   readonly kept: boolean;
   /** Whether some of its objects may have been copied to this formation's folder later. */
   readonly isRecovering?: boolean;
+  /** Set for an automatic backup that can stay for days, see `storage/backups/retention.ts`. */
+  readonly history?: {
+    readonly retentionMs: number;
+    /** By group: the group time of its state, if known. */
+    readonly stampsMs: readonly (number | undefined)[];
+  };
 }
 
 /** An object or file that the cluster wants to delete. */
@@ -84,6 +90,8 @@ export interface Unused {
   readonly modifiedMs: number;
   /** How long nothing has referred to it; undefined if the cluster doesn't know it. */
   readonly idleMs: number | undefined;
+  /** Its group, and the group time at which it has lost its last reference. */
+  readonly lost?: { readonly group: number; readonly stampMs: number } | undefined;
 }
 
 /** Reads all lives in the store, oldest first. @throws ColdError */
@@ -253,13 +261,12 @@ export class Users {
   }
 
   /** Whether it is certain that no other life or backup needs an object that is unused here. */
-  mayDelete({ modifiedMs, idleMs }: Unused): boolean {
+  mayDelete(unused: Unused): boolean {
+    const { modifiedMs, idleMs } = unused;
     const own = this.#own;
     // This life must be in the store first, so that others can see it.
     if (own === undefined) return false;
-    if (this.#backups.some((backup) => this.#holds(backup, own, { modifiedMs, idleMs }))) {
-      return false;
-    }
+    if (this.#backups.some((backup) => this.#holds(backup, own, unused))) return false;
     const isLaterThan = (ms: number) => modifiedMs > ms + ROUNDING_MS;
     if (idleMs === undefined) {
       // Every life at that time could have created it, even one that only appears now.
@@ -274,16 +281,23 @@ export class Users {
   }
 
   /** Whether a backup may contain the object. Compares times, and doesn't read the states. */
-  #holds(backup: StoredBackup, own: Life, { modifiedMs, idleMs }: Unused): boolean {
-    const { storedMs, life, kept, isRecovering } = backup;
+  #holds(backup: StoredBackup, own: Life, { modifiedMs, idleMs, lost }: Unused): boolean {
+    const { storedMs, life, kept, isRecovering, history } = backup;
     if (modifiedMs > storedMs + ROUNDING_MS && isRecovering !== true) return false;
-    // Other lives can refer to objects that this one has never known or has forgotten.
-    if (life === undefined || !own.id.startsWith(life)) return true;
+    if (life === undefined || !own.id.startsWith(life)) {
+      // Other lives can refer to objects that this one has never known or has forgotten. But a history
+      // outlasts restarts: if each earlier life kept everything, nothing would ever be deleted.
+      if (history === undefined || storedMs > own.beganMs || this.others.length > 0) return true;
+      // The disks may have been put back by some days.
+      const knownMs = history.retentionMs + this.#rememberedMs;
+      if (idleMs === undefined) return this.#nowMs - modifiedMs <= knownMs;
+    }
     // This life knows all objects of its own backups.
     if (idleMs === undefined) return false;
     // With a wrong clock, the object may have been unused for a shorter time. Then later backups
-    // don't contain it, but this one could, if it isn't replaced.
+    // don't contain it, but this one could, if it isn't replaced. Group time never goes back.
     if (kept) return true;
+    if (lost && lost.stampMs > (history?.stampsMs[lost.group] ?? Infinity)) return true;
     const lostMs = this.#nowMs + this.#silentMs - idleMs;
     return lostMs > storedMs - this.#backupMs - ROUNDING_MS;
   }

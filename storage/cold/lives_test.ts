@@ -122,3 +122,19 @@ Deno.test("Users.mayDelete() keeps objects that a backup may need", () => {
   // The object was copied from an older formation, which the backup uses.
   assert.equal(heldBy({ isRecovering: true }, 9 * HOUR, 8 * HOUR), true);
 });
+
+Deno.test("Users.mayDelete() keeps what a history of backups needs, and no more, after restarts", () => {
+  const history = { retentionMs: 30 * DAY, stampsMs: [NOW - 10 * DAY] };
+  const isHeld = (madeAgo: number, idleMs?: number, lostAgo = idleMs, others: Life[] = []) => {
+    const backup = { storedMs: NOW - 10 * DAY, life: "past", kept: false, history };
+    const users = new Users([life("me", DAY, 0), ...others], "me", [], LIVES_TIMING, [backup]);
+    const lost = lostAgo === undefined ? undefined : { group: 0, stampMs: NOW - lostAgo };
+    return !users.mayDelete({ modifiedMs: NOW - madeAgo, idleMs, lost });
+  };
+  assert.equal(isHeld(50 * DAY, 9 * DAY), true, "it was in use at that time");
+  assert.equal(isHeld(50 * DAY, 11 * DAY), false, "it was deleted before");
+  assert.equal(isHeld(50 * DAY, 400 * DAY, 9 * DAY), true, "group time has jumped ahead since");
+  assert.equal(isHeld(50 * DAY, 11 * DAY, undefined, [life("copy", DAY, 0)]), true);
+  assert.equal(isHeld(36 * DAY), true, "the disks may have been put back");
+  assert.equal(isHeld(38 * DAY), false, "an upload before a crash doesn't stay for ever");
+});
