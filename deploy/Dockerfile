@@ -7,7 +7,8 @@
 # The node listens on all addresses of the container, so only publish the port where clients may use it.
 FROM node:24-slim
 
-ENV URSULA_LISTEN=0.0.0.0:4437 \
+# [::] stands for IPv4 and IPv6, and also works on machines without IPv6.
+ENV URSULA_LISTEN=[::]:4437 \
     URSULA_DATA_DIR=/data
 
 # Starts the node, which has to end itself if it can't stop. The first process of a container can't.

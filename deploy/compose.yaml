@@ -1,27 +1,20 @@
-# Three nodes and MinIO on one machine, for development. For production, see docs/deploy.md.
+# Three nodes on one machine, for development. For production, see docs/deploy.md.
 #
-#   export URSULA_CLUSTER_SECRET=$(head -c 32 /dev/urandom | base64)
-#   export MINIO_ROOT_PASSWORD=$(head -c 24 /dev/urandom | base64)
-#   docker compose -p ursula -f deploy/compose.yaml up --build --detach --wait
+#   cd deploy
+#   echo "URSULA_CLUSTER_SECRET=$(head -c 32 /dev/urandom | base64)" > .env
+#   docker compose up --detach --wait
 #   curl http://127.0.0.1:4437/readyz
+#
+# Each node keeps all data in its volume. compose.minio.yaml has the same nodes with S3.
 x-environment: &environment
   URSULA_RAFT_PEER: 1=http://ursula-1:4437,2=http://ursula-2:4437,3=http://ursula-3:4437
   URSULA_RAFT_INIT_MEMBERSHIP: "on"
-  URSULA_CLUSTER_SECRET: ${URSULA_CLUSTER_SECRET:?set a secret that the nodes share}
-  URSULA_COLD_BACKEND: s3
-  URSULA_COLD_S3_BUCKET: ursula
-  URSULA_COLD_S3_ENDPOINT: http://minio:9000
-  URSULA_COLD_S3_ACCESS_KEY_ID: ${MINIO_ROOT_USER:-ursula}
-  URSULA_COLD_S3_SECRET_ACCESS_KEY: ${MINIO_ROOT_PASSWORD:?set a password for MinIO, at least 8 characters}
+  URSULA_CLUSTER_SECRET: ${URSULA_CLUSTER_SECRET:?set a secret that the nodes share, as the first lines of this file show}
 
+# The first node builds the image.
 x-node: &node
   image: ursula:0.1.0
-  build:
-    context: ..
-    dockerfile: deploy/Dockerfile
-  depends_on:
-    bucket:
-      condition: service_completed_successfully
+  pull_policy: never
   restart: on-failure
   # A node needs up to 10 s to stop.
   stop_grace_period: 20s
@@ -44,44 +37,19 @@ x-node: &node
     retries: 6
 
 services:
-  minio:
-    image: minio/minio:RELEASE.2025-09-07T16-13-09Z
-    command: ["server", "/data"]
-    environment:
-      MINIO_ROOT_USER: ${MINIO_ROOT_USER:-ursula}
-      MINIO_ROOT_PASSWORD: ${MINIO_ROOT_PASSWORD:?set a password for MinIO, at least 8 characters}
-    restart: on-failure
-    volumes:
-      - minio:/data
-    healthcheck:
-      test: ["CMD", "mc", "ready", "local"]
-      interval: 2s
-      timeout: 5s
-      retries: 30
-
-  bucket:
-    image: minio/mc:RELEASE.2025-08-13T08-35-41Z
-    depends_on:
-      minio:
-        condition: service_healthy
-    environment:
-      MINIO_ROOT_USER: ${MINIO_ROOT_USER:-ursula}
-      MINIO_ROOT_PASSWORD: ${MINIO_ROOT_PASSWORD:?set a password for MinIO, at least 8 characters}
-    entrypoint: ["/bin/sh", "-c"]
-    command:
-      - >-
-          mc alias set store http://minio:9000 "$$MINIO_ROOT_USER" "$$MINIO_ROOT_PASSWORD"
-          && mc mb --ignore-existing store/ursula
-
   ursula-1:
     <<: *node
+    build:
+      context: ..
+      dockerfile: deploy/Dockerfile
+    pull_policy: build
     environment:
       <<: *environment
       URSULA_RAFT_NODE_ID: "1"
     ports:
       - 127.0.0.1:4437:4437
     volumes:
-      - ursula-1:/data
+      - data-1:/data
 
   ursula-2:
     <<: *node
@@ -91,7 +59,7 @@ services:
     ports:
       - 127.0.0.1:5437:4437
     volumes:
-      - ursula-2:/data
+      - data-2:/data
 
   ursula-3:
     <<: *node
@@ -101,10 +69,10 @@ services:
     ports:
       - 127.0.0.1:6437:4437
     volumes:
-      - ursula-3:/data
+      - data-3:/data
 
+# Not the names in compose.minio.yaml, because the data there refers to objects in MinIO.
 volumes:
-  minio:
-  ursula-1:
-  ursula-2:
-  ursula-3:
+  data-1:
+  data-2:
+  data-3:

@@ -5,16 +5,18 @@ import { at, configOf, imageEnvironment, type Tree, treesOf } from "./files.ts";
 
 /** Replaces values from the environment. */
 const GIVEN = "given";
+const DEFAULT = "compose.yaml";
+const WITH_MINIO = "compose.minio.yaml";
 
-async function compose(): Promise<Tree> {
-  const [tree = {}] = await treesOf("compose.yaml");
+async function compose(file: string): Promise<Tree> {
+  const [tree = {}] = await treesOf(file);
   return tree;
 }
 
 /** Returns the environment of each node by the name of its service. */
-async function environments(): Promise<Map<string, Record<string, string>>> {
+async function environments(file: string): Promise<Map<string, Record<string, string>>> {
   const nodes = new Map<string, Record<string, string>>();
-  for (const [name, service] of Object.entries(at(await compose(), "services") as Tree)) {
+  for (const [name, service] of Object.entries(at(await compose(file), "services") as Tree)) {
     const environment = Object.entries((at(service, "environment") ?? {}) as Tree);
     if (!environment.some(([key]) => key.startsWith("URSULA_"))) continue;
     nodes.set(name, {
@@ -29,55 +31,84 @@ async function environments(): Promise<Map<string, Record<string, string>>> {
   return nodes;
 }
 
-Deno.test("deploy/compose.yaml is valid according to its specification", async () => {
-  const validate = new Ajv({ strict: false, validateFormats: false }).compile(plainSchema());
-  validate(await compose());
-  assert.deepEqual(validate.errors ?? [], []);
-  assert.equal(validate({ services: { a: { imagine: "b" } } }), false, "it finds what is wrong");
-});
+for (const [file, hasMinio] of [[DEFAULT, false], [WITH_MINIO, true]] as const) {
+  Deno.test(`deploy/${file} is valid according to its specification`, async () => {
+    const validate = new Ajv({ strict: false, validateFormats: false }).compile(plainSchema());
+    validate(await compose(file));
+    assert.deepEqual(validate.errors ?? [], []);
+    assert.equal(validate({ services: { a: { imagine: "b" } } }), false, "it finds what is wrong");
+  });
 
-Deno.test("deploy/compose.yaml starts three nodes of one cluster", async () => {
-  const nodes = await environments();
-  assert.equal(nodes.size, 3);
-  const ids = new Set<number>();
-  for (const [name, env] of nodes) {
-    const { config, warnings } = await configOf(env);
-    assert.deepEqual(warnings, [], name);
-    ids.add(config.nodeId);
-    const { cluster } = config;
-    assert.ok(cluster?.initMembership && cluster.secret === GIVEN, name);
-    assert.deepEqual(cluster.peers.map((peer) => peer.hostname), [...nodes.keys()]);
-    assert.ok(
-      cluster.peers.some((peer) => peer.nodeId === config.nodeId && peer.hostname === name),
-    );
-    assert.ok(cluster.peers.every(({ port }) => port === cluster.listen?.port), name);
-    assert.deepEqual([config.coldBackend, config.coldS3Bucket], ["s3", "ursula"]);
-    assert.equal(config.coldS3SecretAccessKey, GIVEN);
-  }
-  assert.deepEqual(ids, new Set([1, 2, 3]));
-});
-
-Deno.test("deploy/compose.yaml contains no secrets", async () => {
-  for (const [name, service] of Object.entries(at(await compose(), "services") as Tree)) {
-    for (const [key, value] of Object.entries((at(service, "environment") ?? {}) as Tree)) {
-      if (/SECRET|PASSWORD/.test(key)) assert.match(String(value), /^\$\{\w+:\?/, `${name} ${key}`);
+  Deno.test(`deploy/${file} starts three nodes of one cluster`, async () => {
+    const nodes = await environments(file);
+    assert.equal(nodes.size, 3);
+    const ids = new Set<number>();
+    for (const [name, env] of nodes) {
+      const { config, warnings } = await configOf(env);
+      assert.deepEqual(warnings, [], name);
+      ids.add(config.nodeId);
+      const { cluster } = config;
+      assert.ok(cluster?.initMembership && cluster.secret === GIVEN, name);
+      assert.deepEqual(cluster.peers.map((peer) => peer.hostname), [...nodes.keys()]);
+      assert.ok(
+        cluster.peers.some((peer) => peer.nodeId === config.nodeId && peer.hostname === name),
+      );
+      assert.ok(cluster.peers.every(({ port }) => port === cluster.listen?.port), name);
+      assert.deepEqual(
+        [config.coldBackend, config.coldS3Bucket, config.coldS3SecretAccessKey],
+        hasMinio ? ["s3", "ursula", GIVEN] : ["fs", undefined, undefined],
+      );
     }
-  }
-});
+    assert.deepEqual(ids, new Set([1, 2, 3]));
+  });
 
-Deno.test("in deploy/compose.yaml, every node has its own volume, and time to stop", async () => {
-  const tree = await compose();
-  const volumes = new Set<unknown>();
-  for (const name of (await environments()).keys()) {
-    const service = at(tree, "services", name);
-    volumes.add(at(service, "volumes", 0));
-    assert.equal(at(service, "stop_grace_period"), "20s");
-    assert.equal(
-      at(service, "depends_on", "bucket", "condition"),
-      "service_completed_successfully",
+  Deno.test(`deploy/${file} contains no secrets`, async () => {
+    for (const [name, service] of Object.entries(at(await compose(file), "services") as Tree)) {
+      for (const [key, value] of Object.entries((at(service, "environment") ?? {}) as Tree)) {
+        if (/SECRET|PASSWORD/.test(key)) {
+          assert.match(String(value), /^\$\{\w+:\?/, `${name} ${key}`);
+        }
+      }
+    }
+  });
+
+  Deno.test(`in deploy/${file}, every node has its own volume, and time to stop`, async () => {
+    const tree = await compose(file);
+    const volumes = new Set<unknown>();
+    for (const name of (await environments(file)).keys()) {
+      const service = at(tree, "services", name);
+      volumes.add(at(service, "volumes", 0));
+      assert.equal(at(service, "stop_grace_period"), "20s");
+      assert.equal(
+        at(service, "depends_on", "bucket", "condition"),
+        hasMinio ? "service_completed_successfully" : undefined,
+      );
+    }
+    assert.equal(volumes.size, 3);
+  });
+
+  Deno.test(`deploy/${file} builds our image once, and names no other`, async () => {
+    const services = Object.values(at(await compose(file), "services") as Tree);
+    const [ours, others] = [true, false].map((isOurs) =>
+      services.filter((service) => String(at(service, "image")).startsWith("ursula:") === isOurs)
     );
-  }
-  assert.equal(volumes.size, 3);
+    assert.deepEqual(ours?.map((service) => at(service, "pull_policy")), [
+      "build",
+      "never",
+      "never",
+    ]);
+    assert.equal(services.filter((service) => at(service, "build")).length, 1);
+    assert.equal(others?.length, hasMinio ? 2 : 0);
+    for (const service of others) assert.match(String(at(service, "image")), /^\$\{MINIO_IMAGE:\?/);
+  });
+}
+
+Deno.test("the two Compose files share no volume, and their nodes only differ in the store", async () => {
+  const [plain, withMinio] = [await compose(DEFAULT), await compose(WITH_MINIO)];
+  const volumesOf = (tree: Tree) => new Set(Object.keys(at(tree, "volumes") as Tree));
+  assert.ok(volumesOf(plain).isDisjointFrom(volumesOf(withMinio)));
+  const { depends_on: _, ...node } = at(withMinio, "x-node") as Tree;
+  assert.deepEqual(at(plain, "x-node"), node);
 });
 
 /** Returns the schema without keywords of older drafts. */
