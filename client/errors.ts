@@ -109,3 +109,8 @@ export function truncated(offset: string): UrsulaError {
     "backup, or its disk was put back to an earlier state";
   return new UrsulaError("stream_truncated", message, { offset });
 }
+
+/** How `fetch` says that the network has failed. In Jest, its errors have other classes than ours. */
+export function isTypeError(reason: unknown): boolean {
+  return (reason as Error | undefined)?.name === "TypeError";
+}

@@ -7,7 +7,7 @@
 
 import { abortable, onAbort, raceWithTimeout } from "./abort.ts";
 import type { OnWait } from "./connection.ts";
-import { alteredResponseError, truncated, UrsulaError } from "./errors.ts";
+import { alteredResponseError, isTypeError, truncated, UrsulaError } from "./errors.ts";
 import type { Batch, Session } from "./session.ts";
 import { offsetFor } from "./start.ts";
 
@@ -128,7 +128,7 @@ export function createReader<T, S>(
             isGone = true;
             // The offset belongs to this stream, so the snapshot must not come from a newer one.
             if (offset !== "-1") session.incarnation ??= (reason as UrsulaError).incarnation;
-          } else if (reason instanceof TypeError) {
+          } else if (isTypeError(reason)) {
             // The connection broke during the response.
             await raceWithTimeout(Math.random() * RECONNECT_MS, [], signal);
           } else throw reason;

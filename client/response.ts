@@ -6,7 +6,7 @@
 
 import { onAbort, raceWithTimeout } from "./abort.ts";
 import type { ServerRequest } from "./connection.ts";
-import { alteredResponseError, UrsulaError } from "./errors.ts";
+import { alteredResponseError, isTypeError, UrsulaError } from "./errors.ts";
 
 /** Timers stop while a machine sleeps. Short timers show how long it was awake. */
 export const TICK_MS = 5_000;
@@ -68,7 +68,7 @@ export async function resultOf(
   // After a redirect, this is the final URL.
   const url = response?.url || attempt.url;
   // The user's function has failed, but not because of the network.
-  if (reason && !isSent && !(reason instanceof TypeError) && retryMs !== Infinity) throw reason;
+  if (reason && !isSent && !isTypeError(reason) && retryMs !== Infinity) throw reason;
   let received = response;
   // Chromium accepts a response that ends within its headers.
   const isCut = received?.ok && !!headers?.["producer-id"] && !offsetOf(received);

@@ -44,9 +44,28 @@ test("a stream", async () => {
   expect(await require("./app.js").use(process.env.URL, "jest")).toBe("tea true");
 });
 test("an adapter", () => expect(require("@ursula/adapters/mcp").createEventStore).toBeDefined());
-test("a node that is gone", async () => {
-  await new Ursula(["http://127.0.0.1:9", process.env.URL]).stream("shop/next").create();
-});
+test("a response that breaks off", async () => {
+  const front = require("node:http").createServer((_, response) => {
+    response.writeHead(200, { "content-type": "text/event-stream" });
+    response.write("event: ", () => response.destroy());
+  });
+  await new Promise((resolve) => front.listen(0, "127.0.0.1", resolve));
+  let isFirst = true;
+  const ursula = new Ursula(process.env.URL, {
+    fetch(url, init) {
+      if (!isFirst || !url.includes("live=")) return fetch(url, init);
+      isFirst = false;
+      ursula.stream("shop/jest").append("late");
+      return fetch("http://127.0.0.1:" + front.address().port);
+    },
+  });
+  try {
+    for await (const message of ursula.stream("shop/jest").open()) if (message === "late") break;
+  } finally {
+    front.close();
+  }
+  expect(isFirst).toBe(false);
+}, 60000);
 `;
 
 /** @param project a folder in which both packages are installed */
