@@ -46,6 +46,12 @@ const HTTP2_LIMITS = {
   // In MB. Above it, Node refuses requests, and it counts responses that the client hasn't read yet.
   // Those are limited as with HTTP/1, and `STREAMS_MAX` limits the rest.
   maxSessionMemory: 1_000_000,
+  // Browsers send each cookie as a header of its own.
+  maxHeaderListPairs: 2_000,
+  // Above these numbers of cancelled requests, Node closes the connection. One of a load balancer has
+  // the live reads of many visitors, and each that leaves cancels one.
+  streamResetBurst: 10_000,
+  streamResetRate: 1_000,
 };
 
 /** Starts a server of Node. */

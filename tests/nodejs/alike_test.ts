@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { once } from "node:events";
 import { createServer } from "node:http";
-import { connect as connectHttp2 } from "node:http2";
+import { connect as connectHttp2, constants } from "node:http2";
 import { request } from "node:https";
 import { type AddressInfo, connect, type Socket } from "node:net";
 import { exportJWK, generateKeyPair, SignJWT } from "jose";
@@ -110,7 +110,7 @@ for (const [runtime, command] of [["Deno", ON_DENO], ["Node", await onNode()]] a
     const trusting = { ...proxy.env, DENO_CERT: AUTHORITY_FILE };
     const check = (url: string, env = {}) => ctl(["check-url", url, "--open", "1s"], env);
     const at = (host: string) => server.url.replace("127.0.0.1", host);
-    assert.match(await check(at(HOST), trusting), /programs can use/);
+    assert.match(await check(at(HOST), trusting), /ok +buffering\nok +time limit/);
     const refused = await check(at("other.test"), trusting);
     assert.match(refused, /tunnel/);
     assert.doesNotMatch(refused, new RegExp(PASSWORD));
@@ -139,6 +139,26 @@ for (const [runtime, command] of [["Deno", ON_DENO], ["Node", await onNode()]] a
         assert.equal(await send("PUT", new Uint8Array(400_000).fill(0x20)), 201);
         for (let count = 0; count < 60; count++) assert.equal(await send("GET"), 200);
         assert.equal(await send("POST", Uint8Array.of(0x20)), 204);
+      } finally {
+        session.destroy();
+      }
+    });
+
+    await test.step("with HTTP/2, clients can send many headers, and cancel many reads", async () => {
+      const session = connectHttp2(server.url, { ca });
+      const read = async (added: [string, string][] = []) => {
+        const path = "/v1/stream/a?offset=now&live=sse";
+        const stream = session.request({ ":path": path, ...Object.fromEntries(added) });
+        const [headers] = await once(stream, "response");
+        stream.close(constants.NGHTTP2_CANCEL);
+        return headers[":status"];
+      };
+      try {
+        assert.equal(await read(Array.from({ length: 150 }, (_, at) => [`x-${at}`, "1"])), 200);
+        for (let round = 0; round < 30; round++) {
+          const statuses = await Promise.all(Array.from({ length: 50 }, () => read()));
+          assert.deepEqual(new Set(statuses), new Set([200]));
+        }
       } finally {
         session.destroy();
       }
