@@ -11,6 +11,7 @@ export type ProxyProblem =
   | "request headers"
   | "response headers"
   | "address"
+  | "visitor's address"
   | "query"
   | "caching"
   | "large bodies"
@@ -25,6 +26,7 @@ const REMEDIES: Readonly<Record<ProxyProblem, string>> = {
   "response headers": "pass on all response headers",
   address:
     "pass on the Host header, and set X-Forwarded-Proto; or start the server with --public-url",
+  "visitor's address": "have the proxy set X-Forwarded-For, and name it in --trusted-proxy",
   query: "pass on the whole query, and make it a part of the cache key",
   caching: "turn the cache off, or let it respect Cache-Control",
   "large bodies": "allow bodies of 32 MiB",
@@ -69,6 +71,8 @@ const PROXIES: readonly Proxy[] = [
     isIn: (headers) => /nginx|openresty/i.test(headers.get("server") ?? ""),
     remedies: {
       path: "write proxy_pass without a path after the host",
+      "visitor's address":
+        "proxy_set_header X-Forwarded-For $proxy_add_x_forwarded_for; and name nginx in --trusted-proxy",
       caching: "proxy_cache off;",
       query: "use $request_uri in proxy_pass and proxy_cache_key",
       "large bodies": "client_max_body_size 32m;",
@@ -86,6 +90,11 @@ const PROXIES: readonly Proxy[] = [
     },
   },
 ];
+
+/** Whether a response shows that it has passed a proxy. */
+export function isFromProxy(headers: Headers): boolean {
+  return headers.has("via") || PROXIES.some(({ isIn }) => isIn(headers));
+}
 
 /** What to change, for the proxy that has sent these headers. */
 export function remedyFor(problem: ProxyProblem, headers: Headers): string {

@@ -1,10 +1,12 @@
+import { CLIENT_ADDRESS_PATH, type ClientAddress } from "../../protocol/mod.ts";
 import { reasonOf } from "../client.ts";
 import type { Context } from "../context.ts";
 import { CliError } from "../errors.ts";
 import { LongCommand } from "../long_command.ts";
 import { duration, plural } from "../output.ts";
-import { type ProxyProblem, remedyFor } from "../proxies.ts";
+import { isFromProxy, type ProxyProblem, remedyFor } from "../proxies.ts";
 import { pause } from "../time.ts";
+import { addressProblem } from "../visitor_address.ts";
 
 /** How long a response can take that waits for nothing. */
 const RESPONSE_MS_MAX = 20_000;
@@ -66,13 +68,13 @@ export async function checkUrl(
   const stream = `${url.origin}${parent}/check-url-${crypto.randomUUID()}`;
   const results: Result[] = [];
   /** Notes what a check has found, and prints it. */
-  async function note(check: ProxyProblem, { headers }: Response, problem?: string): Promise<void> {
-    const remedy = problem === undefined ? undefined : remedyFor(check, headers);
+  const note: Note = async (check, { headers }, problem, own) => {
+    const remedy = problem === undefined ? undefined : own ?? remedyFor(check, headers);
     results.push({ check, problem, remedy });
     if (problem === undefined) return await screen.line(`ok     ${check}`);
     await screen.line(`wrong  ${check}: ${problem}`, "red");
     await screen.line(`       ${remedy}`);
-  }
+  };
 
   const send = sender(stream, context.token);
   const cleanUp = () => send("DELETE").then(() => {}, () => {});
@@ -83,6 +85,7 @@ export async function checkUrl(
   if (await create(send, stream, note)) {
     try {
       const end = await writeAndRead(send, note);
+      await checkVisitor(context, url.origin + prefixOf(parent), note);
       screen.progress(`waiting ${duration(open)}`);
       await followLive(send, end, open, note);
     } finally {
@@ -93,6 +96,11 @@ export async function checkUrl(
   await screen.result({ url: address, works: wrong === 0, checks: results });
   if (wrong > 0) throw new CliError(`${plural(wrong, "problem")} between here and the server`);
   await screen.line(`programs can use ${address}`);
+}
+
+/** What a proxy puts before the server's own paths, as far as the path of streams shows it. */
+function prefixOf(parent: string): string {
+  return /^(.*)\/v1\/stream(?:\/|$)/.exec(parent)?.[1] ?? "";
 }
 
 function sender(stream: string, token: string | undefined): Send {
@@ -114,7 +122,36 @@ function sender(stream: string, token: string | undefined): Send {
   };
 }
 
-type Note = (check: ProxyProblem, response: Response, problem?: string) => Promise<void>;
+/** @param remedy by default, the one for the proxy that the response has passed */
+type Note = (
+  check: ProxyProblem,
+  response: Response,
+  problem?: string,
+  remedy?: string,
+) => Promise<void>;
+
+/** Checks which address the server sees. @param base the URL before the server's own paths */
+async function checkVisitor({ screen, token }: Context, base: string, note: Note): Promise<void> {
+  const send = sender(base + CLIENT_ADDRESS_PATH, token);
+  const response = await send("GET");
+  const seen = await clientAddressIn(response);
+  if (seen === undefined) {
+    const why = `GET ${CLIENT_ADDRESS_PATH} got status ${response.status}`;
+    return await screen.line(`?      visitor's address: not checked, because ${why}`);
+  }
+  const ask = async (headers: Record<string, string>) =>
+    await clientAddressIn(await send("GET", { headers }));
+  const hasProxy = isFromProxy(response.headers);
+  const found = await addressProblem(seen, ask, new URL(base).hostname, hasProxy);
+  await note("visitor's address", response, found?.problem, found?.remedy);
+  if (found === undefined) await screen.line(`       the server sees ${seen.address}`);
+}
+
+/** Undefined from older releases, and if a proxy has responded. */
+async function clientAddressIn(response: Response): Promise<ClientAddress | undefined> {
+  const found = await response.json().catch(() => undefined);
+  return response.ok && Array.isArray(found?.ignored) ? found : undefined;
+}
 
 /** Creates the stream. Returns whether that was possible. @throws {CliError} if the server refuses */
 async function create(send: Send, stream: string, note: Note): Promise<boolean> {

@@ -12,6 +12,7 @@ import {
   parseRange,
 } from "../../io/egress/mod.ts";
 import { Recent } from "../../io/mod.ts";
+import type { ClientAddress } from "../../protocol/mod.ts";
 import type { HttpHeaders } from "../request.ts";
 import type { Arrival } from "../transport/stalled_clients.ts";
 
@@ -19,6 +20,8 @@ import type { Arrival } from "../transport/stalled_clients.ts";
 const KNOWN_MAX = 16_384;
 /** No real address is longer, with brackets, port and quotes. */
 const HOP_LENGTH_MAX = 64;
+/** How many addresses of a header {@linkcode Addresses.describe} looks at. */
+const HOPS_MAX = 16;
 /** What sockets for both versions of IP put before an IPv4 address. */
 const MAPPED = /^::ffff:(?=\d+\.)/i;
 /** An address in a header: `1.2.3.4`, `1.2.3.4:80`, `"[::1]:80"` or `::1`. */
@@ -62,6 +65,24 @@ export class Addresses {
   forwarded(headers: HttpHeaders, arrival: Arrival | undefined): string | undefined {
     if (this.#proxies.length === 0) return undefined;
     return this.#behind(headers, arrival?.remoteAddr?.hostname ?? "")?.text;
+  }
+
+  /** Explains which address counts for a request. */
+  describe(headers: HttpHeaders, arrival: Arrival | undefined): ClientAddress {
+    const peer = arrival?.remoteAddr?.hostname ?? "";
+    const behind = this.#behind(headers, peer);
+    const { text = peer, isProxy = false } = behind ?? this.#parse(peer) ?? {};
+    const hopsIn = (name: string) => headers.get(name)?.split(",").slice(-HOPS_MAX) ?? [];
+    const named = [...hopsIn("x-forwarded-for"), ...hopsIn("forwarded").map(forOf)]
+      .flatMap((hop) => this.#parse(hop.trim()) ?? [])
+      .filter((one) => !one.isProxy && one.text !== behind?.text);
+    const ignored = [...new Set(named.map((one) => one.text))];
+    return {
+      address: text,
+      is_forwarded: behind !== undefined,
+      is_trusted_proxy: isProxy,
+      ignored,
+    };
   }
 
   #behind(headers: HttpHeaders, peer: string): Address | undefined {

@@ -1,6 +1,7 @@
 import type { ProcessUsage } from "../../io/machine.ts";
 import type { Health, SettingStages } from "../../protocol/mod.ts";
 import type { GroupFacts, ShardFacts } from "../../shard/mod.ts";
+import type { SharedContext } from "../context.ts";
 import type { CertificateFacts } from "../transport/certificates.ts";
 
 /** Identifies the node. */
@@ -35,7 +36,7 @@ export interface NodeFacts extends NodeIdentity {
 }
 
 /** What the routes of health and metrics use. */
-export interface MetricsContext {
+export interface MetricsContext extends Pick<SharedContext, "limiter"> {
   /** Asks all shards for their current state. */
   readonly facts: () => Promise<NodeFacts>;
 }

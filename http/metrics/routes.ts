@@ -1,5 +1,7 @@
+import { CLIENT_ADDRESS_PATH } from "../../protocol/mod.ts";
 import { EVERYBODY, READ_OR_ADMIN, type Routes } from "../action.ts";
 import { OPERATION } from "../exchange.ts";
+import { respondError, respondJson } from "../reply.ts";
 import type { MetricsContext } from "./context.ts";
 import { respondPublicHealth } from "./health.ts";
 import { metricsJson, metricsText } from "./mod.ts";
@@ -57,6 +59,19 @@ export const METRICS_ROUTES: Routes<MetricsContext> = {
       open: "briefly",
       operation: OPERATION.metrics,
       handle: ({ facts }) => facts().then(({ health }) => respondPublicHealth(health)),
+    },
+  },
+  [CLIENT_ADDRESS_PATH]: {
+    GET: {
+      purpose: "[Get the address that the server sees](#health-and-metrics)",
+      access: READ_OR_ADMIN,
+      stores: "nothing",
+      open: "briefly",
+      operation: OPERATION.other,
+      handle: ({ limiter }, { request, arrival }) =>
+        limiter === undefined
+          ? respondError("not_found")
+          : respondJson(200, limiter.addresses.describe(request.headers, arrival)),
     },
   },
 };

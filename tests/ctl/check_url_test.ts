@@ -7,7 +7,7 @@ import { Front, type Spoil } from "./front.ts";
 
 const CHECKS = [
   ...["methods", "address", "request headers", "response headers", "query", "caching"],
-  ...["large bodies", "buffering", "time limit"],
+  ...["large bodies", "visitor's address", "buffering", "time limit"],
 ];
 
 /** A cache that ignores `Cache-Control`. */
@@ -33,6 +33,11 @@ const PROXIES: readonly (readonly [string, Spoil, ...string[]])[] = [
     ({ method }, pass) =>
       /GET|HEAD|POST/.test(method) ? pass() : Promise.resolve(new Response("", { status: 403 })),
     "methods",
+  ],
+  [
+    "one that the server doesn't trust",
+    (_, pass) => pass({ "x-forwarded-for": "192.0.2.7" }),
+    "visitor's address",
   ],
   ["a cache", cached(), "caching"],
   [

@@ -4,8 +4,11 @@
  * @module
  */
 
-/** Responds to a request. `pass` forwards it. */
-export type Spoil = (request: Request, pass: () => Promise<Response>) => Promise<Response>;
+/** Responds to a request. `pass` forwards it, with these headers in addition. */
+export type Spoil = (
+  request: Request,
+  pass: (added?: Record<string, string>) => Promise<Response>,
+) => Promise<Response>;
 
 export class Front implements AsyncDisposable {
   readonly url: string;
@@ -15,8 +18,15 @@ export class Front implements AsyncDisposable {
     this.#server = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen() {} }, (request) => {
       const { pathname, search } = new URL(request.url);
       const { method, headers, body } = request;
-      const init = { method, headers, body, redirect: "manual" } as const;
-      return spoil(request, () => fetch(target + pathname + search, init));
+      const init = { method, body, redirect: "manual" } as const;
+      return spoil(
+        request,
+        (added = {}) =>
+          fetch(target + pathname + search, {
+            ...init,
+            headers: [...headers, ...Object.entries(added)],
+          }),
+      );
     });
     this.url = `http://127.0.0.1:${this.#server.addr.port}`;
   }

@@ -287,6 +287,7 @@ const EXAMPLES: Readonly<Record<string, Readonly<Record<string, Example>>>> = {
   "GET /metrics": only(),
   "GET /__ursula/metrics": only(),
   "GET /__ursula/health": only(),
+  "GET /__ursula/address": only(),
 };
 
 /** An example with its route. */

@@ -1,0 +1,60 @@
+/**
+ * Checks whether the server sees the address of each visitor. If it sees that of a proxy, all visitors
+ * without a user share one limit.
+ *
+ * @module
+ */
+
+import type { ClientAddress } from "../protocol/mod.ts";
+
+/** What is wrong, and what to change. */
+export interface AddressProblem {
+  readonly problem: string;
+  /** Undefined if it depends on the proxy. */
+  readonly remedy?: string;
+}
+
+/** Asks the server, with these headers in addition; undefined if it doesn't say. */
+export type AskAddress = (headers: Record<string, string>) => Promise<ClientAddress | undefined>;
+
+/** Reserved for documentation (RFC 5737), so that it is nobody's. */
+const MADE_UP = "192.0.2.1";
+const FORGED = { "X-Forwarded-For": MADE_UP, "Forwarded": `for=${MADE_UP}` };
+const LOOPBACK = /^(?:127\.[\d.]+|\[?::1\]?|(?:.+\.)?localhost)$/;
+const PRIVATE = /^(?:10\.|192\.168\.|172\.(?:1[6-9]|2\d|3[01])\.|f[cd]\w\w:)/;
+
+/**
+ * Returns undefined if all is well.
+ *
+ * @param seen what the server says without additional headers
+ * @param hostname of the server's public URL
+ * @param hasProxy whether responses show that there is a proxy
+ */
+export async function addressProblem(
+  seen: ClientAddress,
+  ask: AskAddress,
+  hostname: string,
+  hasProxy: boolean,
+): Promise<AddressProblem | undefined> {
+  const { address, is_forwarded, is_trusted_proxy, ignored } = seen;
+  const problem = `the server takes a proxy, ${address}, for the visitor`;
+  const trust = `add ${address}, or the network of that proxy, to --trusted-proxy`;
+  if (ignored.length > 0 && !is_trusted_proxy) return { problem, remedy: trust };
+  if (ignored.length > 0 && !is_forwarded) {
+    const remedy = "X-Forwarded-For and Forwarded name different visitors: remove one of them";
+    return { problem, remedy };
+  }
+  if (!is_forwarded) {
+    const isProxy = hasProxy || (LOOPBACK.test(address) && !LOOPBACK.test(hostname));
+    return isProxy ? { problem: `${problem}, and gets no X-Forwarded-For` } : undefined;
+  }
+  // A machine in the network of the proxies can name any address, and is meant to.
+  if (is_trusted_proxy && (LOOPBACK.test(address) || PRIVATE.test(address))) return undefined;
+  for (const [name, value] of Object.entries(FORGED)) {
+    if ((await ask({ [name]: value }))?.address !== MADE_UP) continue;
+    const remedy = is_trusted_proxy
+      ? `name only your proxies in --trusted-proxy, which now includes ${address}`
+      : `have the proxy remove ${name}, or add the visitor's address to it`;
+    return { problem: `visitors can choose their address with ${name}`, remedy };
+  }
+}
