@@ -1,0 +1,37 @@
+name: Nightly
+
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  seeds:
+    name: New seeds of the simulator
+    runs-on: ubuntu-latest
+    timeout-minutes: 300
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+      # A seed that fails prints the command that repeats it.
+      - run: npx --yes deno@2.9.6 task sim --jobs 4 --marks
+
+  long:
+    name: Long tests
+    runs-on: ubuntu-latest
+    container:
+      image: node:24-bookworm
+      options: --init
+    timeout-minutes: 300
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      # The same as `deno task test:long`, with the programs that .ci/run installs.
+      - run: URSULA_TEST_LONG=1 .ci/run

@@ -1,0 +1,72 @@
+name: Release
+
+on:
+  push:
+    tags: ["v*"]
+
+permissions:
+  contents: read
+
+jobs:
+  test:
+    uses: ./.github/workflows/test.yml
+
+  packages:
+    runs-on: ubuntu-latest
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+      - name: Check that the tag is the version
+        run: test "$GITHUB_REF_NAME" = "v$(jq -r .version deno.json)"
+      - run: npm run packages
+      - run: pipx run build --outdir dist/packages python
+      - uses: actions/upload-artifact@v4
+        with:
+          name: packages
+          path: dist/packages/*
+
+  executables:
+    strategy:
+      matrix:
+        include:
+          - { runner: ubuntu-latest, platform: linux-x64 }
+          - { runner: ubuntu-24.04-arm, platform: linux-arm64 }
+          - { runner: macos-latest, platform: macos-arm64 }
+    runs-on: ${{ matrix.runner }}
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+      - run: npx --yes deno@2.9.6 task compile
+      - run: dist/ursula --version
+      - run: tar -C dist -czf "ursula-$GITHUB_REF_NAME-${{ matrix.platform }}.tar.gz" ursula ursulactl
+      - uses: actions/upload-artifact@v4
+        with:
+          name: ${{ matrix.platform }}
+          path: ursula-*.tar.gz
+
+  publish:
+    needs: [test, packages, executables]
+    runs-on: ubuntu-latest
+    permissions:
+      contents: write
+      packages: write
+    env:
+      GH_TOKEN: ${{ github.token }}
+    steps:
+      - uses: actions/checkout@v5
+      - name: Build and push the image
+        run: |
+          image="ghcr.io/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}"
+          docker build -f deploy/Dockerfile -t "$image" .
+          docker run --rm "$image" --version
+          echo "$GH_TOKEN" | docker login ghcr.io -u "$GITHUB_ACTOR" --password-stdin
+          docker push "$image"
+      - uses: actions/download-artifact@v5
+        with:
+          path: dist/release
+          merge-multiple: true
+      - run: gh release create "$GITHUB_REF_NAME" --draft --notes "" dist/release/*
