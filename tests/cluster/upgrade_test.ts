@@ -34,6 +34,7 @@ interface Release {
 const RELEASES: readonly Release[] = [
   { commit: "c1fd6e8", commandVersion: 1 },
   { commit: "48fbe99", commandVersion: 2 },
+  { commit: "75adb2b9", commandVersion: 9 },
 ];
 
 async function shell(script: string, ...args: string[]): Promise<boolean> {
