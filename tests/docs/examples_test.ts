@@ -47,7 +47,7 @@ Deno.test("the examples of README.md work", async () => {
   const page = await readProjectFile("README.md");
   // Its first commands start this server and run this test.
   const [start, ...rest] = page.split("\n## ");
-  assert.match(start ?? "", /^```sh\nnpm start .*\nnpx .* task test .*\n```$/m);
+  assert.match(start ?? "", /^```sh\nnpm start .*\nnpm test .*\n```$/m);
   assert.equal(await runExamples(rest.join("\n## "), "README.md"), 2);
 });
 
