@@ -28,8 +28,6 @@ const KEY = /^(?:[a-z0-9_-]+\/)+[a-z0-9_-]+\.[a-z0-9]+$/;
 const OPERATION = /^[0-9a-f]{1,64}$/;
 const READER = /^[0-9a-f]{1,32}$/;
 const BACKUP = /^[0-9a-z-]{1,64}$/;
-/** Query of a request for the objects of a state. */
-const OBJECTS = "?objects";
 const NO_BACKUP = "there is no backup with this id in the store of this cluster";
 const NO_OPERATION =
   "this node has no operation with this id; it forgets them an hour after their end, and when it " +
@@ -71,7 +69,7 @@ export const BACKUP_ROUTES: readonly AdminRoute[] = [
         purpose: "Keep a backup for ten minutes while you read it, and get its manifest",
         handle: withBackups(hold),
       },
-      DELETE: { purpose: "End that", handle: withBackups(release) },
+      DELETE: { purpose: "Stop keeping a backup that you have read", handle: withBackups(release) },
     },
   }),
   withParameters({
@@ -87,20 +85,17 @@ export const BACKUP_ROUTES: readonly AdminRoute[] = [
   withParameters({
     path: "/__ursula/files/{key}",
     takesRest: true,
-    parameters: ({ key = "" }) => KEY.test(key) ? { key } : "not_found",
+    parameters: keyIn,
     access: { need: BACKUP_NEED, message: NO_COPY },
     // A download of a backup begins with the state of a group.
     auditsRead: ({ key }) => key.endsWith(".state"),
     methods: {
       GET: {
-        purpose:
-          "Get a file of a backup, or a part with `?from=0&length=9`; with `?objects`, list what a " +
-          "group's state refers to",
-        handle: withBackups((backups, { key, search }) =>
-          search === OBJECTS
-            ? objects(backups, key)
-            : file(backups, key, new URLSearchParams(search))
-        ),
+        purpose: "Get a file of a backup",
+        handle: withBackups((backups, { key, search }) => {
+          const query = new URLSearchParams(search);
+          return query.has("objects") ? objects(backups, key) : file(backups, key, query);
+        }),
       },
     },
   }),
@@ -113,6 +108,12 @@ interface WithId {
 
 interface WithReader extends WithId {
   readonly reader: string;
+}
+
+/** Generated clients encode the slashes in a parameter. */
+function keyIn({ key: text = "" }: Segments): { readonly key: string } | ErrorCode {
+  const key = text.replaceAll(/%2f/gi, "/");
+  return KEY.test(key) ? { key } : "not_found";
 }
 
 function backupIn({ backup: id = "" }: Segments): WithId | ErrorCode {

@@ -74,6 +74,9 @@ async function checkFiles(server: Server, { groups }: BackupManifest): Promise<n
     streams += state.streamCount;
     const key = files[0]?.key ?? "";
     const { objects } = await askJson<BackupObjects>(server, ADMIN_PATHS.fileObjects(key));
+    // This is how a client that is generated from the OpenAPI description asks.
+    const generated = `${ADMIN_PATHS.file(encodeURIComponent(key))}?objects=`;
+    assert.deepEqual(await askJson(server, generated), { objects });
     for (const { key, size } of objects) {
       const { bytes } = await send(server.adminUrl + ADMIN_PATHS.file(key), "GET");
       assert.equal(bytes.length, size);
