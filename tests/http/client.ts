@@ -12,6 +12,7 @@ import {
   type ServerProcess,
   startServer,
 } from "../server.ts";
+import { assertDescribed } from "./described.ts";
 import { nodeFixture, NodeWithin } from "./node.ts";
 
 /** Headers and body of a request. */
@@ -45,6 +46,15 @@ export interface Served {
   readonly fetch?: (request: Request) => Promise<Response>;
 }
 
+/** Origins whose responses must be as OpenAPI describes them. Tests also call other programs. */
+const described = new Set<string>();
+
+/** Has {@linkcode send} check all responses of a server. */
+export function checked<Server extends Pick<Served, "url" | "adminUrl">>(server: Server): Server {
+  described.add(server.url).add(server.adminUrl);
+  return server;
+}
+
 /** Sends a request and reads the whole response. */
 export async function send(
   url: string,
@@ -61,12 +71,15 @@ export async function send(
   });
   const response = await answer(request);
   const bytes = await response.bytes();
-  return {
-    status: response.status,
-    headers: response.headers,
-    bytes,
-    text: new TextDecoder().decode(bytes),
-  };
+  const { status, headers, redirected } = response;
+  const received = { status, headers, bytes, text: new TextDecoder().decode(bytes) };
+  if (described.has(new URL(url).origin)) {
+    // Only `fetch()` decompresses a body.
+    const isReadable = answer === fetch || !headers.has("content-encoding");
+    const known = isReadable ? received : { status, headers };
+    assertDescribed(method, redirected ? response.url : url, known);
+  }
+  return received;
 }
 
 /** Sends requests to the server of a test file. */
@@ -79,7 +92,7 @@ export class Api<Server extends Served = Served> {
   }
 
   get server(): Server {
-    return this.#server();
+    return checked(this.#server());
   }
 
   /** URL without a slash at the end. */
@@ -164,8 +177,8 @@ export interface Server extends Served, AsyncDisposable {
 const startsProcesses = isLong || isOwnProgram;
 
 /** Starts a server for one test. */
-export function start(options: ServerOptions = { memory: true }): Promise<Server> {
-  return startsProcesses ? startServer(options) : NodeWithin.start(options);
+export async function start(options: ServerOptions = { memory: true }): Promise<Server> {
+  return checked(await (startsProcesses ? startServer(options) : NodeWithin.start(options)));
 }
 
 /**

@@ -14,6 +14,7 @@ import type { HttpSettings } from "../../http/settings.ts";
 import { responseOf } from "../../http/transport/response.ts";
 import { type GivenPlane, givenPlane } from "../fixtures/plane.ts";
 import { authFileOf, bearer, type GivenToken } from "../fixtures/tokens.ts";
+import { assertDescribed } from "./described.ts";
 
 /** The URL of the model. Nothing is ever sent there. */
 export const MODEL = "http://localhost:1/model";
@@ -132,7 +133,12 @@ export class GuardedNode implements AsyncDisposable {
       },
     };
     const arrival = { remoteAddr: { hostname: address, port: 1 } };
-    return this.given.plane.handle(request, arrival).then(responseOf);
+    return this.given.plane.handle(request, arrival).then((reply) => {
+      const response = responseOf(reply), { status, headers } = response;
+      const text = typeof reply.body === "string" ? reply.body : undefined;
+      assertDescribed(method, whole.url, { status, headers, text });
+      return response;
+    });
   }
 
   /** Sends a request, and lets time pass until there is a response. */

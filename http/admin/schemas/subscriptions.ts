@@ -1,0 +1,95 @@
+/**
+ * Describes the admin routes for subscriptions for OpenAPI.
+ *
+ * @module
+ */
+
+import type { SubscriptionStatus, WebhooksResumed } from "../../../protocol/admin/api.ts";
+import { DELIVERY_KINDS } from "../../../stream/mod.ts";
+import { type Feature, inQuery, json, required } from "../../openapi/description.ts";
+import {
+  choice,
+  flag,
+  integer,
+  list,
+  named,
+  nullable,
+  number,
+  object,
+  optional,
+  text,
+  time,
+} from "../../openapi/schema.ts";
+import { RETRIED, RETRY_FROM } from "../../subscriptions/schemas.ts";
+
+const STATUS = named(
+  "SubscriptionStatus",
+  object<SubscriptionStatus>({
+    bucket: nullable(text("Its bucket; `null` if it can have streams of all buckets.")),
+    id: text("Its name."),
+    type: choice(DELIVERY_KINDS),
+    state: choice(
+      ["idle", "waking", "working", "failing", "paused"],
+      "`paused` means that its webhooks wait until an operator resumes them.",
+    ),
+    streams_pending: integer("Streams with new events."),
+    messages_waiting: optional(integer("Messages that no worker has begun.")),
+    messages_running: optional(integer("Messages that workers have now.")),
+    oldest_event_ms: number("How long the oldest event has been waiting."),
+    holder: nullable(text("The worker that has the lease.")),
+    lease_until: nullable(time("When the lease ends, unless the worker extends it.")),
+    next_attempt_at: nullable(time("When a wake that has failed is repeated.")),
+    last_error: nullable(text("Why the last wake or event has failed.")),
+    failing_since: nullable(time("Since when wakes or events have been failing.")),
+    url: nullable(text("Where webhooks go.")),
+    creator: nullable(text("The name of the token that created it.")),
+    concurrency: optional(integer("How many workers it can have.")),
+    workers: optional(integer("How many of them have a stream.")),
+    streams_failing: optional(integer("Streams whose next event fails.")),
+    given_up: optional(integer("Events that were given up.")),
+  }),
+);
+
+/** The subscriptions of all buckets. */
+export const SUBSCRIPTION_ADMIN_SCHEMAS: Feature = {
+  title: "Subscriptions",
+  routes: {
+    "GET /__ursula/subscriptions": {
+      id: "listSubscriptions",
+      responses: { 200: json("All subscriptions.", object({ subscriptions: list(STATUS) })) },
+    },
+    "POST /__ursula/subscriptions/resume": {
+      id: "resumeWebhooks",
+      responses: {
+        200: json(
+          "Webhooks are sent again.",
+          object<WebhooksResumed>({
+            subscriptions: integer("Subscriptions that waited for this."),
+            recovered: flag("Whether they waited because of a recovery from a backup."),
+            beside: nullable(text("The id of a copy of the cluster that they waited for.")),
+          }),
+        ),
+      },
+    },
+    "POST /__ursula/subscriptions/retry": {
+      id: "retryEvents",
+      parameters: [
+        required(inQuery("id", text("The name of the subscription.", { examples: ["bot"] }))),
+        inQuery("bucket", text("Its bucket, if it has one.")),
+        inQuery("from", RETRY_FROM),
+      ],
+      responses: { 200: json("Workers get the events again.", RETRIED) },
+      errors: [
+        ...["invalid_subscription", "subscription_not_found", "invalid_offset"] as const,
+        ...["stream_not_found", "offset_not_boundary", "offset_beyond_tail"] as const,
+        "offset_trimmed",
+      ],
+    },
+    "POST /__ursula/webhook-key": {
+      id: "rotateWebhookKey",
+      responses: {
+        200: json("Webhooks get the new key.", object({ kid: text("The id of the new key.") })),
+      },
+    },
+  },
+};

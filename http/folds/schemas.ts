@@ -1,0 +1,184 @@
+/**
+ * Describes the routes of folds for OpenAPI.
+ *
+ * @module
+ */
+
+import { BUILTIN_FOLDS } from "../../folds/mod.ts";
+import {
+  type Description,
+  type Feature,
+  header,
+  inQuery,
+  json,
+  type Parameter,
+} from "../openapi/description.ts";
+import {
+  about,
+  BYTES,
+  choice,
+  flag,
+  integer,
+  named,
+  nullable,
+  object,
+  optional,
+  type Schema,
+  text,
+} from "../openapi/schema.ts";
+import {
+  ANY_DATA,
+  CERTAIN_TAIL,
+  ETAG,
+  IF_INCARNATION,
+  IF_NONE_MATCH,
+  NO_STREAM,
+  OFFSET,
+  position,
+  SAFE,
+  UP_TO_DATE,
+} from "../openapi/terms.ts";
+import { STORE_EVERY } from "./folds.ts";
+
+const BUILTIN = choice(Object.keys(BUILTIN_FOLDS), "The name of a built-in fold.");
+const EVERY = integer("Stores the state after this many bytes of messages.", {
+  minimum: 1,
+  ...SAFE,
+  default: STORE_EVERY,
+});
+const TRIM = flag("Publishes each stored state as a snapshot, which deletes its messages.");
+const COMPACT = flag("With `state-protocol`: readers from the beginning get the current rows.");
+
+const SETTINGS = {
+  builtin: optional(BUILTIN),
+  module: optional(text("The SHA-256 of a WebAssembly module.")),
+  content_type: text("The type of the state."),
+  snapshot_every: EVERY,
+  trim: TRIM,
+  compact: optional(COMPACT),
+};
+const FOLD = named("Fold", object(SETTINGS));
+
+/** The message that a fold has failed at. */
+export const FOLD_FAILURE: Schema = nullable(named(
+  "FoldFailure",
+  object({
+    offset: about(OFFSET, "The offset of the message that can't be folded."),
+    reason: text("The kind of failure, for programs."),
+    message: text("The details, for people."),
+  }),
+));
+
+const PUT: Omit<Description, "id"> = {
+  parameters: [inQuery("snapshot_every", EVERY), inQuery("trim", TRIM)],
+  body: {
+    content: {
+      "application/json": named(
+        "FoldSettings",
+        object(
+          {
+            builtin: BUILTIN,
+            snapshot_every: optional(EVERY),
+            trim: optional(TRIM),
+            compact: optional(COMPACT),
+          },
+          undefined,
+          { additionalProperties: false },
+        ),
+      ),
+      "application/wasm": about(BYTES, "A module of your own. Its settings are in the query."),
+    },
+  },
+  responses: { 201: json("The fold is new.", FOLD), 200: json("The same fold exists.", FOLD) },
+  errors: ["invalid_fold", "fold_exists", "fold_limit"],
+};
+
+const REMOVED = { 204: { meaning: "The fold is removed. Messages and snapshots stay." } };
+
+const STATE_HEADERS: readonly Parameter[] = [
+  ...CERTAIN_TAIL,
+  UP_TO_DATE,
+  ETAG,
+  header("Stream-Fold-Error", text("Why a message can't be folded. You get the state before it.")),
+];
+
+/** Folds of streams and buckets. */
+export const FOLD_SCHEMAS: Feature = {
+  title: "Folds",
+  routes: {
+    "PUT /{bucket}/{stream}/fold": {
+      id: "setFold",
+      ...PUT,
+      parameters: [...PUT.parameters ?? [], ...IF_INCARNATION],
+      errors: [...PUT.errors ?? [], ...NO_STREAM],
+    },
+    "GET /{bucket}/{stream}/fold": {
+      id: "getFold",
+      parameters: [
+        header("Prefer", text("`handling=lenient` asks for 204 instead of 404 without a fold.")),
+        ...IF_INCARNATION,
+      ],
+      responses: {
+        200: json(
+          "The fold.",
+          named(
+            "StreamFold",
+            object({
+              ...SETTINGS,
+              of: choice(["stream", "bucket"], "What the fold was set for."),
+              offset: about(OFFSET, "The state has the messages before this offset."),
+              lag_bytes: integer("The size of the messages after it."),
+              error: FOLD_FAILURE,
+            }),
+          ),
+        ),
+        204: { meaning: "With `Prefer`: the stream has no fold." },
+      },
+      errors: [...NO_STREAM, "fold_not_found"],
+    },
+    "DELETE /{bucket}/{stream}/fold": {
+      id: "deleteFold",
+      parameters: IF_INCARNATION,
+      responses: REMOVED,
+      errors: [...NO_STREAM, "fold_not_found"],
+    },
+    "GET /{bucket}/{stream}/state": {
+      id: "getState",
+      parameters: [
+        inQuery("offset", position("Fails if the stream ends before this offset.", "-1", "now")),
+        ...IF_INCARNATION,
+        IF_NONE_MATCH,
+      ],
+      responses: {
+        200: {
+          meaning: "The state after all messages. Continue reading at `Stream-Next-Offset`.",
+          headers: STATE_HEADERS,
+          content: { "application/json": {}, ...ANY_DATA },
+        },
+        304: { meaning: "What you have is still current.", headers: STATE_HEADERS },
+      },
+      errors: [
+        ...NO_STREAM,
+        "invalid_offset",
+        "offset_beyond_tail",
+        "fold_not_found",
+        "fold_behind",
+      ],
+    },
+    "PUT /{bucket}/streams/fold": {
+      id: "setBucketFold",
+      ...PUT,
+      errors: [...PUT.errors ?? [], "bucket_not_found", "bucket_busy"],
+    },
+    "GET /{bucket}/streams/fold": {
+      id: "getBucketFold",
+      responses: { 200: json("The fold.", FOLD) },
+      errors: ["fold_not_found"],
+    },
+    "DELETE /{bucket}/streams/fold": {
+      id: "deleteBucketFold",
+      responses: REMOVED,
+      errors: ["fold_not_found", "bucket_not_found", "bucket_busy"],
+    },
+  },
+};

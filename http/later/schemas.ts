@@ -1,0 +1,92 @@
+/**
+ * Describes the routes of messages for later for OpenAPI.
+ *
+ * @module
+ */
+
+import { type Feature, inQuery, json } from "../openapi/description.ts";
+import {
+  flag,
+  integer,
+  list,
+  named,
+  nullable,
+  object,
+  optional,
+  text,
+  time,
+} from "../openapi/schema.ts";
+import { IF_INCARNATION, INCARNATION, NO_STREAM, PAGE_LIMIT } from "../openapi/terms.ts";
+import { APPEND_OR_WAIT, WAITS } from "../streams/schemas.ts";
+
+const MESSAGE = named(
+  "WaitingMessage",
+  object({
+    id: text("Its `Stream-Message-Id`."),
+    key: nullable(text("Its `Stream-Message-Key`.")),
+    deliver_at: time("When it appears."),
+    held: flag("Whether it also waits for an operator."),
+    body: optional(text("Its data. For JSON, this is the text of an array.")),
+    body_base64: optional(text("Its data, if that isn't UTF-8.")),
+  }),
+);
+
+const { parameters = [], body, responses, errors } = APPEND_OR_WAIT;
+
+/** Messages for later. */
+export const LATER_SCHEMAS: Feature = {
+  title: "Messages for later",
+  routes: {
+    "POST /{bucket}/{stream}/later": {
+      id: "appendLater",
+      details: "Send either `Stream-Deliver-At` or `Stream-Delay`. The stream's own path takes " +
+        "these headers, too, but other servers ignore them there, and append at once.",
+      parameters: parameters.filter(({ name }) => name !== "Stream-Closed"),
+      body: body && { content: body.content },
+      responses: {
+        202: WAITS,
+        204: {
+          meaning: "With a producer: an earlier request has sent it.",
+          headers: responses[204]?.headers,
+        },
+      },
+      errors,
+    },
+    "GET /{bucket}/{stream}/later": {
+      id: "listWaitingMessages",
+      parameters: [
+        inQuery("key", text("Lists only the message with this `Stream-Message-Key`.")),
+        inQuery("after", text("The `next` of the previous page.")),
+        PAGE_LIMIT,
+        ...IF_INCARNATION,
+      ],
+      responses: {
+        200: json(
+          "The messages, in the order in which they will appear.",
+          named(
+            "WaitingMessages",
+            object({
+              content_type: text("The type of the stream."),
+              count: integer("How many wait in all."),
+              next: nullable(text("Send it as `after` for the next page.")),
+              messages: list(MESSAGE),
+            }),
+          ),
+          [INCARNATION],
+        ),
+      },
+      errors: [...NO_STREAM, "invalid_limit", "invalid_delivery"],
+    },
+    "DELETE /{bucket}/{stream}/later": {
+      id: "cancelWaitingMessage",
+      details: "Send either `key` or `id`. The messages of other senders need the right `delete`.",
+      parameters: [
+        inQuery("key", text("Its `Stream-Message-Key`.")),
+        inQuery("id", text("Its `Stream-Message-Id`.")),
+        ...IF_INCARNATION,
+      ],
+      responses: { 204: { meaning: "The message will never appear." } },
+      errors: [...NO_STREAM, "message_not_found"],
+    },
+  },
+};

@@ -1,0 +1,149 @@
+/**
+ * Parameters, headers and values that the routes of several features have.
+ *
+ * @module
+ */
+
+import { STREAM_KEY_BYTES_MAX } from "../../protocol/names.ts";
+import { OFFSET_DIGITS } from "../../protocol/offset.ts";
+import type { ErrorCode } from "../../protocol/mod.ts";
+import { LIST_LIMIT_MAX, TIMEOUT_MS_MAX } from "../../protocol/query.ts";
+import { type Content, header, inPath, inQuery, type Parameter, required } from "./description.ts";
+import { about, BYTES, choice, flag, integer, type Schema, text } from "./schema.ts";
+
+/** An offset in a response. */
+export const OFFSET: Schema = text(undefined, { pattern: `^[0-9]{${OFFSET_DIGITS}}$` });
+
+/** Matches an offset in a request, or the `id` of an event. */
+export const POSITION = "([0-9]{1,20}|[0-9]{16}_[0-9]{16})(~[^~]*)?!?";
+
+/** An offset in a request. @param words what it can be besides a position, such as `now` */
+export function position(description: string, ...words: string[]): Schema {
+  return text(description, { pattern: `^(${[...words, POSITION].join("|")})$` });
+}
+
+/** A number that the server counts exactly. */
+export const SAFE: Schema = { maximum: Number.MAX_SAFE_INTEGER };
+
+/** `{bucket}` in a path. */
+export const BUCKET: Parameter = inPath(
+  "bucket",
+  text("The name of the bucket.", { minLength: 1, examples: ["demo"] }),
+);
+
+/** `{stream}` in a path. */
+export const STREAM: Parameter = inPath(
+  "stream",
+  text("The name of the stream. Write a `/` in it as `%2F`.", {
+    minLength: 1,
+    maxLength: STREAM_KEY_BYTES_MAX,
+    examples: ["events"],
+  }),
+);
+
+/** Both ways to say which incarnation of a stream a request is for. */
+export const IF_INCARNATION: readonly Parameter[] = [
+  header(
+    "Stream-Incarnation",
+    text("Fails with 412 if the stream has been deleted since it had this incarnation."),
+  ),
+  inQuery("incarnation", text("The same as the header `Stream-Incarnation`.")),
+];
+
+/** Asks for 304. */
+export const IF_NONE_MATCH: Parameter = header(
+  "If-None-Match",
+  text("The `ETag` of a response that you have. If it is still current, you get 304."),
+);
+
+/** How a read waits for new messages. */
+export const LIVE: Parameter = inQuery(
+  "live",
+  choice(["long-poll", "sse"], "Waits for new messages, with a long-poll or server-sent events."),
+);
+
+/** How long a long-poll waits. */
+export const TIMEOUT: Parameter = inQuery(
+  "timeout_ms",
+  integer("How long a long-poll waits. The default is `--long-poll-timeout`.", {
+    maximum: TIMEOUT_MS_MAX,
+  }),
+);
+
+/** The size of a page of a list. */
+export const PAGE_LIMIT: Parameter = inQuery(
+  "limit",
+  integer("The size of a page.", { minimum: 1, maximum: LIST_LIMIT_MAX, default: LIST_LIMIT_MAX }),
+);
+
+/** What an `EventSource` sends when it reconnects. */
+export const LAST_EVENT_ID: Parameter = header(
+  "Last-Event-ID",
+  text("Continues server-sent events after the event with this `id`."),
+);
+
+/** Where to continue. */
+export const NEXT_OFFSET: Parameter = header(
+  "Stream-Next-Offset",
+  about(OFFSET, "Where to continue reading. After a write, this is the end of the stream."),
+);
+
+/** The incarnation of the stream in a response. */
+export const INCARNATION: Parameter = header(
+  "Stream-Incarnation",
+  text("Identifies the stream. One that is created again at the same path gets another value."),
+);
+
+const CLOSED = header("Stream-Closed", flag("The stream is closed, so nothing will follow."));
+
+/** Headers of most responses about an existing stream. */
+export const TAIL: readonly Parameter[] = [NEXT_OFFSET, INCARNATION, CLOSED];
+
+/** The same for responses that always have them. */
+export const CERTAIN_TAIL: readonly Parameter[] = [
+  required(NEXT_OFFSET),
+  required(INCARNATION),
+  CLOSED,
+];
+
+/** Set if a response has everything. */
+export const UP_TO_DATE: Parameter = header(
+  "Stream-Up-To-Date",
+  flag("The response reaches the end of the stream."),
+);
+
+/** Lets caches combine live reads. */
+export const CURSOR: Parameter = header(
+  "Stream-Cursor",
+  text("Send it as `cursor` with the next live read."),
+);
+
+/** The entity tag of a response. */
+export const ETAG: Parameter = header("ETag", text("Send it as `If-None-Match`."));
+
+/** Where the messages of a stream begin. */
+export const EARLIEST_OFFSET: Parameter = header(
+  "Stream-Earliest-Offset",
+  about(OFFSET, "The earliest offset that can still be read."),
+);
+
+/** Where a recovery has cut a stream. */
+export const TRUNCATED_OFFSET: Parameter = header(
+  "Stream-Truncated-Offset",
+  about(OFFSET, "A recovery from a backup has lost what the stream had after this offset."),
+);
+
+/** Data of any type, such as messages or a snapshot. */
+export const ANY_DATA: Content = { "application/octet-stream": BYTES, "*/*": BYTES };
+
+/** Server-sent events. */
+export function events(description: string): Content {
+  return { "text/event-stream": text(description) };
+}
+
+/** Errors of all requests for a stream that must exist. */
+export const NO_STREAM: readonly ErrorCode[] = [
+  "stream_not_found",
+  "stream_gone",
+  "incarnation_mismatch",
+];

@@ -1,0 +1,111 @@
+/**
+ * Describes the routes of Yjs documents for OpenAPI. They are those of streams, with other error codes
+ * and a parameter for awareness.
+ *
+ * @module
+ */
+
+import { YJS_PATTERN } from "../../protocol/mod.ts";
+import { type Description, type Feature, header, inQuery } from "../openapi/description.ts";
+import { about, BYTES, text } from "../openapi/schema.ts";
+import { CURSOR, POSITION, UP_TO_DATE } from "../openapi/terms.ts";
+import {
+  APPEND_TO_STREAM,
+  CREATE_STREAM,
+  DELETE_STREAM,
+  HEAD_STREAM,
+  READ_STREAM,
+} from "../streams/schemas.ts";
+import { documentCode } from "./errors.ts";
+
+const AWARENESS = inQuery(
+  "awareness",
+  text("Uses the channel with this name, for cursors and the like, instead of the document."),
+);
+
+const FROM = inQuery(
+  "offset",
+  text("As for a stream. `snapshot` redirects to the current state of the document.", {
+    pattern: `^(-1|now|snapshot|[0-9]+_snapshot|${POSITION})$`,
+  }),
+);
+
+const UPDATES: Description["body"] = {
+  content: {
+    "application/octet-stream": about(
+      BYTES,
+      "Yjs updates in the format V1, each after its length as a variable-length integer.",
+    ),
+  },
+  isOptional: true,
+};
+
+/** The description of a route of streams, for documents. */
+function forDocuments(stream: Description, own: Partial<Description>): Description {
+  const responses = Object.entries({ ...stream.responses, ...own.responses }).map((
+    [status, outcome],
+  ) => [status, {
+    ...outcome,
+    // Channels have no incarnation, and always claim to be up to date.
+    headers: [...outcome.headers ?? [], UP_TO_DATE, CURSOR]
+      .map(({ isRequired: _, ...optional }) => optional),
+  }]);
+  const parameters = (stream.parameters ?? []).map((one) => one.name === FROM.name ? FROM : one);
+  return {
+    ...stream,
+    details: undefined,
+    ...own,
+    parameters: [AWARENESS, ...parameters],
+    responses: Object.fromEntries(responses),
+    errors: [...stream.errors ?? [], ...own.errors ?? [], "stream_not_found"],
+    translate: documentCode,
+  };
+}
+
+const METADATA = HEAD_STREAM.responses[200]?.headers ?? [];
+
+/** Documents for `YjsProvider`. */
+export const YJS_SCHEMAS: Feature = {
+  title: "Yjs documents",
+  routes: {
+    [`PUT ${YJS_PATTERN}`]: forDocuments(CREATE_STREAM, {
+      id: "createDocument",
+      body: UPDATES,
+      responses: {
+        200: {
+          meaning: "The document exists.",
+          headers: [...CREATE_STREAM.responses[200]?.headers ?? [], ...METADATA],
+        },
+      },
+      errors: ["invalid_update"],
+    }),
+    [`POST ${YJS_PATTERN}`]: forDocuments(APPEND_TO_STREAM, {
+      id: "appendUpdates",
+      details: "`Stream-Closed` is ignored, because others may still edit the document.",
+      body: UPDATES,
+      responses: {
+        204: {
+          meaning: "Done.",
+          headers: [...APPEND_TO_STREAM.responses[204]?.headers ?? [], ...METADATA],
+        },
+      },
+      errors: ["invalid_update", "signal_limit"],
+    }),
+    [`GET ${YJS_PATTERN}`]: forDocuments(READ_STREAM, {
+      id: "readDocument",
+      details: "From the beginning, you get the whole document as one update.",
+      responses: {
+        307: {
+          meaning: "With `offset=snapshot`: redirects to the state, or to the first update.",
+          headers: [header("Location", text("Its URL."))],
+        },
+      },
+      errors: ["snapshot_not_found"],
+    }),
+    [`HEAD ${YJS_PATTERN}`]: forDocuments(HEAD_STREAM, { id: "getDocumentMetadata" }),
+    [`DELETE ${YJS_PATTERN}`]: forDocuments(DELETE_STREAM, {
+      id: "deleteDocument",
+      errors: [{ code: "STREAM_NOT_FOUND", status: 404, message: "there is no such channel" }],
+    }),
+  },
+};

@@ -1,0 +1,100 @@
+/** Checks that the OpenAPI documents have everything. `tests/http/described.ts` checks that they are true. */
+
+import assert from "node:assert/strict";
+import { ADMIN_API, CLIENT_API } from "../../http/openapi/apis.ts";
+import { documentOf, type OperationObject } from "../../http/openapi/document.ts";
+import { errorsOf } from "../../http/openapi/errors.ts";
+import { routeOf } from "../../http/routes.ts";
+import { ALLOWED_REQUEST_HEADERS, ERROR_CODES, EXPOSED_HEADERS } from "../../protocol/mod.ts";
+import { listedErrors } from "./errors_page.ts";
+import { readProjectFile } from "./source.ts";
+
+const APIS = [CLIENT_API, ADMIN_API];
+const ADD = "describe them in the schemas.ts of their feature";
+
+function operationsOf(api = CLIENT_API): [path: string, OperationObject][] {
+  return Object.entries(documentOf(api, "").paths).flatMap(([path, item]) =>
+    Object.values(item).map((operation): [string, OperationObject] => [path, operation])
+  );
+}
+
+for (const api of APIS) {
+  Deno.test(`each route of ${api.title} has one description, and each description a route`, () => {
+    const described = api.features.flatMap(({ routes }) => Object.keys(routes));
+    const routes = [...new Set(api.endpoints.map(({ route }) => route))];
+    assert.deepEqual(routes.filter((route) => !described.includes(route)), [], ADD);
+    assert.deepEqual(described.sort(), routes.sort());
+  });
+
+  Deno.test(`each operation of ${api.title} has its own id, and explains its parameters`, () => {
+    const operations = operationsOf(api);
+    const ids = operations.map(([, { operationId }]) => operationId);
+    assert.deepEqual(ids, [...new Set(ids)]);
+    for (const [path, { operationId, summary, parameters }] of operations) {
+      assert.notEqual(summary, "", operationId);
+      const inPath = parameters.filter((one) => one.in === "path").map(({ name }) => `{${name}}`);
+      assert.deepEqual(inPath, path.match(/\{\w+\}/g) ?? [], operationId);
+      const names = parameters.map((one) => `${one.in} ${one.name?.toLowerCase()}`);
+      assert.deepEqual(names, [...new Set(names)], operationId);
+      assert.deepEqual(parameters.filter(({ description }) => !description), [], operationId);
+    }
+  });
+}
+
+Deno.test("each path for clients leads to its route if a client encodes the slashes in names", () => {
+  for (const { route, method, path } of CLIENT_API.endpoints) {
+    const found = routeOf(
+      path.replace(/\{(stream|path)\}/, "a%2Fb").replace(/\{\w+\}/g, "demo"),
+      true,
+    );
+    assert.ok(typeof found === "object", path);
+    assert.equal(`${method} ${found.pattern}`, route);
+    if (path.includes("{stream}")) assert.equal(found.key, "demo/a/b", path);
+  }
+});
+
+Deno.test("all headers of the protocol and all parameters of queries are described", async () => {
+  const operations = operationsOf().map(([, operation]) => operation);
+  const asked = operations.flatMap(({ parameters }) => parameters.map(({ name = "" }) => name));
+  const sent = operations.flatMap(({ responses }) =>
+    Object.values(responses).flatMap(({ headers = {} }) => Object.keys(headers))
+  );
+  const missing = (wanted: readonly string[], described: string[]) =>
+    wanted.filter((name) => !described.some((one) => one.toLowerCase() === name));
+  const isOwn = (name: string) => /^(?:stream|producer)-/.test(name);
+  // Pages may send and read a few that only the other direction uses.
+  const both = [...asked, ...sent];
+  assert.deepEqual(
+    missing([...ALLOWED_REQUEST_HEADERS, ...EXPOSED_HEADERS].filter(isOwn), both),
+    [],
+    ADD,
+  );
+  const source = await readProjectFile("protocol/query.ts");
+  const parsed = Array.from(source.matchAll(/case "([a-z_]+)":/g), ([, name = ""]) => name);
+  assert.ok(parsed.includes("offset"));
+  // `token` is a security scheme.
+  assert.deepEqual(missing(parsed, [...asked, "token"]), [], ADD);
+});
+
+Deno.test("each error code belongs to an operation", () => {
+  const described = APIS.flatMap(({ endpoints, features }) =>
+    endpoints.flatMap((endpoint) =>
+      features.flatMap(({ routes }) => routes[endpoint.route] ?? []).flatMap((description) => {
+        const errors = [...description.errors ?? [], ...endpoint.alias?.errors ?? []];
+        return errorsOf(endpoint, { ...description, errors }).map(({ own }) => own);
+      })
+    )
+  );
+  // Programs can still name these two, but the server sends `invalid_path` and `invalid_json`.
+  const unused = ["invalid_stream_id", "json_too_deep"];
+  assert.deepEqual(ERROR_CODES.filter((code) => !described.includes(code)), unused, ADD);
+});
+
+Deno.test("the reference says what to do about each error", () => {
+  const silent = Object.values(listedErrors()).flat().filter(({ remedy }) => remedy === undefined);
+  assert.deepEqual(
+    silent.map(({ code }) => code),
+    [],
+    "add it to the message, or to error_advice.ts",
+  );
+});
