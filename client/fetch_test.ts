@@ -6,7 +6,7 @@ const INTERRUPTED = { headers: { "stream-next-offset": "0", "upstream-end": "int
 
 /** Returns a function that asks a server with these responses, and those that are still open. */
 function askerOf(...answers: ResponseInit[]) {
-  const responses = answers.map((init) => new Response("", init));
+  const responses = answers.map((init) => new Response(init.status === 405 ? "no" : "", init));
   const left = [...responses];
   const values = new Map<string, string>();
   const fetch = createDurableFetch(["http://one", "http://two"], {
@@ -52,13 +52,13 @@ Deno.test("createDurableFetch() leaves the body of an error to its caller", asyn
 });
 
 /** A chat whose server answers each question with the question. Each `load()` is a new page. */
-function givenChat() {
+function givenChat(removeItem?: () => unknown) {
   const questions: string[] = [];
   const values = new Map<string, string>();
   const storage = {
     getItem: (name: string) => values.get(name) ?? null,
     setItem: (name: string, value: string) => values.set(name, value),
-    removeItem: (name: string) => values.delete(name),
+    removeItem: removeItem ?? ((name: string) => values.delete(name)),
   };
   const fetch: typeof globalThis.fetch = async (input, init) => {
     const request = new Request(input, init);
@@ -66,7 +66,8 @@ function givenChat() {
       const location = `/v1/proxy/${questions.push((await request.json()).text)}?signature=s`;
       return new Response(null, { status: 201, headers: { location } });
     }
-    const { pathname, searchParams } = new URL(request.url);
+    const { host, pathname, searchParams } = new URL(request.url);
+    if (host === "app") return new Response(null, { status: 404 });
     const headers = { "stream-next-offset": "1", "stream-closed": "true" };
     return searchParams.get("offset") === "-1"
       ? new Response(questions[Number(pathname.split("/").at(-1)) - 1], { headers })
@@ -99,4 +100,17 @@ Deno.test("a chat continues its newest answer, even if an older one has ended si
   assert.equal(await older.text(), "tea?");
   assert.equal(await (await load().resume()).text(), "coffee?");
   assert.equal((await load().resume()).status, 204);
+});
+
+Deno.test("a request gets a new response even if the storage can't forget the last one", async () => {
+  const { questions, load } = givenChat(() => assert.fail("the storage is broken"));
+  const page = load();
+  await (await page.ask("tea?")).text();
+  await (await page.ask("tea?")).text();
+  assert.deepEqual(questions, ["tea?", "tea?"]);
+});
+
+Deno.test("createDurableFetch() asks each node of an older server only once after a broken connection", async () => {
+  const { ask } = askerOf({ status: 504 }, { status: 405 }, { status: 504 }, { status: 405 });
+  assert.equal((await ask()).status, 504);
 });

@@ -44,8 +44,8 @@ export function takeProducer({ idle }: KnownStream): Producer {
   return producer;
 }
 
-/** Returns an id that no other producer has. It doesn't have to be secret. */
-function newId(): string {
+/** Returns an id that nobody else has. */
+export function newId(): string {
   const bytes = new Uint8Array(ID_LENGTH);
   // `crypto.randomUUID()` only exists on pages with HTTPS, and React Native has no `crypto` at all.
   const random = globalThis.crypto?.getRandomValues(bytes) ?? bytes.map(() => Math.random() * 256);

@@ -4,7 +4,7 @@ import { createHash } from "node:crypto";
 import { type Clock, pause } from "../../io/mod.ts";
 import { givenPlane } from "../../tests/fixtures/plane.ts";
 import { authFileOf, bearer, tokenOf } from "../../tests/fixtures/tokens.ts";
-import { mayReach } from "../proxy/access.ts";
+import { refuseUrl } from "../proxy/access.ts";
 import { Gate, refusalOf, type Visitor } from "./gate.ts";
 import { ADMIN_NEED } from "./permissions.ts";
 
@@ -304,7 +304,7 @@ Deno.test("URLs for the proxy come from the auth file, and a claim can only limi
     const visitor = await identify(withKeys([ours], issuer), token);
     assert.ok(typeof visitor !== "string");
     return ["https://one.example/a", "https://two.example/b"]
-      .filter((url) => mayReach(visitor, new URL(url))).length;
+      .filter((url) => !refuseUrl([url], visitor, new URL(url))).length;
   };
   const both = ["https://one.example/*", "https://two.example/*"];
   assert.equal(await reaches(undefined), 0);

@@ -1,4 +1,5 @@
 import { Buffer } from "node:buffer";
+import { UrlPatterns } from "../../io/egress/mod.ts";
 import type { KeyRing } from "../../node/subscriptions/keys.ts";
 import { PROXY_BUCKET, type Route, streamIdOf } from "../../protocol/mod.ts";
 import { type Access, DELETE, READ, WRITE_CHECKED_BY_ROUTE } from "../action.ts";
@@ -31,6 +32,14 @@ type Check = (
 /** Asking needs a token. The URLs that it can reach are checked with those of the server. */
 export const mayAsk: Check = (context, exchange) =>
   checkToken(context, exchange, () => WRITE_CHECKED_BY_ROUTE);
+
+/** Finding or stopping an attempt needs a token that can use the proxy. */
+export const mayFind: Check = async (context, exchange, route) => {
+  const refusal = await mayAsk(context, exchange, route), { credentials } = exchange;
+  if (refusal !== undefined || credentials === undefined) return refusal;
+  if (credentials.upstreams?.length) return undefined;
+  return refuse("UPSTREAM_NOT_ALLOWED", `${IN_AUTH_FILE} allow any URL`);
+};
 
 /** Reading needs the signed URL, or a token. */
 export const mayRead: Check = (context, exchange, route) =>
@@ -90,11 +99,33 @@ function withToken(headers: HttpHeaders, token: string): HttpHeaders {
   };
 }
 
-/** Whether a token allows a request to a URL. Without an auth file, everybody can use the proxy. */
-export function mayReach(credentials: Credentials | undefined, url: URL): boolean {
-  if (credentials === undefined) return true;
+/** Returns why a request can't go to a URL, if it can't. Without an auth file, no token has to allow it. */
+export function refuseUrl(
+  allowed: readonly string[],
+  credentials: Credentials | undefined,
+  url: URL,
+): Reply | undefined {
+  const why = (message: string) => refuse("UPSTREAM_NOT_ALLOWED", message);
+  const shown = shownUrl(url);
+  if (url.username + url.password !== "") {
+    return why(`the URL for ${shown} must not contain a user name or password`);
+  }
+  if (!new UrlPatterns(allowed).matches(url)) {
+    return why(`the server's --proxy-allow doesn't allow ${shown}`);
+  }
+  if (credentials === undefined) return undefined;
   const { upstreams = [] } = credentials;
-  return upstreams.length > 0 && upstreams.every((patterns) => patterns.matches(url));
+  const at = upstreams.findIndex((patterns) => !patterns.matches(url));
+  if (upstreams.length > 0 && at < 0) return undefined;
+  const who = at > 0 ? "the token's claim ursula_upstreams doesn't" : IN_AUTH_FILE;
+  return why(`${who} allow ${shown}`);
+}
+
+const IN_AUTH_FILE = "the upstreams of the token or its issuer in the auth file don't";
+
+/** A URL for messages: without its query, which can contain a key. */
+export function shownUrl({ protocol, host, pathname, search }: URL): string {
+  return `${protocol}//${host}${pathname}${search && "?..."}`;
 }
 
 /** Parameters with which anybody can read and stop a stored response. */

@@ -1,16 +1,13 @@
-import { randomUUID } from "node:crypto";
-import { EgressError, UrlPatterns } from "../../io/egress/mod.ts";
+import { EgressError } from "../../io/egress/mod.ts";
 import {
   CONTENT_SECURITY_POLICY,
   CONTENT_TYPE,
-  LOCATION,
   RETRY_AFTER,
   STREAM_REPLACE,
 } from "../../protocol/mod.ts";
 import { DELETE } from "../action.ts";
 import { refusalOf } from "../auth/mod.ts";
 import type { Exchange } from "../exchange.ts";
-import { locationOf } from "../location.ts";
 import {
   CLIENT_DATA_CSP,
   type HeaderMap,
@@ -21,41 +18,99 @@ import {
   respondError,
   respondFailure,
 } from "../reply.ts";
-import type { HttpHeaders } from "../request.ts";
-import { checkSignature, mayReach, needFor, RESPONSE_SECONDS, signedQuery } from "./access.ts";
+import { checkSignature, needFor, refuseUrl, RESPONSE_SECONDS, shownUrl } from "./access.ts";
+import type { Attempt, Claim } from "./attempt.ts";
 import type { ProxyContext } from "./context.ts";
-import { keyOf, typeWith, UPSTREAM_CONTENT_TYPE, UPSTREAM_STATUS } from "./fields.ts";
-import { prefixFor } from "./ids.ts";
+import {
+  keyOf,
+  STREAM_ATTEMPT,
+  typeWith,
+  UPSTREAM_CONTENT_TYPE,
+  UPSTREAM_RESPONSE,
+  UPSTREAM_STATUS,
+} from "./fields.ts";
+import { forwarded, headOf } from "./headers.ts";
+import { idFor, prefixFor } from "./ids.ts";
+import { attemptOf, join } from "./named.ts";
 import type { Place } from "./place.ts";
 import { refuse } from "./refusals.ts";
+import { baseOf, respondBegun } from "./stored_response.ts";
 import { startOf, type UpstreamResponse } from "./upstream.ts";
 import { endOf } from "./writer.ts";
 
 const METHODS = ["GET", "POST", "PUT", "PATCH", "DELETE"];
 /** How long the body of an error may take. */
 const ERROR_MS_MAX = 10_000;
-/**
- * Headers that only concern this server and the way to it. Cookies are those of its own site, so no other
- * one must get them.
- */
-const NOT_FORWARDED =
-  /^(?:connection|keep-alive|proxy-.*|te|trailers?|transfer-encoding|upgrade|expect|host|forwarded|x-forwarded-for|cookie|authorization|accept-encoding|content-length|stream-replace|upstream-(?:url|method|authorization))$/;
+
+/** What is needed of a request. A runtime may drop the request itself when its sender disconnects. */
+interface Asked {
+  readonly url: URL;
+  readonly method: string;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body: Uint8Array;
+  /** The URL of the proxy. */
+  readonly base: string;
+}
+
+/** Where to store a response. */
+interface Target {
+  readonly id: string;
+  /** The earlier response that is there now. */
+  readonly incarnation?: string | undefined;
+  /** Set for a named attempt. */
+  readonly claim?: Claim;
+}
 
 /** `POST /v1/proxy`: sends a request, and stores the response while it arrives. */
 export async function ask(context: ProxyContext, exchange: Exchange): Promise<Reply> {
-  const { headers } = exchange.request;
-  const target = headers.get("upstream-url");
-  if (target === null) return refuse("MISSING_UPSTREAM_URL");
+  const { request, credentials } = exchange, { headers, signal } = request;
+  const text = headers.get("upstream-url");
+  if (text === null) return refuse("MISSING_UPSTREAM_URL");
   const method = headers.get("upstream-method")?.toUpperCase();
   if (method === undefined) return refuse("MISSING_UPSTREAM_METHOD");
   if (!METHODS.includes(method)) return refuse("INVALID_UPSTREAM_METHOD");
-  const url = URL.parse(target);
-  const { proxyAllow = [] } = context.settings;
-  const isAllowed = url !== null && url.username + url.password === "" &&
-    new UrlPatterns(proxyAllow).matches(url) && mayReach(exchange.credentials, url);
-  if (!isAllowed) return refuse("UPSTREAM_NOT_ALLOWED");
-  const { proxy, limiter } = context, { credentials, usage } = exchange;
-  if (proxy.isEnding) return respondError("overloaded");
+  const url = URL.parse(text);
+  if (url === null) return refuse("UPSTREAM_NOT_ALLOWED", "Upstream-URL is not a complete URL");
+  const { bodies, settings: { proxyAllow = [], appendBytesMax } } = context;
+  const refusal = refuseUrl(proxyAllow, credentials, url);
+  if (refusal !== undefined) return refusal;
+  const parts = { url, method, headers: forwarded(headers), base: baseOf(context, exchange) };
+
+  async function withBody<T>(use: (asked: Asked) => Promise<T>): Promise<T | Reply> {
+    const body = await bodies.read(request, appendBytesMax);
+    if (typeof body === "string") return respondBodyError(body, appendBytesMax);
+    bodies.bytesInFlight += body.length;
+    try {
+      return await use({ ...parts, body });
+    } finally {
+      bodies.bytesInFlight -= body.length;
+    }
+  }
+
+  if (!headers.has(STREAM_ATTEMPT)) {
+    return await withPlace(context, exchange, async (place) => {
+      const target = await targetOf(context, exchange);
+      if ("status" in target) return target;
+      return await withBody((asked) => send(context, asked, target, place, signal));
+    });
+  }
+  const attempt = attemptOf(context, exchange);
+  if ("status" in attempt) return attempt;
+  const replaces = headers.has(STREAM_REPLACE), { base } = parts;
+  return await withBody((asked) =>
+    join(context, attempt, { base, replaces, signal }, () => {
+      return withPlace(context, exchange, (place) => sendNamed(context, asked, attempt, place));
+    })
+  );
+}
+
+/** Does something with a place for a new answer, if the limits of its sender allow one. */
+async function withPlace<T>(
+  { proxy, limiter }: ProxyContext,
+  { credentials, usage }: Exchange,
+  use: (place: Place) => Promise<T>,
+): Promise<T | Reply> {
+  if (proxy.ending.aborted) return respondError("overloaded");
   const area = keyOf(prefixFor(credentials));
   const place = proxy.enter(usage, area);
   if (place === undefined) {
@@ -63,59 +118,76 @@ export async function ask(context: ProxyContext, exchange: Exchange): Promise<Re
   }
   try {
     const full = usage && await limiter?.refuseBytes(usage, area, 0);
-    return full ?? await send(context, exchange, url, method, place);
+    return full ?? await use(place);
   } finally {
     place.leave();
   }
 }
 
+/** Sends a request that goes on without its sender. Returns undefined if another one has its name. */
+async function sendNamed(
+  context: ProxyContext,
+  asked: Asked,
+  attempt: Attempt,
+  place: Place,
+): Promise<Reply | undefined> {
+  const claim = await attempt.claim(context.clock), { id } = attempt;
+  if (claim === undefined || "status" in claim) return claim;
+  let reply: Reply | undefined;
+  try {
+    const found = await context.streams.read({ key: keyOf(id), ...NO_DATA });
+    const incarnation = "plan" in found ? found.plan.facts.incarnation : undefined;
+    reply = "unavailable" in found
+      ? respondFailure(found)
+      : await send(context, asked, { id, incarnation, claim }, place, claim.signal);
+  } finally {
+    if (reply?.status !== 201) await claim.release();
+  }
+  if (!claim.signal.aborted) return reply;
+  const progress = await attempt.progress();
+  const isStopped = "phase" in progress && progress.phase === "stopped";
+  return refuse(isStopped ? "ATTEMPT_STOPPED" : "STORAGE_ERROR");
+}
+
+const NO_DATA = { from: "now", maxBytes: 0, touch: false } as const;
+
+/** @param signal ends the request until there is a response */
 async function send(
   context: ProxyContext,
-  exchange: Exchange,
-  url: URL,
-  method: string,
+  { url, method, headers, body, base }: Asked,
+  target: Target,
   place: Place,
+  signal: AbortSignal,
 ): Promise<Reply> {
-  const { proxy, bodies, settings: { appendBytesMax } } = context;
-  const { request } = exchange;
-  const replaced = await replacedBy(context, exchange);
-  if ("status" in replaced) return replaced;
-  const body = await bodies.read(request, appendBytesMax);
-  if (typeof body === "string") return respondBodyError(body, appendBytesMax);
-  bodies.bytesInFlight += body.length;
+  const { upstream, ending } = context.proxy;
   try {
-    const sent = { method, headers: () => forwarded(request.headers), body };
-    const response = await proxy.upstream.send(url, sent, request.signal);
-    return await respondTo(context, exchange, response, replaced, place);
+    const request = { method, headers: () => headers, body };
+    const response = await upstream.send(url, request, signal, ending);
+    const isAnswer = response.status >= 200 && response.status < 300;
+    return await (isAnswer
+      ? store(context, response, base, target, place)
+      : relay(context, response));
   } catch (reason) {
     if (!(reason instanceof EgressError)) throw reason;
-    return refuse(
-      reason.kind === "timeout" ? "UPSTREAM_TIMEOUT" : "UPSTREAM_ERROR",
-      reason.message,
-    );
-  } finally {
-    bodies.bytesInFlight -= body.length;
+    if (ending.aborted) return respondError("overloaded");
+    const { kind, message } = reason;
+    const why = kind === "refused"
+      ? `the server's --webhook-allow doesn't allow ${shownUrl(url)}`
+      : `the request to ${shownUrl(url)} has failed`;
+    return refuse(kind === "timeout" ? "UPSTREAM_TIMEOUT" : "UPSTREAM_ERROR", `${why}: ${message}`);
   }
 }
 
-/** Where to store a stored response. */
-interface Replaced {
-  readonly id: string;
-  /** The interrupted response that is there now. */
-  readonly incarnation?: string;
-}
-
 /** The header `Stream-Replace` has the signed URL of an interrupted response that begins anew. */
-async function replacedBy(context: ProxyContext, exchange: Exchange): Promise<Replaced | Reply> {
+async function targetOf(context: ProxyContext, exchange: Exchange): Promise<Target | Reply> {
   const url = exchange.request.headers.get(STREAM_REPLACE);
   const { credentials } = exchange;
-  if (url === null) return { id: prefixFor(credentials) + randomUUID() };
+  if (url === null) return { id: idFor(credentials) };
   const [, id = "", query] = /\/v1\/proxy\/([\w-]{1,64})\?(.*)$/.exec(url) ?? [];
   const refusal = await checkSignature(context, exchange, id, new URLSearchParams(query)) ??
     (credentials && refusalOf(credentials, [needFor(credentials, DELETE, id)]));
   if (refusal !== undefined) return refusal;
-  const request = { key: keyOf(id), from: "now", maxBytes: 0, touch: false } as const;
-  const found = await context.streams.read(request);
+  const found = await context.streams.read({ key: keyOf(id), ...NO_DATA });
   if (!("plan" in found)) return respondFailure(found);
   const { facts } = found.plan;
   // Otherwise, somebody has already replaced it, or nobody has to.
@@ -125,27 +197,13 @@ async function replacedBy(context: ProxyContext, exchange: Exchange): Promise<Re
 
 const NOT_INTERRUPTED = { message: "only an interrupted answer can begin anew" };
 
-function forwarded(headers: HttpHeaders): Record<string, string> {
-  const sent: Record<string, string> = {};
-  for (const name of headers.keys()) {
-    if (!NOT_FORWARDED.test(name)) sent[name] = headers.get(name) ?? "";
-  }
-  const authorization = headers.get("upstream-authorization");
-  return authorization === null ? sent : { ...sent, authorization };
+function typeOf({ headers }: UpstreamResponse): string {
+  return headerSafe(headers["content-type"] ?? "application/octet-stream");
 }
 
-async function respondTo(
-  context: ProxyContext,
-  exchange: Exchange,
-  response: UpstreamResponse,
-  replaced: Replaced,
-  place: Place,
-): Promise<Reply> {
-  const { status, headers, end } = response;
-  const type = headerSafe(headers["content-type"] ?? "application/octet-stream");
-  if (status >= 200 && status < 300) {
-    return await store(context, exchange, response, type, replaced, place);
-  }
+/** Passes on a response that isn't stored. */
+async function relay(context: ProxyContext, response: UpstreamResponse): Promise<Reply> {
+  const { status, headers, end } = response, type = typeOf(response);
   const timer = context.clock.setTimer(ERROR_MS_MAX, end);
   try {
     if (status >= 300 && status < 400) return refuse("REDIRECT_NOT_ALLOWED");
@@ -154,6 +212,7 @@ async function respondTo(
       [CONTENT_SECURITY_POLICY]: CLIENT_DATA_CSP,
       [UPSTREAM_CONTENT_TYPE]: type,
       [UPSTREAM_STATUS]: String(status),
+      [UPSTREAM_RESPONSE]: headOf(response),
     };
     const retryAfter = headers["retry-after"];
     if (retryAfter !== undefined) relayed[RETRY_AFTER] = headerSafe(retryAfter);
@@ -166,36 +225,34 @@ async function respondTo(
 
 async function store(
   context: ProxyContext,
-  { request }: Exchange,
   response: UpstreamResponse,
-  type: string,
-  { id, incarnation }: Replaced,
+  base: string,
+  { id, incarnation, claim }: Target,
   place: Place,
 ): Promise<Reply> {
-  const { proxy, clock, keys, settings, streams } = context;
-  const ring = await keys.get();
-  if (incarnation !== undefined) {
-    const deleted = await streams.delete({ type: "delete", key: keyOf(id), incarnation });
-    if (!("ok" in deleted)) {
-      response.end();
-      return respondFailure(deleted);
-    }
-  }
-  const created = "unavailable" in ring ? ring : await streams.create({
-    type: "create",
-    key: keyOf(id),
-    contentType: typeWith(type),
-    ttlSeconds: RESPONSE_SECONDS,
-    closed: false,
-  }, "make");
-  if ("unavailable" in ring || !("facts" in created) || !("ok" in created)) {
+  const { proxy, keys, streams } = context;
+  const key = keyOf(id), type = typeOf(response), head = headOf(response);
+  const fail = (reply: Reply) => {
     response.end();
-    return "unavailable" in created ? respondFailure(created) : refuse("STORAGE_ERROR");
+    return reply;
+  };
+  const ring = await keys.get();
+  if ("unavailable" in ring) return fail(respondFailure(ring));
+  if (incarnation !== undefined) {
+    const deleted = await streams.delete({ type: "delete", key, incarnation });
+    // An attempt has the right to its id, even if the earlier answer has gone meanwhile.
+    if (!("ok" in deleted) && claim === undefined) return fail(respondFailure(deleted));
   }
-  proxy.copy(keyOf(id), created.facts.incarnation, response, place);
-  const location = locationOf(request, settings.publicUrl);
-  return respond(201, {
-    [LOCATION]: `${location}/${id}?${signedQuery(ring, id, clock.wallMs())}`,
-    [UPSTREAM_CONTENT_TYPE]: type,
-  });
+  const settings = { contentType: typeWith(type), ttlSeconds: RESPONSE_SECONDS, closed: false };
+  const created = await streams.create({ type: "create", key, ...settings }, "make");
+  if ("unavailable" in created) return fail(respondFailure(created));
+  if (!("ok" in created) || created.ok !== "created") return fail(refuse("STORAGE_ERROR"));
+  const own = created.facts.incarnation;
+  if (claim !== undefined && !await claim.begin(head)) {
+    response.end();
+    await streams.delete({ type: "delete", key, incarnation: own });
+    return refuse("STORAGE_ERROR");
+  }
+  proxy.copy(key, own, response, place);
+  return respondBegun(context, 201, base, ring, { id, type, head });
 }

@@ -7,6 +7,10 @@ import { endOf, STORED_TYPE } from "./writer.ts";
 export const UPSTREAM_CONTENT_TYPE = "upstream-content-type";
 /** Its status, if that is an error. */
 export const UPSTREAM_STATUS = "upstream-status";
+/** Its status and headers, as JSON. */
+export const UPSTREAM_RESPONSE = "upstream-response";
+/** The name that the sender of a request has given to this attempt. */
+export const STREAM_ATTEMPT = "stream-attempt";
 /** How a closed response has ended: `complete`, `interrupted` or `stopped`. */
 const UPSTREAM_END = "upstream-end";
 
@@ -24,19 +28,30 @@ export function typeWith(upstreamType: string): string {
   return `${STORED_TYPE}; upstream=${value}`;
 }
 
+/** The content type that the other server has sent. */
+export function upstreamTypeOf({ contentType }: StreamFacts): string | undefined {
+  const [, value] = /; upstream=([^;]*)/.exec(contentType) ?? [];
+  return value && decodeURIComponent(value);
+}
+
 /** Headers about a stored response, which pages can read. */
 export function fieldsOf(facts: StreamFacts): HeaderMap {
-  const [, value] = /; upstream=([^;]*)/.exec(facts.contentType) ?? [];
-  const end = endOf(facts);
+  const type = upstreamTypeOf(facts), end = endOf(facts);
   return {
     ...forPages(),
-    ...(value === undefined ? {} : { [UPSTREAM_CONTENT_TYPE]: decodeURIComponent(value) }),
+    ...(type === undefined ? {} : { [UPSTREAM_CONTENT_TYPE]: type }),
     ...(end === undefined ? {} : { [UPSTREAM_END]: end }),
   };
 }
 
 /** As the draft writes them, because its clients may compare the case. */
-const EXPOSED = [...EXPOSED_HEADERS, UPSTREAM_CONTENT_TYPE, UPSTREAM_STATUS, UPSTREAM_END]
+const EXPOSED = [
+  ...EXPOSED_HEADERS,
+  UPSTREAM_CONTENT_TYPE,
+  UPSTREAM_STATUS,
+  UPSTREAM_RESPONSE,
+  UPSTREAM_END,
+]
   .map((name) => name.replace(/(?:^|-)\w/g, (start) => start.toUpperCase())).join(", ");
 
 /** Lets pages of other origins read the headers of the proxy. */

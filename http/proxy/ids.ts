@@ -6,6 +6,7 @@
  * @module
  */
 
+import { hash, randomUUID } from "node:crypto";
 import { type Credentials, OWNER_LENGTH, ownerOf } from "../auth/mod.ts";
 
 const UUID_LENGTH = 36;
@@ -13,6 +14,20 @@ const UUID_LENGTH = 36;
 /** How the ids of a sender's answers begin. */
 export function prefixFor(credentials: Credentials | undefined): string {
   return credentials === undefined ? "" : `${ownerOf(credentials)}-`;
+}
+
+/**
+ * The id for an answer. That of a named attempt follows from its name, so the way it is made must never
+ * change. It has the length of a UUID, but another form, so no name can give the id of another answer.
+ */
+export function idFor(credentials: Credentials | undefined, name?: string): string {
+  const own = name === undefined ? randomUUID() : hash("sha256", name).slice(0, UUID_LENGTH);
+  return prefixFor(credentials) + own;
+}
+
+/** Whether an answer is that of a named attempt. */
+export function isNamed(id: string): boolean {
+  return !id.slice(-UUID_LENGTH).includes("-");
 }
 
 /** The owner of an answer; undefined if it has none. */

@@ -14,6 +14,7 @@
  * Only the node that has the connection knows it. Everything else is in the stream:
  *
  * - Its id says who owns it (`ids.ts`).
+ * - If its request has a name, a second stream exists from the start (`attempt.ts`, `named.ts`).
  * - A request to stop leaves a mark, with which the writer's next append is refused.
  * - While no data arrives, the writer appends nothing once a second. If it stops doing so, its node has
  *   failed, and a node with a reader closes the stream (`writer_monitor.ts`).

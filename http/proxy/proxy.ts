@@ -4,11 +4,10 @@ import type { StreamKey } from "../../stream/mod.ts";
 import type { Area } from "../limits/bucket_sizes.ts";
 import { hasPlace } from "../limits/places.ts";
 import type { Usage } from "../limits/usage.ts";
-import type { HttpSettings } from "../settings.ts";
 import { copyResponse, type Writer } from "./copy.ts";
 import { Pace } from "./pace.ts";
 import { Place } from "./place.ts";
-import { Upstream, type UpstreamResponse } from "./upstream.ts";
+import { Upstream, type UpstreamResponse, type UpstreamSettings } from "./upstream.ts";
 import { ResponseWriter } from "./writer.ts";
 import { WriterMonitor } from "./writer_monitor.ts";
 
@@ -33,7 +32,7 @@ export class UpstreamProxy {
   readonly #takenBy = new Map<string, number>();
 
   constructor(
-    settings: Pick<HttpSettings, "webhooks">,
+    settings: UpstreamSettings,
     streams: Pick<Streams, "append" | "read">,
     clock: Clock,
     onError: (reason: unknown) => void,
@@ -46,9 +45,9 @@ export class UpstreamProxy {
     this.#monitor = new WriterMonitor(streams, clock, this.#ending.signal, onError);
   }
 
-  /** Whether the node stops, and takes no more requests. */
-  get isEnding(): boolean {
-    return this.#ending.signal.aborted;
+  /** Aborted when the node stops, and takes no more requests. */
+  get ending(): AbortSignal {
+    return this.#ending.signal;
   }
 
   /**

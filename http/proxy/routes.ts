@@ -1,13 +1,22 @@
 import { EVERYBODY, type Routes } from "../action.ts";
 import { OPERATION } from "../exchange.ts";
-import { mayAsk, mayDelete, mayDescribe, mayRead } from "./access.ts";
+import { mayAsk, mayDelete, mayDescribe, mayFind, mayRead } from "./access.ts";
 import { ask } from "./ask.ts";
 import type { ProxyContext } from "./context.ts";
+import { find, stop } from "./named.ts";
 import { abort, describe, read, remove } from "./stored_response.ts";
 
 /** The requests of the proxy, whose draft has its own tokens, signatures and errors. */
 export const PROXY_ROUTES: Routes<ProxyContext> = {
   "/v1/proxy": {
+    GET: {
+      purpose: "[Find the response of a named attempt](#proxy)",
+      access: mayFind,
+      stores: "nothing",
+      open: "briefly",
+      operation: OPERATION.proxy,
+      handle: find,
+    },
     POST: {
       purpose: "[Send a request to another server](#proxy), and store the response",
       access: mayAsk,
@@ -15,6 +24,14 @@ export const PROXY_ROUTES: Routes<ProxyContext> = {
       open: "long",
       operation: OPERATION.proxy,
       handle: ask,
+    },
+    PATCH: {
+      purpose: "[Stop a named attempt](#proxy)",
+      access: mayFind,
+      stores: "nothing",
+      open: "briefly",
+      operation: OPERATION.proxy,
+      handle: stop,
     },
   },
   "/v1/proxy/{id}": {

@@ -1,18 +1,43 @@
-import type { Query, Route } from "../../protocol/mod.ts";
+import type { KeyRing } from "../../node/subscriptions/keys.ts";
+import { LOCATION, type Query, type Route, streamIdOf } from "../../protocol/mod.ts";
+import type { StreamKey } from "../../stream/mod.ts";
 import type { Exchange } from "../exchange.ts";
+import { locationOf } from "../location.ts";
 import { type Reply, respond, respondError, respondFailure } from "../reply.ts";
 import { remove as removeStream } from "../streams/create.ts";
 import { head } from "../streams/head.ts";
 import { read as readStream } from "../streams/read.ts";
-import { checkSignedUrl, paramsOf } from "./access.ts";
+import { checkSignedUrl, paramsOf, signedQuery } from "./access.ts";
+import { Attempt } from "./attempt.ts";
 import type { ProxyContext } from "./context.ts";
-import { fieldsOf, keyOf } from "./fields.ts";
-import { prefixFor } from "./ids.ts";
+import { fieldsOf, keyOf, UPSTREAM_CONTENT_TYPE, UPSTREAM_RESPONSE } from "./fields.ts";
+import { isNamed, prefixFor } from "./ids.ts";
 import { refuse } from "./refusals.ts";
 import { change } from "./writer.ts";
 
 /** The draft refuses offsets that are not from the server, which otherwise also accepts short ones. */
 const OFFSET = /^(?:-1|now|\d{20})$/;
+
+/** The URL of the proxy, as the sender of a request reaches it. */
+export function baseOf({ settings }: ProxyContext, { request }: Exchange): string {
+  return locationOf(request, settings.publicUrl);
+}
+
+/** Tells where an answer is. @param head the status and headers of the other server */
+export function respondBegun(
+  { clock }: ProxyContext,
+  status: 200 | 201,
+  base: string,
+  ring: KeyRing,
+  { id, type, head }: { readonly id: string; readonly type: string; readonly head: string },
+): Reply {
+  return respond(status, {
+    [LOCATION]: `${base}/${id}?${signedQuery(ring, id, clock.wallMs())}`,
+    [UPSTREAM_CONTENT_TYPE]: type,
+    [UPSTREAM_RESPONSE]: head,
+    "cache-control": "no-store",
+  });
+}
 
 /** `GET /v1/proxy/{id}`: reads a stored response, like any stream. */
 export function read(
@@ -65,7 +90,11 @@ export async function abort(
   const refusal = await checkSignedUrl(context, exchange, route);
   if (refusal !== undefined) return refusal;
   if (paramsOf(exchange).get("action") !== "abort") return refuse("INVALID_ACTION");
-  const { key } = route;
+  return await stopAnswer(context, route.key);
+}
+
+/** Leaves the mark with which the writer of an answer stops. */
+export async function stopAnswer(context: ProxyContext, key: StreamKey): Promise<Reply> {
   const found = await context.streams.read({ key, from: "now", maxBytes: 0, touch: false });
   if ("unavailable" in found) return respondFailure(found);
   if (!("plan" in found) || found.plan.facts.closed) return respond(204, {});
@@ -83,7 +112,12 @@ export async function remove(
   query: Query,
 ): Promise<Reply> {
   const reply = await removeStream(context, exchange, route, query);
+  const isGone = reply.status === 204 || reply.status === 404;
+  const id = streamIdOf(route.key);
+  const failure = isGone && isNamed(id)
+    ? await new Attempt(context.streams, id).forget()
+    : undefined;
   // Its owner may be making room for the next one.
   exchange.usage?.forgetSize(keyOf(prefixFor(exchange.credentials)));
-  return reply.status === 404 ? respond(204, {}) : reply;
+  return failure ?? (reply.status === 404 ? respond(204, {}) : reply);
 }

@@ -10,12 +10,13 @@ import {
   type OutgoingRequest,
   resolveHost,
   Sockets,
+  UrlPatterns,
 } from "../../io/egress/mod.ts";
 import type { Clock } from "../../io/mod.ts";
 import type { HttpSettings } from "../settings.ts";
 
-/** Longest time until the headers of a response arrive. */
-const HEADERS_MS_MAX = 60_000;
+/** Longest time until the headers of a response arrive. Without streaming, a model thinks before. */
+const HEADERS_MS_MAX = 10 * 60_000;
 /** Most that a client gets of an error. */
 const ERROR_BYTES_MAX = 64 * 1024;
 
@@ -29,12 +30,17 @@ export interface UpstreamResponse {
   readonly end: () => void;
 }
 
+/** Which URLs and addresses requests can reach. */
+export type UpstreamSettings = Pick<HttpSettings, "webhooks" | "proxyAllow">;
+
 /** Sends requests to other servers, with the same rules for addresses as for webhooks. */
 export class Upstream {
   readonly #clock: Clock;
   readonly #destinations: Destinations;
+  readonly #allowed: readonly string[];
 
-  constructor({ webhooks }: Pick<HttpSettings, "webhooks">, clock: Clock) {
+  constructor({ webhooks, proxyAllow = [] }: UpstreamSettings, clock: Clock) {
+    this.#allowed = proxyAllow;
     this.#clock = clock;
     this.#destinations = new Destinations({
       ...webhooks,
@@ -44,21 +50,28 @@ export class Upstream {
     });
   }
 
-  /** @param signal ends the request until there is a response @throws EgressError */
-  async send(url: URL, request: OutgoingRequest, signal: AbortSignal): Promise<UpstreamResponse> {
+  /** @param signals end the request until there is a response @throws EgressError */
+  async send(
+    url: URL,
+    request: OutgoingRequest,
+    ...signals: AbortSignal[]
+  ): Promise<UpstreamResponse> {
     const disconnected = () => new EgressError("aborted", "the client has disconnected");
-    if (signal.aborted) throw disconnected();
+    if (signals.some(({ aborted }) => aborted)) throw disconnected();
     const sockets = new Sockets();
     const { promise: end, reject } = Promise.withResolvers<never>();
     const abort = () => reject(disconnected());
-    signal.addEventListener("abort", abort);
+    for (const signal of signals) signal.addEventListener("abort", abort);
     const timer = this.#clock.setTimer(HEADERS_MS_MAX, () => {
       reject(new EgressError("timeout", `no response within ${HEADERS_MS_MAX / 1000} s`));
     });
     const clock = this.#clock;
     const options = { destinations: this.#destinations, clock, env: process.env };
     try {
-      const asked = openResponse(url, request, sockets, options);
+      const asked = openResponse(url, request, sockets, {
+        ...options,
+        byName: hasNamedHost(this.#allowed, url),
+      });
       const response = await Promise.race([end, asked]);
       const { statusCode: status = 0, headers } = response;
       return { status, headers, body: decoded(response), end: () => sockets.end() };
@@ -67,9 +80,18 @@ export class Upstream {
       throw reason;
     } finally {
       timer.cancel();
-      signal.removeEventListener("abort", abort);
+      for (const signal of signals) signal.removeEventListener("abort", abort);
     }
   }
+}
+
+/**
+ * Whether the operator has allowed the host of a URL by its name, so that no user decides what it resolves
+ * to. For subdomains, only with TLS: a machine in the private network has no certificate for them.
+ */
+export function hasNamedHost(allowed: readonly string[], url: URL): boolean {
+  const named = /^(?:https?:\/\/|https:\/\/[\w.*-]*\.(?=[\w-]+\.))[\w.-]+(?:[:/]|$)/;
+  return new UrlPatterns(allowed.filter((pattern) => named.test(pattern))).matches(url);
 }
 
 /** Some servers compress all responses, although the request doesn't accept that. */

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { brotliCompressSync, gzipSync } from "node:zlib";
 import { SystemClock } from "../../io/clock.ts";
 import { givenUpstream } from "../../tests/fixtures/upstream.ts";
-import { startOf, Upstream } from "./upstream.ts";
+import { hasNamedHost, startOf, Upstream } from "./upstream.ts";
 
 const REQUEST = { method: "GET", headers: () => ({}), body: new Uint8Array() };
 
@@ -47,5 +47,43 @@ Deno.test("Upstream decodes responses that are compressed although nobody asked 
     const result = await sent;
     assert.equal(new TextDecoder().decode(await startOf(result)), "tea", encoding);
     result.end();
+  }
+});
+
+Deno.test("Upstream waits ten minutes for the headers of a response", async () => {
+  await using server = await givenUpstream();
+  const clock = new SystemClock(), delays: number[] = [];
+  const setTimer = clock.setTimer.bind(clock);
+  let expire = () => {};
+  clock.setTimer = (ms, call) => {
+    if (delays.push(ms) === 1) expire = call;
+    return setTimer(ms, call);
+  };
+  const webhooks = { allow: [], isDevelopment: true, requestsMax: 1 };
+  const sent = new Upstream({ webhooks }, clock).send(new URL(server.url), REQUEST);
+  await server.next();
+  assert.equal(delays[0], 600_000);
+  expire();
+  await assert.rejects(sent, { kind: "timeout" });
+});
+
+Deno.test("hasNamedHost() is only true if no user can choose what the host resolves to", () => {
+  const rows: [pattern: string, url: string, isNamed: boolean][] = [
+    ["https://api.example.com/*", "https://api.example.com/v1", true],
+    ["http://models:*/*", "http://models:8000/", true],
+    ["https://*.example.com/*", "https://a.example.com/", true],
+    ["https://models.*.example.com/*", "https://models.eu.example.com/", true],
+    ["http://*.example.com/*", "http://a.example.com/", false],
+    ["https://*/*", "https://a.example.com/", false],
+    ["https://*.com/*", "https://example.com/", false],
+    ["https://*example.com/*", "https://myexample.com/", false],
+    ["https://api.example.*/*", "https://api.example.org/", false],
+  ];
+  for (const [pattern, url, isNamed] of rows) {
+    assert.equal(
+      hasNamedHost([pattern, "https://other.example/*"], new URL(url)),
+      isNamed,
+      pattern,
+    );
   }
 });

@@ -85,6 +85,11 @@ export class ResponseWriter {
     if (isMarked) await this.#send({ closed: true });
   }
 
+  /** Closes the stream with its last data. Returns false if somebody else has ended it. */
+  async closeWith(bytes: Uint8Array): Promise<boolean> {
+    return "ok" in await this.#send({ body: { data: sliceOf(bytes) }, closed: true });
+  }
+
   async #send(changes: Changes = {}): Promise<CommandResult> {
     const producer = { id: "proxy", epoch: 0, seq: this.#seq };
     const command = change(this.#key, this.#incarnation, { ...changes, producer });

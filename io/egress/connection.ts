@@ -25,6 +25,11 @@ export interface ConnectionOptions {
   readonly env: Environment;
   /** Certificates of authorities, as PEM. Default: those of the runtime. */
   readonly authorities?: string | undefined;
+  /**
+   * Whether to ask a proxy for the name of the host, instead of an address that was checked. Only if the
+   * operator has chosen the name, because the proxy resolves it again.
+   */
+  readonly byName?: boolean | undefined;
 }
 
 /** The sockets of a request. They are all closed together. */
@@ -49,10 +54,15 @@ export class Sockets {
   }
 }
 
-/** Connects to one of the addresses of a URL's host, with TLS if the URL says so. @throws EgressError */
+/**
+ * Connects to one of the addresses of a URL's host, with TLS if the URL says so.
+ *
+ * @param addresses undefined stands for the one that only a proxy knows
+ * @throws EgressError
+ */
 export async function connectTo(
   url: URL,
-  addresses: readonly IpAddress[],
+  addresses: readonly (IpAddress | undefined)[],
   sockets: Sockets,
   options: ConnectionOptions,
 ): Promise<Socket> {
@@ -71,24 +81,26 @@ export async function connectTo(
 }
 
 /**
- * Connects to an address, through the proxy of the environment if there is one. The proxy gets the
- * address, not the name: it would resolve the name itself, and it can often reach what webhooks must
+ * Connects to an address, through the proxy of the environment if there is one. Without `byName`, the
+ * proxy gets the address: it would resolve a name itself, and it can often reach what webhooks must
  * not. A proxy that only lets names through can be left out with `NO_PROXY`.
  */
 async function reach(
   url: URL,
-  address: IpAddress,
+  address: IpAddress | undefined,
   port: number,
   sockets: Sockets,
   options: ConnectionOptions,
 ): Promise<Socket> {
-  const target = `${address.length === 128 ? `[${address.text}]` : address.text}:${port}`;
   const proxy = proxyFor(url.href, options.env);
+  const name = `${url.hostname}:${port}`;
+  if (address === undefined) return await tunnel(URL.parse(proxy ?? ""), name, sockets, options);
+  const target = `${address.length === 128 ? `[${address.text}]` : address.text}:${port}`;
   // `NO_PROXY` can also list the address. This machine is always an exception.
-  if (proxy === undefined || proxyFor(`https://${target}`, options.env) === undefined) {
+  if (proxy === undefined || proxyFor(`${url.protocol}//${target}`, options.env) === undefined) {
     return await connectTcp(address.text, port, sockets, options);
   }
-  return await tunnel(URL.parse(proxy), target, sockets, options);
+  return await tunnel(URL.parse(proxy), options.byName ? name : target, sockets, options);
 }
 
 /** Asks a proxy for a connection (RFC 9110 section 9.3.6). */

@@ -7,8 +7,10 @@ import assert from "node:assert/strict";
 import { certify, makeAuthority } from "../../tests/fixtures/certificates.ts";
 import { SystemClock } from "../clock.ts";
 import { HttpWebhookClient, type HttpWebhookClientOptions } from "./client.ts";
+import { Sockets } from "./connection.ts";
 import { Destinations } from "./destinations.ts";
 import type { WebhookResult } from "./mod.ts";
+import { openResponse } from "./open_response.ts";
 
 const LOCAL = { hostname: "127.0.0.1", port: 0 };
 const encoder = new TextEncoder();
@@ -107,6 +109,35 @@ Deno.test("webhooks ask a proxy for the checked address, and use TLS with the ho
         assert.match(head, new RegExp(`authorization: basic ${btoa("me:p@ss").toLowerCase()}\r\n`));
       });
     }
+  });
+});
+
+Deno.test("with byName, a proxy is asked for the name, unless its address is or may be private", async () => {
+  await serving(async (to) => {
+    await proxying({ to }, async ({ port, asked }) => {
+      const clock = new SystemClock();
+      const statusOf = async (allow: string[], addresses: string[]) => {
+        const resolve = () => Promise.resolve(addresses), sockets = new Sockets();
+        const options = {
+          destinations: new Destinations({ allow, isDevelopment: false, resolve, clock }),
+          env: { HTTPS_PROXY: `127.0.0.1:${port}` },
+          authorities: authority.pem,
+          byName: true,
+          clock,
+        };
+        const url = new URL(`https://worker.example:${to}/`);
+        const request = { method: "GET", headers: () => ({}), body: new Uint8Array() };
+        return (await openResponse(url, request, sockets, options).finally(() => sockets.end()))
+          .statusCode;
+      };
+      await assert.rejects(statusOf([], ["0.0.0.0"]), /resolves to an unspecified address/);
+      await assert.rejects(statusOf([], []), /no address found .* --webhook-allow/);
+      assert.deepEqual(asked.length, 0);
+      assert.equal(await statusOf(["0.0.0.0"], ["0.0.0.0"]), 200);
+      assert.equal(await statusOf(["worker.example"], []), 200);
+      const targets = asked.map((head) => head.split(" ")[1]);
+      assert.deepEqual(targets, [`worker.example:${to}`, `worker.example:${to}`]);
+    });
   });
 });
 

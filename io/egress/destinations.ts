@@ -112,6 +112,11 @@ export class Destinations {
     return addresses;
   }
 
+  /** Whether the operator has opened the host of a URL, whatever it resolves to. */
+  allowsAnyAddress({ hostname }: URL): boolean {
+    return this.#allowed.hasHost(hostname);
+  }
+
   async #resolve(url: URL): Promise<readonly IpAddress[]> {
     let found: readonly string[];
     try {

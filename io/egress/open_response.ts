@@ -1,6 +1,8 @@
 import { type IncomingMessage, request as begin } from "node:http";
+import type { IpAddress } from "./addresses.ts";
 import { type ConnectionOptions, connectTo, type Sockets } from "./connection.ts";
 import { type Destinations, EgressError } from "./destinations.ts";
+import { proxyFor } from "./proxies.ts";
 
 /** A request to another machine. */
 export interface OutgoingRequest {
@@ -22,7 +24,7 @@ export async function openResponse(
   sockets: Sockets,
   options: ConnectionOptions & { readonly destinations: Destinations },
 ): Promise<IncomingMessage> {
-  const addresses = await options.destinations.addressesOf(url);
+  const addresses = await addressesFor(url, options);
   const socket = await connectTo(url, addresses, sockets, options);
   return await new Promise((resolve, reject) => {
     const sent = sockets.add(() =>
@@ -52,4 +54,20 @@ export async function openResponse(
     sent.on("close", () => fail("the connection is closed without a response"));
     sent.end(body);
   });
+}
+
+/** In some networks, only the proxy can resolve names. Then nobody can check the address. */
+async function addressesFor(
+  url: URL,
+  { destinations, byName, env }: ConnectionOptions & { readonly destinations: Destinations },
+): Promise<readonly (IpAddress | undefined)[]> {
+  try {
+    return await destinations.addressesOf(url);
+  } catch (reason) {
+    const isUnresolved = reason instanceof EgressError && reason.kind === "unresolved";
+    if (!isUnresolved || !byName || proxyFor(url.href, env) === undefined) throw reason;
+    if (destinations.allowsAnyAddress(url)) return [undefined];
+    const help = `if only your network's proxy can resolve it, add it to --webhook-allow`;
+    throw new EgressError("unresolved", `${reason.message}: ${help}`);
+  }
 }

@@ -11,6 +11,7 @@ import OpenAI from "openai";
 import { createDurableFetch, type ResponseStorage } from "../../client/fetch.ts";
 import { givenUpstream, type ReceivedRequest } from "../fixtures/upstream.ts";
 import { serve, start } from "../http/client.ts";
+import { pause } from "../http/expect.ts";
 
 const api = serve("--proxy-allow", "http://localhost:*/*");
 const QUESTION = { role: "user", content: "Hello" } as const;
@@ -191,7 +192,9 @@ Deno.test("the AI SDK continues a chat after a reload", async () => {
     { id: "q", role: "user", parts: [{ type: "text", text: "Hello" }] },
   ];
   const about = { chatId: "chat 1", messageId: undefined, abortSignal: undefined };
-  assert.equal(await load().reconnectToStream(about), null);
+  const nothing = load().reconnectToStream(about);
+  (await app.next()).response.writeHead(404).end();
+  assert.equal(await nothing, null);
   const sent = load().sendMessages({ ...about, trigger: "submit-message", messages });
   const asked = await app.next();
   tell(asked, { type: "text-start", id: "1" }, { type: "text-delta", id: "1", delta: "Your " });
@@ -210,7 +213,7 @@ Deno.test("the AI SDK continues a chat after a reload", async () => {
   assert.deepEqual(await types(1), ["text-delta"]);
   stop.abort();
   await asked.over;
-  assert.equal(app.count, 1);
+  assert.equal(app.count, 2);
 });
 
 Deno.test("TanStack AI continues a run after a reload", async () => {
@@ -239,4 +242,115 @@ Deno.test("a server without the proxy says so", async () => {
   const fetch = createDurableFetch(server.url);
   await assert.rejects(fetch(model.url, { method: "POST", body: "{}" }), /--proxy-allow/);
   assert.equal(model.count, 0);
+});
+
+const POST = { method: "POST", body: '{"id":"tea"}' };
+
+Deno.test("a response has the status and headers of its source, also after a reload", async () => {
+  await using model = await givenUpstream();
+  const headers = {
+    "x-request-id": "req_7",
+    "retry-after-ms": "51",
+    "x-city": 'K\xf6ln "Nord"',
+    location: "/jobs/1",
+    "set-cookie": "a=b",
+    "content-security-policy": "x".repeat(3_000),
+  };
+  for (const status of [200, 202, 204, 404, 429]) {
+    const kept = storage();
+    const load = () => createDurableFetch(api.url, { storage: kept })(`${model.url}/a?b`, POST);
+    const sent = load();
+    (await model.next()).response.writeHead(status, headers).end("tea");
+    const responses = [await sent];
+    if (status < 204) responses.push(await load());
+    for (const response of responses) {
+      assert.deepEqual([response.status, response.url], [status, `${model.url}/a?b`]);
+      const { date: _, ...got } = Object.fromEntries(response.headers);
+      const { "set-cookie": _cookie, "content-security-policy": _long, ...expected } = headers;
+      assert.deepEqual(got, expected);
+      assert.equal(await response.text(), status === 204 ? "" : "tea");
+    }
+  }
+  assert.equal(model.count, 5);
+});
+
+Deno.test("a chat that reloads before the first word gets its new answer, and no earlier one", async () => {
+  await using app = await givenUpstream();
+  const kept = storage();
+  const closed = new AbortController();
+  /** Nothing gets through once the page is closed. */
+  const fetch: typeof globalThis.fetch = (input, init) =>
+    globalThis.fetch(input, { ...init, signal: closed.signal })
+      .catch(() => new Promise<never>(() => {}));
+  const page = createDurableFetch(api.url, { storage: kept, fetch });
+  const unread = page(`${app.url}/chat`, POST);
+  (await app.next()).response.end("earlier");
+  await unread;
+  void page(`${app.url}/chat`, { ...POST, body: '{"id":"tea","more":true}' });
+  const asked = await app.next();
+  closed.abort();
+  const resumed = createDurableFetch(api.url, { storage: kept })(`${app.url}/chat/tea/stream`);
+  await pause(200);
+  asked.response.end("new");
+  assert.equal(await (await resumed).text(), "new");
+  assert.equal(app.count, 2);
+});
+
+Deno.test("a model is asked once if a load balancer doesn't wait for its headers", async () => {
+  await using model = await givenUpstream();
+  for (const cut of [() => new Response("<html>", { status: 504 }), () => assert.fail("reset")]) {
+    const impatient = new AbortController();
+    const fetch: typeof globalThis.fetch = (input, init) =>
+      init?.method === "POST"
+        ? globalThis.fetch(input, { ...init, signal: impatient.signal }).catch(cut)
+        : globalThis.fetch(input, init);
+    const sent = createDurableFetch(api.url, { storage: storage(), fetch })(`${model.url}/`, POST);
+    const { response } = await model.next();
+    impatient.abort();
+    await pause(100);
+    response.writeHead(200, { "x-request-id": "7" }).end("42");
+    assert.equal((await sent).headers.get("x-request-id"), "7");
+    assert.equal(await (await sent).text(), "42");
+  }
+  assert.equal(model.count, 2);
+});
+
+Deno.test("processes that give a request the same name get the same response", async () => {
+  await using model = await givenUpstream();
+  const headers = { "stream-attempt": crypto.randomUUID() };
+  const ask = async () => {
+    const fetch = createDurableFetch(api.url, { storage: storage() });
+    return await (await fetch(`${model.url}/`, { ...POST, headers })).text();
+  };
+  const both = Promise.all([ask(), ask()]);
+  const asked = await model.next();
+  assert.equal(asked.headers["stream-attempt"], undefined);
+  asked.response.end("tea");
+  assert.deepEqual([...await both, await ask(), model.count], ["tea", "tea", "tea", 1]);
+});
+
+Deno.test("requests that aren't ours are really sent", async () => {
+  await using app = await givenUpstream();
+  const fetch = createDurableFetch(api.url, { storage: storage() });
+  const SDK = { headers: { "x-stainless-lang": "js" } };
+  const rows: [path: string, init: RequestInit, status: number, type: string, got: number][] = [
+    ["/sessions/1/events/stream", {}, 200, "text/event-stream", 200],
+    ["/sessions/1/events/stream", SDK, 404, "application/json", 404],
+    ["/runs?runId=1", {}, 200, "application/json", 200],
+    ["/%/stream", {}, 401, "text/html", 401],
+    ["/file", { method: "HEAD" }, 200, "text/html", 200],
+    ["/file", { method: "OPTIONS" }, 200, "text/html", 200],
+    // Backends of chats that have no such route.
+    ["/chat/1/stream", {}, 404, "application/json", 204],
+    ["/chat?runId=1", {}, 405, "text/plain", 204],
+    ["/chat/1/stream", {}, 200, "text/html", 204],
+    ["/chat/1/stream", {}, 200, "text/javascript", 204],
+  ];
+  for (const [path, init, status, type, got] of rows) {
+    const sent = fetch(app.url + path, init);
+    (await app.next()).response.writeHead(status, { "content-type": type }).end();
+    const response = await sent;
+    await response.text();
+    assert.equal(response.status, got, `${path} ${status} ${type}`);
+  }
 });

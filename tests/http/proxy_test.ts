@@ -85,7 +85,13 @@ Deno.test("the other server gets the request, but neither cookies nor the token 
     cookie: "session=secret",
     "x-forwarded-for": "192.0.2.7",
     forwarded: "for=192.0.2.7",
+    "cf-connecting-ip": "192.0.2.7",
+    "x-real-ip": "192.0.2.7",
+    "true-client-ip": "192.0.2.7",
+    via: "1.1 192.0.2.7",
+    "cf-aig-authorization": "Bearer gateway",
   });
+  assert.equal(asked.headers["cf-aig-authorization"], "Bearer gateway");
   assert.doesNotMatch(JSON.stringify(asked.headers), /192\.0\.2\.7/);
   assert.equal(`${asked.method} ${asked.path} ${asked.body}`, 'POST /chat {"prompt":"tea"}');
   const { authorization, cookie, host } = asked.headers;
@@ -250,4 +256,15 @@ Deno.test("an interrupted answer begins anew at its URL, for tokens that may del
   assertStatus(answer, 201);
   assert.equal(pathOf(answer).split("?")[0], path.split("?")[0]);
   assert.equal(await ended(guarded, path), "complete: two");
+});
+
+Deno.test("the headers of a response fit into the default buffer of nginx, and pages can read them", async () => {
+  await using upstream = await givenUpstream();
+  const posted = post(open, `${upstream.url}/chat`, { origin: "http://localhost:8000" });
+  const many = Array.from({ length: 100 }, (_, n) => [`x-limit-${n}`, "9".repeat(n)]);
+  (await upstream.next()).response.writeHead(200, Object.fromEntries(many)).end();
+  const { headers } = await posted;
+  assert.ok([...headers].join(":  ").length < 3_900);
+  assert.match(headers.get("access-control-expose-headers") ?? "", /Upstream-Response/);
+  assert.equal(JSON.parse(headers.get("upstream-response") ?? "").headers["x-limit-1"], "9");
 });

@@ -1,0 +1,138 @@
+/**
+ * Handles requests with the header `Stream-Attempt`, the name of an attempt.
+ *
+ * @module
+ */
+
+import { pause } from "../../io/mod.ts";
+import type { Exchange } from "../exchange.ts";
+import { type Reply, respond, respondError, respondFailure } from "../reply.ts";
+import { paramsOf } from "./access.ts";
+import { Attempt, type Progress } from "./attempt.ts";
+import type { ProxyContext } from "./context.ts";
+import { keyOf, STREAM_ATTEMPT, upstreamTypeOf } from "./fields.ts";
+import { idFor } from "./ids.ts";
+import { refuse } from "./refusals.ts";
+import { baseOf, respondBegun, stopAnswer } from "./stored_response.ts";
+import { endOf } from "./writer.ts";
+
+const NAME = /^[ -~]{1,256}$/;
+/** All who share a token also share its names, so these must be too long to be a counter. */
+const SHARED_NAME_LENGTH_MIN = 16;
+/** How often a repeated request looks whether the first one has its response. */
+const POLL_MS = 250;
+/** How long to monitor the writer of an attempt after somebody has asked for it. */
+const MONITOR_MS = 10_000;
+
+/** The attempt that a request names. */
+export function attemptOf({ streams }: ProxyContext, exchange: Exchange): Attempt | Reply {
+  const { request, credentials } = exchange;
+  const name = request.headers.get(STREAM_ATTEMPT) ?? "";
+  if (!NAME.test(name)) return refuse("INVALID_ATTEMPT");
+  const isShared = credentials !== undefined && credentials.subject === undefined;
+  if (isShared && name.length < SHARED_NAME_LENGTH_MIN) {
+    const message = "everybody with this token can use its attempts: send a random name of at " +
+      `least ${SHARED_NAME_LENGTH_MIN} characters in Stream-Attempt`;
+    return refuse("INVALID_ATTEMPT", message);
+  }
+  return new Attempt(streams, idFor(credentials, name));
+}
+
+/** A request with the name of an attempt. */
+interface Joining {
+  /** The URL of the proxy. */
+  readonly base: string;
+  /** Whether an interrupted answer begins anew. */
+  readonly replaces: boolean;
+  /** Aborted when its sender is gone. */
+  readonly signal: AbortSignal;
+}
+
+/**
+ * Responds with the answer of an attempt, as soon as it has begun.
+ *
+ * @param ask claims the attempt and sends its request; returns undefined if somebody else was faster
+ */
+export async function join(
+  context: ProxyContext,
+  attempt: Attempt,
+  { base, replaces, signal }: Joining,
+  ask: () => Promise<Reply | undefined>,
+): Promise<Reply> {
+  while (!context.proxy.ending.aborted) {
+    const progress = await attempt.progress();
+    if ("status" in progress) return progress;
+    const reply = await replyFor(context, attempt, progress, base, replaces);
+    if (reply !== undefined) return reply;
+    if (progress.phase === "waiting") {
+      // It wants the answer that is being asked for, whatever becomes of that.
+      replaces = false;
+      await pause(context.clock, POLL_MS, signal);
+      if (signal.aborted) break;
+      continue;
+    }
+    const result = progress.phase === "none"
+      ? await ask()
+      : await attempt.forget(progress.incarnation);
+    if (result !== undefined) return result;
+  }
+  return respondError("overloaded");
+}
+
+/** `GET /v1/proxy`: says how far an attempt is, without waiting. */
+export async function find(context: ProxyContext, exchange: Exchange): Promise<Reply> {
+  const attempt = attemptOf(context, exchange);
+  if ("status" in attempt) return attempt;
+  const base = baseOf(context, exchange);
+  const progress = await attempt.progress();
+  if ("status" in progress) return progress;
+  const reply = await replyFor(context, attempt, progress, base, false);
+  if (progress.phase !== "waiting") return reply ?? refuse("ATTEMPT_NOT_FOUND");
+  return respond(202, { "cache-control": "no-store", "retry-after": "1" });
+}
+
+/** `PATCH /v1/proxy?action=abort`: stops an attempt, even one whose request is still on its way. */
+export async function stop(context: ProxyContext, exchange: Exchange): Promise<Reply> {
+  if (paramsOf(exchange).get("action") !== "abort") return refuse("INVALID_ACTION");
+  const attempt = attemptOf(context, exchange);
+  if ("status" in attempt) return attempt;
+  for (;;) {
+    const progress = await attempt.progress();
+    if ("status" in progress) return progress;
+    if (progress.phase === "begun") return await stopAnswer(context, keyOf(attempt.id));
+    const result = progress.phase === "interrupted"
+      ? await attempt.forget(progress.incarnation) ?? false
+      : progress.phase === "stopped" || await attempt.stop(progress);
+    if (result !== false) return result === true ? respond(204, {}) : result;
+  }
+}
+
+/** Returns undefined if the attempt has neither an answer nor been stopped. */
+async function replyFor(
+  context: ProxyContext,
+  attempt: Attempt,
+  progress: Progress,
+  base: string,
+  replaces: boolean,
+): Promise<Reply | undefined> {
+  if (progress.phase === "stopped") return refuse("ATTEMPT_STOPPED");
+  if (progress.phase === "waiting") {
+    context.proxy.monitorWriter(attempt.key, progress.incarnation, MONITOR_MS);
+  }
+  if (progress.phase !== "begun") return undefined;
+  const { id } = attempt;
+  const found = await context.streams.read({
+    key: keyOf(id),
+    from: "now",
+    maxBytes: 0,
+    touch: true,
+  });
+  if ("unavailable" in found) return respondFailure(found);
+  if (!("plan" in found)) return undefined;
+  const { facts } = found.plan;
+  if (replaces && endOf(facts) === "interrupted") return undefined;
+  const ring = await context.keys.get();
+  if ("unavailable" in ring) return respondFailure(ring);
+  const answer = { id, type: upstreamTypeOf(facts) ?? "", head: progress.head };
+  return respondBegun(context, 200, base, ring, answer);
+}
