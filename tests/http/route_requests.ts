@@ -108,6 +108,10 @@ async function withClaim(node: GuardedNode): Promise<Parts> {
   };
 }
 
+function withNewName(): Promise<Parts> {
+  return Promise.resolve({ headers: { ...ASKING, "stream-attempt": crypto.randomUUID() } });
+}
+
 /** An answer that is still running. */
 function withAnswer(isSigned: boolean): Example {
   const before = async (node: GuardedNode) => {
@@ -254,7 +258,15 @@ const EXAMPLES: Readonly<Record<string, Readonly<Record<string, Example>>>> = {
   // With the token of a webhook, this is the same as `ack`.
   "POST /__ds/subscriptions/{id}/callback": only(UNPROVEN),
   "GET /__ds/jwks.json": PUBLIC,
-  "POST /v1/proxy": only({ headers: ASKING, body: "Hello", outlasts: true }),
+  "GET /v1/proxy": only({ headers: { "stream-attempt": "nobody has this name" }, status: 404 }),
+  "POST /v1/proxy": {
+    "": { headers: ASKING, body: "Hello", outlasts: true },
+    "with a name": { before: withNewName, body: "Hello", outlasts: true },
+  },
+  "PATCH /v1/proxy": only({
+    headers: { "stream-attempt": "an attempt to stop" },
+    query: "action=abort",
+  }),
   "GET /v1/proxy/{id}": {
     ...alsoLive("", withAnswer(false)),
     ...alsoLive("signed", withAnswer(true)),
