@@ -16,6 +16,7 @@ import {
   type Outcome,
   sliceOf,
 } from "../../../stream/mod.ts";
+import { weighMessage } from "../../../stream/later/message.ts";
 import { Violation } from "../violation.ts";
 
 /** The hashes of states are compared each time after this number of entries. */
@@ -128,6 +129,9 @@ export class ReplicaChecker {
         for (const bucket of state.buckets.records()) {
           const sizes = bucket.all().filter(({ softDeleted }) => !softDeleted)
             .map(({ tail, rare }) => tail - (rare?.earliest ?? 0) + (rare?.snapshot?.length ?? 0));
+          for (const message of state.waiting.byStream.all()) {
+            if (message.stream.bucket === bucket) sizes.push(weighMessage(message));
+          }
           if (bucket.bytes === sizes.reduce((sum, size) => sum + size, 0)) continue;
           throw new Violation("replicas", `the bucket ${bucket.id} has a wrong size`);
         }

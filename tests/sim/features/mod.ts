@@ -8,6 +8,7 @@ import { manyAnswers } from "./answers.ts";
 import { Editors } from "./documents.ts";
 import type { Feature, FeatureWorld } from "./feature.ts";
 import { compactingFolds, failingFolds, folds, trimmingFolds } from "./folds.ts";
+import { messagesForLater } from "./later.ts";
 import { erasures, forks, replacements } from "./lifecycle.ts";
 import { limits } from "./limits.ts";
 import { fullMemory, LITTLE_MEMORY_BYTES } from "./memory.ts";
@@ -33,6 +34,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   lone_workers: row(loneWorkers),
   parallel_workers: row(parallelWorkers),
   webhooks: row(webhooks),
+  later: row(messagesForLater),
   follow: row(follower),
   answers: row(manyAnswers),
   // The end of a response would hide that a reader is stuck.

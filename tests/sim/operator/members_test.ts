@@ -3,7 +3,7 @@ import type { SimNode } from "../sim_node.ts";
 import { restartEmpty } from "./faults.ts";
 import type { Operator } from "./operator.ts";
 import type { OperatorPlan } from "./plan.ts";
-import { join, retire } from "./procedures.ts";
+import { join, recover, retire } from "./procedures.ts";
 import { recoverJoined } from "./recover_joined.ts";
 import { simulateOperator } from "./simulation.ts";
 import { writeWrongTable } from "./wrong_table.ts";
@@ -101,4 +101,13 @@ test("a cluster that grew with --join is recovered, and its nodes keep their ids
   for (const machine of all.slice(0, 1)) await retire(operator, machine);
   await recoverJoined(operator);
   assert.ok(operator.site.isRecovered);
+});
+
+test("messages for later are held after a recovery, and appear once after resume", {
+  nodes: 3,
+  coldBackend: "s3",
+}, async (operator) => {
+  await operator.site.pause(20_000);
+  await recover(operator);
+  assert.match((await operator.ctl("later /writers/reminders")).stdout, /\(held\)/);
 });

@@ -25,7 +25,7 @@ const PATIENCE_MS = 40_000;
 export class Operator {
   readonly site: Site;
   readonly random: SimRandom;
-  readonly writers: readonly Writer[];
+  readonly writers: readonly Pick<Writer, "name" | "mayLoseSince">[];
   checks: Checks;
   /** Whether it makes no mistakes, and nothing interrupts it. */
   isCareful = false;
@@ -39,7 +39,11 @@ export class Operator {
   /** By content: the name of each manifest that was written. */
   readonly #manifests = new Map<string, Promise<string>>();
 
-  constructor(site: Site, random: SimRandom, writers: readonly Writer[]) {
+  constructor(
+    site: Site,
+    random: SimRandom,
+    writers: readonly Pick<Writer, "name" | "mayLoseSince">[],
+  ) {
     this.site = site;
     this.random = random;
     this.writers = writers;

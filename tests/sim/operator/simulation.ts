@@ -17,6 +17,8 @@ import { COMMANDS } from "./commands.ts";
 import { ambush, FAULTS } from "./faults.ts";
 import { Operator, type Step } from "./operator.ts";
 import { drawOperatorPlan, type OperatorPlan } from "./plan.ts";
+import { insist } from "./procedures.ts";
+import { Reminders } from "./reminders.ts";
 import { Site } from "./site.ts";
 import { Writer } from "./users.ts";
 
@@ -52,7 +54,7 @@ export async function simulateOperator(
   trace.line(JSON.stringify(plan));
   for (const { options } of features) site.options = { ...site.options, ...options };
   using _globals = simulateGlobals({ clock, random: random.fork(), fetch: http.fetch });
-  const writers = Array.from(
+  const writers: (Writer | Reminders)[] = Array.from(
     { length: WRITERS },
     (_, at) => new Writer(site, random.fork(), `writers/${at}`),
   );
@@ -60,6 +62,8 @@ export async function simulateOperator(
   const createUsers =
     () => [...writers, ...features.map(({ users }) => users(site, random.fork()))];
   const operator = new Operator(site, random.fork(), writers);
+  const resume = () => insist(operator, "subscriptions resume");
+  writers.push(new Reminders(site, new SimRandom(seed), resume));
   const steps = Object.entries({ ...COMMANDS, ...FAULTS })
     .filter(([name]) => features.length === 0 || !name.startsWith("recover"))
     // Each seed does without some rows, so that the others meet more often.
