@@ -34,7 +34,8 @@ export function EndDialog(
       <p>
         {isDelete
           ? "All its messages are gone for good."
-          : "Nothing can be appended after that. The messages stay, and live readers end."}
+          : "Nothing can be appended after that. The messages stay, and live readers end. " +
+            "Messages for later are dropped."}
       </p>
       {isDelete ? <Command isWhole method="DELETE" path={streamPath(name)} /> : (
         <Command

@@ -9,6 +9,7 @@ import { Command } from "../ui/command.tsx";
 import { Fact } from "../ui/fact.tsx";
 import { useLoaded } from "../ui/loaded.ts";
 import { FoldFacts } from "./fold.tsx";
+import { WaitingMessages } from "./later.tsx";
 import { Programs } from "./programs.tsx";
 import { Growth } from "../charts/growth.ts";
 import { hashOf, routeOfStream } from "../route.ts";
@@ -53,6 +54,7 @@ export function FactsView(
           <Command isWhole path={`${streamPath(name)}/snapshot/${Number(snapshot)}`} />
         </div>
       )}
+      <WaitingMessages name={name} />
       {isForOperators ? <Readers name={name} /> : null}
       <FoldFacts name={name} tail={tail} onOpen={onOpenState} />
       <Programs name={name} />

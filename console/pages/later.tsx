@@ -1,0 +1,91 @@
+import { useState } from "preact/hooks";
+import { isJson } from "../../client/content.ts";
+import { sendForJson } from "../api/server.ts";
+import { clientStream, type StreamName, streamPath } from "../api/streams.ts";
+import { formatCount, formatTime } from "../text/numbers.ts";
+import { visibleLine } from "../text/visible.ts";
+import { Command } from "../ui/command.tsx";
+import { Dialog } from "../ui/dialog.tsx";
+import { useLoaded } from "../ui/loaded.ts";
+
+const WAITING_MS = 3000;
+const SHOWN_MAX = 10;
+const PREVIEW_LENGTH = 200;
+
+interface Waiting {
+  readonly id: string;
+  readonly key: string | null;
+  readonly deliver_at: string;
+  readonly held: boolean;
+  /** Missing if it isn't text. */
+  readonly body?: string;
+}
+
+interface WaitingPage {
+  readonly content_type: string;
+  readonly count: number;
+  readonly messages: readonly Waiting[];
+}
+
+/** The next messages that wait for their time. Shows nothing without any. */
+export function WaitingMessages({ name }: { name: StreamName }) {
+  const path = `${streamPath(name)}/later`;
+  const { value, reload } = useLoaded(
+    (signal) => sendForJson<WaitingPage>(`${path}?limit=${SHOWN_MAX}`, { signal }),
+    [name.bucket, name.stream],
+    { everyMs: WAITING_MS },
+  );
+  const [chosen, setChosen] = useState<Waiting | undefined>(undefined);
+  const { count = 0, messages = [], content_type: type = "" } = value ?? {};
+  const cancel = async ({ id }: Waiting) => {
+    const isCancelled = await clientStream(name).cancel({ id });
+    reload();
+    if (!isCancelled) throw new Error("the message no longer waits, and may have appeared");
+  };
+  return (
+    <>
+      {count === 0 ? null : (
+        <>
+          <h2>{`For later (${formatCount(count)})`}</h2>
+          <dl class="facts">
+            {messages.map((message) => (
+              <div key={message.id}>
+                <dt>{formatTime(Date.parse(message.deliver_at))}</dt>
+                <dd>
+                  <div>{previewOf(message, type)}</div>
+                  {message.key === null ? null : <div>{`Key: ${message.key}`}</div>}
+                  {message.held
+                    ? <span class="problem">Held until ursulactl subscriptions resume</span>
+                    : null}
+                  <button type="button" onClick={() => setChosen(message)}>Cancel…</button>
+                </dd>
+              </div>
+            ))}
+          </dl>
+          <div class="commands">
+            <Command isWhole path={path} />
+          </div>
+        </>
+      )}
+      {chosen === undefined ? null : (
+        <Dialog
+          title="Cancel this message?"
+          action="Cancel message"
+          isDanger
+          onAction={() => cancel(chosen)}
+          onClose={() => setChosen(undefined)}
+        >
+          <p>{previewOf(chosen, type)}</p>
+          <Command isWhole method="DELETE" path={`${path}?id=${chosen.id}`} />
+        </Dialog>
+      )}
+    </>
+  );
+}
+
+function previewOf({ body }: Waiting, contentType: string): string {
+  if (body === undefined) return "Binary data";
+  // The body is an array of the messages.
+  const text = isJson(contentType) ? body.slice(1, -1) : body;
+  return visibleLine(text.length > PREVIEW_LENGTH ? `${text.slice(0, PREVIEW_LENGTH)}…` : text);
+}

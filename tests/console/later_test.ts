@@ -1,0 +1,25 @@
+/** Messages for later in the console. */
+
+import assert from "node:assert/strict";
+import { Ursula } from "../../client/mod.ts";
+import { serverFixture } from "../server.ts";
+import { browserTest, openConsole } from "./console.ts";
+
+const server = serverFixture({ memory: true, args: ["--core-count", "1"] });
+
+browserTest("a stream shows its messages for later, which can be cancelled", async () => {
+  const { url } = server();
+  const stream = new Ursula(url).stream("later/tea");
+  await stream.create();
+  await stream.append({ text: "first" }, { delayMs: 3_600_000, key: "kettle" });
+  await stream.append({ text: "second" }, { delayMs: 7_200_000 });
+  await using opened = await openConsole(url, "#/buckets/later/tea");
+  const { page, press, see } = opened;
+  await see("For later (2)");
+  await see("Key: kettle");
+  await page.getByRole("button", { name: "Cancel…" }).first().click();
+  await press("Cancel message");
+  await see("For later (1)");
+  const left = await Array.fromAsync(stream.waiting());
+  assert.deepEqual(left.map(({ messages }) => messages), [[{ text: "second" }]]);
+});
