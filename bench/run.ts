@@ -20,6 +20,7 @@ import { cursorMoves } from "./scenarios/cursors.ts";
 import { emptyStreams } from "./scenarios/empty_streams.ts";
 import { foldedStreams } from "./scenarios/folded_streams.ts";
 import { folds } from "./scenarios/folds.ts";
+import { later } from "./scenarios/later.ts";
 import { fsyncAppend } from "./scenarios/fsync_append.ts";
 import { greedy, limits } from "./scenarios/greedy.ts";
 import { growing } from "./scenarios/growing.ts";
@@ -80,6 +81,7 @@ const SCENARIOS: Scenario[] = [
   foldedStreams,
   overload,
   rows,
+  later,
   greedy,
   limits,
 ];

@@ -22,6 +22,27 @@ export interface CreatePlan extends Place {
   count: number;
 }
 
+/** For `later.ts`: `waiting` messages stay, and `due` ones have times within one second. */
+export interface LaterPlan extends Place {
+  streams: number;
+  waiting: number;
+  due: number;
+  idleSeconds: number;
+}
+
+/** What `later.ts` has measured. */
+export interface LaterResult {
+  /** The server's share of a core while the messages wait, and before. */
+  idleShare: number;
+  emptyIdleShare: number;
+  /** Resident memory for a message, beyond its body and key. */
+  bytesEach: number;
+  /** From the first time of the due messages until all have appeared. */
+  burstSeconds: number;
+  /** Of other appends meanwhile. */
+  p99Ms: number;
+}
+
 /** For `paced.ts`: appends to `s0` to `s{streams-1}`, so many a second. */
 export interface PacedPlan extends Place {
   connections: number;
