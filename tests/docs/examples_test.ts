@@ -28,6 +28,8 @@ const PAGES = [
   "docs/cold-storage.md",
   "docs/folds.md",
   "docs/http-api.md",
+  "docs/later.md",
+  "docs/recipes/approval.md",
   "docs/recipes/mcp.md",
   "docs/recipes/outbox.md",
   "docs/recipes/personal-data.md",
