@@ -11,7 +11,7 @@ import { paramsOf } from "./access.ts";
 import { Attempt, type Progress } from "./attempt.ts";
 import type { ProxyContext } from "./context.ts";
 import { keyOf, STREAM_ATTEMPT, upstreamTypeOf } from "./fields.ts";
-import { idFor } from "./ids.ts";
+import { idFor, prefixFor } from "./ids.ts";
 import { refuse } from "./refusals.ts";
 import { baseOf, respondBegun, stopAnswer } from "./stored_response.ts";
 import { endOf } from "./writer.ts";
@@ -100,6 +100,11 @@ export async function stop(context: ProxyContext, exchange: Exchange): Promise<R
     const progress = await attempt.progress();
     if ("status" in progress) return progress;
     if (progress.phase === "begun") return await stopAnswer(context, keyOf(attempt.id));
+    // Without room for a mark, the request that it is meant for is refused, too.
+    const { credentials, usage } = exchange, area = keyOf(prefixFor(credentials));
+    if (progress.phase === "none" && usage && await context.limiter?.refuseBytes(usage, area, 0)) {
+      return respond(204, {});
+    }
     const result = progress.phase === "interrupted"
       ? await attempt.forget(progress.incarnation) ?? false
       : progress.phase === "stopped" || await attempt.stop(progress);

@@ -28,7 +28,7 @@ export const PROXY_ROUTES: Routes<ProxyContext> = {
     PATCH: {
       purpose: "[Stop a named attempt](#proxy)",
       access: mayFind,
-      stores: "nothing",
+      stores: "elsewhere",
       open: "briefly",
       operation: OPERATION.proxy,
       handle: stop,
