@@ -41,5 +41,10 @@ function isThisMachine(host: string): boolean {
   if (isLoopback(address) || host.endsWith(".localhost") || host === hostname().toLowerCase()) {
     return true;
   }
-  return Object.values(networkInterfaces()).flat().some((own) => own?.address === address);
+  try {
+    return Object.values(networkInterfaces()).flat().some((own) => own?.address === address);
+  } catch {
+    // Sandboxes can hide the interfaces, as `deploy/ursula.service` does.
+    return false;
+  }
 }

@@ -9,13 +9,23 @@
 import process from "node:process";
 import type { Observable } from "@opentelemetry/api";
 import type { MetricInstrument, MetricRow, Span, SpanAttributes, SpanName, Tracer } from "./mod.ts";
+import { isDeno } from "./runtime.ts";
 
 /** Name of the instrumentation scope. */
 const SCOPE = "ursula";
+/** Where an SDK of OpenTelemetry registers itself. */
+const SDK = Symbol.for("opentelemetry.js.api.1");
 
 function isOn(): boolean {
   const value = process.env["OTEL_DENO"];
   return value === "true" || value === "1";
+}
+
+/** A warning if telemetry is on, but nothing exports it. Only Deno does that by itself. */
+export function telemetryWarning(): string | undefined {
+  if (isDeno || !isOn() || SDK in globalThis) return undefined;
+  return "OTEL_DENO is set, but on Node, telemetry also needs OpenTelemetry's SDK in NODE_OPTIONS; " +
+    "see docs/operations.md";
 }
 
 /** Returns undefined without telemetry. @param version of the program */

@@ -15,6 +15,7 @@ import { availableCores, availableMemoryBytes } from "../io/machine.ts";
 import { noProxyOf } from "../io/mod.ts";
 import { endWithNpm } from "../io/npm.ts";
 import { isDeno } from "../io/runtime.ts";
+import { telemetryWarning } from "../io/telemetry.ts";
 import { readCommandLine } from "../node/config/cli.ts";
 import { asksForTokens, type Config } from "../node/config/mod.ts";
 import { createLog, type Log } from "../node/log.ts";
@@ -85,7 +86,7 @@ export async function main(): Promise<void> {
     exit(code);
   };
   endOnErrors();
-  for (const warning of [...warnings, trustAuthorities(), proxyWarning(env)]) {
+  for (const warning of [...warnings, trustAuthorities(), proxyWarning(env), telemetryWarning()]) {
     if (warning !== undefined) log("warn", warning);
   }
   let node: ProgramNode;

@@ -177,3 +177,28 @@ for (const [runtime, command] of [["Deno", ON_DENO], ["Node", await onNode()]] a
     });
   });
 }
+
+Deno.test("on Node, warnings only ask for what helps there", async () => {
+  const [node = "", ...first] = await onNode();
+  const macos = 'data:text/javascript,Object.defineProperty(process,"platform",{value:"darwin"})';
+  await using server = await startServer({
+    command: [node, "--import", macos, ...first],
+    memory: true,
+    args: ["--core-count", "2", "--raft-group-count", "2"],
+    env: { OTEL_DENO: "true" },
+  });
+  assert.doesNotMatch(await server.stderr(), /unstable-net/);
+  assert.match(await server.stderr(), /telemetry also needs OpenTelemetry's SDK/);
+});
+
+Deno.test({
+  name: "on Node, a volume without locks is named as the cause",
+  ignore: Deno.build.os !== "linux",
+}, async () => {
+  const flock = "#!/bin/sh\necho 'flock: 3: No locks available' >&2\nexit 71\n";
+  await Deno.writeTextFile(`${folder}/flock`, flock, { mode: 0o755 });
+  await assert.rejects(
+    startServer({ command: await onNode(), env: { PATH: `${folder}:${Deno.env.get("PATH")}` } }),
+    /can't lock files \(flock: 3: No locks available\).*NFS/,
+  );
+});
