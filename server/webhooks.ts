@@ -12,5 +12,5 @@ export function webhooksOf(
   const destinations = new Destinations({ ...webhooks, resolve: resolveHost, clock });
   const { requestsMax } = webhooks;
   const client = new HttpWebhookClient({ destinations, clock, env: process.env, requestsMax });
-  return { client, check: (url) => destinations.check(url), publicUrl };
+  return { client, check: (url) => client.check(url), publicUrl };
 }

@@ -3,8 +3,14 @@ import { brotliDecompressSync, unzipSync } from "node:zlib";
 import { ownerOf } from "../fair_queue.ts";
 import { type ConnectionOptions, Sockets } from "./connection.ts";
 import { type Destinations, EgressError } from "./destinations.ts";
-import type { WebhookClient, WebhookRequest, WebhookResponse, WebhookResult } from "./mod.ts";
-import { openResponse } from "./open_response.ts";
+import type {
+  WebhookClient,
+  WebhookFailure,
+  WebhookRequest,
+  WebhookResponse,
+  WebhookResult,
+} from "./mod.ts";
+import { addressesFor, openResponse } from "./open_response.ts";
 import { Turns } from "./turns.ts";
 
 const REQUEST_MS_MAX = 30_000;
@@ -32,6 +38,11 @@ export class HttpWebhookClient implements WebhookClient {
     this.#options = options;
     const most = options.requestsMax ?? REQUESTS_MAX;
     this.#turns = new Turns(most, Math.ceil(most / 4));
+  }
+
+  /** Whether webhooks can reach a URL now, also through a proxy. Returns the reason if they can't. */
+  check(url: string): Promise<WebhookFailure | undefined> {
+    return this.#options.destinations.check(url, (parsed) => addressesFor(parsed, this.#options));
   }
 
   async send(webhook: WebhookRequest): Promise<WebhookResult> {

@@ -17,6 +17,7 @@ import { type Environment, proxyFor } from "./proxies.ts";
 
 /** After this time, the next address is tried. */
 const CONNECT_MS_MAX = 5_000;
+const ONLY_NAMES = "; if it only allows names, add this host to --webhook-allow";
 
 /** How to connect. */
 export interface ConnectionOptions {
@@ -80,10 +81,22 @@ export async function connectTo(
   throw failure;
 }
 
+/** The proxy through which to reach a URL at an address; undefined if there is none. */
+export function proxyTo(url: URL, address: IpAddress, env: Environment): string | undefined {
+  const atAddress = new URL(url);
+  atAddress.hostname = hostOf(address);
+  // `NO_PROXY` can also list the address. This machine is always an exception.
+  return proxyFor(atAddress.href, env) && proxyFor(url.href, env);
+}
+
+function hostOf({ length, text }: IpAddress): string {
+  return length === 128 ? `[${text}]` : text;
+}
+
 /**
  * Connects to an address, through the proxy of the environment if there is one. Without `byName`, the
  * proxy gets the address: it would resolve a name itself, and it can often reach what webhooks must
- * not. A proxy that only lets names through can be left out with `NO_PROXY`.
+ * not.
  */
 async function reach(
   url: URL,
@@ -92,21 +105,21 @@ async function reach(
   sockets: Sockets,
   options: ConnectionOptions,
 ): Promise<Socket> {
-  const proxy = proxyFor(url.href, options.env);
-  const name = `${url.hostname}:${port}`;
-  if (address === undefined) return await tunnel(URL.parse(proxy ?? ""), name, sockets, options);
-  const target = `${address.length === 128 ? `[${address.text}]` : address.text}:${port}`;
-  // `NO_PROXY` can also list the address. This machine is always an exception.
-  if (proxy === undefined || proxyFor(`${url.protocol}//${target}`, options.env) === undefined) {
+  const { env, byName } = options;
+  const proxy = address === undefined ? proxyFor(url.href, env) : proxyTo(url, address, env);
+  if (address !== undefined && proxy === undefined) {
     return await connectTcp(address.text, port, sockets, options);
   }
-  return await tunnel(URL.parse(proxy), options.byName ? name : target, sockets, options);
+  const host = address === undefined || byName ? url.hostname : hostOf(address);
+  const help = host === url.hostname ? "" : ONLY_NAMES;
+  return await tunnel(URL.parse(proxy ?? ""), `${host}:${port}`, help, sockets, options);
 }
 
-/** Asks a proxy for a connection (RFC 9110 section 9.3.6). */
+/** Asks a proxy for a connection (RFC 9110 section 9.3.6). @param help follows the status 403 */
 async function tunnel(
   proxy: URL | null,
   target: string,
+  help: string,
   sockets: Sockets,
   options: ConnectionOptions,
 ): Promise<Socket> {
@@ -134,7 +147,7 @@ async function tunnel(
     const fail = (detail: string) => reject(new EgressError("unreachable", detail));
     asked.on("connect", ({ statusCode = 0 }, connected: Socket) => {
       if (statusCode >= 200 && statusCode < 300) resolve(sockets.add(() => connected));
-      else fail(`the proxy responds with ${statusCode}`);
+      else fail(`the proxy responds with ${statusCode}${statusCode === 403 ? help : ""}`);
     });
     asked.on("error", ({ message }) => fail(`the proxy fails: ${message}`));
     asked.on("close", () => fail("the proxy closes the connection"));

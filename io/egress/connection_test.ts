@@ -141,6 +141,37 @@ Deno.test("with byName, a proxy is asked for the name, unless its address is or 
   });
 });
 
+Deno.test("webhooks ask a proxy for a name that the operator has allowed, and then for its address", async () => {
+  const clock = new SystemClock();
+  const clientFor = (port: number, allow: string[], addresses: string[]) => {
+    const resolve = () => Promise.resolve(addresses);
+    const destinations = new Destinations({ allow, isDevelopment: false, resolve, clock });
+    const env = { HTTPS_PROXY: `127.0.0.1:${port}` };
+    return new HttpWebhookClient({ destinations, clock, env, authorities: authority.pem });
+  };
+  const targetsOf = ({ asked }: Proxy) => asked.map((head) => head.split(/[ :]/)[1]);
+  await serving(async (to) => {
+    const url = `https://worker.example:${to}/`;
+    const request = { url, body: new Uint8Array(), headers: () => ({}) };
+    await proxying({ to }, async (proxy) => {
+      for (const addresses of [["0.0.0.0"], [], ["127.0.0.1"]]) {
+        const client = clientFor(proxy.port, ["worker.example"], addresses);
+        assert.equal(await client.check(url), undefined);
+        assert.match(told(await client.send(request)), /^200/);
+      }
+      assert.match(
+        (await clientFor(proxy.port, [], []).check(url))?.detail ?? "",
+        /--webhook-allow/,
+      );
+      assert.deepEqual(targetsOf(proxy), ["worker.example", "worker.example"]);
+    });
+    await proxying({ to, status: "503 Unknown Host" }, async (proxy) => {
+      await clientFor(proxy.port, ["worker.example"], ["0.0.0.0"]).send(request);
+      assert.deepEqual(targetsOf(proxy), ["worker.example", "0.0.0.0"]);
+    });
+  });
+});
+
 Deno.test("webhooks use no proxy for this machine and the exceptions in NO_PROXY", async () => {
   await serving(async (to) => {
     await proxying({ to }, async ({ port, asked }) => {
@@ -162,7 +193,10 @@ Deno.test("webhooks fail if the proxy refuses", async () => {
     const url = `https://worker.example:${port}/`;
     const result = async (scheme: string) =>
       told(await send(url, ["0.0.0.0"], { env: { HTTPS_PROXY: `${scheme}://127.0.0.1:${port}` } }));
-    assert.equal(await result("http"), "unreachable: the proxy responds with 403");
+    assert.match(
+      await result("http"),
+      /^unreachable: the proxy responds with 403; .*--webhook-allow$/,
+    );
     assert.match(await result("socks5"), /^unreachable: the proxy's URL must begin with http/);
     assert.equal(asked.length, 1);
   });

@@ -52,14 +52,19 @@ export class Destinations {
   /**
    * Whether webhooks can reach a URL now. Returns the reason if they can't. A later connection decides
    * again, because addresses change.
+   *
+   * @param find throws if there is no address to connect to
    */
-  async check(text: string): Promise<WebhookFailure | undefined> {
+  async check(
+    text: string,
+    find: (url: URL) => Promise<unknown> = (url) => this.addressesOf(url),
+  ): Promise<WebhookFailure | undefined> {
     const { promise: late, reject } = Promise.withResolvers<never>();
     const timer = this.#options.clock.setTimer(CHECK_MS_MAX, () => {
       reject(new EgressError("unresolved", "the name server doesn't respond"));
     });
     try {
-      await Promise.race([late, this.addressesOf(this.parse(text))]);
+      await Promise.race([late, find(this.parse(text))]);
       return undefined;
     } catch (reason) {
       if (!(reason instanceof EgressError)) throw reason;

@@ -1,6 +1,6 @@
 import { type IncomingMessage, request as begin } from "node:http";
 import type { IpAddress } from "./addresses.ts";
-import { type ConnectionOptions, connectTo, type Sockets } from "./connection.ts";
+import { type ConnectionOptions, connectTo, proxyTo, type Sockets } from "./connection.ts";
 import { type Destinations, EgressError } from "./destinations.ts";
 import { proxyFor } from "./proxies.ts";
 
@@ -56,17 +56,27 @@ export async function openResponse(
   });
 }
 
-/** In some networks, only the proxy can resolve names. Then nobody can check the address. */
-async function addressesFor(
+/**
+ * The addresses to try; undefined leaves the name to a proxy. Some proxies only allow names, and in some
+ * networks, only they can resolve them. Nobody can check the address then, so the operator must have
+ * opened the host.
+ *
+ * @throws EgressError
+ */
+export async function addressesFor(
   url: URL,
   { destinations, byName, env }: ConnectionOptions & { readonly destinations: Destinations },
 ): Promise<readonly (IpAddress | undefined)[]> {
+  const isOpen = destinations.allowsAnyAddress(url);
   try {
-    return await destinations.addressesOf(url);
+    const addresses = await destinations.addressesOf(url);
+    // The addresses follow, because the proxy may not know a name of our own network.
+    const isNameFirst = isOpen && !byName && addresses.every((one) => proxyTo(url, one, env));
+    return isNameFirst ? [undefined, ...addresses] : addresses;
   } catch (reason) {
     const isUnresolved = reason instanceof EgressError && reason.kind === "unresolved";
-    if (!isUnresolved || !byName || proxyFor(url.href, env) === undefined) throw reason;
-    if (destinations.allowsAnyAddress(url)) return [undefined];
+    if (!isUnresolved || proxyFor(url.href, env) === undefined) throw reason;
+    if (isOpen) return [undefined];
     const help = `if only your network's proxy can resolve it, add it to --webhook-allow`;
     throw new EgressError("unresolved", `${reason.message}: ${help}`);
   }
