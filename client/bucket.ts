@@ -49,8 +49,13 @@ export interface Deletion {
   readonly deleted: number;
   /** Streams that are still there. Without an error, they were created meanwhile. */
   readonly left: readonly (ListedStream & { readonly error?: Error | undefined })[];
-  /** When the servers will have erased the last copy; undefined without `--erase-interval`. */
+  /**
+   * When the servers will have erased the last copy. Undefined unless all have `--erase-interval`, and
+   * while there is `oldData`.
+   */
   readonly erasedBy: Date | undefined;
+  /** Sentences about copies that stay until an operator removes them, such as after a recovery. */
+  readonly oldData?: readonly string[];
 }
 
 /** A bucket: the first part of a stream's name. */

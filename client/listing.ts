@@ -120,15 +120,16 @@ export async function deleteStreams(
     left = await find();
   }
   // A token for some of the streams may not read the bucket.
-  const about: { erased_within_ms?: number } = await connection
+  const about: { erased_within_ms?: number; old_data?: string[] } = await connection
     .send(`/${encodeURIComponent(bucket)}`, { signal }).then(
       (response) => response.json(),
       () => ({}),
     );
-  const { erased_within_ms: ms } = about;
+  const { erased_within_ms: ms, old_data: oldData } = about;
   return {
     deleted,
     left: left.map((stream) => ({ ...stream, error: errors.get(stream.name) })),
     erasedBy: ms === undefined ? undefined : new Date(Date.now() + ms),
+    ...oldData && { oldData },
   };
 }

@@ -13,6 +13,7 @@ import { createHandler, type Handler } from "./handler.ts";
 import { Limiter } from "./limits/mod.ts";
 import { LiveReaders } from "./live/mod.ts";
 import type { NodeFacts, NodeIdentity } from "./metrics/context.ts";
+import { Erasures } from "./metrics/erasure.ts";
 import { HealthMonitor } from "./metrics/health.ts";
 import type { Samples } from "./metrics/history.ts";
 import { metricRows } from "./metrics/mod.ts";
@@ -43,8 +44,8 @@ export interface PlaneOptions {
   readonly certificates?: () => readonly CertificateFacts[];
   /** Problems with changed auth files and certificates. Only for the first shard. */
   readonly fileProblems?: () => readonly string[];
-  /** Why the data directory has old data that can be deleted. Only for the first shard. */
-  readonly oldData?: () => string | undefined;
+  /** Sentences about old copies of data. Only for the first shard. */
+  readonly oldData?: () => readonly string[];
   /** Resources of the process. Missing in a simulation. */
   readonly usage?: () => ProcessUsage;
   /** Only for the first shard. */
@@ -183,6 +184,7 @@ export class ClientPlane {
       health: this.#health?.latest,
       fileProblems: this.#options.fileProblems?.() ?? [],
       oldData: this.#options.oldData?.(),
+      erasedWithinMs: this.#options.settings.erasedWithinMs,
       tokensUsed: gate?.usedSince(clock.wallMs() - TOKENS_USED_MS),
     };
   }
@@ -195,6 +197,7 @@ function createContext(
   const { runtime, io, settings, onError } = options;
   const { clock } = io;
   const startedMs = clock.monotonicMs();
+  const facts = () => nodeFacts(options, startedMs);
   const room = new MemoryRoom(clock, settings.memoryBytesMax);
   const bodies = new BodyReader(
     clock,
@@ -236,7 +239,8 @@ function createContext(
     settings,
     gate: options.gate,
     audit: options.audit,
-    facts: () => nodeFacts(options, startedMs),
+    facts,
+    erasures: new Erasures({ clock, runtime }, facts),
   };
 }
 

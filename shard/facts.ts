@@ -109,8 +109,10 @@ export interface PlaneFacts {
   readonly health?: Health | undefined;
   /** What is wrong with files for tokens and certificates whose previous version stays in use. */
   readonly fileProblems?: readonly string[];
-  /** Why the data directory has old data that can be deleted. */
-  readonly oldData?: string | undefined;
+  /** A sentence for each old copy of data that an operator should remove. */
+  readonly oldData?: readonly string[] | undefined;
+  /** How long deleted data stays, apart from a history of backups; undefined without a limit. */
+  readonly erasedWithinMs?: number | undefined;
   /** Tokens that were used in the last minute, and when. */
   readonly tokensUsed?: readonly (readonly [id: string, wallMs: number])[];
 }
@@ -205,6 +207,8 @@ export interface BackupFacts {
 export interface BackupRounds {
   /** Time between backups; 0 if they are only made on demand. */
   readonly intervalMs: number;
+  /** How far they reach back; 0 if only the last ones stay. */
+  readonly retentionMs?: number;
   /**
    * When the last one was complete, in ms since the Unix epoch. Undefined if there is none, if it is
    * unknown, and if another node has to make them.

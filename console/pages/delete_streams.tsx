@@ -49,7 +49,9 @@ export function DeleteStreams({ bucket, onClose }: { bucket: string; onClose: ()
     return (
       <Dialog key="done" title={`${plural(result.deleted, "stream")} deleted`} onClose={leave}>
         <p>
-          {result.erasedBy === undefined
+          {result.oldData !== undefined
+            ? "Old copies of the cluster's data can keep them without a fixed end. ursulactl status names these copies."
+            : result.erasedBy === undefined
             ? "Copies stay on disks and in backups without a fixed end. To set one, start the nodes with --erase-interval."
             : `The last copy on disks and in automatic backups will be gone by ${
               formatTime(result.erasedBy.getTime())

@@ -6,6 +6,8 @@ import { parseStreamName, whyFailed } from "../streams.ts";
 
 /** How many names to show before anything is deleted. */
 const NAMES_SHOWN = 5;
+/** A date is rounded up to this. */
+const MINUTE_MS = 60_000;
 /** `/users/` isn't a bucket, because a script sends that for `/users/$ID` if the variable is empty. */
 const BUCKET = /^\/?([^/]+)$/;
 
@@ -47,7 +49,7 @@ export async function rm(
     count = deleted;
     screen.progress(`${plural(deleted, "stream")} deleted`);
   };
-  const { deleted, left, erasedBy } = await bucket.deleteStreams({
+  const { deleted, left, erasedBy, oldData } = await bucket.deleteStreams({
     ...which,
     dryRun: !yes,
     onProgress,
@@ -59,14 +61,22 @@ export async function rm(
     });
   const [first] = left;
   if (whole !== undefined && first === undefined) await bucket.delete();
-  await screen.result({ place: `/${key}`, deleted, left: left.length, erased_by: erasedBy });
+  await screen.result({
+    place: `/${key}`,
+    deleted,
+    left: left.length,
+    erased_by: erasedBy,
+    old_data: oldData,
+  });
   await screen.line(`${plural(deleted, "stream")} deleted`);
   if (first !== undefined) {
     const why = first.error ? whyFailed(first.error) : "it was created meanwhile; run this again";
     throw new CliError(`${plural(left.length, "stream")} left, such as /${first.name}: ${why}`);
   }
   await screen.line(`nothing is left ${isPrefix ? "below" : "of"} /${key}`);
-  await screen.line(aboutCopies(erasedBy));
+  if (oldData === undefined) return await screen.line(aboutCopies(erasedBy));
+  await screen.line("old copies of the cluster's data can keep it without a fixed end:");
+  for (const copy of oldData) await screen.line(copy, "yellow");
 }
 
 async function hasStreams(bucket: Bucket, prefix: string): Promise<boolean> {
@@ -77,7 +87,9 @@ async function hasStreams(bucket: Bucket, prefix: string): Promise<boolean> {
 function aboutCopies(erasedBy: Deletion["erasedBy"]): string {
   const places = "on disks, in cold storage and in automatic backups";
   return erasedBy === undefined
-    ? `copies stay ${places} without a fixed end; to set one, start the nodes with --erase-interval`
-    : `the last copy ${places} will be gone by ${erasedBy.toISOString().slice(0, 16)}Z; ` +
-      "forks and backups that you have made keep theirs";
+    ? `copies stay ${places} without a fixed end; to set one, start all nodes with --erase-interval`
+    : `the last copy ${places} will be gone by ${
+      new Date(erasedBy.getTime() + MINUTE_MS - 1).toISOString().slice(0, 16)
+    }Z; ` +
+      "forks and backups that you make before then can keep theirs, and so can a node that is down";
 }

@@ -6,6 +6,7 @@ import {
   type Health,
   type HealthMetrics,
   healthOf,
+  type NodeMetrics,
   type NodeState,
 } from "../../protocol/mod.ts";
 import { decodeReply } from "../admin/forwarded_reply.ts";
@@ -81,7 +82,7 @@ export class HealthMonitor {
     const { nodeId } = own;
     const others = runtime.peers.filter((peer) => peer.nodeId !== nodeId);
     const nodes: NodeState[] = await Promise.all(others.map(async ({ nodeId: id, connected }) => {
-      const metrics = connected ? await this.#ask(id) : undefined;
+      const metrics = connected ? await askMetrics(this.#options, id) : undefined;
       return { id, host: hosts.get(id), metrics, absence: connected ? undefined : "down" };
     }));
     // The report contains all of these fields.
@@ -103,18 +104,23 @@ export class HealthMonitor {
     this.#logged = health.code;
     log(textOf(health), health.severity === "page" ? "warn" : "info");
   }
+}
 
-  /** Gets the metrics of another node; undefined if it doesn't respond in time. */
-  async #ask(nodeId: number): Promise<HealthMetrics | undefined> {
-    const { clock, runtime } = this.#options;
-    const late = Promise.withResolvers<undefined>();
-    const timer = clock.setTimer(RESPONSE_MS_MAX, () => late.resolve(undefined));
-    const result = await Promise.race([runtime.operate(nodeId, REQUEST), late.promise]);
-    timer.cancel();
-    if (!(result instanceof Uint8Array)) return undefined;
-    const { status, body } = decodeReply(result);
-    return status === 200 ? JSON.parse(new TextDecoder().decode(body as Uint8Array)) : undefined;
-  }
+/** What is needed to ask other nodes. */
+export type MetricsSources = Pick<HealthMonitorOptions, "clock" | "runtime">;
+
+/** Gets the metrics of another node; undefined if it doesn't respond in time. */
+export async function askMetrics(
+  { clock, runtime }: MetricsSources,
+  nodeId: number,
+): Promise<NodeMetrics | undefined> {
+  const late = Promise.withResolvers<undefined>();
+  const timer = clock.setTimer(RESPONSE_MS_MAX, () => late.resolve(undefined));
+  const result = await Promise.race([runtime.operate(nodeId, REQUEST), late.promise]);
+  timer.cancel();
+  if (!(result instanceof Uint8Array)) return undefined;
+  const { status, body } = decodeReply(result);
+  return status === 200 ? JSON.parse(new TextDecoder().decode(body as Uint8Array)) : undefined;
 }
 
 /** Health of a node whose cluster hasn't formed. @param formation why, if it is known */

@@ -1,6 +1,6 @@
 import { coversBucket, type Credentials } from "../auth/mod.ts";
 import type { NodeFacts } from "./context.ts";
-import { backupsReport } from "./features/backups.ts";
+import { backupsReport, erasedWithinOf } from "./features/backups.ts";
 import { boundsReport, limitsReport } from "./features/bounds.ts";
 import { coldReport } from "./features/cold.ts";
 import { coreReport } from "./features/cores.ts";
@@ -17,27 +17,37 @@ import type { JsonObject } from "./json.ts";
 /** Replaces texts that can quote files and errors, and so can name anybody's buckets or tokens. */
 const FOR_OPERATORS = "the details need a token with the scope admin, or for all buckets";
 
+/** Whether somebody may learn about a bucket; about all of them if its name is empty. */
+function maySee(credentials: Credentials | undefined, bucket: string): boolean {
+  return credentials === undefined || credentials.scopes.has("admin") ||
+    coversBucket(credentials, "") || coversBucket(credentials, bucket);
+}
+
+/** Returns a text for operators, or what others get instead. */
+export function shownTo(credentials: Credentials | undefined, text: string): string {
+  return maySee(credentials, "") ? text : FOR_OPERATORS;
+}
+
 /**
  * Creates the body of `GET /__ursula/metrics`. Parts that the node doesn't have are null.
  *
  * @param credentials of who asks. Only operators learn about buckets that they don't cover
  */
 export function reportOf(facts: NodeFacts, credentials?: Credentials): JsonObject {
-  const isOperator = credentials === undefined || credentials.scopes.has("admin") ||
-    coversBucket(credentials, "");
-  const shown = (text: string): string => isOperator ? text : FOR_OPERATORS;
+  const shown = (text: string): string => shownTo(credentials, text);
   const { shards, groups } = facts;
   const memory = memoryReport(shards);
   return {
     ...nodeReport(facts, shown),
     cores: shards.map((shard) => coreReport(shard, shards)),
-    ...groupsReport(facts, (bucket) => isOperator || coversBucket(credentials, bucket)),
+    ...groupsReport(facts, (bucket) => maySee(credentials, bucket)),
     bounds: boundsReport(shards, groups),
     memory: memory && { ...memory },
     limits: limitsReport(shards),
     journal: journalReport(shards),
     cold: coldReport(shards),
     backups: backupsReport(shards, shown),
+    erased_within_ms: erasedWithinOf(shards),
     subscriptions: subscriptionsReport(shards),
     later: laterReport(shards),
     folds: foldsReport(shards),

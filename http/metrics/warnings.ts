@@ -145,8 +145,7 @@ function fileProblemsOf(shards: readonly ShardFacts[]): Warning[] {
 }
 
 function oldDataOf(shards: readonly ShardFacts[]): Warning[] {
-  const problem = shards.find(({ plane }) => plane?.oldData !== undefined)?.plane?.oldData;
-  return problem === undefined ? [] : [["old_data", problem]];
+  return shards.flatMap(({ plane }) => plane?.oldData ?? []).map((copy) => ["old_data", copy]);
 }
 
 function expiriesOf({ certificates, wallMs }: NodeFacts): Warning[] {

@@ -15,6 +15,7 @@ import { type ListedStream, offsetAt } from "../../stream/mod.ts";
 import { changeOf } from "../audit_log.ts";
 import { coversBucket, type Credentials, respondForbidden } from "../auth/mod.ts";
 import type { Exchange } from "../exchange.ts";
+import { shownTo } from "../metrics/report.ts";
 import { type Reply, respond, respondError, respondFailure, respondJson } from "../reply.ts";
 import { pathOf } from "../request_log.ts";
 import type { BucketsContext } from "./context.ts";
@@ -47,7 +48,7 @@ export async function createBucket(
 /** `GET /{bucket}` */
 export async function describeBucket(
   context: BucketsContext,
-  _exchange: Exchange,
+  { credentials }: Exchange,
   { bucket }: Route,
 ): Promise<Reply> {
   const found = await context.listings.describe(bucket);
@@ -56,13 +57,17 @@ export async function describeBucket(
   }
   if ("unavailable" in found) return respondFailure(found);
   const { streams, bytes, retention } = found;
+  const isErasing = context.settings.erasedWithinMs !== undefined;
+  const { withinMs, oldData = [] } = isErasing ? await context.erasures.ask() : {};
+  const shown = [...new Set(oldData.map((copy) => shownTo(credentials, copy)))];
   return respondJson(200, {
     bucket_id: bucket,
     streams,
     bytes,
     max_age: retention?.maxAgeSeconds,
     max_bytes: retention?.maxBytes,
-    erased_within_ms: context.settings.erasedWithinMs,
+    erased_within_ms: withinMs,
+    old_data: shown.length > 0 ? shown : undefined,
   });
 }
 

@@ -5,6 +5,7 @@ import type { AuditLog } from "../audit_log.ts";
 import type { SharedContext } from "../context.ts";
 import type { FoldsContext } from "../folds/context.ts";
 import type { LiveContext } from "../live/context.ts";
+import type { Erasures } from "../metrics/erasure.ts";
 
 /** What a read uses. It can be live, and a fold has the beginning of a compacted stream. */
 export interface ReadContext extends LiveContext, FoldsContext {}
@@ -18,6 +19,7 @@ export interface SnapshotsContext extends SharedContext {
 export interface BucketsContext extends SharedContext {
   readonly buckets: Buckets;
   readonly listings: Listings;
+  readonly erasures: Erasures;
   /** Logs changes by operators at the address for clients. */
   readonly audit?: Pick<AuditLog, "add"> | undefined;
 }

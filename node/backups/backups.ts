@@ -35,6 +35,7 @@ export interface BackupUsers {
   refresh(signal: AbortSignal): Promise<void>;
   readonly older: Life | undefined;
   readonly backupMs: number;
+  readonly retentionMs?: number;
 }
 
 /** How far this node's clock may be ahead of the store's. */
@@ -102,10 +103,11 @@ export class Backups {
 
   /** What this node has done, and what it knows about the last backup. */
   facts(): BackupRounds {
-    const { store, setup: { intervalMs }, clock } = this.#options;
+    const { store, setup: { intervalMs, retentionMs }, clock, users } = this.#options;
     const isRegular = store !== undefined && intervalMs > 0;
     return {
       intervalMs: isRegular ? intervalMs : 0,
+      retentionMs: isRegular ? retentionMs ?? users?.retentionMs ?? 0 : 0,
       lastMs: this.#leads ? this.#lastMs : undefined,
       dueMs: this.#leads ? clock.wallMs() + this.#dueMs - clock.monotonicMs() : undefined,
       problem: this.#problems.made ?? this.#problems.pruned,

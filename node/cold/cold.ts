@@ -153,7 +153,8 @@ function leavesKms(config: NodeColdConfig): boolean {
     (coldMoveRegion !== coldS3Region || coldMoveEndpoint !== coldS3Endpoint);
 }
 
-function targetOf(config: NodeColdConfig): ColdBackend | undefined {
+/** Where the objects are moving to; undefined if they stay. */
+export function moveTargetOf(config: NodeColdConfig): ColdBackend | undefined {
   const after = afterMove(config);
   return after && coldBackendOf(after);
 }
@@ -170,7 +171,7 @@ export async function prepareMove(
   io: NodeColdIo,
   log: Log,
 ): Promise<void> {
-  const target = targetOf(config);
+  const target = moveTargetOf(config);
   if (target === undefined || record === undefined || !hasStarted || isMoving) return;
   if (leavesKms(config)) log("warn", LEAVES_KMS);
   const move = new ColdMove(await openColdStore(target, io), record.id);
@@ -211,7 +212,7 @@ export function coldSetupOf(
     throw new Error("invariant: a node without a formation has no cold objects");
   }
   const shards = Math.min(ownersOf(config.cores), store.journalCount);
-  const to = targetOf(config);
+  const to = moveTargetOf(config);
   return {
     backend,
     ...to && { move: { to, id: coldStoreOf(config), groupCount: config.raftGroupCount ?? 1 } },
@@ -229,13 +230,18 @@ export function coldSetupOf(
   };
 }
 
-/** How long deleted data stays on disks, in objects and in backups; undefined if there is no limit. */
+/**
+ * How long deleted data stays on disks, in objects and in the last backups; undefined if there is no
+ * limit. A history of backups adds its retention.
+ */
 export function erasedWithinMs(config: Config): number | undefined {
   const { eraseIntervalMs, bootstrapMaxAgeMs, backupIntervalMs, coldBackend } = config;
-  if (eraseIntervalMs === 0 || afterMove(config) !== undefined) return undefined;
-  const hasBackups = coldBackend === "s3" && backupIntervalMs > 0;
-  const backupsMs = hasBackups ? 2 * LIVES_TIMING.backupMs + 4 * backupIntervalMs : 0;
-  return eraseIntervalMs + ERASING_MS + bootstrapMaxAgeMs + backupsMs;
+  if (eraseIntervalMs === 0) return undefined;
+  const ownMs = eraseIntervalMs + ERASING_MS + bootstrapMaxAgeMs;
+  if (coldBackend !== "s3") return ownMs;
+  const backupsMs = backupIntervalMs > 0 ? 2 * LIVES_TIMING.backupMs + 4 * backupIntervalMs : 0;
+  // Each restart of a single server begins a life, which keeps older objects for copies of its disk.
+  return ownMs + backupsMs + LIVES_TIMING.rememberedMs;
 }
 
 /** What each shard needs to know about backups. @param store must belong to a formation */

@@ -77,19 +77,16 @@ export async function restoredIn(
   return await readIdentity(disk, folder) === undefined ? undefined : folder;
 }
 
-/** Why there is old data that nobody has deleted yet; undefined without any. */
-export async function oldDataIn(directory: string, disk: Disk): Promise<string | undefined> {
-  const names = await disk.list(directory);
-  const name = names.find((name) => name.startsWith(LOST) || name.startsWith(RESTORED));
-  const identity = name && await readIdentity(disk, `${directory}/${name}`);
-  if (name === undefined || !identity) return undefined;
-  if (name.startsWith(LOST)) {
-    const problem = problemOf(identity);
-    return `started without its data: ${problem}; delete the old files in ${name} once everything works`;
+/** Why the node has moved its data to this folder; undefined if it hasn't. */
+export async function whySetAside(disk: Disk, path: string): Promise<string | undefined> {
+  const name = path.slice(path.lastIndexOf("/") + 1);
+  if (name.startsWith(RESTORED)) {
+    return `has recovered its restored data, and still has the old files in ${path}`;
   }
-  const { formation, objectsIn } = identity;
-  const cold = objectsIn === "fs" ? ` and the cold objects in ${formation?.id}` : "";
-  return `has recovered its restored data: delete the old files in ${name}${cold} once everything works`;
+  const identity = name.startsWith(LOST) && await readIdentity(disk, path).catch(() => undefined);
+  return identity
+    ? `started without its data: ${problemOf(identity)}; the old files are in ${path}`
+    : undefined;
 }
 
 /** What is wrong with data that others have confirmed more of. */

@@ -49,6 +49,11 @@ export function isInStore(name: string): boolean {
   return IN_STORE.test(name);
 }
 
+/** The folder that `--recover` names; undefined if it names a backup in the cluster's cold store. */
+export function folderOfSource(name: string): string | undefined {
+  return isInStore(name) ? undefined : MANIFEST_PATH.exec(name)?.[1] ?? name;
+}
+
 /** Folder with a file for each cluster that was recovered from a folder. */
 const USED = "recovered/";
 

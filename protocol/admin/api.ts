@@ -247,6 +247,8 @@ export interface NodeMetrics {
   readonly stopping: boolean;
   /** Older nodes leave it out. */
   readonly warnings?: readonly NodeWarning[];
+  /** How long it keeps deleted data; null without `--erase-interval`. Older nodes leave it out. */
+  readonly erased_within_ms?: number | null;
   /** By purpose. Older nodes leave it out. */
   readonly certificates?: Readonly<Record<string, CertificateMetrics>>;
   /** How far its clock is ahead of the others; null without others. Older nodes leave it out. */

@@ -118,6 +118,11 @@ export class OtherUsers {
     return this.#timing.backupMs;
   }
 
+  /** The longest retention that a known backup was made with; 0 without any. */
+  get retentionMs(): number {
+    return Math.max(0, ...this.#backups.values().map(({ history }) => history?.retentionMs ?? 0));
+  }
+
   /** Other known lives that may need objects. */
   get others(): readonly Life[] {
     return this.#users?.others ?? [];

@@ -26,6 +26,8 @@ export class ClusterStage {
   readonly nodes: SimNode[] = [];
   /** The shared object store, if there is one. */
   readonly bucket: SimBucket | undefined;
+  /** Those that options name. */
+  readonly buckets: SimBuckets;
   readonly #makeNode: (id: number) => SimNode;
 
   /**
@@ -61,7 +63,11 @@ export class ClusterStage {
     const hooks = { onGroup: () => {}, onUp: () => {} };
     const { clock, network } = this;
     const bucket = this.bucket = sharedBucket(whole.cold, { clock, random: new SimRandom(seed) });
-    const buckets = new SimBuckets({ clock, random: new SimRandom(seed), latencyMsMax: 1 });
+    const buckets = this.buckets = new SimBuckets({
+      clock,
+      random: new SimRandom(seed),
+      latencyMsMax: 1,
+    });
     this.#makeNode = (id) => {
       const world = { clock, network, random: random.fork(), trace, bucket, buckets };
       return new SimNode(id, whole, world, hooks);

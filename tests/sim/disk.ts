@@ -148,6 +148,14 @@ export class SimDisk implements Disk {
     return [...this.#medium.names.keys()].sort();
   }
 
+  /** Removes a file, or a folder with all that is in it, as `rm -r` does. */
+  removeAll(path: string): void {
+    const { directories } = this.#medium;
+    const isIn = (name: string) => `${name}/`.startsWith(`${path}/`);
+    for (const name of this.paths().filter(isIn)) this.#medium.change(name, undefined);
+    for (const name of [...directories].filter(isIn)) directories.delete(name);
+  }
+
   /** Returns the size of all files together. */
   usedBytes(): number {
     return this.#medium.usedBytes();

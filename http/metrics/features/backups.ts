@@ -53,3 +53,10 @@ export function backupsReport(
     stored_bytes: sum(all, ({ storedBytes }) => storedBytes),
   };
 }
+
+/** How long this node, or a backup that it makes, keeps deleted data; null if there is no limit. */
+export function erasedWithinOf(shards: readonly ShardFacts[]): number | null {
+  const [ms] = shards.flatMap(({ plane }) => plane?.erasedWithinMs ?? []);
+  const [retentionMs = 0] = shards.flatMap(({ backups }) => backups?.rounds?.retentionMs ?? []);
+  return ms === undefined ? null : ms + retentionMs;
+}

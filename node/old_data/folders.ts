@@ -1,0 +1,81 @@
+/**
+ * Finds old data on the disks of this machine.
+ *
+ * @module
+ */
+
+import { type Disk, DiskError } from "../../io/mod.ts";
+import { IDENTITY_FILE } from "../../storage/identity.ts";
+import { whySetAside } from "../formation/old_data.ts";
+import { type FolderPlace, noteOf } from "./notes.ts";
+import { quoted } from "./shell.ts";
+
+/** The name of a cluster's folder, in a cold store or among backups. */
+const FORMATION = /^[0-9a-f]{16,64}$/;
+
+/** What the node uses. */
+export interface OwnFolders {
+  /** Undefined in memory mode. */
+  readonly directory: string | undefined;
+  /** Undefined unless its objects are in a folder. */
+  readonly coldRoot: string | undefined;
+  readonly formation: string;
+}
+
+/**
+ * Returns a sentence for each folder with old data: in the data directory, next to the node's objects,
+ * and in noted places.
+ *
+ * @throws DiskError if the data directory can't be read
+ */
+export async function oldFolders(
+  disk: Disk,
+  { directory, coldRoot, formation }: OwnFolders,
+  noted: readonly FolderPlace[],
+): Promise<string[]> {
+  const inside = directory === undefined ? [] : await disk.list(directory);
+  const places = [
+    ...inside.map((name) => ({ path: `${directory}/${name}`, wasCold: name === "cold" })),
+    ...coldRoot === undefined ? [] : [{ path: coldRoot, wasCold: false }],
+    ...noted,
+  ];
+  const isUsed = (path: string) =>
+    [directory, coldRoot && `${coldRoot}/${formation}`].some((own) =>
+      own !== undefined && `${own}/`.startsWith(`${path}/`)
+    );
+  /** By path, since several places can lead to the same folder. */
+  const found = new Map<string, string>();
+  const add = (path: string, what: string) => {
+    if (isUsed(path)) return;
+    found.set(path, `${what}; once everything works, run there: rm -r ${quoted(path)}`);
+  };
+  for (const place of places) {
+    const { path, wasCold } = place;
+    const names: readonly string[] = await disk.list(path).catch((reason) => {
+      const isGone = reason instanceof DiskError && reason.code === "not_found";
+      if (isGone || directory === undefined || !noted.includes(place)) return [];
+      const command = `rm ${quoted(noteOf(directory, place))}`;
+      found.set(
+        path,
+        `can't read ${path}, which may have old data; once that is gone, run there: ${command}`,
+      );
+      return [];
+    });
+    if (names.includes(IDENTITY_FILE)) {
+      add(
+        path,
+        await whySetAside(disk, path) ?? `has the data directory of an earlier node in ${path}`,
+      );
+      continue;
+    }
+    for (const name of names.filter((name) => FORMATION.test(name))) {
+      const folder = `${path}/${name}`;
+      if (name !== formation) add(folder, `has data of an earlier cluster in ${folder}`);
+      // Other such folders are the operator's backups, or a link leads from there to the live objects.
+      else if (wasCold && coldRoot === undefined) {
+        add(folder, `has objects from before a move in ${folder}`);
+      }
+    }
+  }
+  return [...found.values()];
+}

@@ -1,0 +1,165 @@
+/**
+ * Watches the copies of data that recoveries and moves leave behind. No deletion reaches them, so the
+ * node names them until an operator has removed them.
+ *
+ * @module
+ */
+
+import { resolve } from "node:path";
+import { BackgroundTask, logFailure, type LogLine } from "../../io/mod.ts";
+import {
+  type ColdBackend,
+  ColdError,
+  type ColdStore,
+  openColdStore,
+  within,
+} from "../../storage/cold/mod.ts";
+import { coldBackendOf, foldersOf, moveTargetOf } from "../cold/cold.ts";
+import type { Config } from "../config/mod.ts";
+import { folderOfSource } from "../recovery/recovery.ts";
+import type { Io } from "../runtime.ts";
+import { earlierClusters, hasFolder, leftByMove } from "./buckets.ts";
+import { oldFolders } from "./folders.ts";
+import { type BucketPlace, isSame, noteOf, type Place, readNotes, writeNote } from "./notes.ts";
+
+/** How often to look on disks, and in buckets while they have old data. */
+const CHECK_MS = 15_000;
+/** Requests to a bucket cost money, and only a cluster that starts there can add old data. */
+const QUIET_MS = 10 * 60_000;
+const RESPONSE_MS_MAX = 30_000;
+
+/** Options of {@linkcode OldDataMonitor}. */
+export interface OldDataOptions {
+  readonly config: Config;
+  /** Undefined in memory mode. */
+  readonly directory: string | undefined;
+  readonly formation: string;
+  /** The store that all nodes share, if there is one. */
+  readonly shared: ColdStore | undefined;
+  readonly io: Io;
+  readonly log: LogLine;
+}
+
+/** See the top of this file. */
+export class OldDataMonitor {
+  readonly #options: OldDataOptions;
+  readonly #backend: ColdBackend | undefined;
+  /** Where objects are stored now: two places during a move. */
+  readonly #used: readonly Place[];
+  readonly #tasks: readonly BackgroundTask[];
+  #onDisks: readonly string[] = [];
+  #inStore: readonly string[] = [];
+  #inOtherStores: readonly string[] = [];
+
+  constructor(options: OldDataOptions) {
+    const { config, io: { clock }, log } = this.#options = options;
+    this.#backend = coldBackendOf(config);
+    this.#used = [this.#backend, moveTargetOf(config)].flatMap((one) => placeOf(one) ?? []);
+    const onError = logFailure(log, "cannot check for old data");
+    const repeat = { clock, everyMs: CHECK_MS };
+    // A bucket that doesn't respond must not delay what is known about the disks.
+    this.#tasks = [() => this.#checkDisks(), (signal: AbortSignal) => this.#checkBuckets(signal)]
+      .map((step) => new BackgroundTask({ step, onError, repeat }));
+  }
+
+  /** A sentence for each copy, with the command that removes it. */
+  get found(): readonly string[] {
+    return [...this.#onDisks, ...this.#inStore, ...this.#inOtherStores];
+  }
+
+  /** Notes the places that the options name, and begins to look. Doesn't wait for buckets. */
+  async start(): Promise<void> {
+    const { config: { recover }, directory, io: { disk }, log } = this.#options;
+    const [from, to] = this.#used;
+    const twin = from && to && isSame(from, to) && { hasTwin: true as const };
+    const places: Place[] = from && to ? [{ ...from, ...twin }, { ...to, ...twin }] : [];
+    const source = recover && folderOfSource(recover);
+    // The option is often set on all nodes, and stays after the folder is gone.
+    if (source && await disk.list(source).then(() => true, () => false)) {
+      places.push({ path: resolve(source), wasCold: false });
+    }
+    try {
+      if (directory !== undefined) {
+        // Its endpoint may change later, and it must not look like another place then.
+        for (const noted of from && !to ? await readNotes(disk, directory) : []) {
+          if (from && isSame(noted, from)) await disk.remove(noteOf(directory, noted));
+        }
+        for (const place of places) await writeNote(disk, directory, place);
+      }
+      await this.#checkDisks();
+    } catch (reason) {
+      log(`cannot check for old data: ${reason}`, "warn");
+    }
+    const [disks, buckets] = this.#tasks;
+    disks?.start();
+    buckets?.hurry();
+  }
+
+  stop(): void {
+    for (const task of this.#tasks) void task.stop();
+  }
+
+  /** Places that the node has used, and doesn't use now. */
+  async #noted(): Promise<Place[]> {
+    const { directory, io: { disk } } = this.#options;
+    const places = directory === undefined ? [] : await readNotes(disk, directory);
+    return places.filter((noted) => !this.#used.some((used) => isSame(noted, used)));
+  }
+
+  async #checkDisks(): Promise<void> {
+    const { directory, formation, io: { disk } } = this.#options;
+    const coldRoot = this.#backend?.kind === "fs" ? this.#backend.root : undefined;
+    const noted = (await this.#noted()).filter((place) => "path" in place);
+    this.#onDisks = await oldFolders(disk, { directory, coldRoot, formation }, noted);
+  }
+
+  /** Returns when to look again. */
+  async #checkBuckets(stopping: AbortSignal): Promise<number> {
+    const { config: { clusterId }, formation, shared, io: { clock } } = this.#options;
+    const found: string[] = [];
+    for (const place of await this.#noted()) {
+      if ("bucket" in place) found.push(...await this.#checkOther(place, stopping));
+    }
+    this.#inOtherStores = found;
+    const [place] = this.#used;
+    if (shared !== undefined && place !== undefined && "bucket" in place) {
+      try {
+        this.#inStore = await within(shared, clock, RESPONSE_MS_MAX, (signal) => {
+          return earlierClusters(
+            shared,
+            place,
+            { clusterId, formation },
+            AbortSignal.any([signal, stopping]),
+          );
+        });
+      } catch (reason) {
+        // Other warnings are about that.
+        if (reason instanceof ColdError) return CHECK_MS;
+        throw reason;
+      }
+    }
+    return found.length + this.#inStore.length > 0 ? CHECK_MS : QUIET_MS;
+  }
+
+  async #checkOther(place: BucketPlace, stopping: AbortSignal): Promise<string[]> {
+    const { directory = "", formation, io } = this.#options;
+    const backend = this.#backend, note = noteOf(directory, place);
+    // The node's credentials are only for its own endpoint.
+    if (backend?.kind !== "s3" || backend.endpoint !== place.endpoint) {
+      return [leftByMove(place, formation, note)];
+    }
+    const { bucket, root, region } = place;
+    const store = await openColdStore({ ...backend, bucket, root, region }, io);
+    const isThere = await hasFolder(store, formation, stopping).finally(() => store.close());
+    if (isThere !== false) return [leftByMove(place, formation, isThere ? undefined : note)];
+    await io.disk.remove(note);
+    return [];
+  }
+}
+
+function placeOf(backend: ColdBackend | undefined): Place | undefined {
+  if (backend?.kind === "fs") return { path: backend.root, wasCold: true };
+  if (backend?.kind !== "s3") return undefined;
+  const { bucket, root, region, endpoint } = backend;
+  return { bucket, root: foldersOf(root).join("/"), region, endpoint };
+}

@@ -1,0 +1,83 @@
+/**
+ * Remembers places that had the cluster's data, since the options that name them get removed. Each has
+ * a file `old_data/HASH.json` in the data directory, so that an operator can remove a single one.
+ *
+ * @module
+ */
+
+import { createHash } from "node:crypto";
+import type { Disk } from "../../io/mod.ts";
+import { replaceFile } from "../../storage/identity.ts";
+
+const FOLDER = "old_data";
+const NOTE_BYTES_MAX = 16 << 10;
+
+/** A folder of this machine. */
+export interface FolderPlace {
+  readonly path: string;
+  /** Whether it was a cold store of this cluster. Otherwise, the cluster was recovered from it. */
+  readonly wasCold: boolean;
+}
+
+/** A root in a bucket, without credentials. */
+export interface BucketPlace {
+  readonly bucket: string;
+  readonly root: string;
+  readonly region?: string | undefined;
+  readonly endpoint?: string | undefined;
+  /**
+   * Whether only the endpoint tells it from the other place of its move. Otherwise, the endpoint means
+   * nothing, since one store can have several addresses.
+   */
+  readonly hasTwin?: true;
+}
+
+/** Where data may have been left. */
+export type Place = FolderPlace | BucketPlace;
+
+/** Whether a noted place is this one. */
+export function isSame(noted: Place, place: Place): boolean {
+  if ("path" in noted) return "path" in place && noted.path === place.path;
+  return "bucket" in place && noted.bucket === place.bucket && noted.root === place.root &&
+    (!noted.hasTwin || noted.endpoint === place.endpoint);
+}
+
+/** Returns the path of a place's note. */
+export function noteOf(directory: string, place: Place): string {
+  return `${directory}/${FOLDER}/${nameOf(place)}`;
+}
+
+function nameOf(place: Place): string {
+  return `${createHash("sha256").update(JSON.stringify(place)).digest("hex").slice(0, 12)}.json`;
+}
+
+/** Notes a place durably. @throws DiskError */
+export async function writeNote(disk: Disk, directory: string, place: Place): Promise<void> {
+  const folder = `${directory}/${FOLDER}`;
+  await disk.makeDirectory(folder);
+  if ((await disk.list(folder)).includes(nameOf(place))) return;
+  await replaceFile(disk, folder, nameOf(place), new TextEncoder().encode(JSON.stringify(place)));
+}
+
+/** Returns the noted places. Other files are ignored. @throws DiskError */
+export async function readNotes(disk: Disk, directory: string): Promise<Place[]> {
+  if (!(await disk.list(directory)).includes(FOLDER)) return [];
+  const places: Place[] = [];
+  for (const name of await disk.list(`${directory}/${FOLDER}`)) {
+    if (!name.endsWith(".json")) continue;
+    const path = `${directory}/${FOLDER}/${name}`;
+    const file = await disk.open(path, { create: false, readOnly: true });
+    try {
+      const bytes = new Uint8Array(Math.min(await file.size(), NOTE_BYTES_MAX));
+      await file.read(bytes, 0);
+      const place: Place = JSON.parse(new TextDecoder().decode(bytes));
+      // A damaged note must not have the operator delete something else.
+      if (nameOf(place) === name) places.push(place);
+    } catch (reason) {
+      if (!(reason instanceof SyntaxError)) throw reason;
+    } finally {
+      file.close();
+    }
+  }
+  return places;
+}
