@@ -10,6 +10,7 @@ x-environment: &environment
   URSULA_RAFT_PEER: 1=http://ursula-1:4437,2=http://ursula-2:4437,3=http://ursula-3:4437
   URSULA_RAFT_INIT_MEMBERSHIP: "on"
   URSULA_CLUSTER_SECRET: ${URSULA_CLUSTER_SECRET:?set a secret that the nodes share, as the first lines of this file show}
+  URSULA_BACKUP_RETENTION: 14d # deleted data stays for as long
   URSULA_COLD_BACKEND: s3
   URSULA_COLD_S3_BUCKET: ursula
   URSULA_COLD_S3_ENDPOINT: http://minio:9000

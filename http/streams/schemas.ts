@@ -626,6 +626,7 @@ export const BUCKET_SCHEMAS: Feature = {
                   "With `--erase-interval`: how long deleted data can stay on disks and in backups.",
                 ),
               ),
+              old_data: optional(list(text(), "Instead of that: copies that no deletion reaches.")),
             }),
           ),
         ),

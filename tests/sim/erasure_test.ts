@@ -28,7 +28,7 @@ interface Promised {
   readonly old_data?: readonly string[];
 }
 
-/** A cluster with a secret in a shared object, and in its journals. */
+/** A cluster with a secret in a shared object, in its journals, in a snapshot and in a message for later. */
 class Given extends ClusterStage {
   static async with(options: ConfigInput, nodes = 1): Promise<Given> {
     const given = new Given(1, { nodes });
@@ -41,12 +41,26 @@ class Given extends ClusterStage {
     await given.append(node, "acme/lee", sums.map((sum) => sum.digest("hex")).join(""));
     await given.until(() => given.holders().some((name) => name.endsWith(".object")));
     await given.append(node, "acme/kim", SECRET);
+    await given.send(node, "PUT", "/acme/ann", "[1]");
+    await given.send(node, "PUT", `/acme/ann/snapshot/${"2".padStart(20, "0")}`, `"${SECRET}"`);
+    await given.send(node, "POST", "/acme/ann", `"${SECRET}"`, { "stream-delay": "2592000" });
     return given;
   }
 
-  async send(node: SimNode, method: string, path: string): Promise<string> {
+  async send(
+    node: SimNode,
+    method: string,
+    path: string,
+    body?: string,
+    more = {},
+  ): Promise<string> {
     const server = node.serverAt(CLIENT_PORT) ?? assert.fail("it doesn't run");
-    const request = new Request(`http://${node.hostname}:${CLIENT_PORT}${path}`, { method });
+    const headers = { "content-type": "application/json", ...more };
+    const request = new Request(`http://${node.hostname}:${CLIENT_PORT}${path}`, {
+      method,
+      headers,
+      body,
+    });
     const response = responseOf(await this.clock.until(server.handle(request)));
     assert.ok(response.ok, `${method} ${path}: ${response.status}`);
     return await this.clock.until(response.text());
@@ -58,7 +72,7 @@ class Given extends ClusterStage {
 
   /** Deletes the secret, and returns the time by which it is to be gone. */
   async erase(): Promise<number> {
-    await this.send(this.node(1), "DELETE", "/acme/kim");
+    for (const name of ["kim", "ann"]) await this.send(this.node(1), "DELETE", `/acme/${name}`);
     const { erased_within_ms: ms, old_data } = await this.promised();
     return this.clock.monotonicMs() + (ms ?? assert.fail(`no date: ${old_data}`));
   }
@@ -194,8 +208,8 @@ Deno.test("a history of backups stays whole through restarts, and the date allow
   await clock.run(2 * MINUTE);
   const [before = ""] = await clock.until(listBackups(store, formationId));
   const [erasedMs, dateMs] = [clock.monotonicMs(), await given.erase()];
-  // The long run has no gaps. Otherwise, the server is off for most of the time.
-  const [onMs, offMs] = isLong ? [3 * DAY, 0] : [11 * MINUTE, 3 * DAY];
+  // Time is cheap to simulate while the server is off.
+  const [onMs, offMs] = isLong ? [3 * HOUR, 21 * HOUR] : [11 * MINUTE, 3 * DAY];
   while (clock.monotonicMs() + onMs + offMs < dateMs && given.holders().length > 0) {
     await clock.run(onMs);
     if (clock.monotonicMs() < erasedMs + 10 * DAY) {

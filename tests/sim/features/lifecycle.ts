@@ -66,9 +66,11 @@ export function erasures(scene: Scene): Trait {
     history.isEnded = true;
     const prefix = history.name.slice(`${BUCKET}/`.length);
     const bucket = scene.clerk.ursula.bucket(BUCKET);
-    const { left, erasedBy } = await bucket.deleteStreams({ prefix, exact: true });
+    const { left, erasedBy, oldData } = await bucket.deleteStreams({ prefix, exact: true });
     if (left.length > 0) throw history.violation(`it isn't deleted: ${left[0]?.error}`);
-    if (erasedBy === undefined) throw history.violation("nobody says when it will be erased");
+    if ((erasedBy === undefined) === (oldData === undefined)) {
+      throw history.violation("it needs either a date, or the old copies that prevent one");
+    }
   }
   return { actions: { erase } };
 }

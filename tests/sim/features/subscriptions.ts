@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { Events, SubscribeOptions } from "../../../client/mod.ts";
+import { type Events, GiveUp, RetryLater, type SubscribeOptions } from "../../../client/mod.ts";
 import { ADMIN_PATHS } from "../../../protocol/mod.ts";
 import { ADMIN_PORT, CLIENT_PORT } from "../host.ts";
 import { Violation } from "../violation.ts";
@@ -17,6 +17,10 @@ const LEASE_MS = 3_000;
 /** Workers are sometimes so slow that their next events are deleted. */
 const NAP_CHANCE = 0.2;
 const NAP_MS_MAX = 2_000;
+const RETRY_CHANCE = 0.2;
+const RETRY_MS_MAX = 2_000;
+/** One in so many offsets ends an event that no worker can process. */
+const HOPELESS_EVERY = 7;
 /** The client refuses a signature whose time is off by more. */
 const SIGNED_MS_MAX = 300_000;
 
@@ -28,6 +32,19 @@ export function loneWorkers(scene: Scene): Trait {
 /** Workers get one stream each. */
 export function parallelWorkers(scene: Scene): Trait {
   return pulled(scene, "parallel", 3);
+}
+
+/** Workers put events off, and give some up. The others must still arrive, in order. */
+export function decidingWorkers(scene: Scene): Trait {
+  const { random, world } = scene;
+  return pulled(scene, "deciding", 3, (handle) => async (events) => {
+    if (!world.draining && random.chance(RETRY_CHANCE)) {
+      throw new RetryLater(random.below(RETRY_MS_MAX), { counts: random.chance(0.5) });
+    }
+    const isHopeless = Number(events.offset) % HOPELESS_EVERY === 0;
+    if (!isHopeless || events.messages.length < 2) await handle(events);
+    if (isHopeless) throw new GiveUp("no use");
+  });
 }
 
 /** The nodes call a worker. */
@@ -55,7 +72,14 @@ export function webhooks(scene: Scene): Trait {
   };
 }
 
-function pulled(scene: Scene, id: string, concurrency: number | undefined): Trait {
+type Handle = (events: Events) => Promise<void>;
+
+function pulled(
+  scene: Scene,
+  id: string,
+  concurrency: number | undefined,
+  wrap = (handle: Handle): Handle => handle,
+): Trait {
   const subscriber = new Subscriber(scene, id);
   return {
     async begin() {
@@ -68,7 +92,7 @@ function pulled(scene: Scene, id: string, concurrency: number | undefined): Trai
           if (error instanceof Violation) scene.world.fail(error);
         };
         const options = { signal: scene.signal, concurrency, onError };
-        scene.spawn(ursula.subscription(id).work(subscriber.handle, options));
+        scene.spawn(ursula.subscription(id).work(wrap(subscriber.handle), options));
       }
     },
     actions: { [`look at the subscription ${id}`]: () => subscriber.look() },
