@@ -9,6 +9,7 @@ import { Editors } from "./documents.ts";
 import type { Feature, FeatureWorld } from "./feature.ts";
 import { compactingFolds, failingFolds, folds, trimmingFolds } from "./folds.ts";
 import { messagesForLater } from "./later.ts";
+import { cancelledJobs } from "./jobs.ts";
 import { erasures, forks, replacements } from "./lifecycle.ts";
 import { limits } from "./limits.ts";
 import { fullMemory, LITTLE_MEMORY_BYTES } from "./memory.ts";
@@ -16,7 +17,7 @@ import { mistakes, trespasses } from "./mistakes.ts";
 import { follower, readers, visitors } from "./readers.ts";
 import { Scene, type TraitOf } from "./scene.ts";
 import { snapshots } from "./snapshots.ts";
-import { loneWorkers, parallelWorkers, webhooks } from "./subscriptions.ts";
+import { decidingWorkers, loneWorkers, parallelWorkers, webhooks } from "./subscriptions.ts";
 import { AUTH_FILE } from "./tokens.ts";
 
 const scenes = new WeakMap<FeatureWorld, Scene>();
@@ -33,6 +34,8 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   replace: row(replacements),
   lone_workers: row(loneWorkers),
   parallel_workers: row(parallelWorkers),
+  deciding_workers: row(decidingWorkers),
+  cancelled_jobs: row(cancelledJobs),
   webhooks: row(webhooks),
   later: row(messagesForLater),
   follow: row(follower),
