@@ -6,7 +6,14 @@
  */
 
 import { Command, CommanderError, Option as CommanderOption } from "commander";
-import { envName, OPTION_GROUPS, OPTION_KEYS, OPTIONS, PROGRAM_FLAGS } from "./options.ts";
+import {
+  envName,
+  OPTION_GROUPS,
+  OPTION_KEYS,
+  type OptionKey,
+  OPTIONS,
+  PROGRAM_FLAGS,
+} from "./options.ts";
 import { defaultText, printConfig } from "./print.ts";
 import { type ConfigSources, resolveConfig, type ResolvedConfig, unknownFlag } from "./resolve.ts";
 import { ConfigError } from "./types.ts";
@@ -130,10 +137,22 @@ interface Group {
   readonly rows: readonly Row[];
 }
 
+/** The options that most people need. `--help` shows them first. */
+const COMMON: readonly OptionKey[] = [
+  ...["listen", "dataDir", "raftMemory", "maxMemoryBytes", "publicUrl", "corsOrigin"] as const,
+  ...["authFile", "tlsCert", "tlsKey", "trustedProxies", "webhookAllow", "proxyAllow"] as const,
+  ...["join", "coldBackend", "coldS3Bucket"] as const,
+];
+
 /** The text of `--help`. */
 export function helpText({ command, columns = Infinity }: HelpReader): string {
+  const others = OPTION_KEYS.filter((key) => !COMMON.includes(key) && !OPTIONS[key].secret);
   const groups: Group[] = [
-    ...OPTION_GROUPS.map((title) => ({ title, rows: optionRows(title) })),
+    { title: "Most people only need these", rows: COMMON.map(optionRow) },
+    ...OPTION_GROUPS.map((title) => ({
+      title,
+      rows: others.filter((key) => OPTIONS[key].group === title).map(optionRow),
+    })),
     { title: "Program", rows: programRows() },
   ];
   const secrets = OPTION_KEYS.map((key) => OPTIONS[key]).filter(({ secret }) => secret);
@@ -153,17 +172,14 @@ export function helpText({ command, columns = Infinity }: HelpReader): string {
   ].join("\n");
 }
 
-function optionRows(group: string): Row[] {
-  return OPTION_KEYS.filter((key) => OPTIONS[key].group === group && !OPTIONS[key].secret)
-    .map((key) => {
-      const { flag, kind, help, placeholder = kind.placeholder } = OPTIONS[key];
-      const fallback = defaultText(key).replaceAll("`", "");
-      return {
-        flag: `--${flag} ${placeholder}`,
-        text: fallback === "none" ? help : `${help} [${fallback}]`,
-        variable: `env: ${envName(flag)}`,
-      };
-    });
+function optionRow(key: OptionKey): Row {
+  const { flag, kind, help, placeholder = kind.placeholder } = OPTIONS[key];
+  const fallback = defaultText(key).replaceAll("`", "");
+  return {
+    flag: `--${flag} ${placeholder}`,
+    text: fallback === "none" ? help : `${help} [${fallback}]`,
+    variable: `env: ${envName(flag)}`,
+  };
 }
 
 function programRows(): Row[] {

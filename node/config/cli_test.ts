@@ -108,11 +108,22 @@ Deno.test("helpText() has a line for each option that fits into a small terminal
   assert.deepEqual(lines.filter((line) => line.length > 80), []);
 });
 
+Deno.test("helpText() begins with the 15 options that most people need, on one screen", () => {
+  const text = helpText({ command: "ursula", columns: 80 });
+  const lines = text.slice(0, text.indexOf("\n\nNode:")).split("\n");
+  const flags = lines.flatMap((line) => /^ {2}(--\S+)/.exec(line)?.[1] ?? []);
+  assert.equal(flags.length, 15);
+  for (const flag of ["--listen", "--data-dir", "--auth-file", "--join"]) {
+    assert.ok(flags.includes(flag), flag);
+  }
+  assert.ok(lines.length <= 24);
+});
+
 Deno.test("helpText() names each flag's variable where there is room", () => {
   const rows = (columns?: number) =>
     helpText({ command: "ursula", columns }).split("\n").filter((line) => / env: /.test(line));
   const flags = options.filter(({ secret }) => !secret).map(({ flag }) => flag);
-  assert.deepEqual(rows().map((line) => line.split(" env: ")[1]), flags.map(envName));
+  assert.deepEqual(rows().map((line) => line.split(" env: ")[1]).sort(), flags.map(envName).sort());
   assert.deepEqual(rows(200), rows());
   assert.deepEqual(rows(100), []);
 });
