@@ -5,6 +5,7 @@
  */
 
 import { ADMIN_PREFIX, ALLOW, type ErrorCode } from "../../protocol/mod.ts";
+import { OPENAPI_ADMIN_ROUTES } from "../openapi/mod.ts";
 import { type Reply, respondError } from "../reply.ts";
 import { BACKUP_ROUTES } from "./backups.ts";
 import { COLD_ROUTES } from "./cold.ts";
@@ -28,6 +29,7 @@ import { UPGRADE_ROUTES } from "./upgrade.ts";
 /** All routes of the admin API, in the order of `docs/admin-api.md`. */
 export const ADMIN_ROUTES: readonly AdminRoute[] = [
   ...MONITORING_ROUTES,
+  ...OPENAPI_ADMIN_ROUTES,
   ...TOKEN_ROUTES,
   ...PLACEMENT_ROUTES,
   ...COLD_ROUTES,

@@ -4,6 +4,7 @@
  * @module
  */
 
+import { CLIENT_ADDRESS_PATH, type ClientAddress } from "../../protocol/client_address.ts";
 import { type Health, HEALTH_CODES } from "../../protocol/mod.ts";
 import { type Feature, inPath, json, type Outcome } from "../openapi/description.ts";
 import {
@@ -110,6 +111,10 @@ export const AT_BOTH_ADDRESSES: Feature["routes"] = {
     id: "getHealth",
     responses: { 200: json("The cluster, as this node sees it.", HEALTH) },
   },
+  "GET /__ursula/openapi.json": {
+    id: "getOpenApi",
+    responses: { 200: json("The routes of this address, in OpenAPI 3.1.", { type: "object" }) },
+  },
 };
 
 /** Health, metrics, the console and this description. */
@@ -117,6 +122,26 @@ export const SERVER_SCHEMAS: Feature = {
   title: "The server",
   routes: {
     ...AT_BOTH_ADDRESSES,
+    [`GET ${CLIENT_ADDRESS_PATH}`]: {
+      id: "getClientAddress",
+      responses: {
+        200: json(
+          "Whom the server takes for the sender.",
+          named(
+            "ClientAddress",
+            object<ClientAddress>({
+              address: text("The address for which your limits count."),
+              is_forwarded: flag("Whether a trusted proxy has named it."),
+              is_trusted_proxy: flag("Whether it is in `--trusted-proxy`."),
+              ignored: list(
+                text(),
+                "Addresses in `X-Forwarded-For` and `Forwarded` that were not believed.",
+              ),
+            }),
+          ),
+        ),
+      },
+    },
     "GET /__ursula/console/{name}": {
       id: "getConsoleFile",
       parameters: [

@@ -35,12 +35,27 @@ const STORED: readonly Parameter[] = [
   ),
 ];
 
+const ATTEMPT = header(
+  "Stream-Attempt",
+  text(
+    "Names the attempt, so that it goes on without you, and requests with the same name get its response.",
+    { pattern: "^[ -~]{1,256}$" },
+  ),
+);
+const ABORT = required(inQuery("action", choice(["abort"], "What to do.")));
+const BEGUN: readonly Parameter[] = [
+  required(header("Location", text("A signed URL to read or stop the response."))),
+  TYPE,
+  header("Upstream-Response", text("The `status` and `headers` of the other server, as JSON.")),
+];
+
 function refusals(...codes: RefusalCode[]): SentError[] {
   return codes.map((code) => ({ code, status: REFUSALS[code][0], message: REFUSALS[code][1] }));
 }
 
 const NO_TOKEN = refusals("MISSING_SECRET", "INVALID_SECRET");
 const NOT_SIGNED = refusals("MISSING_SIGNATURE", "SIGNATURE_EXPIRED", "SIGNATURE_INVALID");
+const OF_ATTEMPTS = [...NO_TOKEN, ...refusals("INVALID_ATTEMPT", "UPSTREAM_NOT_ALLOWED")];
 
 /** The responses of a route of streams, with the headers of a stored response. */
 function stored({ responses }: Description): Description["responses"] {
@@ -69,15 +84,22 @@ export const PROXY_SCHEMAS: Feature = {
           ),
         ),
         header("Upstream-Authorization", text("Its `Authorization` header.")),
-        header("Stream-Replace", text("The signed URL of an interrupted response to begin anew.")),
+        ATTEMPT,
+        header(
+          "Stream-Replace",
+          text(
+            "Begins an interrupted response anew: its signed URL, or `true` with `Stream-Attempt`.",
+          ),
+        ),
         SECRET,
       ],
       body: { content: { "application/json": {}, ...ANY_DATA }, isOptional: true },
       responses: {
         201: {
           meaning: "The other server has begun its response, which is being stored.",
-          headers: [required(header("Location", text("A signed URL to read or stop it."))), TYPE],
+          headers: BEGUN,
         },
+        200: { meaning: "An earlier request has made this attempt.", headers: BEGUN },
         502: {
           meaning: "With `Upstream-Status`: the other server's error, with its body.",
           headers: [header("Upstream-Status", integer("The status of the other server.")), TYPE],
@@ -87,10 +109,27 @@ export const PROXY_SCHEMAS: Feature = {
       errors: [
         ...refusals("MISSING_UPSTREAM_URL", "MISSING_UPSTREAM_METHOD", "INVALID_UPSTREAM_METHOD"),
         ...refusals("UPSTREAM_NOT_ALLOWED", "REDIRECT_NOT_ALLOWED", "UPSTREAM_ERROR"),
-        ...refusals("UPSTREAM_TIMEOUT", "STORAGE_ERROR"),
+        ...refusals("UPSTREAM_TIMEOUT", "STORAGE_ERROR", "INVALID_ATTEMPT", "ATTEMPT_STOPPED"),
         ...[...NO_TOKEN, ...NOT_SIGNED, ...NO_STREAM],
         "stream_exists",
       ],
+    },
+    "GET /v1/proxy": {
+      id: "findAttempt",
+      security: ["accessToken"],
+      parameters: [required(ATTEMPT), SECRET],
+      responses: {
+        200: { meaning: "The response has begun.", headers: BEGUN },
+        202: { meaning: "The other server hasn't sent its headers yet. Ask again." },
+      },
+      errors: [...OF_ATTEMPTS, ...refusals("ATTEMPT_NOT_FOUND", "ATTEMPT_STOPPED")],
+    },
+    "PATCH /v1/proxy": {
+      id: "stopAttempt",
+      security: ["accessToken"],
+      parameters: [required(ATTEMPT), ABORT, SECRET],
+      responses: { 204: { meaning: "It stops, even if its request is still on its way." } },
+      errors: [...OF_ATTEMPTS, ...refusals("INVALID_ACTION")],
     },
     "GET /v1/proxy/{id}": {
       id: "readProxyResponse",
@@ -111,7 +150,7 @@ export const PROXY_SCHEMAS: Feature = {
       parameters: [
         ID,
         ...SIGNED.map(required),
-        required(inQuery("action", choice(["abort"], "What to do."))),
+        ABORT,
       ],
       responses: { 204: { meaning: "It stops, or has ended already. What has arrived stays." } },
       errors: [...refusals("INVALID_ACTION"), ...NOT_SIGNED],

@@ -202,7 +202,10 @@ const ACKNOWLEDGE: Omit<Description, "id"> = {
       failed: optional(object({
         error: optional(text("The reason, for people.")),
         end_offset: optional(position("Where the event ends, unless it is one message.")),
-        retry_after_ms: optional({ ...number("Tries it again after this time."), minimum: 0 }),
+        retry_after_ms: optional({
+          ...number("Tries it again after this time, which is at least 100 ms and at most a day."),
+          minimum: 0,
+        }),
         counts: optional(flag("With `retry_after_ms`: `false` if this attempt doesn't count.")),
         give_up: optional(flag("Gives the event up at once.")),
       }, "With `concurrency` and `done`: the next event can't be processed.")),

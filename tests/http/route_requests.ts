@@ -294,6 +294,7 @@ const EXAMPLES: Readonly<Record<string, Readonly<Record<string, Example>>>> = {
     "for metadata": carrying("HEAD", {}, ""),
   },
   "GET /__ursula/console/{name}": PUBLIC,
+  "GET /__ursula/openapi.json": PUBLIC,
   "GET /healthz": PUBLIC,
   "GET /readyz": PUBLIC,
   "GET /metrics": only(),

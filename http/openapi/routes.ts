@@ -1,0 +1,61 @@
+import manifest from "../../deno.json" with { type: "json" };
+import { CACHE_CONTROL, CONTENT_TYPE } from "../../protocol/mod.ts";
+import { EVERYBODY, type Routes } from "../action.ts";
+import type { AdminRoute } from "../admin/route.ts";
+import type { SharedContext } from "../context.ts";
+import { OPERATION } from "../exchange.ts";
+import { type HeaderMap, respond } from "../reply.ts";
+import { compressed } from "../transport/compress.ts";
+import { SharedBody } from "../transport/shared_body.ts";
+
+/** `/openapi.json` could be a bucket. */
+const PATH = "/__ursula/openapi.json";
+const TYPE = "application/json";
+
+/** The documents that were asked for, by API and URL. One process can contain several nodes. */
+const documents = new Map<string, Promise<SharedBody>>();
+
+/** The route of the description. It is the same on every server, so it needs no token. */
+export const OPENAPI_ROUTES: Routes<Pick<SharedContext, "settings">> = {
+  [PATH]: {
+    GET: {
+      purpose: "[Get the OpenAPI description](#openapi)",
+      access: EVERYBODY,
+      stores: "nothing",
+      open: "briefly",
+      operation: OPERATION.other,
+      async handle({ settings }, { request }) {
+        const whole = await documentFor("CLIENT_API", settings.publicUrl), all = headers();
+        const body = await compressed(request, TYPE, all, whole);
+        return respond(200, all, body instanceof SharedBody ? body.bytes : body);
+      },
+    },
+  },
+};
+
+/** The admin address describes its own routes at the same path. */
+export const OPENAPI_ADMIN_ROUTES: readonly AdminRoute[] = [{
+  path: PATH,
+  methods: Object.fromEntries(["GET", "HEAD"].map((method) => [method, {
+    purpose: "",
+    handle: async () => respond(200, headers(), (await documentFor("ADMIN_API")).bytes),
+  }])),
+}];
+
+function headers(): HeaderMap {
+  return { [CONTENT_TYPE]: TYPE, [CACHE_CONTROL]: "no-cache" };
+}
+
+function documentFor(api: "CLIENT_API" | "ADMIN_API", server?: string): Promise<SharedBody> {
+  const key = `${api} ${server}`;
+  const document = documents.get(key) ?? (async () => {
+    const [apis, { documentOf }] = await Promise.all([
+      import("./apis.ts"),
+      import("./document.ts"),
+    ]);
+    const text = JSON.stringify(documentOf(apis[api], manifest.version, server));
+    return new SharedBody(new TextEncoder().encode(text), true);
+  })();
+  documents.set(key, document);
+  return document;
+}
