@@ -11,7 +11,7 @@ import { health, readiness } from "./readiness.ts";
 export const METRICS_ROUTES: Routes<MetricsContext> = {
   "/healthz": {
     GET: {
-      purpose: "[Check whether the process is up](#health-and-metrics)",
+      purpose: "Check whether the process is up",
       access: EVERYBODY,
       stores: "nothing",
       open: "briefly",
@@ -22,7 +22,7 @@ export const METRICS_ROUTES: Routes<MetricsContext> = {
   },
   "/readyz": {
     GET: {
-      purpose: "[Check whether the node is ready](#health-and-metrics)",
+      purpose: "Check whether the node is ready",
       access: EVERYBODY,
       stores: "nothing",
       open: "briefly",
@@ -33,7 +33,7 @@ export const METRICS_ROUTES: Routes<MetricsContext> = {
   },
   "/metrics": {
     GET: {
-      purpose: "[Get metrics for Prometheus](#health-and-metrics)",
+      purpose: "[Get metrics for Prometheus](metrics.md)",
       access: READ_OR_ADMIN,
       stores: "nothing",
       open: "briefly",
@@ -43,7 +43,7 @@ export const METRICS_ROUTES: Routes<MetricsContext> = {
   },
   "/__ursula/metrics": {
     GET: {
-      purpose: "[Get metrics as JSON](#health-and-metrics)",
+      purpose: "[Get metrics as JSON](metrics.md)",
       access: READ_OR_ADMIN,
       stores: "nothing",
       open: "briefly",
@@ -53,7 +53,7 @@ export const METRICS_ROUTES: Routes<MetricsContext> = {
   },
   "/__ursula/health": {
     GET: {
-      purpose: "[Get the health of the cluster](#health-and-metrics)",
+      purpose: "[Get the health of the cluster](operations.md#health)",
       access: READ_OR_ADMIN,
       stores: "nothing",
       open: "briefly",
@@ -63,7 +63,7 @@ export const METRICS_ROUTES: Routes<MetricsContext> = {
   },
   [CLIENT_ADDRESS_PATH]: {
     GET: {
-      purpose: "[Get the address that the server sees](#health-and-metrics)",
+      purpose: "[Get the address that the server sees](security.md#limits)",
       access: READ_OR_ADMIN,
       stores: "nothing",
       open: "briefly",

@@ -16,8 +16,7 @@ export const ADVICE: { readonly [Code in ErrorCode]?: string } = {
   invalid_query: "Encode each value, for example with `URLSearchParams`.",
   invalid_header: READ_MESSAGE,
   header_too_long: "Send a shorter one, or raise the option that the message names.",
-  invalid_retention: "Send a whole number from 1, or `none`.",
-  ttl_and_expires_at: "Leave one of them out.",
+  invalid_retention: "Send a whole number from 1, a value such as `7d` or `10MB`, or `none`.",
   invalid_stream_seq: "Send a value, or leave the header out.",
   invalid_fork: READ_MESSAGE,
   invalid_json: "Correct the place that the message names.",
@@ -25,6 +24,8 @@ export const ADVICE: { readonly [Code in ErrorCode]?: string } = {
   too_many_messages: "Split it into several appends.",
   payload_too_large: "Split it, or raise the [limit](configuration.md#limits) on every node.",
   request_timeout: "Send the request again, without long pauses in its body.",
+  bucket_not_found: "Create it with `PUT /{bucket}`, or create the stream below `/v1/stream/`.",
+  overloaded: `${RETRY} If it lasts, see [UrsulaOverloaded](alerts.md#ursulaoverloaded).`,
   forbidden: "Use a token with the [scope, bucket and right](access.md) that the message names.",
   not_found: "Check the path and the port. Admin routes are only at `--admin-listen`.",
   method_not_allowed: "Use one of those methods.",
@@ -37,7 +38,7 @@ export const ADVICE: { readonly [Code in ErrorCode]?: string } = {
   subscription_fenced: "Stop working on these events, because another worker gets them.",
   subscription_claimed: "Wait for the next wake. For several workers, set `concurrency`.",
   subscription_idle: "Wait for the next wake.",
-  invalid_delivery: READ_MESSAGE,
+  invalid_delivery: "Leave them out. For messages for later, the message names what is wrong.",
   stream_expires_first: "Choose an earlier time, or a stream that lasts longer.",
   message_not_found: "Read the stream to see whether it has appeared.",
   batch_item_empty: "Leave that item out.",
@@ -54,10 +55,12 @@ export const ADVICE: { readonly [Code in ErrorCode]?: string } = {
   producer_epoch_start: "Count from 0 whenever you raise the epoch.",
   producer_gap: "Send the missing requests first, and then this one again.",
   connection_limit: "End some, or read [many streams at once](http-api.md#many-streams-at-once).",
-  request_limit: LIMIT,
+  request_limit:
+    `${LIMIT} Behind a proxy, set \`--trusted-proxy\`, or all anonymous clients count as one.`,
   byte_limit: LIMIT,
   bucket_full: "Delete streams or old messages, or raise the [limit](security.md#limits).",
-  content_type_mismatch: "Send the type that `HEAD` returns.",
+  content_type_mismatch:
+    "Send the type that `HEAD` returns. Without `-H`, `curl -d` sends a type of its own.",
   offset_mismatch: "Read what others have appended, and decide again.",
   stream_seq_conflict:
     "Send a later value than `Stream-Seq` of the response. Pad numbers with zeros.",
@@ -95,6 +98,8 @@ export const ADVICE: { readonly [Code in ErrorCode]?: string } = {
 /** The same for the codes of the proxy. */
 export const PROXY_ADVICE: { readonly [Code in RefusalCode]?: string } = {
   INVALID_UPSTREAM_METHOD: "Send one of them.",
+  ATTEMPT_NOT_FOUND: "Send the request with this name.",
+  ATTEMPT_STOPPED: "Use a new name to ask again.",
   INVALID_ACTION: "Send `action=abort`.",
   REDIRECT_NOT_ALLOWED: "Send the final URL in `Upstream-URL`.",
   INVALID_SECRET: "Get a new token.",

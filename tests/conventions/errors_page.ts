@@ -7,7 +7,7 @@ import { GENERATED } from "./generated_mark.ts";
 
 /** Finds the part of a message that says what to do. */
 const REMEDY =
-  /(?:^|[:;] )(?=(?:add|append|cancel|continue|create|delete|drop|publish|repeat|reuse|run|send|start|try|use|wait) )/;
+  /(?:^|[:;] )(?=(?:add|append|cancel|check|continue|create|delete|drop|publish|repeat|reuse|run|see|send|start|try|use|wait) )/;
 
 /** An error in the list. */
 export interface ListedError {
@@ -45,8 +45,8 @@ export function errorsPage(): string {
     "```",
     "",
     "After 408, 429 and 503, wait for the seconds in `Retry-After`, if any, and try again. Most " +
-    "other errors stay until the request or the stream changes. Only after `outcome_unknown`, " +
-    "`not_caught_up` and `internal` can a request have changed something. Releases can add codes, " +
+    "other errors stay until the request or the stream changes. After `outcome_unknown` " +
+    "and `internal`, a write may have been applied. Releases can add codes, " +
     "so handle unknown ones by their status. In TypeScript, the codes are the type " +
     "`ServerErrorCode` of `@ursula/client`.",
     ...Object.entries(listedErrors()).flatMap(([heading, errors]) => [
@@ -66,10 +66,11 @@ export function errorsPage(): string {
   ].join("\n");
 }
 
+/** @param advice replaces what the message says to do */
 function listed(code: string, status: number, message: string, advice?: string): ListedError {
-  const found = advice === undefined ? REMEDY.exec(message) : null;
+  const found = REMEDY.exec(message);
   if (found === null) return { code, status, cause: sentence(message), remedy: advice };
-  const remedy = sentence(message.slice(found.index + found[0].length));
+  const remedy = advice ?? sentence(message.slice(found.index + found[0].length));
   return { code, status, cause: sentence(message.slice(0, found.index)), remedy };
 }
 
@@ -79,12 +80,19 @@ function item({ code, status, cause, remedy = "" }: ListedError): string {
   return `- ${status} \`${code}\`${alias}: ${cause} ${remedy}`.replace(/ +/g, " ");
 }
 
-/** Turns a message into Markdown, with names and values as code. */
+/** The parts of a message that are code. */
+const CODE = new RegExp(
+  [
+    /(?:ursulactl [a-z]+ )?--[a-z-]+(?: none)?/,
+    /Authorization: Bearer TOKEN|OFFSET~INCARNATION|PUT \/\{\w+\}/,
+    /\b[A-Z][a-z]+(?:-[A-Z][A-Za-z]+)+\b(?:: true|: \*)?/,
+    /\b[a-z]+(?:_[a-z]+)+\b|^[a-z]+(?= is not valid)/,
+    /(?<= )(?:_+|-1|-|\.\.?|now(?= \(the end))(?=$|[ ,])/,
+  ].map(({ source }) => source).join("|"),
+  "g",
+);
+
 function sentence(text: string): string {
-  if (text === "") return "";
-  const marked = text.replace(
-    /--[a-z-]+|\b[A-Z][a-z]+(?:-[A-Z][A-Za-z]+)+\b|\b[a-z]+(?:_[a-z]+)+\b|(?<= )(?:_+|\*|\/\{\w+\}|\.\.?(?= |,))(?!\w)/g,
-    "`$&`",
-  ).replace(/^(live|cursor|last|since|until|limit|voters|replicas)(?= is not valid)/, "`$1`");
-  return `${marked[0]?.toUpperCase()}${marked.slice(1)}.`;
+  const marked = text.replace(CODE, "`$&`");
+  return marked && `${marked[0]?.toUpperCase()}${marked.slice(1)}.`;
 }

@@ -6,21 +6,25 @@
  * @module
  */
 
-import { adminApiPage } from "./admin_api_page.ts";
 import { clientCodes } from "./client_codes.ts";
 import { configurationPage } from "./configuration_page.ts";
-import { httpApiPage } from "./http_api_page.ts";
+import { errorsPage } from "./errors_page.ts";
+import { llmsTxt } from "./llms_txt.ts";
 import { metricsPage } from "./metrics_page.ts";
 import { operationsPage } from "./operations_page.ts";
+import { adminApiPage, routesPage } from "./routes_pages.ts";
 
 /** The path of each file, and its text before formatting. */
 export const PAGES: Readonly<Record<string, () => string>> = {
   "client/codes.ts": clientCodes,
   "docs/admin-api.md": adminApiPage,
   "docs/configuration.md": configurationPage,
-  "docs/http-api.md": httpApiPage,
+  "docs/errors.md": errorsPage,
   "docs/metrics.md": metricsPage,
   "docs/operations.md": operationsPage,
+  "docs/routes.md": routesPage,
+  // It lists the other pages, so it comes last.
+  "llms.txt": llmsTxt,
 };
 
 /** The URL of a page's file. */
@@ -31,7 +35,7 @@ export function pageUrl(path: string): URL {
 /** Formats a page like its file, which has this suffix. */
 export async function formatted(text: string, suffix = "md"): Promise<string> {
   const formatter = new Deno.Command(Deno.execPath(), {
-    args: ["fmt", "--ext", suffix, "-"],
+    args: ["fmt", "--ext", suffix === "txt" ? "md" : suffix, "-"],
     cwd: new URL("../../", import.meta.url),
     stdin: "piped",
     stdout: "piped",

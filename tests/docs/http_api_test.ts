@@ -1,15 +1,9 @@
-/** Checks that `docs/http-api.md` has all routes and headers, and the right limits and errors. */
+/** Checks that `docs/http-api.md` has the right paths, limits and errors. */
 
 import assert from "node:assert/strict";
 import { ADMIN_ROUTES, adminRoute } from "../../http/admin/routes.ts";
 import { routeOf } from "../../http/routes.ts";
-import {
-  ALLOWED_REQUEST_HEADERS,
-  ERROR_CODES,
-  ERRORS,
-  EXPOSED_HEADERS,
-  outcomeUnknownStatus,
-} from "../../protocol/mod.ts";
+import { ERROR_CODES, ERRORS, outcomeUnknownStatus } from "../../protocol/mod.ts";
 import { LIST_LIMIT_MAX, TIMEOUT_MS_MAX } from "../../protocol/query.ts";
 import { PRODUCERS_PER_STREAM_MAX } from "../../stream/write/producers.ts";
 import { RESPONSE_BYTES_MAX } from "../../http/streams/read_request.ts";
@@ -18,17 +12,6 @@ import { readProjectFile } from "../conventions/source.ts";
 const GROUPS = 1;
 
 const page = await readProjectFile("docs/http-api.md");
-
-Deno.test("docs/http-api.md links each request of a client to its section", () => {
-  for (const [request = "", purpose = ""] of rowsBelow("Routes")) {
-    // `links_test.ts` checks those to other pages.
-    const links = Array.from(purpose.matchAll(/\]\(([^)]+)\)/g), ([, link = ""]) => link);
-    assert.ok(links.length > 0, request);
-    for (const link of links) {
-      assert.ok(!link.startsWith("#") || anchors().has(link.slice(1)), `${request}: ${link}`);
-    }
-  }
-});
 
 Deno.test("docs/http-api.md has both forms of each path", () => {
   const rows = [["/v1/stream/x", "/{bucket}/{stream}"], [
@@ -46,14 +29,6 @@ Deno.test("every admin route works at its path", () => {
   for (const route of ADMIN_ROUTES) {
     const match = adminRoute(exampleOf(route.path), GROUPS);
     assert.equal(typeof match === "object" && match.route, route, route.path);
-  }
-});
-
-Deno.test("docs/http-api.md has every header of the protocol", () => {
-  const said = page.toLowerCase();
-  const own = /^(?:stream|producer)-/;
-  for (const name of [...ALLOWED_REQUEST_HEADERS, ...EXPOSED_HEADERS]) {
-    assert.ok(!own.test(name) || said.includes(name), name);
   }
 });
 
@@ -75,26 +50,9 @@ Deno.test("docs/http-api.md only has existing errors, each with its status", () 
   for (const [said, status, code] of errors) assert.ok(known.has(`${status} ${code}`), said);
 });
 
-/** Returns the rows of the first table in a section. */
-function rowsBelow(heading: string): string[][] {
-  const section = page.slice(page.indexOf(`\n## ${heading}\n`)).slice(1).split("\n## ")[0] ?? "";
-  const table = /(?:^\|.*\n)+/m.exec(section)?.[0] ?? "";
-  const rows = table.trim().split("\n").slice(2);
-  assert.ok(rows.length > 0, heading);
-  return rows.map((row) => row.split("|").slice(1, -1).map((cell) => cell.trim()));
-}
-
-/** Returns the anchors that GitHub creates for headings. */
-function anchors(): Set<string> {
-  const headings = page.matchAll(/^#+ (.*)$/gm);
-  return new Set(
-    Array.from(headings, ([, text = ""]) => text.toLowerCase().replaceAll(" ", "-")),
-  );
-}
-
 function exampleOf(path: string): string {
   return path.replace("{group}", "0").replace("{node}", "1").replace("{offset}", "0")
     .replace("{bucket}", "demo").replace("{stream}", "hello").replace("{life}", "1f")
     .replace("{backup}", "2026-12-20t06-21-39-123z").replace("{operation}", "1f")
-    .replace("{key}", "f0/0/1.object");
+    .replace("{reader}", "1f").replace("{key}", "f0/0/1.object");
 }

@@ -1,0 +1,54 @@
+import { ADMIN_API, CLIENT_API } from "../../http/openapi/apis.ts";
+import { GENERATED } from "./generated_mark.ts";
+import { reference } from "./reference.ts";
+
+const ERRORS = "Each route lists its own [errors](errors.md). The " +
+  "[general ones](errors.md#errors-of-any-request) are left out.";
+
+/** The text of `docs/routes.md`, before formatting. */
+export function routesPage(): string {
+  return [
+    "# Routes",
+    "",
+    GENERATED,
+    "",
+    "This page lists all routes for clients, with their parameters, bodies and responses. The " +
+    "[HTTP API](http-api.md) shows how to use them, and the server describes them in " +
+    "[OpenAPI](http-api.md#openapi).",
+    "",
+    "`HEAD` works wherever `GET` does. Tokens are only needed with an [auth file](security.md), and " +
+    `[rights](access.md) only by tokens that name streams. ${ERRORS}`,
+    "",
+    ...reference(CLIENT_API),
+  ].join("\n");
+}
+
+/** The text of `docs/admin-api.md`, before formatting. */
+export function adminApiPage(): string {
+  return [
+    "# Admin API",
+    "",
+    GENERATED,
+    "",
+    "These routes are for your own tools. [ursulactl](ursulactl.md) uses them for you, and checks " +
+    "that the cluster stays available. They are on the admin port, together with the " +
+    "[routes for clients](routes.md), and that port describes them in " +
+    "[OpenAPI](http-api.md#openapi).",
+    "",
+    "```sh",
+    "curl http://127.0.0.1:4438/__ursula/nodes",
+    "```",
+    "",
+    "```json",
+    '{ "node_id": 1, "nodes": [{ "node_id": 1, "reachable": true, "problem": null }] }',
+    "```",
+    "",
+    "With an [auth file](security.md), a token needs the scope `admin` for all routes but health " +
+    "checks and the description. A path with `{via}` asks the node with that id, through the node " +
+    `that gets the request. ${ERRORS}`,
+    "",
+    ...reference(ADMIN_API).map((line) =>
+      line.replace("A token needs the scope `admin`.", "").trimEnd()
+    ),
+  ].join("\n");
+}
