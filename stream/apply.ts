@@ -7,6 +7,7 @@
 import { SINCE } from "./codec/codec.ts";
 import { COLD_HANDLERS } from "./cold/apply.ts";
 import type { Command, COMMANDS, Handlers } from "./commands.ts";
+import { COPY_HANDLERS } from "./copies/apply.ts";
 import { FOLD_HANDLERS } from "./folds/apply.ts";
 import type { GroupData } from "./group_data.ts";
 import { LATER_HANDLERS } from "./later/apply.ts";
@@ -22,6 +23,7 @@ const HANDLERS: Handlers<typeof COMMANDS> = {
   ...COLD_HANDLERS,
   ...SUBSCRIPTION_HANDLERS,
   ...FOLD_HANDLERS,
+  ...COPY_HANDLERS,
   ...LATER_HANDLERS,
   ...PLACEMENT_HANDLERS,
   ...SIZE_HANDLERS,

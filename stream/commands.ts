@@ -8,6 +8,7 @@
 import { command, type CommandKind } from "./codec/command_kind.ts";
 import { type Flat, uint } from "./codec/fields.ts";
 import { COLD_COMMANDS } from "./cold/commands.ts";
+import { COPY_COMMANDS } from "./copies/commands.ts";
 import { FOLD_COMMANDS } from "./folds/commands.ts";
 import type { GroupData } from "./group_data.ts";
 import { SIZE_COMMANDS } from "./group_size.ts";
@@ -33,6 +34,7 @@ export const COMMANDS = {
   ...COLD_COMMANDS,
   ...SUBSCRIPTION_COMMANDS,
   ...FOLD_COMMANDS,
+  ...COPY_COMMANDS,
   ...LATER_COMMANDS,
   ...PLACEMENT_COMMANDS,
   ...SIZE_COMMANDS,

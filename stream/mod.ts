@@ -86,6 +86,7 @@
  * | `subscriptions/` | settings and leases in the home group, cursors in the groups of streams | `subscriptions/subscriptions.ts`, `subscriptions/cursor_table.ts` |
  * | `folds/` | which stream has which fold, and its stored states | `folds/folds.ts` |
  * | `later/` | messages that wait for their time | `later/table.ts` |
+ * | `copies/` | how a stream begins that is copied from elsewhere | `copies/apply.ts` |
  * | `codec/` | commands as bytes, and command versions | `codec/codec.ts` |
  * | `export/` | the state as bytes, for RaftSnapshots, hashes and recoveries | `export/records.ts` |
  * | `testing/`, `testdata/` | scripts, random histories, and the exports of older releases | `testing/script_test.ts` |

@@ -133,7 +133,8 @@ export class FoldedStreams {
       const position = known?.position ?? beginningOf(stream).position;
       const isWhole = known !== undefined &&
         position >= Math.min(facts.tail, failure?.position ?? facts.tail);
-      if (isWhole || clock.monotonicMs() >= untilMs) {
+      // A copy gets its stored state before the messages in it.
+      if (isWhole || position > stream.tail || clock.monotonicMs() >= untilMs) {
         if (isWhole) this.#known.set(key, known, clock.monotonicMs());
         const isBucket = stream.rare?.fold === undefined;
         let state = isWhole && wantsState ? known.state : undefined;

@@ -48,6 +48,7 @@ export function refusedFrom(state: GroupState, command: Command): number {
       return ifNew(version > 0 || settings === undefined || settings.fold === own?.fold);
     }
     case "backfill":
+    case "begin_copy":
       return FULLNESS.fuller;
     case "store_state":
       return state.streams.get(command.key)?.rare?.folded ? Infinity : FULLNESS.fullest;

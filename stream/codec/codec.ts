@@ -28,7 +28,7 @@
  * | 9 | A fold can compact a stream. |
  * | 10 | A stored state that may be the only copy of deleted messages outlasts the binding of its fold, and forks inherit it. A snapshot can skip the message at which a fold that trims has failed. An event isn't processed once more after it was deleted. A retry and the search for existing messages keep each other's events. Only events of a subscription's own streams are processed once more. A subscription forgets all about a stream that no longer belongs to it; `use_version` repairs what earlier rules have left. |
  * | 11 | A group knows how many voters and copies it should have. New objects can be compressed. A group has a reserve of places for subscriptions. A fold that has failed can be tried again. |
- * | 12 | A worker can choose the pause after a failure, keep it from counting as an attempt, or give the event up. An append can wait for a time, and `resume` also lets go of those that are held. |
+ * | 12 | A worker can choose the pause after a failure, keep it from counting as an attempt, or give the event up. An append can wait for a time, and `resume` also lets go of those that are held. A copy can begin at any position, with a snapshot or a stored state, and subscriptions can take its messages as processed. |
  *
  * @module
  */
@@ -71,6 +71,7 @@ export const SINCE = {
   subscriptionReserve: 11,
   workerDecisions: 12,
   waitingMessages: 12,
+  copies: 12,
 } as const;
 
 /** Commands that do something else since command version 6. */
@@ -123,6 +124,7 @@ export function versionFor(command: Command): number {
   if (isNewIn7(command)) return 7;
   if (command.type === "append") {
     if (command.later !== undefined) return SINCE.waitingMessages;
+    if (command.isQuiet !== undefined) return SINCE.copies;
     return command.input !== undefined ? 6 : command.producer === undefined ? 1 : 2;
   }
   if (CHANGED_IN_6.has(command.type)) return 6;
@@ -134,6 +136,7 @@ export function versionFor(command: Command): number {
 /** Returns the command version before which a log must not contain a command. */
 export function sinceOf(command: Command): number {
   if (command.type === "append" && command.later !== undefined) return SINCE.waitingMessages;
+  if (command.type === "append" && command.isQuiet !== undefined) return SINCE.copies;
   if (isNewIn9(command)) return 9;
   if (isNewIn8(command)) return 8;
   if (isNewIn7(command)) return 7;
@@ -162,7 +165,7 @@ const SHORT_TEXTS = 16 * 1024;
 
 const CLOSED = 1;
 const INPUT_FIELDS = 3;
-/** Most items in the header of an append that isn't for later. Those have code of their own, for speed. */
+/** Most items in the header of an append that isn't for later or a copy. Those have code of their own, for speed. */
 const USUAL_APPEND_FIELDS = 14;
 
 const TYPES: ReadonlyMap<number, Command["type"]> = new Map(
@@ -347,5 +350,5 @@ function isUsual(command: AppendStream): boolean {
   const texts = key.length + (contentType?.length ?? 0) + (producer?.id.length ?? 0) +
     (streamSeq?.length ?? 0) + (incarnation?.length ?? 0) +
     (input === undefined ? 0 : input.input.length + input.from.length + input.to.length);
-  return texts < SHORT_TEXTS && command.later === undefined;
+  return texts < SHORT_TEXTS && command.later === undefined && command.isQuiet === undefined;
 }

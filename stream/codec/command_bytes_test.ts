@@ -430,6 +430,23 @@ const entries: [name: string, command: Command, payload: string][] = [
     origin: 8,
     position: 9,
   }, "001d88011831fb4279aa4b6457b0006664656d6f2f6165662e302e310a0809"],
+  ["begin_copy", {
+    type: "begin_copy",
+    key: "demo/a",
+    position: 9,
+    progress: "p",
+    base: {
+      object: { number: 3, term: 2, length: 5 },
+      digest: "d",
+      contentType: "a/b",
+      state: { fold: "yjs", position: 12 },
+    },
+  }, "002888011834fb4279aa4b6457b0006664656d6f2f61f609617086030205616463612f628263796a730c"],
+  [
+    "append of a copy",
+    { type: "append", key: "demo/a", closed: true, isQuiet: true },
+    "001f900102fb4279aa4b6457b0006664656d6f2f61f60100f60000f6f6f6f6f601",
+  ],
   ["resize", { type: "resize", voters: 1, copies: 2 }, "000f85011830fb4279aa4b6457b0000102"],
   ["place", { type: "place", version: 7, table: "{}" }, "000e84011828fb4279aa4b6457b0000781627b7d"],
   [

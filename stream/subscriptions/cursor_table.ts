@@ -212,11 +212,22 @@ export class CursorTable {
     return this.#index.ofBucket(bucket);
   }
 
-  /** Called when the entry at `index` has appended data to a stream at `position`. */
-  appended(stream: Stream, position: number, index: number, stampMs: number): void {
+  /**
+   * Called when the entry at `index` has appended data to a stream at `position`.
+   *
+   * @param isQuiet whether the data counts as processed. A cursor can't skip it, so this only goes for
+   * subscriptions without one in the stream
+   */
+  appended(
+    stream: Stream,
+    position: number,
+    index: number,
+    stampMs: number,
+    isQuiet = false,
+  ): void {
     for (const cursorSet of this.of(stream)) {
       const cursor = cursorSet.cursors.get(stream);
-      if (cursor !== undefined && cursor.position < position) continue;
+      if (cursor === undefined ? isQuiet : cursor.position < position) continue;
       const from = cursor === undefined ? beginningFor(cursorSet, stream) : undefined;
       this.#open(cursorSet, stream, from ?? position, index, stampMs);
     }

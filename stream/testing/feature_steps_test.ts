@@ -169,6 +169,15 @@ const FOLDS: Maker[] = [
     const failure = folded && state.streams.get(folded.key)?.rare?.folded?.failure;
     return folded && failure && { type: "retry_fold", ...folded, position: failure.position };
   },
+  ({ streams, cold, commandVersion }, one) => {
+    const stream = one(...[...streams.values()].filter(({ tail }) => tail === 0));
+    if (stream === undefined || commandVersion < 12) return undefined;
+    const position = one(1, 40), object = { number: cold.nextNumber, term: 1, length: 7 };
+    const snapshot = { object, digest: "d", contentType: "text/plain" };
+    const state = { fold: one("latest-by-key", "yjs"), position: position + one(0, 5) };
+    const base = one(undefined, snapshot, { ...snapshot, state });
+    return { type: "begin_copy", key: stream.key, position, progress: "1", base };
+  },
 ];
 
 const lease: Maker = ({ subscriptions, index }, one) => {

@@ -72,7 +72,7 @@ export function applyAppend(state: GroupData, command: AppendStream): Outcome {
       (command.contentType?.length ?? 0);
     state.hotFootprint += stream.log?.countTexts(texts) ?? 0;
     if (state.cursorSets.size > 0) {
-      state.cursorSets.appended(stream, tail, state.index, state.stampMs);
+      state.cursorSets.appended(stream, tail, state.index, state.stampMs, command.isQuiet);
     }
   }
   if (command.closed) close(state, stream);

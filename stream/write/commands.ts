@@ -145,6 +145,8 @@ export const WRITE_COMMANDS = {
     input: optional(record(inputStep)),
     /** Since command version 12: the body only appears in the stream at this time. */
     later: optional(record(delivery)),
+    /** Only for copies, since command version 12: whether subscriptions take the body as processed. */
+    isQuiet: optional(flag),
   }),
 
   /** DELETE (protocol §5.4). */

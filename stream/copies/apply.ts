@@ -1,0 +1,56 @@
+/**
+ * Applies the commands for copies.
+ *
+ * @module
+ */
+
+import type { CommandOf, Handlers } from "../commands.ts";
+import { changeFold } from "../folds/spare_states.ts";
+import type { GroupData } from "../group_data.ts";
+import { StreamLog } from "../hot/log.ts";
+import type { Outcome } from "../outcomes.ts";
+import { factsOf, rareOf, refuse, Stream } from "../stream.ts";
+import { copyText } from "../text.ts";
+import { positionIn, setPosition } from "../write/inputs.ts";
+import { adoptObject, publishSnapshot } from "../write/snapshot_commands.ts";
+import { type COPY_COMMANDS, COPY_INPUT } from "./commands.ts";
+
+/** What the commands for copies do. */
+export const COPY_HANDLERS: Handlers<typeof COPY_COMMANDS> = { begin_copy: applyBeginCopy };
+
+/**
+ * A stored state comes before the messages, so that no fold ever begins without it. It is ahead of the
+ * tail then, until the messages in it have been copied, too.
+ */
+function applyBeginCopy(state: GroupData, command: CommandOf<"begin_copy">): Outcome {
+  const { position, progress, base } = command;
+  const stream = state.streamFor(command.key, command.incarnation);
+  if (!(stream instanceof Stream)) return stream;
+  if (positionIn(stream, COPY_INPUT) === progress) {
+    return { ok: "published", facts: factsOf(stream), repeated: true };
+  }
+  if (stream.closed) return refuse("stream_closed", stream);
+  const { fork, forks, snapshot, inputs } = stream.rare ?? {};
+  if (stream.tail > 0 || fork || forks || snapshot || inputs) {
+    return refuse("offset_mismatch", stream);
+  }
+  if (base !== undefined && !adoptObject(state, base.object)) return { ok: "condemned" };
+  state.exportHook?.preserve(stream);
+  state.countProducerBytes(setPosition(stream, COPY_INPUT, copyText(progress)));
+  if (position > 0) {
+    stream.log = StreamLog.from(position);
+    stream.tail = rareOf(stream).earliest = position;
+    state.changed.add(stream.key);
+  }
+  if (base?.state !== undefined) {
+    const { fold, position } = base.state;
+    const texts = { fold: copyText(fold), digest: copyText(base.digest) };
+    state.cold.setSpare(stream, { ...base.object, position, ...texts });
+  } else if (base !== undefined) {
+    const { object, contentType, digest } = base;
+    publishSnapshot(state, stream, { ...object, offset: position, contentType, digest });
+  }
+  // The fold takes over the state, and forgets that it has failed on the empty stream, if so.
+  changeFold(state, stream, undefined);
+  return { ok: "published", facts: factsOf(stream), repeated: false };
+}
