@@ -14,6 +14,7 @@ export type ServerErrorCode =
   | "SUBSCRIPTION_NOT_FOUND"
   | "TOKEN_INVALID"
   | "WEBHOOK_URL_REJECTED"
+  | "backup_held"
   | "bad_request"
   | "batch_empty"
   | "batch_header_not_allowed"

@@ -49,6 +49,7 @@ import { Buckets } from "./streams/buckets.ts";
 import { Forks } from "./streams/forks.ts";
 import { LargestBuckets } from "./streams/largest_buckets.ts";
 import { Listings } from "./streams/listing.ts";
+import { Copies } from "./copies/copies.ts";
 import { StreamSnapshots } from "./streams/stream_snapshots.ts";
 import { Streams } from "./streams/streams.ts";
 import type { Webhooks } from "./subscriptions/delivery.ts";
@@ -100,6 +101,7 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
   readonly listings: Listings;
   readonly signals: Signals;
   readonly snapshots: StreamSnapshots;
+  readonly copies: Copies;
   /** Only the first shard has them. */
   readonly backups: Backups | undefined;
   readonly subscriptions: Subscriptions;
@@ -159,6 +161,7 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
     this.signals = new Signals({ shard: setup.index, streams, mailboxes, peers, clock, log });
     this.listings = new Listings(access);
     this.snapshots = new StreamSnapshots(access, clock, tier);
+    this.copies = new Copies(access, clock, this.streams, tier);
     this.backups = backupsOf(setup, io, open, access, local, log);
     this.#placement = setup.placement && new Placement({ setup, shard, access, peers, io, log });
     this.webhooks = io.webhooks ?? NO_WEBHOOKS;

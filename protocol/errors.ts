@@ -363,6 +363,10 @@ const TABLE = {
     "the node runs an older release that cannot apply the log of the group: start it with the " +
       "release of the other nodes",
   ),
+  backup_held: refused(
+    409,
+    "a restore is reading this backup; try again when it has ended, or half an hour after it was killed",
+  ),
   membership_busy: refusedForNow(
     409,
     "another membership change of this group is in progress; try again",

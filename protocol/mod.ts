@@ -17,6 +17,7 @@ export * from "./admin/busy.ts";
 export * from "./admin/backup_manifest.ts";
 export * from "./batch.ts";
 export * from "./client_address.ts";
+export * from "./copy.ts";
 export * from "./decimal.ts";
 export * from "./admin/duration.ts";
 export * from "./errors.ts";

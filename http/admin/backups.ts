@@ -155,6 +155,7 @@ async function release(backups: Backups, { id, reader }: WithReader): Promise<Re
 }
 
 async function remove(backups: Backups, { id }: WithId): Promise<Reply> {
+  if (await backups.isHeld(id)) return respondError("backup_held");
   if (!await backups.remove(id)) return notFound(NO_BACKUP);
   return respondJson(200, { id } satisfies BackupDeleted);
 }

@@ -258,7 +258,7 @@ export interface StoredBatch {
  *
  * @param lengths result of `parseBatch()`
  */
-function storedBytes(
+export function storedBytes(
   bytes: Uint8Array,
   lengths: readonly number[],
   itemBytesMax: number,

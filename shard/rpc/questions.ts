@@ -9,6 +9,7 @@
 import type { MaybePromise, Unavailable } from "../../group/mod.ts";
 import { BACKUP_QUESTIONS } from "../backups/questions.ts";
 import { COLD_QUESTIONS } from "../cold/questions.ts";
+import { COPY_QUESTIONS } from "../copies/questions.ts";
 import { FOLD_QUESTIONS } from "../folds/questions.ts";
 import { LATER_QUESTIONS } from "../later/questions.ts";
 import { LOAD_QUESTIONS } from "../load/questions.ts";
@@ -51,6 +52,7 @@ export const QUESTIONS = joinQuestions(
   READ_QUESTIONS,
   LARGE_BODY_QUESTIONS,
   FOLD_QUESTIONS,
+  COPY_QUESTIONS,
   LATER_QUESTIONS,
   SUBSCRIPTION_QUESTIONS,
   BACKUP_QUESTIONS,

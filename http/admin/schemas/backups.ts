@@ -110,6 +110,7 @@ export const BACKUP_SCHEMAS: Feature = {
     },
     "DELETE /__ursula/backups/{backup}": {
       id: "deleteBackup",
+      errors: ["backup_held"],
       parameters: [BACKUP],
       responses: { 200: json("The backup is deleted.", object({ id: text("Its id.") })) },
     },

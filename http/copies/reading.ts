@@ -1,0 +1,112 @@
+/**
+ * What a copy reads from its source, besides ordinary reads. None of it extends a TTL.
+ *
+ * @module
+ */
+
+import {
+  CACHE_CONTROL,
+  CONTENT_SECURITY_POLICY,
+  CONTENT_TYPE,
+  EMPTY_QUERY,
+  LINK,
+  parseOffset,
+  type PathDescription,
+  type Query,
+  type Route,
+} from "../../protocol/mod.ts";
+import type { Exchange } from "../exchange.ts";
+import { isBeyondTail } from "../offsets.ts";
+import {
+  CLIENT_DATA_CSP,
+  type Reply,
+  respond,
+  respondBeyondTail,
+  respondError,
+  respondFailure,
+  respondJson,
+} from "../reply.ts";
+import { respondParts } from "../streams/bootstrap.ts";
+import { planHeaders, replyPlanOf } from "../streams/read_reply.ts";
+import { incarnationOf, parseRead } from "../streams/read_request.ts";
+import { snapshotBytes } from "../streams/snapshots.ts";
+import type { CopiesContext } from "./context.ts";
+
+const BYTES = {
+  [CONTENT_TYPE]: "application/octet-stream",
+  [CONTENT_SECURITY_POLICY]: CLIENT_DATA_CSP,
+  [CACHE_CONTROL]: "no-store",
+};
+
+/** `GET …/copy` */
+export async function describe(
+  { copies }: CopiesContext,
+  _exchange: Exchange,
+  { key }: Route,
+): Promise<Reply> {
+  const found = await copies.describe(key);
+  if ("unavailable" in found) return respondFailure(found);
+  const { cluster, description: stream = null } = found;
+  return respondJson(200, { cluster, stream } satisfies PathDescription);
+}
+
+/** `GET …/copy/{offset}`: a read that has a part for each message. */
+export async function readParts(
+  context: CopiesContext,
+  { request }: Exchange,
+  { key, offset }: Route,
+  { maxBytes: asked, incarnation: named }: Query,
+): Promise<Reply> {
+  const query = { ...EMPTY_QUERY, offset, maxBytes: asked, incarnation: named };
+  const params = parseRead(query, request.headers);
+  if (typeof params === "string") return respondError(params);
+  const { from, incarnation } = params;
+  const maxBytes = Math.min(params.maxBytes, context.outgoing.replyBytesMax);
+  const options = { isOffset: true, allowPartial: true, omitBytes: true, touch: false };
+  const found = await context.streams.read({ key, from, maxBytes, incarnation, ...options });
+  if (!("plan" in found)) return respondFailure(found);
+  if (isBeyondTail(found.plan.facts, from)) return respondBeyondTail(found.plan.facts);
+  const plan = replyPlanOf(found.plan, {});
+  // The offset is in the path, so a link with another query wouldn't lead on.
+  const { [LINK]: _next, ...headers } = planHeaders(plan, params, request);
+  return await respondParts(context, key, plan, headers) ?? respondError("offset_trimmed");
+}
+
+/** `GET …/copy-base/{offset}`: the snapshot or the stored state in the description. */
+export async function readBase(
+  { copies, outgoing }: CopiesContext,
+  { request }: Exchange,
+  { key, offset }: Route,
+  query: Query,
+): Promise<Reply> {
+  const found = await copies.describe(key);
+  if ("unavailable" in found) return respondFailure(found);
+  const { description, object, group } = found;
+  if (description === undefined) return respondError("stream_not_found");
+  const { incarnation, base } = description;
+  if ((incarnationOf(query, request.headers) ?? incarnation) !== incarnation) {
+    return respondError("incarnation_mismatch");
+  }
+  if (object === undefined || parseOffset(base?.offset ?? "") !== parseOffset(offset)) {
+    return respondError("snapshot_not_found");
+  }
+  const part = (at: number, length: number) => copies.read(group, object, at, length);
+  const body = await snapshotBytes(outgoing, part, 0, object.length);
+  if ("unavailable" in body) return respondFailure(body);
+  return respond(200, { ...BYTES, "content-length": String(object.length) }, body);
+}
+
+/** `GET …/fold` with `Accept: application/wasm`, for a stream or a bucket. */
+export async function readModule(
+  { copies }: CopiesContext,
+  _exchange: Exchange,
+  { key, bucket }: Route,
+): Promise<Reply> {
+  const found = key === "" ? await copies.bucketModule(bucket) : await copies.describe(key, true);
+  if (found !== undefined && "unavailable" in found) return respondFailure(found);
+  const module = found instanceof Uint8Array ? found : found?.module;
+  if (module !== undefined) {
+    return respond(200, { ...BYTES, [CONTENT_TYPE]: "application/wasm" }, module);
+  }
+  return respondError("fold_not_found", {}, { message: "there is no fold with a module" });
+}

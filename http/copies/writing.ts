@@ -1,0 +1,208 @@
+/**
+ * What a copy writes to its target, besides ordinary creates and settings.
+ *
+ * @module
+ */
+
+import { createHash } from "node:crypto";
+import type { CommandResult } from "../../group/mod.ts";
+import type { NewBase } from "../../node/copies/copies.ts";
+import {
+  BATCH_LENGTH_BYTES,
+  COPY_BASE,
+  COPY_BATCH_MESSAGES_MAX,
+  COPY_PREVIOUS,
+  COPY_PROGRESS,
+  COPY_START,
+  COPY_WAKE,
+  parseBatch,
+  parseDecimal,
+  type Query,
+  type Route,
+} from "../../protocol/mod.ts";
+import { COPY_INPUT } from "../../stream/copies/commands.ts";
+import {
+  type Body,
+  DEFAULT_CONTENT_TYPE,
+  isJson,
+  offsetAt,
+  type StreamKey,
+} from "../../stream/mod.ts";
+import { NO_POSITION } from "../../stream/write/inputs.ts";
+import { missingWritePermission, respondForbidden } from "../auth/mod.ts";
+import type { Exchange } from "../exchange.ts";
+import {
+  type Reply,
+  type RequestProblem,
+  respond,
+  respondBodyError,
+  respondError,
+  respondFailure,
+  tailHeaders,
+} from "../reply.ts";
+import { storedBytes } from "../streams/append_batch.ts";
+import { incarnationOf } from "../streams/read_request.ts";
+import {
+  contentTypeProblem,
+  headerProblem,
+  isMediaType,
+  isTrue,
+  parseAppend,
+  storedInSlices,
+} from "../streams/write_request.ts";
+import type { CopiesContext } from "./context.ts";
+
+/** Each copied stream keeps its progress in memory. */
+const PROGRESS = /^(?!-1$)[ -~]{1,1024}$/;
+const NO_PROGRESS =
+  "Stream-Copy-Progress and Stream-Copy-Previous must have 1 to 1024 characters of ASCII";
+const BASE = /^(?:snapshot|state (\d{1,15}) ([!-~]{1,128}))$/;
+/** Leaves room for recoveries, see `stream/gaps.ts`. */
+const START_MAX = 10 ** 15;
+
+/** `POST …/copy`: appends messages together with the progress of the copy. */
+export async function appendCopied(
+  context: CopiesContext,
+  { fields, request, credentials }: Exchange,
+  { key }: Route,
+  query: Query,
+): Promise<Reply> {
+  const { admission, bodies, settings } = context;
+  const params = parseAppend(fields, settings);
+  if (typeof params === "string") {
+    return respondError(params, {}, headerProblem(params, fields, settings));
+  }
+  const { contentType = DEFAULT_CONTENT_TYPE, closed, streamSeq, ifMatch } = params;
+  const to = request.headers.get(COPY_PROGRESS) ?? "", from = request.headers.get(COPY_PREVIOUS);
+  if (!PROGRESS.test(to) || from !== null && !PROGRESS.test(from)) return invalid(NO_PROGRESS);
+  if (params.producer ?? params.input) {
+    return invalid("the progress makes retries safe, so leave out the producer and Stream-Input");
+  }
+  if (!isMediaType(contentType)) {
+    return respondError("invalid_content_type", {}, contentTypeProblem(contentType));
+  }
+  const missing = missingWritePermission(credentials, key, true, closed);
+  if (missing !== undefined) return respondForbidden(missing);
+  if (!admission.admitsTo(key)) return respondError("overloaded");
+  const bytesMax = Math.max(settings.batchBytesMax, settings.appendBytesMax + BATCH_LENGTH_BYTES);
+  const bytes = await bodies.read(request, bytesMax);
+  if (typeof bytes === "string") return respondBodyError(bytes, bytesMax);
+  bodies.bytesInFlight += bytes.length;
+  const entered = admission.enter();
+  let isDecided = false;
+  try {
+    const body = bytes.length === 0
+      ? undefined
+      : isJson(contentType)
+      ? await storedInSlices(context.clock, bytes)
+      : batchBody(bytes);
+    if (body !== undefined && "error" in body) return respondError(body.error, {}, body);
+    const result = await context.streams.append({
+      type: "append",
+      key,
+      contentType: body && contentType,
+      body,
+      closed,
+      streamSeq,
+      ifMatch,
+      incarnation: query.incarnation ?? params.incarnation,
+      input: { input: COPY_INPUT, from: from ?? NO_POSITION, to },
+      isQuiet: !isTrue(request.headers.get(COPY_WAKE) ?? undefined),
+    });
+    isDecided = !("unavailable" in result);
+    return respondTail(result);
+  } finally {
+    bodies.bytesInFlight -= bytes.length;
+    admission.leave(entered, isDecided);
+  }
+}
+
+function batchBody(bytes: Uint8Array): Body | RequestProblem | undefined {
+  const lengths = parseBatch(bytes, COPY_BATCH_MESSAGES_MAX);
+  return typeof lengths === "string"
+    ? { error: lengths }
+    : storedBytes(bytes, lengths, Infinity).body;
+}
+
+/**
+ * `PUT …/copy`: with a progress, lets an empty stream begin at a position. Without one, publishes a
+ * snapshot at that position.
+ */
+export async function beginCopy(
+  context: CopiesContext,
+  { fields, request, credentials }: Exchange,
+  { key }: Route,
+  query: Query,
+): Promise<Reply> {
+  const { bodies, settings } = context, { headers } = request;
+  const { contentType = DEFAULT_CONTENT_TYPE } = fields;
+  const position = parseDecimal(headers.get(COPY_START) ?? "") ?? Infinity;
+  const progress = headers.get(COPY_PROGRESS), kind = headers.get(COPY_BASE);
+  const [isBase, end, fold] = BASE.exec(kind ?? "") ?? [];
+  const state = fold === undefined ? undefined : { fold, position: Number(end) };
+  if (position > START_MAX) {
+    return invalid(`Stream-Copy-Start must be a position up to ${START_MAX}`);
+  }
+  if (kind !== null && !isBase || state && (position === 0 || state.position < position)) {
+    return invalid(
+      "Stream-Copy-Base must be snapshot, or state POSITION FOLD for deleted messages",
+    );
+  }
+  if (progress === null ? kind !== "snapshot" : !PROGRESS.test(progress)) {
+    return invalid(NO_PROGRESS);
+  }
+  if (!isMediaType(contentType)) {
+    return respondError("invalid_content_type", {}, contentTypeProblem(contentType));
+  }
+  const missing = missingWritePermission(credentials, key, true, false);
+  if (missing !== undefined) return respondForbidden(missing);
+  const hash = createHash("sha256");
+  let length = 0;
+  const pieces = await bodies.readBlocks(request, settings.snapshotBytesMax, (block) => {
+    hash.update(block);
+    length += block.length;
+  });
+  if (typeof pieces === "string") {
+    return respondBodyError(pieces, settings.snapshotBytesMax, "snapshot");
+  }
+  if (kind === null && length > 0) return invalid("a body needs Stream-Copy-Base");
+  const incarnation = incarnationOf(query, headers);
+  const base = { pieces, length, contentType, digest: hash.digest("base64"), state };
+  bodies.bytesInFlight += length;
+  try {
+    if (progress === null) return await publishAt(context, key, incarnation, position, base);
+    const command = { type: "begin_copy", key, incarnation, position, progress } as const;
+    return respondTail(await context.copies.begin(command, kind === null ? undefined : base));
+  } finally {
+    bodies.bytesInFlight -= length;
+  }
+}
+
+/** Source and target have the same positions, but not always the same offsets. */
+async function publishAt(
+  { streams, snapshots }: CopiesContext,
+  key: StreamKey,
+  incarnation: string | undefined,
+  position: number,
+  base: NewBase,
+): Promise<Reply> {
+  const found = await streams.read({ key, incarnation, from: "now", maxBytes: 0, touch: false });
+  if (!("plan" in found)) return respondFailure(found);
+  const { facts } = found.plan;
+  const offset = offsetAt(facts.gaps, position);
+  return respondTail(
+    await snapshots.publish({ ...base, key, incarnation: facts.incarnation, offset }),
+  );
+}
+
+function respondTail(result: CommandResult): Reply {
+  if (!("ok" in result)) return respondFailure(result);
+  // Otherwise, a fork has taken the path since its group was looked up.
+  return "facts" in result
+    ? respond(204, tailHeaders(result.facts))
+    : respondError("stream_not_found");
+}
+
+function invalid(message: string): Reply {
+  return respondError("invalid_header", {}, { message });
+}

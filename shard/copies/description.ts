@@ -1,0 +1,83 @@
+/**
+ * Describes streams for a copy. A leader does this for a running cluster, and `ursulactl` for a backup.
+ *
+ * @module
+ */
+
+import { type FoldJson, formatOffset, type StreamDescription } from "../../protocol/mod.ts";
+import { COPY_INPUT } from "../../stream/copies/commands.ts";
+import {
+  COMPACTING_FOLD,
+  factsOf,
+  type FoldSettings,
+  type GroupState,
+  type ObjectName,
+  offsetAt,
+  type Stream,
+} from "../../stream/mod.ts";
+
+/** A stream, and the object with the bytes of its base. */
+export interface DescribedStream {
+  readonly description: StreamDescription;
+  readonly object: ObjectName | undefined;
+}
+
+/** Describes a stream that isn't deleted. */
+export function describeStream(state: GroupState, stream: Stream): DescribedStream {
+  const { rare } = stream, facts = factsOf(stream);
+  const offsetOf = (position: number) => formatOffset(offsetAt(facts.gaps, position));
+  const settings = state.folds.of(stream)?.settings;
+  const { snapshot, folded, spare } = rare ?? {};
+  // As long as there are all messages, or a snapshot of the others, a fold can start again.
+  const stored = snapshot !== undefined || facts.earliest === 0
+    ? undefined
+    : folded?.stored && settings
+    ? {
+      ...folded.stored,
+      position: Math.max(folded.stored.position, facts.earliest),
+      fold: settings.fold,
+    }
+    : spare;
+  const base = snapshot
+    ? { position: snapshot.offset, content_type: snapshot.contentType }
+    : stored && { position: stored.position, fold: stored.fold };
+  const object = snapshot ?? stored;
+  return {
+    description: {
+      incarnation: facts.incarnation,
+      content_type: facts.contentType,
+      closed: facts.closed,
+      first_offset: offsetOf(facts.earliest),
+      tail_offset: offsetOf(facts.tail),
+      first_position: facts.earliest,
+      tail_position: facts.tail,
+      ttl: facts.ttlSeconds,
+      expires_at: facts.expiresAtMs === undefined
+        ? undefined
+        : new Date(facts.expiresAtMs).toISOString(),
+      max_age: facts.retention?.maxAgeSeconds,
+      max_bytes: facts.retention?.maxBytes,
+      seq: facts.streamSeq,
+      fold: settings && foldJsonOf(state, settings),
+      has_own_fold: rare?.fold !== undefined,
+      has_forks: (rare?.forks ?? 0) > 0,
+      messages_for_later: state.waiting.countOf(stream),
+      base: base && { ...base, offset: offsetOf(base.position) },
+      progress: rare?.inputs?.get(COPY_INPUT),
+    },
+    object: object && { number: object.number, term: object.term, length: object.length },
+  };
+}
+
+/** The settings of a fold of this group. */
+export function foldJsonOf(
+  { folds }: GroupState,
+  { fold, storeEvery, trims }: FoldSettings,
+): FoldJson {
+  const which = fold === COMPACTING_FOLD
+    ? { builtin: "state-protocol", compact: true as const }
+    : folds.modules.has(fold)
+    ? { module: fold }
+    : { builtin: fold };
+  return { ...which, snapshot_every: storeEvery, trim: trims };
+}
