@@ -82,6 +82,26 @@ export class BackupFolder {
     }
   }
 
+  /**
+   * Keeps other processes from removing backups. Undefined if the folder is read-only, or wasn't made by
+   * `backup --to`.
+   *
+   * @throws {CliError} when another process uses the folder
+   */
+  async lockToRead(): Promise<LockedFile | undefined> {
+    const { files } = this.#machine;
+    const path = `${this.path}/${UNFINISHED}/${CHECKSUMS}`;
+    let lock: LockedFile | undefined;
+    try {
+      if (await files.sizeOf(path) === undefined) return undefined;
+      lock = await files.lock(path);
+    } catch {
+      return undefined;
+    }
+    if (lock !== undefined) return lock;
+    throw new CliError(`${this.path}: another ursulactl is using this folder`);
+  }
+
   /** @throws {CliError} when another process changes the folder */
   async change(): Promise<FolderChange> {
     const { files } = this.#machine;

@@ -1,8 +1,8 @@
 /**
  * Backups in a bucket or a folder, read as a server reads them, without a running cluster.
  *
- * The only part of ursulactl that uses the server's code. `Machine.backupStores()` imports it when
- * it is needed, because it takes long to load.
+ * This and the files that it imports from `copy/` are the only part of ursulactl that uses the server's
+ * code. `Machine.backupStores()` imports it when it is needed, because it takes long to load.
  *
  * @module
  */
@@ -12,9 +12,13 @@ import { systemDisk } from "../io/disk.ts";
 import { systemRandom } from "../io/random.ts";
 import { coldBackendOf } from "../node/cold/cold.ts";
 import { resolveConfig } from "../node/config/mod.ts";
-import { type NamedBackup, S3_URL } from "../protocol/mod.ts";
+import { type BackupManifest, type NamedBackup, S3_URL } from "../protocol/mod.ts";
 import { clustersIn, listBackups, readManifest, verifyBackup } from "../storage/backups/mod.ts";
 import { type ColdBackend, type ColdStore, openColdStore } from "../storage/cold/mod.ts";
+import { BackupSource } from "./copy/backup_source.ts";
+import { ClusterStore } from "./copy/cluster_store.ts";
+import type { Place } from "./copy/place.ts";
+import type { Remote } from "./copy/remote.ts";
 import { messageOf, UsageError } from "./errors.ts";
 import type { Machine } from "./machine.ts";
 
@@ -47,7 +51,12 @@ export class BackupStores {
 
   /** A folder that was copied from a bucket, or made by `backup --to`. */
   inFolder(root: string): BackupStore {
-    return new BackupStore(this.#open, { kind: "fs", root });
+    return new BackupStore((clock) => this.#open({ kind: "fs", root }, clock));
+  }
+
+  /** The store of a running cluster, only to read streams. @param admin its admin addresses */
+  inCluster(admin: Remote): BackupStore {
+    return new BackupStore(() => Promise.resolve(new ClusterStore(admin)));
   }
 
   /**
@@ -84,7 +93,7 @@ export class BackupStores {
       const { config } = await resolveConfig({ flags, env, readFile, machine: ANY_MACHINE });
       const backend = coldBackendOf(config);
       if (backend === undefined) throw new Error("invariant: a bucket has a backend");
-      return new BackupStore(this.#open, backend);
+      return new BackupStore((clock) => this.#open(backend, clock));
     } catch (error) {
       throw new UsageError(messageOf(error));
     }
@@ -96,8 +105,8 @@ export class BackupStore implements Disposable {
   readonly #clock = new SystemClock();
   readonly #store: Promise<ColdStore>;
 
-  constructor(open: OpenStore, backend: ColdBackend) {
-    this.#store = open(backend, this.#clock);
+  constructor(open: (clock: SystemClock) => Promise<ColdStore>) {
+    this.#store = open(this.#clock);
   }
 
   /** All backups, the newest first, and what is wrong with those that can't be read. */
@@ -126,6 +135,11 @@ export class BackupStore implements Disposable {
     const { signal } = new AbortController();
     const store = await this.#store;
     return await verifyBackup(manifest, { store, clock: this.#clock, signal, onProgress });
+  }
+
+  /** Some streams of a backup, which are all in one bucket. */
+  async streams(manifest: BackupManifest, place: Place, bucket: string): Promise<BackupSource> {
+    return new BackupSource(await this.#store, manifest, place, bucket);
   }
 
   [Symbol.dispose](): void {

@@ -3,7 +3,13 @@ import { decodeText } from "../protocol/mod.ts";
 import { Cluster } from "./cluster.ts";
 import { UsageError } from "./errors.ts";
 import type { Machine } from "./machine.ts";
-import { DEFAULT_URL, type Manifest, manifestOf, parseManifest } from "./manifest.ts";
+import {
+  DEFAULT_URL,
+  type Manifest,
+  manifestOf,
+  type NodeAddress,
+  parseManifest,
+} from "./manifest.ts";
 import { Screen } from "./output.ts";
 import { connect } from "./streams.ts";
 
@@ -22,6 +28,7 @@ export class Context {
   readonly machine: Machine;
   readonly screen: Screen;
   readonly #options: CommonOptions;
+  #read: Promise<Manifest> | undefined;
 
   constructor(machine: Machine, options: CommonOptions) {
     this.machine = machine;
@@ -46,6 +53,11 @@ export class Context {
     return connect(urls, this.token, (why) => {
       this.screen.progress(`waiting for a node: ${why}`);
     });
+  }
+
+  /** The addresses of the nodes, without asking them. */
+  async addresses(): Promise<readonly NodeAddress[]> {
+    return (await this.#manifest()).nodes;
   }
 
   /** Whether the command line contains the nodes. */
@@ -73,13 +85,23 @@ export class Context {
 
   /** The token for all requests. */
   get token(): string | undefined {
-    const given = this.#options.token ?? this.machine.env("URSULA_TOKEN");
+    return this.tokenIn(this.#options.token, "URSULA_TOKEN");
+  }
+
+  /** The token in an option, or else in an environment variable. */
+  tokenIn(option: string | undefined, variable: string): string | undefined {
+    const given = option ?? this.machine.env(variable);
     // Remove quotes and white space, which env files can have around it. They can't be in a token.
     const token = given?.trim().replace(/^(["'])(.*)\1$/, "$2");
     return token === "" ? undefined : token;
   }
 
-  async #manifest(): Promise<Manifest> {
+  /** Standard input can only be read once. */
+  #manifest(): Promise<Manifest> {
+    return this.#read ??= this.#readManifest();
+  }
+
+  async #readManifest(): Promise<Manifest> {
     const { config, url } = this.#options;
     if (config !== undefined && url !== undefined) {
       throw new UsageError("use either --config or --url, not both");

@@ -136,6 +136,7 @@ function pathComplaint(from: string, to: string): string | undefined {
   if (to === "deno.json") return undefined;
   // They read backups and check the runtime as the server does.
   if (["ctl/backup_store.ts", "ctl/mod.ts", "ctl/own_machine.ts"].includes(from)) return undefined;
+  if (/^ctl\/copy\/(backup_source|backup_group|cluster_store)\.ts$/.test(from)) return undefined;
   if (fromFolder === "console" || fromFolder === "ctl") {
     const isBelow = toFolder === "client" || toFolder === "protocol";
     return isBelow ? undefined : `${fromFolder}/ imports client/ and protocol/ alone`;

@@ -1,0 +1,173 @@
+import { inParallel } from "../../client/parallel.ts";
+import { formatId } from "../../http/later/request.ts";
+import { FORMATION_LETTERS } from "../../node/recovery/recover.ts";
+import { type BackupManifest, formatOffset } from "../../protocol/mod.ts";
+import { fillFrom, pinnedRange } from "../../shard/cold/object_bytes.ts";
+import { describeStream } from "../../shard/copies/description.ts";
+import { readState } from "../../storage/backups/mod.ts";
+import { ColdError, ColdReader, type ColdStore, ColdStoreWrapper } from "../../storage/cold/mod.ts";
+import {
+  bytesOf,
+  type ColdMessages,
+  copySlices,
+  cutBefore,
+  decodeRow,
+  endsWithin,
+  GroupState,
+  type HotMessages,
+  newSlab,
+  type ObjectName,
+  offsetAt,
+  positionAt,
+  sliceOf,
+  type Stream,
+} from "../../stream/mod.ts";
+import { CliError } from "../errors.ts";
+import { bodyOf, Gatherer, type Piece, PIECE_BYTES } from "./pieces.ts";
+import { lostMessages, type SourceStream, type WaitingMessage } from "./source.ts";
+
+/** Small streams share blocks, and the comparison at the end reads everything again. */
+const CACHE_BYTES = 64 << 20;
+/** Parts of one stream that are fetched at the same time. */
+const PARTS_AT_A_TIME = 8;
+
+/** The state of one group in a backup, and its objects. */
+export class BackupGroupReader {
+  readonly state: GroupState;
+  readonly #reader: ColdReader;
+  /** After a recovery, objects can still be in the folder of the cluster before. */
+  readonly #formations: readonly string[];
+
+  private constructor(
+    state: GroupState,
+    store: ColdStore,
+    { formation, older_formations }: BackupManifest,
+  ) {
+    this.state = state;
+    this.#reader = new ColdReader({ store, cacheBytesMax: CACHE_BYTES });
+    this.#formations = [formation, ...older_formations];
+  }
+
+  /** @param usage counts the bytes that are read @throws if the state is missing or damaged */
+  static async load(
+    inner: ColdStore,
+    manifest: BackupManifest,
+    group: number,
+    usage: { bytes: number },
+  ): Promise<BackupGroupReader> {
+    const store = new CountingStore(inner, usage);
+    const found = manifest.groups[group];
+    if (found === undefined) throw new CliError(`the backup has no group ${group}`);
+    const formation = manifest.formation.slice(0, FORMATION_LETTERS);
+    const options = { group, formation, pinsFlushed: true, allocate: newSlab };
+    const state = await GroupState.import(readState(store, found), options);
+    return new BackupGroupReader(state, store, manifest);
+  }
+
+  /** Undefined if the group has no such stream. */
+  open(name: string): SourceStream | undefined {
+    const { state } = this;
+    const stream = state.streams.get(name);
+    if (stream?.softDeleted !== false) return undefined;
+    const { description, object } = describeStream(state, stream);
+    const module = state.folds.modules.get(description.fold?.module ?? "")?.bytes;
+    return {
+      description,
+      read: (offset) => this.#pieces(stream, Number(offset)),
+      base: () =>
+        object ? this.#bytes(object, 0, object.length) : Promise.resolve(new Uint8Array(0)),
+      module: () => Promise.resolve(module ?? new Uint8Array(0)),
+      waiting: () => Promise.resolve(this.#waiting(stream)),
+    };
+  }
+
+  close(): void {
+    this.#reader.close();
+  }
+
+  #waiting(stream: Stream): WaitingMessage[] {
+    return Array.from(this.state.waiting.of(stream), (message) => {
+      const bytes = bytesOf(message.data.slice(message.lengthsBytes));
+      return {
+        id: formatId(message),
+        key: message.key,
+        deliverAt: new Date(message.atMs).toISOString(),
+        isHeld: true,
+        body: stream.type.json ? bodyOf({ bytes, lengths: [] }, true) : bytes,
+      };
+    });
+  }
+
+  async *#pieces({ key, gaps, tail }: Stream, offset: number): AsyncGenerator<Piece> {
+    if (cutBefore(gaps, offset) !== undefined) throw lostMessages();
+    const gatherer = new Gatherer();
+    let from = positionAt(gaps, offset), complete = from;
+    do {
+      const plan = this.state.readMessages(key, from, from + PIECE_BYTES);
+      if (!("pieces" in plan)) throw new CliError("the backup lacks some of its messages");
+      const parts: Pick<HotMessages, "ends" | "slices">[] = [];
+      await inParallel(plan.pieces.entries(), PARTS_AT_A_TIME, async ([at, piece]) => {
+        parts[at] = "cold" in piece ? await this.#fetch(piece) : piece;
+      });
+      for (const { slices, ends } of parts) {
+        const bytes = copySlices(slices);
+        let start = 0;
+        for (const end of ends) {
+          gatherer.add(bytes.subarray(start, start = end));
+          gatherer.endMessage();
+          complete = from + end;
+        }
+        gatherer.add(bytes.subarray(start));
+        from += bytes.length;
+      }
+      yield gatherer.take(formatOffset(offsetAt(gaps, complete)));
+    } while (from < tail);
+  }
+
+  async #fetch(piece: ColdMessages): Promise<Pick<HotMessages, "ends" | "slices">> {
+    const { number, term, objectBytes: length, at, rowBytes, rangeFrom, rangeTo } = piece.cold;
+    const object = { number, term, length };
+    const ends = decodeRow(await this.#bytes(object, at, rowBytes), rangeTo - rangeFrom);
+    if (ends === undefined) throw new CliError(`object ${number} of the backup is damaged`);
+    const bytes = await this.#bytes(
+      object,
+      at + rowBytes + piece.from - rangeFrom,
+      piece.to - piece.from,
+    );
+    return { ends: endsWithin(piece, ends), slices: [sliceOf(bytes)] };
+  }
+
+  async #bytes(name: ObjectName, at: number, length: number): Promise<Uint8Array> {
+    const pinned = pinnedRange(this.state.cold, name, at, length);
+    if (pinned !== undefined) return pinned;
+    const { number, term, length: bytes } = name, { group } = this.state;
+    const into = new Uint8Array(length);
+    let missing: unknown;
+    // The older folder can be deleted once all is copied, so the first one gets another try.
+    for (const formation of [...this.#formations, ...this.#formations.slice(0, 1)]) {
+      try {
+        await fillFrom(this.#reader, { formation, group, number, term, bytes }, at, into);
+        return into;
+      } catch (error) {
+        if (!(error instanceof ColdError) || error.kind !== "not_found") throw error;
+        missing ??= error;
+      }
+    }
+    throw missing;
+  }
+}
+
+class CountingStore extends ColdStoreWrapper {
+  readonly #usage: { bytes: number };
+
+  constructor(inner: ColdStore, usage: { bytes: number }) {
+    super(inner);
+    this.#usage = usage;
+  }
+
+  override async get(...range: Parameters<ColdStore["get"]>): Promise<Uint8Array> {
+    const bytes = await super.get(...range);
+    this.#usage.bytes += bytes.length;
+    return bytes;
+  }
+}

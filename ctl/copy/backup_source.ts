@@ -1,0 +1,118 @@
+/**
+ * Reads the streams of a backup in this process, so that no node needs memory for it. The state of one
+ * group is in memory at a time, and only the blocks of objects that are needed are fetched. Nothing is
+ * written to the store.
+ *
+ * This uses the server's code, so only `backup_store.ts` imports it.
+ *
+ * @module
+ */
+
+import type { BackupManifest } from "../../protocol/mod.ts";
+import { groupOf } from "../../shard/assignment.ts";
+import { foldJsonOf } from "../../shard/copies/description.ts";
+import type { ColdStore } from "../../storage/cold/mod.ts";
+import { BackupGroupReader } from "./backup_group.ts";
+import type { Place } from "./place.ts";
+import type { Listed, Source, SourceBucket, SourcePath } from "./source.ts";
+
+/** What the home group of a bucket knows. */
+interface HomeBucket extends SourceBucket {
+  /** The groups that can have its streams; undefined for all. */
+  readonly groups: readonly number[] | undefined;
+}
+
+/** The streams of one bucket in a backup, or some of them. */
+export class BackupSource implements Source, Disposable {
+  /** Bytes that were read from the store. */
+  readonly usage = { bytes: 0 };
+  readonly #store: ColdStore;
+  readonly #manifest: BackupManifest;
+  readonly #place: Place;
+  readonly #bucket: string;
+  #group: BackupGroupReader | undefined;
+  /** Null until the home group was read. */
+  #home: HomeBucket | undefined | null = null;
+
+  constructor(store: ColdStore, manifest: BackupManifest, place: Place, bucket: string) {
+    this.#store = store;
+    this.#manifest = manifest;
+    this.#place = place;
+    this.#bucket = bucket;
+  }
+
+  async buckets(): Promise<readonly string[]> {
+    return this.#place.prefix === "" && await this.bucket() !== undefined ? [this.#bucket] : [];
+  }
+
+  async bucket(): Promise<HomeBucket | undefined> {
+    if (this.#home !== null) return this.#home;
+    const { state } = await this.#load(this.#homeOf(this.#bucket));
+    const view = state.bucket(this.#bucket);
+    const settings = state.folds.buckets.get(this.#bucket)?.settings;
+    const module = state.folds.modules.get(settings?.fold ?? "")?.bytes ?? new Uint8Array(0);
+    return this.#home = view && {
+      groups: view.groups,
+      max_age: view.retention?.maxAgeSeconds,
+      max_bytes: view.retention?.maxBytes,
+      fold: settings && foldJsonOf(state, settings),
+      module: () => Promise.resolve(module),
+    };
+  }
+
+  async *batches(): AsyncGenerator<readonly Listed[]> {
+    const place = this.#place;
+    for (const id of await this.#groups()) {
+      const { state } = await this.#load(id);
+      const listed = state.listStreams(
+        this.#bucket,
+        place.prefix,
+        undefined,
+        place.isStream ? 1 : Infinity,
+      );
+      yield listed.map(({ streamId }) => ({ name: `${this.#bucket}/${streamId}`, version: "" }))
+        .filter(({ name }) => place.includes(name));
+    }
+  }
+
+  open(name: string): Promise<SourcePath> {
+    const group = this.#group;
+    if (group === undefined) {
+      throw new Error("invariant: the group of a listed stream is in memory");
+    }
+    return Promise.resolve({
+      cluster: group.state.formation,
+      isExact: true,
+      stream: group.open(name),
+    });
+  }
+
+  [Symbol.dispose](): void {
+    this.#group?.close();
+    this.#group = undefined;
+  }
+
+  /** Those that can have the streams. The one that is in memory comes first. */
+  async #groups(): Promise<number[]> {
+    const home = await this.bucket();
+    if (home === undefined) return [];
+    const { isStream, text } = this.#place;
+    if (!isStream) {
+      const others = home.groups ?? this.#manifest.groups.map(({ group }) => group);
+      return [...new Set([this.#homeOf(this.#bucket), ...others])];
+    }
+    // A fork is in the group of its source.
+    const found = (await this.#load(this.#homeOf(text))).state.find(text);
+    return ["moved" in found ? found.moved : this.#homeOf(text)];
+  }
+
+  #homeOf(name: string): number {
+    return groupOf(name, this.#manifest.group_count);
+  }
+
+  async #load(id: number): Promise<BackupGroupReader> {
+    if (this.#group?.state.group === id) return this.#group;
+    this[Symbol.dispose]();
+    return this.#group = await BackupGroupReader.load(this.#store, this.#manifest, id, this.usage);
+  }
+}

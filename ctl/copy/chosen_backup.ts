@@ -1,0 +1,159 @@
+/**
+ * Finds the backup that a restore reads, and keeps it from being deleted meanwhile.
+ *
+ * @module
+ */
+
+import {
+  ADMIN_PATHS,
+  BACKUP_HOLD_MS,
+  type BackupHeld,
+  type BackupList,
+  type BackupManifest,
+  type BackupSummary,
+  backupSummary,
+  parseSince,
+} from "../../protocol/mod.ts";
+import { BackupFolder } from "../backup_folder.ts";
+import type { BackupStore, BucketOptions } from "../backup_store.ts";
+import type { Context } from "../context.ts";
+import { CliError, messageOf } from "../errors.ts";
+import { askInTurn } from "../turns.ts";
+import { timeText } from "../verbs/backups.ts";
+import { Remote } from "./remote.ts";
+
+/** Often enough to outlast a node that is down. */
+const RENEW_MS = BACKUP_HOLD_MS / 10;
+
+/** Which backup is wanted. By default, the newest one of the cluster. */
+export interface BackupChoice extends BucketOptions {
+  /** A folder, or a URL such as `s3://ursula/prod`. */
+  readonly from?: string;
+  /** A name as `backup ls` shows it. */
+  readonly backup?: string;
+  /** A time, or how long ago it was. */
+  readonly before?: string;
+}
+
+/** A backup that stays until this is disposed. */
+export class ChosenBackup implements AsyncDisposable {
+  readonly #context: Context;
+  /** What to do at the end, the last one first. */
+  readonly #ends: (() => unknown)[] = [];
+
+  constructor(context: Context) {
+    this.#context = context;
+  }
+
+  /** @throws {CliError} if there is no such backup */
+  async open(
+    choice: BackupChoice,
+  ): Promise<{ summary: BackupSummary; manifest: BackupManifest; store: BackupStore }> {
+    const context = this.#context, { machine, screen } = context;
+    const stores = await machine.backupStores();
+    const admin = new Remote(
+      (await context.addresses()).map(({ adminUrl }) => adminUrl),
+      context.token,
+    );
+    const { from } = choice;
+    if (from === undefined && choice.coldS3Bucket === undefined) {
+      const { nodes } = await context.clusterToInspect();
+      const { backups } = await askInTurn(nodes, (node) => node.backups());
+      const summary = choose(backups, choice, "the cluster's store");
+      const { manifest } = await this.#hold(admin, summary.id);
+      return { summary, manifest, store: this.#kept(stores.inCluster(admin)) };
+    }
+    const isFolder = from !== undefined && !from.startsWith("s3://");
+    const folder = isFolder ? new BackupFolder(machine, from) : undefined;
+    const lock = await folder?.lockToRead();
+    this.#ends.push(() => lock?.close());
+    const store = this.#kept(
+      folder ? stores.inFolder(folder.path) : await stores.inBucket(machine, from, choice),
+    );
+    const { backups, problems } = await (folder ?? store).list();
+    for (const problem of problems) await screen.note(problem);
+    const summaries = backups.map(backupSummary);
+    const summary = choose(summaries, choice, from ?? "the bucket");
+    const { manifest } = backups[summaries.indexOf(summary)] as typeof backups[0]; // it is one of them
+    if (!isFolder && !await this.#holdIfOwn(admin, summary) && !summary.kept) {
+      await screen.note(
+        "if the cluster that has made this backup still runs, it can delete it during the restore; " +
+          'one that is made with "ursulactl backup" stays',
+      );
+    }
+    return { summary, manifest, store };
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (let end; (end = this.#ends.pop()) !== undefined;) await end();
+  }
+
+  #kept(store: BackupStore): BackupStore {
+    this.#ends.push(() => store[Symbol.dispose]());
+    return store;
+  }
+
+  /** The admin address isn't needed otherwise, so it may be out of reach. */
+  async #holdIfOwn(admin: Remote, { id, formation }: BackupSummary): Promise<boolean> {
+    try {
+      const { backups } = await admin.json<BackupList>(ADMIN_PATHS.backups);
+      if (!backups.some((one) => one.id === id && one.formation === formation)) return false;
+      await this.#hold(admin, id);
+      return true;
+    } catch {
+      return false;
+    }
+  }
+
+  async #hold(admin: Remote, id: string): Promise<BackupHeld> {
+    const { screen } = this.#context;
+    const path = ADMIN_PATHS.backupHold(id, crypto.randomUUID().slice(0, 8));
+    const send = (method: string) =>
+      admin.atAnyNode(() => admin.json<BackupHeld>(path, { method }));
+    const held = await send("POST");
+    let renewal: Promise<unknown> | undefined;
+    const timer = setInterval(() => {
+      renewal = send("POST").catch((error) =>
+        screen.note(`cannot keep the backup: ${messageOf(error)}`)
+      );
+    }, RENEW_MS);
+    this.#ends.push(async () => {
+      clearInterval(timer);
+      await renewal;
+      // Otherwise, the hold ends by itself.
+      await send("DELETE").catch(() => {});
+    });
+    return held;
+  }
+}
+
+/** @param backups the newest first */
+function choose(
+  backups: readonly BackupSummary[],
+  { backup, before }: BackupChoice,
+  where: string,
+): BackupSummary {
+  const oldest = backups.at(-1);
+  if (oldest === undefined) {
+    throw new CliError(
+      `there is no backup in ${where}; name a folder or s3://BUCKET/ROOT with --from`,
+    );
+  }
+  const time = parseSince(before ?? "");
+  const limitMs = time === undefined ? Infinity : time.isAgo ? Date.now() - time.ms : time.ms;
+  const found = backups.find(({ id, formation }) =>
+    (backup === undefined || backup === id || backup === `${formation}/${id}`) &&
+    endOf(id) <= limitMs
+  );
+  if (found !== undefined) return found;
+  throw new CliError(
+    backup !== undefined
+      ? `there is no backup ${backup} in ${where}; "ursulactl backup ls" shows their names`
+      : `no backup in ${where} is that old; the oldest is as of ${timeText(oldest.at)}`,
+  );
+}
+
+/** The id of a backup is the time when its last group was saved, so no later deletion is in it. */
+function endOf(id: string): number {
+  return Date.parse(id.toUpperCase().replace(/T(\d\d)-(\d\d)-(\d\d)-/, "T$1:$2:$3."));
+}

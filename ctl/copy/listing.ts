@@ -1,0 +1,52 @@
+import { CallError } from "../client.ts";
+import type { Place } from "./place.ts";
+import { type Remote, unless } from "./remote.ts";
+import type { Listed } from "./source.ts";
+
+/** A page of buckets or streams. */
+interface Page {
+  readonly buckets?: readonly { readonly bucket_id: string }[];
+  readonly streams?: readonly { readonly stream_id: string }[];
+  readonly next_cursor?: string | null;
+}
+
+/** The buckets with streams of a place. @throws {CallError} */
+export async function bucketsIn(remote: Remote, { bucket }: Place): Promise<string[]> {
+  if (bucket !== undefined) return [bucket];
+  const pages = await Array.fromAsync(pagesOf(remote, "/", "buckets", ""));
+  return pages.flatMap(({ buckets = [] }) => buckets.map(({ bucket_id }) => bucket_id));
+}
+
+/** The streams of a place on an Ursula, page by page. @throws {CallError} */
+export async function* streamsIn(remote: Remote, place: Place): AsyncGenerator<Listed[]> {
+  for (const bucket of await bucketsIn(remote, place)) {
+    const path = `/${encodeURIComponent(bucket)}/streams`;
+    for await (const { streams = [] } of pagesOf(remote, path, "streams", place.prefix)) {
+      yield streams
+        .map(({ stream_id, ...facts }) => ({
+          name: `${bucket}/${stream_id}`,
+          version: Object.values(facts).join(),
+        }))
+        .filter(({ name }) => place.includes(name));
+      // It would have been the first.
+      if (place.isStream) return;
+    }
+  }
+}
+
+async function* pagesOf(
+  remote: Remote,
+  path: string,
+  list: "buckets" | "streams",
+  prefix: string,
+): AsyncGenerator<Page> {
+  for (let after: string | null | undefined = ""; typeof after === "string";) {
+    const query = new URLSearchParams({ ...prefix && { prefix }, ...after && { after } });
+    const page: Page | null | undefined = await remote.json<Page | null>(`${path}?${query}`)
+      .catch(unless("bucket_not_found"));
+    if (page === undefined) return;
+    if (!Array.isArray(page?.[list])) throw new CallError(`${remote.url}${path} is no list`, 200);
+    yield page;
+    after = page.next_cursor;
+  }
+}

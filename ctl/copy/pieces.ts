@@ -1,0 +1,209 @@
+/**
+ * Cuts what a source sends into pieces that fit into a request. A response of another server can
+ * contain a whole stream, however long it is.
+ *
+ * @module
+ */
+
+import { BATCH_LENGTH_BYTES, COPY_BATCH_MESSAGES_MAX } from "../../protocol/mod.ts";
+
+/** Size at which a piece ends with its current message. */
+export const PIECE_BYTES: number = 1 << 20;
+
+/** Whole messages as Ursula stores them: JSON has no white space, and a comma after each message. */
+export interface Piece {
+  readonly bytes: Uint8Array;
+  /** Of its messages. They add up to the length of `bytes`. */
+  readonly lengths: readonly number[];
+  /** The offset after it in the source; undefined in the middle of a response. */
+  readonly offset?: string | undefined;
+}
+
+const [LF, SPACE, QUOTE, COMMA, BACKSLASH] = [0x0a, 0x20, 0x22, 0x2c, 0x5c];
+const [OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] = [0x5b, 0x5d, 0x7b, 0x7d];
+
+/** Whether each element of an array is a message in streams of this type. */
+export function isJsonType(contentType: string): boolean {
+  return /^\s*application\/json\s*(;|$)/i.test(contentType);
+}
+
+/** Collects messages. Subclasses find out where they end. */
+export class Gatherer {
+  protected bytes: Uint8Array = new Uint8Array(0);
+  protected length = 0;
+  /** Where the message begins that isn't complete yet. */
+  protected start = 0;
+  #lengths: number[] = [];
+
+  get isFull(): boolean {
+    return this.start >= PIECE_BYTES;
+  }
+
+  /** Whether a message has begun and not ended. */
+  get isWithinMessage(): boolean {
+    return this.length > this.start;
+  }
+
+  /** Adds the next bytes of a response. */
+  add(chunk: Uint8Array): void {
+    this.reserve(chunk.length);
+    this.bytes.set(chunk, this.length);
+    this.length += chunk.length;
+  }
+
+  /** Ends a message here, unless it would be empty. */
+  endMessage(end: number = this.length): void {
+    if (end > this.start) this.#lengths.push(end - this.start);
+    this.start = end;
+  }
+
+  /** Called at the end of a response. Returns false if more must have followed. */
+  endResponse(): boolean {
+    this.endMessage();
+    return true;
+  }
+
+  /** Removes the complete messages and returns them. */
+  take(offset?: string): Piece {
+    const piece = { bytes: this.bytes.subarray(0, this.start), lengths: this.#lengths, offset };
+    this.bytes = this.bytes.slice(this.start, this.length);
+    this.length = this.bytes.length;
+    this.start = 0;
+    this.#lengths = [];
+    return piece;
+  }
+
+  protected reserve(more: number): void {
+    if (this.length + more <= this.bytes.length) return;
+    const larger = new Uint8Array(Math.max(this.length + more, 2 * this.bytes.length));
+    larger.set(this.bytes.subarray(0, this.length));
+    this.bytes = larger;
+  }
+}
+
+/** A response of up to this size becomes one message. */
+const UNCUT_BYTES_MAX = 4 << 20;
+
+/** For data whose messages are unknown. Where it has to cut, it keeps lines or characters whole. */
+export class ByteGatherer extends Gatherer {
+  override add(chunk: Uint8Array): void {
+    super.add(chunk);
+    while (this.length - this.start > UNCUT_BYTES_MAX) {
+      const part = this.bytes.subarray(this.start, this.start + UNCUT_BYTES_MAX);
+      const lineEnd = part.lastIndexOf(LF) + 1;
+      let end = this.start + (lineEnd || part.length);
+      // A character of UTF-8 has up to three bytes that continue it.
+      for (let i = 0; !lineEnd && i < 3 && (this.bytes[end] ?? 0) >> 6 === 2; i++) end--;
+      this.endMessage(end);
+    }
+  }
+}
+
+/**
+ * For JSON messages, as an array or one on each line. It never parses them, which would change numbers
+ * and the order of keys.
+ */
+export class JsonGatherer extends Gatherer {
+  /** The depth of messages: 1 in an array, otherwise 0. */
+  readonly #level: number;
+  #depth = 0;
+  #isInString = false;
+  #isEscaped = false;
+
+  constructor(form: "array" | "lines") {
+    super();
+    this.#level = form === "array" ? 1 : 0;
+  }
+
+  override add(chunk: Uint8Array): void {
+    // Each comma that is added replaces a byte of the chunk.
+    this.reserve(chunk.length);
+    const { bytes } = this, level = this.#level;
+    let { length } = this, depth = this.#depth;
+    let isInString = this.#isInString, isEscaped = this.#isEscaped;
+    for (let at = 0; at < chunk.length; at++) {
+      const byte = chunk[at] as number; // in bounds
+      if (isInString) {
+        isInString = isEscaped || byte !== QUOTE;
+        isEscaped = !isEscaped && byte === BACKSLASH;
+      } else if (
+        depth === level && (level === 0 ? byte === LF : byte === COMMA || byte === CLOSE_ARRAY)
+      ) {
+        if (byte === CLOSE_ARRAY) depth--;
+        if (length > this.start) bytes[length++] = COMMA;
+        this.endMessage(length);
+        continue;
+      } else if (byte <= SPACE) continue;
+      else if (byte === QUOTE) isInString = true;
+      else if (byte === OPEN_ARRAY || byte === OPEN_OBJECT) {
+        if (depth++ < level) continue;
+      } else if (byte === CLOSE_ARRAY || byte === CLOSE_OBJECT) depth--;
+      bytes[length++] = byte;
+    }
+    this.length = length;
+    this.#depth = depth;
+    this.#isInString = isInString;
+    this.#isEscaped = isEscaped;
+  }
+
+  /** A line can go on in the next response. */
+  override endResponse(): boolean {
+    return this.#level === 0 || this.#depth === 0 && !this.isWithinMessage;
+  }
+}
+
+/** Leaves out the first bytes of some pieces. */
+export async function* skipping(
+  pieces: AsyncIterable<Piece>,
+  count: number,
+): AsyncGenerator<Piece> {
+  for await (const piece of pieces) {
+    if (count === 0) yield piece;
+    else if (count >= piece.bytes.length) {
+      count -= piece.bytes.length;
+      // Its offset is that of the first byte that is wanted.
+      if (count === 0) yield { ...piece, bytes: new Uint8Array(0), lengths: [] };
+    } else {
+      const bytes = piece.bytes.subarray(count);
+      const lengths = piece.lengths.map((length) => {
+        const skipped = Math.min(length, count);
+        count -= skipped;
+        return length - skipped;
+      });
+      yield { ...piece, bytes, lengths: lengths.filter((length) => length > 0) };
+    }
+  }
+}
+
+/** Splits pieces with more messages than a batch can have. */
+export async function* inBatches(pieces: AsyncIterable<Piece>): AsyncGenerator<Piece> {
+  for await (const { bytes, lengths, offset } of pieces) {
+    let from = 0, at = 0;
+    for (; lengths.length - at > COPY_BATCH_MESSAGES_MAX; at += COPY_BATCH_MESSAGES_MAX) {
+      const some = lengths.slice(at, at + COPY_BATCH_MESSAGES_MAX);
+      const length = some.reduce((sum, one) => sum + one);
+      yield { bytes: bytes.subarray(from, from += length), lengths: some };
+    }
+    yield { bytes: bytes.subarray(from), lengths: lengths.slice(at), offset };
+  }
+}
+
+/** The body of a request with a piece: a JSON array, or for other types, a batch. */
+export function bodyOf({ bytes, lengths }: Piece, isJson: boolean): Uint8Array {
+  if (bytes.length === 0) return bytes;
+  const body = new Uint8Array(bytes.length + (isJson ? 1 : BATCH_LENGTH_BYTES * lengths.length));
+  if (isJson) {
+    body.set(bytes, 1);
+    body[0] = OPEN_ARRAY;
+    body[bytes.length] = CLOSE_ARRAY;
+    return body;
+  }
+  const view = new DataView(body.buffer);
+  let from = 0, to = 0;
+  for (const length of lengths) {
+    view.setUint32(to, length);
+    body.set(bytes.subarray(from, from += length), to + BATCH_LENGTH_BYTES);
+    to += BATCH_LENGTH_BYTES + length;
+  }
+  return body;
+}

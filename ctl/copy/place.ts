@@ -1,0 +1,110 @@
+import { DEFAULT_BUCKET } from "../../protocol/mod.ts";
+import { UsageError } from "../errors.ts";
+
+const FLAT = /\/v1\/streams?(?=\/|$)/;
+
+/** Some streams: all, those of a bucket, those below a prefix, or one. */
+export class Place {
+  /** The name of the stream, or what all names begin with: nothing, or a text that ends with `/`. */
+  readonly text: string;
+
+  /**
+   * @param path such as `/`, `/users`, `/users/kim/` or `/users/kim`, without percent-encoding
+   * @throws {UsageError}
+   */
+  constructor(path: string) {
+    const text = path.replace(/^\//, "");
+    // A script sends `/users//` for `/users/$ID/` if the variable is empty.
+    if (path === "" || text !== "" && /(^|\/)\.{0,2}\/|(^|\/)\.\.?$/.test(text)) {
+      throw new UsageError(
+        "expected a stream, a prefix or a bucket, such as /users/kim/notes, /users/kim/ or " +
+          `/users, got ${JSON.stringify(path)}`,
+      );
+    }
+    this.text = text === "" || text.includes("/") ? text : `${text}/`;
+  }
+
+  get isStream(): boolean {
+    return this.text !== "" && !this.text.endsWith("/");
+  }
+
+  /** Undefined for all buckets. */
+  get bucket(): string | undefined {
+    return this.text === "" ? undefined : this.text.slice(0, this.text.indexOf("/"));
+  }
+
+  /** What the names begin with, after their bucket. */
+  get prefix(): string {
+    return this.text.slice(this.text.indexOf("/") + 1);
+  }
+
+  includes(name: string): boolean {
+    return this.isStream ? name === this.text : name.startsWith(this.text);
+  }
+
+  toString(): string {
+    return `/${this.prefix === "" ? this.bucket ?? "" : this.text}`;
+  }
+}
+
+/** Gives streams their names in the target. */
+export class Renaming {
+  readonly from: Place;
+  readonly to: Place;
+
+  /** @param to undefined to keep the names @throws {UsageError} */
+  constructor(from: Place, to: Place = from) {
+    if (to.isStream && !from.isStream) {
+      throw new UsageError(`${to} is one stream; for the streams below it, use ${to}/`);
+    }
+    this.from = from;
+    // As with files, a stream keeps the last part of its name.
+    const isInto = from.isStream && !to.isStream;
+    this.to = isInto ? new Place(to.text + from.text.slice(from.text.lastIndexOf("/") + 1)) : to;
+  }
+
+  targetOf(name: string): string {
+    const renamed = this.to.text + name.slice(this.from.text.length);
+    return renamed.includes("/") ? renamed : `${DEFAULT_BUCKET}/${renamed}`;
+  }
+
+  sourceOf(name: string): string {
+    return this.from.text + name.slice(this.to.text.length);
+  }
+}
+
+/** A URL on the command line. */
+export interface PlaceUrl {
+  /** The URL of the server, without a slash at its end. */
+  readonly server: string;
+  /** Whether the streams are below `/v1/stream/`, where a path of one segment is a stream. */
+  readonly isFlat: boolean;
+  /** The rest, without percent-encoding. It begins with a slash. */
+  readonly path: string;
+}
+
+/** Undefined if the text is no URL. @throws {UsageError} if it is one that can't be used */
+export function parsePlaceUrl(text: string): PlaceUrl | undefined {
+  if (!text.includes("://")) return undefined;
+  try {
+    const { protocol, origin, pathname, username, password, search, hash } = new URL(text);
+    const flat = FLAT.exec(pathname);
+    const path = decodeURIComponent(
+      pathname.slice(flat === null ? 0 : flat.index + flat[0].length),
+    );
+    if (/^https?:$/.test(protocol) && username + password + search + hash === "") {
+      const server = origin + pathname.slice(0, flat?.index ?? 0);
+      return { server, isFlat: flat !== null, path: path || "/" };
+    }
+  } catch {
+    // The message below says what is expected.
+  }
+  throw new UsageError(
+    "expected a URL such as http://10.0.0.1:4437/users, without a password or a query",
+  );
+}
+
+/** The streams that a URL refers to. @throws {UsageError} */
+export function placeIn({ isFlat, path }: PlaceUrl): Place {
+  return new Place(isFlat && /^\/[^/]+$/.test(path) ? `/${DEFAULT_BUCKET}${path}` : path);
+}

@@ -1,0 +1,56 @@
+/**
+ * How far the copy of a stream is. The target stores this together with the messages, and only if it
+ * still has the progress before. So a copy can be killed, or run twice at once.
+ *
+ * @module
+ */
+
+import { createHash } from "node:crypto";
+import type { StreamDescription } from "../../protocol/mod.ts";
+
+/** See the top of this file. */
+export interface Progress {
+  /** The cluster and the name in the source, see {@linkcode originOf}. */
+  readonly origin: string;
+  /** In the source. */
+  readonly incarnation: string;
+  /** The copy goes on at this offset of the source, after leaving out `skip` bytes. */
+  readonly offset: string;
+  readonly skip: number;
+  /** How the copy has left the target. If that differs now, somebody else has written to it. */
+  readonly tail: number;
+  readonly closed: boolean;
+}
+
+const TEXT = /^([0-9a-f]+) (\S*) (\S+) (\d+) (\d+) (open|closed)$/;
+
+/** A short text for a path in a source, since each copied stream keeps it in memory. */
+export function originOf(cluster: string, name: string): string {
+  return createHash("sha256").update(`${cluster} ${name}`).digest("hex").slice(0, 16);
+}
+
+export function formatProgress(
+  { origin, incarnation, offset, skip, tail, closed }: Progress,
+): string {
+  const opaque = [incarnation, offset].map(encodeURIComponent);
+  return [origin, ...opaque, skip, tail, closed ? "closed" : "open"].join(" ");
+}
+
+/** Undefined if the stream is no copy. */
+export function progressOf({ progress = "" }: StreamDescription): Progress | undefined {
+  const [, origin, incarnation = "", offset = "", skip, tail, end] = TEXT.exec(progress) ?? [];
+  if (origin === undefined) return undefined;
+  return {
+    origin,
+    incarnation: decodeURIComponent(incarnation),
+    offset: decodeURIComponent(offset),
+    skip: Number(skip),
+    tail: Number(tail),
+    closed: end === "closed",
+  };
+}
+
+/** Whether nobody else has appended to a copy, or closed it. */
+export function isUntouched(stream: StreamDescription, { tail, closed }: Progress): boolean {
+  return stream.tail_position === tail && stream.closed === closed;
+}

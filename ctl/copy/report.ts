@@ -1,0 +1,176 @@
+import { CliError } from "../errors.ts";
+import { plural, type Screen, sizeText } from "../output.ts";
+
+/** How many names to show of streams that need no attention. */
+const NAMES_SHOWN = 5;
+
+/** What has become of a stream. */
+export interface Outcome {
+  /** `kept`: the target still has the original. `absent`: there was nothing to copy. */
+  readonly is:
+    | "copied"
+    | "replaced"
+    | "unchanged"
+    | "kept"
+    | "deleted"
+    | "absent"
+    | "conflict"
+    | "failed";
+  /** For a conflict or a failure. */
+  readonly why?: string;
+  readonly remark?: string | undefined;
+  readonly hasOtherOffsets?: boolean;
+  /** Number of messages for later. */
+  readonly held?: number;
+}
+
+/** How to word a report. */
+export interface Wording {
+  readonly verb: "copied" | "restored";
+  /** Whether nothing was changed. */
+  readonly isDry: boolean;
+  /** More fields for the JSON. */
+  readonly fields?: object;
+}
+
+/** Collects what a job does, and prints it. */
+export class Report {
+  messages = 0;
+  bytes = 0;
+  deleted = 0;
+  /** Why nothing advances at the moment. */
+  trouble: string | undefined;
+  /** By the names in the target. */
+  readonly #outcomes = new Map<string, Outcome>();
+
+  /** Number of streams so far. */
+  get streams(): number {
+    return this.#outcomes.size;
+  }
+
+  /** How far the job is, in one line. */
+  get progress(): string {
+    const amount = `${plural(this.messages, "message")}, ${sizeText(this.bytes)}`;
+    const trouble = this.trouble === undefined ? "" : `; waiting for ${this.trouble}`;
+    return `${plural(this.streams, "stream")}, ${amount}${trouble}`;
+  }
+
+  /** The target has stored some messages. */
+  add(messages: number, bytes: number): void {
+    this.messages += messages;
+    this.bytes += bytes;
+    this.trouble = undefined;
+  }
+
+  set(name: string, outcome: Outcome): void {
+    this.trouble = undefined;
+    if (outcome.is === "deleted") this.deleted++;
+    // A standby runs for months, while streams come and go.
+    if (outcome.is === "deleted" || outcome.is === "absent" && outcome.remark === undefined) {
+      return void this.#outcomes.delete(name);
+    }
+    const { is: before } = this.#outcomes.get(name) ?? {};
+    const hasChanged = outcome.is === "unchanged" && (before === "copied" || before === "replaced");
+    this.#outcomes.set(name, hasChanged ? { ...outcome, is: before } : outcome);
+  }
+
+  /** Names of the streams with one of these outcomes. */
+  named(...kinds: readonly Outcome["is"][]): string[] {
+    return this.#where(({ is }) => kinds.includes(is));
+  }
+
+  async print(screen: Screen, { verb, isDry, fields }: Wording): Promise<void> {
+    const written = this.named("copied", "replaced"), replaced = this.named("replaced");
+    const [unchanged, kept] = [this.named("unchanged").length, this.named("kept").length];
+    const otherOffsets = this.#where(({ hasOtherOffsets }) => hasOtherOffsets);
+    const held = [...this.#outcomes.values()].reduce((sum, { held = 0 }) => sum + held, 0);
+    const texts = (names: readonly string[], field: "why" | "remark") =>
+      names.map((name) => ({ stream: name, message: this.#outcomes.get(name.slice(1))?.[field] }));
+    const remarks = texts(this.#where(({ remark }) => remark !== undefined), "remark");
+    const [conflicts, failures] = [
+      texts(this.named("conflict"), "why"),
+      texts(this.named("failed"), "why"),
+    ];
+    const { messages, bytes, deleted } = this;
+    await screen.result({
+      ...fields,
+      dry_run: isDry || undefined,
+      streams: written.length,
+      messages: isDry ? undefined : messages,
+      bytes,
+      unchanged,
+      kept,
+      deleted,
+      held,
+      replaced,
+      offsets_changed: isDry ? undefined : otherOffsets,
+      remarks,
+      conflicts,
+      failures,
+    });
+    const line = async (count: number, text: string) => count > 0 && await screen.line(text);
+    for (const name of isDry ? written.slice(0, NAMES_SHOWN) : []) await screen.line(name);
+    if (isDry) {
+      await line(written.length - NAMES_SHOWN, `… and ${written.length - NAMES_SHOWN} more`);
+    }
+    for (const name of replaced) {
+      await screen.line(`${name}: ${isDry ? "would be" : "was"} replaced`);
+    }
+    for (const { stream, message } of [...remarks, ...conflicts, ...failures]) {
+      await screen.line(`${stream}: ${message}`);
+    }
+    const areAllOther = otherOffsets.length > 1 &&
+      otherOffsets.length === written.length + unchanged;
+    for (const name of areAllOther ? [] : otherOffsets) {
+      await screen.line(`${name}: its offsets have changed`);
+    }
+    const size = isDry
+      ? bytes > 0 ? ` (${sizeText(bytes)})` : ""
+      : ` (${plural(messages, "message")}, ${sizeText(bytes)})`;
+    await screen.line(
+      `${plural(written.length, "stream")} ${isDry ? "would be " : ""}${verb}${size}`,
+    );
+    await line(unchanged, `${plural(unchanged, "stream")} ${verb} earlier`);
+    await line(deleted, `${plural(deleted, "stream")} deleted, as in the source`);
+    await line(
+      kept,
+      `${
+        plural(kept, "stream")
+      } still there and left alone; to go back to the backup, add --overwrite`,
+    );
+    await line(
+      held,
+      `${plural(held, "message")} for later held until you run: ursulactl subscriptions resume`,
+    );
+    if (isDry || written.length + unchanged === 0) return;
+    const offsets = areAllOther
+      ? "; all offsets have changed"
+      : otherOffsets.length === 0
+      ? ", at the same offsets"
+      : "";
+    const which = conflicts.length + failures.length > 0 ? "compared the others" : "compared";
+    await screen.line(`${which}: both sides have the same messages${offsets}`);
+  }
+
+  /** @throws {CliError} if a stream is not as in the source */
+  check(verb: Wording["verb"], isDry: boolean): void {
+    const conflicts = this.named("conflict").length, failures = this.named("failed").length;
+    if (conflicts + failures === 0) return;
+    const advice = [
+      ...conflicts > 0
+        ? ["to replace what the target has, add --overwrite, or choose other names"]
+        : [],
+      ...failures > 0 ? ["once the cause is gone, run this again"] : [],
+    ];
+    throw new CliError(
+      `${plural(conflicts + failures, "stream")} ${isDry ? "would not be" : "not"} ${verb}; ${
+        advice.join("; ")
+      }`,
+    );
+  }
+
+  #where(test: (outcome: Outcome) => boolean | undefined): string[] {
+    return [...this.#outcomes].filter(([, outcome]) => test(outcome)).map(([name]) => `/${name}`)
+      .sort();
+  }
+}
