@@ -49,7 +49,7 @@ Deno.test("begin_copy lets a stream begin at a position, once, also after an exp
 });
 
 Deno.test("begin_copy changes no stream that has messages, forks or an end", () => {
-  for (const rows of ["post demo/a body=x", "put demo/b fork=demo/a", "post demo/a close"]) {
+  for (const rows of ["post demo/a body=x", "put demo/b from=demo/a", "post demo/a close"]) {
     const { script, begin } = given(`put demo/a\n${rows}`);
     const before = script.state.find("demo/a");
     assert.notEqual(begin(), "published", rows);

@@ -24,7 +24,7 @@ import { earliestOf, type Stream } from "../stream.ts";
 import { Tally } from "../tally.ts";
 import type { StreamKey } from "../types.ts";
 import { CursorIndex } from "./cursor_index.ts";
-import { CursorSet, enqueue, isAhead } from "./cursor_set.ts";
+import { type CursorSet, enqueue, isAhead } from "./cursor_set.ts";
 import { Queue } from "./queue.ts";
 
 /** How long the revision of a deleted subscription is stored, in ms of group time. */
