@@ -1,0 +1,160 @@
+"""Lets plain code use the client for asyncio, which runs in one thread of the process."""
+
+import asyncio
+import concurrent.futures
+import contextvars
+import functools
+import os
+import threading
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterator
+from contextlib import AbstractAsyncContextManager, contextmanager, suppress
+from queue import Empty, SimpleQueue
+from typing import Any, TypeVar
+
+T = TypeVar("T")
+
+TICK = 0.2
+"""Waiting is split into parts of so many seconds, because Windows ignores Ctrl-C during one."""
+END = 3.0
+"""How long an interrupted call can take to clean up."""
+
+_loops: dict[int, asyncio.AbstractEventLoop] = {}
+"""By process. A fork has no thread for the loop of its parent, and must not close its sockets."""
+
+
+def _loop() -> asyncio.AbstractEventLoop:
+    if os.getpid() not in _loops:
+        new = asyncio.new_event_loop()
+        # Without a lock, which a fork could inherit while it is held.
+        if _loops.setdefault(os.getpid(), new) is new:
+            threading.Thread(target=new.run_forever, name="ursula", daemon=True).start()
+        else:
+            new.close()
+    return _loops[os.getpid()]
+
+
+class Caller:
+    """A thread that waits for a coroutine, and meanwhile runs the program's functions for it."""
+
+    def __init__(self) -> None:
+        self._calls: SimpleQueue[Callable[[], None]] = SimpleQueue()
+
+    def wait_for(self, coroutine: Coroutine[Any, Any, T]) -> T:
+        """Returns the result. An interruption, such as Ctrl-C, cancels the coroutine."""
+        loop = _loop()
+        ended: concurrent.futures.Future[asyncio.Task[T]] = concurrent.futures.Future()
+        tasks: list[asyncio.Task[T]] = []
+
+        def end(task: asyncio.Task[T]) -> None:
+            if not task.cancelled():
+                task.exception()  # so that asyncio doesn't log it after an interruption
+            ended.set_result(task)
+            self._calls.put(lambda: None)
+
+        def begin() -> None:
+            tasks.append(loop.create_task(coroutine))
+            tasks[0].add_done_callback(end)
+
+        # The task gets the context variables of this thread.
+        loop.call_soon_threadsafe(begin)
+        try:
+            while not ended.done():
+                self._next()()
+        except BaseException:
+            loop.call_soon_threadsafe(lambda: tasks[0].cancel())
+            concurrent.futures.wait([ended], END)
+            raise
+        return ended.result().result()
+
+    async def call(self, function: Callable[[], T], threads: "Threads | None" = None) -> T:
+        """Runs a function in the waiting thread, or in one of `threads`."""
+        outcome: concurrent.futures.Future[tuple[Any, Exception | None]]
+        outcome = concurrent.futures.Future()
+        context = contextvars.copy_context()
+
+        def run() -> None:
+            if not outcome.set_running_or_notify_cancel():
+                return
+            try:
+                outcome.set_result((context.run(function), None))
+            except Exception as error:
+                # Not as the exception of the future, which can't hold StopIteration.
+                outcome.set_result((None, error))
+            except BaseException as error:
+                # SystemExit, for example, ends the call that the program is waiting for.
+                self._calls.put(functools.partial(_throw, error))
+
+        (threads.start if threads else self._calls.put)(run)
+        result, error = await asyncio.wrap_future(outcome)
+        if error is not None:
+            raise error
+        found: T = result
+        return found
+
+    def _next(self) -> Callable[[], None]:
+        while True:
+            with suppress(Empty):
+                return self._calls.get(timeout=TICK)
+
+
+class Threads:
+    """As many threads as there are calls. Unlike an executor's, they don't keep a process alive."""
+
+    def __init__(self) -> None:
+        self._calls: SimpleQueue[Callable[[], None] | None] = SimpleQueue()
+        self._idle = threading.Semaphore(0)
+
+    def start(self, call: Callable[[], None]) -> None:
+        if not self._idle.acquire(blocking=False):
+            threading.Thread(target=self._serve, name="ursula handler", daemon=True).start()
+        self._calls.put(call)
+
+    def close(self) -> None:
+        self._calls.put(None)
+
+    def _serve(self) -> None:
+        while call := self._calls.get():
+            call()
+            self._idle.release()
+        self._calls.put(None)
+
+
+def wait_for(coroutine: Coroutine[Any, Any, T]) -> T:
+    return Caller().wait_for(coroutine)
+
+
+def iterate(items: AsyncIterator[T]) -> Iterator[T]:
+    """Only for iterators that need no cleaning up."""
+    while found := wait_for(_next_of(items)):
+        yield found[0]
+
+
+@contextmanager
+def enter(manager: AbstractAsyncContextManager[T]) -> Iterator[T]:
+    value = wait_for(_awaited(manager.__aenter__()))
+    try:
+        yield value
+    except Exception as error:
+        if not wait_for(_awaited(manager.__aexit__(type(error), error, error.__traceback__))):
+            raise
+    except BaseException:
+        # Ctrl-C, for example, would end the event loop.
+        cancelled = asyncio.CancelledError()
+        wait_for(_awaited(manager.__aexit__(type(cancelled), cancelled, None)))
+        raise
+    else:
+        wait_for(_awaited(manager.__aexit__(None, None, None)))
+
+
+async def _next_of(items: AsyncIterator[T]) -> list[T]:
+    async for item in items:
+        return [item]
+    return []
+
+
+async def _awaited(awaitable: Awaitable[T]) -> T:
+    return await awaitable
+
+
+def _throw(error: BaseException) -> None:
+    raise error

@@ -1,0 +1,83 @@
+"""Notices that a job is cancelled: somebody other than its handler has deleted its stream."""
+
+import asyncio
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from contextvars import ContextVar
+
+from ._connection import Connection
+from ._content import Paths
+from ._errors import JobCancelledError, StreamNotFoundError, UrsulaError
+
+INTERVAL = 1.0
+"""In seconds. Shorter jobs cost no request."""
+
+current: ContextVar["Cancellation | None"] = ContextVar("ursula_job", default=None)
+"""Tells a handler's own requests from others of the same program, such as those of a web route."""
+
+
+class Cancellation:
+    """Watches the stream whose events a worker processes.
+
+    Attributes:
+        incarnation: The one that has the events, once that is known.
+    """
+
+    def __init__(
+        self, connection: Connection, paths: Paths, incarnation: str | None, is_enabled: bool
+    ) -> None:
+        self.incarnation = incarnation
+        self.has_happened = asyncio.Event()
+        self._connection = connection
+        self._paths = paths
+        self._is_exempt = not is_enabled
+        self._deletions = 0
+        self._has_ttl = False
+
+    async def watch(self) -> None:
+        while True:
+            await asyncio.sleep(INTERVAL)
+            # An outage cancels nothing.
+            with suppress(Exception):
+                await self.check()
+
+    async def check(self) -> None:
+        if not self._is_exempt and not self.has_happened.is_set() and await self._is_gone():
+            self.note_end()
+        if self.has_happened.is_set():
+            raise JobCancelledError("job_cancelled", "the stream of this job was deleted")
+
+    def note_end(self) -> None:
+        if not self._is_exempt and not self._deletions:
+            self.has_happened.set()
+
+    async def _is_gone(self) -> bool:
+        # Only a read starts a TTL again, and a stream must not expire because its job takes long.
+        method, query = ("GET", {"offset": "now"}) if self._has_ttl else ("HEAD", None)
+        try:
+            response = await self._connection.send(method, self._paths.flat, query=query)
+        except StreamNotFoundError:
+            return True
+        self._has_ttl |= "stream-ttl" in response.headers
+        found = response.headers.get("stream-incarnation")
+        return bool(found and self.incarnation and found != self.incarnation)
+
+
+@contextmanager
+def deleting(paths: Paths) -> Iterator[None]:
+    """Marks a request that deletes or replaces a stream. A handler may do that with its own."""
+    job = current.get()
+    if not job or job._paths.bucketed != paths.bucketed:
+        yield
+        return
+    job._deletions += 1
+    is_own = True
+    try:
+        yield
+    except UrsulaError as error:
+        # If there was nothing to delete, somebody else was faster.
+        is_own = error.maybe_applied
+        raise
+    finally:
+        job._is_exempt |= is_own
+        job._deletions -= 1

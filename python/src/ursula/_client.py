@@ -1,0 +1,95 @@
+"""The client for asyncio."""
+
+import ssl
+from collections.abc import Mapping, Sequence
+from datetime import timedelta
+from typing import Any, Self, TypedDict, Unpack
+
+import httpx
+
+from ._connection import AsyncToken, Connection
+from ._content import to_seconds
+from ._events import Named
+from ._producer import Producers
+from ._stream import AsyncStream, check_names
+from ._subscription import AsyncSubscription
+from ._tasks import PerLoop
+from ._webhook import AsyncWake, Headers, Keys
+
+
+class ConnectOptions(TypedDict, total=False):
+    """How to reach the server."""
+
+    retry_for: timedelta
+    """How long to repeat a request that the server can't answer, by default 30 seconds."""
+    headers: Mapping[str, str]
+    """Added to every request."""
+    tls: ssl.SSLContext | None
+    """For your own authority, or a certificate of the client."""
+    transport: httpx.AsyncBaseTransport | None
+    """Sends the requests instead, for example in tests."""
+
+
+class AsyncUrsula:
+    """A server or a cluster, for asyncio. Create one for the whole program.
+
+    Args:
+        url: Such as `http://127.0.0.1:4437`. With several nodes, it moves on when one fails.
+        token: An access token, or a function that returns the current one for each request.
+    """
+
+    def __init__(
+        self,
+        url: str | Sequence[str],
+        *,
+        token: AsyncToken | None = None,
+        **options: Unpack[ConnectOptions],
+    ) -> None:
+        check_names(options, ConnectOptions)
+        connection = self._connection = Connection(
+            url,
+            token=token,
+            retry_for=to_seconds(options.get("retry_for", timedelta(seconds=30))),
+            headers=options.get("headers", {}),
+            tls=options.get("tls"),
+            transport=options.get("transport"),
+        )
+        self._producers = PerLoop(lambda: Producers(connection))
+        self._keys = Keys(connection)
+
+    def stream(self, name: str, *, content_type: str | None = None) -> AsyncStream[Any]:
+        """Returns a stream, such as `shop/orders`, without a request. It doesn't have to exist.
+
+        Args:
+            content_type: The type with which to create it, by default JSON. A token that can't
+                read also needs it to append to other streams.
+        """
+        return AsyncStream(self._connection, self._producers, name, content_type)
+
+    def subscription(self, name: str) -> AsyncSubscription:
+        """Returns a subscription without a request. It doesn't have to exist."""
+        return AsyncSubscription(self._connection, self._resolve, name)
+
+    async def webhook(self, body: bytes, headers: Headers) -> AsyncWake:
+        """Checks that a request is a webhook of this server, and returns its events.
+
+        Raises:
+            InvalidSignatureError: It isn't.
+        """
+        await self._keys.verify(body, headers)
+        return AsyncWake(self._connection, self._resolve, body)
+
+    async def aclose(self) -> None:
+        """Closes all connections."""
+        await self._connection.close()
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.aclose()
+
+    def _resolve(self, stream: Named | str) -> AsyncStream[Any]:
+        if isinstance(stream, str):
+            return self.stream(stream)
+        return self.stream(stream.name, content_type=stream.content_type)

@@ -1,0 +1,130 @@
+"""Converts messages, names and times to what the server takes, and back."""
+
+import dataclasses
+import json
+import math
+from datetime import UTC, datetime, timedelta
+from typing import Any
+from urllib.parse import quote
+
+JSON_TYPE = "application/json"
+BYTES_TYPE = "application/octet-stream"
+JSON_HEADERS = {"content-type": JSON_TYPE}
+
+
+def is_json(content_type: str) -> bool:
+    return content_type.partition(";")[0].strip().lower() == JSON_TYPE
+
+
+def to_json(value: object) -> bytes:
+    """Returns JSON without white space, which is also how the server stores it."""
+    text = json.dumps(
+        value, separators=(",", ":"), allow_nan=False, ensure_ascii=False, default=_to_plain
+    )
+    # Half a character has no UTF-8, but this escape is valid JSON.
+    return text.encode(errors="backslashreplace")
+
+
+def _to_plain(value: Any) -> object:
+    if hasattr(type(value), "model_dump"):
+        return value.model_dump(mode="json")
+    if dataclasses.is_dataclass(type(value)):
+        return dataclasses.asdict(value)
+    raise TypeError(f"JSON can't hold a {type(value).__name__}: convert it to a plain value first")
+
+
+def from_bytes(content_type: str, body: bytes) -> Any:
+    """Parses JSON, and returns other types as they are. An empty state is None."""
+    if not is_json(content_type):
+        return body
+    return json.loads(body.decode(errors="replace")) if body else None
+
+
+class Message:
+    """A value as it was when the program appended it. A text fits into any kind of stream."""
+
+    def __init__(self, value: object) -> None:
+        self._json: bytes | None = None
+        self._raw: str | bytes | None = None
+        if isinstance(value, bytes | bytearray | memoryview):
+            self._raw = bytes(value)
+        else:
+            self._json = to_json(value)
+            self._raw = value if isinstance(value, str) else None
+        self.size = len(self._json or self._raw or b"")
+        self.needs_json = self._raw is None
+
+    def encode(self, content_type: str) -> bytes:
+        if is_json(content_type):
+            if self._json is None:
+                raise TypeError("a JSON stream can't hold bytes: create it with a content_type")
+            return self._json
+        if self._raw is None:
+            raise TypeError(f"a stream of {content_type} only holds str and bytes")
+        return self._raw.encode() if isinstance(self._raw, str) else self._raw
+
+
+def json_array(bodies: list[bytes]) -> bytes:
+    """The server makes each element a message, so that a list stays one."""
+    return b"[" + b",".join(bodies) + b"]"
+
+
+@dataclasses.dataclass(frozen=True)
+class Paths:
+    """Where a stream is on the server."""
+
+    flat: str
+    """`/v1/stream/demo/a/b`, for creating, appending and reading."""
+    batch: str
+    bucketed: str
+    """`/demo/a%2Fb`, the start of other paths, such as those of snapshots."""
+
+    @staticmethod
+    def of(name: str) -> "Paths":
+        segments = [to_segment(segment, name) for segment in name.split("/")]
+        path = "/".join(segments)
+        bucket, *rest = segments if len(segments) > 1 else ["_default", *segments]
+        return Paths(
+            f"/v1/stream/{path}", f"/v1/append-batch/{path}", f"/{bucket}/{'%2F'.join(rest)}"
+        )
+
+
+def to_segment(text: str, name: str | None = None) -> str:
+    """Encodes a part of a path. Refuses those that would lead to another path."""
+    if text in ("", ".", ".."):
+        raise ValueError(f"not a valid name: {name or text!r}")
+    return quote(text, safe="")
+
+
+def to_seconds(duration: timedelta) -> float:
+    if not isinstance(duration, timedelta):
+        raise TypeError(f"expected a timedelta, such as timedelta(seconds=30), not {duration!r}")
+    if duration < timedelta(0):
+        raise ValueError(f"a duration can't be negative: {duration!r}")
+    return duration.total_seconds()
+
+
+def whole_seconds(duration: timedelta | None) -> int | None:
+    """Rounds up, so that nothing is deleted early."""
+    return None if duration is None else math.ceil(to_seconds(duration))
+
+
+def milliseconds(duration: timedelta | None) -> int | None:
+    return None if duration is None else math.ceil(round(to_seconds(duration) * 1000, 3))
+
+
+def to_time(time: datetime) -> str:
+    if not isinstance(time, datetime):
+        raise TypeError(f"expected a datetime, not {time!r}")
+    if time.utcoffset() is None:
+        raise ValueError(f"{time} has no time zone: use datetime.now(UTC), or astimezone()")
+    return time.astimezone(UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")
+
+
+def to_since(since: datetime | timedelta) -> str:
+    """The server subtracts a duration from its own clock."""
+    return f"{whole_seconds(since)}s" if isinstance(since, timedelta) else to_time(since)
+
+
+def to_offset(position: int) -> str:
+    return f"{position:020}"

@@ -1,0 +1,46 @@
+"""Exceptions with which a handler decides what happens to its event."""
+
+import traceback
+from datetime import timedelta
+
+from ._content import milliseconds
+
+REASON_MAX = 1024
+"""How many bytes the server stores of the reason why an event has failed."""
+
+
+class RetryLater(Exception):  # noqa: N818
+    """Raised by a handler to get its events again after a pause of up to a day.
+
+    The worker is free meanwhile, and later events of the same stream wait.
+
+    Args:
+        counts: Whether this is a failed attempt, of which an event has `max_attempts`.
+    """
+
+    def __init__(self, after: timedelta, *, counts: bool = True) -> None:
+        super().__init__(after)
+        # The time that a model has named may have passed already.
+        self.after = max(after, timedelta(0))
+        self.counts = counts
+
+
+class GiveUp(Exception):  # noqa: N818
+    """Raised by a handler if another attempt can't help.
+
+    The event goes to the dead-letter stream at once, or is skipped if there is none.
+    """
+
+
+def report_on(error: Exception, end: str | None) -> dict[str, object]:
+    """Returns what to tell the server of an event. Without an `end`, it is one message."""
+    errors: list[BaseException | None] = [error]
+    report: dict[str, object] = {"end_offset": end} if end else {}
+    if isinstance(error, RetryLater):
+        report |= {"retry_after_ms": milliseconds(error.after), "counts": error.counts}
+    if isinstance(error, GiveUp):
+        report |= {"give_up": True}
+    if isinstance(error, RetryLater | GiveUp):
+        errors.append(error.__cause__)
+    text = ": ".join("".join(traceback.format_exception_only(e)).strip() for e in errors if e)
+    return report | {"error": text.encode(errors="replace")[:REASON_MAX].decode(errors="ignore")}

@@ -1,0 +1,121 @@
+"""The exceptions of this package."""
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+
+class UrsulaError(Exception):
+    """A failed request.
+
+    Attributes:
+        code: What is wrong, such as `stream_not_found`. Newer servers can have more codes.
+        status: The HTTP status, or 0 without a response.
+        maybe_applied: False if the request has changed nothing and never will.
+        offset: The end of the stream if the response has it, or where a recovery has cut it off.
+        incarnation: The incarnation of the stream that `offset` belongs to.
+    """
+
+    def __init__(
+        self,
+        code: str,
+        message: str,
+        *,
+        status: int = 0,
+        maybe_applied: bool = False,
+        offset: str | None = None,
+        incarnation: str | None = None,
+    ) -> None:
+        super().__init__(code, message)
+        self.code = code
+        self.message = message
+        self.status = status
+        self.maybe_applied = maybe_applied
+        self.offset = offset
+        self.incarnation = incarnation
+
+    def __str__(self) -> str:
+        return f"{self.code}: {self.message}"
+
+    @property
+    def is_transient(self) -> bool:
+        """Whether the same request can succeed later."""
+        if self.code in ("unreachable", "bucket_busy", "path_reserved", "outcome_unknown"):
+            return True
+        is_busy = self.status in (408, 429) or self.status >= 500
+        return is_busy and self.code not in ("cold_damaged", "bucket_full")
+
+
+class UnreachableError(UrsulaError):
+    """No node has responded in time."""
+
+
+class StreamNotFoundError(UrsulaError):
+    """The stream doesn't exist, or not any more."""
+
+
+class StreamClosedError(UrsulaError):
+    """The stream is complete, or somebody has closed it to stop its writer."""
+
+
+class StreamReplacedError(UrsulaError):
+    """Another stream has this name now. Drop what you have read, and begin again."""
+
+
+class StreamTruncatedError(UrsulaError):
+    """A recovery from a backup has lost the messages after `offset`."""
+
+
+class OffsetMismatchError(UrsulaError):
+    """The stream doesn't end at `if_match`, but at `offset`."""
+
+
+class JobCancelledError(UrsulaError):
+    """Somebody has deleted the stream whose events a handler processes."""
+
+
+class InvalidSignatureError(UrsulaError):
+    """The server hasn't signed this webhook, or it is too old."""
+
+
+CLASSES: dict[str, type[UrsulaError]] = {
+    "stream_not_found": StreamNotFoundError,
+    "stream_gone": StreamNotFoundError,
+    "stream_closed": StreamClosedError,
+    "incarnation_mismatch": StreamReplacedError,
+    "offset_mismatch": OffsetMismatchError,
+}
+
+GONE = ("stream_not_found", "stream_gone", "incarnation_mismatch")
+"""The codes that say that an incarnation of a stream doesn't exist any more."""
+
+
+def altered(missing: str | None = None, *, maybe_applied: bool = False) -> UrsulaError:
+    """The error for a response that a proxy has changed. Another attempt can't help."""
+    problem = f"has no {missing}" if missing else "belongs to another request"
+    advice = "check that proxies and caches respect the query and all headers"
+    message = f"the response {problem}: {advice}"
+    return UrsulaError("unexpected_response", message, status=200, maybe_applied=maybe_applied)
+
+
+def closed() -> StreamClosedError:
+    return StreamClosedError("stream_closed", "somebody has closed the stream")
+
+
+def replaced() -> StreamReplacedError:
+    return StreamReplacedError("incarnation_mismatch", "the stream was deleted and created again")
+
+
+def truncated(offset: str) -> StreamTruncatedError:
+    why = "the cluster was recovered from a backup, or its disk was put back to an earlier state"
+    message = f"messages after offset {offset} are lost: {why}"
+    return StreamTruncatedError("stream_truncated", message, offset=offset)
+
+
+@contextmanager
+def ignoring(*codes: str) -> Iterator[None]:
+    """Like `contextlib.suppress()`, for errors with these codes."""
+    try:
+        yield
+    except UrsulaError as error:
+        if error.code not in codes:
+            raise

@@ -1,0 +1,87 @@
+"""Messages that wait on the server until their time has come."""
+
+import base64
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from typing import Any, Generic, TypeVar
+
+import httpx
+
+from ._connection import Fields
+from ._content import from_bytes, is_json, milliseconds, to_time
+from ._errors import UrsulaError, altered
+
+T = TypeVar("T")
+
+
+@dataclass(frozen=True, kw_only=True)
+class Scheduled:
+    """A message that is stored, and waits.
+
+    Both fields are None if the first response got lost, so use a key if you may have to cancel it.
+    """
+
+    id: str | None
+    deliver_at: datetime | None
+
+
+@dataclass(frozen=True, kw_only=True)
+class Waiting(Generic[T]):
+    """An append that waits for its time."""
+
+    id: str
+    key: str | None
+    deliver_at: datetime
+    held: bool
+    """Whether it also waits for an operator, after a recovery."""
+    messages: list[T]
+    """Its message, or several if they were sent as one JSON array."""
+
+
+def headers_for(when: datetime | timedelta, key: str | None) -> Fields:
+    """Both kinds of time are rounded up, so that no message is early."""
+    if isinstance(when, timedelta):
+        delay = milliseconds(max(when, timedelta(0))) or 0
+        return {"stream-delay": f"{delay / 1000:.3f}", "stream-message-key": key}
+    if not isinstance(when, datetime):
+        raise TypeError(f"expected a timedelta or a datetime, not {when!r}")
+    time = to_time(when + timedelta(microseconds=-when.microsecond % 1000))
+    return {"stream-deliver-at": time, "stream-message-key": key}
+
+
+def scheduled_in(response: httpx.Response) -> Scheduled:
+    # The server has had the message already.
+    if response.status_code == 204:
+        return Scheduled(id=None, deliver_at=None)
+    time = response.headers.get("stream-deliver-at")
+    if not time:
+        raise altered("Stream-Deliver-At", maybe_applied=True)
+    return Scheduled(
+        id=response.headers.get("stream-message-id"), deliver_at=datetime.fromisoformat(time)
+    )
+
+
+def waiting_in(page: Any) -> Iterator[Waiting[Any]]:
+    for one in page["messages"]:
+        body = one["body"].encode() if "body" in one else base64.b64decode(one["body_base64"])
+        content = from_bytes(page["content_type"], body)
+        yield Waiting(
+            id=one["id"],
+            key=one["key"],
+            deliver_at=datetime.fromisoformat(one["deliver_at"]),
+            held=one["held"],
+            messages=content if is_json(page["content_type"]) else [content],
+        )
+
+
+@contextmanager
+def explained() -> Iterator[None]:
+    """Names the cause if a server doesn't know the path of these messages."""
+    try:
+        yield
+    except UrsulaError as error:
+        if error.code == "not_found":
+            error.message = "this server has no messages for later: upgrade it"
+        raise

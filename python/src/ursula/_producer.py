@@ -1,0 +1,271 @@
+"""Appends that are stored exactly once, in the order of the calls."""
+
+import asyncio
+import contextvars
+import secrets
+from collections import OrderedDict, deque
+from dataclasses import dataclass, field
+
+import httpx
+
+from ._connection import Connection, Fields, offset_of
+from ._content import JSON_TYPE, Message, Paths, is_json, json_array, to_offset
+from ._errors import GONE, UrsulaError, ignoring, truncated
+
+MESSAGES_MAX = 512
+"""How many messages a batch can have on a server with default settings."""
+BYTES_MAX = 1024 * 1024
+STREAMS_MAX = 10_000
+FORGOTTEN = ("producer_epoch_start", "producer_gap")
+"""The server doesn't know the producer any more, for example after a recovery."""
+PROOFS = ("content_type_mismatch", "offset_mismatch", "stream_seq_conflict")
+"""The server looks for duplicates before it checks these, so the message isn't stored."""
+
+
+@dataclass(eq=False)
+class Series:
+    """Appends without a gap: all go to one incarnation, and none follows one that has failed."""
+
+    incarnation: str | None
+    error: Exception | None = None
+
+
+@dataclass(frozen=True)
+class Stored:
+    offset: str
+    response: httpx.Response
+
+
+@dataclass(eq=False)
+class Append:
+    message: Message | None
+    """None closes the stream."""
+    content_type: str | None = None
+    """None if the program hasn't said it."""
+    headers: Fields = field(default_factory=dict)
+    """With these, it needs a request of its own."""
+    path: str | None = None
+    """Where to send it, if not to the stream itself."""
+    series: Series | None = None
+    context: contextvars.Context = field(default_factory=contextvars.copy_context)
+    result: asyncio.Future[Stored] = field(default_factory=asyncio.Future)
+
+
+class Producer:
+    """Sends the appends of a client to one stream. Those that wait share the next request."""
+
+    def __init__(self, connection: Connection, paths: Paths) -> None:
+        self._connection = connection
+        self._paths = paths
+        self._id = secrets.token_urlsafe(16)
+        self._epoch = 0
+        self._sequence = 0
+        self._waiting: deque[Append] = deque()
+        self._task: asyncio.Task[None] | None = None
+        self._last: httpx.Response | None = None
+        self._is_sure = True
+        """Whether the last append is still there. A recovery may have lost it."""
+        self.content_type: str | None = None
+        """Somebody may have created the stream again with another one."""
+
+    @property
+    def is_idle(self) -> bool:
+        return not self._task or self._task.done()
+
+    def add(self, append: Append) -> asyncio.Future[Stored]:
+        self._waiting.append(append)
+        if self.is_idle:
+            self._task = asyncio.create_task(self._send_all())
+        return append.result
+
+    async def _send_all(self) -> None:
+        while self._waiting:
+            appends = self._take()
+            # A function for the token sees the context variables of the caller.
+            request = asyncio.create_task(self._send(appends), context=appends[0].context)
+            _cancel_when_unwanted(request, appends)
+            await asyncio.wait([request])
+
+    def _take(self) -> list[Append]:
+        appends = [first := self._waiting.popleft()]
+        size = first.message.size if first.message else 0
+        while self._waiting and len(appends) < MESSAGES_MAX:
+            other = self._waiting[0]
+            if not first.message or not other.message or first.headers or other.headers:
+                break
+            size += other.message.size
+            is_alike = (other.content_type, other.series) == (first.content_type, first.series)
+            has_same_token = not callable(self._connection.token) or _is_same_caller(first, other)
+            if size > BYTES_MAX or not is_alike or not has_same_token:
+                break
+            appends.append(self._waiting.popleft())
+        return appends
+
+    async def _send(self, appends: list[Append]) -> None:
+        series = appends[0].series
+        appends = [append for append in appends if not append.result.done()]
+        if not appends:
+            return
+        try:
+            if series and series.error:
+                raise series.error.with_traceback(None)
+            results = await self._store(appends)
+        except Exception as error:
+            if len(appends) > 1 and _concerns_message(error):
+                await self._send(appends[: len(appends) // 2])
+                await self._send(appends[len(appends) // 2 :])
+                return
+            if series:
+                series.error = series.error or error
+            for append in appends:
+                if not append.result.done():
+                    append.result.set_exception(error)
+        else:
+            for append, stored in zip(appends, results, strict=True):
+                if not append.result.done():
+                    append.result.set_result(stored)
+
+    async def _store(self, appends: list[Append]) -> list[Stored]:
+        first = appends[0]
+        if not first.message:
+            # Without a producer, because the stream may already be closed.
+            headers = {"stream-closed": "true", **_pin(first.series)}
+            response = await self._connection.send("POST", self._paths.flat, headers=headers)
+            return [Stored(offset_of(response), response)]
+        if first.content_type:
+            return await self._store_as(first.content_type, appends)
+        guess = self.content_type or (JSON_TYPE if first.message.needs_json else None)
+        if guess:
+            try:
+                return await self._store_as(guess, appends)
+            except (TypeError, UrsulaError) as error:
+                if isinstance(error, UrsulaError) and error.code != "content_type_mismatch":
+                    raise
+        self.content_type = JSON_TYPE
+        # If the token can only append, or the stream doesn't exist, the append explains that.
+        with ignoring("forbidden", "unauthorized", "stream_not_found", "stream_gone"):
+            head = await self._connection.send("HEAD", self._paths.flat)
+            self.content_type = head.headers.get("content-type", JSON_TYPE)
+        return await self._store_as(self.content_type or JSON_TYPE, appends)
+
+    async def _store_as(self, content_type: str, appends: list[Append]) -> list[Stored]:
+        first = appends[0]
+        bodies = [append.message.encode(content_type) for append in appends if append.message]
+        path, body = first.path or self._paths.flat, bodies[0]
+        if is_json(content_type):
+            body = json_array(bodies)
+        elif len(bodies) > 1:
+            path, body = self._paths.batch, b"".join(len(one).to_bytes(4) + one for one in bodies)
+        headers = {"content-type": content_type, **first.headers, **_pin(first.series)}
+        response = await self._post(path, headers, body)
+        self.content_type = content_type
+        if first.series:
+            first.series.incarnation = response.headers.get("stream-incarnation")
+        end = int(offset_of(response))
+        results = []
+        for one in reversed(bodies):
+            results.append(Stored(to_offset(end), response))
+            # Otherwise, the request was a repetition, and others may have appended since.
+            if response.status_code == 200:
+                # The server stores a comma after each JSON message.
+                end -= len(one) + is_json(content_type)
+        return results[::-1]
+
+    async def _post(self, path: str, headers: Fields, body: bytes) -> httpx.Response:
+        await self._confirm_last()
+        numbers: Fields = {
+            "producer-id": self._id,
+            "producer-epoch": self._epoch,
+            "producer-seq": self._sequence,
+        }
+        try:
+            response = await self._connection.send(
+                "POST", path, headers={**headers, **numbers}, body=body
+            )
+        except UrsulaError as error:
+            if error.code in PROOFS:
+                error.maybe_applied = False
+            is_forgotten = error.code in FORGOTTEN and self._sequence > 0
+            if is_forgotten or error.maybe_applied:
+                self._begin_epoch()
+            if not is_forgotten or error.maybe_applied:
+                raise
+        except BaseException:
+            self._begin_epoch()
+            raise
+        else:
+            self._sequence += 1
+            # Only the headers, since the request has all the data.
+            self._last = httpx.Response(response.status_code, headers=response.headers)
+            return response
+        return await self._post(path, headers, body)
+
+    def _begin_epoch(self) -> None:
+        """The next append must not look like a repetition of this one, or be overtaken by it."""
+        self._epoch += 1
+        self._sequence = 0
+        self._is_sure = False
+
+    async def _confirm_last(self) -> None:
+        if self._is_sure or not self._last:
+            self._is_sure = True
+            return
+        incarnation = self._last.headers.get("stream-incarnation")
+        query = {"offset": offset_of(self._last), "incarnation": incarnation}
+        lost_after = None
+        with ignoring("forbidden", "unauthorized", *GONE):
+            head = await self._connection.send("HEAD", self._paths.flat, query=query)
+            lost_after = head.headers.get("stream-truncated-offset")
+        self._is_sure = True
+        if lost_after:
+            self._last = None
+            raise truncated(lost_after)
+
+
+class Producers:
+    """The producers of the streams that were used last."""
+
+    def __init__(self, connection: Connection) -> None:
+        self._connection = connection
+        self._known: OrderedDict[Paths, Producer] = OrderedDict()
+
+    def of(self, paths: Paths) -> Producer:
+        if paths not in self._known:
+            if len(self._known) >= STREAMS_MAX:
+                unused = next((key for key, one in self._known.items() if one.is_idle), None)
+                if unused:
+                    del self._known[unused]
+            self._known[paths] = Producer(self._connection, paths)
+        self._known.move_to_end(paths)
+        return self._known[paths]
+
+
+def _pin(series: Series | None) -> Fields:
+    return {"stream-incarnation": series.incarnation if series else None}
+
+
+def _is_same_caller(one: Append, other: Append) -> bool:
+    return len(one.context) == len(other.context) and all(
+        name in other.context and other.context[name] is value
+        for name, value in one.context.items()
+    )
+
+
+def _concerns_message(error: Exception) -> bool:
+    """Whether one message, or the size of all, may be the cause, and nothing was stored."""
+    if isinstance(error, UrsulaError):
+        return error.status in (400, 413) and not error.maybe_applied
+    return isinstance(error, TypeError | UnicodeError)
+
+
+def _cancel_when_unwanted(request: asyncio.Task[None], appends: list[Append]) -> None:
+    wanted = len(appends)
+
+    def leave(result: asyncio.Future[Stored]) -> None:
+        nonlocal wanted
+        wanted -= result.cancelled()
+        if not wanted:
+            request.cancel()
+
+    for append in appends:
+        append.result.add_done_callback(leave)

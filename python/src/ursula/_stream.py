@@ -1,0 +1,392 @@
+"""A stream, for asyncio."""
+
+import inspect
+from collections.abc import AsyncIterable, AsyncIterator, Callable, Iterable
+from contextlib import AbstractAsyncContextManager, asynccontextmanager
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from typing import Any, Generic, TypedDict, TypeVar, Unpack
+
+import httpx
+
+from ._cancellation import deleting
+from ._connection import Connection, Fields, json_of, offset_of
+from ._content import (
+    BYTES_TYPE,
+    JSON_TYPE,
+    Message,
+    Paths,
+    to_json,
+    to_segment,
+    to_since,
+    to_time,
+    whole_seconds,
+)
+from ._errors import altered, closed, ignoring
+from ._later import Scheduled, Waiting, explained, headers_for, scheduled_in, waiting_in
+from ._producer import Append, Producer, Producers, Series
+from ._reader import Batch, Page, Reader, Snapshot, check_complete
+from ._tasks import PerLoop
+from ._writer import AsyncWriter, running
+
+T = TypeVar("T")
+
+
+class StreamSettings(TypedDict, total=False):
+    """How long a stream and its messages are kept."""
+
+    ttl: timedelta | None
+    """Delete the stream after this time without a read or an append."""
+    expires_at: datetime | None
+    """Delete the stream at this time."""
+    max_age: timedelta | None
+    """Delete messages when they are older."""
+    max_bytes: int | None
+    """Delete the oldest messages above this size."""
+
+
+class ReadOptions(TypedDict, total=False):
+    """Where reading starts and ends."""
+
+    start: str | None
+    """An offset, `now`, or `state` for the state of a fold. By default, the beginning."""
+    since: datetime | timedelta | None
+    """Start at a time, or so long ago, instead."""
+    incarnation: str | None
+    """That of the batch with the offset `start`, to notice if the stream was replaced."""
+    live: bool
+    """Whether to wait for new messages until the stream is closed, which is the default."""
+    max_bytes: int | None
+    """The size of a batch with more than one message, by default 4 MiB."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class StreamInfo:
+    """The settings of a stream, and where it ends."""
+
+    content_type: str
+    offset: str
+    closed: bool
+    incarnation: str | None
+    seq: str | None
+    """The `seq` of the last append with one."""
+    snapshot_offset: str | None
+    ttl: timedelta | None
+    expires_at: datetime | None
+    max_age: timedelta | None
+    max_bytes: int | None
+
+
+class AsyncStream(Generic[T]):
+    """A stream of JSON messages `T`, or of bytes. `AsyncUrsula.stream()` returns one."""
+
+    def __init__(
+        self,
+        connection: Connection,
+        producers: PerLoop[Producers],
+        name: str,
+        content_type: str | None,
+    ) -> None:
+        self.name = name
+        self._connection = connection
+        self._producers = producers
+        self._paths = Paths.of(name)
+        self._later = f"{self._paths.bucketed}/later"
+        self.content_type = content_type
+
+    def __repr__(self) -> str:
+        return f"AsyncStream({self.name!r})"
+
+    async def create(
+        self,
+        *,
+        fork_of: str | None = None,
+        fork_offset: str | None = None,
+        **settings: Unpack[StreamSettings],
+    ) -> bool:
+        """Creates the stream, and its bucket if necessary. Returns False if it already exists.
+
+        Args:
+            fork_of: Start with the messages of this stream, up to `fork_offset` or its end.
+
+        Raises:
+            UrsulaError: `stream_exists` if it exists with other settings.
+        """
+        fork: Fields = {"stream-fork-offset": fork_offset}
+        if fork_of:
+            source = Paths.of(fork_of).flat
+            fork = {**fork, "stream-forked-from": source, "content-type": self.content_type}
+        return (await self._put(settings, fork)).status_code == 201
+
+    async def info(self) -> StreamInfo | None:
+        """Describes the stream, or returns None if it doesn't exist."""
+        with ignoring("stream_not_found", "stream_gone"):
+            return _info_in(await self._connection.send("HEAD", self._paths.flat))
+        return None
+
+    async def retain(
+        self, *, max_age: timedelta | None = None, max_bytes: int | None = None
+    ) -> None:
+        """Changes how much of the stream is kept. Zero removes a limit."""
+        headers = _headers_for({"max_age": max_age, "max_bytes": max_bytes})
+        await self._connection.send("PATCH", self._paths.flat, headers=headers)
+
+    async def append(
+        self, message: T, *, if_match: str | None = None, seq: str | None = None
+    ) -> str:
+        """Stores a message exactly once, and returns the offset after it.
+
+        Messages keep the order of the calls, and those that wait share a request.
+
+        Args:
+            if_match: Only append if the stream ends at this offset.
+            seq: Only append if this text sorts after the previous `seq` of the stream.
+
+        Raises:
+            TypeError: The stream can't hold such a message.
+            UrsulaError: If `maybe_applied` is true, the message may be stored or not, as after a
+                cancellation. It is never stored after your next one.
+        """
+        conditions = {"if-match": if_match, "stream-seq": seq}
+        headers = {name: value for name, value in conditions.items() if value is not None}
+        append = Append(Message(message), self.content_type, headers)
+        return (await self._producer().add(append)).offset
+
+    async def extend(self, source: AsyncIterable[T] | Iterable[T]) -> str:
+        """Appends the messages of a source as they come, and returns the offset after them.
+
+        If the source fails, all that came before is stored, and its error is raised.
+
+        Raises:
+            StreamClosedError: Somebody has closed the stream. The source is closed, too.
+        """
+        async with self.writer() as writer:
+            await writer.extend(source)
+        return writer.offset
+
+    @asynccontextmanager
+    async def writer(self) -> AsyncIterator[AsyncWriter[T]]:
+        """Like `extend()`, for code that has no iterator. All is stored when the block ends."""
+        head = None
+        # A token that can only append.
+        with ignoring("forbidden"):
+            head = await self._connection.send("HEAD", self._paths.flat)
+        async with self._writer_after(head) as writer:
+            yield writer
+
+    async def schedule(
+        self, message: T, when: datetime | timedelta, *, key: str | None = None
+    ) -> Scheduled:
+        """Stores a message now, which appears exactly once at a time, or after a delay.
+
+        Args:
+            key: Replaces the waiting message with this key. Up to 256 printable ASCII characters.
+        """
+        # At the path of the stream, an older server would ignore the time.
+        append = Append(Message(message), self.content_type, headers_for(when, key), self._later)
+        with explained():
+            return scheduled_in((await self._producer().add(append)).response)
+
+    async def cancel(self, key: str | None = None, *, id: str | None = None) -> bool:
+        """Cancels a waiting message. Returns False if there is none, as after it has appeared."""
+        with ignoring("message_not_found", "stream_not_found", "stream_gone"), explained():
+            await self._connection.send("DELETE", self._later, query={"key": key, "id": id})
+            return True
+        return False
+
+    async def waiting(self, *, key: str | None = None) -> AsyncIterator[Waiting[T]]:
+        """Yields the messages that wait, in the order in which they will appear."""
+        query = {"key": key}
+        while True:
+            with explained():
+                response = await self._connection.send("GET", self._later, query=query)
+            page = json_of(response)
+            for one in waiting_in(page):
+                yield one
+            if not page["next"]:
+                return
+            if page["next"] == query.get("after"):
+                raise altered()
+            incarnation = response.headers.get("stream-incarnation")
+            query = {"key": key, "after": page["next"], "incarnation": incarnation}
+
+    async def close(self) -> str:
+        """Marks the stream as complete, after your last message, and returns its end.
+
+        Its readers end, and its writers are stopped. It may already be closed.
+        """
+        return (await self._producer().add(Append(None))).offset
+
+    async def delete(self) -> bool:
+        """Deletes the stream. Returns False if it doesn't exist."""
+        with ignoring("stream_not_found", "stream_gone", "bucket_not_found"), deleting(self._paths):
+            await self._connection.send("DELETE", self._paths.flat)
+            return True
+        return False
+
+    async def read(
+        self, *, on_snapshot: Callable[[Any], object] | None = None, **options: Unpack[ReadOptions]
+    ) -> AsyncIterator[T]:
+        """Yields each message once, and waits for new ones. It outlasts any outage once connected.
+
+        Args:
+            on_snapshot: Called with the state if a snapshot has replaced the next messages.
+
+        Raises:
+            StreamReplacedError: The stream was deleted and created again.
+            StreamTruncatedError: A recovery has lost messages that you have read.
+            UrsulaError: `snapshot_ignored` if there is a snapshot, but no `on_snapshot`.
+        """
+        reader = self._reader(options)
+        while batch := await reader.next():
+            check_complete(batch, takes_snapshots=on_snapshot is not None)
+            if batch.snapshot and on_snapshot:
+                result = on_snapshot(batch.snapshot.state)
+                if inspect.isawaitable(result):
+                    await result
+            for message in batch.messages:
+                yield message
+
+    async def batches(self, **options: Unpack[ReadOptions]) -> AsyncIterator[Batch[T]]:
+        """Like `read()`, but yields what arrives together, with the position to continue from."""
+        reader = self._reader(options)
+        while batch := await reader.next():
+            yield batch
+
+    async def last(
+        self,
+        count: int,
+        *,
+        before: str | None = None,
+        incarnation: str | None = None,
+        max_bytes: int | None = None,
+    ) -> Page[T]:
+        """Returns the newest messages, or those `before` the `start` of another page.
+
+        Args:
+            incarnation: That of the other page, to notice if the stream was replaced.
+            max_bytes: Return fewer messages above this size, by default 4 MiB, but at least one.
+        """
+        reader = self._reader({"incarnation": incarnation, "max_bytes": max_bytes})
+        return await reader.last(count, before)
+
+    async def publish_snapshot(
+        self, state: object, offset: str, *, incarnation: str | None = None
+    ) -> bool:
+        """Replaces all messages before an offset, for good, with a state: JSON or bytes.
+
+        Returns False if there is another snapshot at this offset or later.
+
+        Args:
+            incarnation: That of the batch with this offset, to notice if the stream was replaced.
+        """
+        is_bytes = isinstance(state, bytes | bytearray | memoryview)
+        content_type = BYTES_TYPE if is_bytes else JSON_TYPE
+        with ignoring("snapshot_conflict", "offset_trimmed"):
+            await self._connection.send(
+                "PUT",
+                f"{self._paths.bucketed}/snapshot/{to_segment(offset)}",
+                headers={"content-type": content_type, "stream-incarnation": incarnation},
+                body=Message(state).encode(content_type),
+            )
+            return True
+        return False
+
+    async def set_fold(
+        self, fold: str | bytes, *, snapshot_every: int | None = None, trim: bool = False
+    ) -> bool:
+        """Has the server keep the state of the stream. Returns False if it already does.
+
+        Args:
+            fold: The name of a built-in fold, such as `json-merge-patch`, or a WebAssembly module.
+            snapshot_every: Store the state after this many bytes of messages, by default 1 MiB.
+            trim: Publish the state as a snapshot, which deletes the messages before it.
+        """
+        response = await self._connection.send(
+            "PUT",
+            f"{self._paths.bucketed}/fold",
+            query={"snapshot_every": snapshot_every, "trim": "true" if trim else None},
+            headers={"content-type": JSON_TYPE if isinstance(fold, str) else "application/wasm"},
+            body=to_json({"builtin": fold}) if isinstance(fold, str) else fold,
+        )
+        return response.status_code == 201
+
+    async def state(self) -> Snapshot:
+        """Returns the state of the stream's fold, with all messages that were stored before."""
+        return await self._reader({}).state()
+
+    def _producer(self) -> Producer:
+        return self._producers.get().of(self._paths)
+
+    def _reader(self, options: ReadOptions) -> Reader[T]:
+        check_names(options, ReadOptions)
+        start, since = options.get("start"), options.get("since")
+        if start and since is not None:
+            raise ValueError("use either start or since")
+        return Reader(
+            self._connection,
+            self._paths,
+            start=start or "-1",
+            since=None if since is None else to_since(since),
+            incarnation=options.get("incarnation"),
+            live=options.get("live", True),
+            max_bytes=options.get("max_bytes"),
+        )
+
+    async def _put(self, settings: StreamSettings, own: Fields) -> httpx.Response:
+        headers = {"content-type": self.content_type or JSON_TYPE, **_headers_for(settings), **own}
+        response = await self._connection.send("PUT", self._paths.flat, headers=headers)
+        self._producer().content_type = response.headers.get("content-type")
+        return response
+
+    def _writer_after(
+        self, response: httpx.Response | None
+    ) -> AbstractAsyncContextManager[AsyncWriter[T]]:
+        """Returns a writer for the incarnation that a response describes."""
+        headers = response.headers if response else httpx.Headers()
+        content_type = headers.get("content-type") or self.content_type or JSON_TYPE
+        series = Series(headers.get("stream-incarnation"))
+        if "stream-closed" in headers:
+            series.error = closed()
+        offset = headers.get("stream-next-offset", "-1")
+        writer: AsyncWriter[T] = AsyncWriter(self._producer, content_type, series, offset)
+        return running(writer, self._connection, self._paths)
+
+
+def check_names(options: Iterable[str], known: type) -> None:
+    """Python itself doesn't check the names of unpacked arguments."""
+    for name in options:
+        if name not in known.__annotations__:
+            raise TypeError(f"unexpected argument {name}: use {', '.join(known.__annotations__)}")
+
+
+def _headers_for(settings: StreamSettings) -> Fields:
+    check_names(settings, StreamSettings)
+    expires_at = settings.get("expires_at")
+    max_age, max_bytes = whole_seconds(settings.get("max_age")), settings.get("max_bytes")
+    return {
+        "stream-ttl": whole_seconds(settings.get("ttl")),
+        "stream-expires-at": None if expires_at is None else to_time(expires_at),
+        "stream-max-age": "none" if max_age == 0 else max_age,
+        "stream-max-bytes": "none" if max_bytes == 0 else max_bytes,
+    }
+
+
+def _info_in(response: httpx.Response) -> StreamInfo:
+    headers = response.headers
+
+    def parsed(name: str, parse: Callable[[str], T]) -> T | None:
+        return parse(headers[name]) if name in headers else None
+
+    return StreamInfo(
+        content_type=headers.get("content-type", BYTES_TYPE),
+        offset=offset_of(response),
+        closed="stream-closed" in headers,
+        incarnation=headers.get("stream-incarnation"),
+        seq=headers.get("stream-seq"),
+        snapshot_offset=headers.get("stream-snapshot-offset"),
+        ttl=parsed("stream-ttl", lambda text: timedelta(seconds=int(text))),
+        expires_at=parsed("stream-expires-at", datetime.fromisoformat),
+        max_age=parsed("stream-max-age", lambda text: timedelta(seconds=int(text))),
+        max_bytes=parsed("stream-max-bytes", int),
+    )

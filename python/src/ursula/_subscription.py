@@ -1,0 +1,302 @@
+"""A subscription, for asyncio."""
+
+import asyncio
+import os
+import socket
+from collections.abc import AsyncIterator, Sequence
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from typing import Any, Literal, TypedDict, TypeVar, Unpack
+
+import httpx
+
+from ._connection import Connection, json_of
+from ._content import JSON_HEADERS, milliseconds, to_json, to_seconds, to_segment, to_since
+from ._errors import UrsulaError, ignoring
+from ._events import Output, Resolve
+from ._job import DELETED, AsyncHandler, Routine
+from ._stream import check_names
+from ._worker import Worker
+
+T = TypeVar("T")
+
+WEBHOOKS_DEFAULT = 10
+WORKERS_DEFAULT = 1000
+DEFAULTS = {
+    "lease_ttl_ms": 30_000,
+    "concurrency": None,
+    "dead_letter_stream": None,
+    "max_attempts": None,
+}
+GRACE = timedelta(seconds=8)
+"""Docker ends a process 10 seconds after it has told it to stop."""
+
+
+class SubscriptionSettings(TypedDict, total=False):
+    """The settings of a subscription that can change. In `update()`, None removes one."""
+
+    webhook: str
+    """Where to send a request when there are new events."""
+    lease: timedelta
+    """How long a worker can be silent before another one gets its events, by default 30 seconds."""
+    concurrency: int | None
+    """How many streams are processed at a time, by default 1,000 by workers or 10 by webhooks."""
+    dead_letter_stream: str | None
+    """Where to note events that are given up. Without it, they are tried for ever."""
+    max_attempts: int | None
+    """How often an event can fail before it is given up, by default 5."""
+
+
+class SubscribeOptions(SubscriptionSettings, total=False):
+    """All settings of a subscription."""
+
+    pattern: str | None
+    """Matches names of streams: `*` stands for one segment, and `**` for any number."""
+    streams: Sequence[str] | None
+    """The names of more streams."""
+    wake_stream: str | None
+    """Tells workers of new events, unless there is a `webhook`. Created if necessary."""
+    since: datetime | timedelta | Literal["beginning"] | None
+    """Include events that the streams already have."""
+
+
+class ProcessOptions(TypedDict, total=False):
+    """How to process events."""
+
+    output: Output | None
+    """Stores what the handler returns exactly once: a message, a list of messages, or None."""
+    concurrency: int
+    """How many streams this process takes at a time, by default 1."""
+    timeout: timedelta | None
+    """A call of the handler that takes longer is cancelled, and has failed."""
+    cancel_on_delete: bool
+    """Whether deleting a stream cancels its handler, unless that does it itself. Default: yes."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class SubscriptionInfo:
+    """How the workers of a subscription get on."""
+
+    waiting: int
+    """Streams with new events, including those that workers process now."""
+    running: int
+    """Streams that workers process now."""
+    failing: int
+    """Streams whose next event has failed, and is tried again."""
+    given_up: int
+    """Events that are given up now."""
+    last_error: str | None
+
+
+@dataclass(frozen=True, kw_only=True)
+class FailedEvent:
+    """An event that was given up."""
+
+    stream: str
+    message: Any
+    """None if it doesn't exist any more."""
+    error: str
+    attempts: int
+
+
+@dataclass(frozen=True, kw_only=True)
+class Retried:
+    """What workers get again."""
+
+    events: int
+    gone: int
+    """Events that don't exist any more, or wait already."""
+    offset: str
+    """Pass this as `start` next time, to leave these events out."""
+
+
+class AsyncSubscription:
+    """Wakes workers when streams have new events. `AsyncUrsula.subscription()` returns one."""
+
+    def __init__(self, connection: Connection, resolve: Resolve, name: str) -> None:
+        self.name = name
+        self._connection = connection
+        self._resolve = resolve
+        self._path = f"/v1/stream/__ds/subscriptions/{to_segment(name)}"
+
+    async def create(self, **options: Unpack[SubscribeOptions]) -> bool:
+        """Creates the subscription. Returns False if it already exists with the same settings.
+
+        Raises:
+            UrsulaError: `SUBSCRIPTION_ALREADY_EXISTS` if it has other settings.
+        """
+        fields = await self._prepare(options)
+        try:
+            return await self._put(fields)
+        except UrsulaError as error:
+            if options.get("concurrency") or error.code != "SUBSCRIPTION_ALREADY_EXISTS":
+                raise
+            # Any concurrency will do: an operator may have changed it.
+            concurrency = (await self._get()).get("concurrency")
+            if concurrency == fields["concurrency"]:
+                raise
+        return await self._put(fields | {"concurrency": concurrency})
+
+    async def create_or_update(self, **options: Unpack[SubscribeOptions]) -> bool:
+        """Like `create()`, but changes a subscription that has other settings.
+
+        Those that you leave out get their defaults. `streams` are added, but none are removed.
+
+        Raises:
+            UrsulaError: `SUBSCRIPTION_ALREADY_EXISTS` if it has another `pattern` or `wake_stream`.
+        """
+        fields = await self._prepare(options)
+        with ignoring("SUBSCRIPTION_ALREADY_EXISTS"):
+            return await self._put(fields)
+        known = await self._get()
+        for name in ("type", "pattern", "wake_stream"):
+            if _normalized(fields.get(name)) != _normalized(known.get(name)):
+                problem = f"the {name} of {self.name} is {known.get(name)}, and can't change"
+                message = f"{problem}: use another name, or delete the subscription first"
+                raise UrsulaError("SUBSCRIPTION_ALREADY_EXISTS", message, status=409)
+        changes = {name: fields.get(name, default) for name, default in DEFAULTS.items()}
+        if "webhook" in fields:
+            changes["webhook"] = fields["webhook"]
+        await self._send("PATCH", changes)
+        if fields.get("streams"):
+            await self._send("POST", {"streams": fields["streams"]}, "/streams")
+        return False
+
+    async def update(self, **settings: Unpack[SubscriptionSettings]) -> None:
+        """Changes only these settings. No event gets lost."""
+        check_names(settings, SubscriptionSettings)
+        await self._create_streams(settings.get("dead_letter_stream"))
+        await self._send("PATCH", _fields_for(settings))
+
+    async def info(self) -> SubscriptionInfo | None:
+        """Returns how its workers get on, or None if it doesn't exist."""
+        with ignoring("SUBSCRIPTION_NOT_FOUND"):
+            found = await self._get()
+            return SubscriptionInfo(
+                waiting=found["streams_pending"],
+                running=found["workers"],
+                failing=found.get("streams_failing", 0),
+                given_up=found.get("given_up", 0),
+                last_error=found.get("last_error"),
+            )
+        return None
+
+    async def failed(self, *, start: str | None = None) -> AsyncIterator[FailedEvent]:
+        """Yields the events that were given up, oldest first, also those that were retried."""
+        name = (await self._get()).get("dead_letter_stream")
+        if not name:
+            return
+        letters = self._resolve(name).read(start=start, live=False, on_snapshot=lambda _: None)
+        async for letter in letters:
+            # Several subscriptions can have the same stream for this.
+            if letter["subscription"] != self.name:
+                continue
+            message = None
+            with ignoring(*DELETED, "offset_trimmed", "offset_not_boundary"):
+                page = await self._resolve(letter["stream"]).last(
+                    1, before=letter["end_offset"], incarnation=letter["incarnation"]
+                )
+                if page.messages and page.start == letter["offset"]:
+                    message = page.messages[0]
+            yield FailedEvent(
+                stream=letter["stream"],
+                message=message,
+                error=letter["error"],
+                attempts=letter["attempts"],
+            )
+
+    async def retry(self, *, start: str | None = None) -> Retried:
+        """Gives the events that were given up one more attempt."""
+        events = gone = 0
+        while True:
+            part = json_of(await self._send("POST", {"from": start} if start else {}, "/retry"))
+            events, gone, start = events + part["events"], gone + part["gone"], part["next_offset"]
+            if not part["more"]:
+                return Retried(events=events, gone=gone, offset=part["next_offset"])
+
+    async def delete(self) -> None:
+        """Deletes the subscription if it exists, but no events."""
+        await self._connection.send("DELETE", self._path)
+
+    async def work(
+        self,
+        handler: AsyncHandler[T],
+        *,
+        stop: asyncio.Event | None = None,
+        grace: timedelta = GRACE,
+        name: str | None = None,
+        **options: Unpack[ProcessOptions],
+    ) -> None:
+        """Calls a handler with all new events, through any outage. Each goes to one worker.
+
+        If the handler raises an exception, it is logged, and the event comes again later. If you
+        cancel this call, running handlers are cancelled, and other workers get their events.
+
+        Args:
+            stop: Set this to begin nothing new, and return when running handlers have ended.
+            grace: How long they can take then, before they are cancelled.
+            name: What operators see of this worker, by default its host and process.
+        """
+        routine = routine_of(handler, options, self._resolve)
+        name = name or f"{socket.gethostname()}:{os.getpid()}"
+        worker = Worker(self._connection, self._path, name, routine, stop or asyncio.Event())
+        await worker.run(to_seconds(grace))
+
+    async def _prepare(self, options: SubscribeOptions) -> dict[str, object]:
+        """Creates the streams that a subscription needs, and returns it as the server takes it."""
+        check_names(options, SubscribeOptions)
+        fields = {name: value for name, value in _fields_for(options).items() if value is not None}
+        if isinstance(since := options.get("since"), datetime | timedelta):
+            fields["since"] = to_since(since)
+        await self._create_streams(options.get("wake_stream"), options.get("dead_letter_stream"))
+        if "webhook" in fields:
+            return {"type": "webhook", "concurrency": WEBHOOKS_DEFAULT} | fields
+        return {"type": "pull-wake", "concurrency": WORKERS_DEFAULT} | fields
+
+    async def _get(self) -> Any:
+        return json_of(await self._connection.send("GET", self._path))
+
+    async def _put(self, fields: dict[str, object]) -> bool:
+        given = {name: value for name, value in fields.items() if value is not None}
+        return (await self._send("PUT", given)).status_code == 201
+
+    async def _send(self, method: str, fields: object, path: str = "") -> httpx.Response:
+        return await self._connection.send(
+            method, self._path + path, headers=JSON_HEADERS, body=to_json(fields)
+        )
+
+    async def _create_streams(self, *names: str | None) -> None:
+        for name in filter(None, names):
+            # It may exist with other settings.
+            with ignoring("stream_exists"):
+                await self._resolve(name).create()
+
+
+def routine_of(
+    handler: AsyncHandler[Any], options: ProcessOptions, resolve: Resolve, prefix: str = ""
+) -> Routine:
+    check_names(options, ProcessOptions)
+    timeout = options.get("timeout")
+    return Routine(
+        handler=handler,
+        output=options.get("output"),
+        concurrency=options.get("concurrency", 1),
+        timeout=None if timeout is None else to_seconds(timeout),
+        cancel_on_delete=options.get("cancel_on_delete", True),
+        resolve=resolve,
+        prefix=prefix,
+    )
+
+
+def _fields_for(settings: SubscriptionSettings) -> dict[str, object]:
+    fields: dict[str, object] = dict(settings)
+    if url := fields.pop("webhook", None):
+        fields["webhook"] = {"url": url}
+    if fields.pop("lease", None) is not None:
+        fields["lease_ttl_ms"] = milliseconds(settings["lease"])
+    return fields
+
+
+def _normalized(path: object) -> str:
+    """The server drops slashes at the ends of a path, and the name of the default bucket."""
+    return str(path or "").strip("/").removeprefix("_default/")

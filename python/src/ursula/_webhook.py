@@ -1,0 +1,112 @@
+"""Checks that a webhook is from the server."""
+
+import base64
+import json
+import re
+import time
+from collections.abc import Iterable
+from typing import Protocol, TypeVar, Unpack
+
+from ._connection import Connection, json_of
+from ._errors import InvalidSignatureError
+from ._events import Resolve
+from ._job import AsyncHandler, EventFailedError, process
+from ._lease import Lease
+from ._subscription import ProcessOptions, routine_of
+
+T = TypeVar("T")
+
+SIGNATURE = re.compile(r"t=(\d{1,12}),kid=([^,]+),ed25519=([\w-]{86})", re.ASCII)
+CALLBACK = re.compile(r"(?:/v1/stream|/([^/]+))/__ds/subscriptions/[^/]+/callback$")
+AGE_MAX = 300
+"""In seconds. An older request may be repeated by somebody who has recorded it."""
+
+
+class Headers(Protocol):
+    """The headers of a request, in any framework."""
+
+    def items(self) -> Iterable[tuple[str, str]]: ...
+
+
+class AsyncWake:
+    """The new events that a webhook announces.
+
+    Attributes:
+        subscription: Its name. Check it if others can create subscriptions on your server.
+        streams: The names of the streams with new events.
+    """
+
+    def __init__(self, connection: Connection, resolve: Resolve, body: bytes) -> None:
+        fields = json.loads(body)
+        # Only the path, because this program may reach the server at other addresses.
+        callback = CALLBACK.search(fields["callback_url"])
+        assert callback, "the server has signed this URL"
+        token = fields["callback_token"]
+        self._lease = Lease(connection, callback[0], token, fields, time.monotonic())
+        self._resolve = resolve
+        self._prefix = f"{callback[1]}/" if callback[1] else ""
+        self.subscription: str = fields["subscription_id"]
+        self.streams = [self._prefix + pending.path for pending in self._lease.streams]
+
+    async def process(self, handler: AsyncHandler[T], **options: Unpack[ProcessOptions]) -> None:
+        """Calls a handler with the events, as `work()` does, and acknowledges them.
+
+        Raises:
+            Exception: That of the handler. Its event comes again later.
+            UrsulaError: `FENCED` if another worker has taken over.
+        """
+        try:
+            await process(self._lease, routine_of(handler, options, self._resolve, self._prefix))
+            return
+        except EventFailedError as failure:
+            error = failure.error
+        raise error
+
+
+class Keys:
+    """The public keys of a server."""
+
+    def __init__(self, connection: Connection) -> None:
+        self._connection = connection
+        self._keys: dict[str, str] = {}
+        self._loaded = 0.0
+
+    async def verify(self, body: bytes, headers: Headers) -> None:
+        try:
+            from cryptography.exceptions import InvalidSignature
+            from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
+        except ImportError as cause:
+            raise ImportError("webhook() needs a package: pip install cryptography") from cause
+        if not isinstance(body, bytes | bytearray):
+            raise TypeError("webhook() needs the body as it has arrived, in bytes")
+        values = (value for name, value in headers.items() if name.lower() == "webhook-signature")
+        match = SIGNATURE.fullmatch(next(values, ""))
+        if not match:
+            raise _refusal("the request has no valid header Webhook-Signature")
+        seconds, key_id, signature = match.groups()
+        if abs(time.time() - int(seconds)) >= AGE_MAX:
+            raise _refusal("the signature is too old, or the clock of this machine is wrong")
+        key = await self._find(key_id)
+        if not key:
+            raise _refusal("the server doesn't have the key of this signature")
+        try:
+            public = Ed25519PublicKey.from_public_bytes(_decode(key))
+            public.verify(_decode(signature), f"{seconds}.".encode() + body)
+        except InvalidSignature:
+            raise _refusal("the server hasn't signed this body") from None
+
+    async def _find(self, key_id: str) -> str | None:
+        # Known keys are loaded again, too, so that one that was replaced stops working.
+        if key_id not in self._keys or time.monotonic() - self._loaded > AGE_MAX:
+            found = json_of(await self._connection.send("GET", "/v1/stream/__ds/jwks.json"))
+            self._keys = {key["kid"]: key["x"] for key in found["keys"]}
+            self._loaded = time.monotonic()
+        return self._keys.get(key_id)
+
+
+def _decode(text: str) -> bytes:
+    return base64.urlsafe_b64decode(text + "==")
+
+
+def _refusal(message: str) -> InvalidSignatureError:
+    return InvalidSignatureError("invalid_signature", message)

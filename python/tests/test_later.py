@@ -1,0 +1,71 @@
+import asyncio
+from datetime import UTC, datetime, timedelta
+
+import httpx
+import pytest
+from network import Forward, Proxy, content
+
+from ursula import AsyncUrsula, Scheduled, UrsulaError
+
+pytestmark = pytest.mark.anyio
+DAY = timedelta(days=1)
+
+
+async def test_messages_wait_and_can_be_replaced_or_cancelled(
+    ursula: AsyncUrsula, bucket: str
+) -> None:
+    stream = ursula.stream(f"{bucket}/a/b")
+    await stream.create()
+    time = datetime(2100, 1, 1, microsecond=1, tzinfo=UTC)
+    far, *_ = await asyncio.gather(
+        stream.schedule([1, 2], time),
+        stream.schedule("old", DAY, key="a&b"),
+        stream.append("now"),
+        stream.schedule("new", DAY, key="a&b"),
+    )
+    assert far.deliver_at == time.replace(microsecond=1000)
+    waiting = [(one.key, one.messages) async for one in stream.waiting()]
+    assert waiting == [("a&b", ["new"]), (None, [[1, 2]])]
+    assert [await stream.cancel("a&b"), await stream.cancel("a&b")] == [True, False]
+    assert await stream.cancel(id=far.id)
+    await stream.schedule("past", -DAY)
+    soon = await stream.schedule("soon", timedelta(seconds=0.2))
+    reader = stream.read()
+    assert [await anext(reader) for _ in range(3)] == ["now", "past", "soon"]
+    assert soon.deliver_at
+    assert datetime.now(UTC) > soon.deliver_at - timedelta(seconds=0.05)
+
+
+async def test_waiting_has_all_pages(ursula: AsyncUrsula, bucket: str) -> None:
+    stream = ursula.stream(f"{bucket}/a", content_type="application/octet-stream")
+    await stream.create()
+    messages = [bytes([250 - 20 * n]) * 60_000 for n in range(12)]
+    for message in messages:
+        await stream.schedule(message, DAY)
+    assert [one.messages async for one in stream.waiting()] == [[one] for one in messages]
+
+
+async def test_a_lost_response_schedules_nothing_twice(url: str, bucket: str) -> None:
+    async def twice(request: httpx.Request, forward: Forward) -> httpx.Response:
+        await forward(request)
+        return await forward(request)
+
+    async with AsyncUrsula(url, transport=Proxy(twice)) as ursula:
+        stream = ursula.stream(f"{bucket}/a")
+        await stream.create()
+        assert await stream.schedule(1, DAY) == Scheduled(id=None, deliver_at=None)
+        assert [one.messages async for one in stream.waiting()] == [[1]]
+
+
+async def test_an_older_server_appends_nothing(url: str, bucket: str) -> None:
+    async def older(request: httpx.Request, forward: Forward) -> httpx.Response:
+        request.url = request.url.copy_with(path=request.url.path.replace("later", "unknown"))
+        request.headers.pop("stream-delay", None)
+        return await forward(request)
+
+    async with AsyncUrsula(url, transport=Proxy(older)) as ursula:
+        stream = ursula.stream(f"{bucket}/a")
+        await stream.create()
+        with pytest.raises(UrsulaError, match="upgrade it"):
+            await stream.schedule(1, DAY)
+        assert await content(stream) == []

@@ -1,0 +1,180 @@
+"""What is different without asyncio."""
+
+import asyncio
+import contextvars
+import inspect
+import os
+import sqlite3
+import subprocess
+import sys
+import threading
+import time
+from collections.abc import Iterator
+from concurrent.futures import CancelledError, ThreadPoolExecutor
+from contextlib import closing
+from datetime import timedelta
+from pathlib import Path
+from typing import Any, assert_type
+
+import pytest
+
+import ursula
+from ursula import Events, Stream, StreamClosedError, Subscription, Ursula
+
+
+def subscribe(plain: Ursula, bucket: str, names: str, **settings: Any) -> Subscription:
+    subscription = plain.subscription(bucket)
+    subscription.create(pattern=f"{bucket}/in/*", wake_stream=f"{bucket}/wakes", **settings)
+    for name in names:
+        plain.stream(f"{bucket}/in/{name}").create()
+        plain.stream(f"{bucket}/in/{name}").append(name)
+    return subscription
+
+
+def run(program: str, *args: str) -> str:
+    env = os.environ | {"PYTHONPATH": str(Path(ursula.__file__).parents[1])}
+    command = [sys.executable, "-c", inspect.cleandoc(program), *args]
+    return subprocess.run(command, env=env, stdout=subprocess.PIPE, timeout=60).stdout.decode()
+
+
+@pytest.mark.parametrize("name", ["Ursula", "Stream", "Writer", "Subscription", "Events", "Wake"])
+def test_both_clients_have_the_same_methods(name: str) -> None:
+    def methods(of: type) -> dict[str, list[str]]:
+        return {
+            method.replace("aclose", "close"): list(inspect.signature(function).parameters)
+            for method, function in inspect.getmembers(of, inspect.isfunction)
+            if not method.startswith("_")
+        }
+
+    assert methods(getattr(ursula, name)) == methods(getattr(ursula, f"Async{name}"))
+
+
+def test_threads_share_a_client(plain: Ursula, bucket: str) -> None:
+    stream: Stream[int] = plain.stream(f"{bucket}/a")
+    assert_type(stream.create(ttl=timedelta(1)), bool)
+    with ThreadPoolExecutor(9) as pool:
+        reading = pool.submit(lambda: list(stream.read()))
+        offsets = list(pool.map(stream.append, range(100)))
+        stream.close()
+    assert reading.result() == sorted(range(100), key=offsets.__getitem__)
+    assert_type(stream.last(1).messages, list[int])
+    stream.publish_snapshot("all", max(offsets))
+    states: list[str] = []
+    assert (list(stream.read(on_snapshot=states.append)), states) == ([], ["all"])
+
+
+def test_a_source_is_read_in_its_thread_and_stopped(plain: Ursula, bucket: str) -> None:
+    stream = plain.stream(f"{bucket}/a")
+    ends = []
+
+    def model() -> Iterator[str]:
+        try:
+            yield "a"
+            assert next(stream.read()) == "a"
+            stream.close()
+            while True:
+                yield "b"
+        finally:
+            ends.append(threading.current_thread())
+
+    stream.create()
+    for _ in range(2):
+        with pytest.raises(StreamClosedError):
+            stream.extend(model())
+    assert (ends, list(stream.read())) == ([threading.current_thread()], ["a"])
+
+
+def test_the_token_function_sees_the_context_of_its_caller(bucket: str) -> None:
+    user = contextvars.ContextVar[str]("user")
+    with Ursula(os.environ["URSULA_GUARDED_URL"], token=user.get) as plain:
+        user.set("owner")
+        assert plain.stream(f"{bucket}/a").create()
+    with pytest.raises(RuntimeError, match="closed"):
+        plain.stream(f"{bucket}/a").info()
+
+
+def test_one_handler_runs_in_the_thread_of_work(plain: Ursula, bucket: str) -> None:
+    stop = threading.Event()
+    with closing(sqlite3.connect(":memory:")) as database:
+
+        def handle(events: Events[str]) -> object:
+            stop.set()
+            events.write(f"{bucket}/answer", iter("xy"))
+            return database.execute("select upper(?)", events.messages).fetchone()
+
+        subscribe(plain, bucket, "ab").work(handle, output=f"{bucket}/out", stop=stop)
+    assert list(plain.stream(f"{bucket}/out").read(live=False)) in (["A"], ["B"])
+    assert list(plain.stream(f"{bucket}/answer").read()) == ["x", "y"]
+
+
+def test_handlers_that_take_too_long_can_write_no_more(plain: Ursula, bucket: str) -> None:
+    stop, barrier = threading.Event(), threading.Barrier(2, action=lambda: stop.set())
+
+    def handle(events: Events[str]) -> None:
+        assert events.cancelled.wait(30)
+        with pytest.raises(CancelledError):
+            events.write(f"{bucket}/answer", ["late"])
+        barrier.wait()
+
+    subscription = subscribe(
+        plain, bucket, "ab", dead_letter_stream=f"{bucket}/failed", max_attempts=1
+    )
+    subscription.work(handle, concurrency=2, timeout=timedelta(seconds=0.2), stop=stop)
+    while len(failed := list(subscription.failed())) < 2:
+        time.sleep(0.05)
+    assert [event.error[:12] for event in failed] == ["TimeoutError"] * 2
+    assert plain.stream(f"{bucket}/answer").info() is None
+
+
+@pytest.mark.parametrize("concurrency", [1, 2])
+def test_an_interrupted_worker_gives_its_events_back(
+    plain: Ursula, bucket: str, concurrency: int
+) -> None:
+    def handle(events: Events[str]) -> None:
+        with events.writer(f"{bucket}/answer") as writer:
+            writer.write("half")
+            raise KeyboardInterrupt
+
+    subscription = subscribe(plain, bucket, "a", lease=timedelta(minutes=10))
+    with pytest.raises(KeyboardInterrupt):
+        subscription.work(handle, concurrency=concurrency)
+    info, answer = subscription.info(), plain.stream(f"{bucket}/answer").info()
+    assert info
+    assert answer
+    assert (info.waiting, info.running, answer.closed) == (1, 0, False)
+
+
+def test_a_coroutine_is_not_taken_for_work_that_was_done(plain: Ursula, bucket: str) -> None:
+    stop = threading.Event()
+
+    def handle(_: Events[str]) -> object:
+        stop.set()
+        return asyncio.sleep(0)
+
+    subscription = subscribe(plain, bucket, "a")
+    subscription.work(handle, stop=stop)
+    assert (info := subscription.info())
+    assert "AsyncUrsula" in str(info.last_error)
+
+
+def test_forks_and_new_event_loops_have_their_own_connections_and_producers(
+    url: str, bucket: str
+) -> None:
+    program = """
+        import asyncio, os, sys, warnings
+        from ursula import AsyncUrsula, Ursula
+        warnings.simplefilter("ignore", DeprecationWarning)
+        stream = Ursula(sys.argv[1]).stream(sys.argv[2])
+        stream.create()
+        stream.append("before")
+        if not os.fork():
+            stream.append("child")
+            sys.exit()
+        os.wait()
+        stream.append("parent")
+        other = AsyncUrsula(sys.argv[1]).stream(sys.argv[2])
+        for n in range(2):
+            asyncio.run(other.append(n))
+        print(*stream.read(live=False))
+    """
+    assert run(program, url, f"{bucket}/a") == "before child parent 0 1\n"

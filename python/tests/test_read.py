@@ -1,0 +1,227 @@
+import asyncio
+import socket
+import time
+from collections.abc import AsyncIterator
+from datetime import UTC, datetime, timedelta
+from typing import Any
+
+import httpx
+import pytest
+from network import Forward, Proxy, background, content, eventually
+
+from ursula import (
+    AsyncUrsula,
+    StreamNotFoundError,
+    StreamReplacedError,
+    StreamTruncatedError,
+    UnreachableError,
+    UrsulaError,
+)
+
+pytestmark = pytest.mark.anyio
+
+
+async def collect(source: AsyncIterator[Any], into: list[Any]) -> None:
+    async for message in source:
+        into.append(message)
+
+
+async def test_a_reader_starts_anywhere(ursula: AsyncUrsula, bucket: str) -> None:
+    stream = ursula.stream(f"{bucket}/a")
+    with pytest.raises(StreamNotFoundError):
+        await content(stream)
+    await stream.create()
+    offset = await stream.append(1)
+    await stream.extend([2, 3])
+    starts: list[tuple[dict[str, Any], list[int]]] = [
+        ({"start": offset}, [2, 3]),
+        ({"start": "now"}, []),
+        ({"max_bytes": 1}, [1, 2, 3]),
+        ({"since": timedelta(hours=1)}, [1, 2, 3]),
+        ({"since": datetime.now(UTC) + timedelta(hours=1)}, []),
+    ]
+    for options, expected in starts:
+        assert [message async for message in stream.read(live=False, **options)] == expected
+    batches = stream.batches(start="now")
+    first = await anext(batches)
+    assert (first.messages, first.up_to_date) == ([], True)
+    await stream.append(4)
+    await stream.close()
+    assert [(batch.messages, batch.closed) async for batch in batches] == [([4], True)]
+    await stream.delete()
+    await stream.create()
+    with pytest.raises(StreamReplacedError):
+        await anext(stream.read(start=first.offset, incarnation=first.incarnation))
+
+
+async def test_last_pages_back(ursula: AsyncUrsula, bucket: str) -> None:
+    stream = ursula.stream(f"{bucket}/a", content_type="application/octet-stream")
+    await stream.create()
+    assert (await stream.last(2)).messages == []
+    messages = [b"\r\n", b"--", b"a\r\n\r\nb", b"\xff\n", b"\r"]
+    await stream.extend(messages)
+    pages = [await stream.last(2)]
+    while pages[0].has_earlier:
+        pages.insert(0, await stream.last(2, before=pages[0].start))
+    assert [page.messages for page in pages] == [messages[:1], messages[1:3], messages[3:]]
+    assert pages[0].times[0]
+    assert abs(pages[0].times[0] - datetime.now(UTC)) < timedelta(minutes=5)
+
+
+async def test_a_snapshot_replaces_messages(ursula: AsyncUrsula, bucket: str) -> None:
+    stream = ursula.stream(f"{bucket}/a/b")
+    await stream.create()
+    offsets = [await stream.append(n) for n in range(5)]
+    assert await stream.publish_snapshot({"count": 1}, offsets[0])
+    with pytest.raises(UrsulaError, match="snapshot_ignored"):
+        await content(stream)
+    seen: list[object] = []
+    async for message in stream.read(on_snapshot=seen.append, max_bytes=1, live=False):
+        seen.append(message)
+        if message == 1:
+            assert await stream.publish_snapshot(b"four", offsets[3])
+    assert seen == [{"count": 1}, 1, b"four", 4]
+    assert not await stream.publish_snapshot({}, offsets[1])
+    with pytest.raises(StreamReplacedError):
+        await stream.publish_snapshot({}, offsets[4], incarnation="other")
+
+
+async def test_a_reader_is_told_of_messages_that_were_too_old(
+    ursula: AsyncUrsula, bucket: str
+) -> None:
+    stream = ursula.stream(f"{bucket}/a")
+    await stream.create(max_bytes=10)
+    start = await stream.append("a" * 20)
+    await stream.extend(["b" * 20, "c" * 20])
+
+    async def is_trimmed() -> bool:
+        return await content(stream) == ["c" * 20]
+
+    await eventually(is_trimmed)
+    batch = await anext(stream.batches(start=start))
+    assert (batch.skipped, batch.messages) == (True, ["c" * 20])
+
+
+async def test_a_reader_continues_after_the_state_of_a_fold(
+    ursula: AsyncUrsula, bucket: str
+) -> None:
+    stream = ursula.stream(f"{bucket}/a")
+    await stream.create()
+    assert await stream.set_fold("json-merge-patch")
+    offset = await stream.extend([{"a": 1}, {"b": 2}])
+    state = await stream.state()
+    assert (state.state, state.offset, state.error) == ({"a": 1, "b": 2}, offset, None)
+    states = []
+
+    async def on_snapshot(state: object) -> None:
+        states.append(state)
+        await stream.append({"c": 3})
+
+    assert await anext(stream.read(start="state", on_snapshot=on_snapshot)) == {"c": 3}
+    assert states == [{"a": 1, "b": 2}]
+
+
+async def test_only_a_connected_reader_outlasts_retry_for(url: str, bucket: str) -> None:
+    failures = 0
+
+    async def outage(request: httpx.Request, forward: Forward) -> httpx.Response:
+        nonlocal failures
+        if not failures:
+            return await forward(request)
+        failures -= 1
+        if failures % 2:
+            return httpx.Response(200, html="<p>Log in to this network")
+        raise httpx.ConnectError("refused")
+
+    async with AsyncUrsula(url, transport=Proxy(outage), retry_for=timedelta(0)) as ursula:
+        stream = ursula.stream(f"{bucket}/a")
+        await stream.create()
+        await stream.extend([1, 2])
+        failures = 1
+        with pytest.raises(UnreachableError, match="refused"):
+            await content(stream)
+        reader = stream.read(max_bytes=1)
+        assert await anext(reader) == 1
+        failures = 3
+        assert await anext(reader) == 2
+
+
+async def test_the_client_leaves_nodes_that_refuse_or_hang(url: str, bucket: str) -> None:
+    with socket.socket() as refusing, socket.create_server(("127.0.0.1", 0)) as hanging:
+        refusing.bind(("127.0.0.1", 0))
+        urls = [f"http://127.0.0.1:{one.getsockname()[1]}" for one in (refusing, hanging)]
+        async with AsyncUrsula([*urls, f"{url}/v1/stream/"]) as ursula:
+            assert await ursula.stream(f"{bucket}/a").create()
+
+
+async def test_the_client_waits_for_retry_after_and_for_its_token(url: str, bucket: str) -> None:
+    times: list[float] = []
+    tokens = iter([None, "a", "b"])
+
+    async def token() -> str:
+        if found := next(tokens):
+            return found
+        raise ConnectionError("the login is down")
+
+    async def busy(request: httpx.Request, forward: Forward) -> httpx.Response:
+        times.append(time.monotonic())
+        if request.headers["authorization"] == "Bearer a":
+            return httpx.Response(429, headers={"retry-after": "1"})
+        return await forward(request)
+
+    async with AsyncUrsula([url] * 3, token=token, transport=Proxy(busy)) as ursula:
+        assert await ursula.stream(f"{bucket}/a").create()
+    assert times[1] - times[0] >= 1
+
+
+async def test_waiting_readers_hold_up_no_write(ursula: AsyncUrsula, bucket: str) -> None:
+    stream = ursula.stream(f"{bucket}/a")
+    await stream.create()
+    await stream.append(1)
+    seen: list[int] = []
+    readers = asyncio.gather(*(collect(stream.read(), seen) for _ in range(120)))
+    async with background(readers), asyncio.timeout(15):
+        await eventually(lambda: len(seen) == 120)
+        await stream.append(2)
+        await stream.close()
+        await readers
+    assert sorted(seen) == [1] * 120 + [2] * 120
+
+
+async def test_a_reader_learns_of_a_recovery(url: str, bucket: str) -> None:
+    async def recovered(request: httpx.Request, forward: Forward) -> httpx.Response:
+        response = await forward(request)
+        response.headers["stream-truncated-offset"] = "0" * 20
+        return response
+
+    async with AsyncUrsula(url, transport=Proxy(recovered)) as ursula:
+        await ursula.stream(f"{bucket}/a").create()
+        with pytest.raises(StreamTruncatedError):
+            await content(ursula.stream(f"{bucket}/a"))
+
+
+@pytest.mark.parametrize("start", ["-1", "now", f"{2:020}"])
+@pytest.mark.parametrize(
+    "lost", ["query", "cache", "offset", "live", "stream-next-offset", "stream-up-to-date"]
+)
+async def test_a_wrong_proxy_never_makes_a_reader_repeat_messages_or_requests(
+    url: str, ursula: AsyncUrsula, bucket: str, lost: str, start: str
+) -> None:
+    cache: list[httpx.Response] = []
+
+    async def wrong(request: httpx.Request, forward: Forward) -> httpx.Response:
+        assert len(proxy.requests) < 10
+        request.url = request.url.copy_remove_param(lost)
+        if lost == "query":
+            request.url = request.url.copy_with(query=None)
+        cache.append(cache[0] if cache and lost == "cache" else await forward(request))
+        cache[-1].headers.pop(lost, None)
+        return cache[-1]
+
+    await ursula.stream(f"{bucket}/a").create()
+    await ursula.stream(f"{bucket}/a").extend([1, 2])
+    seen: list[int] = []
+    async with AsyncUrsula(url, transport=(proxy := Proxy(wrong))) as client:
+        with pytest.raises(UrsulaError, match=r"check that proxies|offset_required"):
+            await collect(client.stream(f"{bucket}/a").read(start=start), seen)
+    assert seen in ([], {"-1": [1, 2], "now": []}.get(start, [2]))
