@@ -18,6 +18,7 @@
 import { type Counts, countsOf } from "./runner/counts.ts";
 import { folderStage, quickStages, type Stage, stages } from "./runner/stages.ts";
 import { paths } from "./conventions/source.ts";
+import { missing } from "./docs/programs.ts";
 import { isLong } from "./long.ts";
 
 interface Result extends Counts {
@@ -106,6 +107,11 @@ function choose(names: readonly string[]): readonly Stage[] {
 }
 
 async function run(stage: Stage): Promise<Result> {
+  const skipped = stage.needs && missing(stage.needs);
+  if (skipped) {
+    console.log(stage.name.padEnd(12) + skipped);
+    return { stage, passed: 0, failed: 0 };
+  }
   const startedMs = performance.now();
   progress.set(stage, 0);
   const { output, success } = await outputOf(stage);

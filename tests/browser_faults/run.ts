@@ -8,18 +8,16 @@ import assert from "node:assert/strict";
 import { Ursula } from "../../client/mod.ts";
 import { bundle } from "../client/bundle.ts";
 import type { Cluster } from "../cluster/cluster.ts";
-import { Link } from "../cluster/link.ts";
 import { pause, random } from "../crash/random.ts";
 import { openPage } from "../http/browser.ts";
 import { isLong } from "../long.ts";
+import { type Faults, networkFaults, openRoute } from "./network.ts";
 import type { Message, Page, Seen, Written } from "./page.ts";
-import { WebProxy } from "./web_proxy.ts";
 
 /** This stream always exists. The other one is deleted and created again. */
 const KEPT = "faults/kept";
 const RENEWED = "faults/renewed";
 const PACE_MS = 50;
-const FAULT_MS_MAX = 3_000;
 /**
  * Maximum time until pages have all messages after the last fault. A response can still go silent
  * after it, and it takes up to 25 s to notice that.
@@ -40,11 +38,7 @@ export async function runFaults(cluster: Cluster, seed: number, seconds: number)
   }
 
   await using resources = new AsyncDisposableStack();
-  const through = (target: () => string) => {
-    const proxy = resources.use(WebProxy.open(target));
-    const link = resources.use(Link.open(() => proxy.address));
-    return { link, url: `http://127.0.0.1:${link.address.port}` };
-  };
+  const through = (target: () => string) => openRoute(resources, target);
   const nodes = cluster.nodes.map(({ url }) => through(() => url));
   const urls = nodes.map(({ url }) => url);
   const balanced = Array.from({ length: 2 }, () => through(() => pick(cluster.running).url));
@@ -68,30 +62,8 @@ export async function runFaults(cluster: Cluster, seed: number, seconds: number)
   const faults: string[] = [];
   const startMs = performance.now();
   let life = 0;
-  const actions: Record<string, () => Promise<void> | void> = {
-    "connections go silent": () => pick(nodes).link.forget(),
-    "a response goes silent": () => pick(nodes).link.forget(1 + Math.floor(next() * 20_000)),
-    "connections break": async () => {
-      const { link } = pick([...nodes, ...balanced]);
-      link.break();
-      await pause(next() * FAULT_MS_MAX / 2);
-      link.heal();
-    },
-    "nothing gets through": async () => {
-      const { link } = pick([...nodes, ...balanced]);
-      link.cut();
-      await pause(next() * FAULT_MS_MAX);
-      link.heal();
-    },
-    "slow": () => {
-      pick([...nodes, ...balanced]).link.delayMs = next() * 200;
-    },
-    "a node hangs": async () => {
-      const node = pick(cluster.nodes);
-      node.pause();
-      await pause(next() * FAULT_MS_MAX);
-      node.continue();
-    },
+  const actions: Faults = {
+    ...networkFaults(cluster, nodes, balanced, next),
     "a new stream": async () => {
       life++;
       await renewed.delete();

@@ -9,16 +9,20 @@ import { spawnSync } from "node:child_process";
 /** Commands that are successful if the program exists and is new enough for its page. */
 const CHECKS = {
   nginx: "command -v nginx",
-  "Python 3.10 with venv":
-    "python3 -c 'import ensurepip, sys; sys.exit(sys.version_info < (3, 10))'",
+  "Python 3.11 with venv":
+    "python3 -c 'import ensurepip, sys; sys.exit(sys.version_info < (3, 11))'",
+  Rust: "cargo --version",
   "Go 1.23": "go version | grep -E 'go1\\.(2[3-9]|[3-9][0-9])'",
 };
+
+/** A program that not every machine has. */
+export type Program = keyof typeof CHECKS;
 
 /**
  * Returns a suffix for the name of a test that is skipped without this program, or an empty text if
  * it exists.
  */
-export function missing(program: keyof typeof CHECKS): string {
+export function missing(program: Program): string {
   const { status } = spawnSync("sh", ["-c", CHECKS[program]]);
   return status === 0 ? "" : ` (skipped: there is no ${program})`;
 }

@@ -4,6 +4,8 @@
  * @module
  */
 
+import type { Program } from "../docs/programs.ts";
+
 /** How a stage reports its result. */
 export type Tally =
   /** Its exit code, as one test. */
@@ -32,6 +34,8 @@ export interface Stage {
   readonly modules?: number;
   /** Whether it measures time, so that no other stage can run. */
   readonly alone?: true;
+  /** Without this program, the stage says so and is skipped. */
+  readonly needs?: Program;
   /** Time limit. A stage that takes longer is ended and has failed. */
   readonly minutesMax: number;
 }
@@ -65,6 +69,8 @@ const CLUSTERS = ["tests/cluster", "tests/ctl", "tests/browser_faults"];
 const INSTALL = ["tests/install"];
 /** Servers that run on Node. */
 const NODE = ["tests/nodejs"];
+/** The package in `python/`. */
+const PYTHON = ["tests/python"];
 /** Tests that take long, or measure gaps in a cluster's writes. */
 const LONG = ["tests/long"];
 
@@ -113,6 +119,7 @@ export function stages(isLong: boolean): Stage[] {
     program("sim-replicas", ...SIM, "--seeds", placed, "--jobs", "2", ...PLACED),
     tests("install", 1, INSTALL),
     tests("node", 2, NODE),
+    { ...tests("python", 3, PYTHON), needs: "Python 3.11 with venv" },
     program("conformance", "tests/conformance/run.ts", ...conformance),
     ...(isLong
       ? [

@@ -1,0 +1,37 @@
+/** The checks and tests in `python/`. */
+
+import { createHash } from "node:crypto";
+import { startServer } from "../server.ts";
+import { ENV, pythonTest, run } from "./environment.ts";
+
+const ARGS = ["--core-count", "1"];
+const sha256 = (token: string) => createHash("sha256").update(token).digest("hex");
+const TOKENS = [
+  { name: "owner", sha256: sha256("owner"), scopes: ["read", "write"], buckets: ["*"] },
+  { name: "appender", sha256: sha256("appender"), streams: { "*/a": ["append"] } },
+];
+
+pythonTest("Ruff accepts the Python package", async (python) => {
+  await run([python, "-m", "ruff", "format", "--no-cache", "--diff"]);
+  await run([python, "-m", "ruff", "check", "--no-cache"]);
+});
+
+pythonTest("mypy accepts the Python package in strict mode", async (python) => {
+  await run([python, "-m", "mypy", "--cache-dir", python.replace(/bin\/python$/, "mypy")]);
+});
+
+pythonTest("the tests of the Python package pass", async (python) => {
+  await using resources = new AsyncDisposableStack();
+  const file = resources.adopt(await Deno.makeTempFile(), (path) => Deno.remove(path));
+  await Deno.writeTextFile(file, JSON.stringify({ tokens: TOKENS }));
+  const open = resources.use(await startServer({ memory: true, args: ARGS }));
+  const args = [...ARGS, "--auth-file", file];
+  const guarded = resources.use(await startServer({ memory: true, args }));
+  const env = { ...ENV, URSULA_URL: open.url, URSULA_GUARDED_URL: guarded.url };
+  const pytest = (...args: string[]) =>
+    run([python, "-m", "pytest", "-q", "--tb=short", "-p", "no:cacheprovider", ...args], { env });
+  // These tests mostly wait.
+  const halves = [pytest("tests/test_work.py"), pytest("--ignore", "tests/test_work.py")];
+  await Promise.allSettled(halves);
+  await Promise.all(halves);
+});
