@@ -1,45 +1,82 @@
-/** Tests the recipes for other languages. Installing the official clients needs a network. */
+/**
+ * Tests the recipes for other languages. Installing the official clients needs a network. That for
+ * Rust is on no registry: set `URSULA_TEST_OFFICIAL` to a clone of `durable-streams/durable-streams`.
+ */
 
 import assert from "node:assert/strict";
 import { readProjectFile } from "../conventions/source.ts";
+import { isLong } from "../long.ts";
 import { runExamples } from "./examples.ts";
 import { missing } from "./programs.ts";
 
 const PAGE = "docs/recipes/languages.md";
-const INSTALL_MS_MAX = 300_000;
+const INSTALL_MS_MAX = 900_000;
+const OFFICIAL = Deno.env.get("URSULA_TEST_OFFICIAL");
 
-const WORKERS = [
+const START = `ursula --listen 127.0.0.1:5437 --admin-listen 127.0.0.1:5438 --core-count 1 \\
+  --profile tiny --data-dir data >server.log 2>&1 & SERVER=$!
+until curl -sf -o ready http://127.0.0.1:5437/readyz; do sleep 0.1; done`;
+const RESTART = `kill $SERVER; wait $SERVER\n${START}`;
+const post = (path: string, message: object) =>
+  `curl -f http://127.0.0.1:5437/${path} -H 'Content-Type: application/json' \\
+  -d '${JSON.stringify(message)}'`;
+const example = (commands: readonly string[], prints?: string) =>
+  `\n\`\`\`sh\n${commands.join("\n")}\n\`\`\`\n${prints ? `\`\`\`text\n${prints}\n\`\`\`\n` : ""}`;
+
+/** The first program continues, and a second one begins with the snapshot and a later message. */
+const TOTAL = example([
+  "until curl -sfL -w '\\n' http://127.0.0.1:5437/shop/sales/snapshot; do sleep 0.1; done",
+  RESTART,
+  post("shop/sales", { amount: 5 }),
+  "grep -m 1 'total 12' <(tail -F total.log)",
+  "head -n 1 <(./total)",
+], "7\ntotal 12\ntotal 12");
+
+/** A signature with the right form, time and key. */
+const FORGED = example([
+  `KID=$(curl -s $STREAMS/__ds/jwks.json | sed 's/.*"kid":"\\([^"]*\\)".*/\\1/')`,
+  `curl -s http://127.0.0.1:8000/ -d '{}' \\`,
+  `  -H "Webhook-Signature: t=$(date +%s),kid=$KID,ed25519=${"A".repeat(86)}"`,
+], "not verified");
+
+const WORKER = example([
+  RESTART,
+  post("v1/stream/orders", { item: "milk" }),
+  "grep -m 1 milk <(tail -F worker.log)",
+  "until [ $(cat offset) = 00000000000000000031 ]; do sleep 0.1; done",
+  "kill $(jobs -p | grep -vx $SERVER)",
+  post("v1/stream/orders", { item: "cups" }),
+  "head -n 1 <(.venv/bin/python worker.py)",
+], "packing milk\npacking cups");
+
+const noRust = !isLong
+  ? " (skipped: only in test:long)"
+  : OFFICIAL === undefined
+  ? " (skipped: URSULA_TEST_OFFICIAL isn't set)"
+  : missing("Rust");
+
+const RECIPES = [
+  { heading: "Go", skipped: missing("Go 1.23"), more: FORGED + TOTAL },
+  { heading: "Rust", skipped: noRust, more: TOTAL },
   {
-    heading: "Python",
-    program: "Python 3.10 with venv",
-    command: ".venv/bin/python worker.py",
-    file: "offset",
-    stream: "orders",
+    heading: "The official Python client",
+    skipped: missing("Python 3.11 with venv"),
+    more: WORKER,
   },
-  { heading: "Go", program: "Go 1.23", command: "./worker", file: "position", stream: "invoices" },
-] as const;
+];
 
-for (const { heading, program, command, file, stream } of WORKERS) {
-  const restart = [
-    "```sh",
-    `until [ -s ${file} ]; do sleep 0.1; done`,
-    "kill $(jobs -p)",
-    `curl http://127.0.0.1:4437/v1/stream/${stream} -H 'Content-Type: application/json' \\`,
-    `  -d '{"item":"cups"}'`,
-    `head -n 1 <(${command})`,
-    "```",
-    "```text",
-    "… cups",
-    "```",
-  ].join("\n");
+for (const { heading, skipped, more } of RECIPES) {
   Deno.test({
-    name: `the ${heading} worker of ${PAGE} continues after a restart${missing(program)}`,
-    ignore: missing(program) !== "",
+    name: `"${heading}" in ${PAGE} works, also after restarts${skipped}`,
+    ignore: skipped !== "",
     async fn() {
       const sections = (await readProjectFile(PAGE)).split("\n## ");
       const section = sections.find((text) => text.startsWith(`${heading}\n`));
       assert.ok(section !== undefined, "the page has this section");
-      await runExamples(`${section}\n${restart}`, `${PAGE}, ${heading}`, INSTALL_MS_MAX);
+      const page = section
+        .replaceAll("127.0.0.1:4437", "127.0.0.1:5437")
+        .replace(/--git \S+ \\\n\s+--rev \w+/, `--path '${OFFICIAL}/packages/client-rust'`);
+      await runExamples(example([START]) + page + more, `${PAGE}, ${heading}`, INSTALL_MS_MAX);
     },
   });
 }

@@ -28,7 +28,7 @@ export interface Printed {
 }
 
 const FENCE = /^( *)```(\w+)([^\n]*)\n([^]*?)^\1```$/gm;
-const PROGRAMS = ["sh", "ts", "js", "py", "go"];
+const PROGRAMS = ["sh", "ts", "js", "py", "go", "rs"];
 const OUTPUTS = ["text", "json", "http"];
 /** A string, which is preserved, or white space, which is removed. */
 const STRING_OR_SPACE = /("(?:[^"\\]|\\.)*")|\s+/g;
