@@ -6,7 +6,7 @@
  */
 
 import type { Ursula } from "@ursula/client";
-import { readableOf } from "./readable.ts";
+import { readableOf, storeTexts } from "./readable.ts";
 
 /** An answer. Without `generationId`, the newest one of the stream. */
 export interface AnswerId {
@@ -64,7 +64,7 @@ export function createUrsulaAdapter(ursula: Ursula): ResumableStreamAdapter {
       await stored.create(ONE_DAY);
       await generationsOf(streamId).create(ONE_DAY);
       await generationsOf(streamId).append(generationId);
-      const written = stored.append(chunks).finally(() => stored.close()).catch(console.error);
+      const written = storeTexts(stored, chunks).catch(console.error);
       waitUntil?.(written);
     },
 

@@ -46,24 +46,18 @@ export function createThreadHistory(stream: Stream<ThreadEntry>): ThreadHistoryA
     }
   }
 
-  /** Returns the messages that are left, and the id of the newest. */
+  /** Returns the messages that are left, and the id of the one that ends the visible branch. */
   async function load(format: string) {
-    const entries = new Map<string, MessageStorageEntry<unknown>>();
-    let headId: string | null = null;
+    const tree = new Tree();
     try {
       for await (const entry of stream.open({ live: false })) {
-        if ("deleted" in entry) {
-          if (headId === entry.id) headId = entries.get(entry.id)?.parent_id ?? null;
-          entries.delete(entry.id);
-        } else if (entry.format === format) {
-          if (!entries.has(entry.id)) headId = entry.id;
-          entries.set(entry.id, entry);
-        }
+        if ("deleted" in entry) tree.delete(entry.id);
+        else if (entry.format === format) tree.put(entry);
       }
     } catch (error) {
       if ((error as { readonly code?: string }).code !== "stream_not_found") throw error;
     }
-    return { headId, entries: [...entries.values()] };
+    return tree.result();
   }
 
   const remove = async (ids: readonly string[]) => {
@@ -74,6 +68,8 @@ export function createThreadHistory(stream: Stream<ThreadEntry>): ThreadHistoryA
     return add({ id: message.id, parent_id: parentId, format: OWN_FORMAT, content });
   };
   return {
+    // The runtime loads another thread when this changes.
+    scopeId: stream.name,
     async load() {
       const { headId, entries } = await load(OWN_FORMAT);
       const messages = entries.map(({ parent_id: parentId, content }) => {
@@ -105,4 +101,51 @@ export function createThreadHistory(stream: Stream<ThreadEntry>): ThreadHistoryA
       };
     },
   };
+}
+
+/** The messages of a thread with their branches. The runtime refuses all if one of them has no parent. */
+class Tree {
+  readonly #entries = new Map<string, MessageStorageEntry<unknown>>();
+  /** The parents of deleted messages, which get their children. */
+  readonly #heirs = new Map<string, string | null>();
+  #newest: string | null = null;
+
+  put(entry: MessageStorageEntry<unknown>): void {
+    if (!this.#entries.has(entry.id)) this.#newest = entry.id;
+    this.#entries.set(entry.id, entry);
+    this.#heirs.delete(entry.id);
+  }
+
+  delete(id: string): void {
+    const entry = this.#entries.get(id);
+    if (!entry) return;
+    this.#heirs.set(id, this.#heirOf(entry.parent_id));
+    this.#entries.delete(id);
+  }
+
+  result(): { headId: string | null; entries: MessageStorageEntry<unknown>[] } {
+    const lastChildren = new Map<string | null, string>();
+    let previous: string | null = null;
+    const entries = Array.from(this.#entries.values(), (entry) => {
+      const heir = this.#heirOf(entry.parent_id);
+      // An answer is only stored when it is complete, so the page may have been closed before.
+      const parentId = heir === null || this.#entries.has(heir) ? heir : previous;
+      lastChildren.set(parentId, previous = entry.id);
+      return { ...entry, parent_id: parentId };
+    });
+    let headId = this.#heirOf(this.#newest);
+    if (headId !== null && !this.#entries.has(headId)) headId = previous;
+    for (let child; (child = lastChildren.get(headId)) !== undefined; headId = child) {
+      lastChildren.delete(headId);
+    }
+    return { headId, entries };
+  }
+
+  /** The message itself, or the one that has taken its place. */
+  #heirOf(id: string | null): string | null {
+    for (let left = this.#heirs.size; left > 0 && id !== null && this.#heirs.has(id); left--) {
+      id = this.#heirs.get(id) ?? null;
+    }
+    return id;
+  }
 }

@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { Ursula } from "@ursula/client";
+import type { Stream, Ursula } from "@ursula/client";
 
 /** A message of the protocol, in the types of the SDK. */
 interface McpMessage {
@@ -17,7 +17,10 @@ export interface McpEventStore {
   storeEvent(streamId: string, message: McpMessage): Promise<string>;
   /** Returns the stream of an event. */
   getStreamIdForEventId(eventId: string): Promise<string | undefined>;
-  /** Sends all later events of the same stream. */
+  /**
+   * Sends all later events of the same stream. If another process works on its request, it goes on
+   * sending them after it has returned, up to the response.
+   */
   replayEventsAfter(
     lastEventId: string,
     // The SDK has a type for each kind of message.
@@ -32,6 +35,14 @@ export interface EventStoreOptions {
   readonly ttlSeconds?: number | undefined;
 }
 
+/** The stream for events that belong to no request, in versions 1 and 2 of the SDK. It has no end. */
+const WITHOUT_REQUEST = /^_GET_stream$|-0{12}$/;
+/** How long a replay waits for an event of another process. Load balancers wait a little longer. */
+const WAIT_MS = 20_000;
+/** Clients ignore notifications that they don't know. */
+const STILL_WORKING = { jsonrpc: "2.0", method: "notifications/ursula/waiting" };
+const TIMER_MS_MAX = 2 ** 31 - 1;
+
 /**
  * Creates the event store of one MCP session, since the SDK doesn't say whose events it stores.
  *
@@ -43,7 +54,10 @@ export function createEventStore(
   sessionId: string = crypto.randomUUID(),
   { ttlSeconds = 3_600 }: EventStoreOptions = {},
 ): McpEventStore {
-  const pending = new Map<string, Promise<string>>();
+  /** By stream: the last write or replay that is under way. */
+  const pending = new Map<string, Promise<unknown>>();
+  /** The streams whose events this session's transport sends by itself. */
+  const own = new Set<string>();
   const parse = (eventId: string) => /^([^/]+)\/(\d+)$/.exec(eventId) ?? [];
   let sessions = 0;
 
@@ -54,38 +68,111 @@ export function createEventStore(
     return ursula.stream<string>(name, { json: "text" });
   }
 
-  async function store(streamId: string, message: McpMessage, previous?: Promise<string>) {
-    await previous?.catch(() => {}); // the events of a stream stay in order
-    const events = eventsOf(streamId);
-    await events.create({ ttlSeconds });
-    return `${streamId}/${(await events.append(JSON.stringify(message))).offset}`;
+  /** The events of a stream stay in order, and none gets between a replay and what follows it. */
+  async function inTurn<T>(streamId: string, work: () => Promise<T>): Promise<T> {
+    const result = Promise.resolve(pending.get(streamId)).then(work, work);
+    pending.set(streamId, result);
+    try {
+      return await result;
+    } finally {
+      if (pending.get(streamId) === result) pending.delete(streamId);
+    }
   }
 
   return {
-    async storeEvent(streamId, message) {
+    storeEvent(streamId, message) {
       if (beginsSession(message) && ++sessions > 1) {
         console.error("Several MCP sessions have the same event store, so it refuses all events.");
       }
-      const stored = store(streamId, message, pending.get(streamId));
-      pending.set(streamId, stored);
-      try {
-        return await stored;
-      } finally {
-        if (pending.get(streamId) === stored) pending.delete(streamId);
-      }
+      own.add(streamId);
+      return inTurn(streamId, async () => {
+        const events = eventsOf(streamId);
+        await events.create({ ttlSeconds });
+        const { offset } = await events.append(JSON.stringify(message));
+        if (isResponse(message)) own.delete(streamId);
+        return `${streamId}/${offset}`;
+      });
     },
     getStreamIdForEventId: (eventId) => Promise.resolve(parse(eventId)[1]),
-    async replayEventsAfter(lastEventId, { send }) {
+    replayEventsAfter(lastEventId, { send }) {
       const [, streamId = "", from] = parse(lastEventId);
-      for await (const batch of eventsOf(streamId).open({ from, live: false }).batches()) {
-        for (const [index, message] of batch.messages.entries()) {
-          const offset = batch.offsets?.[index + 1] ?? batch.offset;
-          await send(`${streamId}/${offset}`, JSON.parse(message));
-        }
-      }
-      return streamId;
+      return inTurn(streamId, async () => {
+        const replay = { events: eventsOf(streamId), streamId, send, offset: from, isOver: false };
+        followers.get(ursula)?.get(replay.events.name)?.abort();
+        await sendEvents(replay, { live: false });
+        if (replay.isOver || own.has(streamId) || WITHOUT_REQUEST.test(streamId)) return streamId;
+        const hasNews = replay.offset !== from;
+        let onSent = () => {};
+        void follow(ursula, replay, ttlSeconds, () => onSent());
+        if (hasNews) return streamId;
+        // Version 2 of the SDK ends its response now, and without an event, clients forget their place.
+        await new Promise<void>((resolve) => {
+          const timer = setTimeout(resolve, Math.min(WAIT_MS, ttlSeconds * 1_000 / 2));
+          onSent = () => {
+            clearTimeout(timer);
+            resolve();
+          };
+        });
+        if (replay.offset === from) await send(lastEventId, STILL_WORKING);
+        return streamId;
+      });
     },
   };
+}
+
+/** The events of a stream, where they go, and how far they have been sent. */
+interface Replay {
+  readonly events: Stream<string>;
+  readonly streamId: string;
+  readonly send: (eventId: string, message: McpMessage) => Promise<void>;
+  offset: string | undefined;
+  /** Whether the response to its request was sent. */
+  isOver: boolean;
+}
+
+async function sendEvents(
+  replay: Replay,
+  options: { readonly live: boolean; readonly signal?: AbortSignal },
+  onSent?: () => void,
+): Promise<void> {
+  const { events, streamId, send, offset: from } = replay;
+  for await (const batch of events.open({ ...options, from }).batches()) {
+    for (const [index, text] of batch.messages.entries()) {
+      const message = JSON.parse(text);
+      replay.offset = batch.offsets?.[index + 1] ?? batch.offset;
+      await send(`${streamId}/${replay.offset}`, message);
+      replay.isOver ||= isResponse(message);
+    }
+    if (batch.messages.length) onSent?.();
+    if (replay.isOver && options.live) return;
+  }
+}
+
+/** Ends the reader of each stream that is followed, by its name. */
+const followers = new WeakMap<Ursula, Map<string, AbortController>>();
+
+/**
+ * Sends what another process stores. The SDK doesn't tell when its client leaves, so this ends with the
+ * response, when the client reconnects, or after the time for which events are kept.
+ */
+async function follow(ursula: Ursula, replay: Replay, seconds: number, onSent: () => void) {
+  const all = followers.get(ursula) ?? new Map<string, AbortController>();
+  const { name } = replay.events, stop = new AbortController(), { signal } = stop;
+  all.get(name)?.abort();
+  followers.set(ursula, all.set(name, stop));
+  const timer = setTimeout(() => stop.abort(), Math.min(seconds * 1_000, TIMER_MS_MAX));
+  try {
+    await sendEvents(replay, { live: true, signal }, onSent);
+  } catch (error) {
+    if (!signal.aborted) console.error(error);
+  } finally {
+    clearTimeout(timer);
+    if (all.get(name) === stop) all.delete(name);
+  }
+}
+
+function isResponse(message: McpMessage): boolean {
+  return "result" in message || "error" in message;
 }
 
 /** Only the first response of a session has a protocol version. */

@@ -4,8 +4,8 @@
  * @module
  */
 
-import type { Ursula } from "@ursula/client";
-import { readableOf } from "./readable.ts";
+import type { Stream, Ursula } from "@ursula/client";
+import { readableOf, storeTexts } from "./readable.ts";
 
 /** Options of {@linkcode createResumableStreamContext}. */
 export interface ResumableStreamOptions {
@@ -17,6 +17,11 @@ export interface ResumableStreamOptions {
   readonly waitUntil?: ((promise: Promise<unknown>) => void) | null | undefined;
   /** Delete an answer after this many seconds without a read. @default one day */
   readonly ttlSeconds?: number | undefined;
+  /**
+   * Whether `createNewResumableStream()` begins a new answer if its id has one, as the package does. The
+   * earlier answer goes on for those who read it. @default false
+   */
+  readonly replace?: boolean | undefined;
 }
 
 /** Answers that continue after a reload. */
@@ -34,7 +39,7 @@ export interface ResumableStreamContext {
     makeStream: () => ReadableStream<string>,
     skipCharacters?: number,
   ): Promise<ReadableStream<string> | null>;
-  /** Starts an answer. @throws Error if there is already one with this id */
+  /** Starts an answer. @throws Error if there is already one with this id, unless you set `replace` */
   createNewResumableStream(
     id: string,
     makeStream: () => ReadableStream<string>,
@@ -43,33 +48,64 @@ export interface ResumableStreamContext {
 
 /** Creates what `resumable-stream` creates with this function. */
 export function createResumableStreamContext(
-  { ursula, keyPrefix = "resumable-stream", waitUntil, ttlSeconds = 86_400 }:
+  { ursula, keyPrefix = "resumable-stream", waitUntil, ttlSeconds = 86_400, replace }:
     ResumableStreamOptions,
 ): ResumableStreamContext {
-  const answerOf = (id: string) => ursula.stream<string>(`answers/${keyPrefix}/${id}`);
+  const streamOf = (path: string) => ursula.stream<string>(`answers/${keyPrefix}/${path}`);
+  /** Has the paths of the answers that have replaced the first one. */
+  const laterOf = (id: string) => streamOf(`${id}/~later`);
+
+  async function newestOf(id: string): Promise<string> {
+    const page = await laterOf(id).last(1).catch((error) => {
+      if (!/^(stream|bucket)_not_found$/.test(error.code)) throw error;
+    });
+    return page?.messages[0] ?? id;
+  }
+
+  /** Returns false if it exists. */
+  function create(answer: Stream<string>): Promise<boolean> {
+    return answer.create({ ttlSeconds }).catch((error) => {
+      if (error.code !== "stream_exists") throw error; // it is closed
+      return false;
+    });
+  }
+
+  /** Writes into a new stream. Deletes it if there is nothing to write, so that its id is free again. */
+  async function write(answer: Stream<string>, makeStream: () => ReadableStream<string>) {
+    let texts;
+    try {
+      texts = makeStream();
+    } catch (error) {
+      await answer.delete().catch(() => {});
+      throw error;
+    }
+    const stored = storeTexts(answer, texts), logged = stored.catch(console.error);
+    waitUntil?.(logged);
+    return readableOf(answer, 0, stored);
+  }
 
   /** Returns undefined if there is already an answer with this id. */
   async function start(id: string, makeStream: () => ReadableStream<string>) {
-    const answer = answerOf(id);
-    const isNew = await answer.create({ ttlSeconds }).catch((error) => {
-      if (error.code !== "stream_exists") throw error; // it is closed
-    });
-    if (!isNew) return undefined;
-    const written = answer.append(makeStream()).finally(() => answer.close());
-    const logged = written.catch(console.error);
-    waitUntil?.(logged);
-    return readableOf(answer);
+    const answer = streamOf(await newestOf(id));
+    return await create(answer) ? await write(answer, makeStream) : undefined;
+  }
+
+  /** Uses another stream, because the writer of the earlier answer may not have ended. */
+  async function startAnew(id: string, makeStream: () => ReadableStream<string>) {
+    const path = `${id}/~${crypto.randomUUID()}`;
+    await Promise.all([create(streamOf(path)), create(laterOf(id))]);
+    await laterOf(id).append(path);
+    return await write(streamOf(path), makeStream);
   }
 
   const context: ResumableStreamContext = {
     async hasExistingStream(id) {
-      const info = await answerOf(id).info();
+      const info = await streamOf(await newestOf(id)).info();
       return info ? info.closed ? "DONE" : true : null;
     },
     async resumeExistingStream(id, skipCharacters) {
-      const state = await context.hasExistingStream(id);
-      if (state !== true) return state ? null : undefined;
-      return readableOf(answerOf(id), skipCharacters);
+      const answer = streamOf(await newestOf(id)), info = await answer.info();
+      return info && (info.closed ? null : readableOf(answer, skipCharacters));
     },
     async resumableStream(id, makeStream, skipCharacters) {
       return await start(id, makeStream) ??
@@ -77,8 +113,9 @@ export function createResumableStreamContext(
     },
     async createNewResumableStream(id, makeStream) {
       const stream = await start(id, makeStream);
-      if (!stream) throw new Error(`there is already an answer with the id ${id}`);
-      return stream;
+      if (stream) return stream;
+      if (replace) return await startAnew(id, makeStream);
+      throw new Error(`there is already an answer with the id ${id}: to begin anew, set replace`);
     },
   };
   return context;
