@@ -12,9 +12,12 @@
 import type { Batch, Stream, Ursula, UrsulaError } from "@ursula/client";
 import type { Awareness } from "y-protocols/awareness";
 import * as Y from "yjs";
-import { backOff } from "./backoff.ts";
+import { pause, retryMs } from "./pause.ts";
 import { shareCursors } from "./yjs_cursors.ts";
 import { framed, updatesIn } from "./yjs_frames.ts";
+
+/** A refusal can last, so attempts become rare. */
+const RETRY_MS_MAX = 10_000;
 
 /** Options of {@linkcode UrsulaProvider}. */
 export interface ProviderOptions {
@@ -140,7 +143,11 @@ export class UrsulaProvider {
 
   /** Starts again after each error, with the server's state. */
   async #run(signal: AbortSignal): Promise<void> {
-    for (let failures = 0; !signal.aborted; await backOff(failures++, signal)) {
+    for (
+      let failures = 0;
+      !signal.aborted;
+      await pause(retryMs(failures++, RETRY_MS_MAX), signal)
+    ) {
       const session = new AbortController(), end = () => session.abort();
       signal.addEventListener("abort", end);
       try {
@@ -243,7 +250,7 @@ export class UrsulaProvider {
             continue;
           }
           this.#emit("error", error as Error);
-          await backOff(failures++, signal);
+          await pause(retryMs(failures++, RETRY_MS_MAX), signal);
         }
       }
       if (!signal.aborted && this.#send === add) this.#set("saved", true);

@@ -16,7 +16,7 @@ import {
   streamOfAttempt,
 } from "./chunks.ts";
 import { type Attempt, type ChatEvent, codeOf, type Ending, isGone, readChat } from "./log.ts";
-import { pause } from "./pause.ts";
+import { pause } from "../pause.ts";
 import { settle } from "./tools.ts";
 
 /** A stored answer. */

@@ -8,7 +8,7 @@ import type { Ursula } from "@ursula/client";
 import type { UIMessage, UIMessageChunk } from "ai";
 import { chunksOf, type Item, messagesOf, streamOfAttempt } from "./chunks.ts";
 import { apply, type Attempt, type ChatEvent, type Conversation, EMPTY, isGone } from "./log.ts";
-import { pause, retryMs } from "./pause.ts";
+import { pause, retryMs } from "../pause.ts";
 
 /** What a {@linkcode Follower} reports. */
 export interface FollowerListener {

@@ -19,7 +19,7 @@ import { hasContent } from "./chunks.ts";
 import { Follower } from "./follower.ts";
 import { type Attempt, codeOf, type Ending } from "./log.ts";
 import { type BackendOptions, type Entry, forget, post, save, savedEntries } from "./outbox.ts";
-import { pause, retryMs } from "./pause.ts";
+import { pause, retryMs } from "../pause.ts";
 import { needsOutput } from "./tools.ts";
 import { type ChatView, predict, type Prediction, shownMessages } from "./view.ts";
 

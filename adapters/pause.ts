@@ -12,7 +12,7 @@ export function pause(ms: number, ...signals: AbortSignal[]): Promise<void> {
   });
 }
 
-/** The pause after so many failures in a row. It stays short, because a person is waiting. */
-export function retryMs(failures: number): number {
-  return Math.min(200 * 2 ** failures, 4_000) * (1 + Math.random()) / 2;
+/** The pause after so many failures in a row. By default, it is short enough for a person who waits. */
+export function retryMs(failures: number, maxMs = 4_000): number {
+  return Math.min(200 * 2 ** failures, maxMs) * (1 + Math.random()) / 2;
 }
