@@ -259,7 +259,7 @@ function share(key: string, create: CreateFollower): CreateFollower {
     const pass = (shared: SharedResponse | Wait) => {
       const own = loops.get(id);
       if (own) own(shared);
-      else responses.postMessage(shared);
+      else if (served.get(id)?.responses === responses) responses.postMessage(shared);
     };
     const response = await loop.follower.next(offset, incarnation, (reason) => {
       pass({
@@ -288,6 +288,7 @@ function share(key: string, create: CreateFollower): CreateFollower {
     for (const id of served.keys()) drop(id);
     end.abort();
     tabs?.close();
+    tabs = undefined;
   }
 
   function drop(id: string): void {

@@ -44,3 +44,15 @@ Deno.test("acrossTabs() leaves tabs alone whose token is new for each request", 
   let calls = 0;
   assert.deepEqual(await follow(() => `${++calls}`), [undefined, undefined, undefined]);
 });
+
+Deno.test("a loop of acrossTabs() can leave again after its tab has left the others", async () => {
+  const connection = { urls: ["http://localhost:1"], options: {} } as unknown as Connection; // the used parts
+  const create = acrossTabs(connection, (): CreateFollower => () => ({
+    next: () => Promise.resolve(new Response("news")),
+    leave: () => {},
+  }));
+  const follower = create("demo/a");
+  assert.equal(await (await follower.next("1", "a"))?.text(), "news");
+  follower.leave();
+  assert.doesNotThrow(follower.leave);
+});
