@@ -279,6 +279,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
       const receipt = await post(this.#stream, entry, this.options, signal);
       this.#isUnreachable = !receipt;
       if (!receipt || receipt.result === "busy") return false;
+      forget(this.#stream, entry);
       if (receipt.result === "stored") entry.isStored = true;
       else if (type === "edit") throw new Error(OUTDATED);
       else this.#remove([entry]);
