@@ -22,19 +22,15 @@ await import("./pack.js");
 await cp(join(ROOT, "deploy/starter"), project, { recursive: true });
 
 // With copies of the packages, the project also installs on machines without this checkout.
-const { dependencies: { jose } } = JSON.parse(await readFile(join(ROOT, "package.json"), "utf8"));
-/** @type {Record<string, string>} */
-const dependencies = { jose, node: "24" };
+const manifest = JSON.parse(await readFile(join(project, "package.json"), "utf8"));
 for (const file of await readdir(join(ROOT, "dist/packages"))) {
-  const [, part] = /^ursula-(client|server)-/.exec(file) ?? [];
+  const [, part] = /^ursula-(adapters|client|server)-/.exec(file) ?? [];
   if (part === undefined) continue;
   await cp(join(ROOT, "dist/packages", file), join(project, "vendor", file));
-  dependencies[`@ursula/${part}`] = `file:vendor/${file}`;
+  manifest.dependencies[`@ursula/${part}`] = `file:vendor/${file}`;
 }
-const scripts = { start: "node main.ts", test: "node --test" };
-const manifest = { private: true, type: "module", scripts, dependencies };
 await write(join(project, "package.json"), `${JSON.stringify(manifest, null, 2)}\n`);
-await write(join(project, ".gitignore"), "node_modules/\ndata/\n");
+await write(join(project, ".gitignore"), "node_modules/\ndist/\ndata/\n.env\n");
 execSync("npm install --no-audit --no-fund", { cwd: project, stdio: "inherit" });
 console.log(`\nYour chat is ready:\n\n  cd ${name}\n  npm test\n  npm start`);
 

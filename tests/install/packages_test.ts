@@ -154,6 +154,7 @@ Deno.test({ ...browserOptions, ignore: false, name: "the starter works" }, async
 /** Starts the starter, logs in, asks a question, and reloads the page. */
 async function chatIn(cwd: string): Promise<void> {
   const [port = 0] = freePorts(1);
+  await run(cwd, ["node_modules/.bin/node", "node_modules/vite/bin/vite.js", "build"]);
   await using app = new Deno.Command(`${cwd}/node_modules/.bin/node`, {
     args: ["main.ts"],
     cwd,
@@ -169,10 +170,10 @@ async function chatIn(cwd: string): Promise<void> {
   await page.getByLabel("Password").fill("demo");
   await page.getByRole("button", { name: "Log in" }).click();
   await page.getByLabel("Question").fill("Hello?");
-  await page.getByRole("button", { name: "Ask" }).click();
-  await page.getByText("You asked").waitFor();
+  await page.getByRole("button", { name: "Send" }).click();
+  await page.getByText("only a demo").waitFor();
   await page.reload();
-  await page.getByText(/^You asked: "Hello\?" .* model\.ts\.$/).waitFor();
+  await page.getByText(/only a demo.* restart the app\.$/).waitFor();
 }
 
 const APP = `

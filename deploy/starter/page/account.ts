@@ -1,0 +1,62 @@
+import { Ursula } from "@ursula/client";
+import type { Session } from "../shared.ts";
+
+/** Who is logged in, and a client with their token. */
+export interface Account {
+  readonly user: string;
+  readonly ursula: Ursula;
+}
+
+const RENEW_MS = 5 * 60_000;
+const tabs = new BroadcastChannel("account");
+tabs.onmessage = () => location.reload();
+
+/** Returns undefined if nobody is logged in. Waits while the backend is away. */
+export async function loadAccount(): Promise<Account | undefined> {
+  let first: Session | undefined;
+  try {
+    first = await getSession();
+  } catch {
+    await new Promise((resolve) => setTimeout(resolve, 1_000));
+    return loadAccount();
+  }
+  if (!first) return;
+
+  const { user, ursulaUrl } = first;
+  let current = { token: first.token, renewAt: Date.now() + RENEW_MS };
+  // The client calls this for each request, and again later if it fails.
+  async function token(): Promise<string> {
+    if (Date.now() > current.renewAt) {
+      const session = await getSession();
+      if (session?.user === user) {
+        current = { token: session.token, renewAt: Date.now() + RENEW_MS };
+      } else location.reload();
+    }
+    return current.token;
+  }
+  return { user, ursula: new Ursula(ursulaUrl, { token, retryMs: Infinity }) };
+}
+
+/** Logs in or out, in all tabs. Returns the reason if that fails. */
+export async function changeAccount(
+  action: "login" | "logout",
+  form = {},
+): Promise<string> {
+  const request = { method: "POST", body: new URLSearchParams(form) };
+  const response = await fetch(`/api/${action}`, request).catch(() => undefined);
+  if (!response?.ok) {
+    return await response?.text() ?? "The server can't be reached.";
+  }
+  tabs.postMessage(action);
+  location.reload();
+  return "";
+}
+
+async function getSession(): Promise<Session | undefined> {
+  const response = await fetch("/api/session");
+  if (response.status === 401) return;
+  if (!response.ok) {
+    throw new Error(`/api/session responds with ${response.status}`);
+  }
+  return response.json();
+}

@@ -1,0 +1,83 @@
+import { once } from "node:events";
+import { existsSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { getRequestListener } from "@hono/node-server";
+import { serveStatic } from "@hono/node-server/serve-static";
+import { Ursula } from "@ursula/client";
+import { Hono } from "hono";
+import { csrf } from "hono/csrf";
+import { type ChatOptions, createChats } from "./chats.ts";
+import { createLogin } from "./login.ts";
+import { loadKeys } from "./tokens.ts";
+
+export interface AppOptions extends ChatOptions {
+  /** 0 chooses a free one. */
+  readonly port: number;
+  readonly dataDir: string;
+  readonly password: string;
+  /** The URL of your Ursula, or a port on which to run one in this process. */
+  readonly ursula: string | number;
+  /** Whether Vite serves the page, and updates it when a file changes. */
+  readonly isDev?: boolean;
+}
+
+export interface App {
+  /** The address of the page. */
+  readonly url: string;
+  close(): Promise<void>;
+}
+
+/** Starts Ursula and the web server. */
+export async function startApp(options: AppOptions): Promise<App> {
+  const keys = await loadKeys(options.dataDir);
+  const node = typeof options.ursula === "string"
+    ? { url: options.ursula, close: () => {} }
+    : await startUrsula(options.ursula, options.dataDir, keys.authFile);
+  const ursula = new Ursula(node.url, { token: keys.backendToken });
+  const login = createLogin(ursula, node.url, keys, options.password);
+  const chats = createChats(ursula, login.userOf, options);
+  const web = new Hono().use(csrf()).route("/api", login.routes).route("/api", chats.routes);
+  if (existsSync("dist")) {
+    // Vite names these files after their content.
+    web.use("/assets/*", async (c, next) => {
+      await next();
+      if (c.res.ok) c.header("cache-control", "max-age=31536000, immutable");
+    });
+    web.use(serveStatic({ root: "dist" }));
+  }
+
+  const respond = getRequestListener(web.fetch, { overrideGlobalObjects: false });
+  const server = createServer((request, response) => {
+    if (vite && !request.url?.startsWith("/api/")) {
+      vite.middlewares(request, response);
+    } else respond(request, response);
+  });
+  const vite = options.isDev && await (await import("vite"))
+    .createServer({ server: { middlewareMode: true, hmr: { server } } });
+  await once(server.listen(options.port, "127.0.0.1"), "listening");
+
+  return {
+    url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    async close() {
+      server.close();
+      await chats.close();
+      server.closeAllConnections();
+      if (vite) await vite.close();
+      await node.close();
+    },
+  };
+}
+
+async function startUrsula(port: number, dataDir: string, authFile: string) {
+  const { createNode } = await import("@ursula/server");
+  const node = await createNode({
+    dataDir: `${dataDir}/streams`,
+    authFile,
+    listen: `127.0.0.1:${port}`,
+    cores: 1,
+    logLevel: "warn",
+  });
+  const { url } = await node.listen();
+  return { url, close: () => node.close() };
+}

@@ -1,0 +1,97 @@
+import { createChatHandler } from "@ursula/adapters/ai";
+import type { Ursula } from "@ursula/client";
+import { APICallError, RetryError } from "ai";
+import { Hono } from "hono";
+import { chatOf, isChatId, type ListEvent, listOf } from "../shared.ts";
+import { answer, type Message } from "./assistant.ts";
+
+export interface ChatOptions {
+  /** How often one user can ask the model. */
+  readonly questionsPerMinute: number;
+  /** How long after a crash of the backend its answers count as interrupted. */
+  readonly silenceMs?: number;
+}
+
+const TITLE_LENGTH_MAX = 80;
+
+/** The routes that change chats. Pages read them from Ursula. */
+export function createChats(
+  ursula: Ursula,
+  userOf: (request: Request) => Promise<string | undefined>,
+  { questionsPerMinute, silenceMs }: ChatOptions,
+) {
+  const note = (user: string, event: ListEvent) => ursula.stream(listOf(user)).append(event);
+  /** How often each user has asked this process in this minute. */
+  const questions = new Map<string, number>();
+  setInterval(() => questions.clear(), 60_000).unref();
+
+  const handler = createChatHandler<Message>({
+    ursula,
+    answer,
+    errorText,
+    silenceMs,
+    maxBytes: 32_000,
+    async streamOf({ request, id }) {
+      const user = await userOf(request);
+      return user ? chatOf(user, id) : new Response("Please log in again.", { status: 401 });
+    },
+    async admit({ stream, id, messages }) {
+      const { user } = partsOf(stream);
+      const count = (questions.get(user) ?? 0) + 1;
+      questions.set(user, count);
+      if (count > questionsPerMinute) {
+        const text =
+          `You can ask ${questionsPerMinute} questions per minute. Please wait a moment.`;
+        return new Response(text, { status: 429 });
+      }
+      const title = messages[0]?.parts.find((part) => part.type === "text")?.text ?? "Chat";
+      await note(user, {
+        type: "asked",
+        id,
+        title: title.slice(0, TITLE_LENGTH_MAX),
+      });
+    },
+    async onEnd({ stream, ending }) {
+      const { user, id } = partsOf(stream);
+      if (ending?.reason !== "stopped") {
+        await note(user, {
+          type: "answered",
+          id,
+        });
+      }
+    },
+  });
+
+  const routes = new Hono()
+    .post("/chat", (c) => handler(c.req.raw))
+    .delete("/chats/:id", async (c) => {
+      const [user, id] = [await userOf(c.req.raw), c.req.param("id")];
+      if (!user) return c.text("Please log in again.", 401);
+      if (!isChatId(id)) return c.notFound();
+      // This also stops its model.
+      await ursula.stream(chatOf(user, id)).delete();
+      await note(user, { type: "deleted", id });
+      return c.body(null, 204);
+    });
+
+  return { routes, close: handler.close };
+}
+
+/** The opposite of `chatOf()`. */
+function partsOf(stream: string): { user: string; id: string } {
+  const [, user = "", , id = ""] = stream.split("/");
+  return { user, id };
+}
+
+/** The provider's own text can contain parts of your key, so it only goes to the log. */
+function errorText(error: unknown): string {
+  const cause = RetryError.isInstance(error) ? error.lastError : error;
+  const status = APICallError.isInstance(cause) ? cause.statusCode : undefined;
+  if (status === 401 || status === 403) {
+    return "The model's provider doesn't accept the API key.";
+  }
+  if (status === 429 || status === 529) {
+    return "The model is busy at the moment.";
+  }
+  return "The model couldn't answer.";
+}

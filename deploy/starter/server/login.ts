@@ -1,0 +1,73 @@
+import type { Ursula } from "@ursula/client";
+import { Hono } from "hono";
+import { bodyLimit } from "hono/body-limit";
+import { deleteCookie, setSignedCookie } from "hono/cookie";
+import { parseSigned } from "hono/utils/cookie";
+import { listOf, type Session } from "../shared.ts";
+import type { Keys } from "./tokens.ts";
+
+const COOKIE = "chat_user";
+const LOGIN_SECONDS = 7 * 86_400;
+
+/**
+ * A login for a demo: any name, with one password. Replace it with your own accounts. The name is part
+ * of the names of streams, so use IDs without `/` and `*` that are never given to somebody else.
+ */
+export function createLogin(
+  ursula: Ursula,
+  ursulaUrl: string,
+  keys: Keys,
+  password: string,
+) {
+  async function userOf(request: Request): Promise<string | undefined> {
+    const cookies = await parseSigned(
+      request.headers.get("cookie") ?? "",
+      keys.cookieSecret,
+      COOKIE,
+    );
+    const [user, until] = (cookies[COOKIE] || "").split(":");
+    return Date.now() < Number(until) ? user : undefined;
+  }
+
+  const routes = new Hono()
+    .post("/login", bodyLimit({ maxSize: 1_000 }), async (c) => {
+      const form = new URLSearchParams(await c.req.text());
+      const user = (form.get("user") ?? "").trim().toLowerCase();
+      if (!/^[a-z0-9-]{1,32}$/.test(user)) {
+        return c.text(
+          "A name has up to 32 letters (a to z), digits and hyphens.",
+          400,
+        );
+      }
+      if (form.get("password") !== password) {
+        return c.text("The password is wrong.", 401);
+      }
+      await ursula.stream(listOf(user)).create();
+      const value = `${user}:${Date.now() + LOGIN_SECONDS * 1000}`;
+      const options = {
+        httpOnly: true,
+        sameSite: "Lax",
+        maxAge: LOGIN_SECONDS,
+      } as const;
+      await setSignedCookie(c, COOKIE, value, keys.cookieSecret, options);
+      return c.body(null, 204);
+    })
+    .post("/logout", (c) => {
+      deleteCookie(c, COOKIE);
+      return c.body(null, 204);
+    })
+    .get("/session", async (c) => {
+      const user = await userOf(c.req.raw);
+      c.header("cache-control", "no-store");
+      if (!user) return c.text("Please log in.", 401);
+      return c.json(
+        {
+          user,
+          ursulaUrl,
+          token: await keys.userToken(user),
+        } satisfies Session,
+      );
+    });
+
+  return { routes, userOf };
+}
