@@ -61,7 +61,7 @@ const SERVERS = [
     "tests/docs",
     "tests/deploy",
   ],
-  ...["tests/examples", "tests/disasters"],
+  ...["tests/chat", "tests/examples", "tests/disasters"],
 ];
 /** Tests of single nodes, most of which run in the test process. */
 const HTTP = ["tests/http"];

@@ -1,0 +1,94 @@
+/**
+ * A simple model of a conversation: a list of questions, each with the answers that may follow it.
+ *
+ * An answer is a text of words, the states of tools such as `[output-denied]`, and at its end
+ * `(stopped)`, `(failed)`, `(interrupted)`, or `…` while it runs.
+ *
+ * @module
+ */
+
+import type { Plan } from "./provider.ts";
+
+/** The end of an answer that is running. */
+export const RUNNING = "…";
+/** The end of an answer that waits for the user. */
+export const WAITING = "[approval-requested]";
+
+/** A question and its answer. */
+export class Turn {
+  readonly question: string;
+  /** What pages may show in the end. A fault adds more, and what a page shows removes the others. */
+  answers: string[] = [];
+  /** How far the answer may have come if it ends early. Empty when it is known to have ended. */
+  #stages: string[] = [];
+  /** The answer after a slow model is released. */
+  #whole = "";
+
+  constructor(question: string) {
+    this.question = question;
+  }
+
+  /** The answer, after a page has shown it. */
+  get answer(): string {
+    return this.answers[0] ?? "";
+  }
+
+  /**
+   * The model is asked.
+   *
+   * @param kept what the answer begins with
+   * @param early what it is if it ends even before that
+   */
+  begin(plans: readonly Plan[], kept = "", early: readonly string[] = []): void {
+    this.#stages = [...early, kept];
+    for (const { kind, words } of plans) {
+      if (kind === "refund" || kind === "localTime") {
+        const cut = kind === "refund" ? ["[output-error]", "[output-denied]"] : ["[output-error]"];
+        this.#stages.push(...cut.map((state) => join(kept, state)));
+        kept = join(kept, kind === "refund" ? WAITING : "[output-available]");
+        if (kind === "localTime") this.#stages.push(kept);
+        this.answers = [kept];
+        continue;
+      }
+      const stages = [kept, ...words.map((_, at) => join(kept, ...words.slice(0, at + 1)))];
+      this.#stages.push(...stages);
+      this.#whole = stages.at(-1) ?? "";
+      this.answers = {
+        answers: [this.#whole],
+        slow: [join(stages.at(-2) ?? "", RUNNING)],
+        refuses: [join(kept, "(failed)")],
+        // A reset loses what the backend hasn't read yet.
+        breaks: stages.map((stage) => join(stage, "(failed)")),
+        ends: ["(failed)", "(interrupted)"].map((ending) => join(this.#whole, ending)),
+      }[kind];
+    }
+  }
+
+  /** A page has shown this. */
+  observe(answer: string): void {
+    this.answers = [answer];
+    if (!answer.endsWith(RUNNING)) this.#stages = [];
+    // What a page has shown is never lost.
+    this.#stages = this.#stages.filter((stage) => stage.startsWith(answer.slice(0, -2)));
+  }
+
+  release(): void {
+    this.answers = this.answers.map((answer) => answer.endsWith(RUNNING) ? this.#whole : answer);
+  }
+
+  stop(): void {
+    this.#stages = this.#stages.filter((stage) => stage !== this.#whole);
+    this.answers = this.answers.filter((answer) => !answer.endsWith(RUNNING));
+    this.answers.push(...this.#stages.map((stage) => join(stage, "(stopped)")));
+  }
+
+  /** The backend has ended. The answer may also have ended before, or begin only afterwards. */
+  interrupt(): void {
+    this.answers.push(...this.#stages.map((stage) => join(stage, "(interrupted)")));
+  }
+}
+
+/** Joins the parts of an answer. */
+export function join(...parts: readonly string[]): string {
+  return parts.filter((part) => part !== "").join(" ");
+}

@@ -1,0 +1,86 @@
+/**
+ * Plays several stories side by side, one click in each round, so that they share their waits and the
+ * restarts of the backend and the server.
+ *
+ * @module
+ */
+
+import { SimRandom } from "../sim/random.ts";
+import type { Stage } from "./stage.ts";
+import { Story } from "./story.ts";
+
+/** How a story has ended. */
+export interface Result {
+  readonly seed: number;
+  readonly steps: readonly string[];
+  /** What was wrong, and how to repeat it. */
+  readonly problem: string | undefined;
+}
+
+/** So many seeds in a row have the same faults. */
+export const GROUP_SIZE = 5;
+const ROUNDS = 6;
+const FAULT_CHANCE = 0.15;
+const FAULTS = ["backend crashes", "backend crashes", "backend restarts", "server crashes"];
+
+/** Returns the seeds of each group, from `first` on. */
+export function groupsOf(first: number, count: number): number[][] {
+  const seeds = Array.from({ length: count }, (_, at) => first + at);
+  return [...Map.groupBy(seeds, groupOf).values()];
+}
+
+function groupOf(seed: number): number {
+  return Math.ceil(seed / GROUP_SIZE);
+}
+
+/** Plays some or all seeds of one group. */
+export async function play(stage: Stage, seeds: readonly number[]): Promise<Result[]> {
+  const random = new SimRandom(groupOf(seeds[0] ?? 0)).fork();
+  const stories = await Promise.all(
+    seeds.map(async (seed, at) => new Story(stage, await stage.devicesOf(at), seed)),
+  );
+  const problems = new Map<Story, string>();
+  const all = (act: (story: Story) => Promise<unknown>) =>
+    Promise.all(
+      stories.filter((story) => !problems.has(story)).map((story) =>
+        act(story).catch((error) => problems.set(story, error.stack))
+      ),
+    );
+
+  async function fail(fault: string | undefined): Promise<void> {
+    for (const story of stories) story.steps.push(`the ${fault}`);
+    if (fault === "server crashes") return await stage.killServer();
+    for (const story of stories) story.interrupt();
+    await stage.endBackend(fault === "backend crashes" ? "SIGKILL" : "SIGTERM");
+  }
+
+  await all((story) => story.begin());
+  for (let round = 0; round < ROUNDS; round++) {
+    if (!random.chance(FAULT_CHANCE)) {
+      await all((story) => story.look().then(() => story.click()).then(() => story.disturb()));
+      continue;
+    }
+    const fault = FAULTS[random.below(FAULTS.length)];
+    const isBeforeClick = random.chance(0.3);
+    await all((story) => story.look());
+    if (isBeforeClick) await fail(fault);
+    await all((story) => story.click());
+    if (!isBeforeClick) await fail(fault);
+    await stage.startServer();
+    await stage.startBackend();
+    await all((story) => story.disturb());
+  }
+  await all((story) => story.check());
+  await Promise.all(stories.map((story) => story.end()));
+
+  return stories.map((story) => {
+    const { seed, steps } = story;
+    const repeat =
+      `deno run -A --config tests/deno.json tests/chat/run.ts --from ${seed} --seeds 1`;
+    return {
+      seed,
+      steps,
+      problem: problems.has(story) ? `${problems.get(story)}\n${repeat}` : undefined,
+    };
+  });
+}

@@ -1,0 +1,145 @@
+/**
+ * The starter as it runs in production, with the client and the adapters of this checkout: its
+ * backend on Node, a server with a disk, a model, and a browser. All stories share it.
+ *
+ * @module
+ */
+
+import assert from "node:assert/strict";
+import { type ChildProcess, spawn } from "node:child_process";
+import { createHash } from "node:crypto";
+import { once } from "node:events";
+import { cp, mkdir, readdir, readFile, symlink, writeFile } from "node:fs/promises";
+import process from "node:process";
+import { createInterface } from "node:readline";
+import type { Browser, BrowserContext } from "playwright-core";
+import { cached } from "../cached.ts";
+import { freePorts } from "../cluster/ports.ts";
+import { launchBrowser } from "../http/browser.ts";
+import { ROOT, run } from "../install/commands.ts";
+import { type ServerProcess, startServer } from "../server.ts";
+import { Provider } from "./provider.ts";
+
+const STARTER = `${ROOT}deploy/starter`;
+const NODE = "node_modules/.bin/node";
+
+export class Stage implements AsyncDisposable {
+  readonly provider = new Provider();
+  /** The orders that the backend has refunded. */
+  readonly refunds: string[] = [];
+  /** What the backend has written to standard error. */
+  log = "";
+  url = "";
+  #folder = "";
+  #env: Record<string, string> = {};
+  #browser: Browser | undefined;
+  readonly #devices: BrowserContext[][] = [];
+  #backend: ChildProcess | undefined;
+  #server: ServerProcess | undefined;
+  readonly #stack = new AsyncDisposableStack();
+
+  static async start(): Promise<Stage> {
+    const stage = new Stage();
+    try {
+      await stage.#start();
+      return stage;
+    } catch (error) {
+      await stage[Symbol.asyncDispose]();
+      throw error;
+    }
+  }
+
+  async #start(): Promise<void> {
+    const stack = this.#stack;
+    const folder = this.#folder = await Deno.makeTempDir({ prefix: "ursula-chat-" });
+    stack.defer(() => Deno.remove(folder, { recursive: true }));
+    await build(folder);
+    const [port = 0, serverPort = 0] = freePorts(2);
+    this.url = `http://127.0.0.1:${port}`;
+    this.#env = {
+      PORT: String(port),
+      URSULA_URL: `http://127.0.0.1:${serverPort}`,
+      OPENAI_API_KEY: "none",
+      OPENAI_BASE_URL: await this.provider.listen(),
+      QUESTIONS_PER_MINUTE: "1000",
+      SILENCE_MS: "800",
+      NODE_COMPILE_CACHE: `${folder}/compiled`,
+    };
+    stack.use(this.provider);
+    stack.defer(() => this.endBackend("SIGKILL"));
+    // This writes the auth file.
+    await this.startBackend();
+    const args = ["--listen", `127.0.0.1:${serverPort}`, "--auth-file", `${folder}/data/auth.json`];
+    this.#server = stack.use(
+      await startServer({ args: [...args, "--core-count", "1", "--raft-group-count", "4"] }),
+    );
+    this.#browser = stack.use(await launchBrowser());
+  }
+
+  /** Returns two browsers that share nothing. Later stories reuse them, with their caches. */
+  async devicesOf(player: number): Promise<BrowserContext[]> {
+    const browser = this.#browser ?? assert.fail("the stage has started");
+    return this.#devices[player] ??= [await browser.newContext(), await browser.newContext()];
+  }
+
+  /** Does nothing if it runs. */
+  async startBackend(): Promise<void> {
+    if (this.#backend) return;
+    const options = { cwd: this.#folder, env: this.#env };
+    const child = this.#backend = spawn(`${this.#folder}/${NODE}`, ["main.ts"], options);
+    child.stderr.on("data", (data) => this.log += data);
+    const lines = createInterface(child.stdout).on("line", (line) => {
+      const [, order] = /^Refunded order (.*)/.exec(line) ?? [];
+      if (order) this.refunds.push(order);
+    });
+    await Promise.race([once(lines, "line"), once(child, "exit")]);
+    assert.equal(child.exitCode, null, this.log);
+  }
+
+  async endBackend(signal: "SIGKILL" | "SIGTERM"): Promise<void> {
+    const child = this.#backend;
+    this.#backend = undefined;
+    if (!child) return;
+    assert.equal(child.exitCode, null, `the backend has ended by itself: ${this.log}`);
+    child.kill(signal);
+    await once(child, "close");
+  }
+
+  async killServer(): Promise<void> {
+    await this.#server?.kill();
+  }
+
+  /** Does nothing if it runs. */
+  async startServer(): Promise<void> {
+    if (this.#server?.alive === false) await this.#server.restart();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#stack.disposeAsync();
+  }
+}
+
+/** Copies the starter to a folder, links its packages, and builds its page. */
+async function build(folder: string): Promise<void> {
+  const lock = await readFile(`${STARTER}/package-lock.json`);
+  const hash = createHash("sha256").update(lock).digest("hex").slice(0, 12);
+  const installed = await cached(`starter-${process.arch}-${hash}`, async (into) => {
+    for (const name of ["package.json", "package-lock.json"]) {
+      await cp(`${STARTER}/${name}`, `${into}/${name}`);
+    }
+    await run(into, ["npm", "ci", "--no-audit", "--no-fund"]);
+  });
+  await cp(STARTER, folder, { recursive: true });
+  await mkdir(`${folder}/node_modules/@ursula`, { recursive: true });
+  for (const name of await readdir(`${installed}/node_modules`)) {
+    await symlink(`${installed}/node_modules/${name}`, `${folder}/node_modules/${name}`);
+  }
+  for (const part of ["client", "adapters"]) {
+    // Outside of node_modules, Node runs their TypeScript.
+    await cp(ROOT + part, `${folder}/${part}`, { recursive: true });
+    const { name, exports } = JSON.parse(await readFile(`${ROOT}${part}/deno.json`, "utf8"));
+    await writeFile(`${folder}/${part}/package.json`, JSON.stringify({ type: "module", exports }));
+    await symlink(`${folder}/${part}`, `${folder}/node_modules/${name}`);
+  }
+  await run(folder, [`${folder}/${NODE}`, "node_modules/vite/bin/vite.js", "build"]);
+}

@@ -1,0 +1,104 @@
+/// <reference lib="dom" />
+/**
+ * A tab with the starter's page.
+ *
+ * @module
+ */
+
+import assert from "node:assert/strict";
+import type { BrowserContext, Page } from "playwright-core";
+import { RUNNING } from "./model.ts";
+
+/** What a tab shows. */
+export interface Shown {
+  /** Questions and answers in turn, in the notation of `model.ts`. */
+  readonly lines: string[];
+  /** The title of each listed chat, with its unread count. */
+  readonly list: string[];
+  /** An error outside of the answers, or that something is on its way. */
+  readonly notice: string;
+}
+
+export class Tab {
+  readonly device: BrowserContext;
+  readonly page: Page;
+  /** The id of the open chat. */
+  chat: string;
+
+  private constructor(device: BrowserContext, page: Page, chat: string) {
+    this.device = device;
+    this.page = page;
+    this.chat = chat;
+  }
+
+  /** @param errors gets what the page throws */
+  static async open(device: BrowserContext, url: string, chat: string, errors: string[]) {
+    const page = await device.newPage();
+    page.on("pageerror", (error) => errors.push(error.stack ?? String(error)));
+    await page.goto(`${url}/#${chat}`);
+    return new Tab(device, page, chat);
+  }
+
+  async goTo(chat: string): Promise<void> {
+    if (chat === this.chat) return;
+    this.chat = chat;
+    await this.page.evaluate((chat: string) => {
+      const log = document.querySelector("[role=log]");
+      location.hash = chat;
+      return new Promise<void>((resolve) => {
+        const look = () => log?.isConnected ? setTimeout(look, 5) : resolve();
+        look();
+      });
+    }, chat);
+  }
+
+  /** Presses a button in the message at this index, or else the last one with this text. */
+  async press(text: string, index?: number): Promise<void> {
+    const isFound = await this.page.evaluate(([text, index]: readonly [string, number?]) => {
+      const within = index === undefined ? document : document.querySelectorAll("article")[index];
+      const button = Array.from(within?.querySelectorAll("button") ?? [])
+        .findLast(({ textContent }) => textContent === text);
+      button?.click();
+      return button !== undefined;
+    }, [text, index] as const);
+    assert.ok(isFound, `the page has the button ${text}`);
+  }
+
+  /** Replaces the text of a field, and presses Enter. */
+  async enter(label: string, text: string): Promise<void> {
+    await this.page.evaluate((label: string) => {
+      const field = document.querySelector<HTMLTextAreaElement>(`[aria-label="${label}"]`);
+      field?.focus();
+      field?.select();
+    }, label);
+    await this.page.keyboard.insertText(text);
+    await this.page.keyboard.press("Enter");
+  }
+
+  read(): Promise<Shown> {
+    return this.page.evaluate((running: string) => {
+      const all = (selector: string, within: ParentNode = document) =>
+        Array.from(within.querySelectorAll<HTMLElement>(selector));
+      const lines = all("article").map((article) =>
+        all(".text, .tool, [data-ending]", article).map(({ dataset, textContent }) =>
+          dataset.state
+            ? `[${dataset.state}]`
+            : dataset.ending
+            ? `(${dataset.ending})`
+            : textContent
+        ).join(" ").replace(/\s+/g, " ").trim()
+      );
+      const canStop = all("button").some(({ textContent }) => textContent === "Stop");
+      if (canStop) lines.push(lines.length % 2 ? running : `${lines.pop()} ${running}`);
+      const isLoading = all(`[role=log]${canStop ? "" : "[aria-busy=false]"}`).length === 0;
+      const notices = all("[role=alert], [role=status]").map(({ textContent }) => textContent);
+      const isSending = Object.keys(sessionStorage)
+        .some((key) => key.endsWith(`/${location.hash.slice(1)}`));
+      return {
+        lines,
+        list: all("nav a").map(({ textContent }) => textContent ?? ""),
+        notice: isLoading ? "loading" : isSending ? "sending" : notices.join(),
+      };
+    }, RUNNING);
+  }
+}
