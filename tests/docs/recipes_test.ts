@@ -11,7 +11,7 @@ async function check(
   program: string,
   prints: string,
 ): Promise<void> {
-  const markdown = await readProjectFile(`docs/${page}`);
+  const markdown = await readProjectFile(page.startsWith("tests/") ? page : `docs/${page}`);
   const blocks = files.map((file) => {
     const start = markdown.indexOf(`\`\`\`ts ${file}\n`);
     assert.ok(start >= 0, `${page} has ${file}`);
@@ -21,7 +21,7 @@ async function check(
   assert.equal(await runExamples(blocks.join("\n"), page), files.length + 1);
 }
 
-Deno.test("the server of the chat recipe answers in a chat with any name", async () => {
+Deno.test("the server of the chat through the proxy answers in a chat with any name", async () => {
   const program = `
 import "./server.ts";
 import { Ursula } from "@ursula/client";
@@ -33,7 +33,12 @@ const response = await fetch("http://127.0.0.1:8000/api/chat", asked);
 const { value } = await response.body!.pipeThrough(new TextDecoderStream()).getReader().read();
 console.log(value!.slice(0, 15), (await chat.last(1)).messages[0]!.id);
 Deno.exit();`;
-  await check("answers.md", ["model.ts", "server.ts"], program, 'data: {"type":" q 1');
+  await check(
+    "tests/examples/proxy_chat.md",
+    ["model.ts", "server.ts"],
+    program,
+    'data: {"type":" q 1',
+  );
 });
 
 Deno.test("the webhook worker of the documentation reads streams with any name", async () => {

@@ -21,7 +21,7 @@ async function storedAnswer(chat: string): Promise<string> {
 
 Deno.test("the model stops if the connection to the chat's backend is reset", async () => {
   await using server = await startServer({ memory: true, args: ["--core-count", "1"] });
-  await using app = await App.startPage("docs/answers.md", server.url);
+  await using app = await App.startPage("tests/examples/proxy_chat.md", server.url);
   const chat = `${server.url}/v1/stream/chats/a`;
   await send(chat, "PUT", { headers: { "content-type": "application/json" } });
   const messages = [{ id: "1", role: "user", parts: [{ type: "text", text: "Count" }] }];
@@ -41,7 +41,7 @@ browserTest("an answer continues after a reload, until somebody stops the model"
     memory: true,
     args: ["--core-count", "1", "--proxy-allow", "http://127.0.0.1:*/api/chat"],
   });
-  await using app = await App.startPage("docs/answers.md", server.url);
+  await using app = await App.startPage("tests/examples/proxy_chat.md", server.url);
   const page = await app.open();
   const counts = (to: number) => page.getByText(new RegExp(`^1 2 3 .* ${to} `)).waitFor();
   const question = page.getByLabel("Question");
@@ -73,3 +73,21 @@ browserTest("an answer continues after a reload, until somebody stops the model"
   await question.waitFor();
   assert.equal(await page.locator("p").count(), 4);
 });
+
+browserTest(
+  "the chat of the documentation goes on after a reload, and can be stopped",
+  async () => {
+    await using server = await startServer({ memory: true, args: ["--core-count", "1"] });
+    await using app = await App.startPage("docs/answers.md", server.url);
+    const page = await app.open();
+    await page.getByLabel("Question").fill("How far can you count?");
+    await page.keyboard.press("Enter");
+    await page.reload();
+    await page.getByText(/^1 2 3 /).waitFor();
+    const phone = await app.open(`/${new URL(page.url()).hash}`);
+    await phone.getByText(/^1 2 3 /).waitFor();
+    await phone.getByRole("button", { name: "Stop" }).click();
+    await page.getByText("The answer was stopped.").waitFor();
+    assert.equal(await page.locator("p").count(), 2);
+  },
+);
