@@ -10,7 +10,9 @@ import { type AddressInfo, connect, type Socket } from "node:net";
 import { exportJWK, generateKeyPair, SignJWT } from "jose";
 import { deadUrl } from "../ctl/front.ts";
 import { certify, makeAuthority, writeCertified } from "../fixtures/certificates.ts";
-import { startServer } from "../server.ts";
+import { eventually } from "../http/expect.ts";
+import { isLong } from "../long.ts";
+import { type ServerProcess, startServer } from "../server.ts";
 import { ON_DENO, onNode } from "./program.ts";
 
 /** Only the proxy knows where it is. */
@@ -81,7 +83,15 @@ async function statusOf(url: string, init?: RequestInit): Promise<number> {
   return response.status;
 }
 
-for (const [runtime, command] of [["Deno", ON_DENO], ["Node", await onNode()]] as const) {
+/** The log is written in the background, so a line can follow the response. */
+async function logged(server: ServerProcess, line: RegExp): Promise<void> {
+  await eventually(async () => line.test(await server.stderr()), `the log has ${line}`);
+}
+
+// Most other tests run on Deno, so only the long run repeats these there.
+const RUNTIMES = { Node: await onNode(), ...isLong && { Deno: ON_DENO } };
+
+for (const [runtime, command] of Object.entries(RUNTIMES)) {
   const start = (args: readonly string[], env = {}) =>
     startServer({ command, memory: true, args: ["--profile", "tiny", ...args], env });
 
@@ -101,7 +111,7 @@ for (const [runtime, command] of [["Deno", ON_DENO], ["Node", await onNode()]] a
     assert.equal(await statusOf(`${trusting.url}/a/b`, { headers }), 404, await trusting.stderr());
     await using server = await start(args, proxy.env);
     assert.equal(await statusOf(`${server.url}/a/b`, { headers }), 503);
-    assert.match(await server.stderr(), /unknown authority; set NODE_EXTRA_CA_CERTS/);
+    await logged(server, /unknown authority; set NODE_EXTRA_CA_CERTS/);
   });
 
   Deno.test(`on ${runtime}, ursulactl uses a proxy, and says why it can't connect`, async () => {
@@ -187,8 +197,9 @@ Deno.test("on Node, warnings only ask for what helps there", async () => {
     args: ["--core-count", "2", "--raft-group-count", "2"],
     env: { OTEL_DENO: "true" },
   });
+  await logged(server, /telemetry also needs OpenTelemetry's SDK/);
+  await server.stop();
   assert.doesNotMatch(await server.stderr(), /unstable-net/);
-  assert.match(await server.stderr(), /telemetry also needs OpenTelemetry's SDK/);
 });
 
 Deno.test({

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { Addresses } from "../http/limits/address.ts";
-import { addressProblem } from "./visitor_address.ts";
+import { addressProblem } from "../../ctl/visitor_address.ts";
+import { Addresses } from "../../http/limits/address.ts";
 
 const VISITOR = "198.51.100.7";
 const [OUTER, INNER] = ["10.0.0.1", "10.0.0.2"];
