@@ -1,3 +1,4 @@
+import process from "node:process";
 import { resolve } from "node:path";
 import config from "../deno.json" with { type: "json" };
 import { type AdminOptions, createAdminHandler } from "../http/admin/mod.ts";
@@ -23,6 +24,8 @@ import {
   type ListenOptions,
   responseOf,
 } from "../http/transport/mod.ts";
+import { trustAuthorities } from "../io/authorities.ts";
+import { proxyWarning } from "../io/fetch.ts";
 import { availableCores } from "../io/machine.ts";
 import { formatHostPort, type LogLine, type Network } from "../io/mod.ts";
 import { isDeno } from "../io/runtime.ts";
@@ -69,7 +72,10 @@ export async function createNode(input: ConfigInput = {}): Promise<UrsulaNode> {
     (line) => console.error(line.trimEnd()),
     Date.now,
   );
-  for (const warning of narrowPatternWarnings(config)) log("warn", warning);
+  const ofRuntime = [trustAuthorities(), proxyWarning(process.env)];
+  for (const warning of [...narrowPatternWarnings(config), ...ofRuntime]) {
+    if (warning !== undefined) log("warn", warning);
+  }
   const machine = systemMachine();
   // When to collect garbage in this thread is up to the program, whose heap it is.
   const heap = machine.heap && { ...machine.heap, limitGarbage: () => {} };
