@@ -16,3 +16,8 @@ export function pause(ms: number, ...signals: AbortSignal[]): Promise<void> {
 export function retryMs(failures: number, maxMs = 4_000): number {
   return Math.min(200 * 2 ** failures, maxMs) * (1 + Math.random()) / 2;
 }
+
+/** Waits before the next attempt of background work, which may be refused for a long time. */
+export function backOff(failures: number, signal: AbortSignal): Promise<void> {
+  return pause(retryMs(failures, 10_000), signal);
+}

@@ -12,12 +12,9 @@
 import type { Batch, Stream, Ursula, UrsulaError } from "@ursula/client";
 import type { Awareness } from "y-protocols/awareness";
 import * as Y from "yjs";
-import { pause, retryMs } from "./pause.ts";
+import { backOff } from "./pause.ts";
 import { shareCursors } from "./yjs_cursors.ts";
 import { framed, updatesIn } from "./yjs_frames.ts";
-
-/** A refusal can last, so attempts become rare. */
-const RETRY_MS_MAX = 10_000;
 
 /** Options of {@linkcode UrsulaProvider}. */
 export interface ProviderOptions {
@@ -143,11 +140,7 @@ export class UrsulaProvider {
 
   /** Starts again after each error, with the server's state. */
   async #run(signal: AbortSignal): Promise<void> {
-    for (
-      let failures = 0;
-      !signal.aborted;
-      await pause(retryMs(failures++, RETRY_MS_MAX), signal)
-    ) {
+    for (let failures = 0; !signal.aborted; await backOff(failures++, signal)) {
       const session = new AbortController(), end = () => session.abort();
       signal.addEventListener("abort", end);
       try {
@@ -250,7 +243,7 @@ export class UrsulaProvider {
             continue;
           }
           this.#emit("error", error as Error);
-          await pause(retryMs(failures++, RETRY_MS_MAX), signal);
+          await backOff(failures++, signal);
         }
       }
       if (!signal.aborted && this.#send === add) this.#set("saved", true);

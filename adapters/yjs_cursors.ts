@@ -14,11 +14,8 @@ import {
   encodeAwarenessUpdate,
   removeAwarenessStates,
 } from "y-protocols/awareness";
-import { pause, retryMs } from "./pause.ts";
+import { backOff } from "./pause.ts";
 import { framed, updatesIn } from "./yjs_frames.ts";
-
-/** A refusal can last, so attempts become rare. */
-const RETRY_MS_MAX = 10_000;
 
 const NO_STATES = Uint8Array.of(0);
 
@@ -74,22 +71,14 @@ export function shareCursors(
 
   async function greet(until: AbortSignal): Promise<void> {
     isHeard = false;
-    for (
-      let count = 0;
-      !isHeard && !until.aborted;
-      await pause(retryMs(count++, RETRY_MS_MAX), until)
-    ) {
+    for (let count = 0; !isHeard && !until.aborted; await backOff(count++, until)) {
       isGreeting = true;
       renew();
     }
   }
 
   async function listen(): Promise<void> {
-    for (
-      let failures = 0;
-      !signal.aborted;
-      await pause(retryMs(failures++, RETRY_MS_MAX), signal)
-    ) {
+    for (let failures = 0; !signal.aborted; await backOff(failures++, signal)) {
       const ended = new AbortController();
       greetings.clear();
       void greet(ended.signal);
