@@ -91,3 +91,31 @@ clusterTest("the client's fetch repeats a request on another node", OPTIONS, asy
   assert.equal(await (await repeated).text(), "Your tea");
   await cluster.node(1).start();
 });
+
+clusterTest("any node finds and stops an attempt before its headers", OPTIONS, async (cluster) => {
+  await using upstream = await givenUpstream();
+  const ask = (name: string, nodes: number[]) =>
+    createDurableFetch(nodes.map((id) => cluster.node(id).url))(`${upstream.url}/chat`, {
+      method: "POST",
+      headers: { "stream-attempt": name },
+    });
+  const stopped = ask("stopped", [1]);
+  const unanswered = await upstream.next();
+  const headers = { "stream-attempt": "stopped" };
+  assertStatus(
+    await send(`${cluster.node(3).url}/v1/proxy?action=abort`, "PATCH", { headers }),
+    204,
+  );
+  await unanswered.over;
+  assert.match(await (await stopped).text(), /ATTEMPT_STOPPED/);
+
+  // Its node fails, so one of those that wait has to ask again.
+  const first = ask("tea", [1, 2]);
+  await upstream.next();
+  const second = ask("tea", [3]);
+  await cluster.node(1).kill();
+  (await upstream.next()).response.end("Your tea");
+  for (const response of [first, second]) assert.equal(await (await response).text(), "Your tea");
+  assert.equal(upstream.count, 3);
+  await cluster.node(1).start();
+});
