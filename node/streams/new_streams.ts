@@ -1,4 +1,5 @@
 import { bucketWatch } from "../../group/mod.ts";
+import type { Clock, Timer } from "../../io/mod.ts";
 import type { Feed, FeedBatch, FeedReader, Feeds, Slot } from "../../shard/mod.ts";
 import type { StreamKey } from "../../stream/mod.ts";
 
@@ -9,15 +10,20 @@ export interface NewStreamsReader {
   onLost(): void;
 }
 
+/** How long readers go on without a group that had no leader when they came. Elections are faster. */
+const INCOMPLETE_MS = 3_000;
+
 const decoder = new TextDecoder();
 
 /** Tells live reads of a shard about new streams, by bucket. All groups of a bucket are watched once. */
 export class NewStreams {
   readonly #feeds: Feeds;
   readonly #groupCount: number;
+  readonly #clock: Clock;
   readonly #buckets = new Map<string, BucketReaders>();
 
-  constructor(feeds: Feeds, groupCount: number) {
+  constructor(feeds: Feeds, groupCount: number, clock: Clock) {
+    this.#clock = clock;
     this.#feeds = feeds;
     this.#groupCount = groupCount;
   }
@@ -29,7 +35,7 @@ export class NewStreams {
       const groups = Array.from({ length: this.#groupCount }, (_, group) => group);
       // Feeds tell streams apart by their incarnations.
       const feeds = groups.map((group) => this.#feeds.open(group, bucketWatch(bucket), `${group}`));
-      const added = readers = new BucketReaders(Promise.all(feeds), () => {
+      const added = readers = new BucketReaders(Promise.all(feeds), this.#clock, () => {
         if (this.#buckets.get(bucket) === added) this.#buckets.delete(bucket);
       });
       this.#buckets.set(bucket, added);
@@ -45,14 +51,18 @@ class BucketReaders implements FeedReader {
   readonly ready: Promise<void>;
   readonly #onOver: () => void;
   #watches: { readonly feed: Feed; readonly slot: Slot<FeedReader> }[] = [];
+  #timer: Timer | undefined;
 
   /** @param onOver called when no reader may be added any more */
-  constructor(feeds: Promise<(Feed | undefined)[]>, onOver: () => void) {
+  constructor(feeds: Promise<(Feed | undefined)[]>, clock: Clock, onOver: () => void) {
     this.#onOver = onOver;
     this.ready = feeds.then((found) => {
       // Groups without a leader are missing. Readers find their streams when they connect again. Those
       // that come later need watches of their own, because the groups may have leaders then.
-      if (found.includes(undefined)) onOver();
+      if (found.includes(undefined)) {
+        onOver();
+        this.#timer = clock.setTimer(INCOMPLETE_MS, () => this.onEnd());
+      }
       this.#watches = found.filter((feed) => feed !== undefined)
         .map((feed) => ({ feed, slot: feed.add(this) }));
       if (this.all.size === 0) this.#end();
@@ -78,6 +88,7 @@ class BucketReaders implements FeedReader {
 
   #end(): void {
     this.#onOver();
+    this.#timer?.cancel();
     const watches = this.#watches;
     this.#watches = [];
     for (const { feed, slot } of watches) feed.remove(slot);

@@ -35,7 +35,7 @@ async function given() {
       await clock.until(access.submit(group, openBucketOf(bucket)));
     }
   }
-  const newStreams = new NewStreams(new Feeds(access), GROUPS);
+  const newStreams = new NewStreams(new Feeds(access), GROUPS, clock);
   const follow = async (bucket: string) => {
     const heard: string[] = [];
     const leave = await clock.until(newStreams.follow(bucket, {
@@ -101,5 +101,16 @@ Deno.test("readers hear of new streams in a group that had no leader before they
   await create("demo/e");
   assert.deepEqual([later.heard.at(-1), last.heard.at(-1)], ["demo/e", "demo/e"]);
   for (const { leave } of [later, last]) leave();
+  assert.equal(access.watchers.size, 0);
+});
+
+Deno.test("readers who came while a group had no leader are soon told to come again", async () => {
+  const { clock, follow, access } = await given();
+  const complete = await follow("other");
+  access.leaderless = groupOf("demo/a", GROUPS);
+  const early = await follow("demo");
+  await clock.run(3_000);
+  assert.deepEqual([early.heard, complete.heard], [["lost"], []]);
+  complete.leave();
   assert.equal(access.watchers.size, 0);
 });

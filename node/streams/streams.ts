@@ -57,7 +57,7 @@ export class Streams {
     this.#buckets = buckets;
     this.#forks = forks;
     this.#feeds = new Feeds(access);
-    this.newStreams = new NewStreams(this.#feeds, access.groupCount);
+    this.newStreams = new NewStreams(this.#feeds, access.groupCount, clock);
     this.busy = new BusyStreams(clock, this.#feeds);
   }
 
