@@ -236,11 +236,14 @@ function allowed(group: Group, wanted: MembershipChange, aim: GroupSize): Member
   const going = [...widest.learners, ...widest.voters]
     .filter((member) => !wanted.voters.includes(member) && !wanted.learners.includes(member))
     .sort((one, other) => Number(isUp(one, status)) - Number(isUp(other, status)));
-  return going.reduce((members: MembershipChange, member) => {
+  const most = going.reduce((members: MembershipChange, member) => {
     const stays = (id: MemberId) => id !== member;
     const next = { voters: members.voters.filter(stays), learners: members.learners.filter(stays) };
     return group.guard.allows(next, aim) ? next : members;
   }, widest);
+  // With two voters, the loss of either stops writes, so only a request may lead there from one.
+  const isWorse = voters.length === 1 && most.voters.length === 2 && wanted.voters.length !== 2;
+  return isWorse ? { voters, learners } : most;
 }
 
 /**

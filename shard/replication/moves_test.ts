@@ -261,6 +261,20 @@ Deno.test("step() keeps voters that a table takes away unasked, and makes the re
   await moving.shards.stop();
 });
 
+Deno.test("step() doesn't turn one voter into two because it can't let the first one go", async () => {
+  const moving = new MovingGroup([1, 2, 3, 4]);
+  await moving.start();
+  await moving.resize(1);
+  await moving.until([1]);
+  await moving.resize(3);
+  moving.step([2, 3, 4]);
+  await moving.shards.clock.run(STEP_MS);
+  await moving.keepTrying([3]);
+  assert.deepEqual(moving.voters, ["1.a"], "the loss of either of two would stop writes");
+  await moving.until([2, 3, 4]);
+  await moving.shards.stop();
+});
+
 Deno.test("step() doesn't let a copy go for one whose disk may be lost", async () => {
   const moving = new MovingGroup([1, 2, 3, 4, 5]);
   await moving.start();
