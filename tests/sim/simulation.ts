@@ -299,7 +299,16 @@ class Simulation implements ClusterWorld {
     const bucket = sharedBucket(this.plan.cold, { clock, random });
     if (bucket !== undefined) bucket.faults.isDown = true;
     const world = { clock, network, trace, bucket, random };
-    const hooks = { onGroup: () => {}, onUp: () => {} };
+    // The copy may go on, with entries that the node has stored and not applied, or with its own.
+    const hashes = new Map<number, string>();
+    const onGroup = (_: SimNode, { id, state }: Group) => {
+      const apply = state.apply.bind(state), last = this.#replicas.latest(id)?.index;
+      state.apply = (command, index, stampMs) => {
+        if (state.index === last) hashes.set(id, state.stateHash());
+        return apply(command, index, stampMs);
+      };
+    };
+    const hooks = { onGroup, onUp: () => {} };
     const copy = new SimNode(99, this.plan, world, hooks, disk);
     try {
       await copy.start();
@@ -308,7 +317,8 @@ class Simulation implements ClusterWorld {
     }
     try {
       for (const { id, state } of copy.groups) {
-        if (state.stateHash() === (this.#replicas.hashOf(id) ?? state.stateHash())) continue;
+        const hash = hashes.get(id) ?? state.stateHash();
+        if (hash === (this.#replicas.hashOf(id) ?? hash)) continue;
         throw new Violation("faults", `a node on a rotten disk has another group ${id}`);
       }
       return await readRotten(this, copy);
