@@ -36,12 +36,14 @@ async function given(settings: Partial<HttpSettings> = {}, authFile?: string) {
 
 Deno.test("messages appear at their time, in the order of times and then of acceptance", async () => {
   await using it = await given();
+  await it.clock.run(200);
   const atMs = Math.ceil(it.clock.wallMs()) + 10_000, at = new Date(atMs).toISOString();
   const first = await it.ask("POST", "/v1/stream/demo/a", "[2, 3]", { "stream-deliver-at": at });
   assert.deepEqual([first.status, first.headers.get("stream-deliver-at")], [202, at]);
   await it.ask("POST", LATER, "4", { "stream-deliver-at": at });
   await it.send("1", 9.5);
   await it.ask("POST", LATER, "0", { "stream-deliver-at": "1950-01-01T00:00:00Z" });
+  assert.ok((await it.list("", "/__ursula/metrics")).later.overdue_ms < 200);
   await it.clock.run(9_400);
   assert.equal(await it.read(), "[0]");
   await it.clock.run(atMs - it.clock.wallMs() - 5);
@@ -209,6 +211,10 @@ Deno.test("the message of another sender needs the right to delete", async () =>
   assert.deepEqual([await send("ada"), await send("ada")], [202, 202]);
   assert.deepEqual([await send("bob"), await cancel("bob")], ["forbidden", "forbidden"]);
   assert.equal((await it.ask("GET", LATER, undefined, as("ada"))).result, "forbidden");
+  assert.equal(
+    (await it.send("1", 0, { ...as("ada"), "stream-held": "true" })).result,
+    "forbidden",
+  );
   assert.deepEqual([await cancel("ada"), await send("bob")], [204, 202]);
   assert.deepEqual([await send("all"), await cancel("boss")], [202, 204]);
 });

@@ -9,9 +9,15 @@ const CHECK_MS = 100;
 /** While messages are due, there is a step this often. Other work goes on in between. */
 const BUSY_MS = 5;
 
-/** A step delivers at most this much in all groups together, which takes a few milliseconds. */
-const STEP_MESSAGES_MAX = 500;
-const STEP_BYTES_MAX = 256 * 1024;
+/**
+ * Each step allows this many more messages and bytes, in all groups together. That takes a few
+ * milliseconds, so the appends of others don't wait long.
+ */
+const STEP_MESSAGES = 200;
+const STEP_BYTES = 128 * 1024;
+
+/** While commands wait for disks or other nodes, the allowance of up to this many steps is saved. */
+const SAVED_STEPS_MAX = 3;
 
 /** The clock also jumps when a node starts. Messages that were due this long before still count. */
 const RESTART_MS = 60_000;
@@ -19,24 +25,33 @@ const RESTART_MS = 60_000;
 /** A longer jump is more likely a wrong clock than the time that a node was off or idle. */
 const OFF_MS_MAX = 31 * 24 * 3_600_000;
 
+/** What the driver knows of a group. */
+interface Turn {
+  readonly group: Group;
+  /** Whether a command is in progress. */
+  isBusy: boolean;
+  /** The last entry that it has applied while it trusted the clock. */
+  trustedIndex: number;
+  /** The last date at which nothing was late. A message can have a time before it was sent. */
+  punctualMs: number;
+}
+
 /** Proposes to deliver the messages that are due, in the groups that this shard leads. */
 export class DeliveryDriver {
   readonly #shard: Pick<Shard, "propose">;
   readonly #clock: Clock;
   readonly #task: BackgroundTask;
-  /** In the order of their next turns. */
-  #groups: readonly Group[];
-  /** Groups with a command in progress. */
-  readonly #busy = new Set<Group>();
-  /** The last entry that each group has applied while it trusted the clock. */
-  readonly #trusted: Map<Group, number>;
+  /** The next one first. */
+  #turns: readonly Turn[];
+  /** What the next commands may deliver. */
+  readonly #room = { messages: 0, bytes: 0 };
   #delivered = 0;
 
   constructor(shard: Pick<Shard, "groups" | "group" | "propose">, clock: Clock, log: LogLine) {
     this.#shard = shard;
     this.#clock = clock;
-    this.#groups = Array.from(shard.groups, (id) => shard.group(id));
-    this.#trusted = new Map(this.#groups.map((group) => [group, group.state.index]));
+    this.#turns = Array.from(shard.groups, (id) => shard.group(id))
+      .map((group) => ({ group, isBusy: false, trustedIndex: group.state.index, punctualMs: 0 }));
     this.#task = new BackgroundTask({
       step: () => this.#step(),
       onError: logFailure(log, "cannot deliver messages for later", "error"),
@@ -53,35 +68,33 @@ export class DeliveryDriver {
   facts(): LaterFacts {
     const facts = { waiting: 0, held: 0, overdueMs: 0, delivered: this.#delivered };
     const nowMs = this.#clock.monotonicMs();
-    for (const { leads, state: { waiting: { scheduled, held } }, time } of this.#groups) {
+    for (
+      const { group: { leads, state: { waiting: { scheduled, held } }, time }, punctualMs } of this
+        .#turns
+    ) {
       if (!leads) continue;
       facts.waiting += scheduled.size + held.size;
       facts.held += held.size;
-      const overdueMs = Math.floor(time.wallDate(nowMs) - (scheduled.first?.atMs ?? Infinity));
-      facts.overdueMs = Math.max(facts.overdueMs, overdueMs);
+      const sinceMs = Math.max(scheduled.first?.atMs ?? Infinity, punctualMs);
+      facts.overdueMs = Math.max(facts.overdueMs, Math.floor(time.wallDate(nowMs) - sinceMs));
     }
     return facts;
   }
 
   #step(): number {
-    const groups = this.#groups, nowMs = this.#clock.monotonicMs();
-    const room = { messages: STEP_MESSAGES_MAX, bytes: STEP_BYTES_MAX };
-    for (const [at, group] of groups.entries()) {
-      if (group.state.waiting.scheduled.size === 0) continue;
-      if (group.time.jumpedTo() === undefined) this.#trusted.set(group, group.state.index);
-      if (!group.leads || !group.ready || this.#busy.has(group)) continue;
-      const messages: MessageId[] = [];
-      for (const { atMs, index, data } of this.#due(group, nowMs)) {
-        messages.push({ atMs, index });
-        room.bytes -= data.length;
-        if (--room.messages === 0 || room.bytes <= 0) break;
+    const turns = this.#turns, room = this.#room, nowMs = this.#clock.monotonicMs();
+    room.messages = Math.min(room.messages + STEP_MESSAGES, SAVED_STEPS_MAX * STEP_MESSAGES);
+    room.bytes = Math.min(room.bytes + STEP_BYTES, SAVED_STEPS_MAX * STEP_BYTES);
+    for (const [at, turn] of turns.entries()) {
+      const { time, state, leads, ready } = turn.group, wallMs = time.wallDate(nowMs);
+      if (time.jumpedTo() === undefined) turn.trustedIndex = state.index;
+      if ((state.waiting.scheduled.first?.atMs ?? Infinity) > wallMs) turn.punctualMs = wallMs;
+      else if (leads && ready && !turn.isBusy && !this.#deliver(turn, nowMs)) {
+        this.#turns = [...turns.slice(at + 1), ...turns.slice(0, at + 1)];
+        break;
       }
-      if (messages.length > 0) this.#deliver(group, messages);
-      if (room.messages > 0 && room.bytes > 0) continue;
-      this.#groups = [...groups.slice(at + 1), ...groups.slice(0, at + 1)];
-      break;
     }
-    return this.#busy.size > 0 ? BUSY_MS : CHECK_MS;
+    return turns.some(({ isBusy }) => isBusy) ? BUSY_MS : CHECK_MS;
   }
 
   /**
@@ -89,7 +102,7 @@ export class DeliveryDriver {
    * has skipped wait until it is trusted. The others don't, or every start after an idle hour would
    * hold them up.
    */
-  *#due(group: Group, nowMs: number): Generator<WaitingMessage, void, void> {
+  *#due({ group, trustedIndex }: Turn, nowMs: number): Generator<WaitingMessage, void, void> {
     const { time, state: { waiting: { scheduled } } } = group;
     const dateMs = time.date(nowMs), jumpedMs = time.jumpedTo();
     for (const message of scheduled.from(() => false)) {
@@ -98,19 +111,35 @@ export class DeliveryDriver {
     }
     if (jumpedMs === undefined) return;
     const wallMs = time.wallDate(nowMs), fromMs = Math.max(dateMs, jumpedMs - RESTART_MS);
-    const newerThan = wallMs - dateMs > OFF_MS_MAX ? this.#trusted.get(group) ?? 0 : 0;
+    const newerThan = wallMs - dateMs > OFF_MS_MAX ? trustedIndex : 0;
     for (const message of scheduled.from(({ atMs }) => atMs <= fromMs)) {
       if (message.atMs > wallMs) break;
       if (message.index > newerThan) yield message;
     }
   }
 
-  /** If this fails, for example for lack of memory, the messages are still due at the next step. */
-  #deliver(group: Group, messages: readonly MessageId[]): void {
-    this.#busy.add(group);
-    this.#shard.propose(group.id, { type: "deliver", messages }, (result) => {
-      this.#busy.delete(group);
-      if ("ok" in result) this.#delivered += messages.length;
+  /**
+   * Proposes what is due, and returns whether there is room left. If the command fails, for example for
+   * lack of memory, the messages are still due at the next step.
+   */
+  #deliver(turn: Turn, nowMs: number): boolean {
+    const { id, time } = turn.group, room = this.#room;
+    const messages: MessageId[] = [];
+    let hasRoom = true;
+    for (const { atMs, index, data } of this.#due(turn, nowMs)) {
+      messages.push({ atMs, index });
+      room.bytes -= data.length;
+      hasRoom = --room.messages > 0 && room.bytes > 0;
+      if (!hasRoom) break;
+    }
+    if (messages.length === 0) return true;
+    turn.isBusy = true;
+    this.#shard.propose(id, { type: "deliver", messages }, (result) => {
+      turn.isBusy = false;
+      if (!("ok" in result)) return;
+      this.#delivered += messages.length;
+      if (hasRoom && time.jumpedTo() === undefined) turn.punctualMs = time.wallDate(nowMs);
     });
+    return hasRoom;
   }
 }
