@@ -284,6 +284,13 @@ groups:
         annotations:
           summary: "A new event has waited {{ $value | humanizeDuration }} for a worker."
           runbook: docs/alerts.md#ursulaeventswait
+      - alert: UrsulaMessagesLate
+        expr: max by (job) (ursula_later_overdue_seconds) > 60 or sum by (job) (ursula_later_messages_held) > 0
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: "Messages for later are late, or are held."
+          runbook: docs/alerts.md#ursulamessageslate
       - alert: UrsulaDeliveriesFail
         expr: sum by (job, type) (ursula_subscriptions_failing) > 0
         for: 15m

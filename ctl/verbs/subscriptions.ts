@@ -38,10 +38,13 @@ export async function subscriptions(
   const { nodes } = await context.cluster();
   if (action === "retry" && id !== undefined) return await retry(context, nodes, id, options);
   if (action === "resume" && dryRun !== true) return await resume(screen, nodes);
-  const { subscriptions } = await askInTurn(nodes, (node) => node.subscriptions());
+  const { subscriptions, held_messages } = await askInTurn(nodes, (node) => node.subscriptions());
   if (action === "resume") {
     const paused = subscriptions.filter(({ state }) => state === "paused").length;
-    await screen.result({ subscriptions: paused, dry_run: true });
+    await screen.result({ subscriptions: paused, held_messages, dry_run: true });
+    if (held_messages) {
+      await screen.line(`${plural(held_messages, "held message")} would be let go`);
+    }
     return await screen.line(`${plural(paused, "subscription")} would send webhooks again`);
   }
   await screen.result({ subscriptions });
@@ -102,7 +105,10 @@ async function retry(
 async function resume(screen: Screen, nodes: readonly NodeClient[]): Promise<void> {
   const resumed = await askInTurn(nodes, (node) => node.resumeWebhooks());
   await screen.result(resumed);
-  const { subscriptions, recovered, beside } = resumed;
+  const { subscriptions, held_messages, recovered, beside } = resumed;
+  if (held_messages) {
+    await screen.line(`${plural(held_messages, "message")} for later can appear now, or when due`);
+  }
   if (!recovered && beside === null) return await screen.line("no webhooks were held back");
   await screen.line(`${plural(subscriptions, "subscription")} can send webhooks again`);
   const again = "receivers can get events that they have processed before";

@@ -44,9 +44,9 @@ export const SUBSCRIPTION_ROUTES: readonly AdminRoute[] = [
 ];
 
 async function list({ node }: OnNode<"access" | "otherLife">): Promise<Reply> {
-  const subscriptions = await listSubscriptions(node.access, node.otherLife);
-  if ("unavailable" in subscriptions) return respondFailure(subscriptions);
-  return respondJson(200, { subscriptions } satisfies SubscriptionList);
+  const found = await listSubscriptions(node.access, node.otherLife);
+  if ("unavailable" in found) return respondFailure(found);
+  return respondJson(200, found satisfies SubscriptionList);
 }
 
 async function resume(

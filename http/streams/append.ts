@@ -100,7 +100,12 @@ function paramsOf(
   }
   if (fields.delivery === undefined) return params;
   const later = parseDelivery(fields.delivery, params.closed, senderOf(credentials, key));
-  return "error" in later ? respondError(later.error, {}, later) : { ...params, later };
+  if ("error" in later) return respondError(later.error, {}, later);
+  // Operators are warned of such messages.
+  const mayHold = !later.isHeld || credentials?.streams?.allow("manage", key) !== false;
+  return mayHold
+    ? { ...params, later }
+    : respondForbidden("lacks the right manage for this stream");
 }
 
 /** Submits a command if the token allows it. */

@@ -307,7 +307,10 @@ export const APPEND_OR_WAIT: Description = {
         pattern: "^[ -~]{1,256}$",
       }),
     ),
-    header("Stream-Held", flag("The message also waits until an operator resumes it.")),
+    header(
+      "Stream-Held",
+      flag("The message also waits until an operator resumes it. Needs the right `manage`."),
+    ),
   ],
   responses: { ...APPEND_TO_STREAM.responses, 202: WAITS },
   errors: [...APPEND_TO_STREAM.errors ?? [], "stream_expires_first"],

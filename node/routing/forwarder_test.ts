@@ -43,3 +43,21 @@ Deno.test("Forwarder traces each call to another node, and what came of it", asy
     `{"ursula.answer.bytes":${overloaded.length}} false`,
   ]);
 });
+
+Deno.test("Forwarder sends no message for later to a leader that can't read it", async () => {
+  const options = {
+    nodeId: 1,
+    local: {
+      propose: (_: number, __: unknown, done: (result: CommandResult) => void) =>
+        done({ unavailable: "not_leader", leader: "2.a" }),
+    },
+    peers: { call: () => assert.fail("it was sent"), peer: () => ({ protocol: 10 }) },
+    replicas: new Replicas({ groupCount: 8 } as ReplicasOptions),
+    clock: new SimClock(),
+  } as unknown as ForwarderOptions; // the parts that forwarding uses
+  const later = { ms: 5, isDelay: true, isHeld: false, mayDelete: true };
+  const result = await new Promise((done) =>
+    new Forwarder(options).propose(5, appendOf("demo/a", "x", { later }), done)
+  );
+  assert.deepEqual(result, { refused: "upgrade_unfinished" });
+});

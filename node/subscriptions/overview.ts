@@ -6,7 +6,12 @@
 
 import type { Unavailable } from "../../group/mod.ts";
 import type { Clock } from "../../io/mod.ts";
-import { bucketOf, type SubscriptionStatus, type WebhooksResumed } from "../../protocol/mod.ts";
+import {
+  bucketOf,
+  type SubscriptionList,
+  type SubscriptionStatus,
+  type WebhooksResumed,
+} from "../../protocol/mod.ts";
 import type { GroupAccess, ResultOf } from "../../shard/mod.ts";
 import { DELIVERIES, type SubscriptionView } from "../../stream/mod.ts";
 import { askAll } from "../routing/cluster.ts";
@@ -25,19 +30,25 @@ type Pending = ResultOf<"pending">["watches"][number];
 export async function listSubscriptions(
   access: GroupAccess,
   otherLife: string | undefined,
-): Promise<SubscriptionStatus[] | Unavailable> {
+): Promise<SubscriptionList | Unavailable> {
   const homes = await askAll(access, "subscriptions", { beside: otherLife });
   if (!Array.isArray(homes)) return homes;
   const groups = await askAll(access, "pending", {});
   if (!Array.isArray(groups)) return groups;
   const pending = Map.groupBy(groups.flatMap(({ watches }) => watches), ({ id }) => id);
-  return homes
+  const subscriptions = homes
     .flatMap(({ isPaused, subscriptions }) =>
       subscriptions.map((view) => statusOf(view, isPaused, pending.get(view.id) ?? []))
     )
     .sort((one, other) =>
       compare(one.bucket ?? "", other.bucket ?? "") || compare(one.id, other.id)
     );
+  return { subscriptions, ...heldIn(homes) };
+}
+
+function heldIn(homes: readonly Homed[]): Pick<SubscriptionList, "held_messages"> {
+  const count = homes.reduce((sum, { heldMessages = 0 }) => sum + heldMessages, 0);
+  return count === 0 ? {} : { held_messages: count };
 }
 
 /**
@@ -62,6 +73,7 @@ export async function resumeWebhooks(
   return {
     subscriptions: paused.flatMap((group) => homes[group]?.subscriptions ?? []).filter(canPause)
       .length,
+    ...heldIn(homes),
     recovered: homes.some(({ isRecovered }) => isRecovered),
     beside: paused.length > 0 ? otherLife ?? null : null,
   };

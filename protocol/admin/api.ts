@@ -494,6 +494,8 @@ export interface SubscriptionStatus {
 /** All subscriptions of the cluster. */
 export interface SubscriptionList {
   readonly subscriptions: readonly SubscriptionStatus[];
+  /** Messages for later that wait for `resume`, if there are any. */
+  readonly held_messages?: number;
 }
 
 /** Workers get `events` again that were given up. Those that are `gone` don't exist any more. */
@@ -510,6 +512,8 @@ export interface EventsRetried {
 export interface WebhooksResumed {
   /** Number of subscriptions that waited for this. */
   readonly subscriptions: number;
+  /** Number of messages for later that did, if there were any. */
+  readonly held_messages?: number;
   /** Whether they waited because the cluster was recovered from a backup. */
   readonly recovered: boolean;
   /** If they waited for another cluster with the same data, its id in the store (see `life()`). */

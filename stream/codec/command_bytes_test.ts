@@ -430,6 +430,33 @@ const entries: [name: string, command: Command, payload: string][] = [
     origin: 8,
     position: 9,
   }, "001d88011831fb4279aa4b6457b0006664656d6f2f6165662e302e310a0809"],
+  ["append for later", {
+    type: "append",
+    key: "demo/a",
+    closed: false,
+    later: {
+      ms: 600_000,
+      isDelay: true,
+      messageKey: "k",
+      isHeld: false,
+      sender: "s",
+      mayDelete: true,
+    },
+  }, "002a8f0102fb4279aa4b6457b0006664656d6f2f61f60000f60000f6f6f6f6861a000927c001616b00617301"],
+  [
+    "deliver",
+    { type: "deliver", messages: [{ atMs: 5, index: 7 }, { atMs: 6, index: 2 }] },
+    "000d83011832fb4279aa4b6457b00082820507820602",
+  ],
+  ["cancel_message", {
+    type: "cancel_message",
+    key: "demo/a",
+    incarnation: "i",
+    messageKey: "k",
+    id: { atMs: 5, index: 7 },
+    sender: "s",
+    mayDelete: false,
+  }, "001e89011833fb4279aa4b6457b0006664656d6f2f616169616b820507617300"],
   ["begin_copy", {
     type: "begin_copy",
     key: "demo/a",

@@ -56,3 +56,22 @@ Deno.test("the client lists more messages than a page has, and readers get them"
     assert.deepEqual([await stream.cancel("0"), await stream.cancel("1")], [false, true]);
   }));
 });
+
+Deno.test("subscriptions resume lets go of messages that are held, and counts them", async () => {
+  const { url, adminUrl } = server();
+  const stdin = JSON.stringify({ nodes: [{ id: 1, http_url: url, admin_url: adminUrl }] });
+  const resume = async (...more: string[]) =>
+    (await ctl(["subscriptions", "resume", "--config", "-", ...more], { stdin })).stdout;
+  const stream = new Ursula(url).stream("held/a");
+  await stream.create();
+  const headers = {
+    "content-type": "application/json",
+    "stream-delay": "0",
+    "stream-held": "true",
+  };
+  await (await fetch(`${url}/held/a/later`, { method: "POST", headers, body: "1" })).text();
+  assert.match(await run("later /held/a"), /\(held\)/);
+  assert.match(await resume("--dry-run"), /^1 held message would be let go/);
+  assert.match(await resume(), /^1 message for later can appear/);
+  for await (const message of stream.open()) if (message === 1) break;
+});

@@ -50,13 +50,20 @@ const STATUS = named(
   }),
 );
 
+const HELD = optional(integer("Messages for later that are held, if there are any."));
+
 /** The subscriptions of all buckets. */
 export const SUBSCRIPTION_ADMIN_SCHEMAS: Feature = {
   title: "Subscriptions",
   routes: {
     "GET /__ursula/subscriptions": {
       id: "listSubscriptions",
-      responses: { 200: json("All subscriptions.", object({ subscriptions: list(STATUS) })) },
+      responses: {
+        200: json(
+          "All subscriptions.",
+          object({ subscriptions: list(STATUS), held_messages: HELD }),
+        ),
+      },
     },
     "POST /__ursula/subscriptions/resume": {
       id: "resumeWebhooks",
@@ -65,6 +72,7 @@ export const SUBSCRIPTION_ADMIN_SCHEMAS: Feature = {
           "Webhooks are sent again.",
           object<WebhooksResumed>({
             subscriptions: integer("Subscriptions that waited for this."),
+            held_messages: optional(integer("Messages for later that did, if there were any.")),
             recovered: flag("Whether they waited because of a recovery from a backup."),
             beside: nullable(text("The id of a copy of the cluster that they waited for.")),
           }),
