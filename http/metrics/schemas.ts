@@ -57,6 +57,9 @@ const METRICS = named(
       ready: flag("Whether `/readyz` responds with 200."),
       draining: flag("Whether an operator has told it to lead no groups."),
       stopping: flag("Whether it is shutting down."),
+      erased_within_ms: nullable(
+        integer("How long it keeps deleted data, with `--erase-interval`."),
+      ),
       warnings: list(
         object({
           code: text("The subject, such as `disk` or `clock`."),

@@ -99,6 +99,10 @@ export class Backups {
       repeat: { clock: options.clock, everyMs: Math.min(CHECK_MS, setup.intervalMs / 4) },
     });
     if (store !== undefined && setup.intervalMs > 0) this.#task.start();
+    else if (setup.retentionMs) {
+      const needs = "--cold-backend s3 and a --backup-interval";
+      options.log(`--backup-retention has no effect: automatic backups need ${needs}`, "warn");
+    }
   }
 
   /** What this node has done, and what it knows about the last backup. */

@@ -87,6 +87,19 @@ Deno.test("objects go when later backups have replaced those that name them", as
   await node.close();
 });
 
+Deno.test("a node says so if it has a retention, but makes no backups", async () => {
+  const backups = {
+    formation: "f0",
+    clusterId: "a",
+    version: "0",
+    intervalMs: 0,
+    retentionMs: 1e9,
+  };
+  const node = await givenBackups({ setup: { backups } });
+  assert.match(node.lines.join(), /--backup-retention has no effect/);
+  await node.close();
+});
+
 Deno.test("verify() names each file that is damaged or missing", async () => {
   const node = await given();
   const objects: string[] = [];
