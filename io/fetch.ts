@@ -30,7 +30,7 @@ export function fetchWithProxy(
 
 /** A warning if the environment names a proxy that this version of Node would go around. */
 export function proxyWarning(env: Environment): string | undefined {
-  if (noProxyOf(env) === undefined || !isNodeBefore(NODE_WITH_PROXIES)) return undefined;
+  if (!isNodeBefore(NODE_WITH_PROXIES) || noProxyOf(env) === undefined) return undefined;
   return `HTTP_PROXY and HTTPS_PROXY need Node ${NODE_WITH_PROXIES} or later`;
 }
 

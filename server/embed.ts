@@ -1,5 +1,5 @@
-import process from "node:process";
 import { resolve } from "node:path";
+import process from "node:process";
 import config from "../deno.json" with { type: "json" };
 import { type AdminOptions, createAdminHandler } from "../http/admin/mod.ts";
 import { type AuditLog, auditLogOf } from "../http/audit_log.ts";
