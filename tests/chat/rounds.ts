@@ -61,7 +61,8 @@ export async function play(stage: Stage, seeds: readonly number[]): Promise<Resu
       continue;
     }
     const fault = FAULTS[random.below(FAULTS.length)];
-    const isBeforeClick = random.chance(0.3);
+    // A restart would take the button for Stop away.
+    const isBeforeClick = random.chance(0.4) && fault !== "backend restarts";
     await all((story) => story.look());
     if (isBeforeClick) await fail(fault);
     await all((story) => story.click());

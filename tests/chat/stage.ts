@@ -79,7 +79,8 @@ export class Stage implements AsyncDisposable {
   /** Returns two browsers that share nothing. Later stories reuse them, with their caches. */
   async devicesOf(player: number): Promise<BrowserContext[]> {
     const browser = this.#browser ?? assert.fail("the stage has started");
-    return this.#devices[player] ??= [await browser.newContext(), await browser.newContext()];
+    const create = () => browser.newContext({ viewport: { width: 360, height: 320 } });
+    return this.#devices[player] ??= [await create(), await create()];
   }
 
   /** Does nothing if it runs. */

@@ -132,8 +132,7 @@ export class Story {
 
   /** Leaves the stage as it was. */
   async end(): Promise<void> {
-    for (const { page } of this.#tabs) await page.close();
-    for (const device of this.#devices) await device.setOffline(false);
+    for (const tab of this.#tabs) await tab.close();
   }
 
   #assertNoErrors(): void {
@@ -216,7 +215,7 @@ export class Story {
       [this.#tabs.length < TABS_MAX ? 15 : 0, "open a tab", () => this.#openTab(tab.chat)],
       [idle ? 5 : 0, "close a tab", async () => {
         this.#tabs = this.#tabs.filter((other) => other !== idle);
-        await idle?.page.close();
+        await idle?.close();
       }],
       [8, "go offline", () => this.#pick(this.#tabs).device.setOffline(true)],
     ]);

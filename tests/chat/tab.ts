@@ -19,6 +19,9 @@ export interface Shown {
   readonly notice: string;
 }
 
+/** Pages whose tab was closed. A new one takes more CPU time than all clicks of a story. */
+const spare = new WeakMap<BrowserContext, Page[]>();
+
 export class Tab {
   readonly device: BrowserContext;
   readonly page: Page;
@@ -33,10 +36,19 @@ export class Tab {
 
   /** @param errors gets what the page throws */
   static async open(device: BrowserContext, url: string, chat: string, errors: string[]) {
-    const page = await device.newPage();
+    const page = spare.get(device)?.pop() ?? await device.newPage();
+    page.removeAllListeners("pageerror");
     page.on("pageerror", (error) => errors.push(error.stack ?? String(error)));
     await page.goto(`${url}/#${chat}`);
     return new Tab(device, page, chat);
+  }
+
+  /** Leaves the app, and forgets all that the tab has stored. */
+  async close(): Promise<void> {
+    await this.device.setOffline(false);
+    await this.page.goto(new URL("/blank", this.page.url()).href);
+    await this.page.evaluate(() => sessionStorage.clear());
+    spare.set(this.device, [...spare.get(this.device) ?? [], this.page]);
   }
 
   async goTo(chat: string): Promise<void> {
