@@ -7,7 +7,7 @@
 
 import { execSync } from "node:child_process";
 import { existsSync } from "node:fs";
-import { cp, readdir, readFile } from "node:fs/promises";
+import { cp, readdir, readFile, rename } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import process from "node:process";
 import { ROOT, write } from "./convert.js";
@@ -20,6 +20,8 @@ if (existsSync(project)) fail(`${project} already exists; name a new folder`);
 
 await import("./pack.js");
 await cp(join(ROOT, "deploy/starter"), project, { recursive: true });
+// With its real name, Deno would take the folder for another project, with other settings.
+await rename(join(project, "package.template.json"), join(project, "package.json"));
 
 // With copies of the packages, the project also installs on machines without this checkout.
 const manifest = JSON.parse(await readFile(join(project, "package.json"), "utf8"));

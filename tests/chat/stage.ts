@@ -125,12 +125,12 @@ async function build(folder: string): Promise<void> {
   const lock = await readFile(`${STARTER}/package-lock.json`);
   const hash = createHash("sha256").update(lock).digest("hex").slice(0, 12);
   const installed = await cached(`starter-${process.arch}-${hash}`, async (into) => {
-    for (const name of ["package.json", "package-lock.json"]) {
-      await cp(`${STARTER}/${name}`, `${into}/${name}`);
-    }
+    await cp(`${STARTER}/package.template.json`, `${into}/package.json`);
+    await writeFile(`${into}/package-lock.json`, lock);
     await run(into, ["npm", "ci", "--no-audit", "--no-fund"]);
   });
   await cp(STARTER, folder, { recursive: true });
+  await cp(`${installed}/package.json`, `${folder}/package.json`);
   await mkdir(`${folder}/node_modules/@ursula`, { recursive: true });
   for (const name of await readdir(`${installed}/node_modules`)) {
     await symlink(`${installed}/node_modules/${name}`, `${folder}/node_modules/${name}`);
