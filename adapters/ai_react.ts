@@ -59,6 +59,8 @@ export function useDurableChat<M extends UIMessage = UIMessage>(
       if (throttle > 0 && isMoreWords) timer ??= setTimeout(show, throttle);
       else show();
     });
+    // Effects of children run first, and can have sent a message.
+    show();
     return () => {
       clearTimeout(timer);
       unsubscribe();
@@ -69,7 +71,7 @@ export function useDurableChat<M extends UIMessage = UIMessage>(
   const { addToolOutput, addToolApprovalResponse } = session;
   return {
     id: idOf(stream),
-    // Until the first change, the state is that of another chat.
+    // Until the effect has run, the state is that of another chat.
     ...(shown.session === session ? shown.view : session.view),
     ...{ sendMessage, regenerate, retry, stop, clearError, addToolOutput, addToolApprovalResponse },
   };
