@@ -213,6 +213,7 @@ function createContext(
     buckets: runtime.buckets,
     listings: runtime.listings,
     snapshots: runtime.snapshots,
+    copies: runtime.copies,
     signals: runtime.signals,
     access: runtime.access,
     subscriptions: runtime.subscriptions,

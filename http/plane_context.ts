@@ -1,5 +1,6 @@
 import type { Tracer } from "../io/mod.ts";
 import type { TokenDays } from "./auth/mod.ts";
+import type { CopiesContext } from "./copies/mod.ts";
 import type { Traffic } from "./exchange.ts";
 import type { FoldsContext } from "./folds/context.ts";
 import type { MultiplexContext } from "./live/multiplex/context.ts";
@@ -21,6 +22,7 @@ export interface HttpContext
     StreamsContext,
     MultiplexContext,
     FoldsContext,
+    CopiesContext,
     SignalsContext,
     YjsContext,
     SubscriptionsContext,

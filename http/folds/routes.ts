@@ -1,6 +1,7 @@
 import { CONTENT_TYPE } from "../../protocol/mod.ts";
 import { isJson } from "../../stream/mod.ts";
 import { MANAGE, READ, type Routes, type Variant } from "../action.ts";
+import { type CopiesContext, MODULE_OF_FOLD } from "../copies/mod.ts";
 import { OPERATION } from "../exchange.ts";
 import type { FoldsContext } from "./context.ts";
 import { deleteFold, getFold, getState, putFold } from "./folds.ts";
@@ -17,7 +18,7 @@ const BUILT_IN: Variant<FoldsContext> = {
 };
 
 /** Routes of the folds of streams and buckets, and of their states. */
-export const FOLD_ROUTES: Routes<FoldsContext> = {
+export const FOLD_ROUTES: Routes<FoldsContext & CopiesContext> = {
   "/{bucket}/{stream}/fold": {
     PUT: {
       purpose: "[Fold a stream into a state](#folds)",
@@ -35,6 +36,7 @@ export const FOLD_ROUTES: Routes<FoldsContext> = {
       open: "briefly",
       operation: OPERATION.fold,
       handle: getFold,
+      variant: MODULE_OF_FOLD,
     },
     DELETE: {
       purpose: "[Remove the fold of a stream](#folds)",
@@ -72,6 +74,7 @@ export const FOLD_ROUTES: Routes<FoldsContext> = {
       open: "briefly",
       operation: OPERATION.fold,
       handle: getFold,
+      variant: MODULE_OF_FOLD,
     },
     DELETE: {
       purpose: "[Remove the fold of a bucket](#folds)",

@@ -11,6 +11,7 @@ import {
   header,
   inQuery,
   json,
+  type Outcome,
   type Parameter,
 } from "../openapi/description.ts";
 import {
@@ -69,6 +70,13 @@ export const FOLD_FAILURE: Schema = nullable(named(
   }),
 ));
 
+function foldOrModule(fold: Schema): Outcome {
+  return {
+    meaning: "The fold. With `Accept: application/wasm` and the right `manage`, its module.",
+    content: { "application/json": fold, "application/wasm": BYTES },
+  };
+}
+
 const PUT: Omit<Description, "id"> = {
   parameters: [inQuery("snapshot_every", EVERY), inQuery("trim", TRIM)],
   body: {
@@ -119,8 +127,7 @@ export const FOLD_SCHEMAS: Feature = {
         ...IF_INCARNATION,
       ],
       responses: {
-        200: json(
-          "The fold.",
+        200: foldOrModule(
           named(
             "StreamFold",
             object({
@@ -172,7 +179,7 @@ export const FOLD_SCHEMAS: Feature = {
     },
     "GET /{bucket}/streams/fold": {
       id: "getBucketFold",
-      responses: { 200: json("The fold.", FOLD) },
+      responses: { 200: foldOrModule(FOLD) },
       errors: ["fold_not_found"],
     },
     "DELETE /{bucket}/streams/fold": {

@@ -13,6 +13,7 @@ import { MONITORING_SCHEMAS } from "../admin/schemas/monitoring.ts";
 import { NODE, NODE_SCHEMAS } from "../admin/schemas/nodes.ts";
 import { RAFT_SCHEMAS } from "../admin/schemas/raft.ts";
 import { SUBSCRIPTION_ADMIN_SCHEMAS } from "../admin/schemas/subscriptions.ts";
+import { COPY_SCHEMAS } from "../copies/schemas.ts";
 import { FOLD_SCHEMAS } from "../folds/schemas.ts";
 import { LATER_SCHEMAS } from "../later/schemas.ts";
 import { LIVE_SCHEMAS } from "../live/schemas.ts";
@@ -46,6 +47,7 @@ export const CLIENT_API: Api = {
     YJS_SCHEMAS,
     SUBSCRIPTION_SCHEMAS,
     PROXY_SCHEMAS,
+    COPY_SCHEMAS,
     SERVER_SCHEMAS,
   ],
   endpoints: Object.entries(ROUTES).flatMap(([pattern, actions]) =>

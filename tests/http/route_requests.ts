@@ -64,11 +64,19 @@ const SETTINGS = {
 const UPDATE = Uint8Array.of(2, 0, 0);
 const FOLD = { builtin: "latest-by-key" };
 const MODULE = { headers: { "content-type": "application/wasm" }, body: "\0asm" };
+const NO_MODULE = { headers: { accept: "application/wasm" }, status: 404 };
+const COPIED = { ...TEXT, "stream-copy-progress": "1" };
+const BASE = { "stream-copy-start": "2", "stream-copy-base": "snapshot" };
 
 const json = (value: object) => ({ headers: JSON_TYPE, body: JSON.stringify(value) });
 const without = (path: string) => (node: GuardedNode) => node.prepare("DELETE", path);
 const withWaiting = (node: GuardedNode) => node.prepare("POST", STREAM, LATER, "x");
 const withSnapshot = (node: GuardedNode) => node.prepare("PUT", SNAPSHOT, TEXT, "a");
+
+async function withEmpty(node: GuardedNode): Promise<void> {
+  await node.prepare("DELETE", STREAM);
+  await node.prepare("PUT", STREAM, TEXT);
+}
 
 async function withJson(node: GuardedNode): Promise<void> {
   await node.prepare("DELETE", STREAM);
@@ -197,12 +205,29 @@ const EXAMPLES: Readonly<Record<string, Readonly<Record<string, Example>>>> = {
     "": { before: withJson, ...MODULE },
     "built-in": { before: withJson, ...json(FOLD) },
   },
-  "GET /{bucket}/{stream}/fold": only({ before: withFold }),
+  "GET /{bucket}/{stream}/fold": {
+    "": { before: withFold },
+    "as a module": { before: withFold, ...NO_MODULE },
+  },
   "DELETE /{bucket}/{stream}/fold": only({ before: withFold }),
   "GET /{bucket}/{stream}/state": only({ before: withFold }),
   "PUT /{bucket}/streams/fold": { "": MODULE, "built-in": json(FOLD) },
-  "GET /{bucket}/streams/fold": only({ before: withBucketFold }),
+  "GET /{bucket}/streams/fold": {
+    "": { before: withBucketFold },
+    "as a module": { before: withBucketFold, ...NO_MODULE },
+  },
   "DELETE /{bucket}/streams/fold": only({ before: withBucketFold }),
+  "GET /{bucket}/{stream}/copy": only(),
+  "PUT /{bucket}/{stream}/copy": {
+    "": { before: withEmpty, headers: { ...COPIED, ...BASE }, body: "long" },
+    "without a progress": { headers: { ...TEXT, ...BASE }, body: "long" },
+  },
+  "POST /{bucket}/{stream}/copy": {
+    "": { headers: COPIED, body: batchOf(["x", "y"]) },
+    "to close": { before: withJson, headers: { ...COPIED, ...CLOSE, ...JSON_TYPE }, body: "[1,2]" },
+  },
+  "GET /{bucket}/{stream}/copy/{offset}": only({ path: `${STREAM}/copy/-1` }),
+  "GET /{bucket}/{stream}/copy-base/{offset}": only({ before: withSnapshot }),
   "POST /{bucket}/{stream}/signals/{channel}": only({ headers: TEXT, body: "x" }),
   "GET /{bucket}/{stream}/signals/{channel}": only(),
   "PUT /v1/yjs/{bucket}/docs/{stream}": {
