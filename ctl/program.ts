@@ -20,6 +20,7 @@ import { printable } from "./output.ts";
 import { whyFailed } from "./streams.ts";
 import { append } from "./verbs/append.ts";
 import { backup, BACKUP_ACTIONS } from "./verbs/backup.ts";
+import { copy } from "./verbs/copy.ts";
 import { flushCold, store } from "./verbs/cold_storage.ts";
 import { folds } from "./verbs/folds.ts";
 import { checkUrl } from "./verbs/check_url.ts";
@@ -30,6 +31,7 @@ import { nodes, removeNode, replicas } from "./verbs/nodes.ts";
 import { purge, snapshot } from "./verbs/raft_log.ts";
 import { cat, ls, tail } from "./verbs/read.ts";
 import { restart } from "./verbs/restart.ts";
+import { restore } from "./verbs/restore.ts";
 import { retain } from "./verbs/retain.ts";
 import { rm } from "./verbs/rm.ts";
 import { status } from "./verbs/status.ts";
@@ -270,16 +272,43 @@ export function buildProgram(
     flag("--to <folder>", "copy the new backup to a folder, with all data of the cluster"),
     flag("--keep <n>", "with prune: keep this many of the newest backups").argParser(parseCount),
     flag("--cold-s3-bucket <name>", "with ls and verify: read this bucket, without a cluster"),
-    flag("--cold-root <prefix>", "prefix of all keys in the bucket"),
-    flag("--cold-s3-region <name>", "the bucket's region"),
-    flag("--cold-s3-endpoint <url>", "URL of another store than Amazon S3"),
-    flag("--cold-s3-addressing-style <style>", "path, or virtual for a part of the host name"),
-    flag(
-      "--cold-s3-access-key-id <id>",
-      "access key; its secret is only read from the environment",
-    ),
+    ...BUCKET_FLAGS,
     DRY_RUN,
   ], backup);
+  verb(
+    "restore <place>",
+    "bring back a stream, a prefix such as /users/kim/, or a bucket from a backup",
+    [
+      flag("--backup <name>", "a name that backup ls shows (default: the newest backup)"),
+      flag(
+        "--before <time>",
+        "use the last backup before a time, such as 2030-01-31T14:05:00Z, or 1d ago",
+      )
+        .argParser(checkSince),
+      flag(
+        "--from <place>",
+        "a folder or s3://BUCKET/ROOT with backups (default: those of the cluster)",
+      ),
+      flag("--as <place>", "restore under another name, such as /users/kim-restored/"),
+      flag("--yes", "restore them; without this, only show what would be restored"),
+      ...COPY_FLAGS,
+      flag("--cold-s3-bucket <name>", "read the backups in this bucket"),
+      ...BUCKET_FLAGS,
+    ],
+    restore,
+  );
+  verb("copy", "copy streams from another Ursula, or from any server of the protocol", [
+    new Argument(
+      "<from>",
+      "URL of a server, a bucket, a prefix or a stream; or a path in this cluster",
+    ),
+    new Argument("<to>", "the same for the target; without a path, or with /, the names stay"),
+    flag("--names <file>", "the streams below <from>, one on each line; - reads standard input"),
+    flag("--from-token <token>", "bearer token for the source (env: URSULA_FROM_TOKEN)"),
+    flag("-f, --follow", "keep the copy up to date until you press Ctrl-C"),
+    ...COPY_FLAGS,
+    DRY_RUN,
+  ], copy);
   verb("store <action> <life>", "forget a copy of the cluster that uses the same cold storage", [
     DRY_RUN,
   ], store);
@@ -387,6 +416,22 @@ const DRY_RUN = flag("--dry-run", "show what would happen without changing anyth
 const GROUPS: readonly Option[] = [
   flag("--group <g>", "a group's number; repeatable").argParser(parseGroups),
   flag("--all", "all groups"),
+];
+
+const BUCKET_FLAGS: readonly Option[] = [
+  flag("--cold-root <prefix>", "prefix of all keys in the bucket"),
+  flag("--cold-s3-region <name>", "the bucket's region"),
+  flag("--cold-s3-endpoint <url>", "URL of another store than Amazon S3"),
+  flag("--cold-s3-addressing-style <style>", "path, or virtual for a part of the host name"),
+  flag(
+    "--cold-s3-access-key-id <id>",
+    "access key; its secret is only read from the environment",
+  ),
+];
+const COPY_FLAGS: readonly Option[] = [
+  flag("--overwrite", "delete streams that are in the way"),
+  flag("--wake-workers", "let subscriptions process the messages as new ones"),
+  PROGRESS_TIMEOUT(60),
 ];
 
 function LAG_TOLERANCE(entries: number): Option {

@@ -110,7 +110,12 @@ export class CopyJob {
       }
       const copy = new StreamCopy({ ...from, name, stream }, target, to, rules);
       const attempt = async (plan: Plan, before: typeof present): Promise<Outcome> => {
-        if (plan === "keep") return { is: "kept" };
+        if (plan === "keep") {
+          if (!isLive) return { is: "kept" };
+          throw new Conflict(
+            "the target has it from a recovery or a disk, so it can't be continued",
+          );
+        }
         const hasAll = before !== null && progressOf(before)?.offset === tail_offset;
         const is = plan === "replace"
           ? "replaced"

@@ -50,9 +50,9 @@ export class ServerSource implements Source {
   }
 
   async bucket(id: string): Promise<SourceBucket | undefined> {
-    const kind = await this.#kindAt(`${id}/a`);
+    const kind = await this.#kindAt(`${id}/a`).catch(unless(403));
     // A token for some streams may not read their bucket. They get its settings as their own then.
-    const found = kind === "other"
+    const found = kind === undefined || kind === "other"
       ? undefined
       : await ursulaBucket(this.#options.remote, id).catch(unless(403));
     const hasNoModule = kind === "older" && found?.fold?.module !== undefined;
@@ -85,7 +85,8 @@ export class ServerSource implements Source {
     const stream = kind === "older"
       ? await this.#openOlder(name)
       : await openProtocolStream(remote, pathOf(name));
-    return { cluster: remote.url, isExact: false, stream };
+    const path = kind === "older" ? pathsOf(name).flat : pathOf(name);
+    return { cluster: remote.url + path, isExact: false, stream };
   }
 
   async #openOlder(name: string): Promise<SourceStream | undefined> {

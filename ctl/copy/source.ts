@@ -39,7 +39,7 @@ export interface WaitingMessage {
 
 /** What a source has at a path. */
 export interface SourcePath {
-  /** The id of an Ursula's cluster, or the address of another server. */
+  /** The id of an Ursula's cluster, or the URL of the stream on another server. */
   readonly cluster: string;
   /**
    * Whether it is an Ursula that says everything: where messages end, that a stream is missing and not

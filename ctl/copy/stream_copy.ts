@@ -63,7 +63,8 @@ export class StreamCopy {
   ) {
     this.#source = from.stream;
     this.#isExact = from.isExact;
-    this.#origin = originOf(from.cluster, from.name);
+    // The name of another server's stream depends on how the command line refers to it.
+    this.#origin = originOf(from.cluster, from.isExact ? from.name : "");
     this.#target = target;
     this.#name = name;
     this.#rules = rules;

@@ -1,0 +1,226 @@
+/** `ursulactl copy` between two Ursulas. */
+
+import assert from "node:assert/strict";
+import { eventually } from "../http/expect.ts";
+import {
+  ask,
+  BYTES,
+  fillBucket,
+  JSON_TYPE,
+  must,
+  Relay,
+  startSmall,
+  viewOf,
+  viewsOf,
+  type WithUrl,
+} from "./copies.ts";
+import { ctl, ctlJson } from "./ctl.ts";
+
+Deno.test.sanitizer({ ops: false, resources: false });
+
+const textAt = async (server: WithUrl, path: string) => {
+  const { status, text } = await ask(server, "GET", path);
+  return status === 200 ? text : status;
+};
+
+/** A copy with `--follow` that runs until `stop()`. */
+function follow(...args: string[]) {
+  let interrupt = () => {};
+  const result = ctl(["copy", ...args, "--follow"], { onStart: (it) => interrupt = it });
+  return { stop: () => (interrupt(), result) };
+}
+
+Deno.test("copy brings all that clients can see, also if it is cut off at any write", async () => {
+  await using from = await startSmall(4);
+  await using to = await startSmall(3);
+  const names = await fillBucket(from, "users");
+  const wanted = await viewsOf(from, "users", names);
+
+  const plan = await ctl(["copy", from.url, to.url, "--dry-run"]);
+  assert.match(plan.stdout, /^10 streams would be copied \(1.1 MiB\)$/m, plan.stderr);
+  assert.equal((await ask(to, "GET", "/users")).status, 404);
+
+  // Each run gets one more write through, and never learns the result of its last one.
+  await using relay = new Relay(to);
+  const applied = new Set<string>();
+  let isCut = false, runs = 0;
+  relay.intercept = async (request, pass) => {
+    const lost = new Response(null, { status: 502 });
+    if (isCut) return lost;
+    const write =
+      `${request.method} ${request.url} ${request.headers.get("stream-copy-progress")} ` +
+      request.headers.get("stream-message-key");
+    if (request.method === "GET" || applied.has(write)) return await pass();
+    isCut = true;
+    applied.add(write);
+    await pass();
+    return lost;
+  };
+  for (let code = 1; code !== 0; runs++, isCut = false) {
+    const result = await ctl(["copy", from.url, relay.url, "--timeout", "0s"]);
+    if ((code = result.code) !== 0) {
+      assert.match(result.stderr, /502; run this again to continue/, result.stdout);
+    }
+  }
+  assert.ok(runs > 30, `${runs}`);
+  assert.deepEqual(await viewsOf(to, "users", names), wanted);
+  const { messages } = JSON.parse((await must(to, "GET", "/users/reminders/later")).text);
+  assert.deepEqual(messages.map(({ held }: { held: boolean }) => held), [true, true]);
+
+  const again = await ctl(["copy", from.url, to.url]);
+  assert.equal(
+    again.stdout,
+    "0 streams copied (0 messages, 0 bytes)\n10 streams copied earlier\n" +
+      "2 messages for later held until you run: ursulactl subscriptions resume\n" +
+      "compared: both sides have the same messages, at the same offsets\n",
+  );
+
+  // Within a cluster, and twice at once.
+  const args = ["copy", "/users", "/others", "--url", to.url];
+  await Promise.all([ctl(args), ctl(args)]);
+  await ctlJson(args);
+  assert.deepEqual(await viewsOf(to, "others", names), wanted);
+  const endless = await ctl(["copy", "/users", "/users/old/", "--url", to.url]);
+  assert.match(endless.stderr, /is among the streams that are copied/);
+});
+
+Deno.test("copy overwrites nothing unasked, and wakes no workers unasked", async () => {
+  await using from = await startSmall(1);
+  await using to = await startSmall(1);
+  for (const name of ["taken", "used", "forked", "free"]) {
+    await must(from, "PUT", `/v1/stream/jobs/${name}`, JSON_TYPE, "1");
+  }
+  for (const name of ["taken", "forked"]) {
+    await must(to, "PUT", `/v1/stream/jobs/${name}`, JSON_TYPE, "7");
+  }
+  await must(to, "PUT", "/v1/stream/forks/1", { "stream-forked-from": "/jobs/forked" });
+  await must(to, "PUT", "/v1/stream/wakes", JSON_TYPE);
+  const subscription = "/v1/stream/__ds/subscriptions/worker";
+  await must(
+    to,
+    "PUT",
+    subscription,
+    JSON_TYPE,
+    '{"type":"pull-wake","pattern":"jobs/*","wake_stream":"wakes"}',
+  );
+  const waiting = async () =>
+    JSON.parse((await must(to, "GET", subscription)).text).messages_waiting;
+  const copy = (...more: string[]) => ctl(["copy", `${from.url}/jobs`, to.url, ...more]);
+
+  const first = await copy();
+  assert.equal(first.code, 1);
+  assert.match(first.stdout, /^\/jobs\/taken: another stream has this name$/m);
+  assert.match(first.stderr, /2 streams not copied; .*--overwrite/);
+  assert.deepEqual([
+    await textAt(to, "/jobs/taken"),
+    await textAt(to, "/jobs/free"),
+    await waiting(),
+  ], ["[7]", "[1]", 0]);
+
+  await must(to, "POST", "/jobs/used", JSON_TYPE, "8");
+  assert.equal(await waiting(), 1);
+  assert.doesNotMatch((await copy()).stdout, /used/);
+  for (const name of ["used", "free"]) await must(from, "POST", `/jobs/${name}`, JSON_TYPE, "2");
+  assert.match((await copy("--wake-workers")).stdout, /used: somebody has written to the copy/);
+  assert.deepEqual([await textAt(to, "/jobs/used"), await waiting()], ["[1,8]", 2]);
+
+  assert.match(
+    (await copy("--overwrite")).stdout,
+    /forked: it can't be replaced while it has forks/,
+  );
+  const texts = await Promise.all(
+    ["taken", "used", "forked"].map((name) => textAt(to, `/jobs/${name}`)),
+  );
+  assert.deepEqual(texts, ["[1]", "[1,2]", "[7]"]);
+});
+
+Deno.test("copy --follow mirrors changes, and takes neither silence nor an empty cluster for a deletion", async () => {
+  await using from = await startSmall(2);
+  await using empty = await startSmall(1);
+  await using to = await startSmall(1);
+  await using relay = new Relay(from);
+  const names = ["grows", "closes", "ends", "renewed", "trimmed", "used", "reminded"];
+  for (const name of names) await must(from, "PUT", `/v1/stream/live/${name}`, JSON_TYPE, "1");
+  await must(from, "POST", "/live/reminded/later", {
+    ...JSON_TYPE,
+    "stream-delay": "900",
+    "stream-message-key": "k",
+  }, "2");
+  await must(to, "PUT", "/v1/stream/live/own", JSON_TYPE, "9");
+  const isMirrored = async (name: string) =>
+    JSON.stringify(await viewOf(to, `/live/${name}`).catch(() => {})) ===
+      JSON.stringify(await viewOf(from, `/live/${name}`));
+  const mirrored = async (...names: string[]) => {
+    for (const name of names) await eventually(() => isMirrored(name), `${name} is mirrored`);
+  };
+  const following = follow(relay.url, to.url);
+  await mirrored(...names);
+
+  await must(from, "POST", "/live/grows", JSON_TYPE, "[2,3]");
+  await must(from, "POST", "/live/closes", { "stream-closed": "true" });
+  await must(to, "POST", "/live/used", JSON_TYPE, "8");
+  for (const name of ["ends", "renewed", "used"]) await must(from, "DELETE", `/live/${name}`);
+  for (const name of ["renewed", "new"]) await must(from, "PUT", `/live/${name}`, BYTES, "new");
+  await must(from, "POST", "/live/trimmed", JSON_TYPE, "[2,3]");
+  await must(from, "PUT", "/live/trimmed/snapshot/4", JSON_TYPE, "[1,2]");
+  await must(from, "DELETE", "/live/reminded/later?key=k");
+  await mirrored("grows", "closes", "renewed", "new", "trimmed", "reminded");
+  await eventually(async () => await textAt(to, "/live/ends") === 404, "a deleted stream is gone");
+  await must(from, "PUT", "/live/grows/snapshot/2", JSON_TYPE, "[1]");
+  await must(from, "PATCH", "/live/new", { "stream-max-age": "900" });
+  await mirrored("grows", "new");
+
+  let asked = 0;
+  const rounds = async (respond: Relay["intercept"]) => {
+    asked = 0;
+    relay.intercept = (request, pass) => {
+      if (new URL(request.url).pathname === "/") asked++;
+      return respond(request, pass);
+    };
+    await eventually(() => Promise.resolve(asked >= 3), "it has asked again");
+  };
+  await rounds(() => Promise.resolve(new Response("gone", { status: 404 })));
+  relay.server = empty;
+  await rounds((_, pass) => pass());
+  relay.server = from;
+  assert.ok(await isMirrored("closes"));
+
+  await must(from, "POST", "/live/new", BYTES, "last");
+  const { code, stdout, stderr } = await following.stop();
+  assert.equal(code, 0, stdout + stderr);
+  assert.match(stdout, /the target has everything/);
+  assert.match(stderr, /used: it stays although the source has deleted it/);
+  assert.ok(await isMirrored("new"));
+  assert.deepEqual([await textAt(to, "/live/own"), await textAt(to, "/live/used")], [
+    "[9]",
+    "[1,8]",
+  ]);
+});
+
+Deno.test("copy sends each side only its own token, and explains what it can't use", async () => {
+  await using node = await startSmall(1);
+  await using from = new Relay(node);
+  await using to = new Relay(node);
+  await must(node, "PUT", "/v1/stream/users/a", JSON_TYPE, "1");
+  const seen = new Set<string>();
+  for (const [side, relay] of Object.entries({ from, to })) {
+    relay.intercept = (
+      request,
+      pass,
+    ) => (seen.add(`${side} ${request.headers.get("authorization")}`), pass());
+  }
+  for (const env of [{}, { URSULA_FROM_TOKEN: "old" }] as Record<string, string>[]) {
+    await ctlJson(["copy", `${from.url}/users/a`, `${to.url}/others`, "--token", "new"], { env });
+  }
+  assert.deepEqual([...seen].sort(), ["from Bearer old", "from null", "to Bearer new"]);
+  const mistakes = [
+    [[`${from.url}/users/b`, `${to.url}/others`], /1 stream not copied/],
+    [[`${from.url}/users`, `${to.url}/others/a`], /is one stream/],
+    [[`${from.url}/users//`, to.url], /expected a stream, a prefix or a bucket/],
+    [["ftp://127.0.0.1/", to.url], /expected a URL/],
+    [[from.url, to.url, "--names", "-"], /--names: expected a name/],
+  ] as const;
+  for (const [args, message] of mistakes) {
+    assert.match((await ctl(["copy", ...args])).stderr, message);
+  }
+});
