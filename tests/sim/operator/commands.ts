@@ -6,6 +6,7 @@
 
 import { ADMIN_PATHS } from "../../../protocol/mod.ts";
 import { oneOf } from "../plan.ts";
+import { copy, restore } from "./copies.ts";
 import { restartEmpty } from "./faults.ts";
 import type { Operator, Step } from "./operator.ts";
 import { bootRemoved, join, moveColdStorage, recover, removeNode, upgrade } from "./procedures.ts";
@@ -118,6 +119,8 @@ export const COMMANDS: Readonly<Record<string, Step>> = {
     run: (operator) =>
       operator.ctl(operator.site.options.coldBackend === "s3" ? "backup" : "backup --to backup"),
   },
+  "copy": { weight: 1.5, run: copy },
+  "restore": { weight: 1.5, run: restore },
   "request for voters": {
     weight: 4,
     run: (operator) =>

@@ -67,6 +67,20 @@ export class Writer implements FeatureUsers {
     this.#lost = { fromMs: backupMs, untilMs: this.#world.clock.monotonicMs() + RETRY_MS };
   }
 
+  /** A copy must have all that was acknowledged before a time, and no hole before its last message. */
+  checkCopy(name: string, found: readonly number[], beforeMs: number): void {
+    const due = [...this.#acknowledged]
+      .filter(([number, atMs]) =>
+        this.#mustStay(atMs) && (atMs < beforeMs || number < (found.at(-1) ?? 0))
+      )
+      .map(([number]) => number);
+    if (
+      new Set(found).size === found.length &&
+      `${found.filter((number) => due.includes(number))}` === `${due}`
+    ) return;
+    throw new Violation("messages", `${name} has ${found}, but ${due} were acknowledged`);
+  }
+
   #mustStay(atMs: number): boolean {
     return atMs < Infinity && (atMs < this.#lost.fromMs || atMs > this.#lost.untilMs);
   }

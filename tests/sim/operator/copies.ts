@@ -1,0 +1,60 @@
+/**
+ * The operator copies and restores the streams of the writers under other names, again and again into
+ * the same ones. However a command ends, no copy may have a message twice or lack one in the middle.
+ *
+ * @module
+ */
+
+import { Ursula } from "../../../client/mod.ts";
+import type { CtlResult } from "../../ctl/ctl.ts";
+import { Violation } from "../violation.ts";
+import type { Operator } from "./operator.ts";
+import { clientUrl } from "./site.ts";
+import { Writer } from "./users.ts";
+
+const READ_MS_MAX = 4_000;
+
+/** Copies the streams within the cluster. */
+export async function copy(operator: Operator): Promise<void> {
+  const beganMs = operator.site.nowMs;
+  await check(
+    operator,
+    "copied",
+    beganMs,
+    await operator.ctl("copy /writers /copied --timeout 10s"),
+  );
+}
+
+/** Makes a backup, and restores the streams from it. */
+export async function restore(operator: Operator): Promise<void> {
+  const beganMs = operator.site.nowMs;
+  const isShared = operator.site.options.coldBackend === "s3";
+  const { code } = await operator.ctl(isShared ? "backup" : "backup --to restorable");
+  const line = `restore /writers --as /restored --timeout 10s --yes${
+    isShared ? "" : " --from restorable"
+  }`;
+  await check(operator, "restored", code === 0 ? beganMs : -Infinity, await operator.ctl(line));
+}
+
+/** @param beganMs after a success, the copies have all that was acknowledged before this time */
+async function check(
+  operator: Operator,
+  bucket: string,
+  beganMs: number,
+  { code, stdout, stderr }: CtlResult,
+): Promise<void> {
+  if (/messages differ|invariant/.test(stdout + stderr)) {
+    throw new Violation("messages", stdout + stderr);
+  }
+  const ursula = new Ursula(clientUrl(operator.anyNode()), { retryMs: READ_MS_MAX });
+  for (const writer of operator.writers.filter((one) => one instanceof Writer)) {
+    const name = writer.name.replace("writers", bucket);
+    const reader = ursula.stream<number>(name).open({
+      live: false,
+      signal: AbortSignal.timeout(READ_MS_MAX),
+    });
+    // The next fault may have begun.
+    const found = await Array.fromAsync(reader).catch(() => undefined);
+    if (found !== undefined) writer.checkCopy(name, found, code === 0 ? beganMs : -Infinity);
+  }
+}
