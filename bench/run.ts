@@ -15,6 +15,7 @@ import { bootstrap } from "./scenarios/bootstrap.ts";
 import { catchUp } from "./scenarios/catch_up.ts";
 import { catchUpNode } from "./scenarios/catch_up_node.ts";
 import { connecting } from "./scenarios/connecting.ts";
+import { copy, restore } from "./scenarios/copies.ts";
 import { cores } from "./scenarios/cores.ts";
 import { cursorMoves } from "./scenarios/cursors.ts";
 import { emptyStreams } from "./scenarios/empty_streams.ts";
@@ -60,6 +61,8 @@ const SCENARIOS: Scenario[] = [
   tokens,
   proxy,
   backups,
+  copy,
+  restore,
   sseFanOut,
   liveSpread,
   connecting,
