@@ -2,6 +2,7 @@ import { listSubscriptions, resumeWebhooks } from "../../node/subscriptions/over
 import { retryEvents } from "../../node/subscriptions/retry.ts";
 import {
   type EventsRetried,
+  parseEventId,
   parseOffset,
   type SubscriptionList,
   type WebhookKeyRotated,
@@ -66,7 +67,7 @@ async function retry(
 ): Promise<Reply> {
   const query = new URLSearchParams(search);
   const id = `${query.get("bucket") ?? ""}/${query.get("id") ?? ""}`;
-  const from = parseOffset(query.get("from") ?? "-1");
+  const from = parseOffset(parseEventId(query.get("from") ?? "-1").offset);
   if (from === undefined || from === "now") return respondError("invalid_offset");
   const retrying = { access, clock, streams, subscriptions };
   const retried = await retryEvents(retrying, id, from);

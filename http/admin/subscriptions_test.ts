@@ -3,7 +3,6 @@ import { type GivenPlane, givenPlane } from "../../tests/fixtures/plane.ts";
 import { pause } from "../../io/mod.ts";
 import type { WebhookClient } from "../../io/egress/mod.ts";
 import type { SubscriptionStatus } from "../../protocol/mod.ts";
-import type { HttpContext } from "../plane_context.ts";
 import { responseOf } from "../transport/response.ts";
 import { createAdminHandler } from "./plane.ts";
 
@@ -12,8 +11,7 @@ async function given(send?: WebhookClient["send"]) {
   const webhooks = send && { client: { send }, check: () => Promise.resolve(undefined) };
   const node: GivenPlane = await givenPlane({}, {}, undefined, undefined, undefined, webhooks);
   const { runtime, clock } = node;
-  // the parts that these routes use
-  const context = { keys: runtime.keys, clock } as unknown as HttpContext;
+  const { context } = node.plane;
   const handler = createAdminHandler({
     serving: () => ({ nodeId: 1, node: runtime, context, streams: node.plane.handle }),
     console: true,
@@ -145,5 +143,17 @@ Deno.test("POST webhook-key creates a key, and keeps the old public key", async 
   const { body: { kid } } = await node.order("POST", "webhook-key");
   assert.notEqual(kid, old);
   assert.deepEqual(await keys(), [kid, old]);
+  await node.close();
+});
+
+Deno.test("a retry takes the id of an event as its offset, at both addresses", async () => {
+  const node = await given();
+  await node.ask("PUT", "/demo");
+  const settings = { type: "pull-wake", wake_stream: "wake", concurrency: 1 };
+  await node.subscribe("/demo", { ...settings, dead_letter_stream: "failures" });
+  const asked = await node.ask("POST", "/demo/__ds/subscriptions/s/retry", '{"from":"0~1"}');
+  assert.equal(asked.status, 200);
+  const ordered = await node.order("POST", "subscriptions/retry?bucket=demo&id=s&from=0~1");
+  assert.equal(ordered.status, 200);
   await node.close();
 });

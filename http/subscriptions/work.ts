@@ -202,7 +202,7 @@ export async function retry(
   const body = await readJson(context, request);
   if ("status" in body) return body;
   const { from = "-1" } = body.values;
-  const start = typeof from === "string" ? parseOffset(from) : undefined;
+  const start = typeof from === "string" ? parseOffset(parseEventId(from).offset) : undefined;
   if (start === undefined || start === "now") {
     return NOT_VALID("from must be an offset in the dead_letter_stream");
   }
