@@ -136,9 +136,9 @@ export const TRUNCATED_OFFSET: Parameter = header(
 /** Data of any type, such as messages or a snapshot. */
 export const ANY_DATA: Content = { "application/octet-stream": BYTES, "*/*": BYTES };
 
-/** Server-sent events. */
+/** Server-sent events. They have no type, because tools disagree on whether that is of one or of all. */
 export function events(description: string): Content {
-  return { "text/event-stream": text(description) };
+  return { "text/event-stream": { description } };
 }
 
 /** Errors of all requests for a stream that must exist. */

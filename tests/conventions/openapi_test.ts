@@ -7,7 +7,8 @@ import { errorsOf } from "../../http/openapi/errors.ts";
 import { routeOf } from "../../http/routes.ts";
 import { ALLOWED_REQUEST_HEADERS, ERROR_CODES, EXPOSED_HEADERS } from "../../protocol/mod.ts";
 import { listedErrors } from "./errors_page.ts";
-import { readProjectFile } from "./source.ts";
+import { importsOf } from "./imports.ts";
+import { isTestFile, readProjectFile, sourceFiles } from "./source.ts";
 
 const APIS = [CLIENT_API, ADMIN_API];
 const ADD = "describe them in the schemas.ts of their feature";
@@ -97,4 +98,16 @@ Deno.test("the reference says what to do about each error", () => {
     [],
     "add it to the message, or to error_advice.ts",
   );
+});
+
+Deno.test("no description is loaded when a server starts", async () => {
+  const isLazy = (path = "") => /^http\/(?:openapi\/(?!mod|routes)|.*\bschemas\b)/.test(path);
+  const eager = (await sourceFiles()).filter(({ path }) => !isTestFile(path) && !isLazy(path))
+    .flatMap((file) =>
+      importsOf(file).filter(({ path, specifier }) =>
+        isLazy(path) && !file.code.includes(`import("${specifier}")`)
+      )
+        .map(({ line }) => `${file.path}:${line}`)
+    );
+  assert.deepEqual(eager, []);
 });
