@@ -42,11 +42,11 @@ import {
 import { STORE_EVERY } from "./folds.ts";
 
 const BUILTIN = choice(Object.keys(BUILTIN_FOLDS), "The name of a built-in fold.");
-const EVERY = integer("Stores the state after this many bytes of messages.", {
-  minimum: 1,
-  ...SAFE,
-  default: STORE_EVERY,
-});
+// With the keyword `default`, generators make a field required.
+const EVERY = integer(
+  `Stores the state after this many bytes of messages. The default is ${STORE_EVERY}.`,
+  { minimum: 1, ...SAFE },
+);
 const TRIM = flag("Publishes each stored state as a snapshot, which deletes its messages.");
 const COMPACT = flag("With `state-protocol`: readers from the beginning get the current rows.");
 
