@@ -2,6 +2,7 @@
 
 import { randomBytes } from "node:crypto";
 import { inParallel } from "../../client/parallel.ts";
+import { pause } from "../../ctl/time.ts";
 import { batchOf } from "../../tests/fixtures/batch.ts";
 import { ours } from "../peers/ours.ts";
 import type { Running } from "../peers/peer.ts";
@@ -11,6 +12,7 @@ import type { Scenario, Settings } from "./scenario.ts";
 
 const CTL = new URL("../../ctl/mod.ts", import.meta.url).pathname;
 const MESSAGE_BYTES = 200;
+const RETRY_MS = 200;
 const MB = 1_000_000;
 
 /** Streams of the same size. */
@@ -70,6 +72,7 @@ export const restore: Scenario = {
       const nodes = [{ id: 1, http_url: url, admin_url: `http://127.0.0.1:${adminPort}` }];
       await Deno.writeTextFile(config, JSON.stringify({ nodes }));
       for (const data of [...Object.values(RESTORED), OTHERS]) await write(url, data);
+      settings.progress("written; backing up");
       await ursulactl("backup", "--to", folder, "--config", config);
       return await measure(RESTORED, settings, async ({ bucket }, round) => {
         const how = ["--from", folder, "--as", `/${bucket}${round}`, "--config", config, "--yes"];
@@ -110,6 +113,7 @@ async function write(url: string, { bucket, streams, messages, isJson }: Data): 
       const text = await response.text();
       ({ status } = response);
       if (!response.ok && status !== 503) throw new Error(`${path}: ${text}`);
+      if (status === 503) await pause(RETRY_MS);
     }
   };
   const names = Array.from({ length: streams }, (_, n) => `${bucket}/${n}`);
