@@ -5,6 +5,7 @@
  */
 
 import { createHash } from "node:crypto";
+import { STATE_BYTES_MAX } from "../../folds/bounds.ts";
 import type { CommandResult } from "../../group/mod.ts";
 import type { NewBase } from "../../node/copies/copies.ts";
 import {
@@ -156,14 +157,16 @@ export async function beginCopy(
   }
   const missing = missingWritePermission(credentials, key, true, false);
   if (missing !== undefined) return respondForbidden(missing);
+  // A state doesn't count for the size of its bucket. That of a document has a short mark before it.
+  const bytesMax = state ? STATE_BYTES_MAX + 1024 : settings.snapshotBytesMax;
   const hash = createHash("sha256");
   let length = 0;
-  const pieces = await bodies.readBlocks(request, settings.snapshotBytesMax, (block) => {
+  const pieces = await bodies.readBlocks(request, bytesMax, (block) => {
     hash.update(block);
     length += block.length;
   });
   if (typeof pieces === "string") {
-    return respondBodyError(pieces, settings.snapshotBytesMax, "snapshot");
+    return respondBodyError(pieces, bytesMax, "snapshot");
   }
   if (kind === null && length > 0) return invalid("a body needs Stream-Copy-Base");
   const incarnation = incarnationOf(query, headers);
