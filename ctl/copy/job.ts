@@ -32,6 +32,8 @@ export const STREAMS_AT_A_TIME = 16;
 const ATTEMPTS_MAX = 5;
 const PAUSE_MS = { min: 50, max: 2_000 };
 
+const ONLY_COMPARING: Rules = { overwrites: false, mirrors: false, compares: true, wakes: false };
+
 /** Options of a {@linkcode CopyJob}. */
 export interface JobOptions {
   readonly source: Source;
@@ -59,13 +61,34 @@ export class CopyJob {
   /** Copies all streams once. */
   async run(rules: Rules): Promise<void> {
     await this.prepareBuckets();
+    await this.#forEach((listed) => this.copy(listed, rules));
+  }
+
+  /** Compares the streams that were copied, and writes nothing, since the target may be in use by now. */
+  async compare(): Promise<void> {
+    const { source, target, renaming, report } = this.options;
+    await this.#forEach(async ({ name }) => {
+      const to = renaming.targetOf(name), before = report.outcomeOf(to);
+      if (before?.why !== undefined) return;
+      await this.#reported(name, async () => {
+        const [from, { stream: present }] = await both(source.open(name), target.describe(to));
+        const { stream } = from;
+        if (stream === undefined || before?.is === "absent") return before ?? { is: "absent" };
+        const copy = new StreamCopy({ ...from, name, stream }, target, to, ONLY_COMPARING);
+        const remark = await copy.compare(present);
+        return { is: "absent", ...before, remark: remark ?? before?.remark };
+      });
+    });
+  }
+
+  async #forEach(act: (stream: Listed) => Promise<unknown>): Promise<void> {
     const done = new Set<string>();
     await this.#repeating(async (onProgress) => {
       for await (const batch of this.options.source.batches()) {
         // A list that breaks off begins again.
         const left = batch.filter(({ name }) => !done.has(name));
         await inParallel(left, STREAMS_AT_A_TIME, async (listed) => {
-          await this.copy(listed, rules);
+          await act(listed);
           done.add(listed.name);
           onProgress();
         });

@@ -74,6 +74,10 @@ export class Report {
     this.#outcomes.set(name, hasChanged ? { ...outcome, is: before } : outcome);
   }
 
+  outcomeOf(name: string): Outcome | undefined {
+    return this.#outcomes.get(name);
+  }
+
   /** Names of the streams with one of these outcomes. */
   named(...kinds: readonly Outcome["is"][]): string[] {
     return this.#where(({ is }) => kinds.includes(is));
@@ -148,7 +152,9 @@ export class Report {
       : otherOffsets.length === 0
       ? ", at the same offsets"
       : "";
-    const which = conflicts.length + failures.length > 0 ? "compared the others" : "compared";
+    const which = conflicts.length + failures.length + remarks.length > 0
+      ? "compared the others"
+      : "compared";
     await screen.line(`${which}: both sides have the same messages${offsets}`);
   }
 

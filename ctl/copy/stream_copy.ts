@@ -5,7 +5,7 @@
  * @module
  */
 
-import { parseOffset, type StreamDescription } from "../../protocol/mod.ts";
+import { type CopiedSettings, parseOffset, type StreamDescription } from "../../protocol/mod.ts";
 import { digestOf, hasSameMessages } from "./compare.ts";
 import { inBatches, isJsonType, type Piece, skipping } from "./pieces.ts";
 import { formatProgress, isUntouched, originOf, type Progress, progressOf } from "./progress.ts";
@@ -135,7 +135,7 @@ export class StreamCopy {
       if (!progress.closed) await copy.adoptWaiting(waiting);
       held = waiting.length;
     }
-    const remark = this.#rules.compares ? await this.#compare(progress) : undefined;
+    const remark = this.#rules.compares ? await this.compare(await this.#describe()) : undefined;
     const shift = Number(present.tail_offset) - present.tail_position;
     const hasOtherOffsets = progress.tail > 0 &&
       parseOffset(progress.offset) !== progress.tail + shift;
@@ -195,17 +195,26 @@ export class StreamCopy {
     return progress;
   }
 
-  /** Returns a remark, if any. @throws {Conflict} if they differ */
-  async #compare({ tail }: Progress): Promise<string | undefined> {
-    const present = await this.#describe(), original = this.#source.description;
+  /** Changes nothing. Returns what the operator should know. @throws {Conflict} if the messages differ */
+  async compare(present: StreamDescription | null): Promise<string | undefined> {
+    const original = this.#source.description, progress = present && progressOf(present);
+    if (!present || progress?.incarnation !== original.incarnation) {
+      return "it was not compared, because it was created or deleted after the copy";
+    }
+    const { tail } = progress;
     const copy = ursulaStream(this.#target.remote, this.#name, present);
     const isSame = present.tail_position >= tail &&
       await hasSameMessages(this.#source, copy, tail, this.#isExact);
     if (!isSame) throw new Conflict("its messages differ from those in the source");
-    const hasMoreLimits = (["max_age", "max_bytes"] as const)
-      .some((limit) => present[limit] !== undefined && original[limit] === undefined);
-    const trims = present.fold?.trim === true && original.fold === undefined;
-    return hasMoreLimits || trims ? "settings of its new bucket delete old messages" : undefined;
+    const isBehind = original.tail_position === undefined
+      ? progress.offset < original.tail_offset
+      : tail < original.tail_position;
+    if (isBehind) return "the source has got more messages since the copy";
+    const settingsOf = ({ max_age, max_bytes, fold }: CopiedSettings) =>
+      `${[max_age, max_bytes, fold?.builtin, fold?.trim]}`;
+    return settingsOf(present) === settingsOf(original)
+      ? undefined
+      : "its limits or its fold differ from those in the source, for example because of its bucket";
   }
 
   async #describe(): Promise<StreamDescription> {

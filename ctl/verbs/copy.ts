@@ -83,8 +83,7 @@ export async function copy(
     await follow(context, job, { ...rulesOf(options), mirrors: true, compares: false }, command);
   }
   const job = new CopyJob({ ...parts, patienceMs: options.timeout });
-  const rules = rulesOf({ ...options, overwrite: options.overwrite && !follows });
-  await runJob(context, job, rules);
+  await runJob(context, job, () => follows ? job.compare() : job.run(rulesOf(options)));
   await parts.report.print(screen, { verb: "copied", isDry });
   const { streams, deleted } = parts.report;
   if (streams + deleted === 0) await screen.note(`the source has no streams in ${place}`);
@@ -96,12 +95,16 @@ export function rulesOf({ overwrite = false, wakeWorkers = false }: CopyingOptio
   return { overwrites: overwrite, wakes: wakeWorkers, mirrors: false, compares: true };
 }
 
-/** Runs a job once, and shows its progress. */
-export async function runJob({ screen }: Context, job: CopyJob, rules: Rules): Promise<void> {
+/** Shows the progress of a job while it works. */
+export async function runJob(
+  { screen }: Context,
+  job: CopyJob,
+  work: () => Promise<void>,
+): Promise<void> {
   const { report } = job.options;
   const timer = setInterval(() => screen.progress(report.progress), TICK_MS);
   try {
-    await job.run(rules);
+    await work();
   } catch (error) {
     if (!(error instanceof OutOfReach)) throw error;
     throw new CliError(`${error.message}; run this again to continue`);

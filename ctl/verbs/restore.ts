@@ -57,7 +57,7 @@ export async function restore(
     isLive: false,
     patienceMs: options.timeout,
   });
-  await runJob(context, job, rulesOf(options));
+  await runJob(context, job, () => job.run(rulesOf(options)));
   if (report.streams === 0 && (await source.buckets()).length === 0) {
     const below = place.isStream ? `; for the streams below it, use ${place}/` : "";
     throw new CliError(

@@ -197,6 +197,34 @@ Deno.test("copy --follow mirrors changes, and takes neither silence nor an empty
   ]);
 });
 
+Deno.test("copy --follow writes nothing once it has said that you can switch", async () => {
+  await using from = await startSmall(1);
+  await using to = await startSmall(1);
+  await using relay = new Relay(from);
+  for (const name of ["ends", "grows"]) {
+    await must(from, "PUT", `/v1/stream/live/${name}`, JSON_TYPE, "1");
+  }
+  let interrupt = () => {}, switching: Promise<unknown> | undefined;
+  relay.intercept = async (_, pass) => (await switching, pass());
+  const { code, stdout } = await ctl(["copy", relay.url, to.url, "--follow"], {
+    onStart: (it) => interrupt = it,
+    onOutput(text) {
+      if (text.includes("caught up")) interrupt();
+      if (!text.includes("you can switch")) return;
+      switching = Promise.all([
+        must(to, "DELETE", "/live/ends"),
+        must(from, "POST", "/live/grows", JSON_TYPE, "2"),
+      ]);
+    },
+  });
+  assert.match(stdout, /ends: it was not compared.*\n.*grows: the source has got more messages/);
+  assert.deepEqual([code, await textAt(to, "/live/ends"), await textAt(to, "/live/grows")], [
+    0,
+    404,
+    "[1]",
+  ]);
+});
+
 Deno.test("copy sends each side only its own token, and explains what it can't use", async () => {
   await using node = await startSmall(1);
   await using from = new Relay(node);
