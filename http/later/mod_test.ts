@@ -41,7 +41,7 @@ Deno.test("messages appear at their time, in the order of times and then of acce
   const first = await it.ask("POST", "/v1/stream/demo/a", "[2, 3]", { "stream-deliver-at": at });
   assert.deepEqual([first.status, first.headers.get("stream-deliver-at")], [202, at]);
   await it.ask("POST", LATER, "4", { "stream-deliver-at": at });
-  await it.send("1", 9.5);
+  await it.ask("POST", LATER, "1", { "stream-delay": "9s 500ms" });
   await it.ask("POST", LATER, "0", { "stream-deliver-at": "1950-01-01T00:00:00Z" });
   assert.ok((await it.list("", "/__ursula/metrics")).later.overdue_ms < 200);
   await it.clock.run(9_400);
@@ -139,7 +139,7 @@ Deno.test("a request that isn't valid changes nothing", async () => {
   await using it = await given();
   const delay = { "stream-delay": "0" };
   const wrong: HeaderMap[] = [
-    ...["", "-1", "1e3", "10m", "0.0001", "9999999999"].map((text) => ({ "stream-delay": text })),
+    ...["", "-1", "1e3", "10M", "0.0001", "9999999999"].map((text) => ({ "stream-delay": text })),
     { "stream-deliver-at": "tomorrow" },
     { ...delay, "stream-deliver-at": "2030-01-31T12:00:00Z" },
     { "stream-message-key": "k" },

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { parseTimestamp } from "../../protocol/mod.ts";
+import { parseDuration, parseTimestamp } from "../../protocol/mod.ts";
 import type { Delivery, MessageId, Sender, StreamKey } from "../../stream/mod.ts";
 import { type Credentials, missingWritePermission, ownerOf } from "../auth/mod.ts";
 import { type Reply, type RequestProblem, respondError } from "../reply.ts";
@@ -33,7 +33,7 @@ export function parseDelivery(
   if (ms === undefined) {
     return invalid(
       deliverAt === undefined
-        ? "Stream-Delay is not valid: send seconds, such as 600 or 0.25, for up to 100 years"
+        ? "Stream-Delay is not valid: send seconds or a duration, such as 600 or 10m, for up to 100 years"
         : "Stream-Deliver-At is not valid: send an RFC 3339 time such as 2030-01-31T12:00:00Z",
     );
   }
@@ -45,8 +45,8 @@ export function parseDelivery(
 }
 
 function parseDelay(text: string): number | undefined {
-  const isValid = DELAY.test(text) && Number(text) <= DELAY_SECONDS_MAX;
-  return isValid ? Math.round(Number(text) * 1_000) : undefined;
+  const ms = parseDuration(DELAY.test(text) ? `${text}s` : text);
+  return ms !== undefined && ms <= DELAY_SECONDS_MAX * 1_000 ? ms : undefined;
 }
 
 function invalid(message: string): RequestProblem {

@@ -297,8 +297,8 @@ export const APPEND_OR_WAIT: Description = {
     header("Stream-Deliver-At", time("Lets the message wait until this time.")),
     header(
       "Stream-Delay",
-      text("Lets it wait for this many seconds, such as `600` or `0.25`.", {
-        pattern: "^[0-9]{1,10}(\\.[0-9]{1,3})?$",
+      text("Lets it wait for this many seconds, or for a duration such as `10m`.", {
+        pattern: "^[0-9][0-9A-Za-z. ]*$",
       }),
     ),
     header(
