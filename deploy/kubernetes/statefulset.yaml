@@ -56,7 +56,7 @@ spec:
               app.kubernetes.io/name: ursula
       containers:
         - name: ursula
-          image: ursula:0.1.0
+          image: ursula:0.5.0
           command:
             - /bin/sh
             - -c

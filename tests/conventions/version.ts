@@ -17,6 +17,8 @@ export const COPIES: Readonly<Record<string, RegExp>> = {
   "client/deno.json": OF_PACKAGE,
   "package.json": OF_PACKAGE,
   "package-lock.json": OF_PACKAGE,
+  "python/pyproject.toml": /(?<=^version = ")[^"]+/gm,
+  "deploy/compose.minio.yaml": OF_IMAGE,
   "deploy/Dockerfile": OF_IMAGE,
   "deploy/compose.yaml": OF_IMAGE,
   "deploy/kubernetes/statefulset.yaml": OF_IMAGE,
