@@ -59,7 +59,7 @@
  * {@linkcode countBack} with the rows, then plan again with what it returns. A fork may need a proof
  * ({@linkcode ColdState.proveFork}). Objects go in three steps: `condemn`, deletion, `forget`. On a
  * store that each node has for itself, `pinsFlushed` keeps flushed bytes until
- * {@linkcode ColdState.unpin}. The whole: `CONTRIBUTING.md`, "Cold tier".
+ * {@linkcode ColdState.unpin}. The whole: `ARCHITECTURE.md`, "Cold tier".
  *
  * ## RaftSnapshots
  *

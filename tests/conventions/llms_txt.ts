@@ -36,7 +36,7 @@ export function llmsTxt(): string {
     ]),
     ...links("Reference", REFERENCE),
     ...links("Recipes", pagesIn("docs/recipes")),
-    ...links("Optional", [...pagesIn("docs/examples"), "CONTRIBUTING.md"]),
+    ...links("Optional", [...pagesIn("docs/examples"), "CONTRIBUTING.md", "ARCHITECTURE.md"]),
     "",
     GENERATED,
     "",

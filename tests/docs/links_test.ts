@@ -52,6 +52,7 @@ Deno.test("all links in the documentation work", async () => {
     const path of await filesWith(
       "docs/*.md",
       "bench/*.md",
+      "ARCHITECTURE.md",
       "CONTRIBUTING.md",
       "README.md",
       "SECURITY.md",
