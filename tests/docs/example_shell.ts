@@ -1,5 +1,5 @@
 /**
- * A shell for the examples of a page: bash in an empty directory, where `deno`, `ursula`,
+ * A shell for the examples of a page: bash in an empty directory, where `node`, `deno`, `ursula`,
  * `ursulactl` and `npx` run this checkout, or in the folder of an installation.
  *
  * @module
@@ -96,7 +96,7 @@ export class ExampleShell implements AsyncDisposable {
   /** Saves a TypeScript program and runs it, as the README says. */
   async runProgram(program: string, msMax: number): Promise<Outcome> {
     const save = `cat >example.ts <<'END'\n${program}END\n`;
-    return await this.run(`${save}deno run -A --quiet example.ts`, msMax);
+    return await this.run(`${save}node example.ts`, msMax);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -147,6 +147,9 @@ async function writePrograms(folder: string): Promise<void> {
   const programs = {
     ursula: `exec ${server} "$@"`,
     ursulactl: `exec deno run -A '${ROOT}ctl/mod.ts' "$@"`,
+    // The pages say Node, which the real installation has. Here, they run on Deno.
+    node:
+      '[ "$1" = --test ] && shift && exec deno test -A --no-check "$@"\nexec deno run -A -q "$@"',
     // The configuration of Deno already has the packages.
     npm: '[ "$1" = install ]',
     npx: [

@@ -12,6 +12,13 @@ Deno.test("all pages show the names of their files, and the packages to install"
   assert.deepEqual(problems, []);
 });
 
+Deno.test("the programs of the docs use nothing that only Deno has", async () => {
+  const files = [...await paths(".md"), ...await paths(".ts")];
+  for (const file of files.filter((path) => /^(?:docs\/|README)/.test(path))) {
+    assert.doesNotMatch(await readProjectFile(file), /\bDeno\.[a-z]/, file);
+  }
+});
+
 Deno.test("invisibleIn() wants the name of a file in the paragraph before its block", () => {
   const block = "```ts a.ts\n1;\n```\n";
   const rows: [page: string, problems: number][] = [

@@ -6,6 +6,7 @@
  */
 
 import assert from "node:assert/strict";
+import { cp } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
 import type { Browser, BrowserContextOptions, Page } from "playwright-core";
 import { freePorts } from "../cluster/ports.ts";
@@ -42,7 +43,10 @@ export class App implements AsyncDisposable {
   static async start(name: string): Promise<App> {
     const [port = 0] = freePorts(1);
     const folder = await Deno.makeTempDir({ prefix: "ursula-test-" });
-    const app = new App(`${ROOT}docs/examples/${name}/main.ts`, port, folder);
+    await writeDenoConfig(folder);
+    await cp(`${ROOT}docs/examples`, folder, { recursive: true });
+    await buildPage(`${folder}/${name}`, "page.ts");
+    const app = new App(`${folder}/${name}/main.ts`, port, folder);
     await app.startAgain();
     return app;
   }
@@ -63,13 +67,7 @@ export class App implements AsyncDisposable {
     for (const [, name = "", text = ""] of page.matchAll(FILE)) {
       await Deno.writeTextFile(`${folder}/${name}`, text);
     }
-    const args = ["bundle", "--quiet", "--platform=browser", "--output=page.js", "page.tsx"];
-    const { success } = await new Deno.Command(Deno.execPath(), {
-      args,
-      cwd: folder,
-      stderr: "inherit",
-    }).output();
-    assert.ok(success, "the page can be built");
+    await buildPage(folder, "page.tsx");
     const app = new App(`${folder}/server.ts`, port, folder);
     await app.startAgain();
     return app;
@@ -122,6 +120,16 @@ export class App implements AsyncDisposable {
     await Deno.remove(this.#folder, { recursive: true });
     assert.deepEqual(this.#errors, []);
   }
+}
+
+/** Writes `page.js`. The docs use esbuild itself, which needs an installation. */
+async function buildPage(folder: string, source: string): Promise<void> {
+  const { success } = await new Deno.Command(Deno.execPath(), {
+    args: ["bundle", "--quiet", "--platform=browser", "--output=page.js", source],
+    cwd: folder,
+    stderr: "inherit",
+  }).output();
+  assert.ok(success, "the page can be built");
 }
 
 /** Adds a test that needs a browser. It is skipped without one. */

@@ -69,8 +69,8 @@ Deno.test("deno run of a checkout, from another directory", async () => {
   await use({ command: [...deno, `${ROOT}mod.ts`], cwd: folder }, [...deno, `${ROOT}ctl/mod.ts`]);
 });
 
-Deno.test("deno install -g, like in the README", async () => {
-  const readme = await Deno.readTextFile(`${ROOT}README.md`);
+Deno.test("deno install -g, as in the docs", async () => {
+  const readme = await Deno.readTextFile(`${ROOT}docs/deploy.md`);
   const commands = Array.from(
     readme.matchAll(/^\$ (deno install -g .*)$/gm),
     ([, line = ""]) => line,

@@ -4,18 +4,33 @@
  */
 
 import assert from "node:assert/strict";
+import { cp } from "node:fs/promises";
 import { clientExamples } from "../client/examples.ts";
 import { freePorts } from "../cluster/ports.ts";
 import { runExamples } from "../docs/examples.ts";
 import { INSTALLED, installsOf } from "../docs/visible.ts";
 import { readProjectFile } from "../conventions/source.ts";
 import { browserOptions, launchBrowser } from "../http/browser.ts";
+import { isLong } from "../long.ts";
 import { startServer } from "../server.ts";
 import { OFFLINE, ROOT, run, use } from "./commands.ts";
 
 /** The programs that a reader has before the installation. */
-const TOOLS = "node npm npx bash sh env cat curl cut flock grep head sed sleep base64 sha256sum";
-const PAGES = ["README.md", "docs/client.md", "docs/access.md"];
+const TOOLS =
+  "node npm npx bash sh env cat curl cut flock grep head sed sleep tail tr sort wc rm cp mkdir base64 sha256sum";
+/** Pages whose programs run here, on Node. `tests/docs/` runs them on Deno. */
+const PAGES = [
+  ...["README.md", "docs/client.md", "docs/access.md", "docs/subscriptions.md"],
+  ...isLong ? ["docs/answers.md", "docs/folds.md", "docs/later.md", "docs/security.md"] : [],
+  ...(isLong ? ["approval", "outbox", "personal-data", "tests"] : [])
+    .map((name) => `docs/recipes/${name}.md`),
+];
+/** Pages with a server that they only save, and its file. */
+const SERVERS = [
+  ["docs/answers.md", "server.ts"],
+  ["docs/recipes/mcp.md", "mcp.ts"],
+  ["docs/recipes/tanstack-ai.md", "server.ts"],
+];
 const QUIET = ["--no-audit", "--no-fund"];
 /** The usual options of a new project. */
 const COMPILER_OPTIONS = {
@@ -47,6 +62,7 @@ Deno.test.beforeAll(async () => {
   await Deno.mkdir(project);
   const printed = await run(project, ["bash", "-ec", `${installation}echo "$PATH"`], BEFORE);
   after.PATH = printed.trim().split("\n").at(-1) ?? "";
+  await run(project, ["npm", "install", ...QUIET, `deno@${Deno.version.deno}`], after);
 });
 Deno.test.afterAll(() => Deno.remove(folder, { recursive: true }));
 
@@ -104,6 +120,36 @@ for (const page of PAGES) {
     // The first commands of the README are for a checkout.
     const text = isReadme ? markdown.slice(markdown.indexOf("\n## ")) : markdown;
     assert.ok(await runExamples(text, page, undefined, { folder: project, env: alone() }) > 0);
+  });
+}
+
+for (const [page = "", file] of isLong ? SERVERS : []) {
+  Deno.test(`the server of ${page} responds on Node`, async () => {
+    const markdown = await readProjectFile(page);
+    await run(project, ["npm", "install", ...QUIET, ...installsOf(markdown)], after);
+    const files = markdown.match(/^```\w+ \w+\.\w+\n[^]*?^```$/gm) ?? [];
+    const ask = "until curl -s -o /dev/null -w '%{http_code}' http://127.0.0.1:8000/ >status; do " +
+      "kill -0 $!; sleep 0.1; done; grep -v '^5' status";
+    const text = [...files, "```sh", `node ${file} &`, ask, "```"].join("\n");
+    await runExamples(text, page, undefined, { folder: project, env: alone() });
+  });
+}
+
+for (const name of isLong ? ["document", "support", "dashboard"] : ["document"]) {
+  Deno.test(`the example ${name} works on Node`, async () => {
+    const markdown = await readProjectFile("docs/examples/README.md");
+    await run(project, ["npm", "install", ...QUIET, ...installsOf(markdown)], after);
+    await cp(`${ROOT}docs/examples`, `${project}/examples`, { recursive: true });
+    const [, build, start] = /^\$ (npx esbuild .*)\n\$ (node .*)$/m.exec(markdown) ?? [];
+    const [port = 0] = freePorts(1), url = `http://127.0.0.1:${port}`;
+    const commands = [
+      `${build}\nPORT=${port} ${start} >/dev/null &`.replaceAll("document", name),
+      `until curl -sf -o /dev/null ${url}/page.js; do kill -0 $!; sleep 0.1; done`,
+      `curl -sf -X PUT ${url}/v1/stream/a -H 'Content-Type: text/plain' -d $(printf %02000d 1)`,
+      `curl -sf --compressed ${url}/v1/stream/a | cut -c 1998-`,
+    ];
+    const text = ["```sh", ...commands, "```", "```text", "001", "```"].join("\n");
+    await runExamples(text, name, undefined, { folder: project, env: alone() });
   });
 }
 

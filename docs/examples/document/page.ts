@@ -1,10 +1,10 @@
 /// <reference lib="dom" />
 import { UrsulaProvider } from "@ursula/adapters/yjs";
 import { Ursula } from "@ursula/client";
-import { keymap } from "npm:@codemirror/view@^6.38.0";
-import { EditorView, minimalSetup } from "npm:codemirror@^6.0.2";
-import { yCollab, yUndoManagerKeymap } from "npm:y-codemirror.next@^0.3.5";
-import { Awareness } from "npm:y-protocols@^1.0.6/awareness";
+import { keymap } from "@codemirror/view";
+import { EditorView, minimalSetup } from "codemirror";
+import { yCollab, yUndoManagerKeymap } from "y-codemirror.next";
+import { Awareness } from "y-protocols/awareness";
 import * as Y from "yjs";
 
 // Add #minutes to the address for another document.
