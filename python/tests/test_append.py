@@ -3,6 +3,7 @@ import contextvars
 import dataclasses
 import os
 import pickle
+import time
 from collections.abc import AsyncIterator
 from datetime import UTC, datetime, timedelta
 from typing import Any
@@ -286,6 +287,21 @@ async def test_a_fast_source_waits_for_the_connection(url: str, bucket: str) -> 
         await stream.create()
         assert int(await stream.extend(file())) == 24 * 2**19
         await stream.delete()
+
+
+async def test_many_writers_send_more_at_once(url: str, bucket: str) -> None:
+    async def at_once(request: httpx.Request, forward: Forward) -> httpx.Response:
+        return httpx.Response(200, headers={"stream-next-offset": "9" * 9})
+
+    async def model() -> AsyncIterator[int]:
+        for n in range(50):
+            yield n
+            await asyncio.sleep(0.001)
+
+    async with AsyncUrsula(url, transport=(proxy := Proxy(at_once))) as ursula:
+        began = time.monotonic()
+        await asyncio.gather(*(ursula.stream(f"{bucket}/{n}").extend(model()) for n in range(30)))
+        assert proxy.count("POST") <= 1 + 300 * (time.monotonic() - began)
 
 
 async def test_each_caller_writes_with_its_own_token(bucket: str) -> None:

@@ -102,7 +102,12 @@ def test_one_handler_runs_in_the_thread_of_work(plain: Ursula, bucket: str) -> N
             events.write(f"{bucket}/answer", iter("xy"))
             return database.execute("select upper(?)", events.messages).fetchone()
 
-        subscribe(plain, bucket, "ab").work(handle, output=f"{bucket}/out", stop=stop)
+        def output(_: str) -> Stream[str]:
+            stream = plain.stream(database.execute("select ? || '/out'", [bucket]).fetchone()[0])
+            stream.create(ttl=timedelta(1))
+            return stream
+
+        subscribe(plain, bucket, "ab").work(handle, output=output, stop=stop)
     assert list(plain.stream(f"{bucket}/out").read(live=False)) in (["A"], ["B"])
     assert list(plain.stream(f"{bucket}/answer").read()) == ["x", "y"]
 

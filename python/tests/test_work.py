@@ -240,6 +240,26 @@ async def test_a_handler_can_delete_its_own_stream(ursula: AsyncUrsula, bucket: 
     assert await content(ursula.stream(f"{bucket}/out")) == ["done"]
 
 
+async def test_a_message_that_python_cant_parse_fails_alone(
+    url: str, ursula: AsyncUrsula, bucket: str
+) -> None:
+    seen: list[int] = []
+
+    async def handle(events: AsyncEvents[int]) -> None:
+        seen.extend(events.messages)
+
+    settings = {"dead_letter_stream": f"{bucket}/failed", "max_attempts": 1}
+    subscription = await subscribe(ursula, bucket, {"a": []}, **settings)
+    async with httpx.AsyncClient(
+        verify=False, headers={"content-type": "application/json"}
+    ) as http:
+        await http.post(f"{url}/v1/stream/{bucket}/in/a", content=f"[1,{'9' * 5000},2]")
+    async with background(subscription.work(handle)):
+        await finished(subscription)
+    assert seen == [1, 2]
+    assert ["unreadable_message" in event.error async for event in subscription.failed()] == [True]
+
+
 async def test_concurrency_is_used_and_not_exceeded(ursula: AsyncUrsula, bucket: str) -> None:
     running: list[str] = []
     most = 0

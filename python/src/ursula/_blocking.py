@@ -5,7 +5,7 @@ import concurrent.futures
 import functools
 import threading
 from collections.abc import Callable, Coroutine, Iterable, Iterator, Sequence
-from contextlib import closing, contextmanager, suppress
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, fields
 from datetime import datetime, timedelta
 from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeAlias, TypeVar, Unpack
@@ -200,25 +200,30 @@ Handler: TypeAlias = Callable[[Events[T]], object]
 def _handle(
     handler: Handler[T],
     options: ProcessOptions,
-    run: Callable[[AsyncHandler[T]], Coroutine[Any, Any, None]],
+    run: Callable[[AsyncHandler[T], ProcessOptions], Coroutine[Any, Any, None]],
 ) -> None:
     """Calls the handler in this thread if it can, where objects such as those of sqlite3 work."""
     caller = Caller()
     needs_threads = options.get("concurrency", 1) > 1 or options.get("timeout") is not None
+    threads = Threads() if needs_threads else None
 
     async def call(inner: AsyncEvents[T]) -> object:
         news = {one.name: getattr(inner, one.name) for one in fields(NewEvents)}
         events: Events[T] = Events(**news, cancelled=threading.Event(), _inner=inner)
         try:
-            return await caller.call(
-                lambda: check_result(handler(events)), threads if needs_threads else None
-            )
+            return await caller.call(lambda: check_result(handler(events)), threads)
         except asyncio.CancelledError:
             events.cancelled.set()
             raise
 
-    with closing(Threads()) as threads:
-        caller.wait_for(run(call))
+    if callable(output := options.get("output")):
+        find: Callable[[str], Any] = output
+        options = options | {"output": lambda name: caller.call(lambda: find(name), threads)}
+    try:
+        caller.wait_for(run(call, options))
+    finally:
+        if threads:
+            threads.close()
 
 
 class Subscription(_Wrapper[AsyncSubscription]):
@@ -254,7 +259,7 @@ class Subscription(_Wrapper[AsyncSubscription]):
         With `concurrency` or `timeout`, handlers run in other threads.
         """
 
-        async def run(call: AsyncHandler[T]) -> None:
+        async def run(call: AsyncHandler[T], options: ProcessOptions) -> None:
             inner = _Stop(stop or threading.Event())
             work = self._inner.work(call, stop=inner, grace=grace, name=name, **options)
             await race(work, inner.follow())
@@ -294,7 +299,7 @@ class Wake(_Wrapper[AsyncWake]):
 
     def process(self, handler: Handler[T], **options: Unpack[ProcessOptions]) -> None:
         """Calls a handler with the events, and acknowledges them. See `AsyncWake`."""
-        _handle(handler, options, lambda call: self._inner.process(call, **options))
+        _handle(handler, options, lambda call, options: self._inner.process(call, **options))
 
 
 class Ursula(_Wrapper[AsyncUrsula]):

@@ -13,6 +13,7 @@ from typing import Any, TypeVar
 
 T = TypeVar("T")
 
+THREAD = "ursula event loop"
 TICK = 0.2
 """Waiting is split into parts of so many seconds, because Windows ignores Ctrl-C during one."""
 END = 3.0
@@ -27,7 +28,7 @@ def _loop() -> asyncio.AbstractEventLoop:
         new = asyncio.new_event_loop()
         # Without a lock, which a fork could inherit while it is held.
         if _loops.setdefault(os.getpid(), new) is new:
-            threading.Thread(target=new.run_forever, name="ursula", daemon=True).start()
+            threading.Thread(target=new.run_forever, name=THREAD, daemon=True).start()
         else:
             new.close()
     return _loops[os.getpid()]
@@ -42,6 +43,9 @@ class Caller:
     def wait_for(self, coroutine: Coroutine[Any, Any, T]) -> T:
         """Returns the result. An interruption, such as Ctrl-C, cancels the coroutine."""
         loop = _loop()
+        if threading.current_thread().name == THREAD:
+            coroutine.close()
+            raise RuntimeError("the client can't be used in its own thread, as by a log handler")
         ended: concurrent.futures.Future[asyncio.Task[T]] = concurrent.futures.Future()
         tasks: list[asyncio.Task[T]] = []
 

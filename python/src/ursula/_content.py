@@ -7,6 +7,8 @@ from datetime import UTC, datetime, timedelta
 from typing import Any
 from urllib.parse import quote
 
+from ._errors import UrsulaError
+
 JSON_TYPE = "application/json"
 BYTES_TYPE = "application/octet-stream"
 JSON_HEADERS = {"content-type": JSON_TYPE}
@@ -33,11 +35,16 @@ def _to_plain(value: Any) -> object:
     raise TypeError(f"JSON can't hold a {type(value).__name__}: convert it to a plain value first")
 
 
-def from_bytes(content_type: str, body: bytes) -> Any:
+def from_bytes(content_type: str, body: bytes, end: str | None = None) -> Any:
     """Parses JSON, and returns other types as they are. An empty state is None."""
     if not is_json(content_type):
         return body
-    return json.loads(body.decode(errors="replace")) if body else None
+    try:
+        return json.loads(body.decode(errors="replace")) if body else None
+    except (ValueError, RecursionError) as cause:
+        # The server accepts longer numbers and deeper nesting than Python does.
+        message = f"Python can't parse this JSON: {cause}"
+        raise UrsulaError("unreadable_message", message, offset=end) from cause
 
 
 class Message:

@@ -1,7 +1,7 @@
 """What a handler gets, and how its answers are stored."""
 
 import asyncio
-from collections.abc import AsyncIterable, AsyncIterator, Callable, Iterable
+from collections.abc import AsyncIterable, AsyncIterator, Awaitable, Callable, Iterable
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass, field
 from typing import Any, Generic, Protocol, TypeAlias, TypeVar, Unpack
@@ -33,7 +33,7 @@ class Named(Protocol):
     def content_type(self) -> str | None: ...
 
 
-Output: TypeAlias = Named | str | Callable[[str], Named | str]
+Output: TypeAlias = Named | str | Callable[[str], Named | str | Awaitable[Named | str]]
 """A stream for answers or its name, or a function that returns it for the name of each input."""
 Resolve: TypeAlias = Callable[[Named | str], AsyncStream[Any]]
 

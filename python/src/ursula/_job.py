@@ -157,7 +157,16 @@ class _Job:
                 if not self._is_fault(error):
                     raise
                 problem, self._is_single = error, True
-            batch = await self._read()
+            try:
+                batch = await self._read()
+            except UrsulaError as error:
+                # Otherwise, one such message would end all workers.
+                if error.code != "unreadable_message" or not self._is_fault(error):
+                    raise
+                if self._is_single:
+                    raise EventFailedError(self._input.name, error, error.offset, None) from error
+                self._is_single, self._single_to = True, error.offset or ""
+                continue
             if not batch:
                 self._cancellation.note_end()
                 return
@@ -186,7 +195,8 @@ class _Job:
             return False
         if not self._cancellation.incarnation and (info := await self._input.info()):
             self._cancellation.incarnation = info.incarnation
-        stream = self._routine.resolve(output(name) if callable(output) else output)
+        found = output(name) if callable(output) else output
+        stream = self._routine.resolve(await found if isinstance(found, Awaitable) else found)
         # Events that are processed once more have a position of their own.
         path = Paths.of(f"{name}/{self._offset}" if self._pending.is_retry else name).flat
         self._target = await Target.find(stream, path, self._cancellation)
@@ -199,19 +209,14 @@ class _Job:
 
     async def _read(self) -> Batch[Any] | None:
         size = 1 if self._is_single else None
+        known = self._cancellation.incarnation
         reader = self._input._reader(
-            {
-                "start": self._offset,
-                "incarnation": self._cancellation.incarnation,
-                "max_bytes": size,
-            }
+            {"start": self._offset, "incarnation": known, "max_bytes": size}
         )
         with ignoring(*DELETED):
-            batch = await reader.next()
-            self._cancellation.incarnation = (
-                batch.incarnation if batch else self._cancellation.incarnation
-            )
-            return batch
+            if batch := await reader.next():
+                self._cancellation.incarnation = batch.incarnation
+                return batch
         return None
 
     async def _answer(self, batch: Batch[Any]) -> bool:

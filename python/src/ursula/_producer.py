@@ -3,6 +3,7 @@
 import asyncio
 import contextvars
 import secrets
+import time
 from collections import OrderedDict, deque
 from dataclasses import dataclass, field
 
@@ -15,6 +16,8 @@ from ._errors import GONE, UrsulaError, ignoring, truncated
 MESSAGES_MAX = 512
 """How many messages a batch can have on a server with default settings."""
 BYTES_MAX = 1024 * 1024
+WRITES_PER_SECOND = 300
+"""For all writers together. A request takes over a millisecond of CPU time, however short it is."""
 STREAMS_MAX = 10_000
 FORGOTTEN = ("producer_epoch_start", "producer_gap")
 """The server doesn't know the producer any more, for example after a recovery."""
@@ -51,18 +54,35 @@ class Append:
     result: asyncio.Future[Stored] = field(default_factory=asyncio.Future)
 
 
+class Pace:
+    """Has many writers send more messages at once, so that they don't fill the event loop."""
+
+    def __init__(self) -> None:
+        self._turn = asyncio.Lock()
+        self._next = 0.0
+
+    async def wait(self) -> None:
+        # A loop that is late doesn't catch up, which would make it later.
+        async with self._turn:
+            if (early := self._next - time.monotonic()) > 0:
+                await asyncio.sleep(early)
+            self._next = time.monotonic() + 1 / WRITES_PER_SECOND
+
+
 class Producer:
     """Sends the appends of a client to one stream. Those that wait share the next request."""
 
-    def __init__(self, connection: Connection, paths: Paths) -> None:
+    def __init__(self, connection: Connection, paths: Paths, pace: Pace) -> None:
         self._connection = connection
+        self._pace = pace
         self._paths = paths
         self._id = secrets.token_urlsafe(16)
         self._epoch = 0
         self._sequence = 0
         self._waiting: deque[Append] = deque()
         self._task: asyncio.Task[None] | None = None
-        self._last: httpx.Response | None = None
+        self._last: Fields | None = None
+        """Where the last append has ended."""
         self._is_sure = True
         """Whether the last append is still there. A recovery may have lost it."""
         self.content_type: str | None = None
@@ -80,6 +100,8 @@ class Producer:
 
     async def _send_all(self) -> None:
         while self._waiting:
+            if self._waiting[0].series:
+                await self._pace.wait()
             appends = self._take()
             # A function for the token sees the context variables of the caller.
             request = asyncio.create_task(self._send(appends), context=appends[0].context)
@@ -195,8 +217,8 @@ class Producer:
             raise
         else:
             self._sequence += 1
-            # Only the headers, since the request has all the data.
-            self._last = httpx.Response(response.status_code, headers=response.headers)
+            incarnation = response.headers.get("stream-incarnation")
+            self._last = {"offset": offset_of(response), "incarnation": incarnation}
             return response
         return await self._post(path, headers, body)
 
@@ -210,11 +232,9 @@ class Producer:
         if self._is_sure or not self._last:
             self._is_sure = True
             return
-        incarnation = self._last.headers.get("stream-incarnation")
-        query = {"offset": offset_of(self._last), "incarnation": incarnation}
         lost_after = None
         with ignoring("forbidden", "unauthorized", *GONE):
-            head = await self._connection.send("HEAD", self._paths.flat, query=query)
+            head = await self._connection.send("HEAD", self._paths.flat, query=self._last)
             lost_after = head.headers.get("stream-truncated-offset")
         self._is_sure = True
         if lost_after:
@@ -227,6 +247,7 @@ class Producers:
 
     def __init__(self, connection: Connection) -> None:
         self._connection = connection
+        self._pace = Pace()
         self._known: OrderedDict[Paths, Producer] = OrderedDict()
 
     def of(self, paths: Paths) -> Producer:
@@ -235,7 +256,7 @@ class Producers:
                 unused = next((key for key, one in self._known.items() if one.is_idle), None)
                 if unused:
                     del self._known[unused]
-            self._known[paths] = Producer(self._connection, paths)
+            self._known[paths] = Producer(self._connection, paths, self._pace)
         self._known.move_to_end(paths)
         return self._known[paths]
 

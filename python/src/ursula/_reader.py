@@ -193,7 +193,7 @@ class Reader(Generic[T]):
         if self._idle >= IDLE_MAX:
             raise altered("Stream-Cursor or Stream-Closed" if up_to_date else "Stream-Up-To-Date")
         self._since, self._cursor = None, cursor
-        content = from_bytes(content_type, body)
+        content = from_bytes(content_type, body, end)
         return Batch(
             messages=[] if not body else content if has_array else [content],
             offset=end,
@@ -229,9 +229,10 @@ class Reader(Generic[T]):
         return response
 
     def _snapshot_in(self, response: httpx.Response) -> Snapshot:
+        offset = offset_of(response)
         return Snapshot(
-            state=from_bytes(response.headers.get("content-type", ""), response.content),
-            offset=offset_of(response),
+            state=from_bytes(response.headers.get("content-type", ""), response.content, offset),
+            offset=offset,
             incarnation=self._incarnation,
             error=response.headers.get("stream-fold-error"),
         )

@@ -192,7 +192,7 @@ class AsyncSubscription:
             if letter["subscription"] != self.name:
                 continue
             message = None
-            with ignoring(*DELETED, "offset_trimmed", "offset_not_boundary"):
+            with ignoring(*DELETED, "offset_trimmed", "offset_not_boundary", "unreadable_message"):
                 page = await self._resolve(letter["stream"]).last(
                     1, before=letter["end_offset"], incarnation=letter["incarnation"]
                 )
