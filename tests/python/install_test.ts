@@ -1,6 +1,7 @@
 /** Installs the Python package as its page says, outside the checkout. */
 
 import assert from "node:assert/strict";
+import { isLong } from "../long.ts";
 import { startServer } from "../server.ts";
 import { PACKAGE, pythonTest, run } from "./environment.ts";
 
@@ -36,11 +37,15 @@ pythonTest("the Python package installs from a wheel and from a git URL", async 
   // It has no other packages than those that pip finds necessary.
   await outside("python3", "-m", "venv", "--without-pip", "app");
   const app = `${cwd}/app/bin/python`;
+  await outside(...pip, "--python", app, "install", "--no-compile", `./${wheel?.name}`);
+  const fromWheel = await outside(app, "-c", PROGRAM, server.url, "shop/wheel");
+  assert.ok(fromWheel.startsWith(`tea True ${cwd}/app/`), fromWheel);
+
+  // Installing the build tool again takes longer than the rest.
+  const quick = isLong ? [] : ["--no-build-isolation"];
   const url = `git+file://${cwd}/ursula#subdirectory=python`;
-  for (const [name, source] of Object.entries({ wheel: `./${wheel?.name}`, git: url })) {
-    await outside(...pip, "--python", app, "install", "--no-compile", source);
-    const printed = await outside(app, "-c", PROGRAM, server.url, `shop/${name}`);
-    assert.ok(printed.startsWith(`tea True ${cwd}/app/`), printed);
-    await outside("sh", "-c", "rm -r app/lib/*/site-packages/ursula*");
-  }
+  await outside(...pip, "install", "--no-compile", "--no-deps", ...quick, "--target", "git", url);
+  const env = { PYTHONPATH: `${cwd}/git` };
+  const fromGit = await run([app, "-c", PROGRAM, server.url, "shop/git"], { cwd, env });
+  assert.ok(fromGit.startsWith(`tea True ${cwd}/git/`), fromGit);
 });

@@ -119,7 +119,7 @@ export function stages(isLong: boolean): Stage[] {
     program("sim-replicas", ...SIM, "--seeds", placed, "--jobs", "2", ...PLACED),
     tests("install", 1, INSTALL),
     tests("node", 2, NODE),
-    { ...tests("python", 3, PYTHON), needs: "Python 3.11 with venv" },
+    { ...tests("python", 4, PYTHON), needs: "Python 3.11 with venv" },
     program("conformance", "tests/conformance/run.ts", ...conformance),
     ...(isLong
       ? [
