@@ -19,7 +19,9 @@ export interface ResumableStreamOptions {
   readonly ttlSeconds?: number | undefined;
   /**
    * Whether `createNewResumableStream()` begins a new answer if its id has one, as the package does. The
-   * earlier answer goes on for those who read it. @default false
+   * earlier answer goes on for those who read it. Set it in the contexts that only resume, too.
+   *
+   * @default false
    */
   readonly replace?: boolean | undefined;
 }
@@ -56,6 +58,7 @@ export function createResumableStreamContext(
   const laterOf = (id: string) => streamOf(`${id}/~later`);
 
   async function newestOf(id: string): Promise<string> {
+    if (!replace) return id;
     const page = await laterOf(id).last(1).catch((error) => {
       if (!/^(stream|bucket)_not_found$/.test(error.code)) throw error;
     });
