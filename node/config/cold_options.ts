@@ -278,7 +278,7 @@ export const COLD_OPTIONS: { readonly [K in ColdKey]: Option<OptionValues[K]> } 
     kind: kinds.durationOrNever(HOUR_MS, 366 * 24 * HOUR_MS),
     fallback: undefined,
     fallbackText: "the last three",
-    help: "How far backups reach back",
+    help: "How far backups go back",
     details:
       "Keeps one backup for each hour of the last day, and one for each day before. Deleted data stays for as long. Without the option, existing backups stay for the time that they were made with; `0` deletes them.",
   },
