@@ -22,6 +22,7 @@ import type { FollowOptions, PatternReader } from "./follow.ts";
 import { Stream, type StreamOptions } from "./stream.ts";
 import { type Subscription, subscriptionOf } from "./subscription.ts";
 import type { Wake } from "./wake.ts";
+import type { KnownKeys } from "./webhook.ts";
 
 export type {
   Bucket,
@@ -90,7 +91,7 @@ export type {
 export class Ursula {
   readonly #connection: Connection;
   /** Public keys of webhooks. */
-  readonly #keys: Map<string, JsonWebKey> = new Map();
+  readonly #keys: KnownKeys = {};
 
   /**
    * Creates a client without sending a request.
