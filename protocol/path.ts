@@ -212,9 +212,13 @@ function belowStream(
   coded: boolean,
   patterns: ReadonlySet<string>,
 ): Route | ErrorCode {
-  const segments = rawPath.slice(start).split("/")
-    .map((segment) => coded ? decode(segment, 0, segment.length) : segment);
-  if (segments.includes(undefined)) return "invalid_path";
+  const segments: string[] = [];
+  for (const raw of rawPath.slice(start).split("/")) {
+    const segment = coded ? decode(raw, 0, raw.length) : raw;
+    // Each failure takes an exception, and a path can have thousands of segments.
+    if (segment === undefined) return "invalid_path";
+    segments.push(segment);
+  }
   const [name = "", offset] = segments;
   const last = name === "signals" ? "/{channel}" : "/{offset}";
   const pattern = `${STREAM}/${name}${offset === undefined ? "" : last}`;
