@@ -27,7 +27,11 @@ export class RetryLater extends Error {
   /** Whether this counts as a failed attempt. */
   declare readonly counts: boolean;
 
-  /** @param afterMs at most a day. `NaN`, as from a missing header, means a second. */
+  /**
+   * Creates the error for a handler to throw.
+   *
+   * @param afterMs at most a day. `NaN`, as from a missing header, means a second.
+   */
   constructor(afterMs: number, options?: RetryLaterOptions) {
     super(`after ${afterMs} ms`, options);
     Object.assign(this, { name: "RetryLater", afterMs, counts: options?.counts ?? true });

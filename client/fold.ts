@@ -42,7 +42,7 @@ export interface Fold {
    * @returns false if this fold already exists
    * @throws {UrsulaError} `fold_exists` if there is another one
    */
-  set(fold: BuiltinFold | Uint8Array<ArrayBuffer>, options?: FoldOptions): Promise<boolean>;
+  set(fold: BuiltinFold | Uint8Array, options?: FoldOptions): Promise<boolean>;
   /** Returns the current fold, or undefined without one. */
   info(options?: RequestOptions): Promise<FoldInfo | undefined>;
   /** Stops folding. Streams and snapshots aren't changed. Returns false if there was no fold. */

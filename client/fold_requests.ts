@@ -13,14 +13,14 @@ import type { RequestOptions } from "./stream.ts";
 export function setFold(
   { put }: Connection,
   path: string,
-  fold: BuiltinFold | Uint8Array<ArrayBuffer>,
+  fold: BuiltinFold | Uint8Array,
   { snapshotEvery, trim, compact, signal }: FoldOptions = {},
 ): Promise<boolean> {
   const isModule = typeof fold !== "string";
   return put(path, {
     query: { snapshot_every: snapshotEvery, trim },
     headers: { [CONTENT_TYPE]: isModule ? "application/wasm" : JSON_TYPE },
-    body: isModule ? fold : toJson({ builtin: fold, compact }),
+    body: isModule ? new Uint8Array(fold) : toJson({ builtin: fold, compact }),
     signal,
   });
 }

@@ -33,7 +33,11 @@ export function trustAuthorities(): string | undefined {
   if (!path) return undefined;
   if (isNodeBefore(NODE_WITH_AUTHORITIES)) return "ignored DENO_CERT; set NODE_EXTRA_CA_CERTS";
   try {
-    tls.setDefaultCACertificates([...tls.getCACertificates(), readFileSync(path, "utf8")]);
+    // Deno's types don't have this function of Node.
+    const { setDefaultCACertificates } = tls as unknown as {
+      setDefaultCACertificates(certificates: string[]): void;
+    };
+    setDefaultCACertificates([...tls.getCACertificates(), readFileSync(path, "utf8")]);
   } catch (reason) {
     return `ignored DENO_CERT: ${(reason as Error).message}`;
   }

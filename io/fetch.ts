@@ -77,7 +77,9 @@ interface Sent {
 
 function send(url: URL, { method, headers, body, signal }: Sent, proxy: string): Promise<Response> {
   const { Agent, request } = url.protocol === "https:" ? https : http;
-  const agent = new Agent({ proxyEnv: { HTTP_PROXY: proxy, HTTPS_PROXY: proxy } });
+  // Deno's types don't have this option of Node.
+  const proxyEnv = { HTTP_PROXY: proxy, HTTPS_PROXY: proxy };
+  const agent = new Agent({ proxyEnv } as http.AgentOptions);
   return new Promise<http.IncomingMessage>((resolve, reject) => {
     const options = { method, headers: Object.fromEntries(headers), agent, signal };
     // While the proxy hasn't opened the tunnel, the request itself doesn't report an abort.

@@ -41,7 +41,10 @@ async function* pagesOf(
   prefix: string,
 ): AsyncGenerator<Page> {
   for (let after: string | null | undefined = ""; typeof after === "string";) {
-    const query = new URLSearchParams({ ...prefix && { prefix }, ...after && { after } });
+    const query: URLSearchParams = new URLSearchParams({
+      ...prefix && { prefix },
+      ...after && { after },
+    });
     const page: Page | null | undefined = await remote.json<Page | null>(`${path}?${query}`)
       .catch(unless("bucket_not_found"));
     if (page === undefined) return;

@@ -128,6 +128,8 @@ for (const [page = "", file] of isLong ? SERVERS : []) {
     const markdown = await readProjectFile(page);
     await run(project, ["npm", "install", ...QUIET, ...installsOf(markdown)], after);
     const files = markdown.match(/^```\w+ \w+\.\w+\n[^]*?^```$/gm) ?? [];
+    const [, html = ""] = /^```html index\.html\n([^]*?)^```$/m.exec(markdown) ?? [];
+    await Deno.writeTextFile(`${project}/index.html`, html);
     const ask = "until curl -s -o /dev/null -w '%{http_code}' http://127.0.0.1:8000/ >status; do " +
       "kill -0 $!; sleep 0.1; done; grep -v '^5' status";
     const text = [...files, "```sh", `node ${file} &`, ask, "```"].join("\n");
