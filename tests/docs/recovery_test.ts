@@ -16,7 +16,7 @@ const BURN = "systemctl stop ursula; rm -rf /var/lib/ursula/*";
 
 /** What to do before the disaster, and which machines are lost, by the heading of the page. */
 const NIGHTS: Readonly<Record<string, { readonly before?: string; readonly burns: number[] }>> = {
-  "From the bucket": { before: BACK_UP, burns: [1, 2, 3] },
+  "From S3": { before: BACK_UP, burns: [1, 2, 3] },
   "From a folder": { before: `${BACK_UP} --to backup`, burns: [1, 2, 3] },
   "From one data directory": { burns: [1, 3] },
 };
@@ -27,7 +27,7 @@ for (const [heading, { before, burns }] of Object.entries(NIGHTS)) {
     // Other systems have only one loopback address.
     ignore: Deno.build.os !== "linux",
     async fn() {
-      const s3 = heading === "From the bucket" ? await startS3() : undefined;
+      const s3 = heading === "From S3" ? await startS3() : undefined;
       await using machines = await Machines.open(
         s3 && {
           URSULA_COLD_BACKEND: "s3",
