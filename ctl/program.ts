@@ -419,8 +419,8 @@ const GROUPS: readonly Option[] = [
 ];
 
 const BUCKET_FLAGS: readonly Option[] = [
-  flag("--cold-root <prefix>", "prefix of all keys in the bucket"),
-  flag("--cold-s3-region <name>", "the bucket's region"),
+  flag("--cold-root <prefix>", "prefix of all keys in the S3 bucket"),
+  flag("--cold-s3-region <name>", "region of the S3 bucket"),
   flag("--cold-s3-endpoint <url>", "URL of another store than Amazon S3"),
   flag("--cold-s3-addressing-style <style>", "path, or virtual for a part of the host name"),
   flag(

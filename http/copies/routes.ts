@@ -13,19 +13,19 @@ const WRITING = { access: MANAGE, stores: "body", open: "briefly" } as const;
 export const COPY_ROUTES: Routes<CopiesContext> = {
   "/{bucket}/{stream}/copy": {
     GET: {
-      purpose: "[Describe a stream for a copy](#copies)",
+      purpose: "[Describe a stream for a copy](copy.md)",
       ...READING,
       operation: OPERATION.head,
       handle: describe,
     },
     PUT: {
-      purpose: "[Set where a copy begins](#copies)",
+      purpose: "[Set where a copy begins](copy.md)",
       ...WRITING,
       operation: OPERATION.snapshot_publish,
       handle: beginCopy,
     },
     POST: {
-      purpose: "[Append copied messages](#copies)",
+      purpose: "[Append copied messages](copy.md)",
       ...WRITING,
       operation: OPERATION.append_batch,
       precondition: IF_MATCH,
@@ -34,7 +34,7 @@ export const COPY_ROUTES: Routes<CopiesContext> = {
   },
   "/{bucket}/{stream}/copy/{offset}": {
     GET: {
-      purpose: "[Read messages as parts](#copies)",
+      purpose: "[Read messages as parts](copy.md)",
       ...READING,
       operation: OPERATION.read,
       handle: readParts,
@@ -42,7 +42,7 @@ export const COPY_ROUTES: Routes<CopiesContext> = {
   },
   "/{bucket}/{stream}/copy-base/{offset}": {
     GET: {
-      purpose: "[Read what stands for deleted messages](#copies)",
+      purpose: "[Read what stands for deleted messages](copy.md)",
       ...READING,
       operation: OPERATION.snapshot_read,
       handle: readBase,

@@ -131,7 +131,8 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     kind: kinds.integer(1, 4096),
     fallback: 64,
     help: "Raft groups for all streams",
-    details: "It can't change once there is data.",
+    details:
+      "It can't change once there is data. See [How many groups](how-it-works.md#how-many-groups).",
   },
   clusterId: {
     flag: "cluster-id",
@@ -239,8 +240,9 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     group: "Cluster",
     kind: kinds.onOff,
     fallback: true,
-    help: "Off if the machine can be suspended",
-    details: "Reads are then slower.",
+    help: "Leaders serve reads by themselves",
+    details:
+      "Turn it off if machines can be [suspended](consistency.md#suspended-virtual-machines). Reads are then slower.",
   },
   dataDir: {
     flag: "data-dir",
@@ -306,7 +308,8 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     fallback: [],
     fallbackText: "none",
     help: "Private addresses that get webhooks",
-    details: "Without it, webhooks and `/v1/proxy` only reach public addresses.",
+    details:
+      "Without it, webhooks and `/v1/proxy` only reach public addresses, and this machine if `--listen` is a loopback address.",
     repeatable: true,
   },
   proxyAllow: {

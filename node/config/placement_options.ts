@@ -58,8 +58,9 @@ export const PLACEMENT_OPTIONS: { readonly [K in PlacementKey]: Option<OptionVal
     kind: kinds.text("NAME", /^[A-Za-z0-9._-]{1,64}$/, "1 to 64 letters, digits, ., _ and -"),
     fallback: undefined,
     fallbackText: "none",
-    help: "What can fail together with this node",
-    details: "The replicas of a group are in different zones if possible.",
+    help: "Data center or rack of this node",
+    details:
+      "The copies of a group go to different zones if possible, so that it survives the loss of one zone.",
   },
   role: {
     flag: "role",

@@ -49,7 +49,7 @@ export interface OptionValues {
   readonly replicas: number | undefined;
   /** How long a node can be lost before others get its groups, in ms. Counts with `replicas`. */
   readonly replaceAfterMs: number;
-  /** What can fail together with this node. */
+  /** Data center or rack of this node. */
   readonly zone: string | undefined;
   /** `reader`: the node serves clients and stores nothing. */
   readonly role: "full" | "reader";

@@ -158,7 +158,9 @@ export const NODE_SCHEMAS: Feature = {
             nodes: list(object<SecretComparison>({
               ...CHECK,
               secret: nullable(choice(MATCHES, "What this node's secret is to the other node.")),
-              other_secret: nullable(choice(MATCHES, "The same for its next or previous secret.")),
+              other_secret: nullable(
+                choice(MATCHES, "What its next or previous secret is to the other node."),
+              ),
             })),
           }),
         ),
