@@ -85,6 +85,9 @@ export interface PlaceUrl {
 
 /** Undefined if the text is no URL. @throws {UsageError} if it is one that can't be used */
 export function parsePlaceUrl(text: string): PlaceUrl | undefined {
+  if (/^(?:[\w.-]+|\[[\da-f:]+\]):\d+(?:\/|$)/i.test(text)) {
+    throw new UsageError(`${text} looks like a server: write http://${text}`);
+  }
   if (!text.includes("://")) return undefined;
   try {
     const { protocol, origin, pathname, username, password, search, hash } = new URL(text);

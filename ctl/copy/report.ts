@@ -29,6 +29,8 @@ export interface Wording {
   readonly verb: "copied" | "restored";
   /** Whether nothing was changed. */
   readonly isDry: boolean;
+  /** Whether workers get the messages. */
+  readonly wakes: boolean;
   /** More fields for the JSON. */
   readonly fields?: object;
 }
@@ -83,7 +85,7 @@ export class Report {
     return this.#where(({ is }) => kinds.includes(is));
   }
 
-  async print(screen: Screen, { verb, isDry, fields }: Wording): Promise<void> {
+  async print(screen: Screen, { verb, isDry, wakes, fields }: Wording): Promise<void> {
     const written = this.named("copied", "replaced"), replaced = this.named("replaced");
     const [unchanged, kept] = [this.named("unchanged").length, this.named("kept").length];
     const otherOffsets = this.#where(({ hasOtherOffsets }) => hasOtherOffsets);
@@ -146,6 +148,17 @@ export class Report {
       held,
       `${plural(held, "message")} for later held until you run: ursulactl subscriptions resume`,
     );
+    if (!wakes && written.length > 0) {
+      await screen.note(
+        "workers don't get these messages, even those that they hadn't processed yet; " +
+          "with --wake-workers, they get all of them",
+      );
+    } else if (wakes && unchanged > 0) {
+      await screen.note(
+        `--wake-workers has no effect on streams that were ${verb} earlier; ` +
+          "delete those whose jobs should run, and run this again",
+      );
+    }
     if (isDry || written.length + unchanged === 0) return;
     const offsets = areAllOther
       ? "; all offsets have changed"
@@ -155,7 +168,7 @@ export class Report {
     const which = conflicts.length + failures.length + remarks.length > 0
       ? "compared the others"
       : "compared";
-    await screen.line(`${which}: both sides have the same messages${offsets}`);
+    await screen.line(`${which}: all these messages are in the target${offsets}`);
   }
 
   /** @throws {CliError} if a stream is not as in the source */

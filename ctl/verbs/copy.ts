@@ -84,7 +84,7 @@ export async function copy(
   }
   const job = new CopyJob({ ...parts, patienceMs: options.timeout });
   await runJob(context, job, () => follows ? job.compare() : job.run(rulesOf(options)));
-  await parts.report.print(screen, { verb: "copied", isDry });
+  await parts.report.print(screen, { verb: "copied", isDry, wakes: rulesOf(options).wakes });
   const { streams, deleted } = parts.report;
   if (streams + deleted === 0) await screen.note(`the source has no streams in ${place}`);
   parts.report.check("copied", isDry);

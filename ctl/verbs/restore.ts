@@ -65,7 +65,7 @@ export async function restore(
     );
   }
   const fields = { backup: id, at, read_bytes: source.usage.bytes };
-  await report.print(screen, { verb: "restored", isDry, fields });
+  await report.print(screen, { verb: "restored", isDry, wakes: rulesOf(options).wakes, fields });
   if (isDry) {
     const which = options.backup === undefined ? `--backup ${id} ` : "";
     await screen.line(`nothing was changed; to restore, add ${which}--yes`);

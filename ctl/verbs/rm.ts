@@ -1,6 +1,6 @@
 import type { Bucket, Deletion } from "../../client/mod.ts";
 import type { Context } from "../context.ts";
-import { CliError } from "../errors.ts";
+import { CliError, UsageError } from "../errors.ts";
 import { plural, sizeText } from "../output.ts";
 import { parseStreamName, whyFailed } from "../streams.ts";
 
@@ -18,6 +18,10 @@ export async function rm(
   { yes = false }: { readonly yes?: boolean },
 ): Promise<void> {
   const { screen } = context;
+  if (BUCKET.test(place.slice(0, -1)) && place.endsWith("/")) {
+    const bucket = place.slice(0, -1);
+    throw new UsageError(`expected a stream or a prefix; for the whole bucket, use ${bucket}`);
+  }
   const [, whole] = BUCKET.exec(place) ?? [];
   const { bucket: name, stream: prefix, key } = whole === undefined
     ? parseStreamName(place)
@@ -29,8 +33,14 @@ export async function rm(
   const bucket = ursula.bucket(name);
   const which = { prefix, exact: whole === undefined && !isPrefix };
 
-  const checksFirst = !yes || which.exact;
+  const looksLikePattern = key.includes("*");
+  const checksFirst = !yes || which.exact || looksLikePattern;
   const found = checksFirst ? (await bucket.deleteStreams({ ...which, dryRun: true })).left : [];
+  if (found.length === 0 && looksLikePattern) {
+    throw new CliError(
+      `there is no /${key}, and rm takes no patterns: name a bucket, or a prefix that ends with /`,
+    );
+  }
   if (found.length === 0 && which.exact && await hasStreams(bucket, `${prefix}/`)) {
     throw new CliError(`there is no stream /${key}; to delete those below it, use /${key}/`);
   }
@@ -72,6 +82,9 @@ export async function rm(
   if (first !== undefined) {
     const why = first.error ? whyFailed(first.error) : "it was created meanwhile; run this again";
     throw new CliError(`${plural(left.length, "stream")} left, such as /${first.name}: ${why}`);
+  }
+  if (deleted === 0) {
+    await screen.note("found no stream; unless you have deleted it before, check the name");
   }
   await screen.line(`nothing is left ${isPrefix ? "below" : "of"} /${key}`);
   if (oldData === undefined) return await screen.line(aboutCopies(erasedBy));

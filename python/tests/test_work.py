@@ -155,6 +155,11 @@ async def test_work_that_was_not_done_has_failed(
     assert [event.message async for event in subscription.failed()] == [1]
 
 
+def test_retry_later_asks_for_a_timedelta() -> None:
+    with pytest.raises(TypeError, match="expected a timedelta"):
+        RetryLater(30)  # type: ignore[arg-type]
+
+
 async def test_a_handler_decides_what_follows_a_failure(
     ursula: AsyncUrsula, bucket: str, caplog: pytest.LogCaptureFixture
 ) -> None:

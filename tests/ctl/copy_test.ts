@@ -72,8 +72,15 @@ Deno.test("copy brings all that clients can see, also if it is cut off at any wr
     again.stdout,
     "0 streams copied (0 messages, 0 bytes)\n10 streams copied earlier\n" +
       "2 messages for later held until you run: ursulactl subscriptions resume\n" +
-      "compared: both sides have the same messages, at the same offsets\n",
+      "compared: all these messages are in the target, at the same offsets\n",
   );
+
+  const woken = await ctl(["copy", from.url, to.url, "--wake-workers"]);
+  assert.match(woken.stderr, /--wake-workers has no effect on streams that were copied earlier/);
+  assert.match(plan.stderr, /workers don't get these messages.*--wake-workers/);
+  const bare = await ctl(["copy", new URL(from.url).host, to.url]);
+  assert.deepEqual([bare.code, bare.stdout], [1, ""]);
+  assert.match(bare.stderr, /write http:\/\/127/);
 
   // Within a cluster, and twice at once.
   const args = ["copy", "/users", "/others", "--url", to.url];

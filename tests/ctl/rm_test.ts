@@ -189,3 +189,17 @@ Deno.test("rm stops if the server can't answer, and continues when it is run aga
   );
   assert.deepEqual(await namesIn("halfway"), []);
 });
+
+Deno.test("rm doesn't confirm an erasure for a name that was mistyped", async () => {
+  await create("typos/tickets/1");
+  for (const place of ["/typos/*", "/typos/tickets/*", "/typos/**/"]) {
+    const { code, stdout, stderr } = await rm(place, ["--yes"]);
+    assert.deepEqual([code, stdout], [1, ""]);
+    assert.match(stderr, /takes no patterns/);
+  }
+  assert.match((await rm("/typos/", ["--yes"])).stderr, /for the whole bucket, use \/typos$/m);
+  assert.match((await rm("/typos/tickts/", ["--yes"])).stderr, /found no stream.*check the name/);
+  assert.deepEqual(await namesIn("typos"), ["tickets/1"]);
+  await create("typos/*");
+  assert.match((await rm("/typos/*", ["--yes"])).stdout, /^1 stream deleted/);
+});

@@ -3,7 +3,7 @@
 import traceback
 from datetime import timedelta
 
-from ._content import milliseconds
+from ._content import milliseconds, to_seconds
 
 REASON_MAX = 1024
 """How many bytes the server stores of the reason why an event has failed."""
@@ -19,9 +19,11 @@ class RetryLater(Exception):  # noqa: N818
     """
 
     def __init__(self, after: timedelta, *, counts: bool = True) -> None:
+        if not isinstance(after, timedelta):
+            raise TypeError(f"expected a timedelta, such as timedelta(seconds=30), not {after!r}")
         super().__init__(after)
         # The time that a model has named may have passed already.
-        self.after = max(after, timedelta(0))
+        self.after = timedelta(seconds=max(to_seconds(after), 0))
         self.counts = counts
 
 
