@@ -3,7 +3,7 @@
 import traceback
 from datetime import timedelta
 
-from ._content import milliseconds, to_seconds
+from ._content import milliseconds
 
 REASON_MAX = 1024
 """How many bytes the server stores of the reason why an event has failed."""
@@ -23,7 +23,7 @@ class RetryLater(Exception):  # noqa: N818
             raise TypeError(f"expected a timedelta, such as timedelta(seconds=30), not {after!r}")
         super().__init__(after)
         # The time that a model has named may have passed already.
-        self.after = timedelta(seconds=max(to_seconds(after), 0))
+        self.after = max(after, timedelta(0))
         self.counts = counts
 
 
