@@ -59,6 +59,7 @@ export async function main(): Promise<void> {
     },
   });
   if (line.action === "print") {
+    for (const warning of line.warnings ?? []) console.error(`ursula: ${warning}`);
     await print(line.text);
     exit(0);
   }

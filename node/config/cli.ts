@@ -28,7 +28,7 @@ const repeatable: readonly string[] = OPTION_KEYS.map((key) => OPTIONS[key])
 /** What to do. */
 export type CommandLine =
   | { readonly action: "start"; readonly resolved: ResolvedConfig }
-  | { readonly action: "print"; readonly text: string }
+  | { readonly action: "print"; readonly text: string; readonly warnings?: readonly string[] }
   | { readonly action: "fail"; readonly message: string; readonly exitCode: number };
 
 /** Input of {@linkcode readCommandLine}. */
@@ -49,7 +49,7 @@ export async function readCommandLine(sources: CommandLineSources): Promise<Comm
     if (flags.has("version")) return { action: "print", text: `ursula ${sources.version}\n` };
     const resolved = await resolveConfig({ ...sources, flags });
     return flags.has("print-config")
-      ? { action: "print", text: printConfig(resolved) }
+      ? { action: "print", text: printConfig(resolved), warnings: resolved.warnings }
       : { action: "start", resolved };
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;

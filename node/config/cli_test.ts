@@ -84,6 +84,11 @@ Deno.test("readCommandLine() prints the version and the configuration in force",
   assert.match(line.action === "print" ? line.text : "", /--raft-group-count +4 +profile tiny\n/);
 });
 
+Deno.test("--print-config also has the warnings that a start would log", async () => {
+  const line = await run("--print-config", "--long-poll-timeout", "30");
+  assert.match(line.action === "print" ? `${line.warnings}` : "", /30 means 30ms/);
+});
+
 Deno.test("readCommandLine() fails with one line and the exit code of wrong usage", async () => {
   assert.deepEqual(await run("--core-count", "0"), {
     action: "fail",
