@@ -275,7 +275,7 @@ const TABLE = {
   ),
   input_limit: refused(
     409,
-    "the stream remembers 100,000 inputs and takes no new ones: append their answers to another one",
+    "the stream remembers 100,000 inputs and takes no new ones: append the results of further inputs to another stream",
   ),
   offset_trimmed: refused(
     410,

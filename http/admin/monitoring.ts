@@ -27,7 +27,7 @@ export const MONITORING_ROUTES: readonly AdminRoute[] = [
     path: "/__ursula/health",
     methods: {
       GET: {
-        purpose: "Get how the cluster is, in one sentence, and what to do",
+        purpose: "Get the health of the cluster, and what to do about it",
         handle: fromFacts((facts) => respondHealth(facts.health)),
         handleUnformed: (health) => respondHealth(health()),
       },

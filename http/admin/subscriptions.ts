@@ -28,7 +28,7 @@ export const SUBSCRIPTION_ROUTES: readonly AdminRoute[] = [
     query: "?id=bot",
     methods: {
       POST: {
-        purpose: "[Retry events](subscriptions.md#several-workers-at-a-time) that were given up",
+        purpose: "[Retry events](subscriptions.md#when-a-job-fails) that were given up",
         handle: retry,
       },
     },

@@ -99,7 +99,7 @@ export const AT_BOTH_ADDRESSES: Feature["routes"] = {
   "GET /healthz": { id: "checkProcess", responses: { 200: plain("The process runs.") } },
   "GET /readyz": {
     id: "checkReadiness",
-    details: "Otherwise, you get 503 `not_ready` with the reason.",
+    details: "If the node isn't ready, you get 503 `not_ready` with the reason.",
     responses: { 200: plain("The node can serve requests.") },
   },
   "GET /metrics": {

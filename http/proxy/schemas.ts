@@ -80,10 +80,16 @@ export const PROXY_SCHEMAS: Feature = {
         required(
           header(
             "Upstream-Method",
-            choice(["GET", "POST", "PUT", "PATCH", "DELETE"], "Its method."),
+            choice(
+              ["GET", "POST", "PUT", "PATCH", "DELETE"],
+              "The method of the forwarded request.",
+            ),
           ),
         ),
-        header("Upstream-Authorization", text("Its `Authorization` header.")),
+        header(
+          "Upstream-Authorization",
+          text("The `Authorization` header of the forwarded request."),
+        ),
         ATTEMPT,
         header(
           "Stream-Replace",

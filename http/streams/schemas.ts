@@ -157,7 +157,7 @@ const RANGE_OF_MESSAGES: readonly Parameter[] = [
   inQuery("until", position("With `last`: returns the messages before this offset.", "-1", "now")),
   inQuery(
     "since",
-    text("Begins at a time, such as `2030-01-31T14:05:00Z`, or so long ago, such as `10m`.", {
+    text("Begins at a time, such as `2030-01-31T14:05:00Z`, or a duration ago, such as `10m`.", {
       examples: ["10m"],
     }),
   ),
@@ -226,7 +226,7 @@ export const CREATE_STREAM: Description = {
     ),
     header(
       "Stream-Replace",
-      flag("Empties the stream if the producer has a higher epoch. This uses its number 0."),
+      flag("Empties the stream if the producer has a higher epoch. This uses up `Producer-Seq` 0."),
     ),
     header("If-None-Match", choice(["*"], "Fails with 412 if the stream exists.")),
     ...WRITE,
@@ -258,7 +258,9 @@ export const APPEND_TO_STREAM: Description = {
     header("If-Match", text("Fails with 412 unless the stream ends at this offset.")),
     header(
       "Stream-Input",
-      text("The path of a stream that this answers, its last position or `-1`, and the new one."),
+      text(
+        "The path of an input stream, the previous position in it or `-1`, and the new position.",
+      ),
     ),
     ...WRITE,
   ],
@@ -629,7 +631,12 @@ export const BUCKET_SCHEMAS: Feature = {
                   "With `--erase-interval`: how long deleted data can stay on disks and in backups.",
                 ),
               ),
-              old_data: optional(list(text(), "Instead of that: copies that no deletion reaches.")),
+              old_data: optional(
+                list(
+                  text(),
+                  "Copies of data that no deletion reaches. With these, there is no `erased_within_ms`.",
+                ),
+              ),
             }),
           ),
         ),

@@ -34,7 +34,8 @@ export const ADVICE: { readonly [Code in ErrorCode]?: string } = {
   subscription_not_found: "Create it, or check whether it is below a bucket or `/v1/stream`.",
   subscription_exists: "Change it with `PATCH`, or use another id.",
   subscription_busy: RETRY,
-  subscription_limit: "Delete subscriptions, or use one with a pattern instead of many.",
+  subscription_limit:
+    "The [limit](configuration.md#limits) on subscriptions is for each group. Delete some, or use one with a pattern instead of many.",
   subscription_fenced: "Stop working on these events, because another worker gets them.",
   subscription_claimed: "Wait for the next wake. For several workers, set `concurrency`.",
   subscription_idle: "Wait for the next wake.",

@@ -72,7 +72,9 @@ export const SUBSCRIPTION_ADMIN_SCHEMAS: Feature = {
           "Webhooks are sent again.",
           object<WebhooksResumed>({
             subscriptions: integer("Subscriptions that waited for this."),
-            held_messages: optional(integer("Messages for later that did, if there were any.")),
+            held_messages: optional(
+              integer("Messages for later that were held, if there were any."),
+            ),
             recovered: flag("Whether they waited because of a recovery from a backup."),
             beside: nullable(text("The id of a copy of the cluster that they waited for.")),
           }),

@@ -10,12 +10,12 @@ export const LATER_METRICS: Section = {
     gauge(
       "ursula_later_messages_held",
       "later.held",
-      "Those that also wait for `ursulactl subscriptions resume`.",
+      "Messages that are held until `ursulactl subscriptions resume`.",
     ),
     gauge(
       "ursula_later_overdue_seconds",
       "later.overdue_ms",
-      "How long ago the first of the others should have appeared. Normally below a second.",
+      "How late the most overdue message is, unless it is held. Normally below a second.",
     ),
     counter(
       "ursula_later_messages_delivered_total",

@@ -26,7 +26,7 @@ export const SUBSCRIPTION_METRICS: Section = {
     gauge(
       "ursula_subscription_streams_failing",
       "subscriptions.streams_failing",
-      "Those whose next event has failed, and will be tried again. Only with `concurrency`.",
+      "Streams whose next event has failed, and will be tried again. Only with `concurrency`.",
     ),
     gauge(
       "ursula_subscription_oldest_event_seconds",
