@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { COLD_COMMANDS } from "./cold/commands.ts";
 import { COMMANDS } from "./commands.ts";
+import { COPY_COMMANDS } from "./copies/commands.ts";
 import { FOLD_COMMANDS } from "./folds/commands.ts";
 import { SIZE_COMMANDS } from "./group_size.ts";
 import { LATER_COMMANDS } from "./later/commands.ts";
@@ -14,6 +15,7 @@ Deno.test("COMMANDS has the rows of all features, and no two have the same name"
     COLD_COMMANDS,
     SUBSCRIPTION_COMMANDS,
     FOLD_COMMANDS,
+    COPY_COMMANDS,
     LATER_COMMANDS,
     PLACEMENT_COMMANDS,
     SIZE_COMMANDS,
