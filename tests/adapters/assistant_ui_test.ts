@@ -16,6 +16,8 @@ import { nodeFixture } from "../http/node.ts";
 import { startServer } from "../server.ts";
 import { load, type Untyped } from "./libraries.ts";
 
+const node = nodeFixture([]);
+
 const RUN = `await import(URL.createObjectURL(new Blob([url], { type: "text/javascript" })))`;
 
 Deno.test("a thread of assistant-ui is there again after a reload", browserOptions, async () => {
@@ -79,7 +81,6 @@ Deno.test("the history keeps changes and deletions, also in other formats", asyn
 });
 
 const { LocalRuntimeCore } = await load("@assistant-ui/core/internal");
-const node = nodeFixture([]);
 
 /** The library's own runtime, as after loading a page. */
 async function openThread(history: ThreadHistoryAdapter) {

@@ -10,6 +10,8 @@ import { nodeFixture } from "../http/node.ts";
 import { startServer } from "../server.ts";
 import { load } from "./libraries.ts";
 
+const node = nodeFixture([]);
+
 const model = (text: string) => () => ReadableStream.from([text]);
 
 async function read(answer: ReadableStream<string> | null | undefined): Promise<string> {
@@ -75,7 +77,6 @@ Deno.test("resumableStream() continues an answer that has begun, without its fir
 });
 
 const { createResumableStreamContext: createOriginal } = await load("resumable-stream/generic");
-const node = nodeFixture([]);
 
 /** The package itself, with as much of Redis as it uses. */
 function original(): ResumableStreamContext {

@@ -27,7 +27,7 @@ Deno.test("a long-poll at the tail returns 204 after --long-poll-timeout", async
 
 Deno.test("timeout_ms must be 0 to 60000", async () => {
   const path = await api.create("text/plain", "abc");
-  for (const timeout of ["-1", "60001", "x", "", "1.5", "1s", "1e3", "99999999999999999999"]) {
+  for (const timeout of ["-1", "60001", "x", "", "1.5", "61s", "1e3", "99999999999999999999"]) {
     assertError(
       await api.get(`${path}?offset=3&live=long-poll&timeout_ms=${timeout}`),
       "invalid_timeout",
