@@ -22,6 +22,7 @@ import "../../client/collector.ts";
 import "../../client/fold_requests.ts";
 import "../../client/follow.ts";
 import "../../client/given_up.ts";
+import "../../client/later.ts";
 import "../../client/listing.ts";
 import "../../client/locate.ts";
 import "../../client/page.ts";
