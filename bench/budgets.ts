@@ -25,16 +25,15 @@ function atMost(work: string, must: number, aim: number): Budget {
 
 /** The budgets of one node, and of three. */
 export const BUDGETS = {
-  // For CPU on one node, `must` is the worse runtime under "Many answers" in README.md, rounded up. That
-  // machine was busy. For three nodes and for latencies, it is an estimate.
-  waiting64: atMost("server CPU per append, 64 streams waiting : official Rust", 1.4, 0.5),
-  waiting256: atMost("the same, 256 waiting", 1, 0.3),
-  waitingNodes: atMost("three nodes together, 160 waiting : their one node", 4, 2),
-  answersServer: atMost("100 answers with readers, server CPU per token : official Rust", 2.2, 0.7),
+  // `must` is the worse runtime under "Many answers" in README.md, with room for noise.
+  waiting64: atMost("server CPU per append, 64 streams waiting : official Rust", 1.6, 0.5),
+  waiting256: atMost("the same, 256 waiting", 1.1, 0.3),
+  waitingNodes: atMost("three nodes together, 160 waiting : their one node", 3.5, 2),
+  answersServer: atMost("100 answers with readers, server CPU per token : official Rust", 1.3, 0.7),
   answersWriter: atMost("the same, the writer's CPU per token : official client", 0.5, 0.3),
-  answers100: atMost("median ms to the reader, 100 answers of 20 tokens/s", 25, 15),
+  answers100: atMost("median ms to the reader, 100 answers of 20 tokens/s", 18, 15),
   answers400: atMost("the same, 400 answers of 25 tokens/s", 100, 50),
-  plainPost: atMost("server CPU per plain POST, 64 connections : official Rust", 3.5, 2.3),
+  plainPost: atMost("server CPU per plain POST, 64 connections : official Rust", 3, 2.3),
   loneWriter: atMost("median wait of a lone writer : the same without collecting", 1.2, 1.05),
   memoryToBare: atLeast("appends/s, memory : bare Deno.serve", 0.55, 0.7),
   memoryToOfficial: atLeast("appends/s, memory : official Rust, memory", 0.6, 0.8),

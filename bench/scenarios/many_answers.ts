@@ -15,6 +15,8 @@ import { ratio, type Scenario } from "./scenario.ts";
 
 const RUNTIMES = ["Node", "Deno"] as const;
 const WARM_SECONDS = 6;
+/** At a low rate, the runtimes need longer until they have compiled their code. */
+const WARM_TOKENS = 40_000;
 const SERVER = "server µs", WRITER = "writer µs", MEDIAN = "p50 ms";
 
 type Load = Pick<BackendPlan, "client" | "collect" | "streams" | "perSecond">;
@@ -40,7 +42,10 @@ export const manyAnswers: Scenario = {
             ...load,
             port: server.port,
             pids: nodes.map(({ pid }) => pid),
-            warmSeconds: WARM_SECONDS,
+            warmSeconds: Math.max(
+              WARM_SECONDS,
+              perSecond ? WARM_TOKENS / (streams * perSecond) : 0,
+            ),
             seconds: settings.seconds,
             modules: MODULES,
           };
