@@ -57,7 +57,7 @@ export class Answers {
     const write = async () => {
       await this.#job.check(signal);
       await new Stream({ ...this.#connection, put }, name).create(options);
-      // Whoever deletes the input after this can find the answer, too.
+      // Check again: a deletion just before the answer existed has missed it.
       await this.#job.check(signal);
       const send: Connection["send"] = (path, request) =>
         // Otherwise, this could end up in the answer of another worker.

@@ -34,7 +34,7 @@ export interface ChatRequest {
 export interface Question<M extends UIMessage = UIMessage> extends ChatRequest {
   /** The name of the chat's stream. */
   readonly stream: string;
-  /** The conversation. After a tool, it ends with the answer that is to be continued. */
+  /** The conversation. After a tool has run, its last message is the unfinished answer. */
   readonly messages: M[];
 }
 

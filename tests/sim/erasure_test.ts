@@ -70,7 +70,7 @@ class Given extends ClusterStage {
     return JSON.parse(await this.send(node, "GET", "/acme"));
   }
 
-  /** Deletes the secret, and returns the time by which it is to be gone. */
+  /** Deletes the secret, and returns the promised time of its erasure. */
   async erase(): Promise<number> {
     for (const name of ["kim", "ann"]) await this.send(this.node(1), "DELETE", `/acme/${name}`);
     const { erased_within_ms: ms, old_data } = await this.promised();

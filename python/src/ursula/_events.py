@@ -57,7 +57,7 @@ class Answers:
         writer = None
         try:
             response = await asyncio.shield(beginning)
-            # Whoever deletes the input after this can find the answer, too.
+            # Check again: a deletion just before the answer existed has missed it.
             await self._cancellation.check()
             async with stream._writer_after(response) as writer:
                 yield writer
