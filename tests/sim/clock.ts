@@ -5,6 +5,7 @@
  * @module
  */
 
+import { nextTick } from "node:process";
 import { setImmediate } from "node:timers";
 import type { Clock, Timer } from "../../io/mod.ts";
 
@@ -69,14 +70,14 @@ export class SimClock implements Clock {
     if (timer === undefined) return false;
     this.#nowMs = timer.dueMs;
     timer.callback();
-    await settled();
+    await turned();
     return true;
   }
 
   /** Runs the events of the next `durationMs`, and ends at that time. */
   async run(durationMs: number): Promise<void> {
     const endMs = this.#nowMs + durationMs;
-    await settled();
+    await turned();
     while (this.#nextMs() <= endMs) await this.step();
     this.#nowMs = endMs;
   }
@@ -92,7 +93,7 @@ export class SimClock implements Clock {
     };
     outcome.then(over, over);
     const endMs = this.#nowMs + limitMs;
-    await settled();
+    await turned();
     while (pending && this.#nextMs() <= endMs) await this.step();
     if (pending) throw new Error(`nothing came of it in ${this.#nowMs} ms of virtual time`);
     return await outcome;
@@ -141,7 +142,19 @@ function before(one: SimTimer, other: SimTimer): boolean {
   return one.dueMs < other.dueMs || (one.dueMs === other.dueMs && one.order < other.order);
 }
 
-/** Resolves when the queue of microtasks is empty, because a macrotask only starts then. */
-function settled(): Promise<void> {
+/**
+ * Resolves when the queue of microtasks is empty. A tick that a microtask asks for only runs then,
+ * and costs much less than a turn of the event loop.
+ */
+async function settled(): Promise<void> {
+  await undefined;
+  await new Promise<void>((resolve) => nextTick(resolve));
+}
+
+/**
+ * Resolves in the next turn of the event loop. Only such a turn reports a rejection that has no
+ * handler yet, so each event ends with one.
+ */
+function turned(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }

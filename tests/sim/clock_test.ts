@@ -31,6 +31,23 @@ Deno.test("SimClock settles promises between two simultaneous events", async () 
   assert.deepEqual(seen, [1, 2]);
 });
 
+Deno.test("SimClock lets a rejection be reported that only a later event handles", async () => {
+  const clock = new SimClock();
+  const reasons: unknown[] = [];
+  const note = (event: PromiseRejectionEvent) => {
+    event.preventDefault();
+    reasons.push(event.reason);
+  };
+  addEventListener("unhandledrejection", note);
+  clock.setTimer(1, () => {
+    const rejected = Promise.reject("too late");
+    clock.setTimer(0, () => rejected.catch(() => {}));
+  });
+  await clock.run(1);
+  removeEventListener("unhandledrejection", note);
+  assert.deepEqual(reasons, ["too late"]);
+});
+
 Deno.test("SimClock.until() returns the promise's result, or fails after a timeout", async () => {
   const clock = new SimClock();
   const later = new Promise<string>((resolve) => clock.setTimer(50, () => resolve("done")));

@@ -1,7 +1,7 @@
 import type { Group } from "../../group/mod.ts";
 import type { RecordLog, StoredGroup } from "../../storage/types.ts";
 import { ClusterTime } from "./check/cluster_time.ts";
-import { Leaders } from "./check/leaders.ts";
+import { Leaders, type ReplicaReport } from "./check/leaders.ts";
 import { RaftLogs, type ReplicaLog } from "./check/raft_logs.ts";
 import type { ReplicaChecker } from "./check/replicas.ts";
 import { type LogEnd, Undecided } from "./check/undecided.ts";
@@ -21,6 +21,8 @@ export class ClusterWatch {
   readonly #byNode = new Map<number, ReadonlyMap<number, ReplicaLog>[]>();
   /** By node: the member id of its last process. */
   readonly #members = new Map<number, string>();
+  /** By replica: the report that was last checked together with its log. */
+  readonly #checked = new WeakMap<Group, ReplicaReport>();
   #lookAtUndecidedMs = 0;
 
   /** @param rightMs the time that most wall clocks are close to */
@@ -61,22 +63,34 @@ export class ClusterWatch {
   }
 
   #lookAt(node: SimNode, group: Group): void {
+    const { leads, core } = group;
+    const checked = this.#checked.get(group);
+    // Most events change nothing for most replicas.
+    const isSame = checked?.term === core.term && checked.isLeader === leads &&
+      checked.commitIndex === core.commitIndex;
+    if (!isSame) this.#report(node, group);
+    if (leads && group.ready) this.time.leads(group.id, group.nowMs);
+    const { stampMs } = this.#replicas.applied(group.id);
+    if (stampMs > 0) this.time.applied(group.id, stampMs);
+  }
+
+  #report(node: SimNode, group: Group): void {
     const { role, term, commitIndex, snapshotIndex, id } = group.status();
     const log = group.dirty ? undefined : this.#logOf(node, group.id);
     // After a crash, a RaftSnapshot can be there before the journal knows of it.
     const isWhole = log !== undefined && log.last >= snapshotIndex;
     this.#members.set(node.id, id);
-    this.leaders.look({
+    const report = {
       group: group.id,
       member: id,
       term,
       isLeader: role === "leader",
       commitIndex,
       log: isWhole ? log : undefined,
-    });
-    if (group.ready && role === "leader") this.time.leads(group.id, group.nowMs);
-    const { stampMs } = this.#replicas.applied(group.id);
-    if (stampMs > 0) this.time.applied(group.id, stampMs);
+    };
+    this.leaders.look(report);
+    if (isWhole) this.#checked.set(group, report);
+    else this.#checked.delete(group);
   }
 
   #logOf(node: SimNode, group: number): ReplicaLog | undefined {

@@ -261,7 +261,7 @@ export class SimNetwork {
   }
 
   #isCut(from: Host, to: Host): boolean {
-    return this.#cuts.has(`${from.nodeId}>${to.nodeId}`);
+    return this.#cuts.size > 0 && this.#cuts.has(`${from.nodeId}>${to.nodeId}`);
   }
 
   #retry(): void {
