@@ -6,6 +6,7 @@ import { productFiles, readProjectFile } from "./source.ts";
 
 interface Manifest {
   readonly imports: Readonly<Record<string, string>>;
+  readonly compilerOptions: Readonly<Record<string, unknown>>;
 }
 
 const manifestOf = async (path: string): Promise<Manifest> =>
@@ -35,6 +36,13 @@ Deno.test("tests/deno.json has the same versions of the server's packages", asyn
   for (const [specifier, version] of Object.entries(await locked("deno.lock"))) {
     assert.equal(tested[specifier], version, specifier);
   }
+});
+
+// Deno keeps one compiled version of each file. With other options, tests and the servers that they
+// start would replace each other's.
+Deno.test("tests/deno.json has the same compiler options", async () => {
+  const { compilerOptions } = await manifestOf("deno.json");
+  assert.deepEqual((await manifestOf("tests/deno.json")).compilerOptions, compilerOptions);
 });
 
 Deno.test("npm installs the same versions of the server's packages, from any registry", async () => {

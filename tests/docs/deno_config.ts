@@ -10,7 +10,8 @@ export async function writeDenoConfig(folder: string): Promise<void> {
   const { unstable, minimumDependencyAge, nodeModulesDir, allowScripts } = JSON.parse(
     await readProjectFile("deno.json"),
   );
-  const { imports } = JSON.parse(await readProjectFile("tests/deno.json"));
+  const { imports, compilerOptions } = JSON.parse(await readProjectFile("tests/deno.json"));
+  const { jsx, jsxImportSource } = compilerOptions;
   const own: [string, string][] = [];
   for (const place of ["", "client/", "adapters/"]) {
     const { name, exports } = JSON.parse(await readProjectFile(`${place}deno.json`));
@@ -21,6 +22,8 @@ export async function writeDenoConfig(folder: string): Promise<void> {
   }
   const config = {
     imports: { ...imports, ...Object.fromEntries(own) },
+    // With other options for JSX, Deno would compile all source again, and replace its cache.
+    compilerOptions: { jsx, jsxImportSource },
     unstable,
     minimumDependencyAge,
     nodeModulesDir,
