@@ -28,6 +28,7 @@ export const KEYS: readonly StreamKey[] = [
 
 const TYPE = "text/plain";
 const RETRY_MS = 20;
+const PATIENCE_MS_MAX = 7_000;
 const BODY_BYTES_MAX = 40;
 
 /** Returns the byte at an offset. All streams have the same, so that forks do too. */
@@ -44,14 +45,19 @@ export async function insist<T extends object>(
   random: SimRandom,
   work: (runtime: ShardRuntime) => Promise<T>,
 ): Promise<Exclude<T, { unavailable: unknown }>> {
+  let { patienceMs } = world.plan;
   for (;;) {
     const up = world.serving.filter(({ runtime }) => runtime !== undefined);
     if (up.length > 0) {
-      const answer: T | Lost = await oneOf(random, up).call(work, world.plan.patienceMs);
+      const answer: T | Lost = await oneOf(random, up).call(work, patienceMs);
       if (!("lost" in answer) && !("unavailable" in answer)) {
         return answer as Exclude<T, { unavailable: unknown }>; // just checked
       }
-      if ("lost" in answer) await answer.over;
+      if ("lost" in answer) {
+        await answer.over;
+        // On a slow network, a request with many steps takes longer than the shortest timeout.
+        patienceMs &&= Math.min(2 * patienceMs, PATIENCE_MS_MAX);
+      }
     }
     await pause(world, RETRY_MS);
   }
