@@ -137,14 +137,23 @@ export class ProcessRuns {
     else await this.#judge(node, await this.#ask(node));
   }
 
-  /** Ends the process, because its data is an old copy. @param originalWroteMs if it is known */
+  /**
+   * Ends the process, because its data is an old copy. Never rejects.
+   *
+   * @param originalWroteMs if it is known
+   */
   async giveUpData(originalWroteMs = 0): Promise<void> {
+    const { store, onFatal } = this.#options;
     if (this.#isClosed) return;
+    // Several nodes can say so at once, and the data directory is released after the first.
+    this.close();
     // mark: a running node finds that its data is an old copy
-    await this.#options.store.becomeOldCopy(originalWroteMs);
-    this.#options.onFatal(
-      new Error("its data is an old copy; start it again, and it gets the data of the others"),
+    const reason = await store.becomeOldCopy(originalWroteMs).then(
+      () =>
+        new Error("its data is an old copy; start it again, and it gets the data of the others"),
+      (failure) => failure,
     );
+    onFatal(reason);
   }
 
   /** Replies to a peer that has sent its runs, and what it knows of this node. */

@@ -24,3 +24,35 @@ Deno.test("isOldCopy() only believes in another process while a peer still repor
   assert.equal(await start(500), false);
   await assert.rejects(start(Infinity), /another process, at node-1:14437/);
 });
+
+/** Two peers say at once that the data of a running node is old. Returns why the node ends. */
+async function endings(becomeOldCopy: () => Promise<void>): Promise<string[]> {
+  const clock = new SimClock();
+  const verdict = new TextEncoder().encode(JSON.stringify({ originalWroteMs: 5 }));
+  const reasons: string[] = [];
+  const runs = new ProcessRuns({
+    store: { directory: "data", runs: [], heard: {}, keepRuns: async () => {}, becomeOldCopy },
+    plane: {
+      nodes: [2, 3],
+      peer: (nodeId: number) => ({ nodeId, protocol: 10 }),
+      call: () => Promise.resolve(verdict),
+    },
+    process: "p",
+    nodes: () => [],
+    clock,
+    onFatal: ({ message }: Error) => reasons.push(message),
+  } as unknown as ProcessRunsOptions); // all that a running node uses
+  await runs.isOldCopy();
+  await Promise.all([runs.met(2), runs.met(3)]);
+  return reasons;
+}
+
+Deno.test("met() gives the data up once if several peers know that it is old", async () => {
+  let writes = 0;
+  const reasons = await endings(() => Promise.resolve(void writes++));
+  assert.deepEqual([writes, reasons.length], [1, 1]);
+});
+
+Deno.test("met() ends the node instead of rejecting if it can't note that its data is old", async () => {
+  assert.deepEqual(await endings(() => Promise.reject(new Error("no room"))), ["no room"]);
+});
