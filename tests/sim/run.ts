@@ -10,7 +10,8 @@
  * is used.
  *
  * One seed in five has an operator and another one features, unless one of those flags shapes the
- * runs. `--operator` and `--features` give them to every seed.
+ * runs. A third of those with an operator have features, too. `--operator` and `--features` give them
+ * to every seed.
  *
  * @module
  */
@@ -138,7 +139,8 @@ async function main(options: Options): Promise<number> {
     const extra = EXTRAS[seed % EXTRAS.length] ?? "nothing";
     const isChosen = options.operator || options.features || isShaped;
     const hasOperator = options.operator || (!isChosen && extra === "operator");
-    const hasFeatures = options.features || (!isChosen && extra === "features");
+    const hasFeatures = options.features ||
+      (!isChosen && (extra === "features" || (hasOperator && seed % 3 === 0)));
     const plan = (drawn: Plan, random: SimRandom) => {
       const change = hasFeatures ? withFeatures : only ?? PLANS[extra];
       const whole = change?.(drawn, random) ?? drawn;

@@ -5,6 +5,7 @@
  * @module
  */
 
+import { hasReplicas } from "../../../node/placement/table.ts";
 import type { SeenResponse } from "../http.ts";
 import { Violation } from "../violation.ts";
 import { describeMembers, type Members, type MemberWatch } from "./members.ts";
@@ -55,7 +56,7 @@ export class CopyChecker {
   /** Notes what the operator asks for. Returns what to call with the response. */
   asked({ group, voters, replicas, leaving }: MemberRequest): (response: SeenResponse) => void {
     const staying = this.#members.table?.nodes
-      .filter(({ id, state }) => id !== leaving && state === "active");
+      .filter((node) => node.id !== leaving && hasReplicas(node));
     const count = voters?.length ?? replicas ?? (leaving && staying?.length);
     if (count === undefined) return () => {};
     const permission = { group, count };
@@ -68,7 +69,9 @@ export class CopyChecker {
   /** Notes which learners have everything. Call this several times a second. */
   sample(): void {
     const { nowMs, machines } = this.#site;
-    for (const { member, isWiped } of machines) if (!isWiped) this.#keptMs.set(member, nowMs);
+    for (const { member } of machines) {
+      if (this.#site.holderOf(member)) this.#keptMs.set(member, nowMs);
+    }
     for (const [group, { learners }] of this.#members.groups.entries()) {
       const status = learners.length > 0 ? this.#members.leaderOf(group)?.status() : undefined;
       for (const { id, match, silentMs } of status?.others ?? []) {

@@ -63,6 +63,7 @@ export class HealthChecker {
     const staying = inService.filter(({ nodeId }) =>
       nodeId !== undefined && !leaving.some(({ id }) => id === nodeId)
     );
+    const full = staying.filter(({ options }) => options.role !== "reader").length;
     for (const [group, { voters, learners }] of this.#members.groups.entries()) {
       if (!this.#members.leaderOf(group)) yield `group ${group} has no leader`;
       for (const member of [...voters, ...learners]) {
@@ -72,7 +73,7 @@ export class HealthChecker {
         yield `group ${group} lacks its member ${member}`;
       }
       // The second node of two doesn't vote.
-      const wanted = Math.min(this.#copies.floorOf(group), staying.length < 3 ? 1 : staying.length);
+      const wanted = Math.min(this.#copies.floorOf(group), full < 3 ? 1 : full);
       if (voters.length < wanted) yield `group ${group} has too few voters`;
     }
     for (const { hostname, nodeId, running } of staying) {

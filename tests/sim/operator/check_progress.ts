@@ -8,8 +8,12 @@ import type { CtlResult } from "../../ctl/ctl.ts";
 import { INTERRUPTED } from "../ctl.ts";
 import { Violation } from "../violation.ts";
 
-/** They only look, and give up by themselves. */
-const SHORT = ["status", "change", "nodes", "replicas", "undrain"];
+/** They only make a few requests, and give up by themselves. */
+const SHORT = [
+  ...["status", "change", "nodes", "replicas", "undrain", "busy", "folds", "subscriptions"],
+  ...["tokens", "ls", "later", "cat", "append", "retain", "rotate-webhook-key"],
+  ...["backup ls", "backup prune"],
+];
 /** They first look at the cluster, and have nothing to say about an interruption until then. */
 const LOOK_FIRST = ["restart", "backup"];
 const SILENT_MS_MAX = 20_000;
@@ -17,7 +21,7 @@ const SILENT_MS_MAX = 20_000;
 /** Call this when a command has ended after `ms`. @throws Violation */
 export function checkProgress(line: string, { code, stderr }: CtlResult, ms: number): void {
   const [verb = ""] = line.split(" ");
-  if (SHORT.includes(verb)) return;
+  if (SHORT.some((words) => `${line} `.startsWith(`${words} `))) return;
   if (ms > SILENT_MS_MAX && !/^after .*: /m.test(stderr)) {
     throw new Violation("progress", `${line} shows no progress for ${Math.round(ms)} ms`);
   }

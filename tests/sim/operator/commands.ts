@@ -6,17 +6,21 @@
 
 import { ADMIN_PATHS } from "../../../protocol/mod.ts";
 import { oneOf } from "../plan.ts";
+import { lookAround, rotateBackups, useAndRemove } from "./chores.ts";
 import { copy, restore } from "./copies.ts";
 import { restartEmpty } from "./faults.ts";
+import { putBackOldCopy } from "./old_copy.ts";
 import type { Operator, Step } from "./operator.ts";
-import { bootRemoved, join, moveColdStorage, recover, removeNode, upgrade } from "./procedures.ts";
+import { bootRemoved, join, moveColdStorage, removeNode, upgrade } from "./procedures.ts";
 import { joinedMachines, recoverJoined } from "./recover_joined.ts";
+import { recover } from "./recoveries.ts";
 import { changeSecret } from "./secret.ts";
 
 const MACHINES_MAX = 6;
 
 const hasSeveral = ({ nodes }: Operator) => nodes.length > 1;
 const emptyNodes = ({ checks }: Operator) => checks.members.emptyNodes();
+const hasDisks = ({ site }: Operator) => !site.plan.isMemory;
 const hasTable = ({ checks }: Operator) => checks.members.table !== undefined;
 
 /** The option for one group, or `all`, with which the verb means all of them. */
@@ -42,6 +46,11 @@ export const COMMANDS: Readonly<Record<string, Step>> = {
   },
   "join": { weight: 3, when: ({ site }) => site.inService.length < MACHINES_MAX, run: join },
   "join a small cluster": { weight: 20, when: ({ site }) => site.inService.length < 3, run: join },
+  "join as a reader": {
+    weight: 1.5,
+    when: ({ site }) => site.inService.length < MACHINES_MAX,
+    run: (operator) => join(operator, { role: "reader" }),
+  },
   "remove-node": { weight: 2, when: hasTable, run: removeNode },
   "remove-node --undo": {
     weight: 0.5,
@@ -108,6 +117,21 @@ export const COMMANDS: Readonly<Record<string, Step>> = {
     },
   },
   "restart": { weight: 1, run: (operator) => operator.ctl("restart --restart-cmd {host}") },
+  "restart without disks, undisturbed": {
+    weight: 3,
+    when: (operator) => !hasDisks(operator),
+    isProcedure: true,
+    run: (operator) => operator.ctl("restart --restart-cmd {host}"),
+  },
+  "put back an old copy of a disk": {
+    weight: 1,
+    when: (operator) => hasSeveral(operator) && hasDisks(operator),
+    isProcedure: true,
+    run: putBackOldCopy,
+  },
+  "look around": { weight: 2, run: lookAround },
+  "append, cat and rm": { weight: 1.5, run: useAndRemove },
+  "rotate backups": { weight: 1.5, run: rotateBackups },
   "flush-cold": {
     weight: 1,
     when: ({ site }) => site.options.coldBackend !== "none",
@@ -143,14 +167,15 @@ export const COMMANDS: Readonly<Record<string, Step>> = {
   "upgrade": { weight: 4, when: ({ site }) => site.commandVersion !== undefined, run: upgrade },
   "move cold storage": {
     weight: 0.7,
-    when: ({ site }) => site.options.coldBackend !== "none" && !site.options.coldRoot,
+    when: ({ site: { options, plan } }) =>
+      options.coldBackend !== "none" && !options.coldRoot && !plan.isMemory,
     isProcedure: true,
     run: moveColdStorage,
   },
-  "change the secret": { weight: 1, isProcedure: true, run: changeSecret },
-  "recover from a backup": {
+  "change the secret": { weight: 1, when: hasDisks, isProcedure: true, run: changeSecret },
+  "recover on new machines": {
     weight: 1.5,
-    when: ({ site }) => site.options.coldBackend === "s3" && !site.isRecovered,
+    when: (operator) => hasDisks(operator) && !operator.site.isRecovered,
     isProcedure: true,
     run: recover,
   },
@@ -158,7 +183,7 @@ export const COMMANDS: Readonly<Record<string, Step>> = {
     weight: 4,
     when: (operator) =>
       operator.site.options.coldBackend === "s3" && !operator.site.isRecovered &&
-      joinedMachines(operator).length > 1,
+      hasDisks(operator) && joinedMachines(operator).length > 1,
     isProcedure: true,
     run: recoverJoined,
   },

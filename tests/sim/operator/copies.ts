@@ -43,7 +43,7 @@ async function check(
   beganMs: number,
   { code, stdout, stderr }: CtlResult,
 ): Promise<void> {
-  if (/messages differ|invariant/.test(stdout + stderr)) {
+  if (/messages differ/.test(stdout + stderr)) {
     throw new Violation("messages", stdout + stderr);
   }
   const ursula = new Ursula(clientUrl(operator.anyNode()), { retryMs: READ_MS_MAX });

@@ -23,14 +23,20 @@ export const FAULTS: Readonly<Record<string, Step>> = {
   "a machine is cut off": {
     weight: 1,
     when: ({ site }) => site.http.unreachable.size === 0,
-    async run(operator) {
-      const { site } = operator;
-      const machine = operator.recent = operator.anyNode();
-      for (const { id } of site.machines) if (id !== machine.id) site.network.cut(machine.id, id);
-      site.http.unreachable.add(machine.hostname);
-      await site.until(() => operator.isCareful, outageMs(operator));
-      site.network.heal();
-      site.http.unreachable.clear();
+    run: (operator) =>
+      cutOff(
+        operator,
+        operator.anyNode(),
+        () => operator.site.until(() => operator.isCareful, outageMs(operator)),
+      ),
+  },
+  "a zone is off": {
+    weight: 1.5,
+    when: ({ site }) => site.plan.zones > 0,
+    run(operator) {
+      const [{ zone }, ms] = [operator.anyNode().options, outageMs(operator)];
+      const machines = operator.nodes.filter(({ options }) => options.zone === zone);
+      return Promise.all(machines.map((machine) => outage(operator, machine, ms)));
     },
   },
   "a disk is lost": {
@@ -63,11 +69,26 @@ export async function outage(
 ): Promise<void> {
   const { site, random } = operator;
   operator.recent = machine;
-  if (!machine.running) return;
+  if (!machine.running || (site.plan.isMemory && !canLose(operator, machine))) return;
   await oneOf(random, [() => machine.kill(), () => machine.cutPower(), () => machine.stop()])();
   // What is still off when the faults end has to be started on the advice of `status`.
   if (await site.until(() => operator.isCareful, ms)) return;
   if (!site.retired.has(machine)) site.start(machine);
+}
+
+/** Cuts a machine off from all others and from its users, while `wait` lasts. */
+export async function cutOff(
+  operator: Operator,
+  machine: SimNode,
+  wait: () => Promise<unknown>,
+): Promise<void> {
+  const { machines, network, http } = operator.site;
+  operator.recent = machine;
+  for (const { id } of machines) if (id !== machine.id) network.cut(machine.id, id);
+  http.unreachable.add(machine.hostname);
+  await wait();
+  network.heal();
+  http.unreachable.clear();
 }
 
 /** Short troubles that only matter if they fall between two requests of a command. */
@@ -105,15 +126,20 @@ export async function restartEmpty(operator: Operator, machine: SimNode): Promis
   return true;
 }
 
-/** Stops a machine and empties its disk, unless that would cost a majority. Returns whether it did. */
-function loseDisk(operator: Operator, machine: SimNode): boolean {
+/** Whether every group keeps a majority if a machine loses its data now. */
+export function canLose(operator: Operator, machine: SimNode): boolean {
   const { site, checks: { members, copies } } = operator;
   const isLost = (member: string) => (site.holderOf(member) ?? machine) === machine;
   const groups = [...members.groups.keys()];
   const quorums = groups.flatMap((group) => members.quorumsOf(group));
   if (quorums.some((voters) => 2 * voters.filter(isLost).length >= voters.length)) return false;
   // A learner may be about to become one of very few voters.
-  if (groups.some((group) => copies.floorOf(group) < 3)) return false;
+  return groups.every((group) => copies.floorOf(group) >= 3);
+}
+
+/** Stops a machine and empties its disk, unless that would cost a majority. Returns whether it did. */
+function loseDisk(operator: Operator, machine: SimNode): boolean {
+  if (!canLose(operator, machine)) return false;
   operator.recent = machine;
   if (machine.running) machine.cutPower();
   machine.wipe();

@@ -3,8 +3,9 @@ import type { SimNode } from "../sim_node.ts";
 import { restartEmpty } from "./faults.ts";
 import type { Operator } from "./operator.ts";
 import type { OperatorPlan } from "./plan.ts";
-import { join, recover, retire } from "./procedures.ts";
+import { join, retire } from "./procedures.ts";
 import { recoverJoined } from "./recover_joined.ts";
+import { recover } from "./recoveries.ts";
 import { simulateOperator } from "./simulation.ts";
 import { writeWrongTable } from "./wrong_table.ts";
 
@@ -15,7 +16,14 @@ function test(
   story: (operator: Operator, machines: SimNode[]) => Promise<unknown>,
 ): void {
   Deno.test(name, async () => {
-    const usual = { groups: 2, commandVersion: undefined, replaceAfterMs: 900_000 };
+    const usual = {
+      groups: 2,
+      commandVersion: undefined,
+      replaceAfterMs: 900_000,
+      isMemory: false,
+      zones: 0,
+      isBrisk: false,
+    };
     const { failure, tail } = await simulateOperator(1, {
       plan: { ...usual, ...plan },
       story: (operator) => story(operator, operator.site.machines),

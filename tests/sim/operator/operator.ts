@@ -7,12 +7,15 @@
 import type { Health } from "../../../protocol/mod.ts";
 import type { CtlResult } from "../../ctl/ctl.ts";
 import { SimCtl } from "../ctl.ts";
+import type { SimDisk } from "../disk.ts";
 import { SimProcess } from "../globals.ts";
 import { oneOf } from "../plan.ts";
 import type { SimRandom } from "../random.ts";
 import type { SimNode } from "../sim_node.ts";
+import { Violation } from "../violation.ts";
 import { checkProgress } from "./check_progress.ts";
 import { Checks } from "./checks.ts";
+import { canLose } from "./faults.ts";
 import { adminUrl, clientUrl, type Site } from "./site.ts";
 import type { Writer } from "./users.ts";
 
@@ -20,6 +23,8 @@ import type { Writer } from "./users.ts";
 const UNKNOWN_ID = 19;
 /** After this time, the operator loses patience with a command or a request. */
 const PATIENCE_MS = 40_000;
+/** What only a bug prints. */
+const BUG = /\b(undefined|NaN)\b|\[object |is not (a function|iterable)|invariant/;
 
 /** The actor that runs the rows of `COMMANDS` and `FAULTS`. */
 export class Operator {
@@ -63,6 +68,11 @@ export class Operator {
     return this.site.inService.filter(({ nodeId }) => nodeId !== undefined);
   }
 
+  /** The disk of the operator's computer. */
+  get disk(): SimDisk {
+    return this.#ctl.disk;
+  }
+
   /** Any node, but often the one that something has just happened to, where faults tend to be. */
   anyNode(): SimNode {
     const { nodes, recent, random } = this;
@@ -92,17 +102,20 @@ export class Operator {
    *
    * @param through the only node that it is told of. By default, it gets a manifest with all.
    */
-  async ctl(line: string, through?: SimNode): Promise<CtlResult> {
+  async ctl(line: string, through?: SimNode, stdin = ""): Promise<CtlResult> {
     const { site, random } = this;
     const nodes = through ? ["--url", clientUrl(through)] : ["--config", await this.#manifest()];
     const args = line.split(" ");
     const shell = async (hostname: string) => {
       const machine = site.at(hostname);
-      if (machine !== undefined) await site.restart(machine);
+      if (machine === undefined) return 0;
+      // The command can't know of a fault that has only just happened.
+      if (site.plan.isMemory && !this.isCareful && !canLose(this, machine)) return 1;
+      await site.restart(machine);
       return 0;
     };
     const startedMs = site.nowMs;
-    const command = this.#ctl.start([...args, ...nodes], { shell });
+    const command = this.#ctl.start([...args, ...nodes], { shell, stdin });
     this.#verbs.set(command.name, args[0]);
     const timers = [site.clock.setTimer(PATIENCE_MS, command.kill)];
     if (!this.isCareful && random.chance(0.15)) {
@@ -116,6 +129,8 @@ export class Operator {
     if (/unknown (option|command)|required option/.test(result.stderr)) {
       throw new Error(`${line}: ${result.stderr}`);
     }
+    const output = result.stdout + result.stderr;
+    if (BUG.test(output)) throw new Violation("output", `${line} prints: ${output}`);
     return result;
   }
 

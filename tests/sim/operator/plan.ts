@@ -20,13 +20,19 @@ export interface OperatorPlan extends Plan {
   readonly coldBackend: "none" | "fs" | "s3";
   /** That of the release at the beginning. Undefined if it is the current one. */
   readonly commandVersion: number | undefined;
+  /** Whether nodes run with `--raft-memory`, so that each restart loses their data. */
+  readonly isMemory: boolean;
+  /** Number of zones, which machines get in turn. 0 if they have none. */
+  readonly zones: number;
+  /** Whether messages move to cold storage within seconds, and backups are made more often. */
+  readonly isBrisk: boolean;
 }
 
 /** Creates a random plan. @param nodes at the beginning, random by default */
 export function drawOperatorPlan(random: SimRandom, nodes?: number): OperatorPlan {
   const drawn = drawPlan(random, 3);
   const isSlow = random.chance(0.04);
-  return {
+  const plan = {
     ...drawn,
     nodes: nodes ?? oneOf(random, isSlow ? [1, 3] : [1, 1, 1, 3, 3, 3, 3, 5]),
     // `ursulactl` changes four groups at a time, so with more, it has to look at the cluster again.
@@ -48,14 +54,20 @@ export function drawOperatorPlan(random: SimRandom, nodes?: number): OperatorPla
     coldBackend: oneOf(random, ["none", "fs", "s3"] as const),
     commandVersion: random.chance(0.2) ? COMMAND_VERSION - 1 : undefined,
   };
+  const isMemory = plan.nodes > 1 && plan.commandVersion === undefined && random.chance(0.2);
+  const [zones, isBrisk] = [oneOf(random, [0, 0, 2, 3]), !isSlow && random.chance(0.4)];
+  return { ...plan, isMemory, zones, isBrisk };
 }
 
 /** Returns the options that all nodes have at the beginning. */
-export function optionsOf({ replaceAfterMs, coldBackend }: OperatorPlan): ConfigInput {
+export function optionsOf(plan: OperatorPlan): ConfigInput {
+  const { replaceAfterMs, coldBackend, isMemory, isBrisk } = plan;
   return {
     replaceAfterMs,
-    coldBackend,
+    raftMemory: isMemory,
+    coldBackend: isMemory && coldBackend === "fs" ? "memory" : coldBackend,
     ...coldBackend === "s3" && { coldS3Bucket: "first" },
-    backupIntervalMs: 60_000,
+    ...isBrisk && coldBackend !== "none" && { coldFlushMinHotBytes: 16, bootstrapMaxAgeMs: 30_000 },
+    backupIntervalMs: isBrisk ? 15_000 : 60_000,
   };
 }

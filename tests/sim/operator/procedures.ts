@@ -1,15 +1,13 @@
 /**
- * Commands that take several steps, as `docs/operations.md` and `docs/recovery.md` describe them.
+ * Commands that take several steps, as `docs/operations.md` describes them.
  *
  * @module
  */
 
 import type { ConfigInput } from "../../../node/mod.ts";
-import { peerList } from "../node_setup.ts";
 import { oneOf } from "../plan.ts";
 import type { SimNode } from "../sim_node.ts";
 import { Violation } from "../violation.ts";
-import { Checks } from "./checks.ts";
 import { outage, restartEmpty } from "./faults.ts";
 import type { Operator } from "./operator.ts";
 import { peerAddress } from "./site.ts";
@@ -19,9 +17,9 @@ const RETRY_MS = 3_000;
 const TRIES = 20;
 
 /** Starts a new machine with `--join`. Some fail before they have everything. */
-export async function join(operator: Operator): Promise<void> {
+export async function join(operator: Operator, options: ConfigInput = {}): Promise<void> {
   const { site, random, checks: { members } } = operator;
-  const machine = site.addMachine({ join: [peerAddress(operator.anyNode())] });
+  const machine = site.addMachine({ ...options, join: [peerAddress(operator.anyNode())] });
   site.start(machine);
   await site.until(() => members.has(machine), JOIN_MS);
   if (operator.isCareful || !random.chance(0.3)) return await site.pause(random.next() * JOIN_MS);
@@ -87,33 +85,23 @@ export async function moveColdStorage(operator: Operator): Promise<void> {
   if (nodes.some(({ id }) => !operator.nodes.some(({ nodeId }) => nodeId === id))) return;
   await restartWith(operator, { coldMoveTo: "s3://second/prod" });
   await insist(operator, "change cold-storage", /all objects are copied/);
+  if (operator.random.chance(0.3)) await forgetMoveOnce(operator);
   const there = { coldBackend: "s3", coldS3Bucket: "second", coldRoot: "prod" } as const;
   await restartWith(operator, { ...there, coldMoveTo: undefined });
 }
 
-/** Makes a backup, loses all machines a little later, and recovers on new ones. */
-export async function recover(operator: Operator): Promise<void> {
-  const { site, random } = operator;
-  const backupMs = site.nowMs;
-  await insist(operator, "backup");
-  await site.pause(random.next() * 5_000);
-  for (const writer of operator.writers) writer.mayLoseSince(backupMs);
-  for (const machine of site.machines) {
-    if (machine.running) machine.cutPower();
-    machine.wipe();
-    site.retired.add(machine);
+/** Runs one node without `--cold-move-to` for a while, so that the new place lacks its objects. */
+async function forgetMoveOnce(operator: Operator): Promise<void> {
+  const { site } = operator;
+  const machine = operator.anyNode();
+  for (const coldMoveTo of [undefined, site.options.coldMoveTo]) {
+    machine.options = { ...machine.options, coldMoveTo };
+    await site.restart(machine);
+    await site.until(() => site.isUp(machine), JOIN_MS);
+    await operator.ctl("flush-cold --all");
+    await site.pause(2 * RETRY_MS);
   }
-  site.isRecovered = true;
-  const ids = Array.from(
-    { length: oneOf(random, [1, 3]) },
-    (_, at) => site.machines.length + at + 1,
-  );
-  operator.checks = new Checks(site, ids.length);
-  const raftPeers = ids.length > 1 ? peerList(ids) : undefined;
-  const machines = ids.map(() => site.addMachine({ raftPeers, recover: "latest" }));
-  for (const machine of machines) site.start(machine);
-  await site.until(() => machines.every(({ nodeId }) => nodeId !== undefined), JOIN_MS);
-  await insist(operator, "wait-ready");
+  await insist(operator, "change cold-storage", /all objects are copied/);
 }
 
 async function restartWith(operator: Operator, options: ConfigInput): Promise<void> {

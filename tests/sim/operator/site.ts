@@ -10,6 +10,7 @@ import { SimClock } from "../clock.ts";
 import { ReplicaChecker } from "../check/replicas.ts";
 import { SimBuckets } from "../cold_store.ts";
 import type { FeatureWorld } from "../features/feature.ts";
+import { Receiver } from "../features/receiver.ts";
 import { ADMIN_PORT, CLIENT_PORT } from "../host.ts";
 import { SimHttp } from "../http.ts";
 import { SimNetwork } from "../network.ts";
@@ -36,6 +37,8 @@ export class Site implements FeatureWorld {
   readonly machines: SimNode[] = [];
   /** Machines that the operator has taken out of service. */
   readonly retired = new Set<SimNode>();
+  /** Members whose disk was put back to an earlier state. */
+  readonly outdated = new Set<string>();
   /** The options and the release with which a new machine is set up. */
   options: ConfigInput;
   commandVersion: number | undefined;
@@ -44,6 +47,7 @@ export class Site implements FeatureWorld {
   failure: Error | undefined;
   readonly #random: SimRandom;
   readonly #buckets: SimBuckets;
+  readonly #receiver = new Receiver(this);
   readonly #startedMs = new Map<SimNode, number>();
 
   constructor(
@@ -83,7 +87,13 @@ export class Site implements FeatureWorld {
 
   /** The machine whose disk has a member's data. Undefined if that is lost. */
   holderOf(member: string): SimNode | undefined {
-    return this.machines.find((machine) => !machine.isWiped && machine.member === member);
+    if (this.outdated.has(member)) return undefined;
+    const holder = this.machines.find((machine) => !machine.isWiped && machine.member === member);
+    return this.plan.isMemory && holder?.ending ? undefined : holder;
+  }
+
+  receive(handle: (request: Request) => Promise<Response>): string {
+    return this.#receiver.receive(handle);
   }
 
   /** Whether a machine serves, and isn't cut off. */
@@ -101,14 +111,24 @@ export class Site implements FeatureWorld {
     const { clock, network, trace, replicas } = this;
     const world = { clock, network, trace, buckets: this.#buckets, random: this.#random.fork() };
     const machine: SimNode = new SimNode(this.machines.length + 1, this.plan, world, {
-      onStart: () => this.#startedMs.set(machine, this.nowMs),
+      onStart: () => {
+        this.#startedMs.set(machine, this.nowMs);
+        machine.isWiped ||= this.plan.isMemory;
+      },
+      webhooks: (clock) => this.#receiver.webhooks(clock),
       onGroup: ({ formation }, group) => this.isRecovered || replicas.attach(group, formation),
       onState: ({ formation }, state) => this.isRecovered || replicas.replaying(state, formation),
-      onFatal: ({ id }, reason) => this.fail(new Violation("life", `machine ${id}: ${reason}`)),
+      onFatal: ({ id, member }, reason) => {
+        if (!this.outdated.has(member)) {
+          this.fail(new Violation("life", `machine ${id}: ${reason}`));
+        } // As systemd does.
+        else clock.setTimer(1_000, () => this.start(machine));
+      },
       // From now on, `member` names the new store.
       onUp: () => machine.isWiped = false,
     });
-    machine.options = { ...this.options, ...options };
+    const zone = this.plan.zones === 0 ? undefined : `zone-${machine.id % this.plan.zones}`;
+    machine.options = { zone, ...this.options, ...options };
     machine.commandVersion = this.commandVersion;
     this.machines.push(machine);
     return machine;
@@ -133,9 +153,9 @@ export class Site implements FeatureWorld {
   }
 
   /** Waits until something holds, for `limitMs` at most. Returns whether it does. */
-  async until(holds: () => boolean, limitMs: number): Promise<boolean> {
+  async until(holds: () => boolean, limitMs: number, lookMs = LOOK_MS): Promise<boolean> {
     const endMs = this.nowMs + limitMs;
-    while (!holds() && this.nowMs < endMs) await this.pause(LOOK_MS);
+    while (!holds() && this.nowMs < endMs) await this.pause(lookMs);
     return holds();
   }
 
