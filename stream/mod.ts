@@ -201,6 +201,15 @@ export {
 } from "./read/messages.ts";
 export { countBack, type LastMessages } from "./read/last.ts";
 export { objectsIn } from "./export/object_list.ts";
+export { Selection } from "./export/selection.ts";
+export {
+  endWith,
+  type FoundUnits,
+  INDEX_BYTES_MAX,
+  indexIn,
+  LABELS_VERSION,
+  unitsIn,
+} from "./export/units.ts";
 export type { ObjectView } from "./cold/objects.ts";
 export {
   decodeRow,

@@ -4,7 +4,7 @@ import { FORMATION_LETTERS } from "../../node/recovery/recover.ts";
 import { type BackupManifest, formatOffset } from "../../protocol/mod.ts";
 import { fillFrom, pinnedRange } from "../../shard/cold/object_bytes.ts";
 import { describeStream } from "../../shard/copies/description.ts";
-import { readState } from "../../storage/backups/mod.ts";
+import { readSelectedState } from "../../storage/backups/mod.ts";
 import { ColdError, ColdReader, type ColdStore, ColdStoreWrapper } from "../../storage/cold/mod.ts";
 import {
   bytesOf,
@@ -24,6 +24,7 @@ import {
 } from "../../stream/mod.ts";
 import { CliError } from "../errors.ts";
 import { bodyOf, Gatherer, type Piece, PIECE_BYTES } from "./pieces.ts";
+import type { Place } from "./place.ts";
 import { lostMessages, type SourceStream, type WaitingMessage } from "./source.ts";
 
 /** Small streams share blocks, and the comparison at the end reads everything again. */
@@ -31,7 +32,7 @@ const CACHE_BYTES = 64 << 20;
 /** Parts of one stream that are fetched at the same time. */
 const PARTS_AT_A_TIME = 8;
 
-/** The state of one group in a backup, and its objects. */
+/** Some streams of one group in a backup, and their objects. */
 export class BackupGroupReader {
   readonly state: GroupState;
   readonly #reader: ColdReader;
@@ -48,11 +49,16 @@ export class BackupGroupReader {
     this.#formations = [formation, ...older_formations];
   }
 
-  /** @param usage counts the bytes that are read @throws if the state is missing or damaged */
+  /**
+   * @param place the streams that are wanted; the state can lack all others
+   * @param usage counts the bytes that are read
+   * @throws if the state is missing or damaged
+   */
   static async load(
     inner: ColdStore,
     manifest: BackupManifest,
     group: number,
+    place: Place,
     usage: { bytes: number },
   ): Promise<BackupGroupReader> {
     const store = new CountingStore(inner, usage);
@@ -60,7 +66,7 @@ export class BackupGroupReader {
     if (found === undefined) throw new CliError(`the backup has no group ${group}`);
     const formation = manifest.formation.slice(0, FORMATION_LETTERS);
     const options = { group, formation, pinsFlushed: true, allocate: newSlab };
-    const state = await GroupState.import(readState(store, found), options);
+    const state = await GroupState.import(readSelectedState(store, found, place.text), options);
     return new BackupGroupReader(state, store, manifest);
   }
 

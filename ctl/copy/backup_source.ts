@@ -1,7 +1,7 @@
 /**
- * Reads the streams of a backup in this process, so that no node needs memory for it. The state of one
- * group is in memory at a time, and only the blocks of objects that are needed are fetched. Nothing is
- * written to the store.
+ * Reads the streams of a backup in this process, so that no node needs memory for it. The streams of one
+ * group are in memory at a time, and only the parts of states and objects that they need are fetched.
+ * Nothing is written to the store.
  *
  * This uses the server's code, so only `backup_store.ts` imports it.
  *
@@ -113,6 +113,12 @@ export class BackupSource implements Source, Disposable {
   async #load(id: number): Promise<BackupGroupReader> {
     if (this.#group?.state.group === id) return this.#group;
     this[Symbol.dispose]();
-    return this.#group = await BackupGroupReader.load(this.#store, this.#manifest, id, this.usage);
+    return this.#group = await BackupGroupReader.load(
+      this.#store,
+      this.#manifest,
+      id,
+      this.#place,
+      this.usage,
+    );
   }
 }

@@ -28,8 +28,8 @@ Deno.test("a backup has the state of every group", async () => {
     assert.equal(state.stateHash(), node.groups[group.group]?.state.stateHash());
     assert.equal(state.index, group.index);
   }
-  // Large states are cut into several files.
-  assert.deepEqual(manifest.groups.map(({ files }) => files.length).sort(), [1, 3]);
+  // Large states are cut into several files, and have one more for their index.
+  assert.deepEqual(manifest.groups.map(({ files }) => files.length).sort(), [1, 4]);
   assert.deepEqual(node.errors, []);
   await node.close();
 });

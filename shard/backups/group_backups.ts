@@ -275,6 +275,8 @@ export class GroupBackups {
     });
     const slices = new TimeSlices(clock);
     for (const chunk of group.snapshot().chunks) {
+      // Indexing a part takes about as long as exporting it.
+      if (slices.isOver) await slices.rest();
       await files.add(chunk);
       if (slices.isOver) await slices.rest();
       signal.throwIfAborted();

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { backoffMs, type Clock, pause, type Random } from "../../io/mod.ts";
 import type { BackupFile } from "../../protocol/mod.ts";
-import { type StateName, statePartKey } from "../../storage/backups/mod.ts";
+import { IndexWriter, type StateName, statePartKey } from "../../storage/backups/mod.ts";
 import { ColdError, type ColdStore } from "../../storage/cold/mod.ts";
 import { UPLOAD_BACKOFF } from "../cold/new_object.ts";
 
@@ -27,13 +27,14 @@ export interface StateFilesParts {
   readonly random: Random;
 }
 
-/** Stores the bytes of one state as files, one after the other. */
+/** Stores one state and its index as files, one after the other. */
 export class StateFiles {
   private readonly parts: StateFilesParts;
   private readonly name: StateName;
   private readonly signal: AbortSignal;
   private readonly onStored: (bytes: number) => void;
   readonly #files: BackupFile[] = [];
+  readonly #index = new IndexWriter();
   #pieces: Uint8Array[] = [];
   #size = 0;
   #part = 0;
@@ -54,24 +55,33 @@ export class StateFiles {
     this.onStored = onStored;
   }
 
-  /** Adds the next bytes. Waits if there are too many in memory. */
+  /** Adds the next part of an export. Waits if there are too many bytes in memory. */
   async add(piece: Uint8Array): Promise<void> {
-    if (this.#size + piece.length > PART_BYTES_MAX) this.#cut();
-    this.#pieces.push(piece);
-    this.#size += piece.length;
+    this.#push(this.#index.add(piece));
     if (this.#waiting > AHEAD_BYTES_MAX) await this.#tail;
     if (this.#failure !== undefined) throw this.#failure.reason;
   }
 
   /** Resolves when everything is stored. */
   async end(): Promise<readonly BackupFile[]> {
+    const { bytes, hasIndex } = this.#index.end();
+    if (hasIndex) this.#cut();
+    this.#push(bytes);
     this.#cut();
     await this.#tail;
     if (this.#failure !== undefined) throw this.#failure.reason;
     return this.#files;
   }
 
+  #push(piece: Uint8Array): void {
+    if (piece.length === 0) return;
+    if (this.#size + piece.length > PART_BYTES_MAX) this.#cut();
+    this.#pieces.push(piece);
+    this.#size += piece.length;
+  }
+
   #cut(): void {
+    if (this.#size === 0) return;
     const [pieces, size] = [this.#pieces, this.#size];
     const key = statePartKey({ ...this.name, part: this.#part++ });
     this.#pieces = [];

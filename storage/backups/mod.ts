@@ -11,8 +11,9 @@
  * ```
  *
  * A backup consists of a manifest, the state of each group, and the objects that these states refer
- * to. States and objects are shared between backups. `keys.ts` has the names of the files. A folder
- * with the same files is also a backup; open it with `FsColdStore`.
+ * to. States and objects are shared between backups. `keys.ts` has the names of the files, and
+ * `state_index.ts` explains how a part of a state is read. A folder with the same files is also a
+ * backup; open it with `FsColdStore`.
  *
  * @module
  */
@@ -33,6 +34,8 @@ export {
 export { heldBackups, holdBackup, releaseBackup } from "./holds.ts";
 export { decodeManifest, encodeManifest } from "./manifest.ts";
 export { BackupPruner } from "./prune.ts";
+export { readSelectedState } from "./selected_state.ts";
+export { IndexWriter } from "./state_index.ts";
 export { verifyBackup, type VerifyOptions } from "./verify.ts";
 export { storedBackups } from "./stored.ts";
 export { objectsIn } from "../../stream/mod.ts";

@@ -63,6 +63,13 @@ class PieceWriter {
   }
 }
 
+/** Returns one item as it is in an export. */
+export function encodeItem(item: Item): Uint8Array {
+  const writer = new PieceWriter(0);
+  writer.add(item);
+  return writer.take();
+}
+
 /** Yields the state as of the first part, even if entries are applied between the parts. */
 export function* exportState(
   state: GroupData,
@@ -82,7 +89,7 @@ export function* exportState(
       for (const item of items) if ((full = writer.add(item))) yield full;
     }
     for (const item of waiting) if ((full = writer.add(item))) yield full;
-    full = writer.add(recordOf("end", { items: writer.items }));
+    full = writer.add(recordOf("end", { items: writer.items, index: undefined }));
     if (full !== undefined) yield full;
     yield writer.take();
   } finally {

@@ -25,7 +25,7 @@ import { readRecord, type RecordOf, type RecordReaders, RECORDS } from "./record
 import { readStream } from "./stream_fields.ts";
 
 /** Maximum size of an item. Exports write much smaller ones. */
-const ITEM_BYTES_MAX = 4 * 1024 * 1024;
+export const ITEM_BYTES_MAX: number = 4 * 1024 * 1024;
 
 /** Maximum size of a single append. */
 const CHUNK_BYTES_MAX = 1024 * 1024 * 1024;
@@ -83,7 +83,7 @@ export function readItems(bytes: Uint8Array, sink: ItemSink): number {
 }
 
 /** A `DataView` for each item would take longer than most items do. */
-function readUint32(bytes: Uint8Array, at: number): number {
+export function readUint32(bytes: Uint8Array, at: number): number {
   let value = 0;
   for (let i = at; i < at + 4; i++) value = value * 256 + (bytes[i] ?? 0);
   return value;

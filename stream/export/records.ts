@@ -130,7 +130,11 @@ export const RECORDS = {
   /** An append of several messages. Their ends and bytes follow. */
   batch: record(8, { length: number, count: number, timeMs: since(6, or(number, 0)) }),
   /** The last record, with the number of items before it. */
-  end: record(9, { items: number }),
+  end: record(9, {
+    items: number,
+    /** Only in backups, with any command version. See `storage/backups/state_index.ts`. */
+    index: since(1, optional(bytes)),
+  }),
   /** Numbers that no object can get. */
   condemned: record(10, { watermark: number, rows: values(4096, number) }),
   objects: record(11, {
@@ -408,9 +412,15 @@ export function* recordsOf<N extends RecordName>(
 
 /** Passes the fields of a record to the reader of its kind. @throws Error if it is damaged */
 export function readRecord(record: unknown[], readers: RecordReaders): void {
+  const name = nameOf(record);
+  (readers[name] as (fields: unknown) => void)(fieldsOf(name, record));
+}
+
+/** Returns the kind of a record. @throws Error if it is unknown */
+export function nameOf(record: unknown[]): RecordName {
   const name = NAMES[record[0] as number];
   if (name === undefined) throw damaged(`a record of kind ${record[0]}`);
-  (readers[name] as (fields: unknown) => void)(fieldsOf(name, record));
+  return name;
 }
 
 /** Returns the fields of a record of this kind. @throws Error if it is damaged */

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { isLong } from "../../tests/long.ts";
 import { SINCE, sinceOf } from "../codec/codec.ts";
-import { newSlab } from "../hot/log.ts";
+import { copySlices, newSlab, sliceOf } from "../hot/log.ts";
 import { GroupState } from "../state.ts";
 import { type ColdStep, coldStep, takeColdStep } from "../testing/cold_steps_test.ts";
 import {
@@ -15,6 +15,7 @@ import { history, type Step } from "../testing/history_test.ts";
 import { liveState, MAY_DIFFER } from "../testing/live_state_test.ts";
 import { Script } from "../testing/script_test.ts";
 import { applyHistory } from "../testing/stored_history_test.ts";
+import { Selection } from "./selection.ts";
 import { RARE_FIELDS, STREAM_FIELDS } from "./stream_fields.ts";
 import { TABLE_FIELDS } from "./table_fields.ts";
 import type { ParallelSettings } from "../commands.ts";
@@ -40,6 +41,45 @@ function recovered(state: GroupState): Promise<GroupState> {
     formation: `${formation}g`,
     recoveredFrom: formation,
   });
+}
+
+/** Returns all that a restore reads of a stream. */
+function restorable(state: GroupState, key: string): unknown {
+  const stream = state.streams.get(key), found = state.find(key);
+  if (stream === undefined || !("earliest" in found)) return found;
+  const plan = state.readMessages(key, found.earliest, Infinity);
+  assert.ok("pieces" in plan);
+  const { snapshot, folded, spare } = stream.rare ?? {}, fold = state.folds.of(stream)?.settings;
+  return {
+    found,
+    pieces: plan.pieces.map((it) => "cold" in it ? it : { ...it, slices: copySlices(it.slices) }),
+    bases: [snapshot, folded?.stored, spare].map((object) =>
+      object && state.cold.isPinned(object.number)
+        ? [object, copySlices([...state.cold.pinnedPayload(object.number)])]
+        : object
+    ),
+    fold: [fold, state.folds.modules.get(fold?.fold ?? "")?.bytes],
+    waiting: Array.from(state.waiting.of(stream), (it) => ({ ...it, stream: it.stream.key })),
+  };
+}
+
+/** Checks that each stream can be imported without the others. */
+async function checkSelections(state: GroupState): Promise<void> {
+  const bytes = copySlices([...state.export(4096)].map(sliceOf));
+  for (
+    const key of [
+      ...state.streams.keys(),
+      ...Array.from(state.paths.entries(), ({ key }) => key),
+    ]
+  ) {
+    const selection = new Selection(key);
+    selection.add(0, bytes);
+    const part = await imported(state, selection.pieces());
+    assert.deepEqual(restorable(part, key), restorable(state, key));
+    for (const other of part.streams.values()) {
+      assert.ok(other.key === key || (other.rare?.forks ?? 0) > 0, `${other.key} isn't needed`);
+    }
+  }
 }
 
 const ALL = { id: "/all", version: 1 };
@@ -159,6 +199,7 @@ Deno.test("GroupState.import() restores the live objects as they were when the e
         assert.deepEqual(liveState(copy), expected);
         assert.equal(copy.stateHash(), hash);
       }
+      await checkSelections(script.state);
     },
   );
   // Shrinking these histories takes many minutes, and a failure prints its seed anyway.
@@ -178,6 +219,10 @@ Deno.test("GroupState.import() restores the live objects of a state with every k
   for (const state of await fixedStates()) {
     assert.deepEqual(liveState(await imported(state, state.export())), liveState(state));
   }
+});
+
+Deno.test("a Selection has all that its stream needs, from every kind of record", async () => {
+  for (const state of await fixedStates()) await checkSelections(state);
 });
 
 Deno.test("GroupState.import() keeps the order in which pauses end", async () => {

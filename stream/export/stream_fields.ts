@@ -5,7 +5,7 @@
  * Stored rows are in the order of their record, so a new one goes after the last, as
  * `stored(since(VERSION, optional(TYPE)))` with the command version that introduces it. Call
  * `exportHook.preserve()` before a command changes the field, and let a step in
- * `testing/feature_steps_test.ts` set it.
+ * `testing/feature_steps_test.ts` set it. If it refers to another record, add it to `referencesOf()`.
  *
  * @module
  */
@@ -190,7 +190,7 @@ export function readStream(
   record: unknown[],
   isRecovery: boolean,
 ): ImportedStream {
-  const key = text.read(STREAM.item(record, 1, "key"));
+  const key = keyOf(record);
   const bucket = state.buckets.of(key);
   if (bucket === undefined || state.streams.has(key)) throw damaged("a stream out of place");
   const stream = state.addStream(
@@ -205,6 +205,43 @@ export function readStream(
   if (stream.softDeleted) bucket.softDeleted++;
   else if (deadlineOf(stream.rare) < Infinity) state.deadlines.add(stream);
   return imported;
+}
+
+/** Returns the key in the record of a stream. */
+export function keyOf(record: unknown[]): string {
+  return text.read(STREAM.item(record, 1, "key"));
+}
+
+/** What else must be imported with the record of a stream. */
+export interface StreamReferences {
+  /** Its messages for later refer to this. */
+  readonly index: number;
+  /** The key of the stream that it was forked from. */
+  readonly source: string | undefined;
+  /** Its own fold, which can be a module. */
+  readonly fold: string | undefined;
+  /** The numbers of the objects with its snapshot and states. */
+  readonly objects: readonly number[];
+}
+
+const REFERRING = {
+  fork: optional(group(fork)),
+  fold: optional(group(fold)),
+  snapshot: optional(group(snapshot)),
+  folded: optional(group(storedState)),
+  spare: optional(group(spareState)),
+};
+
+/** Returns what the record of a stream refers to. @throws Error if it is damaged */
+export function referencesOf(record: unknown[]): StreamReferences {
+  const rare = optional(array).read(STREAM.item(record, 1, "rare")) ?? [];
+  return {
+    index: number.read(STREAM.item(record, 1, "index")),
+    source: REFERRING.fork.read(RARE.item(rare, 0, "fork"))?.source,
+    fold: REFERRING.fold.read(RARE.item(rare, 0, "fold"))?.fold,
+    objects: (["snapshot", "folded", "spare"] as const)
+      .flatMap((name) => REFERRING[name].read(RARE.item(rare, 0, name))?.number ?? []),
+  };
 }
 
 const DEFAULTS = new RareParts();

@@ -1,0 +1,100 @@
+import { Buffer } from "node:buffer";
+import { crc32 } from "node:zlib";
+import type { BackupFile, BackupGroup } from "../../protocol/mod.ts";
+import { indexIn, Selection } from "../../stream/mod.ts";
+import { ColdError, type ColdStore } from "../cold/mod.ts";
+import { readFile, readState } from "./backups.ts";
+import { type Section, StateIndex } from "./state_index.ts";
+
+/** Neighboring sections are read with one request, up to this size. */
+const RUN_BYTES_MAX = 1 << 20;
+const REQUESTS_MAX = 8;
+
+/**
+ * Reads the state of a group as far as some streams need it, and checks all that it reads. The result is
+ * only good for reading these streams and the settings of their bucket. A state without an index is read
+ * whole.
+ *
+ * @param name of a stream, or a prefix that ends with a slash
+ * @throws ColdError as {@linkcode readState}
+ */
+export async function* readSelectedState(
+  store: ColdStore,
+  group: Pick<BackupGroup, "files">,
+  name: string,
+): AsyncGenerator<Uint8Array> {
+  const files = group.files.slice(0, -1);
+  const last = Buffer.concat(
+    await Array.fromAsync(readState(store, { files: group.files.slice(-1) })),
+  );
+  const stored = indexIn(last), index = stored && StateIndex.decode(stored);
+  if (index === undefined) {
+    yield* readState(store, { files });
+    return yield last;
+  }
+  const selection = new Selection(name), read = new Set<Section>();
+  for (let labels; (labels = selection.takeLabels()).length > 0;) {
+    const wanted = new Set(labels.flatMap((label) => index.sectionsWith(label))).difference(read);
+    for (const section of wanted) read.add(section);
+    const runs = runsOf([...wanted].sort((a, b) => a.start - b.start)).values();
+    const readSome = async () => {
+      for (const run of runs) selection.add(run.start, await readRun(store, files, run));
+    };
+    const results = await Promise.allSettled(Array.from({ length: REQUESTS_MAX }, readSome));
+    for (const result of results) if (result.status === "rejected") throw result.reason;
+  }
+  yield* selection.pieces();
+}
+
+/** Sections without gaps between them. */
+interface Run {
+  readonly start: number;
+  end: number;
+  readonly sections: Section[];
+}
+
+function runsOf(sections: readonly Section[]): Run[] {
+  const runs: Run[] = [];
+  for (const section of sections) {
+    const { start, end } = section, run = runs.at(-1);
+    if (run?.end === start && end - run.start <= RUN_BYTES_MAX) {
+      run.sections.push(section);
+      run.end = end;
+    } else runs.push({ start, end, sections: [section] });
+  }
+  return runs;
+}
+
+async function readRun(
+  store: ColdStore,
+  files: readonly BackupFile[],
+  { start, end, sections }: Run,
+): Promise<Uint8Array> {
+  const bytes = new Uint8Array(end - start);
+  for (const { file, offset, at, length } of rangesIn(files, start, end)) {
+    bytes.set(await store.get(file.key, offset, length), at);
+  }
+  const bad = sections.find((one) =>
+    crc32(bytes.subarray(one.start - start, one.end - start)) !== one.crc
+  );
+  if (bad === undefined) return bytes;
+  // A section can be in several files. Their own checksums tell which one is damaged.
+  const suspects = rangesIn(files, bad.start, bad.end).map(({ file }) => file);
+  for (const file of suspects) await readFile(store, file);
+  throw new ColdError(
+    "corrupt",
+    store.name,
+    suspects[0]?.key,
+    "the checksum of a section is wrong",
+  );
+}
+
+/** Where a range of a state is in its files. `at` counts from `start`. */
+function rangesIn(files: readonly BackupFile[], start: number, end: number) {
+  let position = 0;
+  return files.flatMap((file) => {
+    const from = Math.max(start, position), offset = from - position;
+    const length = Math.min(end, position += file.size) - from;
+    return length > 0 ? [{ file, offset, at: from - start, length }] : [];
+  });
+}

@@ -1,0 +1,107 @@
+import { bucketOf } from "../write/buckets.ts";
+import { encodeItem } from "./export.ts";
+import { readItems } from "./import.ts";
+import { fieldsOf, recordOf } from "./records.ts";
+import { LABELS, labelsOf, needsOf, type PlacedRecord, recordsIn } from "./units.ts";
+
+interface Unit {
+  /** Where it is in the export. */
+  readonly position: number;
+  readonly bytes: Uint8Array;
+  readonly needs: readonly string[];
+  /** Set if it has messages for later, which can be for any streams. */
+  readonly waiting: unknown[] | undefined;
+}
+
+/**
+ * Makes a smaller export, with some streams of one bucket and all that they need. It can be imported to
+ * read these streams, but not to apply commands. The caller adds the parts of the whole export that have
+ * the labels from {@linkcode Selection.takeLabels}, until there are no more. See `units.ts`.
+ */
+export class Selection {
+  readonly #wanted = new Set<string>();
+  /** Wanted labels that the caller hasn't got yet. */
+  #untaken: string[] = [];
+  /** By label: the units that were added, as long as nothing needs them. */
+  readonly #spare = new Map<string, Unit[]>();
+  readonly #chosen = new Set<Unit>();
+
+  /** @param name of a stream, or a prefix that ends with a slash */
+  constructor(name: string) {
+    this.#want([LABELS.head, LABELS.bucket(bucketOf(name)), LABELS.streams(name)]);
+  }
+
+  /** Returns the labels that have become necessary since the last call. */
+  takeLabels(): string[] {
+    const labels = this.#untaken;
+    this.#untaken = [];
+    return labels;
+  }
+
+  /**
+   * Adds whole units, which needn't be wanted. Keeps the bytes.
+   *
+   * @param position where they are in the export
+   * @throws Error if they are damaged
+   */
+  add(position: number, bytes: Uint8Array): void {
+    let following: PlacedRecord[] = [], end = bytes.length;
+    for (const first of recordsIn(bytes).reverse()) {
+      const labels = labelsOf(first);
+      following.push(first);
+      if (labels === undefined) continue;
+      this.#addUnit(labels, {
+        position: position + first.at,
+        bytes: bytes.subarray(first.at, end),
+        needs: following.flatMap(needsOf),
+        waiting: first.name === "waiting" ? first.record : undefined,
+      });
+      following = [];
+      end = first.at;
+    }
+  }
+
+  /** Returns the parts of the smaller export. */
+  *pieces(): Generator<Uint8Array, void, void> {
+    let items = 0;
+    const count = () => void items++;
+    for (const { bytes, waiting } of [...this.#chosen].sort((a, b) => a.position - b.position)) {
+      readItems(bytes, { record: count, raw: count });
+      yield waiting === undefined ? bytes : this.#onlyWanted(waiting);
+    }
+    yield encodeItem(recordOf("end", { items, index: undefined }));
+  }
+
+  #addUnit(labels: readonly string[], unit: Unit): void {
+    if (labels.some((label) => this.#wanted.has(label))) {
+      this.#chosen.add(unit);
+      return this.#want(unit.needs);
+    }
+    for (const label of new Set(labels)) {
+      const units = this.#spare.get(label);
+      if (units === undefined) this.#spare.set(label, [unit]);
+      else units.push(unit);
+    }
+  }
+
+  /** Without recursion, since a chain of forks can be long. */
+  #want(labels: readonly string[]): void {
+    const left = [...labels];
+    for (let label; (label = left.pop()) !== undefined;) {
+      if (this.#wanted.has(label)) continue;
+      this.#wanted.add(label);
+      this.#untaken.push(label);
+      for (const unit of this.#spare.get(label) ?? []) {
+        this.#chosen.add(unit);
+        for (const need of unit.needs) left.push(need);
+      }
+      this.#spare.delete(label);
+    }
+  }
+
+  #onlyWanted(waiting: unknown[]): Uint8Array {
+    const { isHeld, rows } = fieldsOf("waiting", waiting);
+    const wanted = rows.filter(({ stream }) => this.#wanted.has(LABELS.waiting(stream)));
+    return encodeItem(recordOf("waiting", { isHeld, rows: wanted }));
+  }
+}

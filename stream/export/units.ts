@@ -1,0 +1,190 @@
+/**
+ * Divides an export into units, so that some streams can be imported without the others.
+ *
+ * A _unit_ is a record with the items that belong to it, such as a stream with its data. It has _labels_,
+ * by which it is found, and it _needs_ the units with certain other labels. What no stream needs, such as
+ * a subscription, has no label. Backups store hashes of the labels (`storage/backups/state_index.ts`), so
+ * a change of labels needs a new {@linkcode LABELS_VERSION}.
+ *
+ * @module
+ */
+
+import { decodeCbor } from "../codec/cbor.ts";
+import { bucketOf } from "../write/buckets.ts";
+import { encodeItem, ITEM_HEADER_BYTES, TAG_RECORD } from "./export.ts";
+import { ITEM_BYTES_MAX, readItems, readUint32 } from "./import.ts";
+import { damaged } from "./layout.ts";
+import { fieldsOf, nameOf, type RecordName, type RecordOf, recordOf } from "./records.ts";
+import { keyOf, referencesOf } from "./stream_fields.ts";
+
+/** Says which labels the units have. */
+export const LABELS_VERSION = 1;
+
+/** Maximum size of the index in the last record. */
+export const INDEX_BYTES_MAX: number = ITEM_BYTES_MAX - 64;
+
+/** Objects with neighboring numbers share a label, because they are mostly in the same record. */
+const OBJECTS_PER_LABEL = 64;
+
+/** All kinds of labels. */
+export const LABELS = {
+  head: "head",
+  /** @param name of a stream, or a prefix that ends with a slash */
+  streams: (name: string): string => `/${name}`,
+  bucket: (id: string): string => `bucket ${id}`,
+  module: (digest: string): string => `module ${digest}`,
+  object: (number: number): string => `object ${Math.floor(number / OBJECTS_PER_LABEL)}`,
+  /** All that is pinned of an object. */
+  pinnedObject: (number: number): string => `pinned ${number}`,
+  pinnedRange: (number: number, at: number): string => `pinned ${number} ${at}`,
+  /** @param stream the index of their stream */
+  waiting: (stream: number): string => `waiting ${stream}`,
+};
+
+interface Role<R> {
+  /** Undefined if the record belongs to the unit before it. */
+  readonly labels?: (fields: R) => readonly string[];
+  readonly needs?: (fields: R) => readonly string[];
+}
+
+const FOLLOWS: Role<unknown> = {};
+const UNNEEDED: Role<unknown> = { labels: () => [] };
+const RANGES: Role<RecordOf<"cold">> = {
+  needs: ({ rows }) =>
+    rows.flatMap(({ number, at }) => [LABELS.object(number), LABELS.pinnedRange(number, at)]),
+};
+
+const ROLES: { readonly [N in RecordName]: Role<RecordOf<N>> } = {
+  head: { labels: () => [LABELS.head] },
+  bucket: { labels: ({ id }) => [LABELS.bucket(id)] },
+  bucketFold: {
+    labels: ({ bucket }) => [LABELS.bucket(bucket)],
+    needs: ({ settings }) => settings ? [LABELS.module(settings.fold)] : [],
+  },
+  module: { labels: ({ digest }) => [LABELS.module(digest)] },
+  objects: { labels: ({ rows }) => rows.map(({ number }) => LABELS.object(number)) },
+  pinned: {
+    labels: ({ number, at }) => [LABELS.pinnedObject(number), LABELS.pinnedRange(number, at)],
+  },
+  path: { labels: ({ key }) => [LABELS.streams(key)] },
+  waiting: { labels: ({ rows }) => rows.map(({ stream }) => LABELS.waiting(stream)) },
+  stream: { labels: labelsOfStream, needs: needsOfStream },
+
+  cold: RANGES,
+  timedCold: RANGES,
+  producers: FOLLOWS,
+  inputs: FOLLOWS,
+  chunks: FOLLOWS,
+  timedChunks: FOLLOWS,
+  batch: FOLLOWS,
+
+  end: UNNEEDED,
+  tombstone: UNNEEDED,
+  errand: UNNEEDED,
+  condemned: UNNEEDED,
+  staged: UNNEEDED,
+  placement: UNNEEDED,
+  intendedSize: UNNEEDED,
+  keys: UNNEEDED,
+  subscription: UNNEEDED,
+  subscriptionLinks: UNNEEDED,
+  leases: UNNEEDED,
+  cursorSet: UNNEEDED,
+  cursorSetLinks: UNNEEDED,
+  cursors: UNNEEDED,
+  closedCursorSet: UNNEEDED,
+  retries: UNNEEDED,
+  troubles: UNNEEDED,
+  deletedEvents: UNNEEDED,
+  failedEvents: UNNEEDED,
+  turns: UNNEEDED,
+  decisions: UNNEEDED,
+};
+
+/** A record in some bytes of an export. */
+export interface PlacedRecord {
+  /** Where its item begins. */
+  readonly at: number;
+  readonly name: RecordName;
+  readonly record: unknown[];
+}
+
+/** Returns the records in some whole items. @throws Error if they are damaged */
+export function recordsIn(items: Uint8Array): PlacedRecord[] {
+  const records: PlacedRecord[] = [];
+  const length = readItems(items, {
+    raw() {},
+    record(content) {
+      const record = decodeCbor(content);
+      if (!Array.isArray(record)) throw damaged("a record is no list");
+      const at = content.byteOffset - items.byteOffset - ITEM_HEADER_BYTES;
+      records.push({ at, name: nameOf(record), record });
+    },
+  });
+  if (length < items.length) throw damaged("ends within an item");
+  return records;
+}
+
+/** Returns the labels of the unit that begins with this record; undefined if none does. */
+export function labelsOf({ name, record }: PlacedRecord): readonly string[] | undefined {
+  return (ROLES[name] as Role<unknown>).labels?.(fieldsOf(name, record));
+}
+
+/** Returns the labels of the units that a record refers to. Some may not exist. */
+export function needsOf({ name, record }: PlacedRecord): readonly string[] {
+  return (ROLES[name] as Role<unknown>).needs?.(fieldsOf(name, record)) ?? [];
+}
+
+/** What begins in a part of an export. */
+export interface FoundUnits {
+  readonly units: readonly { readonly at: number; readonly labels: readonly string[] }[];
+  /** Where the last record of the export is, if the part has it. */
+  readonly endAt: number | undefined;
+}
+
+/** Finds the units that begin in a part, as `GroupState.export` has made it. */
+export function unitsIn(piece: Uint8Array): FoundUnits {
+  const records = recordsIn(piece);
+  const end = records.at(-1)?.name === "end" ? records.pop() : undefined;
+  const units = [];
+  for (const record of records) {
+    const labels = labelsOf(record);
+    if (labels !== undefined) units.push({ at: record.at, labels });
+  }
+  return { units, endAt: end?.at };
+}
+
+/** Adds an index to the last item of an export. */
+export function endWith(end: Uint8Array, index: Uint8Array): Uint8Array {
+  return encodeItem(
+    recordOf("end", { ...fieldsOf("end", recordsIn(end)[0]?.record ?? []), index }),
+  );
+}
+
+/** Returns the index if these bytes are one item that has one. */
+export function indexIn(bytes: Uint8Array): Uint8Array | undefined {
+  const isOneItem = bytes[0] === TAG_RECORD &&
+    readUint32(bytes, 1) === bytes.length - ITEM_HEADER_BYTES;
+  const [only] = isOneItem ? recordsIn(bytes) : [];
+  return only?.name === "end" ? fieldsOf("end", only.record).index : undefined;
+}
+
+/** Its name, and all prefixes that end with a slash. */
+function labelsOfStream(record: unknown[]): string[] {
+  const key = keyOf(record), labels = [LABELS.streams(key)];
+  for (let end = 0; (end = key.indexOf("/", end) + 1) > 0;) {
+    labels.push(LABELS.streams(key.slice(0, end)));
+  }
+  return labels;
+}
+
+function needsOfStream(record: unknown[]): string[] {
+  const { index, source, fold, objects } = referencesOf(record);
+  return [
+    LABELS.bucket(bucketOf(keyOf(record))),
+    LABELS.waiting(index),
+    ...source === undefined ? [] : [LABELS.streams(source)],
+    ...fold === undefined ? [] : [LABELS.module(fold)],
+    ...objects.flatMap((number) => [LABELS.object(number), LABELS.pinnedObject(number)]),
+  ];
+}
