@@ -60,8 +60,10 @@ export interface WaitingOptions extends RequestOptions {
 }
 
 /** A page of `GET /{bucket}/{stream}/later`. */
-interface WaitingPage {
+export interface WaitingPage {
   readonly content_type: string;
+  /** Includes those on other pages. */
+  readonly count: number;
   readonly next: string | null;
   readonly messages: readonly {
     readonly id: string;

@@ -1,5 +1,6 @@
 import { useState } from "preact/hooks";
 import { isJson } from "../../client/content.ts";
+import type { WaitingPage } from "../../client/later.ts";
 import { sendForJson } from "../api/server.ts";
 import { clientStream, type StreamName, streamPath } from "../api/streams.ts";
 import { formatCount, formatTime } from "../text/numbers.ts";
@@ -12,20 +13,7 @@ const WAITING_MS = 3000;
 const SHOWN_MAX = 10;
 const PREVIEW_LENGTH = 200;
 
-interface Waiting {
-  readonly id: string;
-  readonly key: string | null;
-  readonly deliver_at: string;
-  readonly held: boolean;
-  /** Missing if it isn't text. */
-  readonly body?: string;
-}
-
-interface WaitingPage {
-  readonly content_type: string;
-  readonly count: number;
-  readonly messages: readonly Waiting[];
-}
+type Waiting = WaitingPage["messages"][number];
 
 /** The next messages that wait for their time. Shows nothing without any. */
 export function WaitingMessages({ name }: { name: StreamName }) {

@@ -6,7 +6,10 @@ import type { Listed } from "./source.ts";
 /** A page of buckets or streams. */
 interface Page {
   readonly buckets?: readonly { readonly bucket_id: string }[];
-  readonly streams?: readonly { readonly stream_id: string }[];
+  readonly streams?: readonly {
+    readonly stream_id: string;
+    readonly messages_for_later?: number;
+  }[];
   readonly next_cursor?: string | null;
 }
 
@@ -26,6 +29,7 @@ export async function* streamsIn(remote: Remote, place: Place): AsyncGenerator<L
         .map(({ stream_id, ...facts }) => ({
           name: `${bucket}/${stream_id}`,
           version: Object.values(facts).join(),
+          hasWaiting: (facts.messages_for_later ?? 0) > 0,
         }))
         .filter(({ name }) => place.includes(name));
       // It would have been the first.

@@ -1,3 +1,4 @@
+import { bucketOf } from "../../protocol/mod.ts";
 import { CliError } from "../errors.ts";
 import { plural, type Screen, sizeText } from "../output.ts";
 
@@ -144,9 +145,13 @@ export class Report {
         plural(kept, "stream")
       } still there and left alone; to go back to the backup, add --overwrite`,
     );
+    const buckets = new Set(this.#where(({ held = 0 }) => held > 0).map(bucketOf));
+    const resume = `ursulactl subscriptions resume${
+      buckets.size === 1 ? ` --bucket ${[...buckets]}` : ""
+    }`;
     await line(
       held,
-      `${plural(held, "message")} for later held until you run: ursulactl subscriptions resume`,
+      `${plural(held, "message")} for later held until you run: ${resume}`,
     );
     if (!wakes && written.length > 0) {
       await screen.note(

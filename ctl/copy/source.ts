@@ -61,6 +61,8 @@ export interface Listed {
   readonly name: string;
   /** Changes when the stream does; undefined if the operator has named it. */
   readonly version?: string | undefined;
+  /** Whether it has messages for later, if the list says so. */
+  readonly hasWaiting?: boolean;
 }
 
 /** A server or a backup, limited to the streams that are wanted. */

@@ -5,6 +5,7 @@
  */
 
 import { Buffer } from "node:buffer";
+import type { WaitingPage } from "../../client/later.ts";
 import { readMultipart } from "../../client/multipart.ts";
 import { pathsOf } from "../../client/path.ts";
 import type {
@@ -21,19 +22,6 @@ import type { SourceBucket, SourceStream, WaitingMessage } from "./source.ts";
 
 const AS_MODULE = { headers: { accept: "application/wasm" } };
 
-/** A page of messages for later. */
-interface WaitingPage {
-  readonly next: string | null;
-  readonly messages: readonly {
-    readonly id: string;
-    readonly key: string | null;
-    readonly deliver_at: string;
-    readonly held: boolean;
-    readonly body?: string;
-    readonly body_base64?: string;
-  }[];
-}
-
 /** @throws {CallError} with `not_found` if the node runs an older release */
 export async function describePath(remote: Remote, name: string): Promise<PathDescription> {
   const found = await remote.json<PathDescription | null>(`${pathsOf(name).bucketed}/copy`);
@@ -48,7 +36,7 @@ export function ursulaStream(
   description: StreamDescription,
 ): SourceStream {
   const { flat, bucketed } = pathsOf(name);
-  const same = `incarnation=${description.incarnation}`;
+  const { incarnation } = description, same = `incarnation=${incarnation}`;
   const bytesAt = async (path: string, call = {}) =>
     (await remote.send(`${bucketed}/${path}?${same}`, call).catch(asChange)).bytes;
   const isJson = isJsonType(description.content_type);
@@ -67,22 +55,35 @@ export function ursulaStream(
       const found: WaitingMessage[] = [];
       let after: string | null = description.messages_for_later > 0 ? "" : null;
       while (after !== null) {
-        const path = `${bucketed}/later?${same}${after && `&after=${encodeURIComponent(after)}`}`;
-        const page: WaitingPage = await remote.json<WaitingPage>(path).catch(asChange);
-        for (const { id, key, deliver_at, held, body, body_base64 = "" } of page.messages) {
-          const bytes = body === undefined ? Buffer.from(body_base64, "base64") : Buffer.from(body);
-          found.push({
-            id,
-            key: key ?? undefined,
-            deliverAt: deliver_at,
-            isHeld: held,
-            body: bytes,
-          });
-        }
+        const page = await waitingPage(remote, name, { incarnation, ...after && { after } });
+        found.push(...page.messages);
         after = page.next;
       }
       return found;
     },
+  };
+}
+
+/** Lists some messages for later. @throws {CallError | Changed} */
+export async function waitingPage(
+  remote: Remote,
+  name: string,
+  query: { readonly incarnation: string; readonly after?: string; readonly key?: string },
+): Promise<{ readonly messages: WaitingMessage[]; readonly next: string | null }> {
+  const search = Object.entries(query).map(([name, value]) =>
+    `${name}=${encodeURIComponent(value)}`
+  );
+  const path = `${pathsOf(name).bucketed}/later?${search.join("&")}`;
+  const { messages, next } = await remote.json<WaitingPage>(path).catch(asChange);
+  return {
+    messages: messages.map(({ id, key, deliver_at, held, body, body_base64 = "" }) => ({
+      id,
+      key: key ?? undefined,
+      deliverAt: deliver_at,
+      isHeld: held,
+      body: body === undefined ? Buffer.from(body_base64, "base64") : Buffer.from(body),
+    })),
+    next,
   };
 }
 

@@ -1,8 +1,11 @@
 import { offsetFor } from "../../client/start.ts";
 import type { SubscriptionStatus } from "../../protocol/mod.ts";
-import type { NodeClient } from "../client.ts";
+import { CallError, type NodeClient } from "../client.ts";
 import type { Context } from "../context.ts";
-import { UsageError } from "../errors.ts";
+import { Place } from "../copy/place.ts";
+import { releaseMessages } from "../copy/release.ts";
+import { Remote } from "../copy/remote.ts";
+import { CliError, messageOf, UsageError } from "../errors.ts";
 import { LongCommand } from "../long_command.ts";
 import { duration, plural, type Screen, table } from "../output.ts";
 import { askInTurn } from "../turns.ts";
@@ -35,6 +38,9 @@ export async function subscriptions(
     throw new UsageError("only failed and retry need the name of a subscription");
   }
   if (action === "failed" && id !== undefined) return await failed(context, id, options);
+  if (action === "resume" && options.bucket !== undefined) {
+    return await resumeBucket(context, options.bucket, dryRun === true);
+  }
   const { nodes } = await context.cluster();
   if (action === "retry" && id !== undefined) return await retry(context, nodes, id, options);
   if (action === "resume" && dryRun !== true) return await resume(screen, nodes);
@@ -106,9 +112,7 @@ async function resume(screen: Screen, nodes: readonly NodeClient[]): Promise<voi
   const resumed = await askInTurn(nodes, (node) => node.resumeWebhooks());
   await screen.result(resumed);
   const { subscriptions, held_messages, recovered, beside } = resumed;
-  if (held_messages) {
-    await screen.line(`${plural(held_messages, "message")} for later can appear now, or when due`);
-  }
+  if (held_messages) await screen.line(releasedText(held_messages));
   if (!recovered && beside === null) return await screen.line("no webhooks were held back");
   await screen.line(`${plural(subscriptions, "subscription")} can send webhooks again`);
   const again = "receivers can get events that they have processed before";
@@ -118,6 +122,49 @@ async function resume(screen: Screen, nodes: readonly NodeClient[]): Promise<voi
   if (beside !== null) {
     await screen.line(`a copy of this cluster (life ${beside}) still runs, so ${again}`);
   }
+}
+
+/** Lets go of the messages for later in one bucket. Webhooks stay as they are. */
+async function resumeBucket(context: Context, bucket: string, isDry: boolean): Promise<void> {
+  const { screen } = context;
+  if (!/^\/?[^/]+\/?$/.test(bucket)) {
+    throw new UsageError(
+      `--bucket: expected a bucket, such as users, got ${JSON.stringify(bucket)}`,
+    );
+  }
+  const remote = new Remote(
+    (await context.addresses()).map(({ httpUrl }) => httpUrl),
+    context.token,
+  );
+  const again = "to continue, run this again";
+  using _command = new LongCommand(context, { nextStep: () => again });
+  const { released, withoutKey } = await releaseMessages(
+    remote,
+    new Place(bucket),
+    isDry,
+    ({ released }) => {
+      screen.progress(plural(released, "held message"));
+    },
+  ).catch((error) => {
+    const isFinal = error instanceof CallError && [401, 403, 404].includes(error.status);
+    throw isFinal ? error : new CliError(`${messageOf(error)}; ${again}`);
+  });
+  await screen.result({
+    held_messages: released,
+    still_held: withoutKey,
+    dry_run: isDry || undefined,
+  });
+  await screen.line(
+    isDry ? `${plural(released, "held message")} would be let go` : releasedText(released),
+  );
+  if (withoutKey === 0) return;
+  await screen.line(
+    `${plural(withoutKey, "message")} without a key can only be let go without --bucket`,
+  );
+}
+
+function releasedText(count: number): string {
+  return `${plural(count, "message")} for later can appear now, or when due`;
 }
 
 /** Signs webhooks with a new key. */

@@ -71,7 +71,7 @@ Deno.test("copy brings all that clients can see, also if it is cut off at any wr
   assert.equal(
     again.stdout,
     "0 streams copied (0 messages, 0 bytes)\n10 streams copied earlier\n" +
-      "2 messages for later held until you run: ursulactl subscriptions resume\n" +
+      "2 messages for later held until you run: ursulactl subscriptions resume --bucket users\n" +
       "compared: all these messages are in the target, at the same offsets\n",
   );
 

@@ -75,3 +75,38 @@ Deno.test("subscriptions resume lets go of messages that are held, and counts th
   assert.match(await resume(), /^1 message for later can appear/);
   for await (const message of stream.open()) if (message === 1) break;
 });
+
+Deno.test("subscriptions resume --bucket leaves other buckets held", async () => {
+  const { url } = server();
+  const hold = async (name: string, body: string, key?: string) => {
+    await new Ursula(url).stream(name).create();
+    const headers = {
+      "content-type": "application/json",
+      "stream-deliver-at": "2020-01-31T12:00:00Z",
+      "stream-held": "true",
+      ...key && { "stream-message-key": key },
+    };
+    await (await fetch(`${url}/${name}/later`, { method: "POST", headers, body })).text();
+  };
+  await hold("restored/a", "[1,2]", "z +&");
+  await hold("restored/a", "3", "a");
+  await hold("restored/b", "4");
+  await hold("standby/a", "5", "a");
+  const resume = "subscriptions resume --bucket restored";
+  assert.match(
+    await run(`${resume} --dry-run`),
+    /^2 held messages would be let go\n1 message without/,
+  );
+  assert.match(await run(resume), /^2 messages for later can appear/);
+  const appeared: unknown[] = [];
+  for await (const message of new Ursula(url).stream("restored/a").open()) {
+    if (appeared.push(message) === 3) break;
+  }
+  assert.deepEqual(appeared, [1, 2, 3]);
+  assert.match(await run(resume), /^0 messages/);
+  for (const name of ["restored/b", "standby/a"]) {
+    assert.match(await run(`later /${name}`), /\(held\)/);
+  }
+  assert.match(await run(`${resume}x`), /failed: .*bucket/);
+  assert.match(await run(`${resume}/a`), /usage: --bucket: expected a bucket/);
+});
