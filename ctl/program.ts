@@ -19,7 +19,7 @@ import {
 import { printable } from "./output.ts";
 import { whyFailed } from "./streams.ts";
 import { append } from "./verbs/append.ts";
-import { backup, BACKUP_ACTIONS } from "./verbs/backup.ts";
+import { backup, BACKUP_ACTIONS, parseBackupAction } from "./verbs/backup.ts";
 import { copy } from "./verbs/copy.ts";
 import { flushCold, store } from "./verbs/cold_storage.ts";
 import { folds } from "./verbs/folds.ts";
@@ -264,7 +264,8 @@ export function buildProgram(
     DRY_RUN,
   ], long(flushCold, UNFINISHED));
   verb("backup", "make a backup now and keep it; or list, verify or delete earlier ones", [
-    new Argument("[action]", "what to do instead of making a backup").choices(BACKUP_ACTIONS),
+    new Argument("[action]", "what to do instead of making a backup").choices(BACKUP_ACTIONS)
+      .argParser(parseBackupAction),
     new Argument(
       "[place]",
       "a folder or bucket with backups, or an id to verify (default: those of the cluster)",
@@ -319,7 +320,11 @@ export function buildProgram(
         "failed: show events that were given up; retry: process them again",
     ).choices(SUBSCRIPTION_ACTIONS),
     new Argument("[subscription]", "with failed and retry: its name"),
-    flag("--bucket <bucket>", "with retry: the bucket of the subscription, if it has one"),
+    flag(
+      "--bucket <bucket>",
+      "with retry: the bucket of the subscription, if it has one; " +
+        "with resume: only let go of the messages for later in this bucket",
+    ),
     flag(
       "--from <offset>",
       "with failed and retry: begin at this offset of its stream for failures",

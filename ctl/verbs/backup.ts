@@ -1,3 +1,4 @@
+import { InvalidArgumentError } from "commander";
 import {
   type BackupManifest,
   type BackupSummary,
@@ -18,6 +19,17 @@ import { deleteBackup, list, prune, timeText, verify } from "./backups.ts";
 
 /** What `backup` can do instead of making one. */
 export const BACKUP_ACTIONS = ["ls", "verify", "prune"] as const;
+
+/** Checks the first argument of `backup`. People put a folder there. */
+export function parseBackupAction(text: string): string {
+  if (BACKUP_ACTIONS.some((action) => action === text)) return text;
+  const folder = /[./]/.test(text) && !text.includes("://") ? text : "FOLDER";
+  throw new InvalidArgumentError(
+    `Allowed choices are ${
+      BACKUP_ACTIONS.join(", ")
+    }. To save a new backup in a folder, use: backup --to ${folder}`,
+  );
+}
 
 /** Options of {@linkcode backup}. */
 export interface BackupOptions extends BucketOptions {

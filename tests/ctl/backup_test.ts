@@ -328,6 +328,7 @@ Deno.test("backup rejects invalid directories and names", async () => {
   await fails(["prune", folder], /usage: to delete old backups, use: backup prune --keep N/);
   await fails(["ls", "--to", folder], /usage: --to is only for new backups/);
   await fails(["list"], /usage: .*Allowed choices are ls, verify, prune/);
+  await fails(["./bk"], /usage: .*use: backup --to \.\/bk\n/);
 
   await Deno.writeTextFile(manifest, text.replaceAll(FORMATION, "beef"));
   await fails(["--to", folder], /has backups of another cluster, or .*; use another folder/);
