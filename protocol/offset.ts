@@ -76,7 +76,19 @@ export function parseEventId(text: string): EventId {
   const end = isLast ? text.length - 1 : text.length;
   const tilde = text.indexOf("~");
   if (tilde < 0) return { offset: text.slice(0, end), incarnation: undefined, isLast };
-  return { offset: text.slice(0, tilde), incarnation: text.slice(tilde + 1, end), isLast };
+  const incarnation = parseIncarnation(text.slice(tilde + 1, end));
+  return { offset: text.slice(0, tilde), incarnation, isLast };
+}
+
+/** Far more than any incarnation has. */
+const INCARNATION_LENGTH_MAX = 256;
+
+/**
+ * The incarnation that a request names. One that is too long for a log entry is cut off, and then still
+ * matches no stream.
+ */
+export function parseIncarnation(text: string | null | undefined): string | undefined {
+  return text?.slice(0, INCARNATION_LENGTH_MAX);
 }
 
 /** The incarnation of a request with two places for it. If they differ, no stream matches. */

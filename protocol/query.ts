@@ -6,7 +6,7 @@
 
 import { parseDecimal } from "./decimal.ts";
 import type { ErrorCode } from "./errors.ts";
-import { parseEventId } from "./offset.ts";
+import { parseEventId, parseIncarnation } from "./offset.ts";
 import { parseTimestamp } from "./timestamp.ts";
 import { parseDuration, parseSize } from "./values.ts";
 
@@ -169,11 +169,13 @@ function assign(query: Mutable<Query>, name: string, value: string): void {
         query.offsetIncarnation ??= incarnation;
       }
       break;
+    case "incarnation":
+      query.incarnation ??= parseIncarnation(value);
+      break;
     case "live":
     case "cursor":
     case "last":
     case "since":
-    case "incarnation":
     case "prefix":
     case "after":
     case "limit":

@@ -135,6 +135,19 @@ Deno.test("forks have messages of their own, in whichever group they are", async
   for (const name of ["f", "g", "h", "i"]) assert.equal(await it.read(`/demo/${name}`), "[1]");
 });
 
+Deno.test("an incarnation that is too long for a log entry matches no stream", async () => {
+  await using it = await given();
+  const long = "1".repeat(70_000), delay = { "stream-delay": "0" };
+  for (
+    const { status } of [
+      await it.ask("POST", `${LATER}?incarnation=${long}`, "1", delay),
+      await it.ask("POST", LATER, "1", { ...delay, "stream-incarnation": long }),
+      await it.ask("POST", "/demo/a", "1", { "if-match": `0~${long}` }),
+      await it.ask("DELETE", `${LATER}?key=k`, undefined, { "stream-incarnation": long }),
+    ]
+  ) assert.equal(status, 412);
+});
+
 Deno.test("a request that isn't valid changes nothing", async () => {
   await using it = await given();
   const delay = { "stream-delay": "0" };

@@ -4,6 +4,7 @@ import {
   type ErrorCode,
   LAST_EVENT_ID,
   parseEventId,
+  parseIncarnation,
   parseLast,
   parseLive,
   parseMaxBytes,
@@ -65,7 +66,7 @@ export function incarnationOf(
   { incarnation, offsetIncarnation }: Pick<Query, "incarnation" | "offsetIncarnation">,
   headers: HttpHeaders,
 ): string | undefined {
-  const named = incarnation ?? headers.get(STREAM_INCARNATION) ?? undefined;
+  const named = incarnation ?? parseIncarnation(headers.get(STREAM_INCARNATION));
   return agreedIncarnation(named, offsetIncarnation);
 }
 

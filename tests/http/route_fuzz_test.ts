@@ -30,11 +30,13 @@ const WAIT_MS_MAX = 24 * 3_600_000;
 
 const PARAMETERS = ("offset live cursor timeout_ms max_bytes last since until incarnation prefix " +
   "after limit snapshot_every trim input token awareness stream pattern from id ids secret " +
-  "expires signature action").split(" ");
+  "expires signature action key").split(" ");
 const HEADERS = ("content-type accept authorization prefer origin range if-match if-none-match " +
   "last-event-id forwarded x-forwarded-for producer-id producer-epoch producer-seq stream-seq " +
   "stream-ttl stream-expires-at stream-closed stream-input stream-incarnation stream-replace " +
   "stream-forked-from stream-fork-offset stream-fork-sub-offset stream-max-age stream-max-bytes " +
+  "stream-deliver-at stream-delay stream-message-key stream-held stream-copy-progress " +
+  "stream-copy-previous stream-copy-wake stream-copy-start stream-copy-base " +
   "upstream-url upstream-method upstream-authorization host x-forwarded-host x-forwarded-proto")
   .split(" ");
 const FIELDS = ("type pattern streams wake_stream webhook lease_ttl_ms description concurrency " +
@@ -85,6 +87,12 @@ const damage: fc.Arbitrary<Damage> = fc.oneof(
   fc.tuple(fc.constantFrom(...HEADERS), splice).map(([name, change]): Damage => (sent) => (
     { ...sent, headers: { ...sent.headers, [name]: change(sent.headers?.[name] ?? "") } }
   )),
+  // A route's own headers are rarely chosen from the long list.
+  fc.tuple(fc.nat(), splice).map(([place, change]): Damage => (sent) => {
+    const own = Object.entries(sent.headers ?? {}),
+      [name = "accept", old = ""] = own[place % own.length] ?? [];
+    return { ...sent, headers: { ...sent.headers, [name]: change(old) } };
+  }),
   splice.map((change): Damage => (sent) => {
     const { body } = sent;
     const old = typeof body === "string" ? body : body && new TextDecoder().decode(body);
