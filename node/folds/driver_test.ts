@@ -62,3 +62,44 @@ for (const trims of [false, true]) {
     assert.deepEqual(await start(9), ["abcdef", undefined, true]);
   });
 }
+
+for (const [unavailable, warns] of [["not_leader", false], ["stopping", true]] as const) {
+  Deno.test(`a state that can't be stored is stored later (${unavailable}, warns: ${warns})`, async () => {
+    const { clock, shard } = await givenShard();
+    const access = new LossyAccess(shard, clock);
+    const settings = { fold: "yjs", contentType: "text/plain", takes: "all" } as const;
+    const commands: Command[] = [
+      openBucketOf("demo"),
+      createOf(KEY),
+      {
+        type: "fold",
+        key: KEY,
+        settings: { ...settings, storeEvery: 4, trims: false },
+        body: undefined,
+      },
+      appendOf(KEY, "abcdef"),
+    ];
+    for (const command of commands) assert.ok("ok" in await clock.until(shard.submit(0, command)));
+    const { submit } = access;
+    access.submit = () => {
+      access.submit = submit;
+      return Promise.resolve({ unavailable });
+    };
+    const fold = ({ messages }: FoldRequest): Promise<FoldResult> =>
+      Promise.resolve({ state: new Uint8Array(1), folded: messages.length, skipped: 0 });
+    const lines: string[] = [];
+    const log = (line: string) => void lines.push(line);
+    const driver = new FoldDriver({
+      shard,
+      access,
+      clock,
+      tier: undefined,
+      log,
+      executor: { fold },
+    });
+    await clock.run(12_000);
+    driver.stop();
+    assert.equal(driver.facts().stored, 1);
+    assert.equal(lines.length > 0, warns, `${lines}`);
+  });
+}

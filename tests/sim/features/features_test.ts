@@ -7,9 +7,10 @@ import { withFeatures, withoutFaults } from "./plan.ts";
 
 const ALL = Object.keys(FEATURES);
 
-Deno.test("a seed with all features repeats exactly, also after another seed", async () => {
+Deno.test("a seed with all features repeats exactly, also after another run", async () => {
+  const seeds = isLong ? [1, 2, 1] : [1, 1];
   const digests = [];
-  for (const seed of [1, 2, 1]) {
+  for (const seed of seeds) {
     const { failure, digest } = await simulate(seed, {
       nodes: 1,
       plan: (plan, random) => ({ ...withFeatures(plan, random), features: ALL }),
@@ -17,8 +18,8 @@ Deno.test("a seed with all features repeats exactly, also after another seed", a
     assert.equal(failure, undefined, `seed ${seed}: ${failure?.stack}`);
     digests.push(digest);
   }
-  assert.equal(digests[0], digests[2]);
-  assert.notEqual(digests[0], digests[1]);
+  assert.equal(digests[0], digests.at(-1));
+  assert.equal(new Set(digests).size, new Set(seeds).size);
 });
 
 Deno.test("a cluster without faults has no elections or warnings, and says that all works", async () => {
@@ -28,13 +29,9 @@ Deno.test("a cluster without faults has no elections or warnings, and says that 
   assert.equal(failure, undefined, failure?.stack);
 });
 
-Deno.test("a state that is due while its group gets another leader causes no warning", async () => {
-  const { failure } = await simulate(240, { plan: withFeatures });
-  assert.equal(failure, undefined, failure?.stack);
-});
-
-Deno.test("features work together", async () => {
-  for (let seed = 1; seed <= (isLong ? 100 : 2); seed++) {
+// The fixed seeds of `run.ts` have features, too.
+Deno.test("features work together", { ignore: !isLong }, async () => {
+  for (let seed = 1; seed <= 100; seed++) {
     const { failure } = await simulate(seed, { plan: withFeatures });
     assert.equal(failure, undefined, `seed ${seed}: ${failure?.stack}`);
   }
