@@ -8,9 +8,13 @@ import { Violation } from "./violation.ts";
 
 const SEEDS_MAX = 12;
 
-/** Runs seeds until one fails, and returns the name of the checker that has found the bug. */
-async function noticed(options: SimulationOptions): Promise<string> {
-  for (let seed = 1; seed <= SEEDS_MAX; seed++) {
+/**
+ * Runs seeds until one fails, and returns the name of the checker that has found the bug.
+ *
+ * @param first skips seeds that don't find it
+ */
+async function noticed(options: SimulationOptions, first = 1): Promise<string> {
+  for (let seed = first; seed <= SEEDS_MAX; seed++) {
     const { failure } = await simulate(seed, { nodes: 3, ...options });
     if (failure === undefined) continue;
     assert.ok(failure instanceof Violation, String(failure.stack));
@@ -56,13 +60,13 @@ Deno.test("the checkers find a cluster with a replica that skips an entry", asyn
       return apply(isSkipped ? { type: "touch", keys: [] } : command, index, stampMs);
     };
   };
-  assert.equal(await noticed({ plan: onlyFaults("cut"), onGroup }), "replicas");
+  assert.equal(await noticed({ plan: onlyFaults("cut"), onGroup }, 2), "replicas");
 });
 
 Deno.test("the checkers find a cluster that acknowledges before it syncs", async () => {
   const faults = onlyFaults("power_cut_all", "power_cut_all", "power_cut_all");
   const plan = (drawn: Plan) => ({ ...faults(drawn), fsync: false });
-  assert.notEqual(await noticed({ plan }), "nobody");
+  assert.notEqual(await noticed({ plan }, 2), "nobody");
 });
 
 Deno.test("the checkers find a cluster that adds rejected commands to a log", async () => {
@@ -76,7 +80,7 @@ Deno.test("the checkers find a cluster that adds rejected commands to a log", as
       propose(command, () => done({ unavailable: "not_leader" }));
     };
   };
-  const found = await noticed({ plan: onlyFaults("cut"), onGroup });
+  const found = await noticed({ plan: onlyFaults("cut"), onGroup }, 3);
   assert.ok(["paths", "ledger"].includes(found), found);
 });
 
@@ -89,7 +93,7 @@ Deno.test("the checkers find a cluster with live readers that wait forever for a
       });
   };
   const plan = onlyFaults("isolate", "isolate", "isolate", "isolate", "isolate", "isolate");
-  const found = await noticed({ plan, onGroup });
+  const found = await noticed({ plan, onGroup }, 2);
   // A stream with a live reader doesn't expire, so a reader that waits forever keeps its stream.
   assert.ok(["live", "time"].includes(found), found);
 });

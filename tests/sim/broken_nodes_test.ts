@@ -138,7 +138,7 @@ Deno.test("the checkers find a node whose readers miss an event", async () => {
       return feed;
     };
   };
-  assert.equal(await noticed({ plan: calm, onUp }), "live");
+  assert.equal(await noticed({ plan: calm, onUp }, 7), "live");
 });
 
 Deno.test("the checkers find a node that only creates half of a fork", async () => {

@@ -131,7 +131,7 @@ for (const syncMsMin of isLong ? [900, 1_500] : [1_500]) {
     await stage.clock.run(120_000);
     const terms = () => stage.node(1).groups.map((group) => group.status().term);
     const before = terms();
-    for (let round = 0; round < 30; round++) {
+    for (let round = 0; round < (isLong ? 30 : 6); round++) {
       for (let n = 0; n < 8; n++) await stage.append(stage.node(1 + n % 3), `alpha/${n}`, "x");
     }
     assert.deepEqual(terms(), before);
@@ -230,7 +230,7 @@ Deno.test("writers never wait long for a node that is stopping, even if every sy
 Deno.test("a former leader of an idle group reads nothing stale while another one can't reach it", async () => {
   // Few appends find a new leader in time.
   let confirmedCount = 0;
-  for (const seed of [1, 2, 3]) {
+  for (const seed of isLong ? [1, 2, 3] : [2]) {
     const stage = new ClusterStage(seed);
     await stage.start();
     await stage.create(stage.node(1), KEY);

@@ -3,9 +3,10 @@ import { isLong } from "../long.ts";
 import { onlyFolds } from "./plan.ts";
 import { simulate } from "./simulation.ts";
 
-for (const nodes of [1, 3]) {
+// The fixed seeds of `run.ts` have clusters with these, too.
+for (const nodes of isLong ? [1, 3] : [1]) {
   Deno.test(`states have all messages, with faults of ${nodes} nodes`, async () => {
-    for (let seed = 1; seed <= (isLong ? 100 : 4); seed++) {
+    for (let seed = 1; seed <= (isLong ? 100 : 1); seed++) {
       const { failure } = await simulate(seed, { nodes, plan: onlyFolds(3) });
       assert.equal(failure, undefined, `seed ${seed}: ${failure?.stack}`);
     }

@@ -1,3 +1,4 @@
+import { Buffer } from "node:buffer";
 import { type Connection, NetworkError } from "../../io/mod.ts";
 
 /** Maximum number of sent bytes that the other end hasn't read, with buffers on both sides. */
@@ -158,7 +159,8 @@ export class SimEnd implements Connection {
       if (this.surroundings.chance(PARTED_CHANCE)) count = 1 + this.surroundings.below(count);
       this.#writer.done += count;
       this.#unreadBytes += count;
-      this.#send(bytes.slice(done, done + count));
+      // Small buffers share their memory, which is much cheaper than `slice()`.
+      this.#send(Buffer.from(bytes.subarray(done, done + count)));
     }
   }
 

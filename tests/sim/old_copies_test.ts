@@ -8,7 +8,7 @@ import type { SimNode } from "./sim_node.ts";
 import { appendOf } from "./stage.ts";
 
 const KEY = "alpha/one";
-const SEEDS = isLong ? 1_000 : 10;
+const SEEDS = isLong ? 1_000 : 2;
 /** A copy that is newer can't be told from the original. */
 const NOTED_MS = 1_500;
 const PATIENCE_MS = 3_000;

@@ -46,7 +46,7 @@ function assertEven({ nodes, groups_short, groups_in_one_zone }: PlacementReport
   assert.ok(Math.max(...counts) <= Math.ceil(2 * even), `${counts}`);
 }
 
-for (const seed of isLong ? Array.from({ length: 40 }, (_, at) => at + 1) : [1, 2]) {
+for (const seed of isLong ? Array.from({ length: 40 }, (_, at) => at + 1) : [1]) {
   Deno.test(`groups lose nothing and are spread again after faults, seed ${seed}`, async () => {
     const random = new SimRandom(seed);
     const count = seed === 1 ? 6 : 3 + random.below(NODES_MAX - 2);

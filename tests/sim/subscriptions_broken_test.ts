@@ -86,7 +86,7 @@ Deno.test("the checker finds a home group that accepts acknowledgements of old w
       if (!isAck || present === undefined) return command;
       return { ...command, generation: present.generation, wakeId: present.wakeId };
     }),
-    13,
+    15,
   );
   assert.match(found, /^subscriptions: .* (acknowledged|takes an acknowledgement) after/);
 });
