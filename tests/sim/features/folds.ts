@@ -14,6 +14,8 @@ import { withoutLimits } from "./limits.ts";
 import { BUCKET, type Scene, type Trait } from "./scene.ts";
 import { publish } from "./snapshots.ts";
 
+const SNAPSHOT_CHANCE = 0.5;
+
 /** Every stream has a fold, which the owner binds again and moves between stream and bucket. */
 export function folds(scene: Scene): Trait {
   const { random } = scene;
@@ -41,6 +43,12 @@ export function folds(scene: Scene): Trait {
     const { fold } = history.stream;
     const hadFold = history.hasFold;
     if (hadFold) await unbind(history, fold);
+    if (hadFold && history.wasLimited && random.chance(SNAPSHOT_CHANCE)) {
+      // The next fold has to begin with this snapshot, and not with the older state that was kept.
+      await scene.append(history, [scene.nextMessage()]);
+      await history.appending;
+      await publish(history, history.stored);
+    }
     if (!hadFold || !scene.hasFold) await bind(history, fold);
   }
 

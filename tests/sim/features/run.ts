@@ -26,6 +26,8 @@ const SKEW_MS_MAX = 1_000;
 const EXPECTED_ERRORS = /^the node cannot continue|is damaged/;
 /** The warnings that the feature `full_memory` explains. */
 const FULL_MEMORY = /^memory (full|is getting full)|^New streams and subscriptions are refused/;
+/** The warning while the owner has deleted a dead-letter stream. */
+const NO_LETTERS = /can't be given up: .* the stream does not exist/;
 
 /** The features of a plan in a simulation, and the rules that hold for all of them. */
 export class FeatureRun implements FeatureWorld {
@@ -110,7 +112,7 @@ export class FeatureRun implements FeatureWorld {
   /** Call this for each line that a node logs. */
   onLine(node: SimNode, level: LogLevel, line: string): void {
     const isWrong = this.#isCalm
-      ? (level === "warn" && !FULL_MEMORY.test(line)) || level === "error"
+      ? (level === "warn" && !FULL_MEMORY.test(line) && !NO_LETTERS.test(line)) || level === "error"
       : level === "error" && !EXPECTED_ERRORS.test(line);
     if (isWrong) this.fail(new Violation("log", `node ${node.id} says: ${line}`));
   }

@@ -9,6 +9,7 @@ import { ADMIN_PATHS } from "../../../protocol/mod.ts";
 import { ADMIN_PORT, CLIENT_PORT } from "../host.ts";
 import { Violation } from "../violation.ts";
 import { Caller, unless } from "./caller.ts";
+import { DEAD_LETTERS, givenUpEvents, isHopeless } from "./given_up.ts";
 import { Progress } from "./progress.ts";
 import { BUCKET, type Scene, type Trait } from "./scene.ts";
 
@@ -19,8 +20,7 @@ const NAP_CHANCE = 0.2;
 const NAP_MS_MAX = 2_000;
 const RETRY_CHANCE = 0.2;
 const RETRY_MS_MAX = 2_000;
-/** One in so many offsets ends an event that no worker can process. */
-const HOPELESS_EVERY = 7;
+const LETTERS_CHANCE = 0.7;
 /** The client refuses a signature whose time is off by more. */
 const SIGNED_MS_MAX = 300_000;
 
@@ -37,14 +37,17 @@ export function parallelWorkers(scene: Scene): Trait {
 /** Workers put events off, and give some up. The others must still arrive, in order. */
 export function decidingWorkers(scene: Scene): Trait {
   const { random, world } = scene;
-  return pulled(scene, "deciding", 3, (handle) => async (events) => {
+  const decide = (handle: Handle): Handle => async (events) => {
     if (!world.draining && random.chance(RETRY_CHANCE)) {
       throw new RetryLater(random.below(RETRY_MS_MAX), { counts: random.chance(0.5) });
     }
-    const isHopeless = Number(events.offset) % HOPELESS_EVERY === 0;
-    if (!isHopeless || events.messages.length < 2) await handle(events);
-    if (isHopeless) throw new GiveUp("no use");
-  });
+    const givesUp = isHopeless(events.offset);
+    if (!givesUp || events.messages.length < 2) await handle(events);
+    if (givesUp) throw new GiveUp("no use");
+  };
+  const hasLetters = random.chance(LETTERS_CHANCE);
+  if (hasLetters) scene.add(() => givenUpEvents(scene, "deciding"));
+  return pulled(scene, "deciding", 3, decide, hasLetters ? DEAD_LETTERS : {});
 }
 
 /** The nodes call a worker. */
@@ -79,13 +82,14 @@ function pulled(
   id: string,
   concurrency: number | undefined,
   wrap = (handle: Handle): Handle => handle,
+  settings: object = {},
 ): Trait {
   const subscriber = new Subscriber(scene, id);
   return {
     async begin() {
       const wakeStream = `wakes/${id}`;
       await scene.clerk.ursula.stream(wakeStream).create();
-      await subscriber.create({ wakeStream }, concurrency);
+      await subscriber.create({ wakeStream }, concurrency, settings);
       for (let count = 0; count < WORKERS; count++) {
         const { ursula } = new Caller(scene.world, "worker");
         const onError = (error: unknown) => {
@@ -115,7 +119,11 @@ class Subscriber {
   }
 
   /** The client's own method always sets a concurrency. */
-  async create({ webhook, wakeStream }: SubscribeOptions, concurrency?: number): Promise<void> {
+  async create(
+    { webhook, wakeStream }: SubscribeOptions,
+    concurrency?: number,
+    settings: object = {},
+  ): Promise<void> {
     const { clerk } = this.#scene;
     const body = JSON.stringify({
       type: webhook === undefined ? "pull-wake" : "webhook",
@@ -124,6 +132,7 @@ class Subscriber {
       wake_stream: wakeStream,
       lease_ttl_ms: LEASE_MS,
       concurrency,
+      ...settings,
     });
     await clerk.connect().put(`/v1/stream/__ds/subscriptions/${this.#id}`, { body });
   }

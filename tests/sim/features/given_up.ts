@@ -1,0 +1,72 @@
+/**
+ * Events that workers give up, and the dead-letter stream that notes them.
+ *
+ * @module
+ */
+
+import { isDeepStrictEqual } from "node:util";
+import { Violation } from "../violation.ts";
+import { Caller, unless } from "./caller.ts";
+import type { Scene, Trait } from "./scene.ts";
+
+/** Settings of a subscription that only gives an event up if a worker says so. */
+export const DEAD_LETTERS = { dead_letter_stream: "letters/dead", max_attempts: 1_000 } as const;
+
+/** One in so many offsets ends an event that no worker can process. */
+const HOPELESS_EVERY = 7;
+const DELETE_CHANCE = 0.3;
+const MISSING_MS_MAX = 2_000;
+
+/** Whether workers give up the event that ends at this offset. */
+export function isHopeless(offset: string): boolean {
+  return Number(offset) % HOPELESS_EVERY === 0;
+}
+
+/**
+ * The owner lists the events that a subscription has given up, has them retried, and deletes the
+ * dead-letter stream for a while.
+ */
+export function givenUpEvents(scene: Scene, id: string): Trait {
+  const { clerk, random, world } = scene;
+  const subscription = clerk.ursula.subscription(id);
+  const letters = clerk.ursula.stream(DEAD_LETTERS.dead_letter_stream);
+  const retries = random.chance(0.5);
+
+  async function list(): Promise<void> {
+    const seen = new Set<string>();
+    for await (const { stream, message } of subscription.failed()) {
+      if (message === undefined) continue;
+      const event = `${JSON.stringify(message)} of ${stream}`;
+      const count = scene.histories.filter(({ name }) =>
+        name === stream
+      ).flatMap((history) =>
+        history.messages.filter((one, at) =>
+          isDeepStrictEqual(one, message) && isHopeless(history.offsetAfter(at + 1))
+        )
+      ).length;
+      if (count === 0) throw new Violation("features", `no worker has given up ${event}`);
+      if (count === 1 && !retries && seen.has(event)) {
+        throw new Violation("features", `${event} is given up twice`);
+      }
+      seen.add(event);
+    }
+  }
+
+  async function deleteForAWhile(): Promise<void> {
+    if (!random.chance(DELETE_CHANCE)) return;
+    const owner = new Caller(world, "owner");
+    owner.incarnation = (await letters.info())?.incarnation;
+    await unless(/incarnation_mismatch/, owner.ursula.stream(letters.name).delete());
+    await scene.pause(MISSING_MS_MAX);
+    await letters.create();
+  }
+
+  return {
+    actions: {
+      "list the events that are given up": list,
+      "delete the dead-letter stream for a while": deleteForAWhile,
+      ...retries && { "retry the events that are given up": () => subscription.retry() },
+    },
+    audit: list,
+  };
+}
