@@ -25,6 +25,8 @@ import { Remote } from "./remote.ts";
 /** Often enough to outlast a node that is down. */
 const RENEW_MS = BACKUP_HOLD_MS / 10;
 
+const OWN_STORE = "the cluster's store";
+
 /** Which backup is wanted. By default, the newest one of the cluster. */
 export interface BackupChoice extends BucketOptions {
   /** A folder, or a URL such as `s3://ursula/prod`. */
@@ -59,7 +61,7 @@ export class ChosenBackup implements AsyncDisposable {
     if (from === undefined && choice.coldS3Bucket === undefined) {
       const { nodes } = await context.clusterToInspect();
       const { backups } = await askInTurn(nodes, (node) => node.backups());
-      const summary = choose(backups, choice, "the cluster's store");
+      const summary = choose(backups, choice, OWN_STORE);
       const { manifest } = await this.#hold(admin, summary.id);
       return { summary, manifest, store: this.#kept(stores.inCluster(admin)) };
     }
@@ -146,11 +148,11 @@ function choose(
     endOf(id) <= limitMs
   );
   if (found !== undefined) return found;
-  throw new CliError(
-    backup !== undefined
-      ? `there is no backup ${backup} in ${where}; "ursulactl backup ls" shows their names`
-      : `no backup in ${where} is that old; the oldest is as of ${timeText(oldest.at)}`,
-  );
+  const problem = backup !== undefined
+    ? `there is no backup ${backup} in ${where}; "ursulactl backup ls" shows their names`
+    : `no backup in ${where} is that old; the oldest is as of ${timeText(oldest.at)}`;
+  const elsewhere = "; for one from before a recovery or a move, add --from s3://BUCKET/ROOT";
+  throw new CliError(where === OWN_STORE ? problem + elsewhere : problem);
 }
 
 /** The id of a backup is the time when its last group was saved, so no later deletion is in it. */

@@ -27,9 +27,12 @@ export interface Reply {
 export class Remote {
   readonly #urls: readonly string[];
   readonly #token: string | undefined;
+  readonly #variable: string;
   #at = 0;
 
-  constructor(urls: readonly string[], token: string | undefined) {
+  /** @param variable where the operator puts the token, for errors */
+  constructor(urls: readonly string[], token: string | undefined, variable = "URSULA_TOKEN") {
+    this.#variable = variable;
     this.#urls = urls;
     this.#token = token;
   }
@@ -90,7 +93,8 @@ export class Remote {
         await soon(response.text()),
       );
       const why = details.code === undefined ? `it responded with status ${status}` : message;
-      throw new CallError(`${url.origin}: ${why}`, status, details);
+      const advice = status === 401 ? `; its token goes into ${this.#variable}` : "";
+      throw new CallError(`${url.origin}: ${why}${advice}`, status, details);
     }
     const chunks = async function* () {
       const reader = response.body?.getReader();

@@ -145,7 +145,9 @@ export class Report {
         plural(kept, "stream")
       } still there and left alone; to go back to the backup, add --overwrite`,
     );
-    const buckets = new Set(this.#where(({ held = 0 }) => held > 0).map(bucketOf));
+    const buckets = new Set(
+      this.#where(({ held = 0 }) => held > 0).map((path) => bucketOf(path.slice(1))),
+    );
     const resume = `ursulactl subscriptions resume${
       buckets.size === 1 ? ` --bucket ${[...buckets]}` : ""
     }`;

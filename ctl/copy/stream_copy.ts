@@ -137,8 +137,11 @@ export class StreamCopy {
     }
     const remark = this.#rules.compares ? await this.compare(await this.#describe()) : undefined;
     const shift = Number(present.tail_offset) - present.tail_position;
+    // If both sides were recovered, only the offsets from before that differ.
+    const beginsElsewhere = this.#isExact &&
+      parseOffset(original.first_offset) !== original.first_position + shift;
     const hasOtherOffsets = progress.tail > 0 &&
-      parseOffset(progress.offset) !== progress.tail + shift;
+      (beginsElsewhere || parseOffset(progress.offset) !== progress.tail + shift);
     return { hasOtherOffsets, held, remark: source.omission ?? remark };
   }
 

@@ -52,7 +52,7 @@ export async function copy(
   // The token of the target must never get to another server.
   const fromToken = context.tokenIn(options.fromToken, "URSULA_FROM_TOKEN") ??
     (fromUrl === undefined ? context.token : undefined);
-  const remote = new Remote(fromUrl ? [fromUrl.server] : ownUrls, fromToken);
+  const remote = new Remote(fromUrl ? [fromUrl.server] : ownUrls, fromToken, "URSULA_FROM_TOKEN");
   const given = fromUrl ? placeIn(fromUrl) : new Place(from);
   const lines = options.names === undefined ? undefined : await readNames(context, options.names);
   const place = lines === undefined

@@ -258,4 +258,6 @@ Deno.test("copy sends each side only its own token, and explains what it can't u
   for (const [args, message] of mistakes) {
     assert.match((await ctl(["copy", ...args])).stderr, message);
   }
+  from.intercept = () => Promise.resolve(new Response(null, { status: 401 }));
+  assert.match((await ctl(["copy", from.url, to.url])).stderr, /goes into URSULA_FROM_TOKEN/);
 });

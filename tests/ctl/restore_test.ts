@@ -55,7 +55,7 @@ Deno.test("restore brings a bucket back from S3, reads little else, and holds th
   assert.match((await run("restore", "/users")).stderr, /has nothing of \/users; .*--before/);
   assert.match(
     (await run("restore", "/users", "--before", "1d")).stderr,
-    /no backup .* is that old/,
+    /no backup .* is that old.*before a recovery/,
   );
   const plan = await run("restore", "/users", "--before", between);
   assert.match(plan.stdout, /^10 streams would be restored/m, plan.stderr);
@@ -142,4 +142,33 @@ Deno.test("restore from a folder leaves what is there, and never replaces it wit
   const damaged = await restore("/users/kim/a", "--overwrite", "--yes");
   assert.match(damaged.stdout, /kim\/a: .*\.object/);
   assert.deepEqual([damaged.code, await text("kim/a")], [1, "[1,2]"]);
+});
+
+Deno.test("restore into a recovered cluster names the streams whose earlier offsets change", async () => {
+  await using lost = await NodeWithin.start({ args: GROUPS });
+  const [before, after] = ["before", "after"].map((name) => `${lost.dataDir}/../${name}`);
+  await must(lost, "PUT", "/v1/stream/users/old", JSON_TYPE, "[1,2]");
+  await operating(lost).json("backup", "--to", `${before}`);
+  await using node = await NodeWithin.start({ args: [...GROUPS, "--recover", `${before}`] });
+  const { run, json } = operating(node);
+  await eventually(
+    async () => (await ask(node, "GET", "/readyz")).status === 200,
+    "it has recovered",
+  );
+  for (const name of ["old", "new"]) {
+    await must(node, "PUT", `/v1/stream/users/${name}`, JSON_TYPE);
+    await must(node, "POST", `/v1/stream/users/${name}`, JSON_TYPE, "3");
+  }
+  await json("backup", "--to", `${after}`);
+  const { stdout } = await run(
+    "restore",
+    "/users",
+    "--from",
+    `${after}`,
+    "--as",
+    "/again",
+    "--yes",
+  );
+  assert.deepEqual(stdout.match(/^.*offsets.*$/gm), ["/again/old: its offsets have changed"]);
+  assert.equal((await ask(node, "GET", "/again/old")).text, "[1,2,3]");
 });
