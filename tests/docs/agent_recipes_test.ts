@@ -13,7 +13,7 @@ import { ChatClient } from "@tanstack/ai-client";
 import { connectTo } from "./chat.ts";
 import "./server.ts";
 async function open() {
-  const client = new ChatClient({ connection: await connectTo("tea") });
+  const client = new ChatClient({ connection: await connectTo("tea"), threadId: "tea" });
   client.subscribe();
   return client;
 }
