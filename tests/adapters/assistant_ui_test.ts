@@ -13,7 +13,6 @@ import { bundle } from "../client/bundle.ts";
 import { browserOptions, openPage } from "../http/browser.ts";
 import { eventually } from "../http/expect.ts";
 import { nodeFixture } from "../http/node.ts";
-import { startServer } from "../server.ts";
 import { load, type Untyped } from "./libraries.ts";
 
 const node = nodeFixture([]);
@@ -21,17 +20,16 @@ const node = nodeFixture([]);
 const RUN = `await import(URL.createObjectURL(new Blob([url], { type: "text/javascript" })))`;
 
 Deno.test("a thread of assistant-ui is there again after a reload", browserOptions, async () => {
-  await using server = await startServer({ memory: true, args: ["--core-count", "1"] });
   const program = await bundle(new URL("assistant_ui_page.ts", import.meta.url));
   await using page = await openPage();
   const open = async () => {
-    await page.evaluate("globalThis.server = url; document.body.replaceChildren()", server.url);
+    await page.evaluate("globalThis.server = url; document.body.replaceChildren()", node().url);
     await page.evaluate(RUN, program);
   };
   const shows = (text: string) =>
     page.until(`[...document.querySelectorAll("p")].at(-1)?.textContent === "${text}"`);
   // The page shows a message before it is stored.
-  const history = createThreadHistory(new Ursula(server.url).stream("threads/1"));
+  const history = createThreadHistory(new Ursula(node().url).stream("threads/1"));
   const stored = (text: string) =>
     eventually(async () => JSON.stringify(await history.load()).includes(text), text);
   await open();
@@ -49,8 +47,7 @@ Deno.test("a thread of assistant-ui is there again after a reload", browserOptio
 });
 
 Deno.test("the history keeps changes and deletions, also in other formats", async () => {
-  await using server = await startServer({ memory: true, args: ["--core-count", "1"] });
-  const stream = new Ursula(server.url).stream<ThreadEntry>("threads/1");
+  const stream = new Ursula(node().url).stream<ThreadEntry>("threads/formats");
   interface Text extends Record<string, unknown> {
     readonly id: string;
     readonly text: string;

@@ -4,8 +4,9 @@ import assert from "node:assert/strict";
 import type { EventStore } from "@modelcontextprotocol/sdk/server/streamableHttp.js";
 import { createEventStore } from "../../adapters/mcp.ts";
 import { Ursula } from "../../client/mod.ts";
-import { start } from "../http/client.ts";
-import { startServer } from "../server.ts";
+import { nodeFixture } from "../http/node.ts";
+
+const node = nodeFixture([]);
 
 const say = (text: string) => ({ jsonrpc: "2.0" as const, method: text });
 const INITIALIZED = { jsonrpc: "2.0" as const, id: 0, result: { protocolVersion: "2025-11-25" } };
@@ -21,8 +22,7 @@ async function after(store: EventStore, id: string): Promise<string> {
 }
 
 Deno.test("sessions never get events of others", async () => {
-  await using server = await startServer({ memory: true, args: ["--core-count", "1"] });
-  const ursula = new Ursula(server.url);
+  const ursula = new Ursula(node().url);
   for (const [one, other] of [[], ["kim", "kim/lee"]]) {
     const kim: EventStore = createEventStore(ursula, one);
     const lee: EventStore = createEventStore(ursula, other);
@@ -40,18 +40,16 @@ Deno.test("sessions never get events of others", async () => {
 });
 
 Deno.test("a session continues at another process", async () => {
-  await using server = await startServer({ memory: true, args: ["--core-count", "1"] });
-  const ursula = new Ursula(server.url);
-  const first = await createEventStore(ursula, "kim").storeEvent("_GET_stream", say("1"));
-  await createEventStore(ursula, "kim").storeEvent("_GET_stream", say("2"));
-  const elsewhere = createEventStore(ursula, "kim");
+  const ursula = new Ursula(node().url);
+  const first = await createEventStore(ursula, "sam").storeEvent("_GET_stream", say("1"));
+  await createEventStore(ursula, "sam").storeEvent("_GET_stream", say("2"));
+  const elsewhere = createEventStore(ursula, "sam");
   assert.equal(await elsewhere.getStreamIdForEventId(first), "_GET_stream");
   assert.equal(await after(elsewhere, first), "2");
 });
 
 Deno.test("an event store refuses a second session", async () => {
-  await using server = await startServer({ memory: true, args: ["--core-count", "1"] });
-  const shared = createEventStore(new Ursula(server.url));
+  const shared = createEventStore(new Ursula(node().url));
   await shared.storeEvent("a", INITIALIZED);
   const first = await shared.storeEvent("_GET_stream", say("1"));
   await shared.storeEvent("_GET_stream", say("2"));
@@ -62,8 +60,7 @@ Deno.test("an event store refuses a second session", async () => {
 });
 
 Deno.test("a replayed event has the id that it was stored with, so none comes twice", async () => {
-  await using server = await start();
-  const store = createEventStore(new Ursula(server.url));
+  const store = createEventStore(new Ursula(node().url));
   const stored: string[] = [];
   for (const text of "1234") stored.push(await store.storeEvent("_GET_stream", say(text)));
   const [first = "", ...later] = stored;

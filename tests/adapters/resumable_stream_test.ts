@@ -5,9 +5,7 @@ import type { ResumableStreamContext } from "resumable-stream";
 import { createUrsulaAdapter } from "../../adapters/ai_resumable_stream.ts";
 import { createResumableStreamContext } from "../../adapters/resumable_stream.ts";
 import { Ursula } from "../../client/mod.ts";
-import { start } from "../http/client.ts";
 import { nodeFixture } from "../http/node.ts";
-import { startServer } from "../server.ts";
 import { load } from "./libraries.ts";
 
 const node = nodeFixture([]);
@@ -19,8 +17,7 @@ async function read(answer: ReadableStream<string> | null | undefined): Promise<
 }
 
 Deno.test("an answer continues after a reload, without its first characters", async () => {
-  await using server = await startServer({ memory: true, args: ["--core-count", "1"] });
-  const ursula = new Ursula(server.url);
+  const ursula = new Ursula(node().url);
   const context: ResumableStreamContext = createResumableStreamContext({ ursula });
   const opened = Promise.withResolvers<void>();
   async function* words() {
@@ -39,8 +36,7 @@ Deno.test("an answer continues after a reload, without its first characters", as
 });
 
 Deno.test("answers with other prefixes are separate", async () => {
-  await using server = await startServer({ memory: true, args: ["--core-count", "1"] });
-  const ursula = new Ursula(server.url);
+  const ursula = new Ursula(node().url);
   const [kim, lee] = [
     createResumableStreamContext({ ursula, keyPrefix: "kim" }),
     createResumableStreamContext({ ursula, keyPrefix: "lee" }),
@@ -51,8 +47,7 @@ Deno.test("answers with other prefixes are separate", async () => {
 });
 
 Deno.test("an answer of ai-resumable-stream continues until somebody stops it", async () => {
-  await using server = await startServer({ memory: true, args: ["--core-count", "1"] });
-  const adapter = createUrsulaAdapter(new Ursula(server.url));
+  const adapter = createUrsulaAdapter(new Ursula(node().url));
   const id = { streamId: "chat-1", generationId: "answer-1" };
   assert.equal(await adapter.resumeStream({ streamId: "chat-1" }), null);
   const answer = new TransformStream<string, string>();
@@ -67,8 +62,7 @@ Deno.test("an answer of ai-resumable-stream continues until somebody stops it", 
 });
 
 Deno.test("resumableStream() continues an answer that has begun, without its first characters", async () => {
-  await using server = await start();
-  const context = createResumableStreamContext({ ursula: new Ursula(server.url) });
+  const context = ours();
   const { readable, writable } = new TransformStream<string, string>();
   const first = await context.resumableStream("tea", () => readable);
   const again = await context.resumableStream("tea", model("Your coffee"), 5);
