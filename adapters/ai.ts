@@ -9,8 +9,8 @@
  * @module
  */
 
+export type { Answer } from "./ai/answers.ts";
 export type {
-  Answer,
   ChatHandler,
   ChatHandlerOptions,
   ChatRequest,

@@ -20,7 +20,7 @@ export interface UseDurableChatOptions<M extends UIMessage = UIMessage>
   readonly throttle?: number | undefined;
 }
 
-/** What `useChat()` returns, except that only the chat's stream can set its messages. */
+/** What `useChat()` returns, except that `setMessages()` belongs to the backend. */
 export type DurableChat<M extends UIMessage = UIMessage> =
   & { readonly id: string }
   & ChatView<M>
@@ -33,14 +33,12 @@ export type DurableChat<M extends UIMessage = UIMessage> =
  * ```tsx
  * const { messages, sendMessage, stop } = useDurableChat({ ursula, stream: `chats/${user}/${id}` });
  * ```
- *
- * @param options `ursula` must be the same object in each call
  */
 export function useDurableChat<M extends UIMessage = UIMessage>(
   options: UseDurableChatOptions<M>,
 ): DurableChat<M> {
-  const { ursula, stream, throttle = 0 } = options;
-  const session = useMemo(() => new ChatSession(options), [ursula, stream]);
+  const { stream, throttle = 0 } = options;
+  const session = useMemo(() => new ChatSession(options), [stream]);
   const [shown, setShown] = useState({ session, view: session.view });
   useEffect(() => {
     session.options = options;

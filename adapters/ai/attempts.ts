@@ -11,19 +11,22 @@ import {
   chunksOf,
   hasContent,
   INTERRUPTED,
+  isData,
   type Item,
   messagesOf,
   streamOfAttempt,
 } from "./chunks.ts";
-import { type Attempt, type ChatEvent, codeOf, type Ending, isGone, readChat } from "./log.ts";
+import {
+  appendAt,
+  type Attempt,
+  codeOf,
+  type Ended,
+  type Ending,
+  isGone,
+  readChat,
+} from "./log.ts";
 import { pause } from "../pause.ts";
 import { settle } from "./tools.ts";
-
-/** A stored answer. */
-export interface Ended {
-  readonly message: UIMessage;
-  readonly ending: Ending | undefined;
-}
 
 /** An attempt counts as dead if it misses this many beats. */
 export const BEATS_MISSED_MAX = 4;
@@ -133,8 +136,7 @@ export class AttemptStream {
     // In this order: the stream is only deleted when the log doesn't need it any more.
     const items = await this.#items();
     const ended = await this.#append(items);
-    // Transient parts aren't in the message, so pages that are behind still need the stream.
-    if (!items.some((item) => "transient" in item && item.transient)) await this.delete();
+    if (!items.some(isData)) await this.delete();
     return ended;
   }
 
@@ -157,12 +159,12 @@ export class AttemptStream {
         ? { message: settle(start), ending: TOO_LARGE }
         : await endedOf(start, items);
       try {
-        await this.#ursula.stream<ChatEvent>(this.#chat)
-          .append({ type: "end", ...ended }, { ifMatch: offset });
-        return ended;
+        if (await appendAt(this.#ursula.stream(this.#chat), offset, { type: "end", ...ended })) {
+          return ended;
+        }
       } catch (error) {
-        if (codeOf(error) === "payload_too_large" && !isTooLarge) isTooLarge = true;
-        else if (codeOf(error) !== "offset_mismatch" && !isGone(error)) throw error;
+        if (codeOf(error) !== "payload_too_large" || isTooLarge) throw error;
+        isTooLarge = true;
       }
     }
   }
@@ -208,5 +210,10 @@ async function endedOf(start: UIMessage, items: readonly Item[]): Promise<Ended>
     "state" in part && /streaming/.test(part.state ?? "")
   );
   if (isCutOff) ending ??= INTERRUPTED;
-  return { message: ending ? settle(message) : message, ending };
+  return {
+    message: ending ? settle(message) : message,
+    ending,
+    finishReason: items.filter((item) => item.type === "finish").at(-1)?.finishReason,
+    hasData: items.some(isData) || undefined,
+  };
 }

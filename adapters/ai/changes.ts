@@ -11,7 +11,8 @@ import { needsOutput, settle, throughLastTool, type ToolPart, waitsForPage } fro
 
 /**
  * What a page wants. `seen` is the newest attempt that it knew, so that a page that is out of date
- * never removes or stops something that its user hasn't seen.
+ * never removes, stops or responds to something that its user hasn't seen. Pages of release 0.5.0
+ * don't send it with approvals and outputs.
  */
 export type Intent =
   | { readonly type: "question"; readonly message: UIMessage }
@@ -23,12 +24,14 @@ export type Intent =
   | { readonly type: "check"; readonly seen: string }
   | {
     readonly type: "approval";
+    readonly seen?: string;
     readonly approvalId: string;
     readonly approved: boolean;
     readonly reason?: string | undefined;
   }
   | {
     readonly type: "output";
+    readonly seen?: string;
     readonly toolCallId: string;
     readonly output?: unknown;
     readonly errorText?: string | undefined;
@@ -58,9 +61,18 @@ export function waitsForAnswer({ type }: Intent): boolean {
   return type === "question" || type === "approval" || type === "output";
 }
 
+/** Whether a change has to wait now. One that is out of date doesn't, or it would hold up others. */
+export function hasToWait(chat: Conversation, change: Change): boolean {
+  return chat.isRunning && waitsForAnswer(change) && !isOutdated(chat, change);
+}
+
+function isOutdated({ attempt }: Conversation, change: Change): boolean {
+  return "seen" in change && change.seen !== (attempt?.id ?? "");
+}
+
 /** Returns what a change does to the messages, or undefined if it does nothing. */
 export function effectOf(chat: Conversation, change: Change): Effect | undefined {
-  if ("seen" in change && change.seen !== chat.attempt?.id) return;
+  if (isOutdated(chat, change)) return;
   const { messages } = chat;
   const last = messages.at(-1);
   const indexOf = (id: string) => messages.findIndex((message) => message.id === id);
@@ -104,6 +116,26 @@ export function effectOf(chat: Conversation, change: Change): Effect | undefined
       });
     }
   }
+}
+
+/**
+ * Returns what turns the messages into those that an app wants, or undefined if they are equal.
+ *
+ * @throws {TypeError} for messages that would break all pages of the chat
+ */
+export function spliceBetween(
+  messages: readonly UIMessage[],
+  wanted: readonly UIMessage[],
+): Splice | undefined {
+  const ids = new Set(wanted.map(({ id }) => id));
+  const isValid = ({ id, parts }: UIMessage) =>
+    id && typeof id === "string" && Array.isArray(parts);
+  if (ids.size < wanted.length || !wanted.every(isValid)) {
+    throw new TypeError("Each message needs parts, and an id of its own.");
+  }
+  const at = (wanted.length > messages.length ? wanted : messages)
+    .findIndex((_, at) => JSON.stringify(messages[at]) !== JSON.stringify(wanted[at]));
+  return at < 0 ? undefined : { from: messages[at]?.id, messages: wanted.slice(at) };
 }
 
 /**

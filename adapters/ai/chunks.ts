@@ -66,6 +66,11 @@ export function messagesOf(
   return readUIMessageStream({ message: structuredClone(start), stream, onError });
 }
 
+/** Whether this is a data part, transient or not. */
+export function isData({ type }: Item): boolean {
+  return type.startsWith("data-");
+}
+
 /** Whether a message has something to show. */
 export function hasContent({ parts }: UIMessage): boolean {
   return parts.some((part) => part.type !== "step-start" && !("text" in part && part.text === ""));

@@ -6,17 +6,29 @@
 
 import type { Ursula } from "@ursula/client";
 import type { UIMessage, UIMessageChunk } from "ai";
-import { chunksOf, type Item, messagesOf, streamOfAttempt } from "./chunks.ts";
-import { apply, type Attempt, type ChatEvent, type Conversation, EMPTY, isGone } from "./log.ts";
+import { chunksOf, isData, type Item, messagesOf, streamOfAttempt } from "./chunks.ts";
+import {
+  apply,
+  type Attempt,
+  type ChatEvent,
+  type Conversation,
+  EMPTY,
+  type Ended,
+  isGone,
+} from "./log.ts";
 import { pause, retryMs } from "../pause.ts";
 
 /** What a {@linkcode Follower} reports. */
 export interface FollowerListener {
   /** One of its fields has changed. */
   onChange(): void;
-  /** An answer has ended since the chat was loaded. */
-  onEnd(event: ChatEvent & { readonly type: "end" }): void;
-  onChunk(chunk: UIMessageChunk): void;
+  /**
+   * An answer has ended since the chat was loaded, and all its data parts were reported.
+   *
+   * @param chat as it was right after that
+   */
+  onEnd(ended: Ended, chat: Conversation): void;
+  onData(chunk: UIMessageChunk): void;
   /** The attempt has missed some beats. Called again after it has returned, until that changes. */
   onSilence(attempt: Attempt): Promise<void>;
 }
@@ -42,16 +54,25 @@ export class Follower {
   /** Counts how often the log was deleted or cut off. */
   losses = 0;
 
-  readonly #ursula: Ursula;
+  readonly #ursula: () => Ursula;
   readonly #name: string;
   readonly #listener: FollowerListener;
   #hurry = new AbortController();
   #isExpected = false;
   /** The attempt whose stream is being read. */
   #key: string | undefined;
+  /** Resolves when that stream has been read. */
+  #reading: Promise<unknown> | undefined;
+  /** The number of events in `chat`. */
+  #length = 0;
+  /** Resolves when all ends have been reported. */
+  #reported: Promise<unknown> = Promise.resolve();
 
-  /** @param name of the chat's stream */
-  constructor(ursula: Ursula, name: string, listener: FollowerListener) {
+  /**
+   * @param ursula returns the newest client, whose token may be newer
+   * @param name of the chat's stream
+   */
+  constructor(ursula: () => Ursula, name: string, listener: FollowerListener) {
     this.#ursula = ursula;
     this.#name = name;
     this.#listener = listener;
@@ -70,8 +91,9 @@ export class Follower {
       const hurry = this.#hurry = new AbortController();
       const isExpected = this.#isExpected;
       this.#isExpected = false;
+      const ursula = this.#ursula();
       try {
-        await this.#readLog(signal);
+        await this.#readLog(ursula, signal);
       } catch (error) {
         if (signal.aborted) return;
         const hadProblem = this.isWaiting || this.error;
@@ -79,10 +101,10 @@ export class Follower {
         if (isGone(error)) {
           const isLost = isExpected || this.chat.changes.length > 0;
           if (isLost) this.losses++;
-          if (isLost || hadProblem || !this.isLoaded) this.#show(EMPTY, signal);
+          if (isLost || hadProblem || !this.isLoaded) this.#show(EMPTY, 0, signal);
           lookMs = Math.min(lookMs * LOOK_GROWTH, LOOK_MS_MAX);
           await pause(lookMs, signal, hurry.signal);
-        } else {
+        } else if (ursula === this.#ursula()) {
           this.error = error;
           this.#listener.onChange();
           await pause(retryMs(failures++), signal, hurry.signal);
@@ -92,39 +114,55 @@ export class Follower {
   }
 
   /** Reads the log from its beginning. Returns if a recovery has cut it off. */
-  async #readLog(signal: AbortSignal): Promise<void> {
+  async #readLog(ursula: Ursula, signal: AbortSignal): Promise<void> {
     let chat = EMPTY;
+    let length = 0;
+    const ends: [Ended, Conversation][] = [];
     let isLive = false;
     const onWait = (reason: unknown) => {
       this.isWaiting = reason !== undefined;
       this.#listener.onChange();
     };
-    const batches = this.#ursula.stream<ChatEvent>(this.#name).open({ signal, onWait }).batches();
+    const batches = ursula.stream<ChatEvent>(this.#name).open({ signal, onWait }).batches();
     for await (const { messages, upToDate, truncatedOffset } of batches) {
       if (truncatedOffset !== undefined) return void this.losses++;
-      chat = messages.reduce(apply, chat);
-      if (!isLive && !upToDate) continue;
-      const isNews = isLive || (this.isLoaded && this.chat.changes.length === 0);
-      isLive = true;
-      this.#show(chat, signal);
-      for (const event of isNews ? messages : []) {
-        if (event?.type === "end") this.#listener.onEnd(event);
+      for (const event of messages) {
+        chat = apply(chat, event);
+        const isNew = ++length > this.#length && this.isLoaded;
+        if (isNew && event?.type === "end") ends.push([event, chat]);
       }
+      if (!isLive && !upToDate) continue;
+      isLive = true;
+      for (const [ended, then] of ends.splice(0)) this.#report(ended, then, signal);
+      this.#show(chat, length, signal);
     }
     // Somebody has closed the stream, so the chat stays as it is.
     while (!signal.aborted) await pause(LOOK_MS_MAX, signal);
   }
 
-  #show(chat: Conversation, signal: AbortSignal): void {
+  /** Reports an end. An answer can have begun and ended between two batches of the log. */
+  #report(ended: Ended, chat: Conversation, signal: AbortSignal): void {
+    const { attempt } = chat;
+    const reading = attempt?.key === this.#key ? this.#reading : undefined;
+    this.#reported = this.#reported.then(async () => {
+      if (ended.hasData && attempt) {
+        await (reading ?? this.#readData(attempt, signal));
+      }
+      this.#listener.onEnd(ended, chat);
+    });
+  }
+
+  #show(chat: Conversation, length: number, signal: AbortSignal): void {
     const attempt = chat.isRunning ? chat.attempt : undefined;
     const start = chat.messages.at(-1);
     this.chat = chat;
+    this.#length = length;
     this.isLoaded = true;
     this.error = undefined;
     if (attempt?.key !== this.#key) {
       this.#key = attempt?.key;
       this.answer = undefined;
-      if (attempt && start) this.#readAnswer(attempt, start, signal);
+      this.#reading = attempt && start && this.#readAnswer(attempt, start, signal);
     }
     this.#listener.onChange();
   }
@@ -149,21 +187,25 @@ export class Follower {
     }
   }
 
+  async #readData(attempt: Attempt, signal: AbortSignal): Promise<void> {
+    for await (const _ of this.#chunks(attempt, signal, () => false, () => {}));
+  }
+
   async *#chunks(
     attempt: Attempt,
     signal: AbortSignal,
     isCurrent: () => boolean,
     onBatch: () => void,
   ): AsyncGenerator<UIMessageChunk> {
-    const stream = this.#ursula.stream<Item>(streamOfAttempt(this.#name, attempt));
     let from: string | undefined;
-    for (let failures = 0; isCurrent(); await pause(retryMs(failures++), signal)) {
+    for (let failures = 0;; await pause(retryMs(failures++), signal)) {
+      const stream = this.#ursula().stream<Item>(streamOfAttempt(this.#name, attempt));
       try {
         for await (const { messages, offset } of stream.open({ from, signal }).batches()) {
           from = offset;
           onBatch();
           for (const chunk of chunksOf(messages)) {
-            this.#listener.onChunk(chunk);
+            if (isData(chunk)) this.#listener.onData(chunk);
             yield chunk;
           }
           if (messages.some(({ type }) => type === "end")) break;
@@ -171,7 +213,7 @@ export class Follower {
         return;
       } catch (error) {
         // The log gets the whole message in any case.
-        if (isGone(error)) return;
+        if (isGone(error) || !isCurrent()) return;
       }
     }
   }

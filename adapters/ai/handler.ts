@@ -5,19 +5,12 @@
  */
 
 import type { Ursula } from "@ursula/client";
-import { generateId, type UIMessage, type UIMessageChunk } from "ai";
+import { generateId, type UIMessage } from "ai";
+import { type Answer, chunksIn } from "./answers.ts";
 import { AttemptStream, BEATS_MISSED_MAX } from "./attempts.ts";
-import { effectOf, type Receipt, waitsForAnswer } from "./changes.ts";
+import { effectOf, hasToWait, type Receipt, spliceBetween } from "./changes.ts";
 import { hasContent, INTERRUPTED, STOPPED } from "./chunks.ts";
-import {
-  apply,
-  type Attempt,
-  type ChatEvent,
-  codeOf,
-  type Ending,
-  isGone,
-  readChat,
-} from "./log.ts";
+import { appendAt, apply, type Attempt, type ChatEvent, type Ending, readChat } from "./log.ts";
 import { type ChangeRequest, idOf, readRequest, refusal } from "./requests.ts";
 
 /** A request of a page. */
@@ -37,12 +30,6 @@ export interface Question<M extends UIMessage = UIMessage> extends ChatRequest {
   /** The conversation. After a tool has run, its last message is the unfinished answer. */
   readonly messages: M[];
 }
-
-/** The result of `streamText()` or of an agent's `stream()`, or any stream of UI message chunks. */
-export type Answer =
-  | { toUIMessageStream(options: { onError(error: unknown): string }): AsyncIterable<unknown> }
-  | ReadableStream<UIMessageChunk>
-  | AsyncIterable<UIMessageChunk>;
 
 /** An answer that has been stored. */
 export interface StoredAnswer<M extends UIMessage = UIMessage> {
@@ -89,8 +76,20 @@ export interface ChatHandlerOptions<M extends UIMessage = UIMessage> {
 }
 
 /** Responds to the requests of `useDurableChat()`. */
-export interface ChatHandler {
+export interface ChatHandler<M extends UIMessage = UIMessage> {
   (request: Request): Promise<Response>;
+  /**
+   * Changes the messages of a chat in all pages, without asking the model. If that changes
+   * anything, a running answer is stopped first.
+   *
+   * @param stream the name of the chat's stream, which is created if necessary
+   * @param messages a function is called again if the chat has changed in the meantime
+   * @throws {TypeError} if a message has no `parts`, or no id of its own
+   */
+  setMessages(
+    stream: string,
+    messages: readonly M[] | ((messages: M[]) => readonly M[]),
+  ): Promise<void>;
   /** Before the process exits: stores its running answers as interrupted. */
   close(): Promise<void>;
 }
@@ -109,7 +108,7 @@ export interface ChatHandler {
  */
 export function createChatHandler<M extends UIMessage = UIMessage>(
   options: ChatHandlerOptions<M>,
-): ChatHandler {
+): ChatHandler<M> {
   const { ursula, silenceMs = 10_000, maxBytes = 4 * 1024 * 1024 } = options;
   const { errorText = () => "Something has gone wrong." } = options;
   if (!(silenceMs > 0 && silenceMs < 2 ** 31)) throw new RangeError("silenceMs must be positive");
@@ -154,7 +153,7 @@ export function createChatHandler<M extends UIMessage = UIMessage>(
     for (let isAdmitted = false;;) {
       const chat = await readChat(ursula, stream);
       if (chat.changes.includes(change.id)) return "stored";
-      if (chat.isRunning && waitsForAnswer(change)) return "busy";
+      if (hasToWait(chat, change)) return "busy";
       const effect = effectOf(chat, change);
       if (!effect) return "outdated";
       const { asks, ...splice } = effect;
@@ -175,10 +174,7 @@ export function createChatHandler<M extends UIMessage = UIMessage>(
       const attempt = { id: change.id, key: generateId(), beatMs: silenceMs / BEATS_MISSED_MAX };
       const answer = asks ? new AttemptStream(ursula, stream, attempt) : undefined;
       await answer?.create();
-      try {
-        await log.append(asks ? { ...event, attempt } : event, { ifMatch: chat.offset });
-      } catch (error) {
-        if (codeOf(error) !== "offset_mismatch" && !isGone(error)) throw error;
+      if (!await appendAt(log, chat.offset, asks ? { ...event, attempt } : event)) {
         await answer?.delete();
         continue;
       }
@@ -194,13 +190,8 @@ export function createChatHandler<M extends UIMessage = UIMessage>(
   async function write(question: Question<M>, attempt: Attempt, incarnation?: string) {
     const stop = new AbortController();
     if (closing.signal.aborted) stop.abort();
-    const ask = async () => {
-      const answer = await options.answer({ ...question, abortSignal: stop.signal });
-      const chunks = "toUIMessageStream" in answer
-        ? answer.toUIMessageStream({ onError: errorText })
-        : answer;
-      return chunks as AsyncIterable<UIMessageChunk>;
-    };
+    const ask = async () =>
+      chunksIn(await options.answer({ ...question, abortSignal: stop.signal }), errorText);
     writers.set(attempt.key, stop);
     try {
       const answer = new AttemptStream(ursula, question.stream, attempt);
@@ -228,9 +219,26 @@ export function createChatHandler<M extends UIMessage = UIMessage>(
   async function finish(stream: string, answer: AttemptStream): Promise<void> {
     const ended = await answer.store();
     if (!ended) return;
-    const stored = { ...ended, stream } as StoredAnswer<M>;
+    const stored = { stream, message: ended.message as M, ending: ended.ending };
     keep(Promise.resolve(stored).then(options.onEnd));
   }
+
+  const setMessages: ChatHandler<M>["setMessages"] = async (stream, messages) => {
+    const log = ursula.stream<ChatEvent>(stream);
+    for (;;) {
+      const chat = await readChat<M>(ursula, stream);
+      const wanted = typeof messages === "function"
+        ? messages(structuredClone([...chat.messages]))
+        : messages;
+      const splice = spliceBetween(chat.messages, wanted);
+      if (!splice) return;
+      if (chat.offset === undefined) await log.create();
+      else if (chat.isRunning && chat.attempt) await end(stream, "stop", chat.attempt.id);
+      else if (await appendAt(log, chat.offset, { type: "change", id: generateId(), ...splice })) {
+        return;
+      }
+    }
+  };
 
   function handle(request: Request): Promise<Response> {
     const response = respond(request).catch(responseFor);
@@ -245,7 +253,7 @@ export function createChatHandler<M extends UIMessage = UIMessage>(
     while (tasks.size > 0) await Promise.all(tasks);
   }
 
-  return Object.assign(handle, { close });
+  return Object.assign(handle, { setMessages, close });
 }
 
 /** Pages send a change again after 503. Errors of the app itself are left to its framework. */

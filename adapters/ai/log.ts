@@ -8,8 +8,8 @@
  * @module
  */
 
-import type { Ursula } from "@ursula/client";
-import type { UIMessage } from "ai";
+import type { Stream, Ursula } from "@ursula/client";
+import type { FinishReason, UIMessage } from "ai";
 
 /** Why an answer is incomplete. */
 export interface Ending {
@@ -37,10 +37,19 @@ export interface Splice {
   readonly messages: readonly UIMessage[];
 }
 
+/** The result of an attempt. */
+export interface Ended {
+  readonly message: UIMessage;
+  readonly ending?: Ending | undefined;
+  readonly finishReason?: FinishReason | undefined;
+  /** The attempt's stream has data parts, and is kept for the `onData` of pages that are behind. */
+  readonly hasData?: true | undefined;
+}
+
 /** A message of a chat's stream. */
 export type ChatEvent =
   | Splice & { readonly type: "change"; readonly id: string; readonly attempt?: Attempt }
-  | { readonly type: "end"; readonly message: UIMessage; readonly ending?: Ending | undefined };
+  | Ended & { readonly type: "end" };
 
 /** What the events of a chat add up to. */
 export interface Conversation<M extends UIMessage = UIMessage> {
@@ -84,10 +93,12 @@ export function apply(chat: Conversation, event: ChatEvent): Conversation {
   if (event?.type !== "change") return chat;
   const at = chat.messages.findIndex(({ id }) => id === event.from);
   const kept = at < 0 ? chat.messages : chat.messages.slice(0, at);
-  const removed = new Set(chat.messages.slice(kept.length).map(({ id }) => id));
+  const messages = [...kept, ...event.messages];
+  // An attempt goes on with the last message.
+  const ended = new Set((event.attempt ? messages.slice(0, -1) : messages).map(({ id }) => id));
   return {
-    messages: [...kept, ...event.messages],
-    endings: new Map([...chat.endings].filter(([id]) => !removed.has(id))),
+    messages,
+    endings: new Map([...chat.endings].filter(([id]) => ended.has(id))),
     attempt: event.attempt ?? chat.attempt,
     isRunning: event.attempt !== undefined,
     changes: [...chat.changes, event.id],
@@ -114,6 +125,21 @@ export async function readChat<M extends UIMessage = UIMessage>(
     chat = EMPTY;
   }
   return chat as StoredConversation<M>;
+}
+
+/** Appends an event at this offset. Returns false if the log has changed since it was read. */
+export async function appendAt(
+  log: Stream<ChatEvent>,
+  offset: string | undefined,
+  event: ChatEvent,
+): Promise<boolean> {
+  try {
+    await log.append(event, { ifMatch: offset });
+    return true;
+  } catch (error) {
+    if (codeOf(error) === "offset_mismatch" || isGone(error)) return false;
+    throw error;
+  }
 }
 
 /** Returns the code of an `UrsulaError`, also of one from another copy of the client. */

@@ -14,10 +14,10 @@ import {
   getToolName,
   type UIMessage,
 } from "ai";
-import { type Intent, waitsForAnswer } from "./changes.ts";
+import { hasToWait, type Intent } from "./changes.ts";
 import { hasContent } from "./chunks.ts";
 import { Follower } from "./follower.ts";
-import { type Attempt, codeOf, type Ending } from "./log.ts";
+import { type Attempt, codeOf, type Conversation, type Ended } from "./log.ts";
 import { type BackendOptions, type Entry, forget, post, save, savedEntries } from "./outbox.ts";
 import { pause, retryMs } from "../pause.ts";
 import { needsOutput } from "./tools.ts";
@@ -47,7 +47,7 @@ const OUTDATED = "The chat has changed in the meantime, so your edit was not sav
 
 /** Shows a chat and changes it. The functions that `useChat()` also has take the same arguments. */
 export class ChatSession<M extends UIMessage = UIMessage> {
-  /** Can be replaced, except for `ursula` and `stream`. */
+  /** Can be replaced, except for `stream`. Another `ursula` is used from the next request on. */
   options: ChatSessionOptions<M>;
   #view: ChatView<M>;
   readonly #stream: string;
@@ -73,12 +73,10 @@ export class ChatSession<M extends UIMessage = UIMessage> {
   constructor(options: ChatSessionOptions<M>) {
     this.options = options;
     this.#stream = options.stream;
-    this.#follower = new Follower(options.ursula, options.stream, {
+    this.#follower = new Follower(() => this.options.ursula, options.stream, {
       onChange: () => this.#update(),
-      onEnd: ({ message, ending }) => this.#onEnd(message as M, ending),
-      onChunk: (chunk) => {
-        if (chunk.type.startsWith("data-")) this.#call(this.options.onData, chunk);
-      },
+      onEnd: (ended, chat) => this.#onEnd(ended, chat),
+      onData: (chunk) => this.#call(this.options.onData, chunk),
       onSilence: (attempt) => this.#check(attempt),
     });
     this.#view = this.#viewOf(this.#predict());
@@ -162,13 +160,13 @@ export class ChatSession<M extends UIMessage = UIMessage> {
   /** The first response of any page counts. The answer goes on when no tool waits any more. */
   readonly addToolApprovalResponse: AbstractChat<M>["addToolApprovalResponse"] = (response) => {
     const { id: approvalId, approved, reason, options } = response;
-    this.#ask({ type: "approval", approvalId, approved, reason }, options);
+    this.#ask({ type: "approval", approvalId, approved, reason, seen: this.#seen() }, options);
   };
 
   /** The first output of any page counts. The answer goes on when no tool waits any more. */
   readonly addToolOutput: AbstractChat<M>["addToolOutput"] = (result: ToolOutput) => {
     const { toolCallId, output, errorText, options } = result;
-    this.#ask({ type: "output", toolCallId, output, errorText }, options);
+    this.#ask({ type: "output", toolCallId, output, errorText, seen: this.#seen() }, options);
   };
 
   /** Hides the error in this page, and drops the changes that were refused. */
@@ -251,7 +249,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
   #nextEntry(): Entry | undefined {
     const unsent = this.#entries.filter(({ isStored, error }) => !isStored && !error);
     const [first] = unsent;
-    if (!first || !waitsForAnswer(first.change) || !this.#follower.chat.isRunning) return first;
+    if (!first || !hasToWait(this.#follower.chat, first.change)) return first;
     return unsent.find(({ change }) =>
       change.type === "stop" && change.seen === this.#follower.chat.attempt?.id
     );
@@ -348,12 +346,13 @@ export class ChatSession<M extends UIMessage = UIMessage> {
     return this.#failure.isCleared ? undefined : this.#failure.error;
   }
 
-  #onEnd(message: M, ending: Ending | undefined): void {
+  #onEnd({ message, ending, finishReason }: Ended, chat: Conversation): void {
     const isAbort = ending?.reason === "stopped";
     const isError = ending !== undefined && !isAbort;
-    const { messages } = this.#view;
+    const messages = shownMessages(chat);
     if (isError) this.#call(this.options.onError, new Error(ending.text));
-    this.#call(this.options.onFinish, { message, messages, isAbort, isError, isDisconnect: false });
+    const finished = { message, messages, finishReason, isAbort, isError, isDisconnect: false };
+    this.#call(this.options.onFinish, finished);
   }
 
   /** Calls `onToolCall` for the calls of a finished answer that have no output. */
@@ -377,7 +376,8 @@ export class ChatSession<M extends UIMessage = UIMessage> {
         try {
           await this.options.onToolCall?.({ toolCall } as never);
         } catch (error) {
-          this.#ask({ type: "output", toolCallId, errorText: errorOf(error).message });
+          const seen = chat.attempt?.id ?? "";
+          this.#ask({ type: "output", toolCallId, errorText: errorOf(error).message, seen });
         }
       });
     }

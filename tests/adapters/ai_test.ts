@@ -4,22 +4,32 @@
  */
 
 import assert from "node:assert/strict";
-import { convertToModelMessages, jsonSchema, stepCountIs, streamText, type UIMessage } from "ai";
+import {
+  convertToModelMessages,
+  createUIMessageStreamResponse,
+  jsonSchema,
+  stepCountIs,
+  streamText,
+  type UIMessage,
+  type UIMessageChunk,
+} from "ai";
 import {
   type ChatHandler,
   type ChatHandlerOptions,
   ChatSession,
+  type ChatSessionOptions,
   createChatHandler,
   readChat,
 } from "../../adapters/ai.ts";
 import { Ursula } from "../../client/mod.ts";
 import { serve } from "../http/client.ts";
-import { eventually } from "../http/expect.ts";
+import { eventually, pause } from "../http/expect.ts";
 
 const api = serve();
 const USAGE = { inputTokens: {}, outputTokens: {} };
 
 type ToolCall = { toolName: string; toolCallId: string };
+type Finish = { message: UIMessage; messages: UIMessage[]; [field: string]: unknown };
 
 /** One call of the model, which says what the test tells it to. */
 class Call {
@@ -116,14 +126,14 @@ class App implements AsyncDisposable {
     return handler;
   }
 
-  async open(onToolCall?: (event: { toolCall: ToolCall }) => void): Promise<ChatSession> {
+  async open(options: Partial<ChatSessionOptions> = {}): Promise<ChatSession> {
     const page = new ChatSession({
       ursula: this.ursula,
       stream: this.stream,
       api: "http://app.test/api/chat",
       headers: { cookie: "kim" },
       fetch: (url, init) => this.backend(new Request(url, init)),
-      onToolCall,
+      ...options,
     });
     this.#leaves.set(page, page.subscribe(() => {}));
     await until(() => !page.view.isLoading, "the page has loaded");
@@ -188,6 +198,30 @@ function textOf({ view: { messages, endings, status } }: ChatSession): string {
 function question(id: string, fields: Partial<UIMessage> = {}): object {
   const message = { id: `m${id}`, role: "user", parts: [{ type: "text", text: id }], ...fields };
   return { type: "question", id, message };
+}
+
+function messageOf(role: UIMessage["role"], text: string): UIMessage {
+  return { id: text, role, parts: [{ type: "text", text }] };
+}
+
+const TEA: UIMessageChunk[] = [
+  { type: "text-start", id: "t" },
+  { type: "text-delta", id: "t", delta: "Tea" },
+  { type: "text-end", id: "t" },
+];
+
+/** A client whose requests, and the parts of their responses, wait for the result of `gate`. */
+function gatedClient(gate: () => Promise<void>): Ursula {
+  return new Ursula(api.url, {
+    async fetch(url, init) {
+      await gate();
+      const response = await fetch(url, init);
+      const held = new TransformStream({
+        transform: (part, controller) => gate().then(() => controller.enqueue(part)),
+      });
+      return new Response(response.body?.pipeThrough(held), response);
+    },
+  });
 }
 
 function approve(page: ChatSession, approved = true): void {
@@ -328,6 +362,35 @@ Deno.test("an approved tool runs once, even if its answer fails and is retried",
   assert.deepEqual([app.payments, app.calls.length], [1, 3]);
 });
 
+Deno.test("an approval that comes second doesn't hold up the next change of its page", async () => {
+  await using app = new App();
+  const [page, phone] = [await app.open(), await app.open()];
+  page.sendMessage({ text: "Pay" });
+  (await app.call(1)).use("pay").end("tool-calls");
+  await app.shows("Pay | tool-pay:approval-requested | ready", page, phone);
+  approve(page);
+  approve(phone);
+  (await app.call(2)).say("Do");
+  await app.shows("Pay | tool-pay:output-available Do | streaming", page, phone);
+  phone.sendMessage({ text: "No", messageId: phone.view.messages[0]?.id });
+  await app.shows("No | submitted", page, phone);
+});
+
+Deno.test("a late output isn't taken for that of the next call with the same id", async () => {
+  await using app = new App();
+  const [page, phone] = [await app.open(), await app.open()];
+  page.sendMessage({ text: "Go" });
+  (await app.call(1)).use("locate").end("tool-calls");
+  await app.shows("Go | tool-locate:input-available | ready", page, phone);
+  for (const one of [page, phone]) {
+    one.addToolOutput({ tool: "locate", toolCallId: "locate", output: "Oslo" });
+  }
+  (await app.call(2)).use("locate").end("tool-calls");
+  const both = "Go | tool-locate:output-available tool-locate:input-available";
+  await app.shows(`${both} | ready`, page, phone);
+  assert.equal(app.calls.length, 2);
+});
+
 Deno.test("a tool that was stopped without a result doesn't run again", async () => {
   await using app = new App();
   const bank = Promise.withResolvers<void>();
@@ -349,9 +412,11 @@ Deno.test("a tool that was stopped without a result doesn't run again", async ()
 Deno.test("the model goes on when all tools in the page have their response", async () => {
   await using app = new App();
   let runs = 0;
-  const page: ChatSession = await app.open(({ toolCall: { toolName: tool, toolCallId } }) => {
-    runs++;
-    page.addToolOutput({ tool, toolCallId, output: "Oslo" });
+  const page: ChatSession = await app.open({
+    onToolCall({ toolCall: { toolName: tool, toolCallId } }: { toolCall: ToolCall }) {
+      runs++;
+      page.addToolOutput({ tool, toolCallId, output: "Oslo" });
+    },
   });
   page.sendMessage({ text: "Go" });
   (await app.call(1)).use("locate").use("pay").end("tool-calls");
@@ -377,13 +442,7 @@ Deno.test("an answer is interrupted when its backend has gone", async () => {
   await using app = new App();
   let power = Promise.resolve();
   const back = Promise.withResolvers<void>();
-  const freezing = new Ursula(api.url, {
-    fetch: async (url, init) => {
-      await power;
-      return await fetch(url, init);
-    },
-  });
-  app.backend = app.start({ ursula: freezing, silenceMs: 200 });
+  app.backend = app.start({ ursula: gatedClient(() => power), silenceMs: 200 });
   const page = await app.open();
   page.sendMessage({ text: "A" });
   const call = (await app.call(1)).say("a");
@@ -458,4 +517,153 @@ Deno.test("the backend refuses the chats of others, and messages that aren't a u
   const statuses = await Promise.all(refusals.map(async ([, sent]) => (await sent).status));
   assert.deepEqual(statuses, refusals.map(([status]) => status));
   assert.equal(await app.ursula.stream(app.stream).info(), undefined);
+});
+
+Deno.test("onFinish and onError are called in each open page, for new answers only", async () => {
+  await using app = new App();
+  async function open(): Promise<[ChatSession, string[]]> {
+    const heard: string[] = [];
+    const page = await app.open({
+      onError: ({ message }) => heard.push(message),
+      onFinish({ message, messages, finishReason, isAbort, isError }: Finish) {
+        heard.push(`${messages.indexOf(message)} ${finishReason} ${isAbort} ${isError}`);
+      },
+    });
+    return [page, heard];
+  }
+  const [page, heard] = await open();
+  page.sendMessage({ text: "A" });
+  (await app.call(1)).say("a").end("length");
+  await app.shows("A | a | ready", page);
+  const [phone, heardByPhone] = await open();
+  page.sendMessage({ text: "B" });
+  (await app.call(2)).fail();
+  await app.shows("A | a | B | (failed) | error", page, phone);
+  phone.retry();
+  await app.call(3);
+  await phone.stop();
+  await until(() => heard.length >= 4 && heardByPhone.length >= 3, "both pages have heard all");
+  const later = ["Something has gone wrong.", "3 undefined false true", "3 undefined true false"];
+  assert.deepEqual([heard, heardByPhone], [["1 length false false", ...later], later]);
+});
+
+for (const transient of [false, true]) {
+  const what = transient ? "transient data parts" : "data parts";
+  Deno.test(`onData gets all ${what} before onFinish, even in a page that is behind`, async () => {
+    const data = [1, 2].map((data) => ({ type: "data-step" as const, data, transient }));
+    const goesOn = Promise.withResolvers<void>();
+    const answer = async function* () {
+      yield* data.slice(0, 1);
+      await goesOn.promise;
+      yield* [...TEA, ...data.slice(1)];
+    };
+    await using app = new App({ answer });
+    let network = Promise.resolve();
+    async function open(ursula: Ursula): Promise<unknown[]> {
+      const heard: unknown[] = [];
+      const onFinish = () => heard.push("end");
+      await app.open({ ursula, onData: ({ data }) => heard.push(data), onFinish });
+      return heard;
+    }
+    const [live, behind] = [await open(app.ursula), await open(gatedClient(() => network))];
+    const back = Promise.withResolvers<void>();
+    network = back.promise;
+    await app.post(question("A"));
+    await until(() => live.length > 0, "the first part arrives during the answer");
+    goesOn.resolve();
+    await app.shows("A | Tea | ready");
+    back.resolve();
+    await until(() => live.includes("end") && behind.includes("end"), "onFinish is called");
+    assert.deepEqual([live, behind], [[1, 2, "end"], [1, 2, "end"]]);
+    const { messages } = await readChat(app.ursula, app.stream);
+    assert.equal(JSON.stringify(messages).includes("data-step"), !transient);
+  });
+}
+
+Deno.test("waitUntil gets all work that outlasts the request", async () => {
+  const work: Promise<unknown>[] = [];
+  let isReported = false;
+  await using app = new App({
+    waitUntil: (promise) => work.push(promise),
+    onEnd: () => pause(50).then(() => isReported = true),
+  });
+  await app.post(question("A"));
+  const frozen = (async () => {
+    for (const promise of work) await promise;
+    return isReported;
+  })();
+  (await app.call(1)).say("a").end();
+  assert.ok(await frozen, "onEnd() has returned");
+  await app.shows("A | a | ready");
+});
+
+Deno.test("answer() can return the response of a route for useChat()", async () => {
+  const finish: UIMessageChunk = { type: "finish", messageMetadata: { tokens: 3 } };
+  const responses = [
+    createUIMessageStreamResponse({ stream: ReadableStream.from([...TEA, finish]) }),
+    new Response("Sold out", { status: 402 }),
+    new Response("Tea"),
+  ];
+  await using app = new App({
+    answer: () => responses.shift() ?? assert.fail("asked too often"),
+    errorText: String,
+  });
+  const page = await app.open();
+  await page.sendMessage({ text: "A" });
+  assert.equal(textOf(page), "A | Tea | ready");
+  assert.deepEqual(page.view.messages[1]?.metadata, { tokens: 3 });
+  for (const problem of [/402: Sold out/, /text\/plain.*toUIMessageStreamResponse/]) {
+    await page.regenerate();
+    assert.match(`${page.view.error}`, problem);
+  }
+});
+
+Deno.test("setMessages() imports, deletes and clears messages in all pages", async () => {
+  const endings: unknown[] = [];
+  await using app = new App();
+  const chat = app.backend = app.start({ onEnd: ({ ending }) => endings.push(ending?.reason) });
+  const page = await app.open();
+  const old = [messageOf("user", "Old"), messageOf("assistant", "old")];
+  const add = () => chat.setMessages(app.stream, (messages) => messages.length ? messages : old);
+  await Promise.all([add(), add()]);
+  await app.shows("Old | old | ready", page);
+  page.regenerate();
+  (await app.call(1)).say("new").end();
+  page.sendMessage({ text: "A" });
+  const call = (await app.call(2)).say("a");
+  await add();
+  await app.shows("Old | new | A | a | streaming", page);
+
+  await chat.setMessages(app.stream, (messages) => messages.slice(2));
+  await app.shows("A | a (stopped) | ready", page);
+  assert.deepEqual([call.signal?.aborted, endings], [true, [undefined, "stopped"]]);
+  page.retry();
+  assert.doesNotMatch((await app.call(3)).prompt, /Old/);
+  await chat.setMessages(app.stream, []);
+  await app.shows("ready", page);
+
+  const [first] = old;
+  for (const wrong of [[first, first], [{ ...first, id: "" }], [{ id: "1", content: "Hi" }]]) {
+    await assert.rejects(chat.setMessages(app.stream, wrong as UIMessage[]), /id of its own/);
+  }
+});
+
+Deno.test("a page goes on with a new client when its old one is refused", async () => {
+  await using app = new App();
+  const errors: unknown[] = [];
+  let isExpired = false;
+  const refusal = { error: { code: "unauthorized", message: "The token has expired." } };
+  const ursula = new Ursula(api.url, {
+    fetch: (url, init) =>
+      isExpired ? Promise.resolve(Response.json(refusal, { status: 401 })) : fetch(url, init),
+  });
+  const page = await app.open({ ursula });
+  const leave = page.subscribe(() => page.view.error && errors.push(page.view.error));
+  page.options = { ...page.options, ursula: app.ursula };
+  isExpired = true;
+  page.sendMessage({ text: "A" });
+  (await app.call(1)).say("a").end();
+  await app.shows("A | a | ready", page);
+  leave();
+  assert.deepEqual(errors, []);
 });

@@ -9,9 +9,17 @@
 import { Ursula } from "@ursula/client";
 import { createElement, StrictMode, useState } from "react";
 import { createRoot } from "react-dom/client";
+import { useDurableChat } from "../../adapters/ai_react.ts";
 import { useStream } from "../../adapters/react.ts";
 
-const ursula = new Ursula((globalThis as { server?: string }).server ?? "");
+const { server = "" } = globalThis as { server?: string };
+const ursula = new Ursula(server);
+
+/** Creates its client in each render, as many apps do with the transport of `useChat()`. */
+function Chat() {
+  const { messages } = useDurableChat({ ursula: new Ursula(server), stream: "chats/durable" });
+  return createElement("output", null, messages.map(({ id }) => id).join());
+}
 
 function Messages() {
   const [name, setName] = useState("chats/tea");
@@ -28,4 +36,6 @@ function Messages() {
 }
 
 const root = document.body.appendChild(document.createElement("div"));
-createRoot(root).render(createElement(StrictMode, null, createElement(Messages)));
+createRoot(root).render(
+  createElement(StrictMode, null, createElement(Messages), createElement(Chat)),
+);

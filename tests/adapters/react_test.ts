@@ -1,19 +1,21 @@
-/** `useStream()` of `@ursula/adapters/react` in a real browser, and on a server. */
+/** The hooks for React in a real browser, and on a server. */
 
 import assert from "node:assert/strict";
 import { createElement } from "react";
 import { renderToString } from "react-dom/server";
+import { createChatHandler } from "../../adapters/ai.ts";
 import { useStream } from "../../adapters/react.ts";
 import { Ursula } from "../../client/mod.ts";
 import { bundle } from "../client/bundle.ts";
 import { browserOptions, openPage } from "../http/browser.ts";
-import { startServer } from "../server.ts";
+import { nodeFixture } from "../http/node.ts";
+
+const node = nodeFixture([]);
 
 const RUN = `await import(URL.createObjectURL(new Blob([url], { type: "text/javascript" })))`;
 
-Deno.test("useStream() follows a stream in StrictMode", browserOptions, async () => {
-  await using server = await startServer({ memory: true, args: ["--core-count", "1"] });
-  const ursula = new Ursula(server.url);
+Deno.test("the hooks follow their streams in StrictMode", browserOptions, async () => {
+  const ursula = new Ursula(node().url);
   const [tea, cake] = [ursula.stream<string>("chats/tea"), ursula.stream<string>("chats/cake")];
   await tea.create();
   for (const text of ["1", "2", "3", "4"]) await tea.append(text);
@@ -23,7 +25,7 @@ Deno.test("useStream() follows a stream in StrictMode", browserOptions, async ()
   const press = (button: string) =>
     page.value(`[...document.querySelectorAll("button")]
       .find(({ textContent }) => textContent === "${button}").click()`);
-  await page.evaluate("globalThis.server = url", server.url);
+  await page.evaluate("globalThis.server = url", node().url);
   const program = await bundle(new URL("react_page.ts", import.meta.url));
   await page.evaluate(RUN, program);
 
@@ -38,7 +40,7 @@ Deno.test("useStream() follows a stream in StrictMode", browserOptions, async ()
     "stream-replace": "true",
     ...{ "producer-id": "worker", "producer-epoch": "1", "producer-seq": "0" },
   };
-  const url = `${server.url}/v1/stream/chats/tea`;
+  const url = `${node().url}/v1/stream/chats/tea`;
   const response = await fetch(url, { method: "PUT", headers });
   assert.equal(response.status, 201, await response.text());
   await tea.append("new");
@@ -50,11 +52,18 @@ Deno.test("useStream() follows a stream in StrictMode", browserOptions, async ()
   await text("chats/cake: apple (live)");
   await cake.close();
   await text("chats/cake: apple (closed)");
+
+  const chat = createChatHandler({
+    ursula,
+    streamOf: () => undefined,
+    answer: () => assert.fail(),
+  });
+  await chat.setMessages("chats/durable", [{ id: "hello", role: "user", parts: [] }]);
+  await page.until(`document.querySelector("output").textContent === "hello"`);
 });
 
 Deno.test("useStream() renders the first messages on a server", async () => {
-  await using server = await startServer({ memory: true, args: ["--core-count", "1"] });
-  const tea = new Ursula(server.url).stream<string>("chats/tea");
+  const tea = new Ursula(node().url).stream<string>("chats/rendered");
   await tea.create();
   await tea.append("hello");
   const initial = await tea.last(10);
