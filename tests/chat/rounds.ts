@@ -18,7 +18,7 @@ export interface Result {
 }
 
 /** So many seeds in a row have the same faults. */
-export const GROUP_SIZE = 5;
+const GROUP_SIZE = 5;
 const ROUNDS = 6;
 const FAULT_CHANCE = 0.15;
 const FAULTS = ["backend crashes", "backend crashes", "backend restarts", "server crashes"];

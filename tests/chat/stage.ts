@@ -22,6 +22,12 @@ import { Provider } from "./provider.ts";
 
 const STARTER = `${ROOT}deploy/starter`;
 const NODE = "node_modules/.bin/node";
+/** Backends end before optimized code has paid for its compilation. */
+const V8_FLAGS = ["--max-optimized-bytecode-size=0", "--no-maglev", "--single-threaded-gc"];
+/** Node only saves what it has compiled when it exits, which a crash doesn't allow. */
+const SAVE_CACHE = `import { flushCompileCache } from "node:module";
+setInterval(flushCompileCache, 1000).unref();`;
+const NODE_FLAGS = [...V8_FLAGS, `--import=data:text/javascript,${encodeURIComponent(SAVE_CACHE)}`];
 
 export class Stage implements AsyncDisposable {
   readonly provider = new Provider();
@@ -87,7 +93,11 @@ export class Stage implements AsyncDisposable {
   async startBackend(): Promise<void> {
     if (this.#backend) return;
     const options = { cwd: this.#folder, env: this.#env };
-    const child = this.#backend = spawn(`${this.#folder}/${NODE}`, ["main.ts"], options);
+    const child = this.#backend = spawn(
+      `${this.#folder}/${NODE}`,
+      [...NODE_FLAGS, "main.ts"],
+      options,
+    );
     child.stderr.on("data", (data) => this.log += data);
     const lines = createInterface(child.stdout).on("line", (line) => {
       const [, order] = /^Refunded order (.*)/.exec(line) ?? [];
