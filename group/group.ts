@@ -270,6 +270,15 @@ export class Group {
     this.#markIfReady();
   }
 
+  /**
+   * Time since this replica heard from a leader. Infinite once its log says that it was removed,
+   * because it won't learn of further entries or leaders.
+   */
+  silentMs(nowMs: number): number {
+    const raft = this.#raft;
+    return raft.isMember || this.leads ? raft.silentMs(nowMs) : Infinity;
+  }
+
   /** Call this regularly, for elections, leases, timeouts, expired streams and extended TTLs. */
   tick(nowMs: number = this.#clock.monotonicMs()): void {
     const raft = this.#raft;
@@ -280,7 +289,7 @@ export class Group {
       this.#reads.catchUp(() => this.caughtUp = true);
     }
     this.proposals.tick(nowMs);
-    if (this.#reads.pending.length > 0) this.#reads.expire(nowMs, raft.silentMs(nowMs));
+    if (this.#reads.pending.length > 0) this.#reads.expire(nowMs, this.silentMs(nowMs));
     const groupMs = this.time.now(nowMs);
     this.deadlines.touchAll(this.state, groupMs, this.watches.read(), this.bootstraps.keys());
     this.bootstraps.tick(nowMs);
@@ -288,7 +297,7 @@ export class Group {
     if (this.leads) {
       this.deadlines.expire(this.state, this.time, nowMs, (...given) => this.propose(...given));
     }
-    this.watches.endIfStale(nowMs, raft.silentMs(nowMs), this.hasRoom, this.#reads);
+    this.watches.endIfStale(nowMs, this.silentMs(nowMs), this.hasRoom, this.#reads);
     const isBusy = !this.ready || !this.proposals.isEmpty || this.#reads.pending.length > 0;
     const isRead = this.watches.streams.size + this.bootstraps.sessions.size > 0;
     const waitMs = isBusy ? 0 : this.deadlines.waitMs(this.state, this.time, nowMs, isRead);

@@ -5,7 +5,13 @@ import { checkConfig, type RaftConfig } from "./config.ts";
 import { Core, type Fetch, type Role } from "./core.ts";
 import { heardLately, preCampaign } from "./election.ts";
 import { invariant } from "./invariant.ts";
-import { isJoint, isSoleVoter, type MembershipChange, nextMembership } from "./membership.ts";
+import {
+  isJoint,
+  isMember,
+  isSoleVoter,
+  type MembershipChange,
+  nextMembership,
+} from "./membership.ts";
 import type { Message } from "./messages.ts";
 import type { Ready } from "./outbox.ts";
 import { drop, needsSnapshot } from "./removal.ts";
@@ -344,6 +350,11 @@ export class Raft<P extends Payload> {
   /** Whether this member has nothing of the group: it was removed, or has never been a member. */
   get isAbsent(): boolean {
     return this.dropped || (this.lastIndex === 0 && this.membership.voters.length === 0);
+  }
+
+  /** Whether the newest membership in the log has this member, as a voter or learner. */
+  get isMember(): boolean {
+    return isMember(this.#core.membership, this.#core.id);
   }
 
   /** Whether this member was removed and has dropped its state. */

@@ -90,6 +90,7 @@ export class Replicas {
   /** Records that the node doesn't lead the group. */
   forgetLeader(group: number, node: number): void {
     if (this.#leaders[group] === node) this.#leaders[group] = NO_NODE;
+    if (redirectNode(this.#known.get(group)?.leader) === node) this.#known.delete(group);
   }
 
   /** Asks a node a question; undefined if it doesn't reply. */
@@ -131,8 +132,10 @@ export class Replicas {
   /** The group's leader, which takes a search if it isn't known; undefined if nobody knows it. */
   async findLeader(group: number): Promise<MemberId | undefined> {
     const known = this.#known.get(group);
+    // An election can end at any moment.
+    const freshMs = known?.leader === undefined ? PAUSE_MS : LEADER_MS_MAX;
     const isFresh = known !== undefined && this.#reaches(known.node) &&
-      this.#options.clock.monotonicMs() - known.foundMs < LEADER_MS_MAX;
+      this.#options.clock.monotonicMs() - known.foundMs < freshMs;
     return (isFresh ? known : await this.#search(group))?.leader;
   }
 

@@ -79,3 +79,15 @@ Deno.test("isAlone says whether all nodes were silent", async () => {
   assert.equal(await find(), undefined);
   assert.equal(replicas.isAlone, false);
 });
+
+Deno.test("findLeader() soon asks again during an election, and at once after a wrong leader", async () => {
+  const { replicas, clock, state } = given({ 2: { serves: true, leads: false }, 3: NONE });
+  const leader = () => clock.until(replicas.findLeader(GROUP));
+  assert.equal(await leader(), undefined);
+  state.facts[3] = LEADER;
+  await clock.run(30);
+  assert.equal(await leader(), "3.store");
+  state.facts = { 2: { ...LEADER, leader: "2.store" }, 3: NONE };
+  replicas.forgetLeader(GROUP, 3);
+  assert.equal(await leader(), "2.store");
+});

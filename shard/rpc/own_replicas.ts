@@ -23,7 +23,7 @@ export function replicaWithLeader(shard: Shard, group: number): Group | undefine
   if (!shard.owns(group)) return undefined;
   const replica = shard.group(group);
   // A leader without a majority resigns by itself.
-  const hears = replica.leads || replica.core.silentMs(shard.nowMs) <= SILENT_MS_MAX;
+  const hears = replica.leads || replica.silentMs(shard.nowMs) <= SILENT_MS_MAX;
   return hears ? replica : undefined;
 }
 

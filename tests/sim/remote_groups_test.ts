@@ -143,16 +143,23 @@ Deno.test("live reads end soon on a node that reaches no other", async () => {
   assert.deepEqual(heard, ["end"]);
 });
 
-Deno.test("a node that has just lost the group answers reads after a short pause", async () => {
+Deno.test("nodes that have just lost the group hold up no write, read or live reader", async () => {
   for (let seed = 1; seed <= 3; seed++) {
     const stage = await given(seed);
     await stage.create(stage.node(1), "demo/a");
-    await setVoters(stage, [1, 2, 4]);
-    await stage.append(stage.node(1), "demo/a", "x");
+    const old = [1, 2, 3].map((id) => stage.node(id));
+    const readers = [];
+    for (const node of old) readers.push(await follow(stage, node, "demo/a"));
+    await setVoters(stage, [4, 5, 6]);
     const beganMs = stage.clock.monotonicMs();
-    assert.equal(await stage.text(stage.node(3), "demo/a"), "x");
+    let text = "";
+    for (const node of old) {
+      assert.ok("ok" in await stage.append(node, "demo/a", "x"));
+      assert.equal(await stage.text(node, "demo/a"), text += "x");
+    }
+    for (const { heard } of readers) await stage.until(() => heard.length > 0);
     const tookMs = stage.clock.monotonicMs() - beganMs;
-    assert.ok(tookMs < 2_000, `${tookMs} ms`);
+    assert.ok(tookMs < 200, `${tookMs} ms`);
   }
 });
 
