@@ -2,12 +2,15 @@
 
 import assert from "node:assert/strict";
 import { ADMIN_PATHS, type BackupList, type Operation } from "../../protocol/mod.ts";
-import { s3Flags, startS3 } from "../cold/s3_servers.ts";
+import { s3Flags } from "../cold/s3_servers.ts";
 import { eventually, pause } from "../http/expect.ts";
 import { Bulk } from "./bulk.ts";
 import type { ClusterNode } from "./cluster_node.ts";
 import { withCluster } from "./cluster_case.ts";
 import { send } from "./send.ts";
+import { simTest } from "./simulation.ts";
+import { startBucket } from "./buckets.ts";
+import { isSimulated } from "./hosts.ts";
 
 const GROUPS = 4;
 /** Small objects and frequent backups. */
@@ -30,17 +33,22 @@ async function ended(node: ClusterNode, { id }: Operation): Promise<Operation> {
   }
 }
 
-Deno.test("another node continues the backups after a crash", async () => {
-  const s3 = await startS3();
+simTest("another node continues the backups after a crash", async () => {
+  const s3 = await startBucket();
   const { args, env } = s3Flags(s3);
   try {
     await withCluster({ groups: GROUPS, args: [...args, ...FLAGS], env }, async (cluster) => {
       let isOver = false;
       const writing = (async () => {
         for (let at = 0; !isOver; at++) {
-          const sizes = { streams: 8, bytes: 1 << 18, messageBytesMax: 4096 };
+          const sizes = {
+            streams: 8,
+            bytes: isSimulated() ? 1 << 16 : 1 << 18,
+            messageBytesMax: 4096,
+          };
           const bulk = new Bulk({ bucket: `bulk-${at}`, ...sizes });
           await bulk.write(cluster.nodes);
+          if (isSimulated()) await pause(500);
         }
       })();
       // Rejections are handled below.

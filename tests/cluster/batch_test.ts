@@ -6,9 +6,9 @@ import { broken } from "../crash/writer.ts";
 import { assertStatus, pause } from "../http/expect.ts";
 import { isLong } from "../long.ts";
 import type { Cluster } from "./cluster.ts";
-import { clusterTest } from "./cluster_case.ts";
 import { contentOf } from "./read_back.ts";
 import { send } from "./send.ts";
+import { simClusterTest } from "./simulation.ts";
 
 const ITEMS = 40;
 const WRITERS = 12;
@@ -111,7 +111,7 @@ async function underLoad(cluster: Cluster, faults: () => Promise<void>): Promise
   return writers;
 }
 
-clusterTest(
+simClusterTest(
   "batches through any node are complete and in order while leaders change",
   // With two cores, a batch can reach a node and a shard that don't lead its group.
   { cores: 2 },

@@ -1,21 +1,23 @@
 /** Changes the secret, TLS and cold storage under load, as `ursulactl change` says. */
 
 import assert from "node:assert/strict";
-import { s3Flags, type S3Server, startS3 } from "../cold/s3_servers.ts";
+import { s3Flags, type S3Server } from "../cold/s3_servers.ts";
 import { ctlJson } from "../ctl/ctl.ts";
 import { certify, makeAuthority, writeCertified } from "../fixtures/certificates.ts";
 import { assertStatus, eventually } from "../http/expect.ts";
-import { isLong } from "../long.ts";
 import type { ClusterNode } from "./cluster_node.ts";
 import { Library, withoutTails } from "./library.ts";
 import { Load } from "./load.ts";
 import { send } from "./send.ts";
 import { withOperatedCluster } from "../ctl/ctl_case.ts";
-import { startServer } from "../server.ts";
 import { metricsOf } from "./operator.ts";
+import { simTest } from "./simulation.ts";
+import { startBucket } from "./buckets.ts";
+import { Cluster } from "./cluster.ts";
+import { isLong, longTest } from "../long.ts";
 
 const GAP = { gapMsMax: 20_000, afterMs: 100 };
-const LOAD = { streams: 8, paceMs: 50 };
+const LOAD = isLong ? { streams: 8, paceMs: 50 } : { streams: 4, readers: 3, paceMs: 200 };
 const MS_MAX = 900_000;
 const FLUSH = ["--cold-flush-bytes", "4KiB", "--cold-flush-interval-ms", "100"];
 
@@ -40,7 +42,8 @@ async function round(
   }, GAP);
 }
 
-Deno.test("the secret changes and TLS is switched on while the cluster runs", async () => {
+// In normal runs, the simulated operator changes the secret, and `certificates_test.ts` the mode.
+longTest("the secret changes and TLS is switched on while the cluster runs", async () => {
   const folder = await Deno.makeTempDir({ prefix: "ursula-change-" });
   const authority = await makeAuthority();
   const { certificate, key } = await writeCertified(`${folder}/node`, await certify(authority));
@@ -126,8 +129,8 @@ async function move(from: S3Server | undefined, to: S3Server): Promise<void> {
       await round(load, "the others switch", end, [second, third]);
       assert.match((await step(config, "cold-storage")).state, /no move is under way/);
       await from?.stop();
-      for (const { dataDir } of from ? [] : cluster.nodes) {
-        await Deno.remove(`${dataDir}/cold`, { recursive: true });
+      for (const { host, dataDir } of from ? [] : cluster.nodes) {
+        await host.remove(`${dataDir}/cold`);
       }
     });
     for (const node of cluster.nodes) {
@@ -136,69 +139,79 @@ async function move(from: S3Server | undefined, to: S3Server): Promise<void> {
   }, MS_MAX);
 }
 
-Deno.test("cold storage moves from folders to a bucket while the cluster runs", async () => {
-  const to = await startS3();
+simTest("cold storage moves from folders to a bucket while the cluster runs", async () => {
+  const to = await startBucket();
   await move(undefined, to).finally(to.stop);
 });
 
-Deno.test("cold storage moves from one bucket to another", { ignore: !isLong }, async () => {
-  const [from, to] = [await startS3("old"), await startS3("new")];
+// In normal runs, the simulated operator does this.
+longTest("cold storage moves from one bucket to another", async () => {
+  const [from, to] = [await startBucket("old"), await startBucket("new")];
   await move(from, to).finally(() => Promise.all([from.stop(), to.stop()]));
 });
 
-Deno.test("a single server only switches to a bucket that has everything, also after crashes", async () => {
-  const to = await startS3();
-  const { args: next, env } = s3Flags(to);
-  const own = [...FLUSH, "--raft-group-count", "4", "--core-count", "2"];
-  const moving = [
-    ...own,
-    "--cold-move-to",
-    `s3://${to.bucket}`,
-    "--cold-move-endpoint",
-    to.endpoint,
-  ];
-  try {
-    // Keys are only accepted together with a bucket, so the SDK has to find them.
-    const keys = {
-      AWS_ACCESS_KEY_ID: env.URSULA_COLD_S3_ACCESS_KEY_ID ?? "",
-      AWS_SECRET_ACCESS_KEY: "x",
-    };
-    await using node = await startServer({ args: own, env: keys });
-    const crash = async (args: readonly string[]) => {
-      if (node.alive) await node.kill();
-      await node.restart(args);
-    };
-    const copied = () =>
-      eventually(async () => (await metricsOf(node)).cold_move?.groups_left === 0, "all is copied");
-    const library = new Library(10);
-    await library.write([node]);
-    const before = withoutTails(await library.read(node));
-    await assert.rejects(crash([...own, ...next]), /copy it with --cold-move-to first/);
-    await crash(moving);
-    await copied();
+simTest(
+  "a single server only switches to a bucket that has everything, also after crashes",
+  async () => {
+    const to = await startBucket();
+    const { args: next, env } = s3Flags(to);
+    const own = [...FLUSH, "--raft-group-count", "4", "--core-count", "2"];
+    const moving = [
+      ...own,
+      "--cold-move-to",
+      `s3://${to.bucket}`,
+      "--cold-move-endpoint",
+      to.endpoint,
+    ];
+    try {
+      // Keys are only accepted together with a bucket, so the SDK has to find them.
+      const keys = {
+        AWS_ACCESS_KEY_ID: env.URSULA_COLD_S3_ACCESS_KEY_ID ?? "",
+        AWS_SECRET_ACCESS_KEY: "x",
+      };
+      await using alone = await Cluster.start({ nodes: 1, args: own, env: keys });
+      const node = alone.node(1);
+      const crash = async (args: readonly string[]) => {
+        await node.kill();
+        node.args = args;
+        await node.launch();
+        await node.listening();
+      };
+      const copied = () =>
+        eventually(
+          async () => (await metricsOf(node)).cold_move?.groups_left === 0,
+          "all is copied",
+        );
+      const library = new Library(10);
+      await library.write([node]);
+      const before = withoutTails(await library.read(node));
+      await assert.rejects(crash([...own, ...next]), /copy it with --cold-move-to first/);
+      await crash(moving);
+      await copied();
 
-    // The move is given up, so that new objects are only in the folder, and then begins again.
-    await crash(own);
-    const body = "x".repeat(50_000);
-    assertStatus(await send(`${node.url}/v1/stream/later/a`, "PUT", { body }), 201);
-    const isFlushed = async () =>
-      (await metricsOf(node)).raft_groups.every(({ hot_bytes }) => hot_bytes < body.length);
-    await eventually(isFlushed, "it is in an object");
-    // With this interval, nothing is copied yet.
-    await crash([...moving, "--cold-flush-interval-ms", "1h"]);
-    await assert.rejects(crash([...own, ...next]), /doesn't have all objects yet/);
-    await crash(moving);
-    await copied();
+      // The move is given up, so that new objects are only in the folder, and then begins again.
+      await crash(own);
+      const body = "x".repeat(50_000);
+      assertStatus(await send(`${node.url}/v1/stream/later/a`, "PUT", { body }), 201);
+      const isFlushed = async () =>
+        (await metricsOf(node)).raft_groups.every(({ hot_bytes }) => hot_bytes < body.length);
+      await eventually(isFlushed, "it is in an object");
+      // With this interval, nothing is copied yet.
+      await crash([...moving, "--cold-flush-interval-ms", "1h"]);
+      await assert.rejects(crash([...own, ...next]), /doesn't have all objects yet/);
+      await crash(moving);
+      await copied();
 
-    await assert.rejects(
-      crash([...own, ...next, "--cold-root", "typo"]),
-      /not the cold storage of this/,
-    );
-    await Deno.remove(`${node.dataDir}/cold`, { recursive: true });
-    await crash([...own, ...next]);
-    assert.deepEqual(withoutTails(await library.read(node)), before);
-    assert.equal((await send(`${node.url}/v1/stream/later/a`, "GET")).text, body);
-  } finally {
-    await to.stop();
-  }
-});
+      await assert.rejects(
+        crash([...own, ...next, "--cold-root", "typo"]),
+        /not the cold storage of this/,
+      );
+      await node.host.remove(`${node.dataDir}/cold`);
+      await crash([...own, ...next]);
+      assert.deepEqual(withoutTails(await library.read(node)), before);
+      assert.equal((await send(`${node.url}/v1/stream/later/a`, "GET")).text, body);
+    } finally {
+      await to.stop();
+    }
+  },
+);

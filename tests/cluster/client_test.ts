@@ -3,14 +3,15 @@
 import assert from "node:assert/strict";
 import { Ursula } from "../../client/mod.ts";
 import { eventually } from "../http/expect.ts";
-import { clusterTest } from "./cluster_case.ts";
+import { simClusterTest } from "./simulation.ts";
+import { isLong } from "../long.ts";
 
-const STREAMS = 6;
-const PACE_MS = 5;
+const STREAMS = isLong ? 6 : 3;
+const PACE_MS = isLong ? 5 : 30;
 /** On a busy machine, restarts leave little time for appends. */
-const APPENDS_MIN = 200;
+const APPENDS_MIN = isLong ? 200 : 110;
 
-clusterTest(
+simClusterTest(
   "the client's readers get each message once, and its workers at least once, while nodes restart and crash",
   {},
   async ({ nodes }) => {

@@ -1,5 +1,6 @@
 /**
- * Runs several servers as separate processes, which form a cluster on the loopback interface:
+ * Runs several servers that form a cluster: as processes on the loopback interface, or within
+ * `simulate()` on simulated machines.
  *
  * ```ts
  * await using cluster = await Cluster.start({ nodes: 3 });
@@ -11,8 +12,9 @@
  */
 
 import { ClusterNode } from "./cluster_node.ts";
-import { Link, type Way, Wire } from "./link.ts";
-import { freePorts } from "./ports.ts";
+import { type Hosts, simulation } from "./hosts.ts";
+import { type Link, textOf, type Wire } from "./link.ts";
+import { LocalHosts } from "./local_hosts.ts";
 
 /** Options of {@linkcode Cluster.start}. */
 export interface ClusterOptions {
@@ -23,13 +25,13 @@ export interface ClusterOptions {
    * {@linkcode Cluster.invite}. @default 0
    */
   readonly spares?: number;
-  /** Number of shards of each node. @default 1 */
+  /** Number of shards of each node. A simulated node always has one. @default 1 */
   readonly cores?: number;
   /** Number of Raft groups. @default the server's own default */
   readonly groups?: number;
   /** Whether to store nothing on disk. @default false */
   readonly memory?: boolean;
-  /** Whether to put a {@linkcode Link} between all nodes, in each direction. @default false */
+  /** Whether the test disturbs the network, which needs a {@linkcode Link} between processes. */
   readonly links?: boolean;
   /** Additional flags for every node. */
   readonly args?: readonly string[];
@@ -45,25 +47,21 @@ const LOG_LINES_MAX = 60;
 export class Cluster implements AsyncDisposable {
   /** All nodes, starting with id 1. */
   readonly nodes: readonly ClusterNode[];
-  readonly #links: ReadonlyMap<string, Link>;
-  readonly #folder: string;
+  readonly #hosts: Hosts;
+  readonly #options: ClusterOptions;
   /** Number of nodes that the others know. */
   #known: number;
-  /** Returns the flags of a node for a number of known nodes. */
-  readonly #argsOf: (id: number, known: number) => string[];
 
-  private constructor(
-    nodes: ClusterNode[],
-    links: ReadonlyMap<string, Link>,
-    folder: string,
-    known: number,
-    argsOf: (id: number, known: number) => string[],
-  ) {
-    this.nodes = nodes;
-    this.#links = links;
-    this.#folder = folder;
+  private constructor(options: ClusterOptions) {
+    const { nodes: known = 3, spares = 0, memory = false, links = false, env = {} } = options;
+    const needs = { count: known + spares, memory, links };
+    this.#hosts = simulation.hosts?.(needs) ?? new LocalHosts(needs);
+    this.#options = options;
     this.#known = known;
-    this.#argsOf = argsOf;
+    this.nodes = this.#hosts.all.map((host, at) => {
+      const args = this.#argsOf(at + 1, at < known ? known : needs.count);
+      return new ClusterNode(at + 1, host, args, env);
+    });
   }
 
   /** Starts all nodes and waits until they are ready. */
@@ -80,55 +78,8 @@ export class Cluster implements AsyncDisposable {
   }
 
   /** Prepares all nodes without starting them. */
-  static async prepare(options: ClusterOptions = {}): Promise<Cluster> {
-    const folder = await Deno.makeTempDir({ prefix: "ursula-cluster-" });
-    const known = options.nodes ?? 3;
-    const ids = Array.from({ length: known + (options.spares ?? 0) }, (_, at) => at + 1);
-    const ports = freePorts(ids.length * 2);
-    const address = (port = 0) => ({ hostname: "127.0.0.1", port });
-    const client = (id: number) => address(ports[id - 1]);
-    const peer = (id: number) => address(ports[ids.length + id - 1]);
-    const links = new Map<string, Link>();
-    const wires = new Map(ids.map((id) => [id, { out: new Wire(), in: new Wire() }]));
-    for (const [from, near] of options.links === true ? wires : []) {
-      for (const [to, far] of wires) {
-        if (from === to) continue;
-        const passed = { out: [near.out, far.in], in: [far.out, near.in] };
-        links.set(`${from}>${to}`, Link.open(() => peer(to), passed));
-      }
-    }
-    const argsOf = (id: number, known: number) => {
-      const peers = ids.slice(0, known).map((other) => {
-        const { hostname, port } = links.get(`${id}>${other}`)?.address ?? peer(other);
-        return `${other}=http://127.0.0.1:${client(other).port},cluster=${hostname}:${port}`;
-      });
-      return [
-        ...(ids.length === 1 ? [] : [
-          "--cluster-listen",
-          `127.0.0.1:${peer(id).port}`,
-          "--raft-node-id",
-          String(id),
-          ...peers.flatMap((spec) => ["--raft-peer", spec]),
-          "--raft-init-membership",
-        ]),
-        "--core-count",
-        String(options.cores ?? 1),
-        ...(options.groups === undefined ? [] : ["--raft-group-count", String(options.groups)]),
-        ...(options.args ?? []),
-      ];
-    };
-    const nodes = ids.map((id) =>
-      new ClusterNode({
-        id,
-        address: client(id),
-        peer: peer(id),
-        folder: `${folder}/node-${id}`,
-        memory: options.memory === true,
-        env: options.env ?? {},
-        args: argsOf(id, id > known ? ids.length : known),
-      })
-    );
-    return new Cluster(nodes, links, folder, known, argsOf);
+  static prepare(options: ClusterOptions = {}): Promise<Cluster> {
+    return Promise.resolve(new Cluster(options));
   }
 
   node(id: number): ClusterNode {
@@ -163,15 +114,18 @@ export class Cluster implements AsyncDisposable {
 
   /** Returns the proxy for connections that `from` opens to `to`. */
   link(from: number, to: number): Link {
-    const link = this.#links.get(`${from}>${to}`);
-    if (link === undefined) throw new Error(`no link ${from}>${to}; ask for { links: true }`);
-    return link;
+    if (this.#hosts instanceof LocalHosts) return this.#hosts.link(from, to);
+    throw new Error("a simulated cluster has no proxies");
   }
 
   /** What the nodes send and get, one for each node and direction. Needs `links`. */
-  get wires(): Wire[] {
-    const wires = Array.from(this.#links.values(), ({ wires }) => [...wires.out, ...wires.in]);
-    return [...new Set(wires.flat())];
+  get wires(): readonly Wire[] {
+    return this.#hosts.wires;
+  }
+
+  /** Delays all data between two nodes. */
+  delay(a: number, b: number, ms: number): void {
+    this.#hosts.delay(a, b, ms);
   }
 
   /** Limits what each node can send to the others, and get from them. */
@@ -181,10 +135,7 @@ export class Cluster implements AsyncDisposable {
 
   /** Blocks all data between two nodes. With `oneWay`, data from `b` still reaches `a`. */
   cut(a: number, b: number, { oneWay = false } = {}): void {
-    const out: Way[] = oneWay ? ["out"] : ["out", "in"];
-    const back: Way[] = oneWay ? ["in"] : ["out", "in"];
-    this.link(a, b).cut(out);
-    this.link(b, a).cut(back);
+    this.#hosts.cut(a, b, oneWay);
   }
 
   /** Blocks all data between a node and all others. */
@@ -194,7 +145,7 @@ export class Cluster implements AsyncDisposable {
 
   /** Unblocks all connections. */
   heal(): void {
-    for (const link of this.#links.values()) link.heal();
+    this.#hosts.heal();
   }
 
   /** Throws an error if a node has exited by itself. */
@@ -218,8 +169,24 @@ export class Cluster implements AsyncDisposable {
 
   /** Kills all running nodes and deletes all data. */
   async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all(this.nodes.map((node) => node[Symbol.asyncDispose]()));
-    await Promise.all(Array.from(this.#links.values(), (link) => link[Symbol.asyncDispose]()));
-    await Deno.remove(this.#folder, { recursive: true });
+    await Promise.all(this.nodes.map((node) => node.kill()));
+    await this.#hosts[Symbol.asyncDispose]();
+  }
+
+  /** Returns the flags of a node that knows this number of nodes. */
+  #argsOf(id: number, known: number): string[] {
+    const { all } = this.#hosts;
+    const { cores = 1, groups, args = [] } = this.#options;
+    const peers = all.slice(0, known).flatMap(({ address }, at) => [
+      "--raft-peer",
+      `${at + 1}=http://${textOf(address)},cluster=${textOf(this.#hosts.route(id, at + 1))}`,
+    ]);
+    const own = ["--cluster-listen", textOf(this.#hosts.route(id, id)), "--raft-node-id", `${id}`];
+    return [
+      ...(all.length === 1 ? [] : [...own, ...peers, "--raft-init-membership"]),
+      ...["--core-count", String(cores)],
+      ...(groups === undefined ? [] : ["--raft-group-count", String(groups)]),
+      ...args,
+    ];
   }
 }

@@ -7,12 +7,16 @@
 
 import { isLong } from "../long.ts";
 import { Cluster, type ClusterOptions } from "./cluster.ts";
+import { isSimulated } from "./hosts.ts";
 import { endWithSameReplicas } from "./replicas.ts";
 
 /** A test that takes longer hangs. */
 const TEST_MS_MAX = 600_000;
 /** Nodes start in half the time with fewer groups than the server's default. */
 const GROUPS = isLong ? undefined : 8;
+
+/** With so little memory, a node starts a quarter faster, because it needs no thread with a larger heap. */
+const ENV: Record<string, string> = isLong ? {} : { URSULA_MAX_MEMORY: "768MiB" };
 
 /** Adds a test. All nodes of its cluster are ready. By default, it has 8 groups. */
 export function clusterTest(
@@ -23,13 +27,43 @@ export function clusterTest(
   Deno.test(name, () => withCluster(options, body));
 }
 
+/** Has what all tests of {@linkcode sharedClusterTest} need. */
+const SHARED: ClusterOptions = {
+  cores: 2,
+  groups: 4,
+  args: ["--proxy-allow", "http://localhost:*/*"],
+};
+const sharing: [name: string, body: (cluster: Cluster) => Promise<void>][] = [];
+
+/**
+ * Adds a test of what the simulator can't show: threads, sockets and killed processes. Such tests
+ * are the steps of one test, since starting processes costs more than most of them. Only in the long
+ * run does each get its own cluster, with these options.
+ */
+export function sharedClusterTest(
+  name: string,
+  options: ClusterOptions,
+  body: (cluster: Cluster) => Promise<void>,
+): void {
+  if (isLong) return clusterTest(name, options, body);
+  if (sharing.push([name, body]) > 1) return;
+  Deno.test("in a cluster of processes with two shards", (test) =>
+    withCluster(SHARED, async (cluster) => {
+      for (const [name, body] of sharing) {
+        await cluster.startAll();
+        await test.step(name, () => body(cluster));
+      }
+    }));
+}
+
 /** Runs `body` with its own cluster, up to a time limit. */
 export async function withCluster(
   options: ClusterOptions,
   body: (cluster: Cluster) => Promise<void>,
   msMax?: number,
 ): Promise<void> {
-  await runOn(await Cluster.prepare({ groups: GROUPS, ...options }), body, msMax);
+  const env = { ...!isSimulated() && ENV, ...options.env };
+  await runOn(await Cluster.prepare({ groups: GROUPS, ...options, env }), body, msMax);
 }
 
 /**

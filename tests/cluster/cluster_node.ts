@@ -1,27 +1,15 @@
 /**
- * A node of a cluster: a server process with a fixed port that can be stopped and started.
+ * A node of a cluster: a server with fixed addresses that can be stopped and started.
  *
  * @module
  */
 
 import assert from "node:assert/strict";
 import { pause } from "../http/expect.ts";
-import { type ServerOptions, ServerProcess } from "../server.ts";
-import type { Address } from "./link.ts";
-
-/** Options of a node. */
-export interface ClusterNodeOptions {
-  readonly id: number;
-  /** Address for clients. */
-  readonly address: Address;
-  /** Address for other nodes. */
-  readonly peer: Address;
-  /** Directory for its data and output, which is deleted at the end. */
-  readonly folder: string;
-  readonly memory: boolean;
-  readonly args: readonly string[];
-  readonly env: Readonly<Record<string, string>>;
-}
+import type { ServerProcess } from "../server.ts";
+import type { Host } from "./hosts.ts";
+import { type Address, textOf } from "./link.ts";
+import { LocalHost } from "./local_hosts.ts";
 
 /** The state of a node according to the test. */
 export type NodeState = "down" | "up" | "paused";
@@ -42,51 +30,43 @@ const PROBE_MS_MAX = 3_000;
 /** Unlike a probe, a request for metrics isn't repeated. */
 const METRICS_MS_MAX = 30_000;
 
-export class ClusterNode implements AsyncDisposable {
+export class ClusterNode {
   readonly id: number;
-  /** URL of the client API without a slash at the end. Doesn't change. */
+  /** URLs of the client API and the admin API, without a slash at the end. */
   readonly url: string;
+  readonly adminUrl: string;
   /** Host and port of the client API. */
   readonly address: Address;
   /** Host and port for other nodes. */
   readonly peer: Address;
   readonly dataDir: string;
-  readonly server: ServerProcess;
+  readonly host: Host;
   /** Flags for the next start. */
   args: readonly string[];
-  readonly #folder: string;
-  readonly #program: ServerOptions & { command?: readonly string[] };
+  /** Environment variables for the next start. */
+  env: Readonly<Record<string, string>>;
+  /** The program and its first arguments for the next start. Default: this checkout. */
+  command: readonly string[] | undefined;
   #state: NodeState = "down";
   #starting: Promise<void> = Promise.resolve();
   #probes = 0;
 
-  constructor(options: ClusterNodeOptions) {
-    this.id = options.id;
-    this.address = options.address;
-    this.peer = options.peer;
-    this.url = `http://${options.address.hostname}:${options.address.port}`;
-    this.#folder = options.folder;
-    this.dataDir = `${options.folder}/data`;
-    this.args = options.args;
-    const program = { memory: options.memory, dataDir: this.dataDir, env: options.env };
-    this.#program = program;
-    this.server = new ServerProcess(program, options.folder);
+  constructor(id: number, host: Host, args: readonly string[], env: ClusterNode["env"]) {
+    this.id = id;
+    this.host = host;
+    this.address = host.address;
+    this.peer = host.peer;
+    this.url = `http://${textOf(host.address)}`;
+    this.adminUrl = `http://${textOf(host.admin)}`;
+    this.dataDir = host.dataDir;
+    this.args = args;
+    this.env = env;
   }
 
-  /** The program and its first arguments for the next start. Default: this checkout. */
-  set command(command: readonly string[] | undefined) {
-    if (command === undefined) delete this.#program.command;
-    else this.#program.command = command;
-  }
-
-  /** Environment variables for the next start. */
-  set env(env: Readonly<Record<string, string>>) {
-    Object.assign(this.#program, { env });
-  }
-
-  /** URL of the admin API. Changes with each start. */
-  get adminUrl(): string {
-    return this.server.adminUrl;
+  /** Its process. @throws in a simulation */
+  get server(): ServerProcess {
+    assert.ok(this.host instanceof LocalHost, "a simulated node has no process");
+    return this.host.server;
   }
 
   /** The state of the node according to the test. */
@@ -95,18 +75,16 @@ export class ClusterNode implements AsyncDisposable {
   }
 
   get alive(): boolean {
-    return this.server.alive;
+    return this.host.alive;
   }
 
   /** Starts the process without waiting, because a single node of a cluster never becomes ready. */
-  async launch(): Promise<void> {
+  launch(): Promise<void> {
     assert.equal(this.#state, "down");
-    await Deno.mkdir(this.#folder, { recursive: true });
     this.#state = "up";
-    // If a flag is repeated, the last one is used.
-    const listen = ["--listen", `127.0.0.1:${this.address.port}`];
-    this.#starting = this.server.restart([...listen, ...this.args]);
+    this.#starting = this.host.start(this);
     this.#starting.catch(() => {});
+    return Promise.resolve();
   }
 
   /** Resolves when the process that was launched last listens. */
@@ -136,39 +114,38 @@ export class ClusterNode implements AsyncDisposable {
 
   async kill(): Promise<void> {
     this.#state = "down";
-    if (this.alive) await this.server.kill();
+    await this.host.kill();
     await this.#starting.catch(() => {});
   }
 
   /** Stops the process with SIGTERM. The exit code must be 0. */
   async stop(): Promise<void> {
     this.#state = "down";
-    const exit = await this.server.stop();
+    await this.host.stop();
     await this.#starting.catch(() => {});
-    assert.deepEqual(exit, { code: 0, signal: null }, `node ${this.id} after SIGTERM`);
   }
 
   /** Pauses the process with SIGSTOP. Its connections stay open. */
   pause(): void {
     this.#state = "paused";
-    Deno.kill(this.server.pid, "SIGSTOP");
+    this.host.pause();
   }
 
   /** Continues the process with SIGCONT. */
   continue(): void {
     this.#state = "up";
-    Deno.kill(this.server.pid, "SIGCONT");
+    this.host.continue();
   }
 
   /** Deletes the data directory. The node must be down. */
   async wipe(): Promise<void> {
     assert.equal(this.#state, "down");
-    await Deno.remove(this.dataDir, { recursive: true });
+    await this.host.remove(this.dataDir);
   }
 
   /** Returns the output of all starts. */
-  async log(): Promise<string> {
-    return await this.server.stdout() + await this.server.stderr();
+  log(): Promise<string> {
+    return this.host.log();
   }
 
   /** Returns the state of its groups. */
@@ -187,13 +164,6 @@ export class ClusterNode implements AsyncDisposable {
       appliedIndex: Number(group.last_applied_index),
       hotBytes: Number(group.hot_bytes),
     }));
-  }
-
-  /** Kills the process if it is running, and deletes its directory. */
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.kill();
-    await Deno.mkdir(this.#folder, { recursive: true });
-    await this.server[Symbol.asyncDispose]();
   }
 
   /** Returns why the node isn't ready, or an empty text if it is. */

@@ -1,28 +1,28 @@
 /** Flushed data must be readable from every node, even after all nodes were killed. */
 
 import assert from "node:assert/strict";
-import { s3Flags, startS3 } from "../cold/s3_servers.ts";
+import { s3Flags } from "../cold/s3_servers.ts";
 import { eventually } from "../http/expect.ts";
-import { isLong } from "../long.ts";
+import { isLong, longTest } from "../long.ts";
 import { Bulk } from "./bulk.ts";
 import type { Cluster } from "./cluster.ts";
-import { clusterTest, withCluster } from "./cluster_case.ts";
+import { withCluster } from "./cluster_case.ts";
 import type { ClusterNode } from "./cluster_node.ts";
+import { simClusterTest, simTest } from "./simulation.ts";
+import { startBucket } from "./buckets.ts";
 
 const MIB = 1 << 20;
 /** 256 MiB take a minute. Use `URSULA_TEST_COLD_MIB` for more. */
-const BYTES = Number(Deno.env.get("URSULA_TEST_COLD_MIB") ?? (isLong ? "64" : "16")) * MIB;
+const BYTES = Number(Deno.env.get("URSULA_TEST_COLD_MIB") ?? (isLong ? "64" : "12")) * MIB;
 const TEST_MS_MAX = 2_000 * Math.max(50, BYTES / MIB);
 const GROUPS = 4;
 const FLUSH = ["--cold-flush-bytes", "256KiB", "--cold-flush-interval-ms", "100"];
 /** Data that stays in memory, because it is too small for an object. */
 const HOT_BYTES_MAX = GROUPS * MIB / 2;
 
-// Normal runs test this with S3, and a single node that is killed while flushing to files.
-const ignore = !isLong;
-Deno.test(
+// Normal runs test this with a bucket, and with a single node that is killed while flushing to files.
+longTest(
   "flushed data can be read from each node after all were killed",
-  { ignore },
   async () => {
     const args = ["--cold-backend", "fs", ...FLUSH];
     await withCluster({ groups: GROUPS, args }, async (cluster) => {
@@ -42,8 +42,8 @@ Deno.test(
   },
 );
 
-Deno.test("data in S3 can be read from each node after all were killed", async () => {
-  const s3 = await startS3();
+simTest("data in S3 can be read from each node after all were killed", async () => {
+  const s3 = await startBucket();
   const { args, env } = s3Flags(s3);
   try {
     await withCluster({ groups: GROUPS, args: [...args, ...FLUSH], env }, async (cluster) => {
@@ -61,7 +61,7 @@ Deno.test("data in S3 can be read from each node after all were killed", async (
   }
 });
 
-clusterTest(
+simClusterTest(
   "in memory mode, a replaced node has all data",
   { groups: GROUPS, memory: true, args: ["--cold-backend", "memory", ...FLUSH] },
   async (cluster) => {

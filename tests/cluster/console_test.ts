@@ -12,8 +12,9 @@ import {
 import { send as sendOnce } from "../http/client.ts";
 import { assertError, assertStatus, eventually } from "../http/expect.ts";
 import { Cluster } from "./cluster.ts";
-import { clusterTest, runOn } from "./cluster_case.ts";
+import { runOn, sharedClusterTest } from "./cluster_case.ts";
 import { send } from "./send.ts";
+import { isLong } from "../long.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 /** The last release whose nodes don't forward requests to others. */
@@ -46,7 +47,7 @@ async function reachesAll(cluster: Cluster, id: number): Promise<void> {
 }
 
 // With several shards, any of them can receive requests of other nodes.
-clusterTest(
+sharedClusterTest(
   "every node can be read and controlled through every other one until it is down",
   { groups: 4, cores: 3, memory: true },
   async (cluster) => {
@@ -104,7 +105,7 @@ async function drain(cluster: Cluster): Promise<void> {
   await eventually(moved, "2 leads group 0");
 }
 
-const hasOld = await shell('git -C "$1" cat-file -e "$2^{commit}"', ROOT, OLD);
+const hasOld = isLong && await shell('git -C "$1" cat-file -e "$2^{commit}"', ROOT, OLD);
 
 Deno.test({
   name: `a node of ${OLD} is shown as too old to be asked`,

@@ -9,6 +9,7 @@ import type { Cluster } from "./cluster.ts";
 import { withCluster } from "./cluster_case.ts";
 import { drain, order } from "./operator.ts";
 import { send } from "./send.ts";
+import { simTest } from "./simulation.ts";
 
 const FLUSH = ["--cold-flush-bytes", "4KiB", "--cold-flush-interval-ms", "20"];
 
@@ -29,7 +30,7 @@ function troubleIn(cluster: Cluster): () => Promise<void> {
 }
 
 for (const kind of isLong ? KINDS : KINDS.slice(-1)) {
-  Deno.test(`${kind.name}: all nodes return the state of all messages`, async () => {
+  simTest(`${kind.name}: all nodes return the state of all messages`, async () => {
     await withCluster({ groups: 4, args: FLUSH }, async (cluster) => {
       let requests = 0;
       const target = {

@@ -8,6 +8,7 @@ import { pause, random, SEED } from "../crash/random.ts";
 import { isLong } from "../long.ts";
 import type { Cluster } from "./cluster.ts";
 import { withCluster } from "./cluster_case.ts";
+import { simTest } from "./simulation.ts";
 
 /** With `URSULA_CRASH_SEED`, the first round has this seed. */
 const ROUNDS = Number(Deno.env.get("ROUNDS")) || (isLong ? 40 : 1);
@@ -113,7 +114,7 @@ async function round(cluster: Cluster, seed: number): Promise<void> {
   for (const follower of followers) await follower.stop();
 }
 
-Deno.test(
+simTest(
   "follow() returns each message once and in order while nodes and connections fail",
   () =>
     withCluster({ links: true, groups: 4 }, async (cluster) => {

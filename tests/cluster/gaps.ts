@@ -15,17 +15,8 @@
 
 import { parseArgs } from "node:util";
 import { withCluster } from "./cluster_case.ts";
+import { GAP_MS_MAX } from "./gap_limits.ts";
 import { Load } from "./load.ts";
-
-/** Limit after a SIGKILL. */
-const KILL_MS_BELOW = 1_000;
-/** Limit after a SIGTERM, and when a node comes back. */
-const STOP_MS_BELOW = 100;
-/**
- * A SIGSTOP is like a SIGKILL, but clients wait 1 s for a response: first at another node that has
- * forwarded their write to the paused one, and then at the paused one.
- */
-const PAUSE_MS_BELOW = 2_500;
 
 /** Maximum time until every node leads its part of the groups again. */
 const SPREAD_MS_MAX = 60_000;
@@ -51,12 +42,12 @@ const { values } = parseArgs({
 });
 
 const rows: Row[] = [
-  { fault: "nothing", gapsMs: [], msBelow: STOP_MS_BELOW },
-  { fault: "SIGTERM", gapsMs: [], msBelow: STOP_MS_BELOW },
-  { fault: "start after it", gapsMs: [], msBelow: STOP_MS_BELOW },
-  { fault: "SIGKILL", gapsMs: [], msBelow: KILL_MS_BELOW },
-  { fault: "start after it", gapsMs: [], msBelow: STOP_MS_BELOW },
-  { fault: "SIGSTOP, 3 s", gapsMs: [], msBelow: PAUSE_MS_BELOW },
+  { fault: "nothing", gapsMs: [], msBelow: GAP_MS_MAX.stop },
+  { fault: "SIGTERM", gapsMs: [], msBelow: GAP_MS_MAX.stop },
+  { fault: "start after it", gapsMs: [], msBelow: GAP_MS_MAX.stop },
+  { fault: "SIGKILL", gapsMs: [], msBelow: GAP_MS_MAX.kill },
+  { fault: "start after it", gapsMs: [], msBelow: GAP_MS_MAX.stop },
+  { fault: "SIGSTOP, 3 s", gapsMs: [], msBelow: GAP_MS_MAX.pause },
 ];
 
 const options = {

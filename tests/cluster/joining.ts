@@ -9,6 +9,7 @@ import { ADMIN_PATHS, type PlacementReport } from "../../protocol/mod.ts";
 import { assertStatus, pause } from "../http/expect.ts";
 import type { Cluster } from "./cluster.ts";
 import type { ClusterNode } from "./cluster_node.ts";
+import { textOf } from "./link.ts";
 import { metricsOf } from "./operator.ts";
 import { send } from "./send.ts";
 
@@ -21,8 +22,7 @@ export async function join(
   known: ClusterNode,
   args: readonly string[] = [],
 ): Promise<void> {
-  const address = ({ hostname, port }: ClusterNode["peer"]) => `${hostname}:${port}`;
-  node.args = ["--cluster-listen", address(node.peer), "--join", address(known.peer), ...args];
+  node.args = ["--cluster-listen", textOf(node.peer), "--join", textOf(known.peer), ...args];
   await node.start();
 }
 

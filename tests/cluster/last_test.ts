@@ -2,18 +2,19 @@
 
 import assert from "node:assert/strict";
 import { assertStatus } from "../http/expect.ts";
-import { clusterTest } from "./cluster_case.ts";
 import { append, send } from "./send.ts";
+import { simClusterTest } from "./simulation.ts";
+import { isLong } from "../long.ts";
 
 const JSON_TYPE = { "content-type": "application/json" };
-const STREAMS = 6;
+const STREAMS = isLong ? 6 : 2;
 const APPENDS = 60;
 /** Returns the messages of the n-th append. */
 const batchOf = (n: number) => Array.from({ length: 1 + n % 5 }, (_, i) => `${n}.${i + 1}`);
 /** Flushes most of each stream to objects. */
 const FLUSH = ["--cold-flush-min-hot-bytes", "256B", "--cold-flush-interval-ms", "50"];
 
-clusterTest(
+simClusterTest(
   "earlier pages from different nodes have each message once, even while a node is down",
   { groups: 4, args: FLUSH },
   async (cluster) => {

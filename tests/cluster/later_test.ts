@@ -2,11 +2,11 @@
 
 import assert from "node:assert/strict";
 import { Ursula } from "../../client/mod.ts";
-import { clusterTest } from "./cluster_case.ts";
+import { simClusterTest } from "./simulation.ts";
 
 const STREAMS = 12;
 
-clusterTest(
+simClusterTest(
   "messages for later appear once and not early, although a node is killed while they wait",
   { cores: 2 },
   async (cluster) => {

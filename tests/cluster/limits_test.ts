@@ -4,12 +4,64 @@ import assert from "node:assert/strict";
 import { exportJWK, generateKeyPair, SignJWT } from "jose";
 import { Ursula, type UrsulaError } from "../../client/mod.ts";
 import { ctl } from "../ctl/ctl.ts";
-import { authFileOf, tokenOf } from "../fixtures/tokens.ts";
+import { authFileOf, bearer, tokenOf } from "../fixtures/tokens.ts";
 import { send } from "../http/client.ts";
-import { eventually } from "../http/expect.ts";
+import { assertError, assertStatus, eventually, pause } from "../http/expect.ts";
 import { Cluster } from "./cluster.ts";
+import { longTest } from "../long.ts";
+import { simulate } from "./simulation.ts";
 
-Deno.test("a user has the same limits through every node, also while one fails", async () => {
+Deno.test("a token has its limits through all nodes together, at the first try", () =>
+  simulate(async ({ writeFile }) => {
+    const all = { scopes: ["read", "write"], buckets: ["*"] };
+    const tokens = {
+      admin: all,
+      anna: { ...all, limits: { requests: "60/h" } },
+      ben: { ...all, limits: { connections: 4 } },
+      cleo: { ...all, limits: { bucket_bytes: 1_000 } },
+    };
+    writeFile("/auth", authFileOf(tokens));
+    await using cluster = await Cluster.prepare({ groups: 4, args: ["--auth-file", "/auth"] });
+    for (const node of cluster.nodes) await node.launch();
+    const urlOf = (n: number, path = "demo/a") =>
+      `${cluster.running[n % cluster.running.length]?.url}/v1/stream/${path}`;
+    const isUp = (n: number) =>
+      send(urlOf(n), "PUT", { headers: bearer("admin") }).then(
+        ({ status }) => status < 300,
+        () => false,
+      );
+    for (const n of [0, 1, 2]) await eventually(() => isUp(n), "the node is ready");
+    await pause(2_000);
+
+    let accepted = 0;
+    for (let n = 0; n < 240; n++) {
+      if ((await send(urlOf(n), "GET", { headers: bearer("anna") })).status === 200) accepted++;
+    }
+    // Each node alone would accept 60. The others learn of its requests a moment later.
+    assert.ok(accepted >= 60 && accepted <= 90, `${accepted} requests`);
+
+    const follow = async (n: number) =>
+      (await fetch(`${urlOf(n)}?offset=-1&live=sse`, { headers: bearer("ben") })).status;
+    for (const n of [0, 0, 1, 2]) assert.equal(await follow(n), 200);
+    for (const n of [0, 1, 2]) assert.equal(await follow(n), 429);
+
+    const write = async (n: number, method: string) => {
+      const parts = { headers: bearer("cleo"), body: "x".repeat(300) };
+      return await send(urlOf(n, `small/${n}`), method, parts);
+    };
+    for (const n of [0, 1, 2]) assertStatus(await write(n, "PUT"), 201);
+    assertError(await write(0, "POST"), "bucket_full");
+
+    // The two connections of the lost node stop counting, and the other two still do.
+    await cluster.node(1).kill();
+    await eventually(() => isUp(0), "the groups have leaders");
+    for (const n of [0, 1]) await eventually(async () => await follow(n) === 200, "there is room");
+    await pause(2_000);
+    for (const n of [0, 1]) assert.equal(await follow(n), 429);
+  }));
+
+// The same with JWTs, which the simulator leaves out.
+longTest("a user has the same limits through every node, also while one fails", async () => {
   const folder = await Deno.makeTempDir();
   await using stack = new AsyncDisposableStack();
   stack.defer(() => Deno.remove(folder, { recursive: true }));

@@ -20,6 +20,11 @@ export interface Address {
   readonly port: number;
 }
 
+/** Returns `host:port`. */
+export function textOf({ hostname, port }: Address): string {
+  return `${hostname}:${port}`;
+}
+
 /** `out` is data from the node that opens the connection, and `in` is data to it. */
 export type Way = "out" | "in";
 

@@ -3,12 +3,14 @@
 import assert from "node:assert/strict";
 import { assertStatus, pause } from "../http/expect.ts";
 import type { ClusterOptions } from "./cluster.ts";
-import { clusterTest } from "./cluster_case.ts";
+import { sharedClusterTest } from "./cluster_case.ts";
 import { setVoters } from "./operator.ts";
 import { append, openEvents, send } from "./send.ts";
+import { simClusterTest } from "./simulation.ts";
+import { isLong } from "../long.ts";
 
 const TEXT = { "content-type": "text/plain" };
-const STREAMS = 12;
+const STREAMS = isLong ? 12 : 4;
 const ROUNDS = 10;
 /** How late messages arrive at a slow node. */
 const SLOW_MS = 100;
@@ -18,12 +20,12 @@ const GROUPS = 4;
 
 const CLUSTERS: readonly [string, ClusterOptions][] = [
   ["1 core", { memory: true }],
-  ["2 cores", { cores: 2, memory: true }],
   ["a node without replicas", { cores: 2, nodes: 4, groups: GROUPS }],
+  ["2 cores", { cores: 2, memory: true }],
 ];
 
 for (const [name, options] of CLUSTERS) {
-  clusterTest(
+  (options.cores === 2 && !options.nodes ? sharedClusterTest : simClusterTest)(
     `SSE and long-poll readers on each node get data of the others (${name})`,
     options,
     async (cluster) => {
@@ -31,7 +33,7 @@ for (const [name, options] of CLUSTERS) {
       const urls = cluster.nodes.map(({ url }) => url);
       const at = (index: number) => urls[index % urls.length] ?? "";
       await Promise.all(Array.from({ length: STREAMS }, async (_, stream) => {
-        const path = `/v1/stream/live/s${stream}`;
+        const path = `/v1/stream/readers/s${stream}`;
         assertStatus(await send(at(stream) + path, "PUT", { headers: TEXT, body: "begin" }), 201);
         const readers = await Promise.all(
           urls.map((url) => openEvents(`${url}${path}?offset=-1&live=sse`)),
@@ -90,7 +92,7 @@ for (const [name, options] of CLUSTERS) {
   );
 }
 
-clusterTest(
+simClusterTest(
   "a deletion through one node ends live reads on the others",
   { memory: true },
   async (cluster) => {
@@ -112,15 +114,12 @@ clusterTest(
   },
 );
 
-clusterTest(
+simClusterTest(
   "a node that is behind doesn't take new offsets for lost ones",
   { memory: true, links: true },
   async (cluster) => {
     const [first = "", , slow = ""] = cluster.nodes.map(({ url }) => url);
-    for (const other of [1, 2]) {
-      cluster.link(3, other).delayMs = SLOW_MS;
-      cluster.link(other, 3).delayMs = SLOW_MS;
-    }
+    for (const other of [1, 2]) cluster.delay(3, other, SLOW_MS);
     await Promise.all(Array.from({ length: STREAMS }, async (_, stream) => {
       const path = `/v1/stream/behind/s${stream}`;
       const created = await send(first + path, "PUT", { headers: TEXT });

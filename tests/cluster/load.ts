@@ -70,8 +70,8 @@ export class Load {
       const following: Following = Math.floor(at / cluster.nodes.length) % 2 === 0
         ? "sse"
         : "long-poll";
-      const { server } = cluster.node(at % cluster.nodes.length + 1);
-      return { writer, reader: new Reader(server, writer.path, following) };
+      const node = cluster.node(at % cluster.nodes.length + 1);
+      return { writer, reader: new Reader(node, writer.path, following) };
     });
     this.#writing = Promise.all(
       this.writers.map((writer) => writer.run(this.#stopWriting.signal)),
@@ -158,7 +158,7 @@ export class Load {
 
   /**
    * Does something to the cluster, continues to write for a while, and prints the longest gap. The
-   * limit is high because the machine may be busy. `gaps.ts` has strict limits.
+   * limit is high because the machine may be busy. Tests on simulated time set strict ones.
    */
   async fault(
     what: string,

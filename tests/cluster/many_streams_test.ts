@@ -2,14 +2,15 @@
 
 import assert from "node:assert/strict";
 import { assertStatus, eventually, pause } from "../http/expect.ts";
-import { clusterTest } from "./cluster_case.ts";
 import { append, send } from "./send.ts";
+import { simClusterTest } from "./simulation.ts";
+import { sharedClusterTest } from "./cluster_case.ts";
 
 const TEXT = { "content-type": "text/plain" };
 const STREAMS = 20;
 const ROUNDS = 10;
 
-clusterTest(
+sharedClusterTest(
   "one response on each node has the messages of all streams, wherever they were written",
   { cores: 2, memory: true },
   async (cluster) => {
@@ -33,7 +34,7 @@ clusterTest(
   },
 );
 
-clusterTest(
+simClusterTest(
   "a pattern brings all new streams, although two nodes hang for a moment",
   { memory: true, groups: 8 },
   async (cluster) => {

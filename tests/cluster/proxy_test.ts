@@ -5,10 +5,10 @@ import { createDurableFetch } from "../../client/fetch.ts";
 import { givenUpstream } from "../fixtures/upstream.ts";
 import { assertStatus, eventually } from "../http/expect.ts";
 import type { Cluster } from "./cluster.ts";
-import { clusterTest } from "./cluster_case.ts";
+import { sharedClusterTest } from "./cluster_case.ts";
 import { send } from "./send.ts";
 
-const OPTIONS = { nodes: 3, args: ["--proxy-allow", "http://localhost:*/*"] };
+const OPTIONS = { groups: 4, args: ["--proxy-allow", "http://localhost:*/*"] };
 
 /** Begins an answer with a first word on a node. Returns the path of its signed URL. */
 async function begin(cluster: Cluster, node: number, upstream: { url: string } & Waiting) {
@@ -42,7 +42,7 @@ async function follow(cluster: Cluster, node: number, path: string): Promise<str
   return `${end}: ${text}`;
 }
 
-clusterTest("any node reads, stops and deletes an answer", OPTIONS, async (cluster) => {
+sharedClusterTest("any node reads, stops and deletes an answer", OPTIONS, async (cluster) => {
   await using upstream = await givenUpstream();
   // Any node can lead the group of an answer.
   for (let count = 0; count < 8; count++) {
@@ -58,7 +58,7 @@ clusterTest("any node reads, stops and deletes an answer", OPTIONS, async (clust
   await other.asked.over;
 });
 
-clusterTest(
+sharedClusterTest(
   "readers learn that the node with the connection has failed",
   OPTIONS,
   async (cluster) => {
@@ -70,52 +70,57 @@ clusterTest(
     }, "the first word is stored");
     await cluster.node(1).kill();
     assert.equal(await followed, "interrupted: one");
-    await cluster.node(1).start();
   },
 );
 
-clusterTest("the client's fetch repeats a request on another node", OPTIONS, async (cluster) => {
-  await using upstream = await givenUpstream();
-  const fetch = createDurableFetch(cluster.nodes.map(({ url }) => url));
-  const ask = () => fetch(`${upstream.url}/chat`, { method: "POST", body: "Hello" });
-  const begun = ask();
-  const asked = await upstream.next();
-  asked.response.writeHead(200).write("Your ");
-  const reader = (await begun).body?.getReader();
-  assert.equal(new TextDecoder().decode((await reader?.read())?.value), "Your ");
-  await cluster.node(1).kill();
-  await asked.over;
-  await assert.rejects(async () => await reader?.read(), /interrupted/);
-  const repeated = ask();
-  (await upstream.next()).response.end("Your tea");
-  assert.equal(await (await repeated).text(), "Your tea");
-  await cluster.node(1).start();
-});
+sharedClusterTest(
+  "the client's fetch repeats a request on another node",
+  OPTIONS,
+  async (cluster) => {
+    await using upstream = await givenUpstream();
+    const fetch = createDurableFetch(cluster.nodes.map(({ url }) => url));
+    const ask = () => fetch(`${upstream.url}/chat`, { method: "POST", body: "Hello" });
+    const begun = ask();
+    const asked = await upstream.next();
+    asked.response.writeHead(200).write("Your ");
+    const reader = (await begun).body?.getReader();
+    assert.equal(new TextDecoder().decode((await reader?.read())?.value), "Your ");
+    await cluster.node(1).kill();
+    await asked.over;
+    await assert.rejects(async () => await reader?.read(), /interrupted/);
+    const repeated = ask();
+    (await upstream.next()).response.end("Your tea");
+    assert.equal(await (await repeated).text(), "Your tea");
+  },
+);
 
-clusterTest("any node finds and stops an attempt before its headers", OPTIONS, async (cluster) => {
-  await using upstream = await givenUpstream();
-  const ask = (name: string, nodes: number[]) =>
-    createDurableFetch(nodes.map((id) => cluster.node(id).url))(`${upstream.url}/chat`, {
-      method: "POST",
-      headers: { "stream-attempt": name },
-    });
-  const stopped = ask("stopped", [1]);
-  const unanswered = await upstream.next();
-  const headers = { "stream-attempt": "stopped" };
-  assertStatus(
-    await send(`${cluster.node(3).url}/v1/proxy?action=abort`, "PATCH", { headers }),
-    204,
-  );
-  await unanswered.over;
-  assert.match(await (await stopped).text(), /ATTEMPT_STOPPED/);
+sharedClusterTest(
+  "any node finds and stops an attempt before its headers",
+  OPTIONS,
+  async (cluster) => {
+    await using upstream = await givenUpstream();
+    const ask = (name: string, nodes: number[]) =>
+      createDurableFetch(nodes.map((id) => cluster.node(id).url))(`${upstream.url}/chat`, {
+        method: "POST",
+        headers: { "stream-attempt": name },
+      });
+    const stopped = ask("stopped", [1]);
+    const unanswered = await upstream.next();
+    const headers = { "stream-attempt": "stopped" };
+    assertStatus(
+      await send(`${cluster.node(3).url}/v1/proxy?action=abort`, "PATCH", { headers }),
+      204,
+    );
+    await unanswered.over;
+    assert.match(await (await stopped).text(), /ATTEMPT_STOPPED/);
 
-  // Its node fails, so one of those that wait has to ask again.
-  const first = ask("tea", [1, 2]);
-  await upstream.next();
-  const second = ask("tea", [3]);
-  await cluster.node(1).kill();
-  (await upstream.next()).response.end("Your tea");
-  for (const response of [first, second]) assert.equal(await (await response).text(), "Your tea");
-  assert.equal(upstream.count, 3);
-  await cluster.node(1).start();
-});
+    // Its node fails, so one of those that wait has to ask again.
+    const first = ask("tea", [1, 2]);
+    await upstream.next();
+    const second = ask("tea", [3]);
+    await cluster.node(1).kill();
+    (await upstream.next()).response.end("Your tea");
+    for (const response of [first, second]) assert.equal(await (await response).text(), "Your tea");
+    assert.equal(upstream.count, 3);
+  },
+);

@@ -2,8 +2,9 @@
 
 import assert from "node:assert/strict";
 import { eventually, pause } from "../http/expect.ts";
-import { clusterTest } from "./cluster_case.ts";
 import type { ClusterNode } from "./cluster_node.ts";
+import { simClusterTest } from "./simulation.ts";
+import { isSimulated } from "./hosts.ts";
 
 const GROUPS = 8;
 /** Connections end after two seconds without data. The rest is for busy machines. */
@@ -13,7 +14,7 @@ const LISTENING_MS_MAX = 60_000;
 /** Time for an empty node to become a voter of all groups, on a busy machine. */
 const REJOINED_MS_MAX = 60_000;
 
-clusterTest(
+simClusterTest(
   "only an isolated node isn't ready",
   { links: true, groups: GROUPS },
   async (cluster) => {
@@ -28,7 +29,7 @@ clusterTest(
   },
 );
 
-clusterTest(
+simClusterTest(
   "in memory mode, a restarted node is ready when it votes in all groups",
   { memory: true, links: true, groups: GROUPS },
   async (cluster) => {
@@ -49,7 +50,7 @@ clusterTest(
   },
 );
 
-clusterTest(
+simClusterTest(
   "working nodes stay ready during failures, and others return the reason",
   { links: true, groups: GROUPS },
   async (cluster) => {
@@ -116,8 +117,8 @@ const ELECTED_MS = 1_500;
 const GONE: Readiness = { status: 0, text: "no answer" };
 
 /**
- * Runs `work`, and checks that these nodes are ready while its fault lasts. On a busy machine, one can
- * lose its leaders for a moment, so like a load balancer, this gives it time to become ready again.
+ * Runs `work`, and checks that these nodes are ready while its fault lasts. On a busy machine, a
+ * process can lose its leaders for a moment, so like a load balancer, this gives it time to recover.
  */
 async function readyMeanwhile(
   nodes: readonly ClusterNode[],
@@ -126,7 +127,7 @@ async function readyMeanwhile(
   let isOver = false;
   const watching = nodes.map(async (node) => {
     while (!isOver) {
-      await until(node, ({ status }) => status === 200);
+      await until(node, ({ status }) => status === 200, isSimulated() ? 0 : NOTICED_MS_MAX);
       await pause(50);
     }
     await until(node, ({ status }) => status === 200);
@@ -183,7 +184,7 @@ async function until(
   for (;;) {
     const found = await readiness(node).catch((reason) => ({ status: 0, text: String(reason) }));
     if (holds(found)) return found;
-    if (performance.now() > deadline) throw new Error(`node ${node.id}: ${JSON.stringify(found)}`);
+    if (performance.now() >= deadline) throw new Error(`node ${node.id}: ${JSON.stringify(found)}`);
     await pause(20);
   }
 }

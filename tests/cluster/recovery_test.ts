@@ -1,26 +1,29 @@
 /** Recovers clusters that have lost their machines from the remaining data. */
 
 import assert from "node:assert/strict";
-import { SystemClock } from "../../io/clock.ts";
-import { systemDisk } from "../../io/disk.ts";
-import { systemRandom } from "../../io/random.ts";
 import { listBackups } from "../../storage/backups/mod.ts";
-import { type ColdStore, formationsOf, openColdStore } from "../../storage/cold/mod.ts";
-import { hasRealS3, realS3, s3Flags, type S3Server, startS3 } from "../cold/s3_servers.ts";
+import { type ColdStore, formationsOf } from "../../storage/cold/mod.ts";
+import { s3Flags } from "../cold/s3_servers.ts";
 import { assertStatus, pause } from "../http/expect.ts";
-import { isLong } from "../long.ts";
+import { isLong, longTest } from "../long.ts";
 import { Ursula } from "../../client/mod.ts";
 import { Cluster } from "./cluster.ts";
 import { runOn, withCluster } from "./cluster_case.ts";
 import { Library, type Volume, withoutTails } from "./library.ts";
 import { caughtUp } from "./replicas.ts";
 import { send } from "./send.ts";
+import { simTest } from "./simulation.ts";
+import { type Bucket, startBucket } from "./buckets.ts";
+import { isSimulated } from "./hosts.ts";
 
-const STREAMS = isLong ? 10_000 : 80;
 const GROUPS = 8;
 const MS_MAX = isLong ? 1_800_000 : undefined;
 /** Flushes much of the data to objects. */
 const FLUSH = ["--cold-flush-bytes", "64KiB", "--cold-flush-interval-ms", "100"];
+
+function newLibrary(): Library {
+  return new Library(isLong && !isSimulated() ? 10_000 : 20);
+}
 
 /** Checks that a recovered cluster has all data and accepts more. */
 async function assertSame(
@@ -48,8 +51,9 @@ async function filesIn(folder: string): Promise<string[]> {
   return found.sort();
 }
 
-Deno.test("one of three disks is enough to recover everything", async () => {
-  const library = new Library(STREAMS);
+// In normal runs, the simulated operator does this.
+longTest("one of three disks is enough to recover everything", async () => {
+  const library = newLibrary();
   await withCluster({ groups: GROUPS, args: FLUSH }, async (lost) => {
     await library.write(lost.nodes);
     const [first, second, third] = lost.nodes;
@@ -72,25 +76,9 @@ Deno.test("one of three disks is enough to recover everything", async () => {
   }, MS_MAX);
 });
 
-/** Opens a bucket without a node. */
-async function withStore<T>(s3: S3Server, work: (store: ColdStore) => Promise<T>): Promise<T> {
-  const clock = new SystemClock();
-  const { bucket, endpoint, accessKeyId, secretAccessKey } = s3;
-  const store = await openColdStore(
-    { kind: "s3", bucket, endpoint, accessKeyId, secretAccessKey },
-    { clock, disk: systemDisk, random: systemRandom },
-  );
-  try {
-    return await work(store);
-  } finally {
-    store.close();
-    clock.close();
-  }
-}
-
 /** Resolves to the name of a backup that was started and finished after this call. */
-function backedUp(s3: S3Server): Promise<string> {
-  return withStore(s3, async (store) => {
+function backedUp(s3: Bucket): Promise<string> {
+  return s3.use(async (store) => {
     const [formation = ""] = await formationsOf(store, "ursula");
     const before = await listBackups(store, formation);
     for (;;) {
@@ -102,9 +90,9 @@ function backedUp(s3: S3Server): Promise<string> {
   });
 }
 
-Deno.test("the bucket is enough to recover everything, with three nodes or one", async () => {
-  const library = new Library(STREAMS);
-  const s3 = await (hasRealS3() ? realS3() : startS3());
+simTest("the bucket is enough to recover everything, with three nodes or one", async () => {
+  const library = newLibrary();
+  const s3 = await startBucket();
   const { args: flags, env } = s3Flags(s3);
   const args = [...flags, ...FLUSH, "--backup-interval", "1s"];
   try {
@@ -115,7 +103,7 @@ Deno.test("the bucket is enough to recover everything, with three nodes or one",
       before = await library.read(lost.node(2));
       for (const node of lost.nodes) await node.kill();
     }, MS_MAX);
-    const [formation = ""] = await withStore(s3, (store) => formationsOf(store, "ursula"));
+    const [formation = ""] = await s3.use((store) => formationsOf(store, "ursula"));
     let others = "0";
     for (const nodes of [3, 1]) {
       const options = ["--recover", `${formation}/latest`, "--new-cluster", others];
@@ -126,7 +114,7 @@ Deno.test("the bucket is enough to recover everything, with three nodes or one",
         env,
       });
       await runOn(recovered, (recovered) => assertSame(recovered, library, before), MS_MAX);
-      const known = await withStore(s3, (store) => formationsOf(store, "ursula"));
+      const known = await s3.use((store) => formationsOf(store, "ursula"));
       others = known.filter((id) => id !== formation).join(",");
     }
   } finally {
@@ -147,9 +135,9 @@ async function warningsOf(node: { readonly url: string }): Promise<readonly stri
   return warnings.map(({ code }: { readonly code: string }) => code);
 }
 
-Deno.test("the lost cluster and the recovered one can run at the same time", async () => {
-  const library = new Library(STREAMS);
-  const s3 = await (hasRealS3() ? realS3() : startS3());
+simTest("the lost cluster and the recovered one can run at the same time", async () => {
+  const library = newLibrary();
+  const s3 = await startBucket();
   const { args: flags, env } = s3Flags(s3);
   const args = [...flags, ...FLUSH, "--backup-interval", "1s"];
   const options = { nodes: 1, groups: GROUPS, env };
@@ -170,7 +158,7 @@ Deno.test("the lost cluster and the recovered one can run at the same time", asy
         assert.deepEqual(withoutTails(await library.read(node)), before);
         // Later, the recovered cluster has copies of all objects and doesn't need the directory any
         // more.
-        await withStore(s3, async (store) => {
+        await s3.use(async (store) => {
           const known = await formationsOf(store, "ursula");
           const others = known.filter((other) => other !== formation);
           const copying = others.map((other) => `${other}/recovering/`);
@@ -189,8 +177,8 @@ Deno.test("the lost cluster and the recovered one can run at the same time", asy
   }
 });
 
-Deno.test("clients that were ahead of the backup never get wrong data", async () => {
-  const s3 = await (hasRealS3() ? realS3() : startS3());
+simTest("clients that were ahead of the backup never get wrong data", async () => {
+  const s3 = await startBucket();
   const { args: flags, env } = s3Flags(s3);
   const args = [...flags, "--backup-interval", "1s"];
   const options = { nodes: 1, groups: 2, env };

@@ -2,13 +2,14 @@
 
 import assert from "node:assert/strict";
 import { Ursula } from "../../client/mod.ts";
-import { clusterTest } from "./cluster_case.ts";
 import { send } from "./send.ts";
+import { simClusterTest } from "./simulation.ts";
+import { isLong } from "../long.ts";
 
-const STREAMS = 10;
+const STREAMS = isLong ? 10 : 4;
 const WRITERS = 5;
 
-clusterTest("readers of all nodes learn that a stream begins again", {}, async ({ nodes }) => {
+simClusterTest("readers of all nodes learn that a stream begins again", {}, async ({ nodes }) => {
   const urls = nodes.map(({ url }) => url);
   const clients = urls.map((url) => new Ursula(url));
 

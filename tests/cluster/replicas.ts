@@ -6,7 +6,6 @@
 
 import assert from "node:assert/strict";
 import { ProgressDeadline } from "../../ctl/time.ts";
-import { systemDisk } from "../../io/disk.ts";
 import { systemRandom } from "../../io/random.ts";
 import { DataDirectory } from "../../node/recovery/data_directory.ts";
 import type { GroupMetrics } from "../../protocol/mod.ts";
@@ -69,9 +68,9 @@ async function storedGroups(
   cluster: Cluster,
   holders: ReadonlyMap<number, readonly ClusterNode[]>,
 ): Promise<Map<number, StoredGroup[]>> {
-  const io = { disk: systemDisk, random: systemRandom, log: () => {} };
   const stored: [group: number, StoredGroup][] = [];
   for (const node of cluster.nodes) {
+    const io = { disk: node.host.disk, random: systemRandom, log: () => {} };
     const groups = [...holders].filter(([, nodes]) => nodes.includes(node)).map(([id]) => id);
     // Undefined for a node that stores nothing on disk.
     const directory = groups.length > 0 ? await DataDirectory.open(node.dataDir, io) : undefined;

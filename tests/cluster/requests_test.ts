@@ -3,26 +3,17 @@
 import assert from "node:assert/strict";
 import { type Answer, offset, type RequestParts } from "../http/client.ts";
 import { assertError, assertStatus, eventually, pause } from "../http/expect.ts";
-import { Cluster } from "./cluster.ts";
-import { endWithSameReplicas } from "./replicas.ts";
+import type { Cluster } from "./cluster.ts";
 import { append, send } from "./send.ts";
+import { simClusterTest, withoutRepeats } from "./simulation.ts";
+import { isSimulated } from "./hosts.ts";
+import { isLong } from "../long.ts";
 
 const TEXT = { "content-type": "text/plain" };
 
 let cluster: Cluster;
 let asked = 0;
 let made = 0;
-
-Deno.test.beforeAll(async () => {
-  cluster = await Cluster.start({ memory: true });
-});
-Deno.test.afterAll(async () => {
-  try {
-    await endWithSameReplicas(cluster);
-  } finally {
-    await cluster?.[Symbol.asyncDispose]();
-  }
-});
 
 /** Returns the URL of a path on the next node in turn. */
 function nextUrl(path: string): string {
@@ -39,15 +30,11 @@ function everywhere(method: string, path: string, parts: RequestParts = {}): Pro
   return Promise.all(cluster.nodes.map(({ url }) => send(url + path, method, parts)));
 }
 
-/** Adds a test with the shared cluster. */
+/** Adds a test with a cluster that has no faults. */
 function test(name: string, body: () => Promise<void>): void {
-  Deno.test(name, async () => {
-    try {
-      await body();
-    } catch (error) {
-      console.log(await cluster.logs());
-      throw error;
-    }
+  simClusterTest(name, { memory: true }, (given) => {
+    cluster = given;
+    return withoutRepeats(body);
   });
 }
 
@@ -56,7 +43,7 @@ function fresh(): string {
 }
 
 test("data that was written through one node can be read from every other one immediately", async () => {
-  await Promise.all(Array.from({ length: 20 }, async (_, stream) => {
+  await Promise.all(Array.from({ length: isLong ? 20 : 6 }, async (_, stream) => {
     const path = `/v1/stream/own-writes/s${stream}`;
     assertStatus(await next("PUT", path, { headers: TEXT }), 201);
     let content = "";
@@ -245,12 +232,13 @@ test("a fork is created once, even by several nodes at the same time", async () 
 test("reads through any node extend a TTL, and expiry is visible on all", async () => {
   const kept = Array.from({ length: 9 }, fresh);
   const left = Array.from({ length: 9 }, fresh);
-  // Longer than a stall of a busy machine with an election after it.
-  const headers = { ...TEXT, "stream-ttl": "6" };
+  // For processes, it is longer than a stall of a busy machine with an election after it.
+  const seconds = isSimulated() ? 2 : 6;
+  const headers = { ...TEXT, "stream-ttl": `${seconds}` };
   for (const path of [...left, ...kept]) {
     assertStatus(await next("PUT", path, { headers, body: "x" }), 201);
   }
-  const until = performance.now() + 8_000;
+  const until = performance.now() + 1_000 * (seconds + 2);
   while (performance.now() < until) {
     for (const [n, path] of kept.entries()) {
       const { url } = cluster.node(n % cluster.nodes.length + 1);

@@ -4,22 +4,27 @@ import assert from "node:assert/strict";
 import { ADMIN_PATHS } from "../../protocol/mod.ts";
 import { assertStatus } from "../http/expect.ts";
 import { isLong } from "../long.ts";
-import { clusterTest } from "./cluster_case.ts";
+import { sharedClusterTest } from "./cluster_case.ts";
 import type { ClusterNode } from "./cluster_node.ts";
 import { Load } from "./load.ts";
 import { groupOn, orderLeader } from "./operator.ts";
 import { append, send } from "./send.ts";
+import { simClusterTest } from "./simulation.ts";
 
 /** Checks that writes continue at all. A busy machine can be slow. */
 const GAP = { gapMsMax: 20_000 };
 /** More than fits into a message between nodes with others. */
 const MESSAGE_BYTES = 700 << 10;
 
-clusterTest(
+sharedClusterTest(
   "every acknowledged append survives a node's SIGKILL and another one's SIGTERM",
   { cores: 2 },
   (cluster) =>
-    Load.during(cluster, { streams: 24, paceMs: isLong ? 20 : 250 }, async (load) => {
+    Load.during(cluster, {
+      streams: isLong ? 24 : 12,
+      readers: isLong ? 12 : 6,
+      paceMs: isLong ? 20 : 250,
+    }, async (load) => {
       const [first, second] = cluster.nodes;
       await load.fault("SIGKILL of node 1", () => first?.kill(), GAP);
       await load.fault("start of node 1", () => first?.start(), GAP);
@@ -28,7 +33,7 @@ clusterTest(
     }),
 );
 
-clusterTest(
+simClusterTest(
   "a node that was down gets large messages from a leader that only has them on disk",
   { groups: 1 },
   async (cluster) => {

@@ -3,14 +3,14 @@
 import assert from "node:assert/strict";
 import { assertStatus } from "../http/expect.ts";
 import type { EventReader } from "../http/sse.ts";
-import { clusterTest } from "./cluster_case.ts";
+import { sharedClusterTest } from "./cluster_case.ts";
 import { openEvents, send } from "./send.ts";
 
 const HEADERS = { "content-type": "text/plain" };
 /** With so many connections, each shard of a node has some. */
 const READERS = 6;
 
-clusterTest(
+sharedClusterTest(
   "signals reach all shards of all nodes in order, and those left when a node is killed",
   { cores: 2, memory: true },
   async (cluster) => {
@@ -45,7 +45,5 @@ clusterTest(
       await reader[Symbol.asyncDispose]();
     }
     for (const reader of onLast) await reader[Symbol.asyncDispose]();
-    await cluster.node(3).start();
-    await cluster.ready();
   },
 );

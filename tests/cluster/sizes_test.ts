@@ -9,23 +9,28 @@ import { ADMIN_PATHS } from "../../protocol/mod.ts";
 import { patterned } from "../cold/expectations.ts";
 import { broken } from "../crash/writer.ts";
 import { assertStatus, eventually } from "../http/expect.ts";
-import { clusterTest } from "./cluster_case.ts";
 import type { ClusterNode } from "./cluster_node.ts";
 import { settled } from "./joining.ts";
-import { order } from "./operator.ts";
+import { groupOn, order } from "./operator.ts";
 import { caughtUp } from "./replicas.ts";
 import { append, openEvents, send } from "./send.ts";
+import { simClusterTest, withoutRepeats } from "./simulation.ts";
+import { isSimulated } from "./hosts.ts";
+import { isLong } from "../long.ts";
 
 const KIB = 1 << 10, MIB = 1 << 20;
 /** The messages of each stream. */
 const SIZES = [[1, 257 * KIB], [511 * KIB, 513 * KIB], [4 * MIB + 1, 1], [32 * MIB]];
 const TYPE = { "content-type": "application/octet-stream" };
 const BUCKET = "sizes";
-const TRIES_MAX = 3;
+/** A network of 400 Mbit/s, on which the largest message takes longer than an election timeout. */
+const SIMULATED_BYTES_PER_SECOND = 50e6;
 
 /** Streams with messages of all sizes, and what they contain. */
 function streamsOf(phase: string) {
-  return SIZES.map((sizes) => ({
+  // The largest message takes most of the time.
+  const all = isLong || phase === "forwarded" ? SIZES : SIZES.slice(0, -1);
+  return all.map((sizes) => ({
     name: `${phase}-${sizes.join("-")}`,
     messages: sizes.map((size, at) => patterned(size, at) as Uint8Array<ArrayBuffer>),
   }));
@@ -87,7 +92,7 @@ async function writeLive(nodes: readonly [ClusterNode, ...ClusterNode[]], stream
       left -= part.length;
     }
     if (left <= 0) return assertSame(Buffer.concat(parts), stream, "live");
-    assert.ok(tries < TRIES_MAX, `${stream.name} ends ${left} bytes too early`);
+    assert.ok(!isSimulated() && tries < 3, `${stream.name} ends ${left} bytes too early`);
     assertStatus(await send(url, "DELETE"), 204);
   }
 }
@@ -100,7 +105,7 @@ async function read(node: ClusterNode, streams: readonly Written[], how: string)
   }
 }
 
-clusterTest(
+simClusterTest(
   "messages of all sizes arrive live, through other nodes, on nodes that were down, and from objects",
   { nodes: 4, groups: 1, args: ["--replicas", "3"] },
   async (cluster) => {
@@ -110,8 +115,13 @@ clusterTest(
       ...ClusterNode[],
     ];
     const forwarded = streamsOf("forwarded");
-    for (const stream of forwarded) await writeLive([without, ...others], stream);
-    await read(without, forwarded, "through another node");
+    const { current_term: term } = await groupOn(down, 0);
+    if (isSimulated()) cluster.limit(SIMULATED_BYTES_PER_SECOND);
+    await withoutRepeats(async () => {
+      for (const stream of forwarded) await writeLive([without, ...others], stream);
+      await read(without, forwarded, "through another node");
+    });
+    if (isSimulated()) assert.equal((await groupOn(down, 0)).current_term, term, "no election");
 
     for (const phase of ["log", "snapshot"]) {
       await down.kill();

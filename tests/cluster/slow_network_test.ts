@@ -2,11 +2,11 @@
 
 import assert from "node:assert/strict";
 import { send } from "../http/client.ts";
-import { assertStatus } from "../http/expect.ts";
+import { assertStatus, pause } from "../http/expect.ts";
 import type { Cluster } from "./cluster.ts";
-import { clusterTest } from "./cluster_case.ts";
 import { caughtUp } from "./replicas.ts";
 import { send as sendPatiently } from "./send.ts";
+import { simClusterTest } from "./simulation.ts";
 
 const MIB = 1 << 20;
 const TYPE = { "content-type": "application/octet-stream" };
@@ -15,7 +15,7 @@ const BODY = new Uint8Array(4 * MIB).map((_, at) => at % 251);
 const BYTES_PER_SECOND = 4 * MIB;
 const SMALL_MIN = 5;
 
-clusterTest(
+simClusterTest(
   "a large message on a slow network is stored, and holds up no others, also in the same group",
   { groups: 2, links: true },
   async (cluster) => {
@@ -44,6 +44,7 @@ clusterTest(
             await send(`${url}/v1/stream/slow/${name}`, "POST", { headers: TYPE, body: "x" }),
             204,
           );
+          await pause(20);
         }
       }));
       assertStatus(await large, 200, `through node ${id}`);

@@ -4,13 +4,15 @@ import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { patterned } from "../cold/expectations.ts";
 import { assertStatus } from "../http/expect.ts";
-import { clusterTest } from "./cluster_case.ts";
 import { send } from "./send.ts";
+import { simClusterTest } from "./simulation.ts";
+import { isLong } from "../long.ts";
 
-const BYTES = 9 * 1024 * 1024 + 13;
+/** Larger than one message between nodes. */
+const BYTES = (isLong ? 9 : 3) * 1024 * 1024 + 13;
 const TEXT = { "content-type": "text/plain" };
 
-clusterTest(
+simClusterTest(
   "a snapshot can be read from every node, even one that was killed and started again",
   { groups: 4 },
   async (cluster) => {

@@ -8,7 +8,7 @@ import assert from "node:assert/strict";
 import { ADMIN_PATHS, type SubscriptionList } from "../../protocol/admin/api.ts";
 import { random, SEED } from "../crash/random.ts";
 import { eventually, pause } from "../http/expect.ts";
-import { isLong } from "../long.ts";
+import { longTest } from "../long.ts";
 import type { Cluster } from "./cluster.ts";
 import { withCluster } from "./cluster_case.ts";
 import { order } from "./operator.ts";
@@ -21,9 +21,9 @@ import { type Behavior, WebhookWorkers } from "./subscriptions/webhook_workers.t
 import type { Processing, WokenStream } from "./subscriptions/worker.ts";
 
 /** Number of streams in each part of the sources. Each part has two subscriptions. */
-const STREAMS_PER_PART = isLong ? 100 : 15;
-const PARTS = isLong ? 10 : 4;
-const ROUNDS = isLong ? 6 : 1;
+const STREAMS_PER_PART = 100;
+const PARTS = 10;
+const ROUNDS = 6;
 const PULL_WORKERS = 4;
 const WAKE_STREAM = "wakes/all";
 const TEST_MS_MAX = 1_800_000;
@@ -35,7 +35,7 @@ const PAUSED_MS = 3_000;
 const STALLS = 0.02;
 const BEHAVIOR: Behavior = {
   random: random(SEED),
-  leaseMs: isLong ? 5_000 : 2_000,
+  leaseMs: 5_000,
   troubles: 0.3,
 };
 
@@ -45,80 +45,84 @@ interface Subscription {
   readonly hasResults: boolean;
 }
 
-Deno.test("workers process each event while nodes and workers fail", () =>
-  withCluster({ groups: 8 }, async (cluster) => {
-    const client = new AnyNode(cluster);
-    const journal = new Journal();
-    const parts = Array.from(
-      { length: PARTS },
-      (_, part) => Array.from({ length: STREAMS_PER_PART }, (_, at) => `source/${part}/${at}`),
-    );
-    const sources = new Sources(cluster, parts.flat());
-    const subscriptions = new Map<string, Subscription>();
-    const of = (id: string): Processing => {
-      const hasResults = subscriptions.get(id)?.hasResults === true;
-      return { client: new AnyNode(cluster, id.length), journal, hasResults, stall };
-    };
-    await using webhooks = new WebhookWorkers(of, BEHAVIOR);
-    await client.send("PUT", `/v1/stream/${WAKE_STREAM}`);
-    // The other streams are created when the subscriptions already exist.
-    await sources.create(parts.slice(0, PARTS / 2).flat());
-    for (const [part, paths] of parts.entries()) {
-      for (const type of ["webhook", "pull-wake"]) {
-        const id = `${type}-${part}`;
-        subscriptions.set(id, { id, paths, hasResults: part % 2 === 1 });
-        const { status, text } = await client.send("PUT", subscriptionPath(id), {
-          json: {
-            type,
-            ...(part % 4 < 2 ? { pattern: `source/${part}/*` } : { streams: paths }),
-            ...(type === "webhook"
-              ? { webhook: { url: webhooks.url } }
-              : { wake_stream: WAKE_STREAM }),
-            lease_ttl_ms: BEHAVIOR.leaseMs,
-          },
-        });
-        assert.ok(status === 201 || status === 200, text);
-      }
-    }
-    await sources.create(parts.slice(PARTS / 2).flat());
-
-    const clients = Array.from({ length: PULL_WORKERS }, (_, at) => new AnyNode(cluster, at));
-    await using pulls = new PullWorkers(WAKE_STREAM, clients, of, BEHAVIOR);
-    const failure = Promise.race([webhooks.failure, pulls.failure]);
-    const stop = new AbortController();
-    const writing = sources.write(stop.signal, isLong ? 1 : 20);
-    let faults = 0;
-    try {
-      await Promise.race([writing, failure, disturb(cluster, webhooks).then((n) => faults = n)]);
-    } finally {
-      stop.abort();
-      await writing;
-    }
-    await cluster.ready();
-
-    const isProcessed = async () => {
-      for (const subscription of subscriptions.values()) {
-        if (!await isAcknowledged(client, subscription)) return false;
-      }
-      const { body } = await order<SubscriptionList>(
-        cluster.node(1),
-        ADMIN_PATHS.subscriptions,
-        "GET",
+// In normal runs, the simulator does this with its own workers.
+longTest(
+  "workers process each event while nodes and workers fail",
+  () =>
+    withCluster({ groups: 8 }, async (cluster) => {
+      const client = new AnyNode(cluster);
+      const journal = new Journal();
+      const parts = Array.from(
+        { length: PARTS },
+        (_, part) => Array.from({ length: STREAMS_PER_PART }, (_, at) => `source/${part}/${at}`),
       );
-      return body.subscriptions?.every(({ state }) => state === "idle") === true;
-    };
-    await Promise.race([
-      failure,
-      eventually(isProcessed, "everything is processed", SETTLE_MS_MAX),
-    ]);
-    for (const { id, paths, hasResults } of subscriptions.values()) {
-      assert.equal(journal.missing(id, paths, sources), 0, `${id} has missed events`);
-      if (hasResults) await verifyResults(client, id, paths, sources);
-    }
-    const incidents = Array.from(journal.incidents, ([what, count]) => `${count} ${what}`);
-    console.log(`  ${sources.total} events on ${sources.counts.size} streams, ${faults} faults`);
-    console.log(`  ${journal.repeated} processed again, ${incidents.join(", ")}`);
-  }, TEST_MS_MAX));
+      const sources = new Sources(cluster, parts.flat());
+      const subscriptions = new Map<string, Subscription>();
+      const of = (id: string): Processing => {
+        const hasResults = subscriptions.get(id)?.hasResults === true;
+        return { client: new AnyNode(cluster, id.length), journal, hasResults, stall };
+      };
+      await using webhooks = new WebhookWorkers(of, BEHAVIOR);
+      await client.send("PUT", `/v1/stream/${WAKE_STREAM}`);
+      // The other streams are created when the subscriptions already exist.
+      await sources.create(parts.slice(0, PARTS / 2).flat());
+      for (const [part, paths] of parts.entries()) {
+        for (const type of ["webhook", "pull-wake"]) {
+          const id = `${type}-${part}`;
+          subscriptions.set(id, { id, paths, hasResults: part % 2 === 1 });
+          const { status, text } = await client.send("PUT", subscriptionPath(id), {
+            json: {
+              type,
+              ...(part % 4 < 2 ? { pattern: `source/${part}/*` } : { streams: paths }),
+              ...(type === "webhook"
+                ? { webhook: { url: webhooks.url } }
+                : { wake_stream: WAKE_STREAM }),
+              lease_ttl_ms: BEHAVIOR.leaseMs,
+            },
+          });
+          assert.ok(status === 201 || status === 200, text);
+        }
+      }
+      await sources.create(parts.slice(PARTS / 2).flat());
+
+      const clients = Array.from({ length: PULL_WORKERS }, (_, at) => new AnyNode(cluster, at));
+      await using pulls = new PullWorkers(WAKE_STREAM, clients, of, BEHAVIOR);
+      const failure = Promise.race([webhooks.failure, pulls.failure]);
+      const stop = new AbortController();
+      const writing = sources.write(stop.signal, 1);
+      let faults = 0;
+      try {
+        await Promise.race([writing, failure, disturb(cluster, webhooks).then((n) => faults = n)]);
+      } finally {
+        stop.abort();
+        await writing;
+      }
+      await cluster.ready();
+
+      const isProcessed = async () => {
+        for (const subscription of subscriptions.values()) {
+          if (!await isAcknowledged(client, subscription)) return false;
+        }
+        const { body } = await order<SubscriptionList>(
+          cluster.node(1),
+          ADMIN_PATHS.subscriptions,
+          "GET",
+        );
+        return body.subscriptions?.every(({ state }) => state === "idle") === true;
+      };
+      await Promise.race([
+        failure,
+        eventually(isProcessed, "everything is processed", SETTLE_MS_MAX),
+      ]);
+      for (const { id, paths, hasResults } of subscriptions.values()) {
+        assert.equal(journal.missing(id, paths, sources), 0, `${id} has missed events`);
+        if (hasResults) await verifyResults(client, id, paths, sources);
+      }
+      const incidents = Array.from(journal.incidents, ([what, count]) => `${count} ${what}`);
+      console.log(`  ${sources.total} events on ${sources.counts.size} streams, ${faults} faults`);
+      console.log(`  ${journal.repeated} processed again, ${incidents.join(", ")}`);
+    }, TEST_MS_MAX),
+);
 
 /** Lets some workers continue after their lease has ended. */
 async function stall(): Promise<void> {

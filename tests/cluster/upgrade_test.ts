@@ -15,7 +15,6 @@ import { Cluster } from "./cluster.ts";
 import { runOn } from "./cluster_case.ts";
 import type { ClusterNode } from "./cluster_node.ts";
 import { Load } from "./load.ts";
-import { freePorts } from "./ports.ts";
 import { send } from "./send.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
@@ -35,6 +34,7 @@ const RELEASES: readonly Release[] = [
   { commit: "c1fd6e8", commandVersion: 1 },
   { commit: "48fbe99", commandVersion: 2 },
   { commit: "75adb2b9", commandVersion: 9 },
+  { commit: "60ece95b", commandVersion: 12 },
 ];
 
 async function shell(script: string, ...args: string[]): Promise<boolean> {
@@ -81,15 +81,11 @@ async function withOldCluster(
 ): Promise<void> {
   const old = [Deno.execPath(), "run", "-A", "--unstable-net", program];
   const cluster = await Cluster.prepare({ groups: GROUPS });
-  const ports = freePorts(cluster.nodes.length);
-  for (const [at, node] of cluster.nodes.entries()) {
-    node.command = old;
-    node.args = [...node.args, "--admin-listen", `127.0.0.1:${ports[at]}`];
-  }
+  for (const node of cluster.nodes) node.command = old;
   await using supervisor = new Supervisor(cluster);
   await runOn(
     cluster,
-    async () => body({ cluster, supervisor, config: await supervisor.manifest(), old }),
+    () => body({ cluster, supervisor, config: supervisor.manifest(), old }),
     TEST_MS_MAX,
   );
 }

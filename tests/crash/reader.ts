@@ -5,7 +5,6 @@
  */
 
 import { EventReader } from "../http/sse.ts";
-import type { ServerProcess } from "../server.ts";
 import { pause } from "./random.ts";
 import { broken } from "./writer.ts";
 
@@ -21,12 +20,12 @@ export class Reader {
   seen = "";
   /** Incarnation of the stream. Another one is an error. */
   #incarnation: string | undefined;
-  readonly #server: ServerProcess;
+  readonly #server: { readonly url: string };
   readonly #path: string;
   readonly #following: Following;
 
   /** Reads the stream at `path` from the start. */
-  constructor(server: ServerProcess, path: string, following: Following) {
+  constructor(server: { readonly url: string }, path: string, following: Following) {
     this.#server = server;
     this.#path = path;
     this.#following = following;

@@ -68,7 +68,8 @@ export async function ctl(args: readonly string[], options: CtlOptions = {}): Pr
     stdin: typeof stdin === "string" ? new Blob([stdin]).stream() : stdin,
     ...outputs,
     env: (name) => env[name],
-    readTextFile: (path) => Deno.readTextFile(path),
+    // Simulated time would go on during an asynchronous read.
+    readTextFile: (path) => Promise.try(() => Deno.readTextFileSync(path)),
     files: { ...ownMachine.files, ...options.files },
     backupStores: ownMachine.backupStores,
     shell: options.shell ?? ownMachine.shell,

@@ -7,7 +7,7 @@
 
 import { Cluster, type ClusterOptions } from "../cluster/cluster.ts";
 import { runOn } from "../cluster/cluster_case.ts";
-import { freePorts } from "../cluster/ports.ts";
+import { simTest } from "../cluster/simulation.ts";
 import { Supervisor } from "./supervisor.ts";
 
 /** The function of a test. */
@@ -18,6 +18,11 @@ export function ctlTest(name: string, options: ClusterOptions, body: CtlBody): v
   Deno.test(name, () => withOperatedCluster(options, body));
 }
 
+/** Adds such a test in the simulator. The long run repeats it with processes. */
+export function simCtlTest(name: string, options: ClusterOptions, body: CtlBody): void {
+  simTest(name, () => withOperatedCluster(options, body));
+}
+
 /** Runs `body` with its own cluster, up to a time limit. */
 export async function withOperatedCluster(
   options: ClusterOptions,
@@ -25,12 +30,7 @@ export async function withOperatedCluster(
   msMax?: number,
 ): Promise<void> {
   const cluster = await Cluster.prepare(options);
-  const ports = freePorts(cluster.nodes.length);
-  // The manifest must stay the same when a node restarts.
-  for (const [at, node] of cluster.nodes.entries()) {
-    node.args = [...node.args, "--admin-listen", `127.0.0.1:${ports[at]}`];
-  }
   await using supervisor = new Supervisor(cluster);
-  const operated = async () => body(cluster, supervisor, await supervisor.manifest());
+  const operated = () => body(cluster, supervisor, supervisor.manifest());
   await runOn(cluster, operated, msMax);
 }

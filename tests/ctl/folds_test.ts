@@ -7,7 +7,7 @@ import { GivenPlanes } from "../fixtures/ctl_planes.ts";
 import { moduleWith } from "../folds/modules.ts";
 import { eventually } from "../http/expect.ts";
 import { ctl, ctlJson } from "./ctl.ts";
-import { ctlTest } from "./ctl_case.ts";
+import { simCtlTest } from "./ctl_case.ts";
 
 /** An instruction that stops a module with an error. */
 const UNREACHABLE = 0x00;
@@ -56,7 +56,7 @@ Deno.test("folds lists all folds, without control characters of clients", async 
   assert.deepEqual(JSON.parse((await run("--json")).stdout), list);
 });
 
-ctlTest(
+simCtlTest(
   "folds and status show through any node which messages can't be folded",
   { memory: true, groups: 4 },
   async ({ nodes }, _, config) => {

@@ -15,10 +15,10 @@
 
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
+import { GAP_MS_MAX } from "../cluster/gap_limits.ts";
 import { Load } from "../cluster/load.ts";
 import { withOperatedCluster } from "./ctl_case.ts";
 
-const GAP_MS_BELOW = 250;
 /** One retry must be enough for clients. */
 const REPEATS_MAX = 1;
 const ROUND_MS_MAX = 300_000;
@@ -56,13 +56,13 @@ await withOperatedCluster(
           const troubles = load.worstLuck;
           console.log(`  ${what}: no request was repeated more than ${troubles.length} times`);
           if (troubles.length > REPEATS_MAX) console.log(`    ${troubles.join("; ")}`);
-          if (ms >= GAP_MS_BELOW || troubles.length > REPEATS_MAX) failed++;
+          if (ms >= GAP_MS_MAX.roll || troubles.length > REPEATS_MAX) failed++;
         }
       },
     ),
   ROUND_MS_MAX * (1 + Number(values.rounds)),
 );
-console.log(`${failed} of ${values.rounds} rounds were over ${GAP_MS_BELOW} ms, or noticed`);
+console.log(`${failed} of ${values.rounds} rounds were over ${GAP_MS_MAX.roll} ms, or noticed`);
 Deno.exit(failed === 0 ? 0 : 1);
 
 /** Runs the command in its own process, like an operator. */

@@ -8,7 +8,7 @@ import { eventually } from "../http/expect.ts";
 import { GivenCluster } from "../fixtures/ctl_cluster.ts";
 import { GivenPlanes } from "../fixtures/ctl_planes.ts";
 import { ctl, ctlJson } from "./ctl.ts";
-import { ctlTest } from "./ctl_case.ts";
+import { simCtlTest } from "./ctl_case.ts";
 
 const FAILING: SubscriptionStatus = {
   bucket: null,
@@ -112,7 +112,7 @@ Deno.test("rotate-webhook-key shows the new key", async () => {
   assert.match((await run(planes, "rotate-webhook-key")).stdout, /key ds_new; the old one/);
 });
 
-ctlTest(
+simCtlTest(
   "subscriptions can be managed through any node, and workers aren't affected by a new key",
   { memory: true, groups: 4 },
   async ({ nodes }, _, config) => {

@@ -13,12 +13,16 @@ export class Supervisor implements AsyncDisposable {
   /** Functions to call instead of restarting a node. */
   instead = new Map<number, () => Promise<void>>();
   readonly #cluster: Cluster;
-  readonly #server: Deno.HttpServer<Deno.NetAddr>;
+  #server: Deno.HttpServer<Deno.NetAddr> | undefined;
   readonly #files: string[] = [];
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
-    this.#server = Deno.serve(
+  }
+
+  /** The command for restarting `{node_id}`. */
+  get command(): string {
+    this.#server ??= Deno.serve(
       { hostname: "127.0.0.1", port: 0, onListen() {} },
       async (request) => {
         const id = Number(new URL(request.url).searchParams.get("node"));
@@ -31,10 +35,6 @@ export class Supervisor implements AsyncDisposable {
         return new Response("restarted\n");
       },
     );
-  }
-
-  /** The command for restarting `{node_id}`. */
-  get command(): string {
     return `curl -sf 'http://127.0.0.1:${this.#server.addr.port}/?node={node_id}' >/dev/null`;
   }
 
@@ -47,20 +47,20 @@ export class Supervisor implements AsyncDisposable {
   }
 
   /** Returns the path of a file with all nodes, which is deleted at the end. */
-  async manifest(): Promise<string> {
+  manifest(): string {
     const nodes = this.#cluster.nodes.map(({ id, url, adminUrl }) => ({
       id,
       http_url: url,
       admin_url: adminUrl,
     }));
-    const path = await Deno.makeTempFile({ prefix: "ursula-manifest-", suffix: ".json" });
+    const path = Deno.makeTempFileSync({ prefix: "ursula-manifest-", suffix: ".json" });
     this.#files.push(path);
-    await Deno.writeTextFile(path, JSON.stringify({ nodes }));
+    Deno.writeTextFileSync(path, JSON.stringify({ nodes }));
     return path;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.#server.shutdown();
-    for (const path of this.#files) await Deno.remove(path);
+    await this.#server?.shutdown();
+    for (const path of this.#files) Deno.removeSync(path);
   }
 }

@@ -9,8 +9,6 @@ import type { HealthCode } from "../../protocol/mod.ts";
 /** A disaster, and the expected message about the cluster's health. */
 export interface Disaster {
   readonly name: string;
-  /** Whether it is also part of the normal stages. */
-  readonly isQuick?: true;
   /** Whether the nodes share a bucket. */
   readonly hasBucket?: true;
   /** Commands on the first machine before the disaster. */
@@ -34,7 +32,6 @@ const UNMOUNT = `${CRASH}; mv /var/lib/ursula $MACHINES/$MACHINE/unmounted; syst
 export const DISASTERS: readonly Disaster[] = [
   {
     name: "a node has crashed",
-    isQuick: true,
     commands: { 2: CRASH },
     codes: ["node_down"],
     says: /^Writes go on, but another failure stops them: node 2 is down\. Start it\.$/,
@@ -71,7 +68,6 @@ export const DISASTERS: readonly Disaster[] = [
   },
   {
     name: "two disks of three are lost",
-    isQuick: true,
     commands: { 1: LOSE_DISK, 2: LOSE_DISK },
     codes: ["majority_lost"],
     says:

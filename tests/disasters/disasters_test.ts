@@ -1,6 +1,8 @@
 /**
  * After each disaster, the message about the cluster's health must be right. Running only the
- * commands in it must result in a healthy cluster with all data.
+ * commands in it must result in a healthy cluster with all data. These tests use the real
+ * commands of the manual, and only run in `deno task test:long`. The simulated operator follows the
+ * same advice in every seed.
  */
 
 import assert from "node:assert/strict";
@@ -10,7 +12,6 @@ import { startS3 } from "../cold/s3_servers.ts";
 import { DEPLOY_PAGE, deployBlocks } from "../docs/deploy_page.ts";
 import { Machines } from "../docs/machines.ts";
 import { pause } from "../http/expect.ts";
-import { isLong } from "../long.ts";
 import { type Disaster, DISASTERS } from "./disasters.ts";
 import { eventually } from "../http/expect.ts";
 
@@ -22,7 +23,7 @@ const START_MS_MAX = 120_000;
 const PATIENCE_MS = 6_000;
 const REPAIR_MS_MAX = 280_000;
 
-for (const disaster of DISASTERS.filter(({ isQuick }) => isLong || isQuick)) {
+for (const disaster of DISASTERS) {
   Deno.test({
     name: `the advice repairs a cluster in which ${disaster.name}`,
     // Other systems have only one loopback address.

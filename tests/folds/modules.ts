@@ -129,5 +129,6 @@ export function moduleWith(parts: ModuleParts = {}): Uint8Array<ArrayBuffer> {
 
 /** Reads a module that `build.sh` has created from `docs/examples/folds/`. */
 export function exampleModule(example: "balance" | "last_messages"): Promise<Uint8Array> {
-  return Deno.readFile(new URL(`${example}.wasm`, ROOT));
+  // Simulated time would go on during an asynchronous read.
+  return Promise.resolve(Deno.readFileSync(new URL(`${example}.wasm`, ROOT)));
 }

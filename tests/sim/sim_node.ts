@@ -3,7 +3,7 @@ import type { Clock } from "../../io/mod.ts";
 import { foldersOf } from "../../node/cold/cold.ts";
 import type { Store } from "../../node/formation/store.ts";
 import type { LogLevel } from "../../node/log.ts";
-import type { ConfigInput, Io, Probe, ShardRuntime } from "../../node/mod.ts";
+import type { Config, ConfigInput, Io, Probe, ShardRuntime } from "../../node/mod.ts";
 import type { Webhooks } from "../../node/subscriptions/delivery.ts";
 import { startNode } from "../../server/embed.ts";
 import type { UrsulaNode } from "../../server/ursula_node.ts";
@@ -120,6 +120,8 @@ export class SimNode implements SimHost {
   readonly hostname: string;
   /** Options for the next start, which are laid over those of the plan. */
   options: ConfigInput = {};
+  /** The whole configuration for the next start, instead of the plan and its small sizes. */
+  config: Config | undefined;
   /** Files that an operator has written, such as an auth file, by their absolute paths. */
   readonly files: Map<string, string> = new Map();
   /** Number of processes that were started. */
@@ -377,7 +379,7 @@ export class SimNode implements SimHost {
 
   /** Does what the program does. Resolves when the node serves clients. */
   async #run(process: Process): Promise<undefined> {
-    const config = configOf(this.id, this.#plan, this.options);
+    const config = this.config ?? configOf(this.id, this.#plan, this.options);
     const serving = Promise.withResolvers<ShardRuntime>();
     const log = (level: LogLevel, line: string) => this.#log(process, level, line);
     const node = await startNode(config, log, this.#machineOf(process, serving.resolve));
@@ -458,7 +460,7 @@ export class SimNode implements SimHost {
         tier = setup.backend;
         return { ...withTiming(setup, plan), compressionLevel: levelOf(this.id, this.lives) };
       },
-      tuneShard: (setup) => withSizes(setup, plan),
+      tuneShard: (setup) => this.config === undefined ? withSizes(setup, plan) : setup,
       hooks: {
         onGroup: (group) => {
           process.groups.push(group);

@@ -1,9 +1,9 @@
-/** ursulactl with real nodes. */
+/** ursulactl with the nodes of a cluster. */
 
 import assert from "node:assert/strict";
 import { eventually } from "../http/expect.ts";
-import { ctl, ctlJson } from "./ctl.ts";
-import { ctlTest } from "./ctl_case.ts";
+import { ctl, ctlJson } from "../ctl/ctl.ts";
+import { simCtlTest } from "../ctl/ctl_case.ts";
 
 /** Few groups, so that nodes have time for requests. */
 const GROUPS = 8;
@@ -18,7 +18,7 @@ interface Status {
   readonly groups_without_leader: readonly number[];
 }
 
-ctlTest("commands work with a real cluster", { groups: GROUPS }, async (cluster, _, config) => {
+simCtlTest("commands work with a cluster", { groups: GROUPS }, async (cluster, _, config) => {
   const at = ["--config", config];
   assert.equal(await code(["wait-ready", ...at, "--expected-groups", String(GROUPS)]), 0);
   const early = await ctl(["wait-ready", ...at, "--expected-groups", "9", "--timeout", "300ms"]);
