@@ -14,7 +14,10 @@ import { withoutLimits } from "./limits.ts";
 import { BUCKET, type Scene, type Trait } from "./scene.ts";
 import { publish } from "./snapshots.ts";
 
-const SNAPSHOT_CHANCE = 0.5;
+const SNAPSHOT_CHANCE = 0.3;
+/** The states of a stream that has lost messages can't be checked, so few runs have one. */
+const NEGLECT_CHANCE = 0.25;
+const NEGLECT_MS_MAX = 4_000;
 
 /** Every stream has a fold, which the owner binds again and moves between stream and bucket. */
 export function folds(scene: Scene): Trait {
@@ -57,7 +60,19 @@ export function folds(scene: Scene): Trait {
     await bind(scene, ofBucket());
   }
 
+  /** Once, a stream has no fold while a limit deletes messages. */
+  async function neglect(history: History): Promise<void> {
+    if (!mayNeglect || !history.hasFold || history.limits === undefined) return;
+    mayNeglect = false;
+    history.hasLost = true;
+    await unbind(history, history.stream.fold);
+    await scene.append(history, Array.from({ length: 8 }, () => scene.nextMessage()));
+    await scene.pause(NEGLECT_MS_MAX);
+    await bind(history, history.stream.fold);
+  }
+
   const usesBucket = random.chance(0.5);
+  let mayNeglect = !usesBucket && random.chance(NEGLECT_CHANCE);
   return {
     begin: () => usesBucket ? rebindBucket() : Promise.resolve(),
     async onStream(history) {
@@ -70,6 +85,7 @@ export function folds(scene: Scene): Trait {
         scene.hasFold
           ? rebindStream(history)
           : withoutLimits(scene, [history], () => rebindStream(history)),
+      ...mayNeglect && { "leave it without a fold": neglect },
       ...usesBucket && {
         "bind the bucket's fold again": () => withoutLimits(scene, scene.living, rebindBucket),
       },
