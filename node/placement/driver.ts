@@ -215,16 +215,16 @@ export class PlacementDriver {
   }
 
   /**
-   * Whether a node failed before it got any of its groups. Then there is nothing on its old disk to
-   * wait for, and no member that an operator could replace.
+   * Whether a node has no groups, as a reader, or failed before it got any. Then there is nothing on
+   * its old disk to wait for, and no member that an operator could replace.
    */
   async #hasNoGroups({ groups }: PlacementTable, { id, store }: PlacedNode): Promise<boolean> {
     const planned = [...groups.keys()].filter((group) => groups[group]?.includes(id));
-    for (const group of planned) {
+    for (const group of planned.length > 0 ? planned : groups.keys()) {
       const members = await this.#options.membersOf?.(group);
       if (members?.includes(memberOf({ nodeId: id, storeId: store })) !== false) return false;
     }
-    return planned.length > 0;
+    return true;
   }
 
   /** Notes which nodes are gone or back. */

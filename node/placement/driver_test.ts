@@ -100,3 +100,37 @@ Deno.test("the last node notes that the one that has left is gone", async () => 
   const { nodes } = await observedBy(withLast(tableOf(1, 2), { state: "leaving" }), [], 15_000);
   assert.equal(nodes[1]?.absentSinceMs, 1);
 });
+
+/** Returns the store that the table has for node 2, after that has run for a while with a new one. */
+async function storeAfterWipe(role: PlacedNode["role"], members: readonly string[]) {
+  const clock = new SimClock();
+  let table = { ...withLast(tableOf(1, 2), { role }), groups: [[1], [1]] } as PlacementTable;
+  const placements = {
+    read: () => Promise.resolve(table),
+    change: (change: (table: PlacementTable) => PlacementTable | undefined) =>
+      Promise.resolve(table = change(table) ?? table),
+  };
+  const driver = new PlacementDriver({
+    ...{ clock, log: () => {}, isMemory: false, nodes: [], self: { nodeId: 2, storeId: "new" } },
+    placements: placements as unknown as Placements, // all it uses
+    groups: [],
+    balancer: { moveTowards: () => "arrived" },
+    own: { host: "node-2", port: 14_437, url: "http://node-2:4437", zone: "", role },
+    membersOf: (group) => Promise.resolve(group === 1 ? members : ["1.s1"]),
+    peers: {
+      nodes: [],
+      peer: () => undefined,
+      setPeers: () => {},
+      call: () => Promise.resolve(new Uint8Array()),
+    },
+  });
+  await clock.run(3_000);
+  driver.stop();
+  return table.nodes[1]?.store;
+}
+
+Deno.test("a node without groups takes its place at once with an empty disk", async () => {
+  assert.equal(await storeAfterWipe("reader", ["1.s1"]), "new");
+  assert.equal(await storeAfterWipe("full", ["1.s1"]), "new");
+  assert.equal(await storeAfterWipe("full", ["1.s1", "2.s2"]), "s2");
+});

@@ -76,9 +76,13 @@ export class HealthChecker {
       const wanted = Math.min(this.#copies.floorOf(group), full < 3 ? 1 : full);
       if (voters.length < wanted) yield `group ${group} has too few voters`;
     }
-    for (const { hostname, nodeId, running } of staying) {
-      const isKnown = this.#members.table?.nodes.some(({ id }) => id === nodeId);
-      if (!running && isKnown) yield `${hostname} is down`;
+    for (const machine of staying) {
+      const known = this.#members.table?.nodes.find(({ id }) => id === machine.nodeId);
+      if (known === undefined) continue;
+      if (!machine.running) yield `${machine.hostname} is down`;
+      if (site.isUp(machine) && known.absentSinceMs !== undefined) {
+        yield `${machine.hostname} serves, but counts as absent`;
+      }
     }
     for (const { hostname, lives, running } of inService) {
       if (running && this.#drained.get(hostname) === lives) yield `${hostname} is drained`;
