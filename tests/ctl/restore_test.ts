@@ -41,8 +41,9 @@ Deno.test("restore brings a bucket back from S3, reads little else, and holds th
   for (let n = 0; n < 8; n++) {
     const noise = new Uint8Array(512 << 10).map(() => Math.random() * 256);
     await must(node, "PUT", `/v1/stream/others/${n}`, BYTES, noise);
+    // The others stay hot, so the states of the groups have them.
+    if (n === 3) await json("flush-cold", "--all");
   }
-  await json("flush-cold", "--all");
   await must(node, "POST", "/users/bytes", BYTES, "hot");
   const wanted = await viewsOf(node, "users", names);
   const { headers } = await must(node, "HEAD", "/users/account");
