@@ -78,7 +78,7 @@ export class RefusalChecker {
     for (const [group, suspect] of this.#suspects) {
       const { line, refusal, members: before } = suspect;
       // A request about the table itself is to blame if the nodes there change at once.
-      const isExplained = this.#nodes() !== suspect.nodes;
+      const isExplained = this.#nodes() !== suspect.nodes || this.#replacesItself(before);
       if (isExplained) this.#suspects.delete(group);
       if (isExplained || refusal === undefined) continue;
       const [after = before, place] = [this.#members.groups[group], this.#placeOf(group)];
@@ -89,6 +89,13 @@ export class RefusalChecker {
         `from ${was} (${suspect.place}) to ${is} (${place})`;
       this.#site.fail(new Violation("refusals", detail));
     }
+  }
+
+  /** Without disks, leaders replace a member that has restarted, first with a learner. */
+  #replacesItself({ voters, learners }: Members): boolean {
+    const site = this.#site;
+    const isLost = (member: string) => site.holderOf(member) === undefined;
+    return site.plan.isMemory && (learners.length > 0 || voters.some(isLost));
   }
 
   #placeOf(group: number): string {
