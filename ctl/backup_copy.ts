@@ -59,8 +59,9 @@ export async function copyBackup(
     found.set(key, kept);
     onFile(found.size, wanted.size);
   });
+  const { temporary: _, ...lasting } = manifest;
   return {
-    ...manifest,
+    ...lasting,
     kept: true,
     groups: manifest.groups.map(({ node_id: _, ...group }) => group),
     objects: [...objects].sort().map((key) => found.get(key) as BackupFile), // all were found

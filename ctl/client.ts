@@ -175,8 +175,14 @@ export class NodeClient {
    * Sent only once, because its result decides whether to try another node. If a node gets this
    * again within a minute, it responds with the same operation.
    */
-  beginBackup(): Promise<Operation> {
-    return this.#unlessOld(this.#act("POST", ADMIN_PATHS.backups, READ_MS_MAX, "nothing"));
+  beginBackup(isTemporary = false): Promise<Operation> {
+    const path = `${ADMIN_PATHS.backups}${isTemporary ? "?temporary=true" : ""}`;
+    return this.#unlessOld(this.#act("POST", path, READ_MS_MAX, "nothing"));
+  }
+
+  /** Renews or ends a hold on a backup. */
+  changeHold(method: string, path: string): Promise<unknown> {
+    return this.#act(method, path);
   }
 
   verifyBackup(id: string): Promise<Operation> {

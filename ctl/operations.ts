@@ -21,9 +21,18 @@ export class OperationLost extends CliError {}
 /** Gets how far an operation is. */
 export type OnProgress = (operation: Operation) => void;
 
-/** Has the cluster make a backup, and keep it. @throws {OperationLost} */
-export async function makeBackup(cluster: Cluster, onProgress: OnProgress): Promise<NamedBackup> {
-  const { backup } = await follow(cluster, (node) => node.beginBackup(), onProgress);
+/**
+ * Has the cluster make a backup.
+ *
+ * @param isTemporary whether the cluster deletes it by itself when nobody holds it any more
+ * @throws {OperationLost}
+ */
+export async function makeBackup(
+  cluster: Cluster,
+  onProgress: OnProgress,
+  isTemporary = false,
+): Promise<NamedBackup> {
+  const { backup } = await follow(cluster, (node) => node.beginBackup(isTemporary), onProgress);
   if (backup === undefined) throw new CliError("the node did not return the id of the backup");
   return backup;
 }

@@ -6,7 +6,6 @@
 
 import {
   ADMIN_PATHS,
-  BACKUP_HOLD_MS,
   type BackupHeld,
   type BackupList,
   type BackupManifest,
@@ -15,15 +14,13 @@ import {
   parseSince,
 } from "../../protocol/mod.ts";
 import { BackupFolder } from "../backup_folder.ts";
+import { BackupHold } from "../backup_hold.ts";
 import type { BackupStore, BucketOptions } from "../backup_store.ts";
 import type { Context } from "../context.ts";
-import { CliError, messageOf } from "../errors.ts";
+import { CliError } from "../errors.ts";
 import { askInTurn } from "../turns.ts";
 import { timeText } from "../verbs/backups.ts";
 import { Remote } from "./remote.ts";
-
-/** Often enough to outlast a node that is down. */
-const RENEW_MS = BACKUP_HOLD_MS / 10;
 
 const OWN_STORE = "the cluster's store";
 
@@ -108,23 +105,14 @@ export class ChosenBackup implements AsyncDisposable {
   }
 
   async #hold(admin: Remote, id: string): Promise<BackupHeld> {
-    const { screen } = this.#context;
-    const path = ADMIN_PATHS.backupHold(id, crypto.randomUUID().slice(0, 8));
-    const send = (method: string) =>
+    const send = (method: string, path: string) =>
       admin.atAnyNode(() => admin.json<BackupHeld>(path, { method }));
-    const held = await send("POST");
-    let renewal: Promise<unknown> | undefined;
-    const timer = setInterval(() => {
-      renewal = send("POST").catch((error) =>
-        screen.note(`cannot keep the backup: ${messageOf(error)}`)
-      );
-    }, RENEW_MS);
-    this.#ends.push(async () => {
-      clearInterval(timer);
-      await renewal;
-      // Otherwise, the hold ends by itself.
-      await send("DELETE").catch(() => {});
+    const hold = new BackupHold(this.#context, id, send);
+    const held = await hold.renew().catch(async (error) => {
+      await hold.end();
+      throw error;
     });
+    this.#ends.push(() => hold.end());
     return held;
   }
 }

@@ -7,6 +7,7 @@ import {
 } from "../../protocol/mod.ts";
 import { copyBackup, FileMissing } from "../backup_copy.ts";
 import { BackupFolder } from "../backup_folder.ts";
+import { BackupHold } from "../backup_hold.ts";
 import type { BucketOptions } from "../backup_store.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Context } from "../context.ts";
@@ -14,6 +15,7 @@ import { CliError, messageOf, UsageError } from "../errors.ts";
 import { long, LongCommand } from "../long_command.ts";
 import { makeBackup, OperationLost } from "../operations.ts";
 import { plural, sizeText } from "../output.ts";
+import { askInTurn } from "../turns.ts";
 import { groupIds } from "../view.ts";
 import { deleteBackup, list, prune, timeText, verify } from "./backups.ts";
 
@@ -96,10 +98,10 @@ async function make(context: Context, { to, dryRun }: BackupOptions): Promise<vo
   await screen.line(lineOf(summary));
 }
 
-function makeOne({ screen }: Context, cluster: Cluster): Promise<NamedBackup> {
+function makeOne({ screen }: Context, cluster: Cluster, isTemporary = false): Promise<NamedBackup> {
   return makeBackup(cluster, ({ done, total }) => {
     screen.progress(`backing up: ${done} of ${plural(total, "group")}`);
-  });
+  }, isTemporary);
 }
 
 async function copyTo(context: Context, cluster: Cluster, path: string): Promise<void> {
@@ -108,9 +110,10 @@ async function copyTo(context: Context, cluster: Cluster, path: string): Promise
   for (const problem of folder.problems) await screen.note(problem);
   const copied = { files: 0, bytes: 0 };
   /** In the cluster's store, where they keep objects from being deleted. */
-  const made: string[] = [];
+  const made: [id: string, hold: BackupHold<unknown>][] = [];
   const removeMade = async () => {
-    for (const id of made.splice(0)) {
+    for (const [id, hold] of made.splice(0)) {
+      await hold.end();
       await deleteBackup(cluster, id).catch((error) =>
         screen.note(`backup ${id} is still in the cluster's store: ${messageOf(error)}`)
       );
@@ -121,9 +124,11 @@ async function copyTo(context: Context, cluster: Cluster, path: string): Promise
     cleanUp: removeMade,
     exitCode: 1,
   });
+  const changeHold = (method: string, path: string) =>
+    askInTurn(cluster.nodes, (node) => node.changeHold(method, path));
   const copyOne = async () => {
-    const { id, manifest } = await makeOne(context, cluster);
-    if (!isScattered(manifest)) made.push(id);
+    const { id, manifest } = await makeOne(context, cluster, true);
+    if (!isScattered(manifest)) made.push([id, new BackupHold(context, id, changeHold)]);
     checkOrigin(path, folder.backups[0], manifest);
     const onFile = (done: number, total: number) => {
       const size = sizeText(copied.bytes);

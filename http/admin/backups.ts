@@ -139,8 +139,15 @@ async function list(backups: Backups): Promise<Reply> {
   return respondJson(200, { backups: await backups.list() } satisfies BackupList);
 }
 
-function begin(backups: Backups): Reply {
-  return respondJson(202, backups.begin() satisfies Operation);
+function begin(backups: Backups, { search }: { readonly search: string }): Reply {
+  const temporary = new URLSearchParams(search).get("temporary") ?? "false";
+  if (temporary !== "true" && temporary !== "false") {
+    return respondError("invalid_query", {}, { message: "temporary must be true or false" });
+  }
+  return respondJson(
+    202,
+    backups.begin(temporary === "true" ? "temporary" : "kept") satisfies Operation,
+  );
 }
 
 async function hold(backups: Backups, { id, reader }: WithReader): Promise<Reply> {

@@ -39,18 +39,20 @@ const FAILURES_MAX = 3;
 /** How long a group may be without a leader. */
 const LEADERLESS_MS_MAX = 60_000;
 
+/** What ends a backup: later ones, an operator, or the end of its holds. */
+export type BackupKind = "automatic" | "kept" | "temporary";
+
 /**
  * Makes a backup of the whole cluster: asks the leader of each group to save its state, then stores
  * a manifest, which makes the backup complete. Without a common store, it only returns the manifest.
  *
- * @param kept whether only an operator deletes it
  * @param onGroup called with the number of groups that are saved
  * @throws Error if a group can't be saved; ColdError
  * @throws the signal's reason
  */
 export async function makeBackup(
   parts: BackupParts,
-  kept: boolean,
+  kind: BackupKind,
   signal: AbortSignal,
   onGroup: (count: number) => void = () => {},
 ): Promise<NewBackup> {
@@ -65,6 +67,7 @@ export async function makeBackup(
   const older = store === undefined ? [] : await olderFormations(store, formation, signal);
   const failing = new AbortController();
   const round = new Round(parts, last, AbortSignal.any([signal, failing.signal]));
+  const kept = kind !== "automatic";
   const retentionMs = kept ? 0 : setup.retentionMs ?? 0;
   const groups: BackupGroup[] = [];
   const left = Array.from({ length: groupCount }, (_, group) => group).values();
@@ -94,6 +97,7 @@ export async function makeBackup(
     began_at: beganAt,
     ended_at: isoTime(clock.wallMs()),
     kept,
+    ...kind === "temporary" && { temporary: true },
     ...retentionMs > 0 && { retention_ms: retentionMs },
     groups,
   };

@@ -52,7 +52,7 @@ function given() {
   const make = () => {
     const setup = { formation: FORMATION, clusterId: "main", version: "1", intervalMs: 0 };
     const parts = { access, store, setup, clock, random };
-    return clock.until(makeBackup(parts, false, new AbortController().signal));
+    return clock.until(makeBackup(parts, "automatic", new AbortController().signal));
   };
   const ids = () => listBackups(store, FORMATION);
   return { clock, store, state, make, ids };

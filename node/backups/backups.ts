@@ -20,7 +20,7 @@ import {
 } from "../../storage/backups/mod.ts";
 import { ColdError, type Life } from "../../storage/cold/mod.ts";
 import { Operations } from "../operations.ts";
-import { type BackupParts, makeBackup, type NewBackup } from "./backup_round.ts";
+import { type BackupKind, type BackupParts, makeBackup, type NewBackup } from "./backup_round.ts";
 import { StoredFiles } from "./stored_files.ts";
 
 /** How often a node checks at most whether a backup is due, and whether it has to make it. */
@@ -128,12 +128,12 @@ export class Backups {
     return this.#operations.get(id);
   }
 
-  /** Begins a backup that stays until somebody deletes it. */
-  begin(): Operation {
-    return this.#operations.begin("backup", async (onProgress) => {
+  /** Begins a backup that replaces no automatic one. */
+  begin(kind: Exclude<BackupKind, "automatic"> = "kept"): Operation {
+    return this.#operations.begin(`${kind} backup`, async (onProgress) => {
       const total = this.#options.access.groupCount;
       onProgress({ done: 0, total });
-      return { backup: await this.#make(true, (done) => onProgress({ done, total })) };
+      return { backup: await this.#make(kind, (done) => onProgress({ done, total })) };
     });
   }
 
@@ -243,7 +243,7 @@ export class Backups {
       if (isDue() || nowMs >= this.#readMs) await this.#readLast();
       if (!isDue()) return;
       this.#tryMs = nowMs + intervalMs;
-      if (await this.#isFirstUser()) await this.#make(false);
+      if (await this.#isFirstUser()) await this.#make("automatic");
     } catch (reason) {
       if (this.#task.signal.aborted) return;
       this.#problems.made = `the backup failed: ${messageOf(reason)}`;
@@ -299,14 +299,14 @@ export class Backups {
   }
 
   /** Makes a backup after the one in progress, and removes old ones. */
-  async #make(kept: boolean, onGroup?: (count: number) => void): Promise<NewBackup> {
+  async #make(kind: BackupKind, onGroup?: (count: number) => void): Promise<NewBackup> {
     const before = this.#tail;
-    const made = before.then(() => this.#makeNow(kept, onGroup));
+    const made = before.then(() => this.#makeNow(kind, onGroup));
     this.#tail = made.catch(() => {});
     return await made;
   }
 
-  async #makeNow(kept: boolean, onGroup?: (count: number) => void): Promise<NewBackup> {
+  async #makeNow(kind: BackupKind, onGroup?: (count: number) => void): Promise<NewBackup> {
     const { clock, users } = this.#options;
     const late = new AbortController();
     const timer = clock.setTimer(users?.backupMs ?? OWN_BACKUP_MS_MAX, () => {
@@ -314,7 +314,7 @@ export class Backups {
     });
     const signal = AbortSignal.any([this.#task.signal, late.signal]);
     try {
-      const made = await makeBackup(this.#options, kept, signal, onGroup);
+      const made = await makeBackup(this.#options, kind, signal, onGroup);
       this.#completed++;
       this.#madeAt(timeOfBackup(made.id));
       const { store, setup: { formation } } = this.#options;

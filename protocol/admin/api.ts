@@ -380,6 +380,11 @@ export interface BackupManifest {
   readonly ended_at: string;
   /** Whether only an operator deletes it. Others are replaced by later ones. */
   readonly kept: boolean;
+  /**
+   * Set if it was only made to be copied. It is deleted once nobody holds it and it is older than
+   * {@linkcode BACKUP_HOLD_MS}. It is also `kept`, so that it replaces no automatic backup.
+   */
+  readonly temporary?: true;
   /** Of an automatic backup: the `--backup-retention` of its node, if that had one. */
   readonly retention_ms?: number;
   readonly groups: readonly BackupGroup[];

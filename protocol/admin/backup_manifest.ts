@@ -103,6 +103,7 @@ class Reader {
       began_at: this.time("began_at"),
       ended_at: this.time("ended_at"),
       kept: this.#checked(isFlag, this.#values.kept, "kept"),
+      ...this.#values.temporary === true && { temporary: true },
       ...this.#values.retention_ms !== undefined && { retention_ms: this.whole("retention_ms") },
       groups,
       ...this.#values.objects !== undefined &&

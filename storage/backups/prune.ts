@@ -1,4 +1,4 @@
-import type { BackupManifest } from "../../protocol/mod.ts";
+import { BACKUP_HOLD_MS, type BackupManifest } from "../../protocol/mod.ts";
 import type { ColdStore } from "../cold/mod.ts";
 import { readManifest } from "./backups.ts";
 import { heldBackups } from "./holds.ts";
@@ -55,9 +55,10 @@ export class BackupPruner {
       manifests.set(id, known ?? await readManifest(store, this.#formation, id, signal));
     }
     const replaced = replacedOf(await this.#automatic(manifests, signal));
+    const abandoned = await this.#abandoned(manifests, nowMs, signal);
     // As late as possible, since a reader can begin at any time.
     const held = await heldBackups(store, this.#formation, nowMs, signal);
-    for (const id of replaced) {
+    for (const id of [...replaced, ...abandoned]) {
       if (held.has(id)) continue;
       // mark: an old backup is deleted
       await store.delete(manifestKey(this.#formation, id), signal);
@@ -65,6 +66,20 @@ export class BackupPruner {
     }
     this.#manifests = manifests;
     await this.#pruneStates(states, nowMs, signal);
+  }
+
+  /** Ids of the temporary backups that are so old that their reader has to hold them. */
+  async #abandoned(
+    manifests: ReadonlyMap<string, BackupManifest>,
+    nowMs: number,
+    signal: AbortSignal | undefined,
+  ): Promise<string[]> {
+    const found: string[] = [];
+    for (const [id, { temporary }] of manifests) {
+      const stat = temporary && await this.#store.stat(manifestKey(this.#formation, id), signal);
+      if (nowMs - (stat?.modifiedMs ?? Infinity) > BACKUP_HOLD_MS) found.push(id);
+    }
+    return found;
   }
 
   /** The automatic ones among these backups, in the same order. */

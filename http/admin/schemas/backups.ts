@@ -57,6 +57,7 @@ const MANIFEST = named(
     began_at: time(),
     ended_at: time(),
     kept: KEPT,
+    temporary: optional(flag("Set if it was only made to be copied.")),
     retention_ms: optional(integer("The `--backup-retention` that it was made with.")),
     groups: list(object<BackupGroup>({
       group: integer(),
@@ -106,6 +107,14 @@ export const BACKUP_SCHEMAS: Feature = {
     },
     "POST /__ursula/backups": {
       id: "beginBackup",
+      parameters: [
+        inQuery(
+          "temporary",
+          flag(
+            "The backup is only made to be copied. After ten minutes, it is deleted unless you hold it.",
+          ),
+        ),
+      ],
       responses: { 202: json("The backup has begun.", OPERATION) },
     },
     "DELETE /__ursula/backups/{backup}": {
