@@ -13,6 +13,7 @@
  */
 
 import { fileURLToPath } from "node:url";
+import { isLong } from "./long.ts";
 
 /** Options of {@linkcode startServer}. */
 export interface ServerOptions {
@@ -31,6 +32,16 @@ export interface ServerOptions {
   /** Additional environment variables. `URSULA_` variables of this process aren't inherited. */
   readonly env?: Readonly<Record<string, string>>;
 }
+
+/**
+ * Variables for a server that starts in half the time: it has one shard and few groups, and needs no
+ * thread with a larger heap. Flags win over them. The long run uses the defaults.
+ */
+export const SMALL: Readonly<Record<string, string>> = isLong ? {} : {
+  URSULA_CORE_COUNT: "1",
+  URSULA_RAFT_GROUP_COUNT: "8",
+  URSULA_MAX_MEMORY: "768MiB",
+};
 
 /** How a process has ended. */
 export interface Exit {

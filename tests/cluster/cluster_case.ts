@@ -6,6 +6,7 @@
  */
 
 import { isLong } from "../long.ts";
+import { SMALL } from "../server.ts";
 import { Cluster, type ClusterOptions } from "./cluster.ts";
 import { isSimulated } from "./hosts.ts";
 import { endWithSameReplicas } from "./replicas.ts";
@@ -14,9 +15,6 @@ import { endWithSameReplicas } from "./replicas.ts";
 const TEST_MS_MAX = 600_000;
 /** Nodes start in half the time with fewer groups than the server's default. */
 const GROUPS = isLong ? undefined : 8;
-
-/** With so little memory, a node starts a quarter faster, because it needs no thread with a larger heap. */
-const ENV: Record<string, string> = isLong ? {} : { URSULA_MAX_MEMORY: "768MiB" };
 
 /** Adds a test. All nodes of its cluster are ready. By default, it has 8 groups. */
 export function clusterTest(
@@ -62,7 +60,7 @@ export async function withCluster(
   body: (cluster: Cluster) => Promise<void>,
   msMax?: number,
 ): Promise<void> {
-  const env = { ...!isSimulated() && ENV, ...options.env };
+  const env = { ...!isSimulated() && SMALL, ...options.env };
   await runOn(await Cluster.prepare({ groups: GROUPS, ...options, env }), body, msMax);
 }
 

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { isLong } from "../long.ts";
-import { startServer } from "../server.ts";
+import { SMALL, startServer } from "../server.ts";
 import { assertMessages, begun, contentOf } from "./content.ts";
 import { pause, random, SEED } from "./random.ts";
 import { Writer } from "./writer.ts";
@@ -28,7 +28,7 @@ const FLAGS = [
 Deno.test("no acknowledged append is lost after a SIGKILL during a flush", async () => {
   console.log(`seed ${SEED}`);
   const next = random(SEED);
-  await using server = await startServer({ args: FLAGS });
+  await using server = await startServer({ env: SMALL, args: FLAGS });
   const writers = Array.from(
     { length: STREAMS },
     (_, at) => new Writer(server, `/v1/stream/cold-${at % 3}/s${at}`, at % 3 === 0),

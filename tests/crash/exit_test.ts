@@ -3,7 +3,8 @@
 import assert from "node:assert/strict";
 import { send } from "../http/client.ts";
 import { faultyCopy } from "./faulty_copy.ts";
-import { runProgram, serverCommand, type ServerProcess, startServer } from "../server.ts";
+import { runProgram, serverCommand, type ServerProcess, SMALL, startServer } from "../server.ts";
+import { variants } from "../long.ts";
 
 const TYPE = { "content-type": "text/plain" };
 
@@ -20,7 +21,7 @@ Deno.test.afterAll(() => Deno.remove(folder, { recursive: true }));
 async function withFaulty(fault: string, test: (server: ServerProcess) => Promise<void>) {
   // Only two of the five shards have groups.
   const args = ["--core-count", "5"];
-  await using server = await startServer({ command, args, env: { FAULT: fault } });
+  await using server = await startServer({ command, args, env: { ...SMALL, FAULT: fault } });
   Deno.kill(server.pid, "SIGUSR2");
   await test(server);
 }
@@ -34,12 +35,12 @@ async function appendUntilEnd(server: ServerProcess): Promise<void> {
 
 const CASES = [
   ["bug:main", 1],
+  ["disk:worker", 70],
   ["bug:worker", 1],
   ["disk:main", 70],
-  ["disk:worker", 70],
 ] as const;
 
-for (const [fault, code] of CASES) {
+for (const [fault, code] of variants(CASES, 2)) {
   Deno.test(`a server exits with ${code} after ${fault}`, () =>
     withFaulty(fault, async (server) => {
       await appendUntilEnd(server);
@@ -54,7 +55,7 @@ Deno.test("a server that can't make its data durable when it stops exits with 70
   }));
 
 Deno.test("a server that can't start exits with 1, and one with a wrong option with 64", async () => {
-  await using server = await startServer();
+  await using server = await startServer({ env: SMALL });
   const { hostname, port } = server.address;
   const own = ["--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0"];
   const cases: [number, string[]][] = [
@@ -64,7 +65,7 @@ Deno.test("a server that can't start exits with 1, and one with a wrong option w
     [64, ["--data-directory", "data"]],
   ];
   for (const [code, args] of cases) {
-    const exit = await runProgram(args);
+    const exit = await runProgram(args, SMALL);
     assert.equal(exit.code, code, exit.stderr);
   }
 });

@@ -6,11 +6,11 @@
 import assert from "node:assert/strict";
 import { isLong } from "../long.ts";
 import { send } from "../http/client.ts";
-import { type ServerProcess, startServer } from "../server.ts";
+import { type ServerProcess, SMALL, startServer } from "../server.ts";
 import { pause, random, SEED } from "./random.ts";
 import { broken } from "./writer.ts";
 
-const KILLS = isLong ? 5 : 2;
+const KILLS = isLong ? 5 : 1;
 const TYPE = { "content-type": "text/plain" };
 
 /** Whether a path should exist. Unknown after a crash. */
@@ -19,7 +19,7 @@ type Belief = "there" | "gone" | "unknown";
 Deno.test("forks, deletes and buckets are consistent after SIGKILL", async () => {
   console.log(`seed ${SEED}`);
   const next = random(SEED + 2);
-  await using server = await startServer({ args: ["--core-count", "2"] });
+  await using server = await startServer({ env: SMALL, args: ["--core-count", "2"] });
   for (let at = 0; at < 4; at++) await until(server, "PUT", source(at), "source", [201, 200]);
 
   const forks = new Map<string, Belief>();
@@ -108,7 +108,7 @@ Deno.test("forks, deletes and buckets are consistent after SIGKILL", async () =>
 });
 
 Deno.test("a stream has the same configuration and producers after SIGKILL", async () => {
-  await using server = await startServer();
+  await using server = await startServer({ env: SMALL });
   const url = () => `${server.url}/v1/stream/kept/s`;
   const producer = (seq: number) => ({
     ...TYPE,

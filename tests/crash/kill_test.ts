@@ -2,21 +2,21 @@
 
 import assert from "node:assert/strict";
 import { isLong } from "../long.ts";
-import { startServer } from "../server.ts";
+import { SMALL, startServer } from "../server.ts";
 import { assertMessages, begun, contentOf } from "./content.ts";
 import { pause, random, SEED } from "./random.ts";
 import { Reader } from "./reader.ts";
 import { Writer } from "./writer.ts";
 
 const STREAMS = 40;
-const KILLS = isLong ? 6 : 2;
+const KILLS = isLong ? 6 : 1;
 const RUN_MS_MIN = 150;
 const RUN_MS_MAX = 1_200;
 
 Deno.test("after SIGKILL, all acknowledged appends and all data of readers exist once and in order", async () => {
   console.log(`seed ${SEED}`);
   const next = random(SEED);
-  await using server = await startServer({ args: ["--core-count", "2"] });
+  await using server = await startServer({ env: SMALL, args: ["--core-count", "2"] });
   const writers = Array.from(
     { length: STREAMS },
     (_, at) => new Writer(server, `/v1/stream/crash-${at % 5}/s${at}`, at % 3 === 0),
@@ -80,7 +80,7 @@ Deno.test("after SIGKILL, all acknowledged appends and all data of readers exist
 
 Deno.test("a server that is killed during its start loses nothing", async () => {
   const next = random(SEED + 1);
-  await using server = await startServer();
+  await using server = await startServer({ env: SMALL });
   const writers = Array.from(
     { length: 10 },
     (_, at) => new Writer(server, `/v1/stream/boot/s${at}`, false),

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { isOwnProgram, serverCommand, startServer } from "../server.ts";
+import { isLong } from "../long.ts";
 
 const MIB = 1024 ** 2;
 const STREAMS = 20_000;
@@ -16,7 +17,8 @@ const CONTAINER = "data:text/javascript," +
 
 Deno.test({
   name: "with --profile tiny in 256 MiB, large requests get 503 instead of too much memory",
-  ignore: Deno.build.os !== "linux" || isOwnProgram,
+  // In normal runs, `fill_test.ts` fills a node, and the tests of HTTP limit bodies.
+  ignore: !isLong || Deno.build.os !== "linux" || isOwnProgram,
   async fn() {
     const [deno = "", run = "", ...more] = serverCommand();
     const command = [deno, run, "--preload", CONTAINER, ...more];

@@ -8,10 +8,11 @@ import { send } from "../http/client.ts";
 import { assertError, eventually } from "../http/expect.ts";
 import { type RawAnswer, RawConnection } from "../http/raw.ts";
 import { EventReader } from "../http/sse.ts";
-import { runProgram, startServer } from "../server.ts";
+import { runProgram, SMALL, startServer } from "../server.ts";
 import { begun } from "./content.ts";
 import { pause } from "./random.ts";
 import { Writer } from "./writer.ts";
+import { isLong } from "../long.ts";
 
 const TYPE = { "content-type": "text/plain" };
 const STOP_MS_MAX = 10_000;
@@ -63,7 +64,7 @@ for (const cores of ["1", "2"]) {
 }
 
 Deno.test("two SIGTERMs at the same time count as one, because npx and terminals repeat it", async () => {
-  await using server = await startServer();
+  await using server = await startServer({ env: SMALL });
   await send(`${server.url}/v1/stream/a`, "PUT", { headers: TYPE, body: "a" });
   const { pid } = server;
   // A paused process gets both signals together, however slowly they are sent.
@@ -82,7 +83,7 @@ Deno.test("two SIGTERMs at the same time count as one, because npx and terminals
  * @param lateMs when the second one is sent. By default, that never happens.
  */
 async function uploadDuringStop(lateMs?: number): Promise<RawAnswer | undefined> {
-  await using server = await startServer({ args: ["--core-count", "2"] });
+  await using server = await startServer({ env: SMALL, args: ["--core-count", "2"] });
   await send(`${server.url}/v1/stream/a`, "PUT", { headers: TYPE });
   using connection = await RawConnection.open(server.address);
   const head = "POST /v1/stream/a HTTP/1.1\r\nhost: a\r\ncontent-type: text/plain\r\n";
@@ -109,7 +110,7 @@ Deno.test("SIGTERM aborts a body that takes too long, with an error that doesn't
 });
 
 Deno.test("SIGTERM under load loses no acknowledged data, and exits with 0", async () => {
-  await using server = await startServer({ args: ["--core-count", "2"] });
+  await using server = await startServer({ env: SMALL, args: ["--core-count", "2"] });
   const writers = Array.from(
     { length: 20 },
     (_, at) => new Writer(server, `/v1/stream/term/s${at}`, false),
@@ -117,7 +118,7 @@ Deno.test("SIGTERM under load loses no acknowledged data, and exits with 0", asy
   const stop = new AbortController();
   const running = Promise.all(writers.map((writer) => writer.run(stop.signal)));
   await begun(writers);
-  for (let round = 0; round < 3; round++) {
+  for (let round = 0; round < (isLong ? 3 : 1); round++) {
     await pause(500);
     const exit = await server.stop();
     assert.equal(exit.code, 0, await server.stderr());
@@ -134,7 +135,7 @@ Deno.test("SIGTERM under load loses no acknowledged data, and exits with 0", asy
 });
 
 Deno.test("SIGTERM doesn't wait for a client that sends its body slowly", async () => {
-  await using server = await startServer();
+  await using server = await startServer({ env: SMALL });
   await send(`${server.url}/v1/stream/slow`, "PUT", { headers: TYPE });
   using connection = await Deno.connect(server.address);
   await connection.write(new TextEncoder().encode(
@@ -148,7 +149,7 @@ Deno.test("SIGTERM doesn't wait for a client that sends its body slowly", async 
 });
 
 Deno.test("SIGTERM doesn't wait for connections without a request", async () => {
-  await using server = await startServer({ memory: true });
+  await using server = await startServer({ env: SMALL, memory: true });
   using _unused = await RawConnection.open(server.address);
   using partial = await RawConnection.open(server.address);
   await partial.write("GET /healthz HTTP/1.1\r\n");
@@ -160,7 +161,7 @@ Deno.test("SIGTERM doesn't wait for connections without a request", async () => 
 });
 
 Deno.test("a second process with the same data directory fails without affecting the first one", async () => {
-  await using server = await startServer();
+  await using server = await startServer({ env: SMALL });
   const url = `${server.url}/v1/stream/mine`;
   await send(url, "PUT", { headers: TYPE, body: "a" });
   for (let at = 0; at < 3; at++) {
@@ -185,7 +186,7 @@ Deno.test("a second process with the same data directory fails without affecting
 });
 
 Deno.test("--core-count can change between starts with the same data", async () => {
-  await using server = await startServer({ args: ["--core-count", "1"] });
+  await using server = await startServer({ env: SMALL, args: ["--core-count", "1"] });
   const paths = Array.from({ length: 60 }, (_, at) => `/v1/stream/cores/s${at}`);
   for (const path of paths) await send(server.url + path, "PUT", { headers: TYPE });
   let expected = "";
@@ -200,7 +201,7 @@ Deno.test("--core-count can change between starts with the same data", async () 
 });
 
 Deno.test("starting on a port that is in use fails with a clear message", async () => {
-  await using server = await startServer({ memory: true });
+  await using server = await startServer({ env: SMALL, memory: true });
   const { hostname, port } = server.address;
   const second = await runProgram([
     "--listen",

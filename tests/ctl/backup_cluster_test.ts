@@ -6,6 +6,8 @@ import { Bulk } from "../cluster/bulk.ts";
 import { Cluster, type ClusterOptions } from "../cluster/cluster.ts";
 import { ctl, ctlJson } from "./ctl.ts";
 import { type CtlBody, withOperatedCluster } from "./ctl_case.ts";
+import { longTest } from "../long.ts";
+import { SMALL } from "../server.ts";
 
 const GROUPS = 4;
 
@@ -40,7 +42,7 @@ const copies: CtlBody = async (cluster, supervisor, config) => {
     await ctlJson(["backup", "verify", folder]);
 
     const args = ["--recover", folder];
-    await using recovered = await Cluster.start({ nodes: 1, groups: GROUPS, args });
+    await using recovered = await Cluster.start({ nodes: 1, groups: GROUPS, args, env: SMALL });
     await bulk.check(recovered.node(1));
   } finally {
     await Deno.remove(folder, { recursive: true });
@@ -49,7 +51,8 @@ const copies: CtlBody = async (cluster, supervisor, config) => {
 
 Deno.test("a directory has all data of nodes with own stores", () => onCluster({}, copies));
 
-Deno.test("a directory has all data of nodes with a shared store", async () => {
+// In normal runs, `tests/cluster/ctl_backup_test.ts` copies from a bucket.
+longTest("a directory has all data of nodes with a shared store", async () => {
   const s3 = await startS3();
   try {
     await onCluster(s3Flags(s3), async (cluster, supervisor, config) => {
@@ -59,7 +62,7 @@ Deno.test("a directory has all data of nodes with a shared store", async () => {
         return (await ctlJson<{ backups: (Made & { kept: boolean })[] }>(["backup", "ls", ...at]))
           .backups.filter(({ kept }) => kept).map(({ id }) => id);
       };
-      // If the node that restarted was making a backup, nobody got its id and could delete it.
+      // If the node that restarted was making a backup, that one stays for ten minutes.
       const before = await list();
       assert.ok(before.length <= 1, `${before}`);
       const { id } = await ctlJson<Made>(["backup", ...at]);

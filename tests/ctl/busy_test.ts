@@ -4,12 +4,12 @@ import assert from "node:assert/strict";
 import { Ursula } from "../../client/mod.ts";
 import type { BusyStreamStatus } from "../../protocol/mod.ts";
 import { browserTest, openConsole } from "../console/console.ts";
-import { eventually } from "../http/expect.ts";
-import { startServer } from "../server.ts";
+import { eventually, pause } from "../http/expect.ts";
+import { SMALL, startServer } from "../server.ts";
 import { ctl } from "./ctl.ts";
 
 browserTest("operators see the busiest streams and their live readers", async () => {
-  await using server = await startServer({ memory: true, args: ["--core-count", "2"] });
+  await using server = await startServer({ env: SMALL, memory: true, args: ["--core-count", "2"] });
   const { url, adminUrl } = server;
   const ursula = new Ursula(url);
   const [news, chat] = ["busy/news", "busy/chat"].map((name) => ursula.stream<number>(name));
@@ -22,6 +22,7 @@ browserTest("operators see the busiest streams and their live readers", async ()
     for (let n = 0; !stop.signal.aborted; n++) {
       for (let times = 0; times < 5; times++) await chat.append(n);
       await news.append(n);
+      await pause(100);
     }
   })();
 

@@ -1,7 +1,7 @@
 /** `ursulactl check-url` through proxies with one wrong setting each. */
 
 import assert from "node:assert/strict";
-import { startServer } from "../server.ts";
+import { SMALL, startServer } from "../server.ts";
 import { ctl } from "./ctl.ts";
 import { Front, type Spoil } from "./front.ts";
 
@@ -69,7 +69,7 @@ const PROXIES: readonly (readonly [string, Spoil, ...string[]])[] = [
 ];
 
 Deno.test("check-url names what a proxy does wrong, and leaves no stream", async () => {
-  await using server = await startServer({ memory: true });
+  await using server = await startServer({ env: SMALL, memory: true });
   const check = async (target: string, spoil: Spoil, open = "1s") => {
     await using front = new Front(target, spoil);
     const { code, stdout } = await ctl(["check-url", front.url, "--json", "--open", open]);

@@ -1,11 +1,14 @@
 import assert from "node:assert/strict";
 import { eventually } from "../http/expect.ts";
-import { startServer } from "../server.ts";
+import { SMALL, startServer } from "../server.ts";
 import { ctl } from "./ctl.ts";
 
 Deno.test("status shows the real and the stored size of cold data, also after a restart", async () => {
   const flushing = ["--cold-flush-min-hot-bytes", "1", "--cold-flush-interval-ms", "50"];
-  await using node = await startServer({ args: [...flushing, "--raft-group-count", "1"] });
+  await using node = await startServer({
+    env: SMALL,
+    args: [...flushing, "--raft-group-count", "1"],
+  });
   const created = await fetch(`${node.url}/v1/stream/a`, {
     method: "PUT",
     body: "x".repeat(2 ** 20),

@@ -4,12 +4,12 @@ import assert from "node:assert/strict";
 import { readdir, readFile } from "node:fs/promises";
 import { Ursula } from "../../client/mod.ts";
 import { eventually } from "../http/expect.ts";
-import { serverFixture, startServer } from "../server.ts";
+import { serverFixture, SMALL, startServer } from "../server.ts";
 import { ctl, ctlJson } from "./ctl.ts";
 import { Front } from "./front.ts";
 import { contentOf, isCompressed } from "../fixtures/stored_object.ts";
 
-const server = serverFixture({ memory: true });
+const server = serverFixture({ env: SMALL, memory: true });
 /** The last line after a deletion. */
 const COPIES = /copies stay .* without a fixed end; .*--erase-interval\n$/;
 
@@ -102,7 +102,7 @@ Deno.test("with --erase-interval, no file keeps what was deleted, and rm says un
   const erasing = ["--erase-interval", "1s", "--bootstrap-max-age", "100ms"];
   const flushing = ["--cold-flush-bytes", "64KiB", "--cold-flush-interval-ms", "50"];
   const args = [...erasing, ...flushing, "--raft-group-count", "1"];
-  await using node = await startServer({ args });
+  await using node = await startServer({ env: SMALL, args });
   const ursula = new Ursula(node.url);
   const [kim, lee] = [ursula.stream("people/kim"), ursula.stream("people/lee")];
   for (const stream of [kim, lee]) await stream.create();

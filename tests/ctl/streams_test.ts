@@ -2,11 +2,11 @@
 
 import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";
-import { serverFixture, startServer } from "../server.ts";
+import { serverFixture, SMALL, startServer } from "../server.ts";
 import { ctl, ctlJson, type CtlOptions, type CtlResult } from "./ctl.ts";
 import { brokenOff, deadUrl, Front } from "./front.ts";
 
-const server = serverFixture({ memory: true });
+const server = serverFixture({ env: SMALL, memory: true });
 const MAIN = fileURLToPath(new URL("../../ctl/mod.ts", import.meta.url));
 const JSON_TYPE = "application/json";
 
@@ -47,6 +47,7 @@ Deno.test("append --lines creates a message for each line", async () => {
 Deno.test("append --lines takes the longest JSON message from cat", async () => {
   const bytesMax = 65_536;
   await using small = await startServer({
+    env: SMALL,
     memory: true,
     args: ["--core-count", "1", "--max-append-bytes", `${bytesMax}`],
   });

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import type { SubscriptionList, SubscriptionStatus, WebhooksResumed } from "../../protocol/mod.ts";
 import { Ursula } from "../../client/mod.ts";
-import { startServer } from "../server.ts";
+import { SMALL, startServer } from "../server.ts";
 import { eventually } from "../http/expect.ts";
 import { GivenCluster } from "../fixtures/ctl_cluster.ts";
 import { GivenPlanes } from "../fixtures/ctl_planes.ts";
@@ -67,7 +67,7 @@ Deno.test("subscriptions lists all subscriptions, without control characters of 
 });
 
 Deno.test("subscriptions failed prints the events that were given up, and why", async () => {
-  await using server = await startServer({ memory: true, args: ["--core-count", "1"] });
+  await using server = await startServer({ env: SMALL, memory: true, args: ["--core-count", "1"] });
   const ursula = new Ursula(server.url);
   const packer = ursula.subscription("packer");
   const streams = { wakeStream: "wakes/packer", deadLetterStream: "failures/packer" };

@@ -6,7 +6,7 @@ import type { TokenStatus } from "../../protocol/mod.ts";
 import { GivenCluster } from "../fixtures/ctl_cluster.ts";
 import { GivenPlanes } from "../fixtures/ctl_planes.ts";
 import { authFileOf, tokenOf } from "../fixtures/tokens.ts";
-import { startServer } from "../server.ts";
+import { SMALL, startServer } from "../server.ts";
 import { ctl } from "./ctl.ts";
 
 const OLD: TokenStatus = {
@@ -67,7 +67,10 @@ Deno.test("tokens new creates a token that works, and tokens shows its use", asy
   file.tokens.push(made.entry);
   await Deno.writeTextFile(`${folder}/auth.json`, JSON.stringify(file));
   try {
-    await using server = await startServer({ args: ["--auth-file", `${folder}/auth.json`] });
+    await using server = await startServer({
+      env: SMALL,
+      args: ["--auth-file", `${folder}/auth.json`],
+    });
     const ask = (token: string) =>
       fetch(`${server.url}/`, { headers: { authorization: `Bearer ${token}` } })
         .then((response) => response.text().then(() => response.status));
