@@ -76,7 +76,7 @@ export interface ChatHandlerOptions<M extends UIMessage = UIMessage> {
 }
 
 /** Responds to the requests of `useDurableChat()`. */
-export interface ChatHandler<M extends UIMessage = UIMessage> {
+export interface ChatHandler {
   (request: Request): Promise<Response>;
   /**
    * Changes the messages of a chat in all pages, without asking the model. If that changes
@@ -86,7 +86,7 @@ export interface ChatHandler<M extends UIMessage = UIMessage> {
    * @param messages a function is called again if the chat has changed in the meantime
    * @throws {TypeError} if a message has no `parts`, or no id of its own
    */
-  setMessages(
+  setMessages<M extends UIMessage = UIMessage>(
     stream: string,
     messages: readonly M[] | ((messages: M[]) => readonly M[]),
   ): Promise<void>;
@@ -108,7 +108,7 @@ export interface ChatHandler<M extends UIMessage = UIMessage> {
  */
 export function createChatHandler<M extends UIMessage = UIMessage>(
   options: ChatHandlerOptions<M>,
-): ChatHandler<M> {
+): ChatHandler {
   const { ursula, silenceMs = 10_000, maxBytes = 4 * 1024 * 1024 } = options;
   const { errorText = () => "Something has gone wrong." } = options;
   if (!(silenceMs > 0 && silenceMs < 2 ** 31)) throw new RangeError("silenceMs must be positive");
@@ -223,10 +223,13 @@ export function createChatHandler<M extends UIMessage = UIMessage>(
     keep(Promise.resolve(stored).then(options.onEnd));
   }
 
-  const setMessages: ChatHandler<M>["setMessages"] = async (stream, messages) => {
+  async function setMessages<Message extends UIMessage>(
+    stream: string,
+    messages: readonly Message[] | ((messages: Message[]) => readonly Message[]),
+  ): Promise<void> {
     const log = ursula.stream<ChatEvent>(stream);
     for (;;) {
-      const chat = await readChat<M>(ursula, stream);
+      const chat = await readChat<Message>(ursula, stream);
       const wanted = typeof messages === "function"
         ? messages(structuredClone([...chat.messages]))
         : messages;
@@ -238,7 +241,7 @@ export function createChatHandler<M extends UIMessage = UIMessage>(
         return;
       }
     }
-  };
+  }
 
   function handle(request: Request): Promise<Response> {
     const response = respond(request).catch(responseFor);
