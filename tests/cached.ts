@@ -19,6 +19,10 @@ export async function cached(
   const folder = join(cache, name);
   if (existsSync(folder)) return folder;
   await mkdir(cache, { recursive: true });
+  // Tests that start at the same time wait for the first, instead of installing it, too.
+  using lock = await Deno.open(`${folder}.lock`, { create: true, write: true });
+  await lock.lock(true);
+  if (existsSync(folder)) return folder;
   const building = await mkdtemp(join(cache, "installing-"));
   try {
     await install(building);
@@ -26,8 +30,7 @@ export async function cached(
     await rename(building, folder);
   } catch (error) {
     await rm(building, { recursive: true });
-    // Another process can have been faster.
-    if (!existsSync(folder)) throw error;
+    throw error;
   }
   return folder;
 }
