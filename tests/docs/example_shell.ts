@@ -6,7 +6,7 @@
  */
 
 import { fileURLToPath } from "node:url";
-import { serverCommand, type ServerProcess } from "../server.ts";
+import { serverCommand } from "../server.ts";
 import { writeDenoConfig } from "./deno_config.ts";
 
 /** The result of a block. */
@@ -44,10 +44,10 @@ export class ExampleShell implements AsyncDisposable {
   }
 
   /**
-   * @param server the default server of `ursulactl`
+   * @param url of the default server of `ursulactl`
    * @param installation to use instead of this checkout
    */
-  static async open(server: ServerProcess, installation?: Installation): Promise<ExampleShell> {
+  static async open(url: string, installation?: Installation): Promise<ExampleShell> {
     const folder = await Deno.makeTempDir({ prefix: "ursula-examples-" });
     const here = installation ?? await imitateInstallation(folder);
     const path = here.env.PATH ?? "";
@@ -59,7 +59,7 @@ export class ExampleShell implements AsyncDisposable {
       env: {
         ...Object.fromEntries(env),
         ...here.env,
-        PATH: `${await redirectCtl(folder, server.url, path)}:${path}`,
+        PATH: `${await redirectCtl(folder, url, path)}:${path}`,
         NO_COLOR: "1",
         DENO_NO_UPDATE_CHECK: "1",
       },

@@ -7,7 +7,7 @@
 
 import { fileURLToPath } from "node:url";
 import { freePorts } from "../cluster/ports.ts";
-import { startS3 } from "../cold/s3_servers.ts";
+import { start } from "../http/client.ts";
 import { startServer } from "../server.ts";
 import { writeDenoConfig } from "./deno_config.ts";
 import { ExampleShell, type Installation } from "./example_shell.ts";
@@ -54,6 +54,7 @@ export async function runExamples(
   const written = [...PLANES, ...SERVER];
   const real = [...planes, `127.0.0.1:${own}`, `port: ${own}`];
   if (markdown.includes(STORE)) {
+    const { startS3 } = await import("../cold/s3_servers.ts");
     const store = stores.adopt(await startS3(BUCKET), (store) => store.stop());
     written.push(STORE);
     real.push(new URL(store.endpoint).host);
@@ -65,9 +66,10 @@ export async function runExamples(
     real.push(database.address);
   }
   const args = ["--listen", client, "--admin-listen", admin, "--core-count", "1"];
-  const installed = installation && { command: ["ursula"], env: installation.env };
-  await using server = await startServer({ args, ...installed });
-  await using shell = await ExampleShell.open(server, installation);
+  await using server = installation === undefined
+    ? await start({ args })
+    : await startServer({ args, command: ["ursula"], env: installation.env });
+  await using shell = await ExampleShell.open(server.url, installation);
   for (const module of MODULES.filter((module) => markdown.includes(module))) {
     await shell.run(`cp '${fileURLToPath(new URL(module, BUILT))}' .`, blockMsMax);
   }

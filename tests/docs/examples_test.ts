@@ -31,7 +31,8 @@ const PAGES = [
   "docs/later.md",
   "docs/recipes/approval.md",
   "docs/recipes/mcp.md",
-  "docs/recipes/outbox.md",
+  // Starting PostgreSQL takes as long as five other pages.
+  ...isLong ? ["docs/recipes/outbox.md"] : [],
   "docs/recipes/personal-data.md",
   "docs/recipes/tests.md",
   "docs/security.md",
@@ -117,7 +118,7 @@ Deno.test("the errors of runExamples() contain the page and line", async () => {
   await assert.rejects(runExamples(endless, "page.md", 4_000), /page\.md:1 does not end[^]*begun/);
 });
 
-Deno.test("wrongTypes() returns the page and line of a program", async () => {
+Deno.test("wrongTypes() returns the page and line of a program", slow, async () => {
   const page = "# Page\n```ts run\nconst count: number = 'one';\n```";
   assert.match(await wrongTypes({ "docs/page.md": page }), /not assignable[^]*docs_page\.md_2\.ts/);
 });

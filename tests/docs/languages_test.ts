@@ -49,9 +49,7 @@ const WORKER = example([
   "head -n 1 <(.venv/bin/python worker.py)",
 ], "packing milk\npacking cups");
 
-const noRust = !isLong
-  ? " (skipped: only in test:long)"
-  : OFFICIAL === undefined
+const noRust = OFFICIAL === undefined
   ? " (skipped: URSULA_TEST_OFFICIAL isn't set)"
   : missing("Rust");
 
@@ -68,7 +66,8 @@ const RECIPES = [
 for (const { heading, skipped, more } of RECIPES) {
   Deno.test({
     name: `"${heading}" in ${PAGE} works, also after restarts${skipped}`,
-    ignore: skipped !== "",
+    // Building a program, or installing a client, takes longer than all other pages.
+    ignore: !isLong || skipped !== "",
     async fn() {
       const sections = (await readProjectFile(PAGE)).split("\n## ");
       const section = sections.find((text) => text.startsWith(`${heading}\n`));

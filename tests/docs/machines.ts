@@ -8,8 +8,10 @@
 import assert from "node:assert/strict";
 import { dirname } from "node:path";
 import { fileURLToPath } from "node:url";
+import { OPTIONS } from "../../node/config/options.ts";
 import { freePorts } from "../cluster/ports.ts";
 import { pause } from "../http/expect.ts";
+import { isLong } from "../long.ts";
 import { type Block, isAsSaid } from "./page.ts";
 
 const ROOT = fileURLToPath(new URL("../../", import.meta.url));
@@ -18,7 +20,10 @@ const MACHINES = [1, 2, 3];
 const STAND_INS = ["ursula", "ursulactl", "ssh", "scp", "systemctl", "mount"];
 const BLOCK_MS_MAX = 240_000;
 const AGAIN_MS_MAX = 120_000;
-const AGAIN_MS = 250;
+/** Most of these blocks start `ursulactl`, which takes CPU time from the nodes. */
+const AGAIN_MS = 1000;
+/** The pages show the default. Nodes start and move their data much faster with fewer groups. */
+const GROUPS = { shown: OPTIONS.raftGroupCount.fallback, real: isLong ? undefined : 4 };
 
 /** The result of a block of commands. */
 export interface Outcome {
@@ -73,6 +78,7 @@ export class Machines implements AsyncDisposable {
         MACHINES: this.#folder,
         MACHINE: String(machine),
         URSULA_CORE_COUNT: "1",
+        ...GROUPS.real && { URSULA_RAFT_GROUP_COUNT: String(GROUPS.real) },
         NO_COLOR: "1",
         ...this.#env,
       },
@@ -140,9 +146,10 @@ export class Machines implements AsyncDisposable {
       .replaceAll("10.0.0.", "127.0.0.");
   }
 
-  /** Replaces the addresses of this test with those of the page. */
+  /** Replaces the addresses and the number of groups of this test with those of the page. */
   #there(text: string): string {
-    return text.replaceAll("127.0.0.", "10.0.0.").replaceAll(String(this.port), "4437");
+    return text.replaceAll("127.0.0.", "10.0.0.").replaceAll(String(this.port), "4437")
+      .replaceAll(` ${GROUPS.real} groups`, ` ${GROUPS.shown} groups`);
   }
 }
 

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { readProjectFile } from "../conventions/source.ts";
+import { longTest } from "../long.ts";
 import { runExamples } from "./examples.ts";
 
 /** Runs a program with files of a page, and checks what it prints. */
@@ -99,7 +100,7 @@ pg.Client.prototype.query = watched(pg.Client.prototype.query);
 globalThis.fetch = watched(fetch, "PUT");
 await import("./outbox.ts");`;
 
-Deno.test("the outbox recipe stores each job once, whatever happens to its program", async () => {
+longTest("the outbox recipe stores each job once, whatever happens to its program", async () => {
   const program = `
 import assert from "node:assert/strict";
 import pg from "pg";

@@ -1,11 +1,13 @@
 /**
  * Creates the cluster of `docs/deploy.md`, loses its machines, and recovers everything with the
- * commands of `docs/recovery.md`. Tests each way on the page.
+ * commands of `docs/recovery.md`. Tests each way on the page, in the long run. `tests/disasters`
+ * has the rules of a recovery.
  */
 
 import assert from "node:assert/strict";
 import { startS3 } from "../cold/s3_servers.ts";
 import { readProjectFile } from "../conventions/source.ts";
+import { isLong } from "../long.ts";
 import { DEPLOY_PAGE, deployBlocks } from "./deploy_page.ts";
 import { Machines } from "./machines.ts";
 import { blocksOf } from "./page.ts";
@@ -25,7 +27,7 @@ for (const [heading, { before, burns }] of Object.entries(NIGHTS)) {
   Deno.test({
     name: `${PAGE}, "${heading}", brings everything back`,
     // Other systems have only one loopback address.
-    ignore: Deno.build.os !== "linux",
+    ignore: !isLong || Deno.build.os !== "linux",
     async fn() {
       const s3 = heading === "From S3" ? await startS3() : undefined;
       await using machines = await Machines.open(
