@@ -4,10 +4,9 @@ import assert from "node:assert/strict";
 import type { Page } from "playwright-core";
 import { certify, makeAuthority, writeCertified } from "../fixtures/certificates.ts";
 import { authFileOf, tokenOf } from "../fixtures/tokens.ts";
-import { serverFixture, startServer } from "../server.ts";
-import { browserTest, type Console, createStream, openConsole, PHONE, send } from "./console.ts";
-
-const server = serverFixture({ memory: true, args: ["--core-count", "1"] });
+import { start } from "../http/client.ts";
+import { browserTest } from "./browser.ts";
+import { type Console, consoleTest, createStream, openConsole, PHONE, send } from "./console.ts";
 
 /** Presses keys one after another. */
 async function type(page: Page, ...keys: string[]): Promise<void> {
@@ -33,8 +32,7 @@ async function tabTo(page: Page, name: string): Promise<void> {
   assert.fail(`the tab key doesn't reach ${name}`);
 }
 
-browserTest("the console can be used with the keyboard", async () => {
-  const { url } = server();
+consoleTest("the console can be used with the keyboard", async ({ url }) => {
   for (const name of ["a", "b", "c"]) {
     await createStream(url, `keys/${name}`, "application/json", `["${name}1","${name}2"]`);
   }
@@ -72,8 +70,7 @@ browserTest("the console can be used with the keyboard", async () => {
   assert.equal(await send(`${url}/keys/b`), '["b1","b2","b3"]');
 });
 
-browserTest("a phone shows everything without scrolling sideways", async () => {
-  const { url } = server();
+consoleTest("a phone shows everything without scrolling sideways", async ({ url }) => {
   const long = "a-stream-with-a-name-that-is-longer-than-the-screen-of-a-phone".repeat(2);
   await createStream(url, `phone/${long}`, "application/json", `[{"text":"${"x".repeat(500)}"}]`);
   await using opened = await openConsole(url, "", PHONE);
@@ -103,8 +100,7 @@ browserTest("a phone shows everything without scrolling sideways", async () => {
   await fits();
 });
 
-browserTest("the page uses the system's dark mode", async () => {
-  const { url } = server();
+consoleTest("the page uses the system's dark mode", async ({ url }) => {
   const lightness: number[] = [];
   for (const colorScheme of ["light", "dark"] as const) {
     await using opened = await openConsole(url, "", { colorScheme });
@@ -132,7 +128,7 @@ browserTest("the page asks for a token, also with TLS, and doesn't store it", as
         operator: { scopes: ["admin"], buckets: ["*"] },
       }),
     );
-    await using secured = await startServer({
+    await using secured = await start({
       memory: true,
       args: [
         ...["--core-count", "1", "--auth-file", auth],

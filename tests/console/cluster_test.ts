@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { withCluster } from "../cluster/cluster_case.ts";
 import { openPage } from "../http/browser.ts";
-import { startServer } from "../server.ts";
-import { browserTest, createStream, openConsole, send } from "./console.ts";
+import { browserTest } from "./browser.ts";
+import { consoleTest, createStream, longConsoleTest, openConsole, send } from "./console.ts";
 
 browserTest("operators see all nodes, drain one and move a leader", async () => {
   await withCluster({ groups: 4, memory: true }, async (cluster) => {
@@ -47,8 +47,7 @@ browserTest("operators see all nodes, drain one and move a leader", async () => 
   });
 });
 
-browserTest("operators see why a subscription doesn't wake its workers", async () => {
-  await using server = await startServer({ memory: true, args: ["--core-count", "1"] });
+longConsoleTest("operators see why a subscription doesn't wake its workers", async (server) => {
   const { url, adminUrl } = server;
   await send(`${url}/v1/stream/__ds/subscriptions/shipping`, {
     method: "PUT",
@@ -71,8 +70,7 @@ browserTest("operators see why a subscription doesn't wake its workers", async (
   assert.equal(await clients.page.getByRole("navigation").count(), 0);
 });
 
-browserTest("pages of other origins can't read or change the cluster", async () => {
-  await using server = await startServer({ memory: true, args: ["--core-count", "1"] });
+consoleTest("pages of other origins can't read or change the cluster", async (server) => {
   await using page = await openPage();
   const path = "/__ursula/leadership-shed/maintenance";
   const tried = await page.evaluate(

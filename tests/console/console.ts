@@ -7,8 +7,9 @@
 /// <reference lib="dom" />
 
 import assert from "node:assert/strict";
-import type { Browser, BrowserContextOptions, Page } from "playwright-core";
-import { browserOptions, launchBrowser } from "../http/browser.ts";
+import type { BrowserContextOptions, Page } from "playwright-core";
+import { type Server, start } from "../http/client.ts";
+import { browserTest, longBrowserTest, sharedBrowser } from "./browser.ts";
 
 const WAIT_MS_MAX = 30_000;
 const DESKTOP = { width: 1280, height: 800 };
@@ -19,8 +20,7 @@ export const PHONE: BrowserContextOptions = {
   isMobile: true,
 };
 
-let browser: Promise<Browser> | undefined;
-Deno.test.afterAll(async () => await (await browser)?.close());
+type ServerTest = (server: Server) => Promise<void>;
 
 /** An open console. Errors in the page fail the test. */
 export interface Console extends AsyncDisposable {
@@ -39,8 +39,7 @@ export async function openConsole(
   place = "",
   options: BrowserContextOptions = {},
 ): Promise<Console> {
-  browser ??= launchBrowser();
-  const context = await (await browser).newContext({ viewport: DESKTOP, ...options });
+  const context = await (await sharedBrowser()).newContext({ viewport: DESKTOP, ...options });
   context.setDefaultTimeout(WAIT_MS_MAX);
   const page = await context.newPage();
   const errors: string[] = [];
@@ -65,9 +64,19 @@ export async function openConsole(
   };
 }
 
-/** Adds a test that needs a browser. It is skipped without one. */
-export function browserTest(name: string, test: () => Promise<void>): void {
-  Deno.test({ name, ...browserOptions, fn: test });
+/** Adds a test that needs a browser and an empty server. */
+export function consoleTest(name: string, test: ServerTest): void {
+  browserTest(name, () => withServer(test));
+}
+
+/** Like {@linkcode consoleTest}, but only in `deno task test:long`. */
+export function longConsoleTest(name: string, test: ServerTest): void {
+  longBrowserTest(name, () => withServer(test));
+}
+
+async function withServer(test: ServerTest): Promise<void> {
+  await using server = await start({ memory: true, args: ["--core-count", "1"] });
+  await test(server);
 }
 
 /** Sends a request that must be successful. */

@@ -1,10 +1,12 @@
-import { eventually } from "../http/expect.ts";
 /** The console during failures of its server. */
 
 import assert from "node:assert/strict";
 import { freePorts } from "../cluster/ports.ts";
+import { start } from "../http/client.ts";
+import { eventually } from "../http/expect.ts";
 import { startServer } from "../server.ts";
-import { browserTest, createStream, openConsole, send } from "./console.ts";
+import { browserTest, longBrowserTest } from "./browser.ts";
+import { createStream, openConsole, send } from "./console.ts";
 
 browserTest("the page shows that the server is away, and continues when it is back", async () => {
   const [port, adminPort] = freePorts(2);
@@ -39,27 +41,30 @@ browserTest("the page shows that the server is away, and continues when it is ba
   );
 });
 
-browserTest("the charts of an unavailable node show their last values, marked as old", async () => {
-  await using server = await startServer({ memory: true, args: ["--core-count", "1"] });
-  await using opened = await openConsole(server.adminUrl, "#/cluster");
-  const { page, see } = opened;
-  await see("Ready");
-  const memory = page.locator(".chart", { hasText: "Memory" }).getByRole("listitem");
-  await memory.filter({ hasText: "MB" }).waitFor();
-  await server.kill();
-  await see("The server doesn't answer.");
-  await see("Unknown");
-  await page.locator(".chart li.old").first().waitFor();
-  assert.match(await memory.innerText(), /^Node 1 \d.* MB$/);
-  assert.equal(await page.getByText("Ready").count(), 0);
-});
+longBrowserTest(
+  "the charts of an unavailable node show their last values, marked as old",
+  async () => {
+    await using server = await startServer({ memory: true, args: ["--core-count", "1"] });
+    await using opened = await openConsole(server.adminUrl, "#/cluster");
+    const { page, see } = opened;
+    await see("Ready");
+    const memory = page.locator(".chart", { hasText: "Memory" }).getByRole("listitem");
+    await memory.filter({ hasText: "MB" }).waitFor();
+    await server.kill();
+    await see("The server doesn't answer.");
+    await see("Unknown");
+    await page.locator(".chart li.old").first().waitFor();
+    assert.match(await memory.innerText(), /^Node 1 \d.* MB$/);
+    assert.equal(await page.getByText("Ready").count(), 0);
+  },
+);
 
-browserTest("messages from before and after a recovery have their offsets", async () => {
+longBrowserTest("messages from before and after a recovery have their offsets", async () => {
   const args = ["--core-count", "1"];
-  await using lost = await startServer({ args });
+  await using lost = await start({ args });
   await createStream(lost.url, "recovered/a", "application/json", '["a","b"]');
   await lost.stop();
-  await using server = await startServer({ args: [...args, "--recover", lost.dataDir] });
+  await using server = await start({ args: [...args, "--recover", lost.dataDir] });
   const { url } = server;
   await eventually(async () => {
     const response = await fetch(`${url}/readyz`);
@@ -79,32 +84,35 @@ browserTest("messages from before and after a recovery have their offsets", asyn
   }
 });
 
-browserTest("a page shows that its stream was created again, with the new messages", async () => {
-  await using server = await startServer({ memory: true });
-  const { url } = server;
-  await createStream(url, "anew/a", "text/plain", "old");
-  await using opened = await openConsole(url, "#/buckets");
-  const { page, see } = opened;
-  // The page must not learn that there is no stream for a moment. So live reads wait in the browser, and
-  // nothing else is in progress when the stream is deleted.
-  const created = Promise.withResolvers<void>();
-  const answered: Promise<void>[] = [];
-  let isAway = false;
-  await page.route(/anew\/a/, async (route) => {
-    if (isAway || route.request().url().includes("live=")) await created.promise;
-    const answer = route.fetch().then((response) => route.fulfill({ response }));
-    answered.push(answer.catch(() => {}));
-    await answer.catch(() => {});
-  });
-  await page.goto(`${url}/#/buckets/anew/a`);
-  await page.getByText("old", { exact: true }).waitFor();
-  await page.getByText("Live", { exact: true }).waitFor();
-  isAway = true;
-  await Promise.all(answered);
-  await send(`${url}/anew/a`, { method: "DELETE" });
-  await createStream(url, "anew/a", "text/plain", "new");
-  created.resolve();
-  await see("The stream was deleted and created again");
-  await page.getByText("new", { exact: true }).waitFor();
-  assert.equal(await page.getByText("old", { exact: true }).count(), 0);
-});
+longBrowserTest(
+  "a page shows that its stream was created again, with the new messages",
+  async () => {
+    await using server = await start();
+    const { url } = server;
+    await createStream(url, "anew/a", "text/plain", "old");
+    await using opened = await openConsole(url, "#/buckets");
+    const { page, see } = opened;
+    // The page must not learn that there is no stream for a moment. So live reads wait in the browser, and
+    // nothing else is in progress when the stream is deleted.
+    const created = Promise.withResolvers<void>();
+    const answered: Promise<void>[] = [];
+    let isAway = false;
+    await page.route(/anew\/a/, async (route) => {
+      if (isAway || route.request().url().includes("live=")) await created.promise;
+      const answer = route.fetch().then((response) => route.fulfill({ response }));
+      answered.push(answer.catch(() => {}));
+      await answer.catch(() => {});
+    });
+    await page.goto(`${url}/#/buckets/anew/a`);
+    await page.getByText("old", { exact: true }).waitFor();
+    await page.getByText("Live", { exact: true }).waitFor();
+    isAway = true;
+    await Promise.all(answered);
+    await send(`${url}/anew/a`, { method: "DELETE" });
+    await createStream(url, "anew/a", "text/plain", "new");
+    created.resolve();
+    await see("The stream was deleted and created again");
+    await page.getByText("new", { exact: true }).waitFor();
+    assert.equal(await page.getByText("old", { exact: true }).count(), 0);
+  },
+);

@@ -1,17 +1,14 @@
 /** Finding messages and streams in the console. */
 
 import assert from "node:assert/strict";
-import { serverFixture } from "../server.ts";
-import { browserTest, createStream, openConsole, send } from "./console.ts";
+import { isLong } from "../long.ts";
+import { consoleTest, createStream, longConsoleTest, openConsole, send } from "./console.ts";
 
-const MESSAGES = 1_000_000;
-/** On an idle machine, it takes two or three seconds. */
+const MESSAGES = isLong ? 1_000_000 : 20_000;
+/** On an idle machine, a million messages take two or three seconds. */
 const FINDING_MS_MAX = 30_000;
 
-const server = serverFixture({ memory: true, args: ["--core-count", "1"] });
-
-browserTest("one message among a million is found by its content", async () => {
-  const { url } = server();
+consoleTest("one message among very many is found by its content", async ({ url }) => {
   await createStream(url, "find/orders", "application/json");
   const headers = { "content-type": "application/json" };
   const part = MESSAGES / 20;
@@ -46,8 +43,7 @@ browserTest("one message among a million is found by its content", async () => {
   await see("Stopped: ");
 });
 
-browserTest("an expression from a link only runs when somebody wants that", async () => {
-  const { url } = server();
+consoleTest("an expression from a link only runs when somebody wants that", async ({ url }) => {
   await createStream(url, "find/links", "application/json", '[{"id":1},{"id":2}]');
   const attack =
     `m.id === 2 && !fetch("${url}/find/links", { method: "DELETE" }).catch(() => {}) === false`;
@@ -65,8 +61,7 @@ browserTest("an expression from a link only runs when somebody wants that", asyn
   assert.equal(await send(`${url}/find/links`), '[{"id":1},{"id":2}]');
 });
 
-browserTest("a list can begin at a time", async () => {
-  const { url } = server();
+longConsoleTest("a list can begin at a time", async ({ url }) => {
   await createStream(url, "find/times", "application/json", '["early","late"]');
   await using opened = await openConsole(url, "#/buckets/find/times");
   const { page, see } = opened;
@@ -85,8 +80,7 @@ browserTest("a list can begin at a time", async () => {
   assert.match(why, /such as 14:05/);
 });
 
-browserTest("each message shows when it was appended", async () => {
-  const { url } = server();
+longConsoleTest("each message shows when it was appended", async ({ url }) => {
   await createStream(url, "find/clocks", "application/json", '["early","late"]');
   await using opened = await openConsole(url, "#/buckets/find/clocks");
   const { page } = opened;

@@ -1,12 +1,8 @@
 /** States of folds in the console. */
 
-import { serverFixture } from "../server.ts";
-import { browserTest, createStream, openConsole, send } from "./console.ts";
+import { consoleTest, createStream, openConsole, send } from "./console.ts";
 
-const server = serverFixture({ memory: true, args: ["--core-count", "1"] });
-
-browserTest("a stream with a fold shows its state, which follows new messages", async () => {
-  const { url } = server();
+consoleTest("a stream with a fold shows its state, which follows new messages", async ({ url }) => {
   const headers = { "content-type": "application/json" };
   await createStream(url, "folds/prices", "application/json", '[{"key":"tea","value":3.50}]');
   const fold = { method: "PUT", headers, body: '{"builtin":"latest-by-key"}' };

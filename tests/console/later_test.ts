@@ -2,13 +2,9 @@
 
 import assert from "node:assert/strict";
 import { Ursula } from "../../client/mod.ts";
-import { serverFixture } from "../server.ts";
-import { browserTest, openConsole } from "./console.ts";
+import { consoleTest, openConsole } from "./console.ts";
 
-const server = serverFixture({ memory: true, args: ["--core-count", "1"] });
-
-browserTest("a stream shows its messages for later, which can be cancelled", async () => {
-  const { url } = server();
+consoleTest("a stream shows its messages for later, which can be cancelled", async ({ url }) => {
   const stream = new Ursula(url).stream("later/tea");
   await stream.create();
   await stream.append({ text: "first" }, { delayMs: 3_600_000, key: "kettle" });

@@ -2,8 +2,7 @@
 
 import assert from "node:assert/strict";
 import type { Page } from "playwright-core";
-import { serverFixture } from "../server.ts";
-import { browserTest, createStream, openConsole, send } from "./console.ts";
+import { consoleTest, createStream, longConsoleTest, openConsole, send } from "./console.ts";
 
 const STREAMS = 100_000;
 const MESSAGES = 1_000_000;
@@ -12,8 +11,6 @@ const PAGE = 1000;
 const ELEMENTS_MAX = 1500;
 /** Maximum CPU time for the script per frame. */
 const SCRIPT_MS_MAX = 50;
-
-const server = serverFixture({ memory: true, args: ["--core-count", "1"] });
 
 /** Scrolls ten screens per frame until the condition is true, and checks the time per frame. */
 async function scrollUntil(page: Page, isDone: string): Promise<void> {
@@ -43,8 +40,7 @@ async function scrollUntil(page: Page, isDone: string): Promise<void> {
   assert.ok(perFrame < SCRIPT_MS_MAX, `${perFrame} ms per frame`);
 }
 
-browserTest("a bucket with 100,000 streams scrolls smoothly", async () => {
-  const { url } = server();
+consoleTest("a bucket with 100,000 streams scrolls smoothly", async ({ url }) => {
   await send(`${url}/many`, { method: "PUT" });
   await using opened = await openConsole(url);
   const { page, see } = opened;
@@ -73,29 +69,35 @@ browserTest("a bucket with 100,000 streams scrolls smoothly", async () => {
   await see("s000000");
 });
 
-browserTest("a stream with a million messages scrolls smoothly, with limited memory", async () => {
-  const { url } = server();
-  await createStream(url, "many/messages", "application/json");
-  const headers = { "content-type": "application/json" };
-  const part = MESSAGES / 10;
-  for (let first = 0; first < MESSAGES; first += part) {
-    const numbers = Array.from({ length: part }, (_, index) => first + index);
-    await send(`${url}/many/messages`, { method: "POST", headers, body: JSON.stringify(numbers) });
-  }
-  await using opened = await openConsole(url, "#/buckets/many/messages");
-  const { page, see, press } = opened;
-  await see(String(MESSAGES - 1));
-  await scrollUntil(page, "Number(list.ariaRowCount) > 3000");
-  await press("Oldest");
-  await page.locator(".rows .preview", { hasText: /^0$/ }).waitFor();
-  await scrollUntil(page, "list.querySelector('.row:last-child .preview').innerText > 24000");
-  const rows = await page.getByRole("grid").getAttribute("aria-rowcount");
-  assert.ok(Number(rows) <= 20_001, `${rows} rows`);
-  // Removed messages are read again.
-  await page.getByRole("grid").press("Home");
-  await page.waitForFunction(() => {
-    const list = document.querySelector(".list") as HTMLElement;
-    list.scrollTop = 0;
-    return (list.querySelector(".rows .preview") as HTMLElement).innerText === "0";
-  });
-});
+longConsoleTest(
+  "a stream with a million messages scrolls smoothly, with limited memory",
+  async ({ url }) => {
+    await createStream(url, "many/messages", "application/json");
+    const headers = { "content-type": "application/json" };
+    const part = MESSAGES / 10;
+    for (let first = 0; first < MESSAGES; first += part) {
+      const numbers = Array.from({ length: part }, (_, index) => first + index);
+      await send(`${url}/many/messages`, {
+        method: "POST",
+        headers,
+        body: JSON.stringify(numbers),
+      });
+    }
+    await using opened = await openConsole(url, "#/buckets/many/messages");
+    const { page, see, press } = opened;
+    await see(String(MESSAGES - 1));
+    await scrollUntil(page, "Number(list.ariaRowCount) > 3000");
+    await press("Oldest");
+    await page.locator(".rows .preview", { hasText: /^0$/ }).waitFor();
+    await scrollUntil(page, "list.querySelector('.row:last-child .preview').innerText > 24000");
+    const rows = await page.getByRole("grid").getAttribute("aria-rowcount");
+    assert.ok(Number(rows) <= 20_001, `${rows} rows`);
+    // Removed messages are read again.
+    await page.getByRole("grid").press("Home");
+    await page.waitForFunction(() => {
+      const list = document.querySelector(".list") as HTMLElement;
+      list.scrollTop = 0;
+      return (list.querySelector(".rows .preview") as HTMLElement).innerText === "0";
+    });
+  },
+);

@@ -1,16 +1,12 @@
 /** Working with streams in the console. */
 
 import assert from "node:assert/strict";
-import { serverFixture } from "../server.ts";
-import { browserTest, createStream, openConsole, send } from "./console.ts";
+import { consoleTest, createStream, longConsoleTest, openConsole, send } from "./console.ts";
 
 /** CPU time of the page, since other tests keep the machine busy. */
 const OPENING_MS_MAX = 5000;
 
-const server = serverFixture({ memory: true, args: ["--core-count", "1"] });
-
-browserTest("two pages see each other's messages", async () => {
-  const { url } = server();
+consoleTest("two pages see each other's messages", async ({ url }) => {
   await using first = await openConsole(url);
   await first.press("New bucket");
   await first.page.getByLabel("Name", { exact: true }).fill("chat");
@@ -46,8 +42,7 @@ browserTest("two pages see each other's messages", async () => {
   await second.see("The stream was deleted");
 });
 
-browserTest("a paused page leaves out new messages until you resume", async () => {
-  const { url } = server();
+longConsoleTest("a paused page leaves out new messages until you resume", async ({ url }) => {
   await createStream(url, "paused/a", "application/json", "[1]");
   await using opened = await openConsole(url, "#/buckets/paused/a");
   const { page, press, see } = opened;
@@ -61,8 +56,7 @@ browserTest("a paused page leaves out new messages until you resume", async () =
   await see("1234567");
 });
 
-browserTest("messages are shown unchanged", async () => {
-  const { url } = server();
+consoleTest("messages are shown unchanged", async ({ url }) => {
   const json = '{"id":12345678901234567890,"price":1.50,"tags":["a","b"],"inner":{"deep":{}}}';
   await createStream(url, "kinds/json", "application/json", json);
   await createStream(url, "kinds/text", "text/plain", "first");
@@ -92,8 +86,7 @@ browserTest("messages are shown unchanged", async () => {
   await press("Hex");
 });
 
-browserTest("names and messages full of HTML stay text", async () => {
-  const { url } = server();
+consoleTest("names and messages full of HTML stay text", async ({ url }) => {
   const name = `<img src=x onerror=alert(1)>"'&lt;/\u202etxt.exe\u0007`;
   const message = `</span><script>alert(2)</script><img src=x onerror="alert(3)">\u2066`;
   await createStream(url, "html", "text/html", message);
@@ -114,8 +107,7 @@ browserTest("names and messages full of HTML stay text", async () => {
   assert.deepEqual(JSON.parse(new TextDecoder().decode(stdout)), [{ [message]: message }]);
 });
 
-browserTest("a message of 10 MB opens at once", async () => {
-  const { url } = server();
+longConsoleTest("a message of 10 MB opens at once", async ({ url }) => {
   const items = Array.from({ length: 100_000 }, (_, id) => ({ id, text: "x".repeat(80) }));
   const body = JSON.stringify({ items, long: "y".repeat(1_000_000) });
   assert.ok(body.length > 10_000_000);

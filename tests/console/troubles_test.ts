@@ -2,14 +2,14 @@
 
 import assert from "node:assert/strict";
 import { authFileOf, tokenOf } from "../fixtures/tokens.ts";
+import { start } from "../http/client.ts";
 import { eventually } from "../http/expect.ts";
-import { serverFixture, startServer } from "../server.ts";
-import { browserTest, createStream, openConsole, send } from "./console.ts";
+import { longBrowserTest } from "./browser.ts";
+import { consoleTest, createStream, longConsoleTest, openConsole, send } from "./console.ts";
 
 const JSON_TYPE = { "content-type": "application/json" };
-const server = serverFixture({ memory: true, args: ["--core-count", "1"] });
 
-browserTest("a stream's page explains why it is empty, and what to do", async () => {
+longBrowserTest("a stream's page explains why it is empty, and what to do", async () => {
   const folder = await Deno.makeTempDir({ prefix: "ursula-console-" });
   try {
     const auth = `${folder}/auth.json`;
@@ -22,7 +22,7 @@ browserTest("a stream's page explains why it is empty, and what to do", async ()
       }),
     );
     const args = ["--core-count", "1", "--auth-file", auth];
-    await using secured = await startServer({ memory: true, args });
+    await using secured = await start({ memory: true, args });
     const authorization = `Bearer ${tokenOf("all")}`;
     const headers = { ...JSON_TYPE, authorization };
     await send(`${secured.url}/v1/stream/secret/a`, { method: "PUT", headers, body: "[1]" });
@@ -46,37 +46,40 @@ browserTest("a stream's page explains why it is empty, and what to do", async ()
   }
 });
 
-browserTest("a page shows that it can't be loaded at the moment, and loads later", async () => {
-  const { url } = server();
-  await createStream(url, "later/a", "application/json", '["here"]');
-  await using opened = await openConsole(url);
-  const { page, see } = opened;
-  const error = { code: "no_leader", message: "the Raft group has no leader" };
-  const isOfBucket = (asked: URL) => asked.pathname.startsWith("/later");
-  await page.route(isOfBucket, (route) => route.fulfill({ status: 503, json: { error } }));
-  for (const place of ["later", "later/a"]) {
-    await page.goto(`${url}/#/buckets/${place}`);
-    await see("too few nodes are up");
-    await see("The page tries again by itself.");
-  }
-  await page.unroute(isOfBucket);
-  await see('"here"');
-});
+consoleTest(
+  "a page shows that it can't be loaded at the moment, and loads later",
+  async ({ url }) => {
+    await createStream(url, "later/a", "application/json", '["here"]');
+    await using opened = await openConsole(url);
+    const { page, see } = opened;
+    const error = { code: "no_leader", message: "the Raft group has no leader" };
+    const isOfBucket = (asked: URL) => asked.pathname.startsWith("/later");
+    await page.route(isOfBucket, (route) => route.fulfill({ status: 503, json: { error } }));
+    for (const place of ["later", "later/a"]) {
+      await page.goto(`${url}/#/buckets/${place}`);
+      await see("too few nodes are up");
+      await see("The page tries again by itself.");
+    }
+    await page.unroute(isOfBucket);
+    await see('"here"');
+  },
+);
 
-browserTest("a page shows that it is loading, and that a stream doesn't exist", async () => {
-  const { url } = server();
-  await using opened = await openConsole(url);
-  const { page, see } = opened;
-  const { promise: answered, resolve: answer } = Promise.withResolvers<void>();
-  await page.route(/missing/, (route) => answered.then(() => route.continue()));
-  await page.goto(`${url}/#/buckets/missing/a`);
-  await see("Loading…");
-  answer();
-  await see("There is no");
-});
+longConsoleTest(
+  "a page shows that it is loading, and that a stream doesn't exist",
+  async ({ url }) => {
+    await using opened = await openConsole(url);
+    const { page, see } = opened;
+    const { promise: answered, resolve: answer } = Promise.withResolvers<void>();
+    await page.route(/missing/, (route) => answered.then(() => route.continue()));
+    await page.goto(`${url}/#/buckets/missing/a`);
+    await see("Loading…");
+    answer();
+    await see("There is no");
+  },
+);
 
-browserTest("each dialog starts in its first field, and Enter finishes it", async () => {
-  const { url } = server();
+longConsoleTest("each dialog starts in its first field, and Enter finishes it", async ({ url }) => {
   await using opened = await openConsole(url);
   const { page, press, see } = opened;
   await press("New bucket");
@@ -95,46 +98,47 @@ browserTest("each dialog starts in its first field, and Enter finishes it", asyn
   assert.equal(await send(`${url}/typed/first`), "[]");
 });
 
-browserTest("the back button closes a message, and returns to the same row", async () => {
-  const { url } = server();
-  for (let n = 100; n < 200; n++) {
-    await createStream(url, `back/${n}`, "application/json", `["${n}a","${n}b"]`);
-  }
-  await using opened = await openConsole(url, "#/buckets/back");
-  const { page, see } = opened;
-  await page.getByRole("link", { name: "100", exact: true }).waitFor();
-  const list = page.getByRole("grid");
-  await list.focus();
-  const focused = (name: string) =>
-    page.getByRole("grid", { name }).and(page.locator(":focus")).waitFor();
-  await page.keyboard.press("End");
-  await page.keyboard.press("Enter");
-  await see('"199b"');
-  await focused("Messages");
-  await page.keyboard.press("ArrowDown");
-  await page.keyboard.press("Enter");
-  await see("Message at 7");
-  await page.keyboard.press("ArrowDown");
-  await see("Message at 0");
-  await page.goBack();
-  await see("Incarnation");
-  await page.goBack();
-  await see("199");
-  // The list has the focus, with its last row at the same position.
-  await focused("Streams");
-  await page.keyboard.press("ArrowUp");
-  await page.keyboard.press("Enter");
-  await see('"198b"');
-  await focused("Messages");
-  await page.keyboard.press("ArrowDown");
-  await page.keyboard.press("Enter");
-  await see("Message at 7");
-  await page.reload();
-  await see("Message at 7");
-});
+longConsoleTest(
+  "the back button closes a message, and returns to the same row",
+  async ({ url }) => {
+    for (let n = 100; n < 200; n++) {
+      await createStream(url, `back/${n}`, "application/json", `["${n}a","${n}b"]`);
+    }
+    await using opened = await openConsole(url, "#/buckets/back");
+    const { page, see } = opened;
+    await page.getByRole("link", { name: "100", exact: true }).waitFor();
+    const list = page.getByRole("grid");
+    await list.focus();
+    const focused = (name: string) =>
+      page.getByRole("grid", { name }).and(page.locator(":focus")).waitFor();
+    await page.keyboard.press("End");
+    await page.keyboard.press("Enter");
+    await see('"199b"');
+    await focused("Messages");
+    await page.keyboard.press("ArrowDown");
+    await page.keyboard.press("Enter");
+    await see("Message at 7");
+    await page.keyboard.press("ArrowDown");
+    await see("Message at 0");
+    await page.goBack();
+    await see("Incarnation");
+    await page.goBack();
+    await see("199");
+    // The list has the focus, with its last row at the same position.
+    await focused("Streams");
+    await page.keyboard.press("ArrowUp");
+    await page.keyboard.press("Enter");
+    await see('"198b"');
+    await focused("Messages");
+    await page.keyboard.press("ArrowDown");
+    await page.keyboard.press("Enter");
+    await see("Message at 7");
+    await page.reload();
+    await see("Message at 7");
+  },
+);
 
-browserTest("any offset leads to a message", async () => {
-  const { url } = server();
+longConsoleTest("any offset leads to a message", async ({ url }) => {
   const messages = Array.from({ length: 900 }, (_, n) => 100 + n);
   await createStream(url, "offsets/a", "application/json", JSON.stringify(messages));
   await using opened = await openConsole(url, "#/buckets/offsets/a");
@@ -161,8 +165,7 @@ browserTest("any offset leads to a message", async () => {
   }
 });
 
-browserTest("a healthy stream causes no errors in the browser", async () => {
-  const { url, adminUrl } = server();
+consoleTest("a healthy stream causes no errors in the browser", async ({ url, adminUrl }) => {
   await createStream(url, "calm/a", "application/json", "[1]");
   for (const address of [url, adminUrl]) {
     await using opened = await openConsole(address, "#/buckets/calm/a");
@@ -174,21 +177,22 @@ browserTest("a healthy stream causes no errors in the browser", async () => {
   }
 });
 
-browserTest("with large text, the messages are still visible while you append", async () => {
-  const { url } = server();
-  await createStream(url, "large/text", "application/json", "[1,2,3]");
-  // 1280 x 800 pixels at 200 %.
-  const viewport = { width: 640, height: 400 };
-  await using opened = await openConsole(url, "#/buckets/large/text", { viewport });
-  await opened.press("Append");
-  const row = opened.page.getByRole("row").nth(3);
-  await row.scrollIntoViewIfNeeded();
-  await row.click();
-  await opened.see("Message at 0");
-});
+longConsoleTest(
+  "with large text, the messages are still visible while you append",
+  async ({ url }) => {
+    await createStream(url, "large/text", "application/json", "[1,2,3]");
+    // 1280 x 800 pixels at 200 %.
+    const viewport = { width: 640, height: 400 };
+    await using opened = await openConsole(url, "#/buckets/large/text", { viewport });
+    await opened.press("Append");
+    const row = opened.page.getByRole("row").nth(3);
+    await row.scrollIntoViewIfNeeded();
+    await row.click();
+    await opened.see("Message at 0");
+  },
+);
 
-browserTest("an empty server shows what streams do, with an example", async () => {
-  await using empty = await startServer({ memory: true, args: ["--core-count", "1"] });
+longConsoleTest("an empty server shows what streams do, with an example", async (empty) => {
   await using opened = await openConsole(empty.url);
   const { page, press, see } = opened;
   await press("Create an example stream");
@@ -199,11 +203,13 @@ browserTest("an empty server shows what streams do, with an example", async () =
   await see("examples");
 });
 
-browserTest("programs in the console for operators have the address for clients", async () => {
-  const { url, adminUrl } = server();
-  await createStream(url, "address/a", "application/json", "[1]");
-  await using opened = await openConsole(adminUrl, "#/buckets/address/a");
-  await opened.see(`${url}/address/a?last=10`);
-  await opened.page.getByRole("link", { name: "Cluster" }).click();
-  await opened.see(`${adminUrl}/__ursula/nodes`);
-});
+longConsoleTest(
+  "programs in the console for operators have the address for clients",
+  async ({ url, adminUrl }) => {
+    await createStream(url, "address/a", "application/json", "[1]");
+    await using opened = await openConsole(adminUrl, "#/buckets/address/a");
+    await opened.see(`${url}/address/a?last=10`);
+    await opened.page.getByRole("link", { name: "Cluster" }).click();
+    await opened.see(`${adminUrl}/__ursula/nodes`);
+  },
+);

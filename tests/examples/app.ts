@@ -8,19 +8,16 @@
 import assert from "node:assert/strict";
 import { cp } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
-import type { Browser, BrowserContextOptions, Page } from "playwright-core";
+import type { BrowserContextOptions, Page } from "playwright-core";
 import { freePorts } from "../cluster/ports.ts";
+import { sharedBrowser } from "../console/browser.ts";
 import { writeDenoConfig } from "../docs/deno_config.ts";
-import { browserOptions, launchBrowser } from "../http/browser.ts";
 import { readProjectFile } from "../conventions/source.ts";
 
 const WAIT_MS_MAX = 30_000;
 const ROOT = fileURLToPath(new URL("../../", import.meta.url));
 /** A code block with a file name after its language. */
 const FILE = /^```\w+ (\w+\.\w+)\n([^]*?)^```$/gm;
-
-let browser: Promise<Browser> | undefined;
-Deno.test.afterAll(async () => await (await browser)?.close());
 
 /** A running app. */
 export class App implements AsyncDisposable {
@@ -104,8 +101,7 @@ export class App implements AsyncDisposable {
 
   /** Opens a page in its own browser session. Errors in the page fail the test. */
   async open(path = "/", options: BrowserContextOptions = {}): Promise<Page> {
-    browser ??= launchBrowser();
-    const context = await (await browser).newContext(options);
+    const context = await (await sharedBrowser()).newContext(options);
     context.setDefaultTimeout(WAIT_MS_MAX);
     const page = await context.newPage();
     this.#pages.push(page);
@@ -130,9 +126,4 @@ async function buildPage(folder: string, source: string): Promise<void> {
     stderr: "inherit",
   }).output();
   assert.ok(success, "the page can be built");
-}
-
-/** Adds a test that needs a browser. It is skipped without one. */
-export function browserTest(name: string, test: () => Promise<void>): void {
-  Deno.test({ name, ...browserOptions, fn: test });
 }

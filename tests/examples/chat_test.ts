@@ -4,10 +4,11 @@ import { once } from "node:events";
 import { connect } from "node:net";
 import { Ursula } from "../../client/mod.ts";
 import { storageIn } from "../../client/fetch.ts";
-import { App, browserTest } from "./app.ts";
+import { browserTest, longBrowserTest } from "../console/browser.ts";
+import { App } from "./app.ts";
 import { send } from "../cluster/send.ts";
+import { start } from "../http/client.ts";
 import { eventually } from "../http/expect.ts";
-import { startServer } from "../server.ts";
 
 /** Waits for the first answer of a chat, which is stored when its model ends. */
 async function storedAnswer(chat: string): Promise<string> {
@@ -20,7 +21,7 @@ async function storedAnswer(chat: string): Promise<string> {
 }
 
 Deno.test("the model stops if the connection to the chat's backend is reset", async () => {
-  await using server = await startServer({ memory: true, args: ["--core-count", "1"] });
+  await using server = await start({ memory: true, args: ["--core-count", "1"] });
   await using app = await App.startPage("tests/examples/proxy_chat.md", server.url);
   const chat = `${server.url}/v1/stream/chats/a`;
   await send(chat, "PUT", { headers: { "content-type": "application/json" } });
@@ -36,8 +37,8 @@ Deno.test("the model stops if the connection to the chat's backend is reset", as
   assert.doesNotMatch(await storedAnswer(chat), / 5000 /);
 });
 
-browserTest("an answer continues after a reload, until somebody stops the model", async () => {
-  await using server = await startServer({
+longBrowserTest("an answer continues after a reload, until somebody stops the model", async () => {
+  await using server = await start({
     memory: true,
     args: ["--core-count", "1", "--proxy-allow", "http://127.0.0.1:*/api/chat"],
   });
@@ -77,7 +78,7 @@ browserTest("an answer continues after a reload, until somebody stops the model"
 browserTest(
   "the chat of the documentation goes on after a reload, and can be stopped",
   async () => {
-    await using server = await startServer({ memory: true, args: ["--core-count", "1"] });
+    await using server = await start({ memory: true, args: ["--core-count", "1"] });
     await using app = await App.startPage("docs/answers.md", server.url);
     const page = await app.open();
     await page.getByLabel("Question").fill("How far can you count?");

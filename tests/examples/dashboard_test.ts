@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import type { Page } from "playwright-core";
-import { App, browserTest } from "./app.ts";
+import { longBrowserTest } from "../console/browser.ts";
+import { App } from "./app.ts";
 
 /** Waits until the page shows this number of orders from its own button, and checks the sum. */
 async function shows(page: Page, count: number): Promise<void> {
@@ -11,7 +12,7 @@ async function shows(page: Page, count: number): Promise<void> {
   assert.equal(Number(orders), sum);
 }
 
-browserTest("all pages show the totals of all writers, also after a restart", async () => {
+longBrowserTest("all pages show the totals of all writers, also after a restart", async () => {
   await using app = await App.start("dashboard");
   const pages = [await app.open(), await app.open()] as const;
   const add = pages[0].getByRole("button");

@@ -1,7 +1,8 @@
 /// <reference lib="dom" />
 import assert from "node:assert/strict";
 import type { Page } from "playwright-core";
-import { App, browserTest } from "./app.ts";
+import { browserTest, longBrowserTest } from "../console/browser.ts";
+import { App } from "./app.ts";
 
 const shows = (page: Page, text: string) =>
   page.waitForFunction(
@@ -57,7 +58,7 @@ browserTest("two people can edit a text, also after a reload and a restart", asy
   await shows(await app.open("/#other"), "");
 });
 
-browserTest("people see each other's cursors until somebody leaves", async () => {
+longBrowserTest("people see each other's cursors until somebody leaves", async () => {
   await using app = await App.start("document");
   const anna = await app.open();
   await shows(anna, "");
@@ -77,7 +78,7 @@ browserTest("people see each other's cursors until somebody leaves", async () =>
   assert.equal(await anna.locator(".cm-line").textContent(), "1. Agenda");
 });
 
-browserTest("what others type doesn't interrupt an input method", async () => {
+longBrowserTest("what others type doesn't interrupt an input method", async () => {
   await using app = await App.start("document");
   const anna = await app.open();
   const ben = await app.open();
