@@ -7,7 +7,6 @@
 import assert from "node:assert/strict";
 import adapters from "../../adapters/deno.json" with { type: "json" };
 import client from "../../client/deno.json" with { type: "json" };
-import { isLong } from "../long.ts";
 import { startServer } from "../server.ts";
 import { run } from "./commands.ts";
 
@@ -91,13 +90,9 @@ export async function useCommonJs(test: Deno.TestContext, project: string): Prom
     });
   }
 
-  await test.step({
-    name: "Jest works with its defaults",
-    ignore: !isLong,
-    async fn() {
-      await run(project, [...INSTALL, "jest@29"]);
-      await Deno.writeTextFile(`${project}/app.test.js`, JEST);
-      await run(project, ["node_modules/.bin/jest"], { URL: server.url });
-    },
+  await test.step("Jest works with its defaults", async () => {
+    await run(project, [...INSTALL, "jest@29"]);
+    await Deno.writeTextFile(`${project}/app.test.js`, JEST);
+    await run(project, ["node_modules/.bin/jest"], { URL: server.url });
   });
 }

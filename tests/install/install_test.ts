@@ -1,6 +1,6 @@
 /**
  * Installs Ursula outside of the checkout in the other ways in the README, and uses it there.
- * `packages_test.ts` has the main way.
+ * `packages_test.ts` has the main way, and only the long run tries these.
  *
  * The installation needs the npm registry. Afterwards, everything must work without a network.
  */
@@ -8,6 +8,7 @@
 import assert from "node:assert/strict";
 import { send } from "../http/client.ts";
 import { assertStatus } from "../http/expect.ts";
+import { longTest } from "../long.ts";
 import { withNode24 } from "../nodejs/install.ts";
 import { startServer } from "../server.ts";
 import { OFFLINE, ROOT, run, use } from "./commands.ts";
@@ -36,22 +37,25 @@ import { Ursula } from "@ursula/client";
 console.log(typeof Ursula, typeof createEventStore);
 `;
 
-Deno.test("in a checkout, npm install downloads the packages, and node runs the source", async (test) => {
-  const checkout = `${folder}/checkout`;
-  await run(folder, ["git", "clone", "--quiet", ROOT, checkout]);
-  await run(checkout, ["npm", "install", "--no-audit"], NODE_24);
-  assert.equal(
-    await run(checkout, ["git", "status", "--short", "--ignored"]),
-    "!! node_modules/\n",
-  );
-  await test.step("node mod.ts, node ctl/mod.ts", () =>
-    use({ command: ["node", `${checkout}/mod.ts`], cwd: folder, env: ALONE }, [
-      "node",
-      `${checkout}/ctl/mod.ts`,
-    ]));
-});
+longTest(
+  "in a checkout, npm install downloads the packages, and node runs the source",
+  async (test) => {
+    const checkout = `${folder}/checkout`;
+    await run(folder, ["git", "clone", "--quiet", ROOT, checkout]);
+    await run(checkout, ["npm", "install", "--no-audit"], NODE_24);
+    assert.equal(
+      await run(checkout, ["git", "status", "--short", "--ignored"]),
+      "!! node_modules/\n",
+    );
+    await test.step("node mod.ts, node ctl/mod.ts", () =>
+      use({ command: ["node", `${checkout}/mod.ts`], cwd: folder, env: ALONE }, [
+        "node",
+        `${checkout}/ctl/mod.ts`,
+      ]));
+  },
+);
 
-Deno.test("npm install of a git URL", async (test) => {
+longTest("npm install of a git URL", async (test) => {
   const project = await emptyProject("git");
   await run(project, ["npm", "install", "--no-audit", `git+file://${ROOT}`]);
   await use({ ...NPX, cwd: project }, NPX_CTL);
@@ -64,12 +68,12 @@ Deno.test("npm install of a git URL", async (test) => {
   await useCommonJs(test, project);
 });
 
-Deno.test("deno run of a checkout, from another directory", async () => {
+longTest("deno run of a checkout, from another directory", async () => {
   const deno = [Deno.execPath(), "run", "-A"];
   await use({ command: [...deno, `${ROOT}mod.ts`], cwd: folder }, [...deno, `${ROOT}ctl/mod.ts`]);
 });
 
-Deno.test("deno install -g, as in the docs", async () => {
+longTest("deno install -g, as in the docs", async () => {
   const readme = await Deno.readTextFile(`${ROOT}docs/deploy.md`);
   const commands = Array.from(
     readme.matchAll(/^\$ (deno install -g .*)$/gm),
@@ -84,7 +88,7 @@ Deno.test("deno install -g, as in the docs", async () => {
   ]);
 });
 
-Deno.test("npm start only downloads the packages that the server uses", async () => {
+longTest("npm start only downloads the packages that the server uses", async () => {
   const { scripts } = JSON.parse(await Deno.readTextFile(`${ROOT}package.json`));
   const args = scripts.start.replace(/^npx --yes deno@\S+ /, "").split(" ");
   const env = { DENO_DIR: `${folder}/first` };

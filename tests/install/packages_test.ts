@@ -1,6 +1,6 @@
 /**
- * Runs the installation in the README, and uses the packages as the documentation does. Also creates
- * the starter. Only Node, npm and the tools of the system are on the `PATH`.
+ * Runs the installation in the README, and uses the packages as the documentation does. The long run
+ * also creates the starter. Only Node, npm and the tools of the system are on the `PATH`.
  */
 
 import assert from "node:assert/strict";
@@ -11,20 +11,20 @@ import { runExamples } from "../docs/examples.ts";
 import { INSTALLED, installsOf } from "../docs/visible.ts";
 import { readProjectFile } from "../conventions/source.ts";
 import { browserOptions, launchBrowser } from "../http/browser.ts";
-import { isLong } from "../long.ts";
-import { startServer } from "../server.ts";
+import { start } from "../http/client.ts";
+import { isLong, variants } from "../long.ts";
 import { OFFLINE, ROOT, run, use } from "./commands.ts";
 
 /** The programs that a reader has before the installation. */
 const TOOLS =
   "node npm npx bash sh env cat curl cut flock grep head sed sleep tail tr sort wc rm cp mkdir base64 sha256sum";
 /** Pages whose programs run here, on Node. `tests/docs/` runs them on Deno. */
-const PAGES = [
-  ...["README.md", "docs/client.md", "docs/access.md", "docs/subscriptions.md"],
-  ...isLong ? ["docs/answers.md", "docs/folds.md", "docs/later.md", "docs/security.md"] : [],
-  ...(isLong ? ["approval", "outbox", "personal-data", "tests"] : [])
-    .map((name) => `docs/recipes/${name}.md`),
-];
+const PAGES = variants([
+  "README.md",
+  ...["client", "access", "subscriptions", "answers", "folds", "later", "security"]
+    .map((name) => `docs/${name}.md`),
+  ...["approval", "outbox", "personal-data", "tests"].map((name) => `docs/recipes/${name}.md`),
+]);
 /** Pages with a server that they only save, and its file. */
 const SERVERS = [
   ["docs/answers.md", "server.ts"],
@@ -62,7 +62,7 @@ Deno.test.beforeAll(async () => {
   await Deno.mkdir(project);
   const printed = await run(project, ["bash", "-ec", `${installation}echo "$PATH"`], BEFORE);
   after.PATH = printed.trim().split("\n").at(-1) ?? "";
-  await run(project, ["npm", "install", ...QUIET, `deno@${Deno.version.deno}`], after);
+  if (isLong) await run(project, ["npm", "install", ...QUIET, `deno@${Deno.version.deno}`], after);
 });
 Deno.test.afterAll(() => Deno.remove(folder, { recursive: true }));
 
@@ -93,10 +93,14 @@ Deno.test("@ursula/server works as a library", async (test) => {
     assert.equal(printed, "function function function\n");
   });
 
-  await test.step("in Deno, with types", async () => {
-    const command = ["deno", "run", "-A", "--check", "--unstable-net", "app.ts"];
-    // The stream that the program has created in Node.
-    assert.equal(await run(project, command, alone()), "200 embedded\n");
+  await test.step({
+    name: "in Deno, with types",
+    ignore: !isLong,
+    async fn() {
+      const command = ["deno", "run", "-A", "--check", "--unstable-net", "app.ts"];
+      // The stream that the program has created in Node.
+      assert.equal(await run(project, command, alone()), "200 embedded\n");
+    },
   });
 });
 
@@ -137,15 +141,15 @@ for (const [page = "", file] of isLong ? SERVERS : []) {
   });
 }
 
-for (const name of isLong ? ["document", "support", "dashboard"] : ["document"]) {
+for (const name of isLong ? ["document", "support", "dashboard"] : []) {
   Deno.test(`the example ${name} works on Node`, async () => {
     const markdown = await readProjectFile("docs/examples/README.md");
     await run(project, ["npm", "install", ...QUIET, ...installsOf(markdown)], after);
     await cp(`${ROOT}docs/examples`, `${project}/examples`, { recursive: true });
-    const [, build, start] = /^\$ (npx esbuild .*)\n\$ (node .*)$/m.exec(markdown) ?? [];
+    const [, build, serve] = /^\$ (npx esbuild .*)\n\$ (node .*)$/m.exec(markdown) ?? [];
     const [port = 0] = freePorts(1), url = `http://127.0.0.1:${port}`;
     const commands = [
-      `${build}\nPORT=${port} ${start} >/dev/null &`.replaceAll("document", name),
+      `${build}\nPORT=${port} ${serve} >/dev/null &`.replaceAll("document", name),
       `until curl -sf -o /dev/null ${url}/page.js; do kill -0 $!; sleep 0.1; done`,
       `curl -sf -X PUT ${url}/v1/stream/a -H 'Content-Type: text/plain' -d $(printf %02000d 1)`,
       `curl -sf --compressed ${url}/v1/stream/a | cut -c 1998-`,
@@ -156,7 +160,7 @@ for (const name of isLong ? ["document", "support", "dashboard"] : ["document"])
 }
 
 Deno.test("@ursula/client and @ursula/adapters work without the server, with types", async () => {
-  await using server = await startServer({ memory: true, args: ["--core-count", "1"] });
+  await using server = await start({ memory: true, args: ["--core-count", "1"] });
   const app = `${folder}/client`;
   await Deno.mkdir(app);
   await Deno.writeTextFile(`${app}/package.json`, '{ "type": "module" }');
@@ -180,9 +184,16 @@ Deno.test("@ursula/client and @ursula/adapters work without the server, with typ
   for (const { line, assertPrints } of examples) {
     assertPrints(await run(app, ["node", `line_${line}.js`]));
   }
+  // The long run has a whole project with CommonJS.
+  const required = `console.log(
+    typeof require("@ursula/client").Ursula,
+    typeof require("@ursula/adapters/mcp").createEventStore)`;
+  const node = ["node", "--no-experimental-require-module", "--eval", required];
+  assert.equal(await run(app, node), "function function\n");
 });
 
-Deno.test({ ...browserOptions, ignore: false, name: "the starter works" }, async (test) => {
+// `tests/chat` runs the same app without this installation.
+Deno.test({ ...browserOptions, ignore: !isLong, name: "the starter works" }, async (test) => {
   const command = ["bash", "-ec", starter];
   const env = { ...BEFORE, REPO: ROOT };
   const chat = `${folder}/my-chat`;

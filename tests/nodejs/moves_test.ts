@@ -7,16 +7,19 @@ import { begun } from "../crash/content.ts";
 import { Writer } from "../crash/writer.ts";
 import { send } from "../http/client.ts";
 import { pause } from "../http/expect.ts";
+import { isLong, longTest, variants } from "../long.ts";
 import { startServer } from "../server.ts";
 import { ON_DENO, onNode } from "./program.ts";
 
 const ON_NODE = await onNode();
-const RUNTIMES = { Deno: ON_DENO, Node: ON_NODE };
+const RUNTIMES = { Node: ON_NODE, Deno: ON_DENO };
 /** How long to write before the runtime changes. */
 const WRITE_MS = 500;
+/** Each shard loads all source again. */
+const args = ["--core-count", isLong ? "2" : "1"];
 
 Deno.test("a server that changes between Deno and Node keeps all acknowledged appends", async () => {
-  const program = { command: ON_DENO, args: ["--core-count", "2"] };
+  const program = { command: ON_DENO, args };
   await using server = await startServer(program);
   const writers = Array.from(
     { length: 12 },
@@ -24,12 +27,14 @@ Deno.test("a server that changes between Deno and Node keeps all acknowledged ap
   );
   const stop = new AbortController();
   const running = Promise.all(writers.map((writer) => writer.run(stop.signal)));
-  const moves = [[ON_NODE, "stop"], [ON_DENO, "stop"], [ON_NODE, "kill"], [
-    ON_DENO,
-    "kill",
-  ]] as const;
+  const moves = [
+    [ON_NODE, "stop"],
+    [ON_DENO, "kill"],
+    [ON_NODE, "kill"],
+    [ON_DENO, "stop"],
+  ] as const;
   await begun(writers);
-  for (const [command, end] of moves) {
+  for (const [command, end] of variants(moves, 2)) {
     await pause(WRITE_MS);
     await server[end]();
     program.command = command;
@@ -44,7 +49,7 @@ Deno.test("a server that changes between Deno and Node keeps all acknowledged ap
   }
 });
 
-Deno.test("a cluster whose nodes change their runtime one by one loses no append", async () => {
+longTest("a cluster whose nodes change their runtime one by one loses no append", async () => {
   await withCluster({ groups: 4 }, async (cluster) => {
     await Load.during(cluster, { streams: 12, readers: 6 }, async (load) => {
       const move = async (id: number, command: readonly string[], end: "stop" | "kill") => {
@@ -61,13 +66,13 @@ Deno.test("a cluster whose nodes change their runtime one by one loses no append
   });
 });
 
-for (const [owner, command] of Object.entries(RUNTIMES)) {
+for (const [owner, command] of variants(Object.entries(RUNTIMES))) {
   Deno.test(`no other process can use the data of a server on ${owner}`, async () => {
     await using server = await startServer({ command, args: ["--core-count", "1"] });
     const { dataDir } = server;
     for (const other of Object.values(RUNTIMES)) {
       await assert.rejects(
-        startServer({ command: other, dataDir }),
+        startServer({ command: other, dataDir, args }),
         /exit code 1\)[^]*another process uses this data directory/,
       );
     }
@@ -83,10 +88,10 @@ Deno.test({
     await Deno.symlink("/bin/sh", `${folder}/sh`);
     const env = { PATH: folder };
     await assert.rejects(
-      startServer({ command: ON_NODE, env }),
+      startServer({ command: ON_NODE, env, args }),
       /exit code 1\)[^]*install the package util-linux/,
     );
-    await using server = await startServer({ command: ON_NODE, env, memory: true });
+    await using server = await startServer({ command: ON_NODE, env, args, memory: true });
     assert.equal((await send(`${server.url}/healthz`, "GET")).status, 200);
     await Deno.remove(folder, { recursive: true });
   },
