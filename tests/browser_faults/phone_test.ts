@@ -6,7 +6,8 @@ import { bundle } from "../client/bundle.ts";
 import { Link } from "../cluster/link.ts";
 import { pause } from "../crash/random.ts";
 import { browserOptions, type OpenPage, openPage } from "../http/browser.ts";
-import { startServer } from "../server.ts";
+import { start } from "../http/client.ts";
+import { isLong, variants } from "../long.ts";
 import type { Message } from "./page.ts";
 
 const AWAY_MS = 2_000;
@@ -17,8 +18,6 @@ const STEP_MS_MAX = 60_000;
 const STREAM = "phone/chat";
 
 const WAYS: Record<string, (page: OpenPage, isAway: boolean) => Promise<unknown>> = {
-  "is frozen": (page, isAway) =>
-    page.command("Page.setWebLifecycleState", { state: isAway ? "frozen" : "active" }),
   "is offline": (page, isAway) =>
     page.command("Network.emulateNetworkConditions", {
       offline: isAway,
@@ -26,16 +25,18 @@ const WAYS: Record<string, (page: OpenPage, isAway: boolean) => Promise<unknown>
       downloadThroughput: -1,
       uploadThroughput: -1,
     }),
+  "is frozen": (page, isAway) =>
+    page.command("Page.setWebLifecycleState", { state: isAway ? "frozen" : "active" }),
 };
 
 Deno.test(
   "a page gets all messages within seconds after it was suspended",
   browserOptions,
   async (test) => {
-    await using server = await startServer({ memory: true, args: ["--core-count", "1"] });
+    await using server = await start({ memory: true, args: ["--core-count", "1"] });
     const chat = new Ursula(server.url).stream<Message>(STREAM);
     const program = await bundle(new URL("./page.ts", import.meta.url));
-    for (const [name, set] of Object.entries(WAYS)) {
+    for (const [name, set] of variants(Object.entries(WAYS))) {
       await test.step(`it ${name}`, async () => {
         await chat.delete();
         await chat.create();
@@ -45,7 +46,8 @@ Deno.test(
         const [url, eventsUrl] = [link, events].map(({ address }) =>
           `http://127.0.0.1:${address.port}`
         );
-        await using page = await openPage(STEP_MS_MAX, true);
+        // Only the whole browser can freeze a page, and it takes much longer to start.
+        await using page = await openPage(STEP_MS_MAX, isLong);
         await page.evaluate(
           `await import(URL.createObjectURL(new Blob([url], { type: "text/javascript" })));`,
           program,

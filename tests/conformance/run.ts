@@ -3,7 +3,7 @@
  *
  * ```sh
  * deno run -A tests/conformance/run.ts                  # all runs, which must be successful
- * deno run -A tests/conformance/run.ts --quick          # one server, and one cluster of three
+ * deno run -A tests/conformance/run.ts --quick          # one cluster of three
  * deno run -A tests/conformance/run.ts --only cluster   # runs with this word in their name
  * deno run -A tests/conformance/run.ts --against URL    # one run against an existing server
  * ```
@@ -51,21 +51,22 @@ interface Run {
   readonly entry?: Entry;
   /** Keeps nothing in memory, so that reads need objects. */
   readonly cold?: true;
-  /** Whether this run is part of `--quick`. */
+  /** Whether this run is part of `--quick`. `tests/nodejs` adds one with a single server. */
   readonly quick?: true;
 }
 
 const RUNS: readonly Run[] = [
   { runtime: "node", memory: true, cores: 1 },
-  { runtime: "node", memory: false, cores: 2, quick: true },
+  { runtime: "node", memory: false, cores: 2 },
   { runtime: "deno", memory: false, cores: 1, cold: true },
   { runtime: "deno", memory: true, cores: 2 },
   { runtime: "node", memory: false, cores: 1, entry: "follower" },
   { runtime: "node", memory: true, cores: 2, entry: "follower" },
-  { runtime: "node", memory: true, cores: 1, entry: "round robin", cold: true, quick: true },
+  { runtime: "node", memory: true, cores: 1, entry: "round robin", quick: true },
+  { runtime: "node", memory: true, cores: 1, entry: "round robin", cold: true },
   { runtime: "deno", memory: false, cores: 2, entry: "round robin", cold: true },
   { runtime: "node", memory: false, cores: 1, entry: "rolling restart" },
-  { runtime: "node", memory: false, cores: 2, entry: "no replicas", cold: true, quick: true },
+  { runtime: "node", memory: false, cores: 2, entry: "no replicas", cold: true },
   { runtime: "node", memory: false, cores: 1, entry: "six nodes" },
   { runtime: "node", memory: false, cores: 1, entry: "nodes come and go", cold: true },
 ];
@@ -87,6 +88,8 @@ const RETRIES = 2;
 
 /** Fewer than by default, so that nodes start faster. */
 const GROUPS = 8;
+/** Each of three nodes still leads one. */
+const QUICK_GROUPS = 3;
 
 /** Maximum time until the first node leads the only group. */
 const SETTLE_MS_MAX = 30_000;
@@ -219,7 +222,7 @@ async function conformCluster(run: Run, folder: string): Promise<Verdict> {
     memory: run.memory,
     cores: run.cores,
     // With one group, some nodes lead none.
-    groups: run.entry === "follower" ? 1 : GROUPS,
+    groups: run.entry === "follower" ? 1 : run.quick ? QUICK_GROUPS : GROUPS,
     args: argsOf(run),
   });
   const suite = (url: string) => runSuite(folder, run.runtime, url, LONG_POLL_TIMEOUT_MS, RETRIES);

@@ -3,7 +3,8 @@
 import assert from "node:assert/strict";
 import { Ursula } from "../../client/mod.ts";
 import type { BusyStreamStatus } from "../../protocol/mod.ts";
-import { browserTest, openConsole } from "../console/console.ts";
+import { browserTest } from "../console/browser.ts";
+import { openConsole } from "../console/console.ts";
 import { eventually, pause } from "../http/expect.ts";
 import { SMALL, startServer } from "../server.ts";
 import { ctl } from "./ctl.ts";

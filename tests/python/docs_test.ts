@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import { readProjectFile } from "../conventions/source.ts";
 import { freePorts } from "../cluster/ports.ts";
 import { blocksOf, isAsSaid } from "../docs/page.ts";
+import { start } from "../http/client.ts";
 import { eventually } from "../http/expect.ts";
-import { startServer } from "../server.ts";
-import { ENV, pythonTest, run } from "./environment.ts";
+import { ENV, longPythonTest, pythonTest, run } from "./environment.ts";
 
 const ADDRESS = "http://127.0.0.1:4437";
 const RECIPE = "docs/recipes/fastapi.md";
@@ -16,7 +16,7 @@ const SERVER = { memory: true, args: ["--core-count", "1"] };
 const START_MS_MAX = 120_000;
 
 pythonTest("the examples of docs/python.md work", async (python) => {
-  await using server = await startServer(SERVER);
+  await using server = await start(SERVER);
   const blocks = blocksOf(await readProjectFile("docs/python.md"));
   const programs = blocks.filter(({ words }) => words.includes("run"));
   assert.ok(programs.length > 0);
@@ -26,9 +26,9 @@ pythonTest("the examples of docs/python.md work", async (python) => {
   }
 });
 
-pythonTest(`the answers of ${RECIPE} survive a reload and a crash`, async (python) => {
+longPythonTest(`the answers of ${RECIPE} survive a reload and a crash`, async (python) => {
   await using resources = new AsyncDisposableStack();
-  const server = resources.use(await startServer(SERVER));
+  const server = resources.use(await start(SERVER));
   const cwd = resources.adopt(
     await Deno.makeTempDir(),
     (path) => Deno.remove(path, { recursive: true }),
@@ -40,14 +40,14 @@ pythonTest(`the answers of ${RECIPE} survive a reload and a crash`, async (pytho
   }
   const model = resources.use(new Model());
   const env = { ...ENV, OPENAI_BASE_URL: model.url, OPENAI_API_KEY: "none" };
-  const start = (...args: string[]) =>
+  const launch = (...args: string[]) =>
     resources.use(new Deno.Command(python, { args, cwd, env }).spawn());
   const [app = "", front = ""] = freePorts(2).map((port, at) => {
     const name = at === 0 ? "app:app" : "front:app";
-    start("-m", "uvicorn", name, "--port", `${port}`, "--log-level", "warning");
+    launch("-m", "uvicorn", name, "--port", `${port}`, "--log-level", "warning");
     return `http://127.0.0.1:${port}`;
   });
-  const worker = start("agent.py");
+  const worker = launch("agent.py");
 
   const first = await ask(app, "reload");
   for await (const text of follow(first)) {
@@ -69,7 +69,7 @@ pythonTest(`the answers of ${RECIPE} survive a reload and a crash`, async (pytho
       if (text === "crash 2" && !isKilled) {
         isKilled = true;
         worker.kill("SIGKILL");
-        start("agent.py");
+        launch("agent.py");
       } else if (text !== "crash 2") model.finish();
     }
   }

@@ -9,22 +9,30 @@ import { createHash } from "node:crypto";
 import { fileURLToPath } from "node:url";
 import { cached } from "../cached.ts";
 import { missing } from "../docs/programs.ts";
+import { isLong } from "../long.ts";
 
 /** The folder of the package. */
 export const PACKAGE: string = fileURLToPath(new URL("../../python", import.meta.url));
 const REQUIREMENTS = `${PACKAGE}/requirements-test.txt`;
+/** The short run only installs these, without the large packages of the recipes. */
+const NEEDED = ["cryptography", "flit-core", "httpx", "mypy", "pytest", "ruff"];
 const MISSING = missing("Python 3.11 with venv");
 
 /** Programs import the package from this checkout, and leave no files in it. */
 export const ENV: Readonly<Record<string, string>> = {
   PYTHONPATH: `${PACKAGE}/src`,
-  PYTHONDONTWRITEBYTECODE: "1",
+  PYTHONPYCACHEPREFIX: await cached("python-compiled", () => {}),
   PYTHONUNBUFFERED: "1",
 };
 
 /** Adds a test that gets the path of `python`, or is skipped if the machine has none. */
 export function pythonTest(name: string, body: (python: string) => Promise<void>): void {
   Deno.test({ name: name + MISSING, ignore: MISSING !== "", fn: async () => body(await find()) });
+}
+
+/** Like {@linkcode pythonTest}, but only in `deno task test:long`. */
+export function longPythonTest(name: string, body: (python: string) => Promise<void>): void {
+  if (isLong) pythonTest(name, body);
 }
 
 /** Runs a program, by default in the folder of the package. Returns its standard output. */
@@ -45,10 +53,14 @@ export async function run(
 
 async function find(): Promise<string> {
   const base = await run(["python3", "-c", "import sys; print(sys.executable, sys.version)"]);
-  const hash = createHash("sha256").update(base + await Deno.readTextFile(REQUIREMENTS));
+  const packages = isLong ? ["-r", REQUIREMENTS] : ["-c", REQUIREMENTS, ...NEEDED];
+  const key = isLong ? base : base + NEEDED;
+  const hash = createHash("sha256").update(key + await Deno.readTextFile(REQUIREMENTS));
   const folder = await cached(`python-${hash.digest("hex").slice(0, 12)}`, async (folder) => {
-    await run(["python3", "-m", "venv", folder]);
-    await run([`${folder}/bin/python`, "-m", "pip", "install", "--quiet", "-r", REQUIREMENTS]);
+    await run(["python3", "-m", "venv", folder], { env: {} });
+    // Programs compile the few modules that they use.
+    const install = ["-m", "pip", "install", "--quiet", "--no-compile", ...packages];
+    await run([`${folder}/bin/python`, ...install], { env: {} });
   });
   return `${folder}/bin/python`;
 }

@@ -1,8 +1,8 @@
 /** The checks and tests in `python/`. */
 
 import { createHash } from "node:crypto";
-import { startServer } from "../server.ts";
-import { ENV, pythonTest, run } from "./environment.ts";
+import { start } from "../http/client.ts";
+import { ENV, PACKAGE, pythonTest, run } from "./environment.ts";
 
 const ARGS = ["--core-count", "1"];
 const sha256 = (token: string) => createHash("sha256").update(token).digest("hex");
@@ -24,10 +24,12 @@ pythonTest("the tests of the Python package pass", async (python) => {
   await using resources = new AsyncDisposableStack();
   const file = resources.adopt(await Deno.makeTempFile(), (path) => Deno.remove(path));
   await Deno.writeTextFile(file, JSON.stringify({ tokens: TOKENS }));
-  const open = resources.use(await startServer({ memory: true, args: ARGS }));
+  const open = resources.use(await start({ memory: true, args: ARGS }));
   const args = [...ARGS, "--auth-file", file];
-  const guarded = resources.use(await startServer({ memory: true, args }));
-  const env = { ...ENV, URSULA_URL: open.url, URSULA_GUARDED_URL: guarded.url };
+  const guarded = resources.use(await start({ memory: true, args }));
+  // Each client would load the system's certificates, which takes longer than most tests.
+  const noAuthorities = { SSL_CERT_FILE: "", SSL_CERT_DIR: PACKAGE };
+  const env = { ...ENV, ...noAuthorities, URSULA_URL: open.url, URSULA_GUARDED_URL: guarded.url };
   const pytest = (...args: string[]) =>
     run([python, "-m", "pytest", "-q", "--tb=short", "-p", "no:cacheprovider", ...args], { env });
   // These tests mostly wait.

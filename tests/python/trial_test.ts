@@ -1,19 +1,21 @@
-/** The Python client with the faults that pages get, while nodes are killed. */
+/**
+ * The Python client with the faults that pages get, while nodes are killed. In the short run, only
+ * `python/tests` has faults, one at a time.
+ */
 
 import assert from "node:assert/strict";
 import { type Faults, networkFaults, openRoute } from "../browser_faults/network.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { withCluster } from "../cluster/cluster_case.ts";
 import { pause, random } from "../crash/random.ts";
-import { isLong } from "../long.ts";
-import { ENV, PACKAGE, pythonTest } from "./environment.ts";
+import { ENV, longPythonTest, PACKAGE } from "./environment.ts";
 
 const SEED = Number(Deno.env.get("URSULA_FAULTS_SEED") ?? Date.now() % 2 ** 31);
 /** Each round has each fault once. */
-const ROUNDS = isLong ? 10 : 1;
+const ROUNDS = 10;
 const SETTLE_MS_MAX = 180_000;
 
-pythonTest(
+longPythonTest(
   "Python programs store, read and answer each message once while networks and nodes fail",
   (python) => withCluster({}, (cluster) => runTrial(cluster, python)),
 );
