@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { Ursula } from "../../client/mod.ts";
-import { startServer } from "../server.ts";
+import { start } from "../http/client.ts";
 
 Deno.test("a token that can only append is enough for append()", async () => {
   const file = await Deno.makeTempFile({ suffix: ".json" });
@@ -15,7 +15,7 @@ Deno.test("a token that can only append is enough for append()", async () => {
   const tokens = [entry("owner", ["create", "read"]), entry("guest", ["append"])];
   await Deno.writeTextFile(file, JSON.stringify({ tokens }));
   try {
-    await using server = await startServer({ memory: true, args: ["--auth-file", file] });
+    await using server = await start({ memory: true, args: ["--auth-file", file] });
     const owner = new Ursula(server.url, { token: "owner" });
     const guest = new Ursula(server.url, { token: "guest" });
     await owner.stream("inbox/json").create();

@@ -9,14 +9,10 @@ import {
   type Wake,
 } from "../../client/mod.ts";
 import { eventually } from "../http/expect.ts";
-import { startServer } from "../server.ts";
+import { startForModule } from "./server.ts";
 
 const APPEND_BYTES_MAX = 65_536;
-const server = await startServer({
-  memory: true,
-  args: ["--core-count", "1", "--max-append-bytes", `${APPEND_BYTES_MAX}`],
-});
-Deno.test.afterAll(() => server[Symbol.asyncDispose]());
+const server = await startForModule("--max-append-bytes", `${APPEND_BYTES_MAX}`);
 const ursula = new Ursula(server.url);
 
 let count = 0;

@@ -1,7 +1,7 @@
 /** Runs the examples of `docs/client.md` in a browser. */
 
-import { browserOptions, openPage } from "../http/browser.ts";
-import { startServer } from "../server.ts";
+import { browserOptions, openSharedPage } from "../http/browser.ts";
+import { start } from "../http/client.ts";
 import { bundle } from "./bundle.ts";
 import { clientExamples } from "./examples.ts";
 
@@ -16,8 +16,8 @@ return lines.join("\\n");
 `;
 
 Deno.test("the client's examples run in a browser", browserOptions, async () => {
-  await using server = await startServer({ memory: true, args: ["--core-count", "1"] });
-  await using page = await openPage();
+  await using server = await start({ memory: true, args: ["--core-count", "1"] });
+  await using page = await openSharedPage();
   for (const { code, assertPrints } of await clientExamples(server.url)) {
     assertPrints(String(await page.evaluate(RUN, await bundleExample(code))));
   }

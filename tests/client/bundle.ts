@@ -9,6 +9,13 @@ import { fileURLToPath } from "node:url";
 
 const CONFIG = fileURLToPath(new URL("../deno.json", import.meta.url));
 
+let client: Promise<string> | undefined;
+
+/** Returns the whole client as one text. */
+export function bundledClient(): Promise<string> {
+  return client ??= bundle(new URL("../../client/mod.ts", import.meta.url));
+}
+
 /** Returns a module with everything that it imports as one text. */
 export async function bundle(file: string | URL): Promise<string> {
   const path = file instanceof URL ? fileURLToPath(file) : file;

@@ -3,10 +3,9 @@
 import assert from "node:assert/strict";
 import { type SubscribeOptions, Ursula, UrsulaError } from "../../client/mod.ts";
 import { eventually } from "../http/expect.ts";
-import { startServer } from "../server.ts";
+import { sharedServer } from "./server.ts";
 
-const server = await startServer({ memory: true, args: ["--core-count", "1"] });
-Deno.test.afterAll(() => server[Symbol.asyncDispose]());
+const server = await sharedServer();
 const ursula = new Ursula(server.url);
 
 /** Creates a subscription of all streams below a new bucket. */
@@ -250,7 +249,7 @@ Deno.test("whatever a handler throws, its event is given up, and the others go o
 });
 
 Deno.test("work() goes on if a handler fails after the end of its lease", async () => {
-  const { subscription, stream } = await given("late", { leaseMs: 1_000 });
+  const { subscription, stream } = await given("overdue", { leaseMs: 1_000 });
   const stop = new AbortController();
   const errors: string[] = [];
   let calls = 0;

@@ -2,11 +2,11 @@
 
 import assert from "node:assert/strict";
 import { type SubscribeOptions, Ursula } from "../../client/mod.ts";
+import { start } from "../http/client.ts";
 import { eventually } from "../http/expect.ts";
-import { startServer } from "../server.ts";
 
-const server = await startServer({ memory: true, args: ["--core-count", "1"] });
-Deno.test.afterAll(() => server[Symbol.asyncDispose]());
+const server = await start();
+Deno.test.afterAll(async () => await server[Symbol.asyncDispose]());
 const ursula = new Ursula(server.url);
 
 const INPUTS = 5;

@@ -11,10 +11,11 @@ import {
 } from "../../client/mod.ts";
 import { pause } from "../http/expect.ts";
 import { nodeFixture } from "../http/node.ts";
+import { isLong } from "../long.ts";
 import { breakOff, change, type Deed, Follower, type Seen, type Written } from "./broken.ts";
 
 const server = nodeFixture([]);
-const RUNS = 6;
+const RUNS = isLong ? 6 : 3;
 const STREAMS = 5;
 const LATE_MS = 60_000;
 
@@ -71,8 +72,10 @@ Deno.test("follow() returns each message once and in order, wherever connections
 });
 
 Deno.test("follow() begins now, also with thousands of streams, and then returns new ones", async () => {
-  const { ursula, writer, bucket } = given();
+  const { ursula, bucket } = given();
   const names = Array.from({ length: 1_100 }, (_, at) => `${bucket}/${at}`);
+  // This writer needs no connection, which is faster.
+  const { ursula: writer } = given();
   for (const name of names) await writer.stream(name).create();
   for (const name of names.slice(0, 50)) await writer.stream(name).append("old");
   const got = new Map<string, unknown[]>();

@@ -11,10 +11,9 @@ import {
   Ursula,
 } from "../../client/mod.ts";
 import { eventually } from "../http/expect.ts";
-import { startServer } from "../server.ts";
+import { sharedServer } from "./server.ts";
 
-const server = await startServer({ memory: true, args: ["--core-count", "1"] });
-Deno.test.afterAll(() => server[Symbol.asyncDispose]());
+const server = await sharedServer();
 const ursula = new Ursula(server.url);
 
 let count = 0;

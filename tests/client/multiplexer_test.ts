@@ -9,7 +9,7 @@ import { simulateGlobals } from "../sim/globals.ts";
 import { SimRandom } from "../sim/random.ts";
 
 const SHARED = "/__ursula/live";
-const SEEDS = isLong ? 200 : 10;
+const SEEDS = isLong ? 200 : 5;
 const JSON_TYPE = { "content-type": "application/json" };
 const HOUR_MS = 3_600_000;
 

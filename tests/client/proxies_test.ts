@@ -5,10 +5,9 @@
 
 import assert from "node:assert/strict";
 import { Ursula, type UrsulaError } from "../../client/mod.ts";
-import { startServer } from "../server.ts";
+import { sharedServer } from "./server.ts";
 
-const server = await startServer({ memory: true, args: ["--core-count", "1"] });
-Deno.test.afterAll(() => server[Symbol.asyncDispose]());
+const server = await sharedServer();
 const direct = new Ursula(server.url);
 /** More requests than this, without a new message, are a loop. */
 const REQUESTS_MAX = 12;

@@ -2,10 +2,9 @@
 
 import assert from "node:assert/strict";
 import { Ursula, type UrsulaError } from "../../client/mod.ts";
-import { startServer } from "../server.ts";
+import { sharedServer } from "./server.ts";
 
-const server = await startServer({ memory: true, args: ["--core-count", "1"] });
-Deno.test.afterAll(() => server[Symbol.asyncDispose]());
+const server = await sharedServer();
 const ursula = new Ursula(server.url);
 const MISMATCH = { code: "incarnation_mismatch" };
 

@@ -3,17 +3,17 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { type Stream, Ursula, UrsulaError } from "../../client/mod.ts";
-import { browserOptions, openPage } from "../http/browser.ts";
+import { browserOptions, openSharedPage } from "../http/browser.ts";
+import { start } from "../http/client.ts";
 import { pause } from "../http/expect.ts";
 import { nodeFixture } from "../http/node.ts";
-import { startServer } from "../server.ts";
+import { isLong } from "../long.ts";
 import { breakOff, change, type Deed, type Written } from "./broken.ts";
-import { bundle } from "./bundle.ts";
+import { bundledClient } from "./bundle.ts";
 
 const server = nodeFixture([]);
-const RUNS = 4;
+const RUNS = isLong ? 4 : 2;
 const SHARED = "/__ursula/live";
-const CLIENT = new URL("../../client/mod.ts", import.meta.url).pathname;
 
 let made = 0;
 
@@ -199,33 +199,27 @@ Deno.test(
   "a page follows fifty streams although browsers open six connections",
   browserOptions,
   async () => {
-    await using server = await startServer({ memory: true, args: ["--core-count", "1"] });
+    await using server = await start({ memory: true, args: ["--core-count", "1"] });
     const all = await streamsOf(new Ursula(server.url))(50);
-    const folder = await Deno.makeTempDir({ prefix: "ursula-browser-" });
-    try {
-      await Deno.writeTextFile(`${folder}/main.ts`, `export { Ursula } from "${CLIENT}";`);
-      await using page = await openPage();
-      await page.evaluate(
-        `const { Ursula } = await import(URL.createObjectURL(new Blob([url.code], { type: "text/javascript" })));
+    await using page = await openSharedPage();
+    await page.evaluate(
+      `const { Ursula } = await import(URL.createObjectURL(new Blob([url.code], { type: "text/javascript" })));
       window.got = [];
       const ursula = new Ursula(url.server);
       for (const name of url.names) (async () => {
         for await (const message of ursula.stream(name).open()) got.push(message);
       })();`,
-        {
-          server: server.url,
-          names: all.map(({ name }) => name),
-          code: await bundle(`${folder}/main.ts`),
-        },
-      );
-      await pause(1_000);
-      const startMs = Date.now();
-      for (const stream of all) await stream.append(1);
-      await page.until("got.length === 50");
-      // Without a shared response, most would wait until a long-poll of 20 seconds is over.
-      assert.ok(Date.now() - startMs < 15_000);
-    } finally {
-      await Deno.remove(folder, { recursive: true });
-    }
+      {
+        server: server.url,
+        names: all.map(({ name }) => name),
+        code: await bundledClient(),
+      },
+    );
+    await pause(1_000);
+    const startMs = Date.now();
+    for (const stream of all) await stream.append(1);
+    await page.until("got.length === 50");
+    // Without a shared response, most would wait until a long-poll of 20 seconds is over.
+    assert.ok(Date.now() - startMs < 15_000);
   },
 );

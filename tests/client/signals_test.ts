@@ -3,13 +3,13 @@
 
 import assert from "node:assert/strict";
 import { Ursula } from "../../client/mod.ts";
-import { browserOptions, launchBrowser, openPage } from "../http/browser.ts";
+import { browserOptions, openSharedPage, sharedBrowser } from "../http/browser.ts";
+import { start } from "../http/client.ts";
 import { nodeFixture } from "../http/node.ts";
-import { startServer } from "../server.ts";
-import { bundle } from "./bundle.ts";
+import { isLong } from "../long.ts";
+import { bundledClient } from "./bundle.ts";
 
 const server = nodeFixture([]);
-const CLIENT = new URL("../../client/mod.ts", import.meta.url);
 
 Deno.test("streams and signals of a client share a response", async () => {
   const urls: string[] = [];
@@ -56,13 +56,13 @@ Deno.test("listening fails once the stream is deleted", async () => {
 });
 
 Deno.test("pages see each other until one is closed", browserOptions, async () => {
-  await using node = await startServer({ memory: true, args: ["--core-count", "2"] });
+  await using node = await start({ memory: true, args: ["--core-count", isLong ? "2" : "1"] });
   const chat = new Ursula(node.url).stream("signals/3");
   await chat.create();
   const people = chat.signals<{ state?: unknown }>("people");
-  const code = await bundle(CLIENT);
+  const code = await bundledClient();
   const join = async (name: string) => {
-    const page = await openPage();
+    const page = await openSharedPage();
     await page.evaluate(
       `const { Ursula } = await import(URL.createObjectURL(new Blob([url.code], { type: "text/javascript" })));
       window.me = { name: url.name };
@@ -93,12 +93,11 @@ Deno.test("pages see each other until one is closed", browserOptions, async () =
 });
 
 Deno.test("tabs that share a response hear each other's signals", browserOptions, async () => {
-  await using node = await startServer({ memory: true, args: ["--core-count", "1"] });
+  await using node = await start({ memory: true, args: ["--core-count", "1"] });
   await new Ursula(node.url).stream("signals/4").create();
-  const code = await bundle(CLIENT);
-  const browser = await launchBrowser();
+  const code = await bundledClient();
+  const context = await (await sharedBrowser()).newContext();
   try {
-    const context = await browser.newContext();
     const tabs = [];
     for (const name of ["Kim", "Ada", "Bob"]) {
       const tab = await context.newPage();
@@ -120,6 +119,6 @@ Deno.test("tabs that share a response hear each other's signals", browserOptions
       await tabs[at]?.waitForFunction((title) => document.title === title, title);
     }
   } finally {
-    await browser.close();
+    await context.close();
   }
 });

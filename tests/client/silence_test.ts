@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import { Ursula } from "../../client/mod.ts";
 import { Link } from "../cluster/link.ts";
-import { startServer } from "../server.ts";
+import { longTest } from "../long.ts";
+import { sharedServer } from "./server.ts";
 
-const server = await startServer({ memory: true, args: ["--core-count", "1"] });
-Deno.test.afterAll(() => server[Symbol.asyncDispose]());
+const server = await sharedServer();
 
 /** Creates a client whose connections can hang. */
 function given() {
@@ -25,7 +25,8 @@ Deno.test("append() repeats its request if the connection hangs", async () => {
   assert.deepEqual(await Array.fromAsync(stream.open({ live: false })), [1, 2]);
 });
 
-Deno.test("a reader continues at the right place if a response hangs", async () => {
+// `timing_test.ts` checks this on simulated time.
+longTest("a reader continues at the right place if a response hangs", async () => {
   const { link, ursula } = given();
   await using _ = link;
   const stream = ursula.stream<string>("silence/page");

@@ -4,10 +4,10 @@ import assert from "node:assert/strict";
 import { Ursula } from "../../client/mod.ts";
 import { Link } from "../cluster/link.ts";
 import { eventually } from "../http/expect.ts";
-import { startServer } from "../server.ts";
+import { longTest } from "../long.ts";
+import { sharedServer } from "./server.ts";
 
-const server = await startServer({ memory: true, args: ["--core-count", "1"] });
-Deno.test.afterAll(() => server[Symbol.asyncDispose]());
+const server = await sharedServer();
 const ursula = new Ursula(server.url);
 
 interface Order {
@@ -90,42 +90,46 @@ Deno.test("work() continues after an outage, even if the handler has failed beca
   assert.deepEqual([...new Set(seen.slice(1))], [1, 2]);
 });
 
-Deno.test("process() extends the lease of a slow worker, and acknowledges all events before an error", async () => {
-  const slow = ursula.subscription("slow");
-  await slow.create({ streams: ["slow/1"], wakeStream: "wakes/slow", leaseMs: 4_500 });
-  const stream = ursula.stream<number>("slow/1");
-  await stream.create();
-  await stream.append(1);
-  const wake = await slow.claim();
-  assert.ok(wake !== undefined);
-  const seen: number[] = [];
-  await wake.process<number>(async ({ messages }) => {
-    // Each extension can be 3 seconds late. After only one, the lease would end after 6 seconds.
-    await new Promise((resolve) => setTimeout(resolve, 7_000));
-    seen.push(...messages);
-  });
-  assert.deepEqual(seen, [1]);
-  await stream.append(2);
-  const failing = await slow.claim();
-  const failingMs = Date.now();
-  await assert.rejects(
-    async () =>
-      await failing?.process(() => {
-        throw new Error("broken");
-      }),
-    /broken/,
-  );
-  // The event has a pause of a second, which may already be over on a busy machine.
-  const early = await slow.claim();
-  assert.ok(early === undefined || Date.now() - failingMs >= 900);
-  await early?.ack([], true);
-  const stop = new AbortController();
-  await slow.work<number>(({ messages }) => {
-    seen.push(...messages);
-    stop.abort();
-  }, { signal: stop.signal });
-  assert.deepEqual(seen, [1, 2]);
-});
+// `timing_test.ts` checks this on simulated time.
+longTest(
+  "process() extends the lease of a slow worker, and acknowledges all events before an error",
+  async () => {
+    const slow = ursula.subscription("patient");
+    await slow.create({ streams: ["patient/1"], wakeStream: "wakes/patient", leaseMs: 4_500 });
+    const stream = ursula.stream<number>("patient/1");
+    await stream.create();
+    await stream.append(1);
+    const wake = await slow.claim();
+    assert.ok(wake !== undefined);
+    const seen: number[] = [];
+    await wake.process<number>(async ({ messages }) => {
+      // Each extension can be 3 seconds late. After only one, the lease would end after 6 seconds.
+      await new Promise((resolve) => setTimeout(resolve, 7_000));
+      seen.push(...messages);
+    });
+    assert.deepEqual(seen, [1]);
+    await stream.append(2);
+    const failing = await slow.claim();
+    const failingMs = Date.now();
+    await assert.rejects(
+      async () =>
+        await failing?.process(() => {
+          throw new Error("broken");
+        }),
+      /broken/,
+    );
+    // The event has a pause of a second, which may already be over on a busy machine.
+    const early = await slow.claim();
+    assert.ok(early === undefined || Date.now() - failingMs >= 900);
+    await early?.ack([], true);
+    const stop = new AbortController();
+    await slow.work<number>(({ messages }) => {
+      seen.push(...messages);
+      stop.abort();
+    }, { signal: stop.signal });
+    assert.deepEqual(seen, [1, 2]);
+  },
+);
 
 Deno.test("create() confirms a subscription of an older client, which has one worker at a time", async () => {
   const path = `${server.url}/v1/stream/__ds/subscriptions/older`;
@@ -159,9 +163,9 @@ Deno.test("ack() acknowledges events that were read without process()", async ()
 });
 
 Deno.test("a worker continues if a stream is deleted and created again", async () => {
-  const subscription = ursula.subscription("again");
-  await subscription.create({ pattern: "again/*", wakeStream: "wakes/again" });
-  const stream = ursula.stream<string>("again/1");
+  const subscription = ursula.subscription("renewed");
+  await subscription.create({ pattern: "renewed/*", wakeStream: "wakes/renewed" });
+  const stream = ursula.stream<string>("renewed/1");
   await stream.create();
   // More than one response.
   for (let count = 0; count < 3; count++) await stream.append("x".repeat(3_000_000));

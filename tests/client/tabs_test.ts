@@ -5,51 +5,54 @@ import { type Browser, chromium, type Page } from "playwright-core";
 import { Ursula } from "../../client/mod.ts";
 import { freePorts } from "../cluster/ports.ts";
 import { browserOptions, launchBrowser } from "../http/browser.ts";
+import { start } from "../http/client.ts";
 import { eventually } from "../http/expect.ts";
-import { startServer } from "../server.ts";
-import { bundle } from "./bundle.ts";
+import { variants } from "../long.ts";
+import { bundledClient } from "./bundle.ts";
 
-const CLIENT = new URL("../../client/mod.ts", import.meta.url);
 const TABS = 8;
 /** Without a shared connection, most requests wait until long-polls of 20 seconds are over. */
 const LATE_MS = 15_000;
 
-/** Tabs of one page that follow streams. */
+let browsers: Promise<{ own: Browser; passive: Browser }> | undefined;
+Deno.test.afterAll(async () => await (await browsers)?.own.close());
+
+/** Starts a browser that can hide and freeze its tabs, and connects to it a second time. */
+async function launch(): Promise<{ own: Browser; passive: Browser }> {
+  const [port] = freePorts(1);
+  const own = await launchBrowser(port);
+  // With its defaults, Playwright keeps all tabs visible and active.
+  const passive = await chromium.connectOverCDP(`http://127.0.0.1:${port}`, { noDefaults: true });
+  return { own, passive };
+}
+
+/** Tabs of one page that follow streams. Each page has its own origin. */
 class Tabs implements AsyncDisposable {
-  readonly #browser: Browser;
   readonly #passive: Browser;
   readonly #origin: Deno.HttpServer<Deno.NetAddr>;
+  readonly #pages: Page[] = [];
 
-  private constructor(
-    browser: Browser,
-    passive: Browser,
-    origin: Deno.HttpServer<Deno.NetAddr>,
-  ) {
-    this.#browser = browser;
+  private constructor(passive: Browser, origin: Deno.HttpServer<Deno.NetAddr>) {
     this.#passive = passive;
     this.#origin = origin;
   }
 
   static async start(): Promise<Tabs> {
-    const code = await bundle(CLIENT);
+    const code = await bundledClient();
     const origin = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen: () => {} }, (request) => {
       const isCode = request.url.endsWith("client.js");
       const type = isCode ? "text/javascript" : "text/html";
       const body = isCode ? code : "<!doctype html><title>tab</title>";
       return new Response(body, { headers: { "content-type": type } });
     });
-    const [port] = freePorts(1);
-    const browser = await launchBrowser(port);
-    // With its defaults, Playwright keeps all tabs visible and active.
-    const options = { noDefaults: true };
-    const passive = await chromium.connectOverCDP(`http://127.0.0.1:${port}`, options);
-    return new Tabs(browser, passive, origin);
+    return new Tabs((await (browsers ??= launch())).passive, origin);
   }
 
   /** Opens a tab that follows these streams. What it gets is in `got`, by their names. */
   async open(server: string, names: readonly string[], token?: string): Promise<Page> {
     const page = await this.#passive.contexts()[0]?.newPage();
     assert.ok(page);
+    this.#pages.push(page);
     page.setDefaultTimeout(LATE_MS);
     await page.addInitScript(({ server, names, token }) => {
       const got: Record<string, unknown[]> = {};
@@ -76,7 +79,7 @@ class Tabs implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.#browser.close();
+    for (const page of this.#pages) await page.close();
     await this.#origin.shutdown();
   }
 }
@@ -106,7 +109,7 @@ async function leads(page: Page): Promise<boolean> {
 }
 
 Deno.test("eight tabs are live, also when one of them closes", browserOptions, async () => {
-  await using server = await startServer({ memory: true, args: ["--core-count", "1"] });
+  await using server = await start({ memory: true, args: ["--core-count", "1"] });
   await using tabs = await Tabs.start();
   const streams = Array.from({ length: TABS }, (_, n) => {
     return new Ursula(server.url).stream<number>(`tabs/${n}`);
@@ -132,7 +135,7 @@ Deno.test(
   "no message is lost if the leading tab is hidden, sleeps or reloads",
   browserOptions,
   async () => {
-    await using server = await startServer({ memory: true, args: ["--core-count", "1"] });
+    await using server = await start({ memory: true, args: ["--core-count", "1"] });
     await using tabs = await Tabs.start();
     const streams = [0, 1, 2].map((n) => new Ursula(server.url).stream<number>(`tabs/${n}`));
     for (const stream of streams) await stream.create();
@@ -149,7 +152,7 @@ Deno.test(
       for (const page of some) for (const name of names) await assertGot(page, name, count - 1);
     };
     await assertAll(pages);
-    for (const page of pages) {
+    for (const page of variants(pages, 2)) {
       await page.bringToFront();
       // It takes over, as the leading tab is hidden now.
       while (!await leads(page)) await append();
@@ -166,7 +169,7 @@ Deno.test(
 );
 
 Deno.test("only tabs with the same token share a response", browserOptions, async () => {
-  await using server = await startServer({ memory: true, args: ["--core-count", "1"] });
+  await using server = await start({ memory: true, args: ["--core-count", "1"] });
   await using tabs = await Tabs.start();
   const news = new Ursula(server.url).stream<number>("tabs/news");
   await news.create();

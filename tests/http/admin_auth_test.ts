@@ -5,15 +5,17 @@ import fc from "fast-check";
 import { ADMIN_PATHS } from "../../protocol/mod.ts";
 import { certify, makeAuthority, writeCertified } from "../fixtures/certificates.ts";
 import { authFileOf, bearer } from "../fixtures/tokens.ts";
-import { serverFixture, startServer } from "../server.ts";
-import { send } from "./client.ts";
+import { isLong } from "../long.ts";
+import { send, start } from "./client.ts";
 import { assertError, assertErrorShape, assertStatus, eventually } from "./expect.ts";
 import { RawConnection } from "./raw.ts";
+import { SMALL } from "./node.ts";
+import { TestFile } from "./test_file.ts";
 
 const folder = await Deno.makeTempDir({ prefix: "ursula-admin-auth-" });
-const file = `${folder}/auth.json`;
+const authFile = `${folder}/auth.json`;
 await Deno.writeTextFile(
-  file,
+  authFile,
   authFileOf({
     operator: { scopes: ["admin"], buckets: [] },
     client: { scopes: ["read", "write"], buckets: ["*"] },
@@ -22,8 +24,17 @@ await Deno.writeTextFile(
   }),
 );
 Deno.test.afterAll(() => Deno.remove(folder, { recursive: true }));
-const server = serverFixture({
-  args: ["--auth-file", file, "--admin-listen", "0.0.0.0:0", "--raft-group-count", "2"],
+const file = new TestFile();
+const server = file.process({
+  args: [
+    ...SMALL,
+    "--auth-file",
+    authFile,
+    "--admin-listen",
+    "0.0.0.0:0",
+    "--raft-group-count",
+    "2",
+  ],
 });
 
 const ROUTES: readonly [method: string, path: string][] = [
@@ -44,7 +55,7 @@ function adminUrl(): string {
   return server().adminUrl.replace("0.0.0.0", "127.0.0.1");
 }
 
-Deno.test("every route of the admin API except health needs the scope admin", async () => {
+file.test("every route of the admin API except health needs the scope admin", async () => {
   for (const [method, path] of ROUTES) {
     const row = `${method} ${path}`;
     const ask = (headers: Record<string, string>) => send(adminUrl() + path, method, { headers });
@@ -59,7 +70,7 @@ Deno.test("every route of the admin API except health needs the scope admin", as
   }
 });
 
-Deno.test("streams need their own permission, and the console's files need no token", async () => {
+file.test("streams need their own permission, and the console's files need no token", async () => {
   const path = "/v1/stream/orders/a";
   const ask = (method: string, name: string, headers = {}) =>
     send(adminUrl() + path, method, { headers: { ...bearer(name), ...headers } });
@@ -78,7 +89,7 @@ Deno.test("streams need their own permission, and the console's files need no to
   assertStatus(await send(`${adminUrl()}/__ursula/console/app.js`, "GET"), 200);
 });
 
-Deno.test("workers can call back to the admin address if their subscription was created there", async () => {
+file.test("workers can call back to the admin address if their subscription was created there", async () => {
   const json = { "content-type": "application/json" };
   const ask = (method: string, path: string, body: object, headers: object = bearer("all")) =>
     send(adminUrl() + path, method, {
@@ -104,12 +115,12 @@ Deno.test("workers can call back to the admin address if their subscription was 
   assertStatus(await send(`${adminUrl()}/v1/stream/__ds/jwks.json`, "GET"), 200);
 });
 
-Deno.test("pages of other origins are rejected even with a token", async () => {
+file.test("pages of other origins are rejected even with a token", async () => {
   const headers = { ...bearer("operator"), origin: "https://evil.example" };
   assertError(await send(adminUrl() + ADMIN_PATHS.metrics, "GET", { headers }), "origin_forbidden");
 });
 
-Deno.test("the admin API handles any request with an error from the table", async () => {
+file.test("the admin API handles any request with an error from the table", async () => {
   const { authorization } = bearer("operator");
   const segment = fc.oneof(
     fc.constantFrom(
@@ -164,17 +175,17 @@ Deno.test("the admin API handles any request with an error from the table", asyn
       if (answer.status >= 400 && method !== "HEAD" && !isBare) assertErrorShape(answer, path);
       assert.notEqual(answer.status, 500);
     }),
-    { numRuns: 400, seed: 1 },
+    { numRuns: isLong ? 400 : 150, seed: 1 },
   );
   assert.ok(server().alive);
   await send(adminUrl() + ADMIN_PATHS.maintenance, "DELETE", { headers: bearer("operator") });
 });
 
-Deno.test("the admin API uses TLS if the client API does", async () => {
+file.test("the admin API uses TLS if the client API does", async () => {
   const authority = await makeAuthority();
   const files = await writeCertified(`${folder}/node`, await certify(authority));
   const args = ["--tls-cert", files.certificate, "--tls-key", files.key];
-  await using secure = await startServer({ memory: true, args: [...args, "--core-count", "1"] });
+  await using secure = await start({ memory: true, args: [...args, "--core-count", "1"] });
   assert.match(secure.adminUrl, /^https:/);
   using client = Deno.createHttpClient({ caCerts: [authority.pem] });
   const answer = await fetch(`${secure.adminUrl}/healthz`, { client });

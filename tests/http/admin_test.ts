@@ -4,11 +4,13 @@ import assert from "node:assert/strict";
 import { createNode } from "../../mod.ts";
 import { ADMIN_PATHS, type NodeMetrics } from "../../protocol/admin/api.ts";
 import type { ErrorCode } from "../../protocol/errors.ts";
-import { runProgram, serverFixture } from "../server.ts";
+import { runProgram } from "../server.ts";
 import { assertError } from "./expect.ts";
+import { TestFile } from "./test_file.ts";
 
 const GROUPS = 4;
-const server = serverFixture({
+const file = new TestFile();
+const server = file.process({
   // Half of the groups are on the second shard, which needs messages between workers.
   args: [
     "--core-count",
@@ -54,7 +56,7 @@ async function raw(lines: readonly string[]): Promise<string> {
   return await new Response(connection.readable).text();
 }
 
-Deno.test("a RaftSnapshot can be taken of every group, and replaces its log", async () => {
+file.test("a RaftSnapshot can be taken of every group, and replaces its log", async () => {
   for (let group = 0; group < GROUPS; group++) {
     const { index, ...taken } = await ordered(ADMIN_PATHS.snapshot(group)) as { index: number };
     assert.deepEqual(taken, { group });
@@ -68,7 +70,7 @@ Deno.test("a RaftSnapshot can be taken of every group, and replaces its log", as
   }
 });
 
-Deno.test("a single node is the leader and the only voter", async () => {
+file.test("a single node is the leader and the only voter", async () => {
   for (let group = 0; group < GROUPS; group++) {
     assert.deepEqual(await ordered(ADMIN_PATHS.transfer(group, 1)), { group, leader_id: 1 });
     const members = { group, voters: [1], learners: [] };
@@ -77,7 +79,7 @@ Deno.test("a single node is the leader and the only voter", async () => {
   }
 });
 
-Deno.test("a drain returns what is left, is part of the metrics, and can be ended", async () => {
+file.test("a drain returns what is left, is part of the metrics, and can be ended", async () => {
   const draining = async () => {
     const metrics = await ordered(ADMIN_PATHS.metrics, "GET") as NodeMetrics;
     return metrics.draining;
@@ -89,7 +91,7 @@ Deno.test("a drain returns what is left, is part of the metrics, and can be ende
   assert.equal(await draining(), false);
 });
 
-Deno.test("only the hot data of the requested stream is flushed", async () => {
+file.test("only the hot data of the requested stream is flushed", async () => {
   await stream("/v1/stream/flushed/a%2Fb%20c", "twelve bytes");
   await stream("/v1/stream/flushed/other", "others");
   const { flushed_bytes, group } = await ordered(ADMIN_PATHS.flushCold("flushed", "a/b c")) as {
@@ -107,7 +109,7 @@ Deno.test("only the hot data of the requested stream is flushed", async () => {
   assert.equal(raft_groups.reduce((sum, { hot_bytes }) => sum + hot_bytes, 0), "others".length);
 });
 
-Deno.test("metrics contain the members of each group and the role of this replica", async () => {
+file.test("metrics contain the members of each group and the role of this replica", async () => {
   const metrics = await ordered(ADMIN_PATHS.metrics, "GET") as NodeMetrics;
   assert.deepEqual([metrics.node_id, metrics.stopping], [1, false]);
   assert.deepEqual(metrics.raft_groups.map(({ core_id }) => core_id), [0, 0, 0, 0]);
@@ -126,7 +128,7 @@ Deno.test("metrics contain the members of each group and the role of this replic
   }
 });
 
-Deno.test("health, readiness and metrics are the same as on the client API", async () => {
+file.test("health, readiness and metrics are the same as on the client API", async () => {
   for (const path of ["/healthz", "/readyz", "/metrics"]) {
     const { status, text, headers } = await ask(path, { method: "GET" });
     const other = await fetch(server().url + path);
@@ -139,7 +141,7 @@ Deno.test("health, readiness and metrics are the same as on the client API", asy
   }
 });
 
-Deno.test("invalid requests have an error code from the table", async () => {
+file.test("invalid requests have an error code from the table", async () => {
   const rows: [code: ErrorCode, path: string, method?: string][] = [
     ["not_found", "/__ursula/nothing", "GET"],
     ["not_found", "/__ursula/raft/0"],
@@ -176,7 +178,7 @@ Deno.test("invalid requests have an error code from the table", async () => {
   assert.equal(refused.headers.get("allow"), "POST, DELETE");
 });
 
-Deno.test("requests from web pages are rejected", async () => {
+file.test("requests from web pages are rejected", async () => {
   for (const path of ["/healthz", ADMIN_PATHS.metrics, "/nothing"]) {
     for (const method of ["GET", "POST", "OPTIONS"]) {
       const headers = { origin: "https://page.example" };
@@ -190,7 +192,7 @@ Deno.test("requests from web pages are rejected", async () => {
   assert.equal(headers.get("cross-origin-resource-policy"), "same-origin");
 });
 
-Deno.test("requests for unknown host names are rejected", async () => {
+file.test("requests for unknown host names are rejected", async () => {
   const hosts: [host: string, isKnown: boolean][] = [
     ["127.0.0.1", true],
     ["10.0.0.9:4438", true],
@@ -212,13 +214,13 @@ Deno.test("requests for unknown host names are rejected", async () => {
   }
 });
 
-Deno.test("the program doesn't open the admin API to everybody", async () => {
+file.test("the program doesn't open the admin API to everybody", async () => {
   const { code, stderr } = await runProgram(["--admin-listen", "0.0.0.0:0", "--raft-memory"]);
   assert.equal(code, 64);
   assert.match(stderr, /admin address 0\.0\.0\.0:0 is not on loopback/);
 });
 
-Deno.test("createNode() only opens the admin API if requested, and close() closes it", async () => {
+file.test("createNode() only opens the admin API if requested, and close() closes it", async () => {
   const node = await createNode({ raftMemory: true, cores: 1, listen: "127.0.0.1:0" });
   const unasked = await node.fetch(
     new Request(`http://localhost${ADMIN_PATHS.snapshot(0)}`, { method: "POST" }),

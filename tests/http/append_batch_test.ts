@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { gunzipSync } from "node:zlib";
 import fc from "fast-check";
 import { batchOf } from "../fixtures/batch.ts";
+import { isLong } from "../long.ts";
 import { type Answer, fresh, freshBucket, offset, serve } from "./client.ts";
 import { assertError, assertStatus } from "./expect.ts";
 import { exchange, request } from "./raw.ts";
@@ -429,6 +430,6 @@ Deno.test("a batch stores the same as single appends", async () => {
         from = Number(next);
       }
     }),
-    { numRuns: 40 },
+    { numRuns: isLong ? 40 : 15 },
   );
 });

@@ -81,7 +81,7 @@ Deno.test("an audit log that nobody reads only delays changes for a while, and l
   await folderFor(async (folder) => {
     const file = `${folder}/pipe`;
     await new Deno.Command("mkfifo", { args: [file] }).output();
-    await using server = await startServer({ memory: true, args: ["--audit-log", file] });
+    await using server = await start({ memory: true, args: ["--audit-log", file] });
     const key = `${server.adminUrl}/__ursula/webhook-key`;
     assertStatus(await send(key, "POST"), 200);
     assertStatus(await send(`${server.url}/v1/stream/a`, "PUT", { headers: TEXT }), 201);
@@ -92,7 +92,7 @@ Deno.test("an audit log that nobody reads only delays changes for a while, and l
 });
 
 Deno.test("a server doesn't start if it can't write its audit log", async () => {
-  const starting = startServer({ memory: true, args: ["--audit-log", "/no/such/folder/log"] });
+  const starting = start({ memory: true, args: ["--audit-log", "/no/such/folder/log"] });
   await assert.rejects(starting, /cannot write to \/no\/such\/folder\/log \(--audit-log\)/);
 });
 

@@ -4,11 +4,11 @@ import assert from "node:assert/strict";
 import { exportJWK, generateKeyPair, SignJWT } from "jose";
 import { authFileOf, bearer } from "../fixtures/tokens.ts";
 import { Api, type RequestParts, send } from "./client.ts";
-import { serverFixture } from "../server.ts";
 import { assertError, assertStatus, eventually } from "./expect.ts";
+import { TestFile } from "./test_file.ts";
 
 const folder = await Deno.makeTempDir({ prefix: "ursula-auth-" });
-const file = `${folder}/auth.jsonc`;
+const authFile = `${folder}/auth.jsonc`;
 const TOKENS = {
   reader: { scopes: ["read"], buckets: ["team-*", "_default"] },
   writer: { scopes: ["write"], buckets: ["team-*", "_default"] },
@@ -34,16 +34,17 @@ const ISSUER = {
   scopes: ["read"],
   buckets: ["team-*"],
 };
-await Deno.writeTextFile(file, authFileOf(TOKENS, [ISSUER]));
+await Deno.writeTextFile(authFile, authFileOf(TOKENS, [ISSUER]));
 Deno.test.afterAll(async () => {
   await keys.shutdown();
   await Deno.remove(folder, { recursive: true });
 });
 
+const file = new TestFile();
 // With two shards, since either can get a request.
-const api = new Api(serverFixture({
+const api = new Api(file.process({
   memory: true,
-  args: ["--auth-file", file, "--core-count", "2", "--long-poll-timeout", "100ms"],
+  args: ["--auth-file", authFile, "--core-count", "2", "--long-poll-timeout", "100ms"],
   env: { HTTP_PROXY: "http://127.0.0.1:1" },
 }));
 
@@ -102,7 +103,7 @@ function assertRefused(
   }
 }
 
-Deno.test("each route only accepts tokens with its scope and bucket", async () => {
+file.test("each route only accepts tokens with its scope and bucket", async () => {
   for (const [scope, method, path, status, parts] of ROUTES) {
     const row = `${method} ${path}`;
     assertRefused(await ask(undefined, method, path, parts), 401, /^Bearer realm="ursula"$/, row);
@@ -119,7 +120,7 @@ Deno.test("each route only accepts tokens with its scope and bucket", async () =
   }
 });
 
-Deno.test("creating a fork needs permission to read its source", async () => {
+file.test("creating a fork needs permission to read its source", async () => {
   await ask("everything", "PUT", "/v1/stream/other-a/source", { headers: TYPE, body: "secret" });
   await ask("everything", "PUT", "/v1/stream/team-a/source", { headers: TYPE, body: "ours" });
   const fork = (token: string, from: string) =>
@@ -134,7 +135,7 @@ Deno.test("creating a fork needs permission to read its source", async () => {
   assertStatus(await fork("everything", "nothing"), 400);
 });
 
-Deno.test("the list of buckets only contains those of the token, on all pages", async () => {
+file.test("the list of buckets only contains those of the token, on all pages", async () => {
   for (const bucket of ["list-a", "list-b", "team-x", "team-y", "team-z"]) {
     await ask("everything", "PUT", `/${bucket}`);
   }
@@ -158,7 +159,7 @@ Deno.test("the list of buckets only contains those of the token, on all pages", 
   assertStatus(await ask(undefined, "GET", "/"), 401);
 });
 
-Deno.test("health needs no token, and metrics need one with the scope read or admin", async () => {
+file.test("health needs no token, and metrics need one with the scope read or admin", async () => {
   for (const path of ["/healthz", "/readyz"]) assertStatus(await ask(undefined, "GET", path), 200);
   for (const path of ["/metrics", "/__ursula/metrics"]) {
     assertStatus(await ask(undefined, "GET", path), 401, path);
@@ -169,7 +170,7 @@ Deno.test("health needs no token, and metrics need one with the scope read or ad
   }
 });
 
-Deno.test("a preflight needs no token, and lets pages send tokens and read errors", async () => {
+file.test("a preflight needs no token, and lets pages send tokens and read errors", async () => {
   const origin = "https://app.example";
   const preflight = await api.send("OPTIONS", "/team-a/s", {
     headers: {
@@ -186,7 +187,7 @@ Deno.test("a preflight needs no token, and lets pages send tokens and read error
   assert.match(refused.headers.get("access-control-expose-headers") ?? "", /www-authenticate/);
 });
 
-Deno.test("tokens are only accepted in the Authorization header, as Bearer", async () => {
+file.test("tokens are only accepted in the Authorization header, as Bearer", async () => {
   const path = "/v1/stream/team-a/places";
   await ask("everything", "PUT", path, { headers: TYPE });
   const { authorization } = bearer("reader");
@@ -203,7 +204,7 @@ Deno.test("tokens are only accepted in the Authorization header, as Bearer", asy
   assertStatus(await api.get(path, { authorization: `bearer ${token}` }), 200);
 });
 
-Deno.test("keys of an issuer on this machine are fetched without the proxy", async () => {
+file.test("keys of an issuer on this machine are fetched without the proxy", async () => {
   const token = await new SignJWT({ iss: ISSUER.issuer, aud: ISSUER.audience })
     .setProtectedHeader({ alg: "ES256" }).setExpirationTime("1h").sign(signing.privateKey);
   const ask = () =>
@@ -216,7 +217,7 @@ Deno.test("keys of an issuer on this machine are fetched without the proxy", asy
   }
 });
 
-Deno.test("only the client can cache responses", async () => {
+file.test("only the client can cache responses", async () => {
   const path = "/v1/stream/team-a/kept";
   await ask("everything", "PUT", path, { headers: TYPE, body: "0123456789" });
   await ask("everything", "POST", path, { headers: TYPE, body: "more" });
@@ -228,7 +229,7 @@ Deno.test("only the client can cache responses", async () => {
   assert.match(live.headers.get("cache-control") ?? "", /^private, max-age=60/);
 });
 
-Deno.test("the auth file is read again after changes, and an invalid one is ignored", async () => {
+file.test("the auth file is read again after changes, and an invalid one is ignored", async () => {
   const path = "/v1/stream/team-a/again";
   const status = async (token: string) => {
     // Use many connections, so that both shards get requests.
@@ -242,7 +243,7 @@ Deno.test("the auth file is read again after changes, and an invalid one is igno
   };
   await ask("everything", "PUT", path, { headers: TYPE });
   assert.equal(await status("newcomer"), "401");
-  await Deno.writeTextFile(file, '{ "tokens": [ "secret-of-mine" ');
+  await Deno.writeTextFile(authFile, '{ "tokens": [ "secret-of-mine" ');
   await eventually(
     async () => (await api.server.stderr()).includes("keeps using the previous version"),
     "the log tells of the broken file",
@@ -252,7 +253,7 @@ Deno.test("the auth file is read again after changes, and an invalid one is igno
   assert.equal(await status("everything"), "200");
   const { everything: _, ...rest } = TOKENS;
   const newcomer = { scopes: ["write"], buckets: ["team-a"] };
-  await Deno.writeTextFile(file, authFileOf({ ...rest, newcomer }));
+  await Deno.writeTextFile(authFile, authFileOf({ ...rest, newcomer }));
   await eventually(async () => await status("newcomer") === "200", "the new token counts");
   assert.equal(await status("everything"), "401");
 });

@@ -13,6 +13,7 @@ import { objectNameOf } from "../../storage/cold/mod.ts";
 import { decodeHeader, HEADER_BYTES } from "../../storage/cold/layout.ts";
 import { GroupState, newSlab } from "../../stream/mod.ts";
 import { s3Flags, type S3Server, startS3 } from "../cold/s3_servers.ts";
+import { isLong } from "../long.ts";
 import type { ServerOptions } from "../server.ts";
 import { send, type Server, start } from "./client.ts";
 import { assertStatus, eventually, pause } from "./expect.ts";
@@ -131,7 +132,7 @@ Deno.test("a node without cold storage can be backed up", async () => {
 Deno.test("a backup in a bucket is listed, verified and deleted", async () => {
   const s3: S3Server = await startS3();
   const { args, env } = s3Flags(s3);
-  const options = { args: [...FLAGS, ...SHARDS, ...FLUSHES, ...args], env };
+  const options = { args: [...FLAGS, ...isLong ? SHARDS : [], ...FLUSHES, ...args], env };
   try {
     await withServer(options, async (server) => {
       await eventually(() => isFlushed(server), "all data is in objects");

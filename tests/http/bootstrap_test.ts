@@ -2,13 +2,14 @@
 
 import assert from "node:assert/strict";
 import { partsOf } from "../fixtures/multipart.ts";
-import { serve } from "./client.ts";
 import { assertStatus } from "./expect.ts";
+import { TestFile } from "./test_file.ts";
 
-const api = serve("--core-count", "2");
+const file = new TestFile();
+const api = file.serve("--core-count", "2");
 const STREAMS = 6;
 
-Deno.test("a bootstrap has a part for each message, on both shards", async () => {
+file.test("a bootstrap has a part for each message, on both shards", async () => {
   await api.send("PUT", "/boot-bucket");
   for (let n = 0; n < STREAMS; n++) {
     const path = `/boot-bucket/s${n}`;
@@ -26,7 +27,7 @@ Deno.test("a bootstrap has a part for each message, on both shards", async () =>
   }
 });
 
-Deno.test("a failed bootstrap closes the connection before the last boundary", async () => {
+file.test("a failed bootstrap closes the connection before the last boundary", async () => {
   const path = "/boot-bucket/long";
   await api.send("PUT", "/boot-bucket");
   assertStatus(await api.put(path, "text/plain"), 201);

@@ -7,7 +7,7 @@
  */
 
 import assert from "node:assert/strict";
-import { type Browser, type CDPSession, chromium } from "playwright-core";
+import { type Browser, type CDPSession, chromium, type Page } from "playwright-core";
 import { freePorts } from "../cluster/ports.ts";
 
 const CHROMIUM = Deno.env.get("URSULA_TEST_CHROMIUM") ?? "/usr/bin/chromium";
@@ -23,6 +23,8 @@ const FLAGS = [
   "--disable-sync",
 ];
 
+const PAGE_MS_MAX = 60_000;
+
 const installed = exists(CHROMIUM);
 const pageProgram = !Deno.env.has("URSULA_TEST_CHROMIUM") && exists(SHELL) ? SHELL : CHROMIUM;
 if (!installed) {
@@ -32,7 +34,7 @@ if (!installed) {
 // The browser's process and its pipe can exist a little longer than the test.
 export const browserOptions = { ignore: !installed, sanitizeOps: false, sanitizeResources: false };
 
-/** A page in its own browser, with its own origin. */
+/** A page with its own origin. */
 export interface OpenPage extends AsyncDisposable {
   /** Runs the body of an async function with the parameter `url`. */
   evaluate(body: string, url: unknown): Promise<unknown>;
@@ -58,11 +60,50 @@ export function launchBrowser(debuggingPort?: number): Promise<Browser> {
   });
 }
 
+let shared: Promise<Browser> | undefined;
+Deno.test.afterAll(async () => await (await shared)?.close());
+
 /**
- * Opens an empty page. `timeoutMs` is the maximum time for `until`. Playwright keeps its pages
+ * Returns the browser that the tests of a module share. They can't check for leaks, because it runs
+ * until the last one has ended.
+ */
+export function sharedBrowser(): Promise<Browser> {
+  return shared ??= launchBrowser();
+}
+
+/** Opens an empty page in {@linkcode sharedBrowser}. Pages don't share connections or storage. */
+export async function openSharedPage(): Promise<OpenPage> {
+  const page = await (await sharedBrowser()).newPage();
+  return await showOrigin(page, PAGE_MS_MAX, () => page.close());
+}
+
+/**
+ * Opens an empty page in its own browser. `timeoutMs` is the maximum time for `until`. Playwright keeps its pages
  * active, unless `canFreeze` is true.
  */
-export async function openPage(timeoutMs = 60_000, canFreeze = false): Promise<OpenPage> {
+export async function openPage(timeoutMs = PAGE_MS_MAX, canFreeze = false): Promise<OpenPage> {
+  const [port] = canFreeze ? freePorts(1) : [];
+  const browser = await launchBrowser(port);
+  try {
+    const options = { noDefaults: true };
+    const page = port
+      ? await (await chromium.connectOverCDP(`http://127.0.0.1:${port}`, options)).contexts()[0]
+        ?.newPage()
+      : await browser.newPage();
+    assert.ok(page);
+    return await showOrigin(page, timeoutMs, () => browser.close());
+  } catch (error) {
+    await browser.close();
+    throw error;
+  }
+}
+
+/** Has a page load an empty document from a new origin. */
+async function showOrigin(
+  page: Page,
+  timeoutMs: number,
+  closePage: () => Promise<void>,
+): Promise<OpenPage> {
   const origin = Deno.serve(
     { hostname: "127.0.0.1", port: 0, onListen: () => {} },
     () =>
@@ -70,20 +111,11 @@ export async function openPage(timeoutMs = 60_000, canFreeze = false): Promise<O
         headers: { "content-type": "text/html" },
       }),
   );
-  let browser: Browser | undefined;
   const close = async () => {
-    await browser?.close();
+    await closePage();
     await origin.shutdown();
   };
   try {
-    const [port] = canFreeze ? freePorts(1) : [];
-    browser = await launchBrowser(port);
-    const options = { noDefaults: true };
-    const page = port
-      ? await (await chromium.connectOverCDP(`http://127.0.0.1:${port}`, options)).contexts()[0]
-        ?.newPage()
-      : await browser.newPage();
-    assert.ok(page);
     page.setDefaultTimeout(timeoutMs);
     const complaints: string[] = [];
     page.on("pageerror", (error) => complaints.push(String(error)));

@@ -1,14 +1,14 @@
 /** Uses a real browser with a page of another origin, to test CORS, exposed headers and SSE. */
 
 import assert from "node:assert/strict";
-import { browserOptions as options, openPage } from "./browser.ts";
+import { browserOptions as options, openSharedPage } from "./browser.ts";
 import { serve } from "./client.ts";
 
 const api = serve();
 
 Deno.test("a page of another origin can follow a stream with EventSource", options, async () => {
   const path = await api.create("application/json", `[{"n":0}]`);
-  await using page = await openPage();
+  await using page = await openSharedPage();
   await page.evaluate(
     `
     window.got = [];
@@ -38,7 +38,7 @@ Deno.test(
   "a page of another origin can create, append and read with fetch, including headers",
   options,
   async () => {
-    await using page = await openPage();
+    await using page = await openSharedPage();
     const result = await page.evaluate(
       `
     const stream = url + "/v1/stream/browser/made";
@@ -90,7 +90,7 @@ Deno.test(
   options,
   async () => {
     const path = await api.create("application/octet-stream");
-    await using page = await openPage();
+    await using page = await openSharedPage();
     await page.evaluate(
       `
     window.text = "";

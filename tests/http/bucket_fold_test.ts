@@ -2,14 +2,13 @@
 
 import assert from "node:assert/strict";
 import { assertStatus } from "./expect.ts";
-import { send } from "./client.ts";
-import { nodeFixture } from "./node.ts";
+import { send, start } from "./client.ts";
 
-const node = nodeFixture(["--raft-group-count", "16"]);
 const JSON_TYPE = { "content-type": "application/json" };
 
 Deno.test("streams have the fold of their bucket from the beginning, in groups that are new to it", async () => {
-  const { url } = node();
+  await using server = await start({ memory: true, args: ["--raft-group-count", "16"] });
+  const { url } = server;
   assertStatus(await send(`${url}/folded`, "PUT"), 201);
   const fold = { headers: JSON_TYPE, body: '{"builtin":"json-merge-patch"}' };
   assertStatus(await send(`${url}/folded/streams/fold`, "PUT", fold), 201);

@@ -1,13 +1,15 @@
 import assert from "node:assert/strict";
-import { offset, serve } from "./client.ts";
+import { offset } from "./client.ts";
 import { assertStatus, hasState } from "./expect.ts";
 import { EventReader } from "./sse.ts";
+import { TestFile } from "./test_file.ts";
 
-const api = serve("--long-poll-timeout", "300ms");
+const file = new TestFile();
+const api = file.serve("--long-poll-timeout", "300ms");
 
 const PARTIAL = "public, max-age=60, stale-while-revalidate=300";
 
-Deno.test("a read that reaches the tail is no-cache with an ETag", async () => {
+file.test("a read that reaches the tail is no-cache with an ETag", async () => {
   const path = await api.create("text/plain", "abcdef");
   for (const query of ["", "?offset=-1", "?offset=3", "?offset=6", "?offset=0&max_bytes=6"]) {
     const { headers } = await api.get(path + query);
@@ -17,7 +19,7 @@ Deno.test("a read that reaches the tail is no-cache with an ETag", async () => {
   }
 });
 
-Deno.test("a read that ends before the tail can be cached if its URL has the incarnation", async () => {
+file.test("a read that ends before the tail can be cached if its URL has the incarnation", async () => {
   const path = await api.create("text/plain", "abc");
   await api.append(path, "text/plain", "def");
   const incarnation = (await api.head(path)).headers.get("stream-incarnation") ?? "";
@@ -31,7 +33,7 @@ Deno.test("a read that ends before the tail can be cached if its URL has the inc
   }
 });
 
-Deno.test("a response that ends before the tail stays the same when the stream grows", async () => {
+file.test("a response that ends before the tail stays the same when the stream grows", async () => {
   const path = await api.create("text/plain", "abcd");
   await api.append(path, "text/plain", "ef");
   const before = await api.get(`${path}?offset=1&max_bytes=3`);
@@ -48,7 +50,7 @@ Deno.test("a response that ends before the tail stays the same when the stream g
   );
 });
 
-Deno.test("If-None-Match with the current ETag returns 304 without a body", async () => {
+file.test("If-None-Match with the current ETag returns 304 without a body", async () => {
   const path = await api.create("text/plain", "abc");
   const etag = (await api.get(path)).headers.get("etag") ?? "";
   const named = [etag, `"other", ${etag}`, `"x",W/${etag} ,"y"`, `W/${etag}`, "*", " * "];
@@ -66,7 +68,7 @@ Deno.test("If-None-Match with the current ETag returns 304 without a body", asyn
   }
 });
 
-Deno.test("a cached response isn't up to date any more once the stream has grown", async () => {
+file.test("a cached response isn't up to date any more once the stream has grown", async () => {
   const path = await api.create("text/plain", "abc");
   const query = "?offset=-1&max_bytes=3";
   const etag = (await api.get(path + query)).headers.get("etag") ?? "";
@@ -76,7 +78,7 @@ Deno.test("a cached response isn't up to date any more once the stream has grown
   assert.equal(grown.headers.get("stream-up-to-date"), null);
 });
 
-Deno.test("HEAD has the ETag and length of GET, and returns 304 for a known ETag", async () => {
+file.test("HEAD has the ETag and length of GET, and returns 304 for a known ETag", async () => {
   for (
     const [type, body, more] of [
       ["text/plain", "abc", "def"],
@@ -99,7 +101,7 @@ Deno.test("HEAD has the ETag and length of GET, and returns 304 for a known ETag
   }
 });
 
-Deno.test("the ETag changes with an append, a close, and another offset", async () => {
+file.test("the ETag changes with an append, a close, and another offset", async () => {
   const path = await api.create("text/plain", "abc");
   const etag = async (query = "") => (await api.get(path + query)).headers.get("etag");
   const seen = [await etag(), await etag("?offset=1"), await etag("?offset=3")];
@@ -111,7 +113,7 @@ Deno.test("the ETag changes with an append, a close, and another offset", async 
   assert.equal(await etag(), await etag("?offset=-1"));
 });
 
-Deno.test("responses can only be cached if their URL has the incarnation", async () => {
+file.test("responses can only be cached if their URL has the incarnation", async () => {
   const type = "application/json";
   await api.put("/caching", undefined);
   const path = "/caching/all";
@@ -151,7 +153,7 @@ Deno.test("responses can only be cached if their URL has the incarnation", async
   }
 });
 
-Deno.test("a cache can combine long-polls until the stream is created again", async () => {
+file.test("a cache can combine long-polls until the stream is created again", async () => {
   const path = await api.create("text/plain", "abc");
   const poll = async (cursor?: string) => {
     const query = cursor === undefined ? "" : `&cursor=${cursor}`;
@@ -173,7 +175,7 @@ Deno.test("a cache can combine long-polls until the stream is created again", as
   assert.ok(BigInt(third.cursor) > BigInt(second.cursor));
 });
 
-Deno.test("proxies must not compress live reads, because this would delay them", async () => {
+file.test("proxies must not compress live reads, because this would delay them", async () => {
   const path = await api.create("text/plain", "abc");
   for (const query of ["offset=0&live=long-poll", "offset=0&live=sse", "offset=now&live=sse"]) {
     const response = await fetch(`${api.url}${path}?${query}`);
@@ -182,7 +184,7 @@ Deno.test("proxies must not compress live reads, because this would delay them",
   }
 });
 
-Deno.test("HEAD and offset=now can't be cached, and offset=now has no ETag", async () => {
+file.test("HEAD and offset=now can't be cached, and offset=now has no ETag", async () => {
   const path = await api.create("text/plain", "abc");
   assert.equal((await api.head(path)).headers.get("cache-control"), "no-store");
   const now = await api.get(`${path}?offset=now`);
@@ -192,7 +194,7 @@ Deno.test("HEAD and offset=now can't be cached, and offset=now has no ETag", asy
   assert.equal(now.headers.get("stream-next-offset"), offset(3));
 });
 
-Deno.test("empty long-polls and SSE can't be cached", async () => {
+file.test("empty long-polls and SSE can't be cached", async () => {
   const path = await api.create("text/plain", "abc");
   const empty = await api.get(`${path}?offset=3&live=long-poll`);
   assertStatus(empty, 204);
@@ -201,14 +203,14 @@ Deno.test("empty long-polls and SSE can't be cached", async () => {
   assert.match(reader.response.headers.get("cache-control") ?? "", /no-(cache|store)/);
 });
 
-Deno.test("errors can't be cached", async () => {
+file.test("errors can't be cached", async () => {
   for (const path of ["/v1/stream/caching/none", "/v1/stream/caching/none?offset=x"]) {
     const cache = (await api.get(path)).headers.get("cache-control");
     assert.match(cache ?? "", /no-(cache|store)/, path);
   }
 });
 
-Deno.test("every response has the security headers for browsers", async () => {
+file.test("every response has the security headers for browsers", async () => {
   const path = await api.create("text/plain", "abc");
   const answers = [
     await api.get(path),

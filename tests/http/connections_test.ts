@@ -1,15 +1,17 @@
 /** What clients can do on a connection that `fetch` never does. */
 
 import assert from "node:assert/strict";
-import { fresh, serve } from "./client.ts";
+import { fresh } from "./client.ts";
 import { assertError, assertStatus } from "./expect.ts";
 import { RawConnection, request } from "./raw.ts";
+import { TestFile } from "./test_file.ts";
 
 const BYTES_MAX = 64 * 1024;
-const api = serve("--max-append-bytes", String(BYTES_MAX));
+const file = new TestFile();
+const api = file.serve("--max-append-bytes", String(BYTES_MAX));
 const TEXT = { "content-type": "text/plain" };
 
-Deno.test("requests that are sent without waiting are answered one after the other", async () => {
+file.test("requests that are sent without waiting are answered one after the other", async () => {
   const path = fresh();
   using connection = await RawConnection.open(api.server.address);
   const appends = Array.from({ length: 50 }, (_, at) => request("POST", path, TEXT, `${at} `));
@@ -24,7 +26,7 @@ Deno.test("requests that are sent without waiting are answered one after the oth
 });
 
 for (const how of ["keep-alive", "close"]) {
-  Deno.test(`a client that sends a refused body to its end gets the error (${how})`, async () => {
+  file.test(`a client that sends a refused body to its end gets the error (${how})`, async () => {
     const path = await api.create("text/plain");
     const body = new Uint8Array(16 * 1024 * 1024);
     using connection = await RawConnection.open(api.server.address);
@@ -36,7 +38,7 @@ for (const how of ["keep-alive", "close"]) {
   });
 }
 
-Deno.test("a body is only sent after 100 Continue if the client expects that", async () => {
+file.test("a body is only sent after 100 Continue if the client expects that", async () => {
   const path = await api.create("text/plain");
   using connection = await RawConnection.open(api.server.address);
   const headers = { ...TEXT, expect: "100-continue", "content-length": "3" };
@@ -48,7 +50,7 @@ Deno.test("a body is only sent after 100 Continue if the client expects that", a
   assert.equal((await connection.answer())?.text, "abc");
 });
 
-Deno.test("requests can have 30 KB of headers, no Host, and upgrades that don't exist", async () => {
+file.test("requests can have 30 KB of headers, no Host, and upgrades that don't exist", async () => {
   const path = await api.create("text/plain", "abc");
   using connection = await RawConnection.open(api.server.address);
   const upgrade = { connection: "upgrade", upgrade: "h2c" };

@@ -2,12 +2,14 @@
 
 import assert from "node:assert/strict";
 import { freePorts } from "../cluster/ports.ts";
-import { browserOptions, openPage } from "./browser.ts";
-import { send, serve, start } from "./client.ts";
+import { browserOptions, openSharedPage } from "./browser.ts";
+import { send, start } from "./client.ts";
 import { assertError, assertStatus, hasState } from "./expect.ts";
 import { RawConnection } from "./raw.ts";
+import { TestFile } from "./test_file.ts";
 
-const api = serve("--core-count", "2");
+const file = new TestFile();
+const api = file.serve("--core-count", "2");
 const server = () => api.server;
 const BROWSER = { accept: "text/html,application/xhtml+xml,*/*;q=0.8" };
 const HTML = { "content-type": "text/html" };
@@ -16,7 +18,7 @@ function planes(): string[] {
   return [server().url, server().adminUrl];
 }
 
-Deno.test("/ returns the page for browsers, and the list of buckets for programs", async () => {
+file.test("/ returns the page for browsers, and the list of buckets for programs", async () => {
   for (const plane of planes()) {
     const page = await send(`${plane}/`, "GET", { headers: BROWSER });
     assertStatus(page, 200);
@@ -34,7 +36,7 @@ Deno.test("/ returns the page for browsers, and the list of buckets for programs
   }
 });
 
-Deno.test("the page only loads files from the server, and can't be in a frame", async () => {
+file.test("the page only loads files from the server, and can't be in a frame", async () => {
   for (const plane of planes()) {
     const { headers, text } = await send(`${plane}/`, "GET", { headers: BROWSER });
     const policy = headers.get("content-security-policy") ?? "";
@@ -45,9 +47,9 @@ Deno.test("the page only loads files from the server, and can't be in a frame", 
     for (const path of files) {
       // The files must also work below a prefix.
       assert.match(path, /^__ursula\/console\//);
-      const file = await send(`${plane}/${path}`, "GET");
-      assertStatus(file, 200, path);
-      const known = { "if-none-match": file.headers.get("etag") ?? "" };
+      const asset = await send(`${plane}/${path}`, "GET");
+      assertStatus(asset, 200, path);
+      const known = { "if-none-match": asset.headers.get("etag") ?? "" };
       assertStatus(await send(`${plane}/${path}`, "GET", { headers: known }), 304, path);
     }
     assertError(await send(`${plane}/__ursula/console/none.js`, "GET"), "not_found");
@@ -55,7 +57,7 @@ Deno.test("the page only loads files from the server, and can't be in a frame", 
   }
 });
 
-Deno.test("--console off disables the page", async () => {
+file.test("--console off disables the page", async () => {
   await using other = await start({ memory: true, args: ["--console", "off"] });
   for (const plane of [other.url, other.adminUrl]) {
     const list = await send(`${plane}/`, "GET", { headers: BROWSER });
@@ -64,7 +66,7 @@ Deno.test("--console off disables the page", async () => {
   }
 });
 
-Deno.test("the page works before the cluster is formed", async () => {
+file.test("the page works before the cluster is formed", async () => {
   const [own = 0, other = 0] = freePorts(2);
   const peers = [`1=http://127.0.0.1:1,cluster=127.0.0.1:${own}`];
   peers.push(`2=http://127.0.0.1:2,cluster=127.0.0.1:${other}`);
@@ -78,7 +80,7 @@ Deno.test("the page works before the cluster is formed", async () => {
   }
 });
 
-Deno.test("both APIs have the same streams, including live reads", async () => {
+file.test("both APIs have the same streams, including live reads", async () => {
   const { url, adminUrl } = server();
   const path = "/v1/stream/shared/a";
   assertStatus(await send(adminUrl + path, "PUT", { headers: HTML, body: "one," }), 201);
@@ -94,7 +96,7 @@ Deno.test("both APIs have the same streams, including live reads", async () => {
   assertError(await send(url + path, "GET"), "stream_not_found");
 });
 
-Deno.test("stored data never runs scripts in the browser", async () => {
+file.test("stored data never runs scripts in the browser", async () => {
   const path = "/pages/a";
   const body = "<script>alert(1)</script>";
   assertStatus(await send(`${server().url}/pages`, "PUT"), 201);
@@ -130,7 +132,7 @@ Deno.test("stored data never runs scripts in the browser", async () => {
   }
 });
 
-Deno.test("the admin API only accepts requests from its own page", async () => {
+file.test("the admin API only accepts requests from its own page", async () => {
   const { adminUrl } = server();
   const { host, port } = new URL(adminUrl);
   const rows: [headers: Record<string, string>, isOwn: boolean][] = [
@@ -160,7 +162,7 @@ Deno.test("the admin API only accepts requests from its own page", async () => {
   }
 });
 
-Deno.test("unknown host names for the node get neither the page nor streams", async () => {
+file.test("unknown host names for the node get neither the page nor streams", async () => {
   const { adminUrl } = server();
   const { hostname, port } = new URL(adminUrl);
   for (const path of ["/", "/__ursula/console/app.js", "/v1/stream/shared/a", "/__ursula/nodes"]) {
@@ -174,9 +176,9 @@ Deno.test("unknown host names for the node get neither the page nor streams", as
   }
 });
 
-Deno.test("a browser protects the admin API from other pages", browserOptions, async () => {
+file.test("a browser protects the admin API from other pages", browserOptions, async () => {
   const { adminUrl } = server();
-  await using page = await openPage();
+  await using page = await openSharedPage();
   const results = await page.evaluate(
     `
     const ask = (path, options) =>

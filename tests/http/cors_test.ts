@@ -2,10 +2,12 @@ import assert from "node:assert/strict";
 import { fresh, serve } from "./client.ts";
 import { assertStatus } from "./expect.ts";
 import { EventReader } from "./sse.ts";
+import { TestFile } from "./test_file.ts";
 
 const api = serve();
-const off = serve("--cors-origin", "off");
-const listed = serve("--cors-origin", "https://app.example,https://b.example");
+const file = new TestFile();
+const off = file.serve("--cors-origin", "off");
+const listed = file.serve("--cors-origin", "https://app.example,https://b.example");
 const ORIGIN = { origin: "https://app.example" };
 
 /** Headers that a web page must be able to read. */
@@ -47,7 +49,7 @@ const SENT = [
   "authorization",
 ];
 
-Deno.test("a preflight allows every method and header of the protocol", async () => {
+file.test("a preflight allows every method and header of the protocol", async () => {
   for (const path of [fresh(), "/some-bucket", "/some-bucket/streams", "/some-bucket/s", "/"]) {
     for (const method of ["GET", "HEAD", "PUT", "POST", "DELETE"]) {
       const answer = await api.send("OPTIONS", path, {
@@ -69,7 +71,7 @@ Deno.test("a preflight allows every method and header of the protocol", async ()
   }
 });
 
-Deno.test("a preflight allows the headers of tracing tools, and is valid for a day", async () => {
+file.test("a preflight allows the headers of tracing tools, and is valid for a day", async () => {
   const allowed = async (asked?: string) => {
     const headers: Record<string, string> = { ...ORIGIN, "access-control-request-method": "PUT" };
     if (asked !== undefined) headers["access-control-request-headers"] = asked;
@@ -85,7 +87,7 @@ Deno.test("a preflight allows the headers of tracing tools, and is valid for a d
   assert.deepEqual(await allowed("a b, ,x:y"), always);
 });
 
-Deno.test("every response, including errors, allows the origin and exposes the protocol's headers", async () => {
+file.test("every response, including errors, allows the origin and exposes the protocol's headers", async () => {
   const path = await api.create("text/plain", "abc");
   const answers = {
     read: await api.get(path, ORIGIN),
@@ -111,7 +113,7 @@ Deno.test("every response, including errors, allows the origin and exposes the p
   }
 });
 
-Deno.test("a 304 and live reads have the CORS headers", async () => {
+file.test("a 304 and live reads have the CORS headers", async () => {
   const path = await api.create("text/plain", "abc");
   const etag = (await api.get(path)).headers.get("etag") ?? "";
   const unchanged = await api.get(path, { ...ORIGIN, "if-none-match": etag });
@@ -123,7 +125,7 @@ Deno.test("a 304 and live reads have the CORS headers", async () => {
   assert.equal(polled.headers.get("access-control-allow-origin"), "*");
 });
 
-Deno.test("--cors-origin off sends no CORS headers", async () => {
+file.test("--cors-origin off sends no CORS headers", async () => {
   const path = fresh();
   const answers = [
     await off.put(path, "text/plain", "a", ORIGIN),
@@ -138,7 +140,7 @@ Deno.test("--cors-origin off sends no CORS headers", async () => {
   }
 });
 
-Deno.test("--cors-origin with origins only allows those, and sends Vary", async () => {
+file.test("--cors-origin with origins only allows those, and sends Vary", async () => {
   const path = fresh();
   const body = "x".repeat(2_000);
   assertStatus(await listed.put(path, "text/plain", body), 201);

@@ -39,7 +39,9 @@ const ajv = new Ajv({
     "date-time": (text: string) => !Number.isNaN(Date.parse(text)),
   },
 });
+/** Equal schemas share a validator, because it takes long to compile one. */
 const validators = new Map<string, ValidateFunction>();
+const validatorsBySchema = new WeakMap<Schema, ValidateFunction>();
 const operations = new Map<Api, Map<string, OperationObject>>();
 
 /** @throws AssertionError if the response isn't as the description of its request says */
@@ -141,12 +143,18 @@ function bodyProblem(response: ResponseObject, { headers, text }: Received): str
 
 /** Says how a value differs from a schema, if it does. */
 function mismatch(schema: Schema, value: unknown): string | undefined {
-  const key = JSON.stringify(schema);
-  const validate = validators.get(key) ?? ajv.compile(closed(schema));
-  validators.set(key, validate);
+  const validate = validatorsBySchema.get(schema) ?? validatorOf(schema);
   if (validate(value)) return undefined;
   return ajv.errorsText(validate.errors, { dataVar: "" }) +
     JSON.stringify(validate.errors?.[0]?.params);
+}
+
+function validatorOf(schema: Schema): ValidateFunction {
+  const key = JSON.stringify(schema);
+  const validate = validators.get(key) ?? ajv.compile(closed(schema));
+  validators.set(key, validate);
+  validatorsBySchema.set(schema, validate);
+  return validate;
 }
 
 /** A schema whose objects have no other fields, and whose references are names. */

@@ -1,11 +1,13 @@
 import assert from "node:assert/strict";
-import { fresh, freshBucket, serve } from "./client.ts";
+import { fresh, freshBucket } from "./client.ts";
 import { assertError, assertStatus, hasState } from "./expect.ts";
+import { TestFile } from "./test_file.ts";
 
-const api = serve("--long-poll-timeout", "300ms");
+const file = new TestFile();
+const api = file.serve("--long-poll-timeout", "300ms");
 const JSON_TYPE = "application/json";
 
-Deno.test("event ids can be used instead of offsets, but only for their incarnation", async () => {
+file.test("event ids can be used instead of offsets, but only for their incarnation", async () => {
   const bucket = freshBucket();
   await api.put(`/${bucket}`, undefined);
   const path = `/${bucket}/a`;

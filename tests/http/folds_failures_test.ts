@@ -2,13 +2,16 @@
 
 import assert from "node:assert/strict";
 import { type Bytes, moduleWith, RETURN_MESSAGE } from "../folds/modules.ts";
-import { offset, serveProcess } from "./client.ts";
+import { isLong } from "../long.ts";
+import { Api, offset } from "./client.ts";
 import { assertStatus } from "./expect.ts";
+import { TestFile } from "./test_file.ts";
 
+const file = new TestFile();
 // A request for a state waits as long as a long-poll. On a busy machine, a module gets up to 17 s.
-const api = serveProcess({
+const api = new Api(file.process({
   args: ["--raft-group-count", "4", "--core-count", "1", "--long-poll-timeout", "55s"],
-});
+}));
 
 const TYPE = "application/octet-stream";
 const WASM = { "content-type": "application/wasm" };
@@ -58,44 +61,53 @@ async function append(path: string, message: string): Promise<void> {
 }
 
 for (const [name, { reason, instructions }] of Object.entries(FAILURES)) {
-  Deno.test(`a module that ${name} is marked as failed, and everything else continues`, async () => {
-    const path = await api.create(TYPE);
-    const other = await api.create(TYPE);
-    const body = moduleThat(instructions);
-    const bind = "fold?snapshot_every=1&trim=true";
-    assertStatus(await api.send("PUT", below(path, bind), { headers: WASM, body }), 201);
-    const good = { headers: WASM, body: moduleWith() };
-    assertStatus(await api.send("PUT", below(other, bind), good), 201);
-    for (const message of ["one", "two", "!", "three"]) await append(path, message);
+  // A timeout takes seconds, and the last test has one.
+  const ignore = reason === "timeout" && !isLong;
+  file.test(
+    `a module that ${name} is marked as failed, and everything else continues`,
+    { ignore },
+    async () => {
+      const path = await api.create(TYPE);
+      const other = await api.create(TYPE);
+      const body = moduleThat(instructions);
+      const bind = "fold?snapshot_every=1&trim=true";
+      assertStatus(await api.send("PUT", below(path, bind), { headers: WASM, body }), 201);
+      const good = { headers: WASM, body: moduleWith() };
+      assertStatus(await api.send("PUT", below(other, bind), good), 201);
+      for (const message of ["one", "two", "!", "three"]) await append(path, message);
 
-    // The server is already folding them.
-    const state = api.get(below(path, "state"));
-    for (let at = 0; at < 10; at++) {
-      await append(path, "more");
-      await append(other, `${at}`);
-    }
-    assert.equal((await api.get(below(other, "state"))).text, "9");
+      // The server is already folding them.
+      const state = api.get(below(path, "state"));
+      for (let at = 0; at < 10; at++) {
+        await append(path, "more");
+        await append(other, `${at}`);
+      }
+      assert.equal((await api.get(below(other, "state"))).text, "9");
 
-    const { status, text, headers } = await state;
-    assert.deepEqual([status, text], [200, "two"]);
-    assert.equal(headers.get("stream-next-offset"), offset(6));
-    assert.equal(headers.get("stream-up-to-date"), null);
-    assert.match(headers.get("stream-fold-error") ?? "", new RegExp(`^${reason}: `));
-    const fold = JSON.parse((await api.get(below(path, "fold"))).text);
-    assert.deepEqual([fold.offset, fold.lag_bytes], [offset(6), 46]);
-    assert.deepEqual([fold.error.offset, fold.error.reason], [offset(6), reason]);
+      const { status, text, headers } = await state;
+      assert.deepEqual([status, text], [200, "two"]);
+      assert.equal(headers.get("stream-next-offset"), offset(6));
+      assert.equal(headers.get("stream-up-to-date"), null);
+      assert.match(headers.get("stream-fold-error") ?? "", new RegExp(`^${reason}: `));
+      const fold = JSON.parse((await api.get(below(path, "fold"))).text);
+      assert.deepEqual([fold.offset, fold.lag_bytes], [offset(6), 46]);
+      assert.deepEqual([fold.error.offset, fold.error.reason], [offset(6), reason]);
 
-    // The message that has failed and all later ones are still there.
-    assert.equal((await api.get(`${path}?offset=${offset(6)}`)).text, `!three${"more".repeat(10)}`);
+      // The message that has failed and all later ones are still there.
+      assert.equal(
+        (await api.get(`${path}?offset=${offset(6)}`)).text,
+        `!three${"more".repeat(10)}`,
+      );
 
-    // Another module continues.
-    assertStatus(await api.delete(below(path, "fold")), 204);
-    assertStatus(await api.send("PUT", below(path, bind), good), 201);
-    assert.equal((await api.get(below(path, "state"))).text, "more");
-  });
+      // Another module continues.
+      assertStatus(await api.delete(below(path, "fold")), 204);
+      assertStatus(await api.send("PUT", below(path, bind), good), 201);
+      assert.equal((await api.get(below(path, "state"))).text, "more");
+    },
+  );
 }
 
-Deno.test("appends don't wait for modules that never end", async () => {
+file.test("appends don't wait for modules that never end", async () => {
   const paths = await Promise.all(Array.from({ length: HANGING }, () => api.create(TYPE)));
   const module = { headers: WASM, body: moduleThat(ENDLESS_LOOP) };
   for (const path of paths) assertStatus(await api.send("PUT", below(path, "fold"), module), 201);

@@ -1,6 +1,7 @@
 /** Once a limit has deleted messages, only the state of a fold has them. It outlasts other settings. */
 
 import assert from "node:assert/strict";
+import { variants } from "../long.ts";
 import { freshBucket, serve } from "./client.ts";
 import { assertStatus, eventually } from "./expect.ts";
 
@@ -52,14 +53,14 @@ async function assertRows(path: string, fold: object, count: number): Promise<vo
 }
 
 const CHANGES: Record<string, readonly [object, object]> = {
-  "the same settings": [COMPACT, COMPACT],
   "compact added": [PLAIN, COMPACT],
+  "trim removed": [TRIM, COMPACT],
+  "the same settings": [COMPACT, COMPACT],
   "compact removed": [COMPACT, PLAIN],
   "trim added": [COMPACT, TRIM],
-  "trim removed": [TRIM, COMPACT],
 };
 
-for (const [name, [first, second]] of Object.entries(CHANGES)) {
+for (const [name, [first, second]] of variants(Object.entries(CHANGES), 3)) {
   Deno.test(`all rows stay if a fold is bound again with ${name}`, async () => {
     const ways: ((all: string, path: string) => Promise<void>)[] = [
       async (all, path) => {

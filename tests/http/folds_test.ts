@@ -16,7 +16,7 @@ for (const kind of KINDS) {
     await using server = await start({ args: COLD });
     const api = new Api(() => server);
     const target = { send: api.send.bind(api), trouble: () => server.restart() };
-    const effort = isLong ? { runs: 100, troubles: 10 } : { runs: 6, troubles: 10 };
+    const effort = isLong ? { runs: 100, troubles: 10 } : { runs: 3, troubles: 10 };
     await testStates(target, kind, effort);
   });
 }

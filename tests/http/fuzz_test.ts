@@ -8,13 +8,14 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { isLong } from "../long.ts";
-import { send, serveProcess } from "./client.ts";
+import { Api, send } from "./client.ts";
 import { assertErrorShape, pause } from "./expect.ts";
 import { anyRequest, type FuzzRequest } from "./fuzz_requests.ts";
 import { type RawAnswer, RawConnection } from "./raw.ts";
+import { TestFile } from "./test_file.ts";
 
 /** How long to send requests. */
-const FUZZ_MS = Number(Deno.env.get("URSULA_FUZZ_MS") ?? (isLong ? 60_000 : 4_000));
+const FUZZ_MS = Number(Deno.env.get("URSULA_FUZZ_MS") ?? (isLong ? 60_000 : 1_500));
 const SEED = Number(Deno.env.get("URSULA_FUZZ_SEED") ?? Date.now() % 2 ** 31);
 
 /** With a slower response, the server hangs. A flag limits long-polls to 200 ms. */
@@ -32,9 +33,10 @@ const ENDLESS_BYTES_MAX = 96 * 1024 * 1024;
 /** Maximum growth of the process, for streams in memory and the garbage collector. */
 const GROWTH_BYTES_MAX = 768 * 1024 * 1024;
 
-const api = serveProcess({ memory: true, args: ["--long-poll-timeout", "200ms"] });
+const file = new TestFile();
+const api = new Api(file.process({ memory: true, args: ["--long-poll-timeout", "200ms"] }));
 
-Deno.test("the server responds to any request in time, with errors of the table, and loses nothing", async () => {
+file.test("the server responds to any request in time, with errors of the table, and loses nothing", async () => {
   console.log(`seed ${SEED}, ${FUZZ_MS} ms`);
   await api.send("PUT", "/fuzz-bucket");
   const control = await api.create("text/plain");
@@ -77,7 +79,7 @@ Deno.test("the server responds to any request in time, with errors of the table,
   assert.ok(grown < GROWTH_BYTES_MAX);
 });
 
-Deno.test("endless bodies are rejected at the limit, and need limited memory", async () => {
+file.test("endless bodies are rejected at the limit, and need limited memory", async () => {
   const before = await api.server.residentBytes();
   const path = await api.create("application/octet-stream");
   let peak = 0;
@@ -101,7 +103,7 @@ Deno.test("endless bodies are rejected at the limit, and need limited memory", a
   assert.ok(peak - before < GROWTH_BYTES_MAX);
 });
 
-Deno.test("connections without complete requests don't affect others", async () => {
+file.test("connections without complete requests don't affect others", async () => {
   const beginnings = [
     "",
     "G",

@@ -8,6 +8,7 @@ import assert from "node:assert/strict";
 import type { Limits } from "../../http/auth/mod.ts";
 import { streamKeyOf } from "../../protocol/mod.ts";
 import { bearer, type GivenToken } from "../fixtures/tokens.ts";
+import { isLong } from "../long.ts";
 import { ASKING, GuardedNode, type Sent, UPSTREAMS } from "./guarded_node.ts";
 import { pathOf, prepared, type RouteRequest, routeRequests } from "./route_requests.ts";
 
@@ -122,6 +123,19 @@ async function tryAll(
 
 let senders = 0;
 
+/**
+ * Returns one of `count` shares of a list, to deal out variants among the requests. In
+ * `deno task test:long`, each share is the whole list.
+ */
+function shareOf<T>(all: readonly T[], share: number, count: number): readonly T[] {
+  return all.filter((_, at) => isLong || at % count === share);
+}
+
+/** The requests to send with or without the length of their body. */
+function sentSo(requests: readonly RouteRequest[], isChunked: boolean): readonly RouteRequest[] {
+  return isChunked ? shareOf(requests.filter(({ body }) => body !== undefined), 0, 3) : requests;
+}
+
 function assertStatus({ status, text }: Followed, expected: number): void {
   assert.ok(status === expected, `${status} instead of ${expected}: ${text.slice(0, 200)}`);
 }
@@ -205,13 +219,16 @@ Deno.test("all bodies count for the limit of bytes, with or without a length", a
       const counted = 1 + Math.round(Number(next.headers?.get("retry-after")) * 1000 / HOUR_MS);
       assert.ok(counted >= bytes, `${counted} of ${bytes} bytes are counted`);
       assertStatus(await trial.send(), 429);
-    }, requests.filter(({ body }) => !isChunked || body !== undefined));
+    }, sentSo(requests, isChunked));
   }
 });
 
 Deno.test("whatever stays open takes a connection until it ends, and nothing else does", async () => {
   const open = new Set((await openRequests()).map(({ name }) => name));
-  await using node = await limited({ connections: 1 });
+  await using node = await GuardedNode.start({
+    limits: { connections: 1 },
+    longPollTimeoutMs: 3 * BRIEF_MS,
+  });
   await tryAll(node, async (trial) => {
     const other = await trial.openOther();
     assertStatus(other, 200);
@@ -263,7 +280,7 @@ Deno.test("a body that has outlasted its token is refused, and another slow one 
     body !== undefined && !isPublic && !FREE.test(name) && !name.includes("/__ursula/live")
   );
   const ends = [["stays", true], ["expires", true], ["is removed", true], ["is removed", false]];
-  for (const [end, isChunked] of ends as [string, boolean][]) {
+  for (const [at, [end, isChunked]] of (ends as [string, boolean][]).entries()) {
     await tryAll(node, async (trial) => {
       const endMs = clock.wallMs() + (end === "expires" ? 1_000 : HOUR_MS);
       node.allow({ [trial.tokenName]: { ...TENANT, expires_at: new Date(endMs).toISOString() } });
@@ -275,7 +292,7 @@ Deno.test("a body that has outlasted its token is refused, and another slow one 
       if (end === "stays") return assertServed(trial, followed);
       assertStatus(followed, 503);
       assert.match(followed.text, /token has expired or changed/);
-    }, requests);
+    }, shareOf(requests, at, ends.length));
   }
 });
 
@@ -366,16 +383,17 @@ Deno.test("no request stores more for a sender that has no room", async () => {
       for (const [kind, count] of Object.entries(storedBy(node))) {
         assert.ok(count <= (before[kind] ?? 0), `more ${kind} after ${followed.status}`);
       }
-    }, requests.filter(({ body }) => !isChunked || body !== undefined));
+    }, sentSo(requests, isChunked));
   }
 });
 
 Deno.test("every route refuses names that no path can have", async () => {
   await using node = await GuardedNode.start();
   const names = ["a%00b", "a%2F..%2Fb", "%ED%A0%80", "x".repeat(65_000)];
+  let routes = 0;
   await tryAll(node, async (trial) => {
     const { pattern, query = "" } = trial.request;
-    for (const name of names) {
+    for (const name of shareOf(names, routes++ % 2, 2)) {
       const paths = Array.from(pattern.matchAll(/\{\w+\}/g), ([part]) =>
         // The id of a subscription is no part of a stream's path.
         part === "{id}" && name.includes("..")

@@ -5,11 +5,13 @@
  */
 
 import assert from "node:assert/strict";
+import { variants } from "../long.ts";
 import { type ServerProcess, startServer } from "../server.ts";
 import { send } from "./client.ts";
 import { eventually, pause } from "./expect.ts";
 import { RawConnection } from "./raw.ts";
 import { EventReader } from "./sse.ts";
+import { SMALL } from "./node.ts";
 
 const HANDLES_MAX = 160;
 /** How long a rejected client tries again. */
@@ -21,7 +23,7 @@ const APPEND_BYTES = 4 * 2 ** 20;
 
 const ignore = Deno.build.os === "windows";
 
-for (const cores of ["1", "2"]) {
+for (const cores of variants(["2", "1"])) {
   Deno.test(
     `idle connections don't use up all handles, ${cores} shards`,
     { ignore },
@@ -59,7 +61,7 @@ Deno.test(
   "live readers don't use up all handles, and additional ones get 503",
   { ignore },
   async () => {
-    await using server = await startServer({ handlesMax: HANDLES_MAX, memory: true });
+    await using server = await startServer({ handlesMax: HANDLES_MAX, memory: true, args: SMALL });
     const url = `${server.url}/v1/stream/a`;
     await send(url, "PUT", { headers: { "content-type": "text/plain" } });
     const readers: RawConnection[] = [];

@@ -3,15 +3,18 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { gunzipSync, zstdDecompressSync } from "node:zlib";
-import { serveProcess } from "./client.ts";
+import { isLong } from "../long.ts";
+import { Api } from "./client.ts";
 import { exchange, type RawAnswer, RawConnection, request } from "./raw.ts";
+import { TestFile } from "./test_file.ts";
 
 const MESSAGES = 30;
 const MESSAGE_BYTES = 100_000;
 /** Responses on a slow connection. Together, they are more than the system's buffers take. */
 const PIPELINED = 4;
 
-const api = serveProcess();
+const file = new TestFile();
+const api = new Api(file.process({ memory: true }));
 
 /** A stream that only has this letter. Each read of it begins at another message. */
 async function streamOf(letter: string) {
@@ -41,10 +44,10 @@ async function streamOf(letter: string) {
   };
 }
 
-Deno.test("slow, vanishing and fast readers only get the bytes of their own streams", async () => {
+file.test("slow, vanishing and fast readers only get the bytes of their own streams", async () => {
   const { address } = api.server;
   const [slow, gone, fast] = [await streamOf("s"), await streamOf("g"), await streamOf("f")];
-  for (let round = 0; round < 3; round++) {
+  for (let round = 0; round < (isLong ? 3 : 2); round++) {
     const skips = Array.from({ length: PIPELINED }, (_, n) => round * PIPELINED + n);
     using waiting = await RawConnection.open(address);
     await waiting.write(skips.map((skipped) => slow.read(skipped)).join(""));

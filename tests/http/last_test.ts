@@ -4,14 +4,17 @@ import assert from "node:assert/strict";
 import { stream } from "@durable-streams/client";
 import fc from "fast-check";
 import { partsOf } from "../fixtures/multipart.ts";
-import { type Answer, offset, serve } from "./client.ts";
+import { isLong } from "../long.ts";
+import { type Answer, offset } from "./client.ts";
 import { assertError, assertStatus, pause } from "./expect.ts";
 import { EventReader } from "./sse.ts";
+import { TestFile } from "./test_file.ts";
 
 const COLD = ["--cold-flush-min-hot-bytes", "1KiB", "--cold-flush-interval-ms", "20"];
 /** After this time, most of the data is in objects. */
 const FLUSH_MS_MAX = 60;
-const api = serve("--core-count", "2", ...COLD);
+const file = new TestFile();
+const api = file.serve("--core-count", "2", ...COLD);
 const JSON_TYPE = "application/json", TEXT = "text/plain", OCTETS = "application/octet-stream";
 const PARTS = { accept: "multipart/mixed" };
 
@@ -49,7 +52,7 @@ async function messagesOf(answer: Answer): Promise<string[]> {
   return parts.map(({ bytes }) => new TextDecoder().decode(bytes));
 }
 
-Deno.test("earlier pages return each message once, from memory, objects and forks", async () => {
+file.test("earlier pages return each message once, from memory, objects and forks", async () => {
   const length = fc.oneof(fc.constant(1), fc.nat({ max: 30 }), fc.constant(3_000));
   const batches = fc.array(fc.array(length, { minLength: 1, maxLength: 5 }), { maxLength: 12 });
   const property = fc.asyncProperty(
@@ -92,10 +95,10 @@ Deno.test("earlier pages return each message once, from memory, objects and fork
       }
     },
   );
-  await fc.assert(property, { numRuns: 25 });
+  await fc.assert(property, { numRuns: isLong ? 25 : 8 });
 });
 
-Deno.test("last= returns where its messages start and end, and links to the pages around them", async () => {
+file.test("last= returns where its messages start and end, and links to the pages around them", async () => {
   const path = await api.create(JSON_TYPE, "[10,20,30,40,50]");
   const newest = await api.get(`${path}?last=2`);
   assert.equal(newest.text, "[40,50]");
@@ -128,7 +131,7 @@ Deno.test("last= returns where its messages start and end, and links to the page
   assert.match(text, /^--[0-9a-f]{32}--\r\n$/);
 });
 
-Deno.test("last= has the same ETag as HEAD, and can be compressed", async () => {
+file.test("last= has the same ETag as HEAD, and can be compressed", async () => {
   const path = await api.create(JSON_TYPE, `["${"a".repeat(2_000)}",1,2]`);
   for (const query of ["?last=1", "?last=3", `?last=1&until=2005`, "?last=2&max_bytes=all"]) {
     const got = await api.get(path + query, { "accept-encoding": "identity" });
@@ -150,7 +153,7 @@ Deno.test("last= has the same ETag as HEAD, and can be compressed", async () => 
   assertStatus(await api.get(`${path}?last=3`, { "if-none-match": etag }), 200);
 });
 
-Deno.test("last= returns the newest messages that fit, at least one", async () => {
+file.test("last= returns the newest messages that fit, at least one", async () => {
   const path = await api.create(OCTETS);
   const sizes = [1 << 20, 5 << 20, 3 << 20, 2 << 20, 1 << 20];
   for (const [i, size] of sizes.entries()) {
@@ -179,7 +182,7 @@ Deno.test("last= returns the newest messages that fit, at least one", async () =
   }
 });
 
-Deno.test("the first page of a stream with a snapshot has no earlier page", async () => {
+file.test("the first page of a stream with a snapshot has no earlier page", async () => {
   await api.send("PUT", "/last-bucket");
   const path = "/last-bucket/s";
   assertStatus(await api.put(path, JSON_TYPE, "[1,2,3,4,5]"), 201);
@@ -193,7 +196,7 @@ Deno.test("the first page of a stream with a snapshot has no earlier page", asyn
   assert.equal(trimmed.headers.get("stream-earliest-offset"), offset(4));
 });
 
-Deno.test("last= with live starts with the newest messages and continues", async () => {
+file.test("last= with live starts with the newest messages and continues", async () => {
   const path = await api.create(JSON_TYPE, "[1,2,3,4]");
   const polled = await api.get(`${path}?last=2&live=long-poll`);
   assert.deepEqual([polled.text, firstOf(polled), nextOf(polled)], ["[3,4]", 4, 8]);
@@ -218,7 +221,7 @@ Deno.test("last= with live starts with the newest messages and continues", async
   assert.equal((await waiting).text, "first");
 });
 
-Deno.test("the official client continues after the newest messages", async () => {
+file.test("the official client continues after the newest messages", async () => {
   const path = await api.create(JSON_TYPE, "[1,2,3,4]");
   const abort = new AbortController();
   const options = { url: api.url + path, params: { last: "2" }, signal: abort.signal };
@@ -235,7 +238,7 @@ Deno.test("the official client continues after the newest messages", async () =>
   abort.abort();
 });
 
-Deno.test("errors for invalid values of last= and until= say which one is wrong", async () => {
+file.test("errors for invalid values of last= and until= say which one is wrong", async () => {
   const path = await api.create(JSON_TYPE, "[10,20]");
   for (const last of ["", "0", "-1", "x", "1.5"]) {
     assertError(await api.get(`${path}?last=${last}`), "invalid_last", last);

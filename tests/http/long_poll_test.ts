@@ -1,8 +1,10 @@
 import assert from "node:assert/strict";
-import { fresh, offset, serve } from "./client.ts";
+import { fresh, offset } from "./client.ts";
 import { assertError, assertStatus, pause } from "./expect.ts";
+import { TestFile } from "./test_file.ts";
 
-const api = serve("--long-poll-timeout", "700ms");
+const file = new TestFile();
+const api = file.serve("--long-poll-timeout", "700ms");
 
 /**
  * Even on a busy machine, an immediate response takes less than this. Waiting without a result
@@ -11,7 +13,7 @@ const api = serve("--long-poll-timeout", "700ms");
 const AT_ONCE_MS_MAX = 30_000;
 const MINUTE = "live=long-poll&timeout_ms=60000";
 
-Deno.test("a long-poll at the tail returns 204 after --long-poll-timeout", async () => {
+file.test("a long-poll at the tail returns 204 after --long-poll-timeout", async () => {
   const path = await api.create("text/plain", "abc");
   const began = performance.now();
   const answer = await api.get(`${path}?offset=3&live=long-poll`);
@@ -25,7 +27,7 @@ Deno.test("a long-poll at the tail returns 204 after --long-poll-timeout", async
   assert.ok(waited > 600 && waited < 15_000, `${waited} ms`);
 });
 
-Deno.test("timeout_ms must be 0 to 60000", async () => {
+file.test("timeout_ms must be 0 to 60000", async () => {
   const path = await api.create("text/plain", "abc");
   for (const timeout of ["-1", "60001", "x", "", "1.5", "61s", "1e3", "99999999999999999999"]) {
     assertError(
@@ -36,7 +38,7 @@ Deno.test("timeout_ms must be 0 to 60000", async () => {
   }
 });
 
-Deno.test("an append ends all waiting long-polls", async () => {
+file.test("an append ends all waiting long-polls", async () => {
   const path = await api.create("text/plain", "abc");
   const waiting = Array.from(
     { length: 50 },
@@ -53,7 +55,7 @@ Deno.test("an append ends all waiting long-polls", async () => {
   assert.ok(performance.now() - began < AT_ONCE_MS_MAX);
 });
 
-Deno.test("a soft deletion ends a long-poll with 410", async () => {
+file.test("a soft deletion ends a long-poll with 410", async () => {
   const path = await api.create("text/plain", "abc");
   assertStatus(await api.put(fresh(), undefined, undefined, { "stream-forked-from": path }), 201);
   const waiting = api.get(`${path}?offset=3&live=long-poll&timeout_ms=10000`);
@@ -62,7 +64,7 @@ Deno.test("a soft deletion ends a long-poll with 410", async () => {
   assertError(await waiting, "stream_gone");
 });
 
-Deno.test("a reader with long-polls gets everything exactly once", async () => {
+file.test("a reader with long-polls gets everything exactly once", async () => {
   const path = await api.create("application/json");
   const writing = (async () => {
     for (let at = 0; at < 200; at++) await api.append(path, "application/json", String(at));
@@ -82,7 +84,7 @@ Deno.test("a reader with long-polls gets everything exactly once", async () => {
   assert.deepEqual(read, Array.from({ length: 200 }, (_, at) => at));
 });
 
-Deno.test("a client that disconnects while waiting doesn't affect the stream", async () => {
+file.test("a client that disconnects while waiting doesn't affect the stream", async () => {
   const path = await api.create("text/plain", "abc");
   for (let at = 0; at < 30; at++) {
     const abort = new AbortController();

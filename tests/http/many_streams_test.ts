@@ -1,12 +1,12 @@
 /** Many streams over one response, as clients see it. */
 
 import assert from "node:assert/strict";
-import { browserOptions, openPage } from "./browser.ts";
+import { browserOptions, openSharedPage } from "./browser.ts";
 import { freePorts } from "../cluster/ports.ts";
-import { startServer } from "../server.ts";
-import { Api, fresh, freshBucket, serve } from "./client.ts";
+import { Api, fresh, freshBucket, serve, start } from "./client.ts";
 import { assertError } from "./expect.ts";
 import { EventReader } from "./sse.ts";
+import { SMALL } from "./node.ts";
 
 const api = serve();
 const JSON_TYPE = "application/json";
@@ -248,12 +248,14 @@ Deno.test(
   browserOptions,
   async () => {
     // Nobody else takes this port during the restart.
-    await using server = await startServer({ args: ["--listen", `127.0.0.1:${freePorts(1)[0]}`] });
+    await using server = await start({
+      args: [...SMALL, "--listen", `127.0.0.1:${freePorts(1)[0]}`],
+    });
     const api = new Api(() => server);
     const paths = await Promise.all(
       Array.from({ length: 50 }, (_, at) => api.create(JSON_TYPE, String(at))),
     );
-    await using page = await openPage();
+    await using page = await openSharedPage();
     await page.evaluate(
       `
       window.got = {};

@@ -4,18 +4,20 @@ import assert from "node:assert/strict";
 import { lookUp } from "../../http/metrics/samples.ts";
 import { METRICS } from "../../http/metrics/table.ts";
 import { readMetrics } from "../fixtures/prometheus.ts";
-import { fresh, serveProcess } from "./client.ts";
+import { Api, fresh } from "./client.ts";
+import { TestFile } from "./test_file.ts";
 
 const APPENDS = 20;
 const TEXT = "text/plain";
 
-const api = serveProcess({ args: ["--core-count", "2", "--raft-group-count", "8"] });
+const file = new TestFile();
+const api = new Api(file.process({ args: ["--core-count", "2", "--raft-group-count", "8"] }));
 
 async function json() {
   return JSON.parse((await api.get("/__ursula/metrics")).text);
 }
 
-Deno.test("metrics count requests and their results", async () => {
+file.test("metrics count requests and their results", async () => {
   const before = await json();
   const path = await api.create(TEXT);
   for (let at = 0; at < APPENDS; at++) await api.append(path, TEXT, "0123456789");
@@ -63,7 +65,7 @@ Deno.test("metrics count requests and their results", async () => {
   assert.ok(bytes > 0 && written_bytes > before.journal.written_bytes);
 });
 
-Deno.test("the values of the Prometheus text are between those of earlier and later JSON", async () => {
+file.test("the values of the Prometheus text are between those of earlier and later JSON", async () => {
   const path = await api.create(TEXT);
   const reader = await fetch(`${api.url}${path}?offset=-1&live=sse`);
   const earlier = await json();

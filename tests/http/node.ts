@@ -10,8 +10,14 @@ import type { UrsulaNode } from "../../server/ursula_node.ts";
 import { parseFlags } from "../../node/config/cli.ts";
 import { resolveConfig } from "../../node/config/resolve.ts";
 import { createLog } from "../../node/log.ts";
+import { isLong } from "../long.ts";
 import type { ServerOptions } from "../server.ts";
 import type { Server } from "./client.ts";
+
+/** Flags for tests that don't depend on shards and groups. `deno task test:long` has the defaults. */
+export const SMALL: readonly string[] = isLong
+  ? []
+  : ["--core-count", "1", "--raft-group-count", "8"];
 
 /** A node of a test, with the same methods as a {@linkcode ServerProcess}. */
 export class NodeWithin implements Server {
@@ -93,7 +99,8 @@ export function nodeFixture(args: readonly string[]): () => NodeWithin {
   const name = args.join(" ");
   let node: NodeWithin | undefined;
   Deno.test.beforeAll(async () => {
-    if (!nodes.has(name)) nodes.set(name, NodeWithin.start({ memory: true, args }));
+    const options = { memory: true, args: [...SMALL, ...args] };
+    if (!nodes.has(name)) nodes.set(name, NodeWithin.start(options));
     node = await nodes.get(name);
   });
   Deno.test.afterAll(async () => {

@@ -1,10 +1,12 @@
 import assert from "node:assert/strict";
-import { send, serve } from "./client.ts";
+import { send } from "./client.ts";
+import { TestFile } from "./test_file.ts";
 
 const PATH = "/__ursula/openapi.json";
-const api = serve("--public-url", "https://streams.example.com/ursula");
+const file = new TestFile();
+const api = file.serve("--public-url", "https://streams.example.com/ursula");
 
-Deno.test("each address describes its own routes", async () => {
+file.test("each address describes its own routes", async () => {
   const clients = JSON.parse((await api.get(PATH)).text);
   assert.equal(clients.openapi, "3.1.0");
   assert.deepEqual(clients.servers, [{ url: "https://streams.example.com/ursula" }]);
@@ -20,14 +22,14 @@ Deno.test("each address describes its own routes", async () => {
   }
 });
 
-Deno.test("the description is compressed for clients that support it", async () => {
+file.test("the description is compressed for clients that support it", async () => {
   const [plain, packed] = [await api.get(PATH), await api.get(PATH, { "accept-encoding": "gzip" })];
   assert.equal(packed.headers.get("vary"), "accept-encoding");
   // `fetch()` has decompressed it, but a node in this process hands it over as it is.
   assert.ok(packed.text === plain.text || packed.bytes.length < plain.bytes.length / 5);
 });
 
-Deno.test("a stream and a bucket can be named openapi.json", async () => {
+file.test("a stream and a bucket can be named openapi.json", async () => {
   assert.equal(
     (await api.put("/v1/stream/openapi.json/openapi.json", "text/plain", "a")).status,
     201,

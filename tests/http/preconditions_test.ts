@@ -5,14 +5,16 @@ import { ADMIN_ROUTES } from "../../http/admin/routes.ts";
 import { ROUTES } from "../../http/routes.ts";
 import { YJS_PATTERN } from "../../protocol/mod.ts";
 import { pathOf } from "./route_requests.ts";
-import { fresh, offset, send, serve } from "./client.ts";
+import { fresh, offset, send } from "./client.ts";
 import { assertError, assertStatus } from "./expect.ts";
+import { TestFile } from "./test_file.ts";
 
-const api = serve("--proxy-allow", "http://127.0.0.1:1/");
+const file = new TestFile();
+const api = file.serve("--proxy-allow", "http://127.0.0.1:1/");
 const TEXT = "text/plain";
 const ONLY_NEW = { "if-none-match": "*" };
 
-Deno.test("DELETE with If-Match is refused, and the stream keeps its messages", async () => {
+file.test("DELETE with If-Match is refused, and the stream keeps its messages", async () => {
   const path = await api.create(TEXT, "a");
   const etag = (await api.get(path)).headers.get("etag") ?? "";
   await api.append(path, TEXT, "b");
@@ -24,7 +26,7 @@ Deno.test("DELETE with If-Match is refused, and the stream keeps its messages", 
   assert.equal((await api.get(path)).text, "ab");
 });
 
-Deno.test("a stream can be deleted only if nobody has appended meanwhile", async () => {
+file.test("a stream can be deleted only if nobody has appended meanwhile", async () => {
   const path = await api.create(TEXT, "a");
   const close = (end: number) =>
     api.post(path, undefined, undefined, { "stream-closed": "true", "if-match": offset(end) });
@@ -47,7 +49,7 @@ const PRECONDITIONS: Readonly<Record<string, string>> = {
 
 const READS = ["GET", "HEAD"];
 
-Deno.test("every write refuses the preconditions that it doesn't support, and changes nothing", async () => {
+file.test("every write refuses the preconditions that it doesn't support, and changes nothing", async () => {
   const stream = pathOf("/{bucket}/{stream}"), subscriptions = pathOf("/__ds/subscriptions");
   assertStatus(await api.put(`/v1/stream${stream}`, TEXT, "a"), 201);
   const state = async () => {
@@ -82,7 +84,7 @@ Deno.test("every write refuses the preconditions that it doesn't support, and ch
   assert.deepEqual(await state(), before);
 });
 
-Deno.test("writes ignore If-Modified-Since, and headers that only look like preconditions", async () => {
+file.test("writes ignore If-Modified-Since, and headers that only look like preconditions", async () => {
   const path = await api.create(TEXT, "a");
   const ignored = {
     "if-modified-since": new Date().toUTCString(),
@@ -94,7 +96,7 @@ Deno.test("writes ignore If-Modified-Since, and headers that only look like prec
   assert.equal((await api.get(path, { "stream-record-match": "0" })).text, "ab");
 });
 
-Deno.test("PUT with If-None-Match: * creates a stream, but doesn't accept an existing one", async () => {
+file.test("PUT with If-None-Match: * creates a stream, but doesn't accept an existing one", async () => {
   const path = fresh();
   assertStatus(await api.put(path, TEXT, "a", ONLY_NEW), 201);
   for (const [type, closed] of [[TEXT, "false"], ["text/html", "false"], [TEXT, "true"]] as const) {
@@ -111,7 +113,7 @@ Deno.test("PUT with If-None-Match: * creates a stream, but doesn't accept an exi
   assertStatus(await api.put(path, TEXT), 200);
 });
 
-Deno.test("only one of many concurrent creates with If-None-Match: * is successful", async () => {
+file.test("only one of many concurrent creates with If-None-Match: * is successful", async () => {
   for (let round = 0; round < 10; round++) {
     const path = fresh();
     const answers = await Promise.all(
@@ -123,7 +125,7 @@ Deno.test("only one of many concurrent creates with If-None-Match: * is successf
   }
 });
 
-Deno.test("PUT refuses other values of If-None-Match, and a producer with it", async () => {
+file.test("PUT refuses other values of If-None-Match, and a producer with it", async () => {
   const path = fresh();
   const producer = { "producer-id": "p", "producer-epoch": "0", "producer-seq": "0" };
   const wrong = [

@@ -3,8 +3,9 @@
 import assert from "node:assert/strict";
 import { givenUpstream, type ReceivedRequest } from "../fixtures/upstream.ts";
 import { authFileOf, bearer, tokenOf } from "../fixtures/tokens.ts";
-import { type Answer, type RequestParts, serve, type Server, start } from "./client.ts";
+import { type Answer, type RequestParts, type Server, start } from "./client.ts";
 import { assertStatus, eventually } from "./expect.ts";
+import { TestFile } from "./test_file.ts";
 
 const TOKENS = {
   page: { scopes: ["write"], buckets: [], upstreams: ["http://localhost:*/chat"] },
@@ -18,8 +19,9 @@ await Deno.writeTextFile(`${folder}/auth.json`, authFileOf(TOKENS));
 globalThis.addEventListener("unload", () => Deno.removeSync(folder, { recursive: true }));
 
 const ALLOWED = ["--proxy-allow", "http://localhost:*/*"];
-const open = serve(...ALLOWED);
-const guarded = serve(...ALLOWED, "--auth-file", `${folder}/auth.json`);
+const file = new TestFile();
+const open = file.serve(...ALLOWED);
+const guarded = file.serve(...ALLOWED, "--auth-file", `${folder}/auth.json`);
 
 type Sender = { send(method: string, path: string, parts?: RequestParts): Promise<Answer> };
 
@@ -63,7 +65,7 @@ function codeOf(answer: Answer): string {
   return `${answer.status} ${JSON.parse(answer.text).error.code}`;
 }
 
-Deno.test("an answer can be read while it arrives, and afterwards", async () => {
+file.test("an answer can be read while it arrives, and afterwards", async () => {
   await using upstream = await givenUpstream();
   const { path, asked } = await begin(open, upstream);
   asked.response.write("data: Your\n\n");
@@ -75,7 +77,7 @@ Deno.test("an answer can be read while it arrives, and afterwards", async () => 
   assert.equal(await ended(open, path), "complete: data: Your\n\ndata: tea\n\n");
 });
 
-Deno.test("the other server gets the request, but neither cookies nor the token for Ursula", async () => {
+file.test("the other server gets the request, but neither cookies nor the token for Ursula", async () => {
   await using upstream = await givenUpstream();
   const { asked } = await begin(guarded, upstream, {
     ...bearer("page"),
@@ -106,7 +108,7 @@ Deno.test("the other server gets the request, but neither cookies nor the token 
   assert.doesNotMatch(await guarded.server.stderr(), /sk-secret/);
 });
 
-Deno.test("a request to stop ends the connection, and keeps what has arrived", async () => {
+file.test("a request to stop ends the connection, and keeps what has arrived", async () => {
   await using upstream = await givenUpstream();
   const { path, asked } = await begin(open, upstream);
   asked.response.write("one");
@@ -120,7 +122,7 @@ Deno.test("a request to stop ends the connection, and keeps what has arrived", a
   assertStatus(await open.send("PATCH", `${path}&action=abort`), 204);
 });
 
-Deno.test("deleting an answer ends the connection", async () => {
+file.test("deleting an answer ends the connection", async () => {
   await using upstream = await givenUpstream();
   const { path, asked } = await begin(open, upstream);
   const [plain = ""] = path.split("?");
@@ -130,7 +132,7 @@ Deno.test("deleting an answer ends the connection", async () => {
   assertStatus(await open.send("DELETE", plain), 204);
 });
 
-Deno.test("readers learn that an answer has broken off", async () => {
+file.test("readers learn that an answer has broken off", async () => {
   await using upstream = await givenUpstream();
   const { path, asked } = await begin(open, upstream);
   asked.response.write("one");
@@ -139,7 +141,7 @@ Deno.test("readers learn that an answer has broken off", async () => {
   assert.equal(await ended(open, path), "interrupted: one");
 });
 
-Deno.test("a node that stops ends its answers", async () => {
+file.test("a node that stops ends its answers", async () => {
   await using upstream = await givenUpstream();
   await using server: Server = await start({ args: ALLOWED });
   const api: Sender = {
@@ -160,7 +162,7 @@ Deno.test("a node that stops ends its answers", async () => {
   assert.equal(answer.text, "one");
 });
 
-Deno.test("errors and redirects of the other server are not stored", async () => {
+file.test("errors and redirects of the other server are not stored", async () => {
   await using upstream = await givenUpstream();
   await using elsewhere = await givenUpstream();
   const limited = post(open, `${upstream.url}/chat`);
@@ -180,7 +182,7 @@ Deno.test("errors and redirects of the other server are not stored", async () =>
   assert.equal(elsewhere.count, 0);
 });
 
-Deno.test("a client that leaves before there is a response ends the request", async () => {
+file.test("a client that leaves before there is a response ends the request", async () => {
   await using upstream = await givenUpstream();
   const leaving = new AbortController();
   const headers = { "upstream-url": `${upstream.url}/chat`, "upstream-method": "GET" };
@@ -191,7 +193,7 @@ Deno.test("a client that leaves before there is a response ends the request", as
   await asked.over;
 });
 
-Deno.test("only tokens with a URL can send a request there", async () => {
+file.test("only tokens with a URL can send a request there", async () => {
   await using upstream = await givenUpstream();
   const refused = async (name: string | undefined, path = "/chat") =>
     codeOf(await post(guarded, upstream.url + path, name === undefined ? {} : bearer(name)));
@@ -208,7 +210,7 @@ Deno.test("only tokens with a URL can send a request there", async () => {
   asked.response.end();
 });
 
-Deno.test("a signed URL reads and stops one answer, and a token needs rights for it", async () => {
+file.test("a signed URL reads and stops one answer, and a token needs rights for it", async () => {
   await using upstream = await givenUpstream();
   const one = await begin(guarded, upstream, bearer("page"));
   const other = await begin(guarded, upstream, bearer("page"));
@@ -235,7 +237,7 @@ Deno.test("a signed URL reads and stops one answer, and a token needs rights for
   other.asked.response.end();
 });
 
-Deno.test("an interrupted answer begins anew at its URL, for tokens that may delete it", async () => {
+file.test("an interrupted answer begins anew at its URL, for tokens that may delete it", async () => {
   await using upstream = await givenUpstream();
   const { path, asked } = await begin(guarded, upstream, bearer("page"));
   const again = (name: string, url = path) =>
@@ -258,7 +260,7 @@ Deno.test("an interrupted answer begins anew at its URL, for tokens that may del
   assert.equal(await ended(guarded, path), "complete: two");
 });
 
-Deno.test("the headers of a response fit into the default buffer of nginx, and pages can read them", async () => {
+file.test("the headers of a response fit into the default buffer of nginx, and pages can read them", async () => {
   await using upstream = await givenUpstream();
   const posted = post(open, `${upstream.url}/chat`, { origin: "http://localhost:8000" });
   const many = Array.from({ length: 100 }, (_, n) => [`x-limit-${n}`, "9".repeat(n)]);

@@ -1,10 +1,13 @@
 import assert from "node:assert/strict";
-import { freshBucket, offset, serve, start } from "./client.ts";
+import { freshBucket, offset, start } from "./client.ts";
 import { assertError, assertStatus, eventually, pause } from "./expect.ts";
 import { EventReader } from "./sse.ts";
+import { SMALL } from "./node.ts";
+import { TestFile } from "./test_file.ts";
 
+const file = new TestFile();
 /** More than 1 KiB moves to objects. */
-const api = serve(
+const api = file.serve(
   ...["--cold-flush-min-hot-bytes", "1KiB", "--cold-flush-interval-ms", "20"],
 );
 
@@ -20,7 +23,7 @@ async function begins(path: string, position: number): Promise<void> {
   );
 }
 
-Deno.test("Stream-Max-Bytes deletes the oldest messages", async () => {
+file.test("Stream-Max-Bytes deletes the oldest messages", async () => {
   const path = await api.create(TEXT, undefined, { "stream-max-bytes": "10" });
   assert.equal((await api.head(path)).headers.get("stream-max-bytes"), "10");
   for (const message of ["aaaa", "bbbb", "cccc", "dd"]) await api.append(path, TEXT, message);
@@ -37,14 +40,15 @@ Deno.test("Stream-Max-Bytes deletes the oldest messages", async () => {
   }
 });
 
-Deno.test("the newest message stays, even if it is larger than the limit", async () => {
+file.test("the newest message stays, even if it is larger than the limit", async () => {
   const path = await api.create(JSON_TYPE, '["first"]', { "stream-max-bytes": "5" });
   await api.append(path, JSON_TYPE, '[1,2,"a long message"]');
   await begins(path, 12);
   assert.equal((await api.get(path)).text, '["a long message"]');
 });
 
-Deno.test("Stream-Max-Age deletes old messages", async () => {
+// `http/timing_test.ts` checks this on simulated time.
+file.longTest("Stream-Max-Age deletes old messages", async () => {
   let sentMs = Date.now();
   const path = await api.create(TEXT, "aaaa", { "stream-max-age": "2" });
   /** On a busy machine, even the newest message can be too old by the time of the read. */
@@ -72,7 +76,7 @@ Deno.test("Stream-Max-Age deletes old messages", async () => {
   await hasOnly("cccc");
 });
 
-Deno.test("limits hold for data in objects, and no message is cut", async () => {
+file.test("limits hold for data in objects, and no message is cut", async () => {
   const path = await api.create(TEXT, undefined, { "stream-max-bytes": "3000" });
   const other = await api.create(TEXT, undefined, { "stream-max-age": "3" });
   for (let i = 0; i < 20; i++) {
@@ -93,7 +97,7 @@ Deno.test("limits hold for data in objects, and no message is cut", async () => 
   }
 });
 
-Deno.test("live reads from the beginning start with the oldest message", async () => {
+file.test("live reads from the beginning start with the oldest message", async () => {
   const path = await api.create(TEXT, "aaaa", { "stream-max-bytes": "4" });
   await api.append(path, TEXT, "bbbb");
   await begins(path, 4);
@@ -107,7 +111,7 @@ Deno.test("live reads from the beginning start with the oldest message", async (
   assert.match(await many.data(), /bbbb/);
 });
 
-Deno.test("PATCH changes the limits of a stream", async () => {
+file.test("PATCH changes the limits of a stream", async () => {
   const path = await api.create(TEXT, "aaaa");
   await api.append(path, TEXT, "bbbb");
   const change = (headers: Record<string, string>) => api.send("PATCH", path, { headers });
@@ -128,7 +132,7 @@ Deno.test("PATCH changes the limits of a stream", async () => {
   );
 });
 
-Deno.test("a create confirms the same limits, and conflicts with others", async () => {
+file.test("a create confirms the same limits, and conflicts with others", async () => {
   const path = await api.create(TEXT, "x", { "stream-max-bytes": "10" });
   assertStatus(await api.put(path, TEXT), 200);
   assertStatus(await api.put(path, TEXT, undefined, { "stream-max-bytes": "10" }), 200);
@@ -142,7 +146,7 @@ Deno.test("a create confirms the same limits, and conflicts with others", async 
   );
 });
 
-Deno.test("a bucket's limits apply to all its streams, also to later ones", async () => {
+file.test("a bucket's limits apply to all its streams, also to later ones", async () => {
   const bucket = freshBucket();
   const paths = Array.from({ length: 20 }, (_, at) => `/${bucket}/${at}`);
   const fill = async (path: string) => {
@@ -174,7 +178,7 @@ Deno.test("a bucket's limits apply to all its streams, also to later ones", asyn
   assert.equal((await api.head(`/${bucket}/0`)).headers.get("stream-max-bytes"), null);
 });
 
-Deno.test("a fork keeps what it has inherited", async () => {
+file.test("a fork keeps what it has inherited", async () => {
   const path = await api.create(TEXT, "aaaa", { "stream-max-bytes": "4" });
   const fork = `${path}-fork`;
   const headers = { "stream-forked-from": path };
@@ -187,8 +191,8 @@ Deno.test("a fork keeps what it has inherited", async () => {
 });
 
 for (const trim of [false, true]) {
-  Deno.test(`a fold has all messages, also deleted ones; trim: ${trim}`, async () => {
-    await using server = await start({});
+  file.test(`a fold has all messages, also deleted ones; trim: ${trim}`, async () => {
+    await using server = await start({ args: SMALL });
     const ask = async (method: string, path: string, body?: string) => {
       const headers = { "content-type": JSON_TYPE, "stream-max-bytes": "40" };
       const answer = await fetch(`${server.url}/folded/a${path}`, { method, headers, body });
@@ -212,8 +216,8 @@ for (const trim of [false, true]) {
   });
 }
 
-Deno.test("limits, and what they have deleted, outlast a restart", async () => {
-  await using server = await start({});
+file.test("limits, and what they have deleted, outlast a restart", async () => {
+  await using server = await start({ args: SMALL });
   const path = "/v1/stream/kept/a";
   const send = (method: string, body?: string) =>
     fetch(server.url + path, {

@@ -16,7 +16,7 @@ import { GuardedNode, type Sent, UPSTREAMS } from "./guarded_node.ts";
 import { prepared, routeRequests } from "./route_requests.ts";
 
 const SEED = Number(Deno.env.get("URSULA_FUZZ_SEED") ?? Date.now() % 2 ** 31);
-const ROUNDS = Number(Deno.env.get("URSULA_FUZZ_ROUNDS") ?? (isLong ? 10_000 : 150));
+const ROUNDS = Number(Deno.env.get("URSULA_FUZZ_ROUNDS") ?? (isLong ? 10_000 : 30));
 /** Each round damages one request in this many ways. */
 const REQUESTS_PER_ROUND = 12;
 

@@ -2,12 +2,14 @@
 
 import assert from "node:assert/strict";
 import { partsOf } from "../fixtures/multipart.ts";
-import { type Answer, offset, serve } from "./client.ts";
+import { type Answer, offset } from "./client.ts";
 import { assertError, assertStatus, pause } from "./expect.ts";
 import { EventReader } from "./sse.ts";
+import { TestFile } from "./test_file.ts";
 
 const COLD = ["--cold-flush-min-hot-bytes", "1KiB", "--cold-flush-interval-ms", "20"];
-const api = serve("--core-count", "2", ...COLD);
+const file = new TestFile();
+const api = file.serve("--core-count", "2", ...COLD);
 const JSON_TYPE = "application/json", TEXT = "text/plain";
 const PARTS = { accept: "multipart/mixed" };
 /** Longer than the difference between two clocks of a machine. */
@@ -31,7 +33,7 @@ async function appendApart(path: string, type: string, messages: readonly string
   return times;
 }
 
-Deno.test("since= begins at the first message of that time, in memory, objects and forks", async () => {
+file.test("since= begins at the first message of that time, in memory, objects and forks", async () => {
   const messages = Array.from({ length: 12 }, (_, i) => `${i}`.repeat(i % 3 === 0 ? 900 : 3));
   const path = await api.create(TEXT);
   const times = await appendApart(path, TEXT, messages);
@@ -56,7 +58,7 @@ Deno.test("since= begins at the first message of that time, in memory, objects a
   assert.equal((await api.get(`${path}?since=0s`)).text, "");
 });
 
-Deno.test("each part of a response says when it was appended, in memory and objects", async () => {
+file.test("each part of a response says when it was appended, in memory and objects", async () => {
   const messages = Array.from({ length: 8 }, (_, i) => `${i}`.repeat(i % 3 === 0 ? 900 : 3));
   const path = await api.create(TEXT);
   const times = await appendApart(path, TEXT, messages);
@@ -78,7 +80,7 @@ Deno.test("each part of a response says when it was appended, in memory and obje
   }
 });
 
-Deno.test("since= is followed by other parts, live or not, and an offset wins over it", async () => {
+file.test("since= is followed by other parts, live or not, and an offset wins over it", async () => {
   const path = await api.create(JSON_TYPE);
   const [, time] = await appendApart(path, JSON_TYPE, ["1", "[2,3]", "4"]);
   const query = `since=${time}`;
@@ -109,7 +111,7 @@ Deno.test("since= is followed by other parts, live or not, and an offset wins ov
   assert.equal(await returning.data(), "[4,5]");
 });
 
-Deno.test("a reader of many streams can start at a time in each", async () => {
+file.test("a reader of many streams can start at a time in each", async () => {
   const path = await api.create(JSON_TYPE);
   const [, , time] = await appendApart(path, JSON_TYPE, ["1", "2", "3"]);
   const stream = `stream=${path.slice("/v1/stream/".length)}`;
@@ -122,7 +124,7 @@ Deno.test("a reader of many streams can start at a time in each", async () => {
   );
 });
 
-Deno.test("since= needs a time or a duration, and no last=", async () => {
+file.test("since= needs a time or a duration, and no last=", async () => {
   const path = await api.create(JSON_TYPE, "[1]");
   for (const since of ["", "10", "m", "10x", "-5m", "yesterday", "2030-01-31", "1m&last=2"]) {
     assertError(await api.get(`${path}?since=${since}`), "invalid_since", since);

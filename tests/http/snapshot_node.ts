@@ -19,6 +19,7 @@ import { GivenStore } from "../fixtures/cold_store.ts";
 import { SETTINGS } from "../fixtures/plane.ts";
 import { setupOf } from "../fixtures/shard.ts";
 import { Api } from "./client.ts";
+import type { TestFile } from "./test_file.ts";
 
 /** Where snapshots are stored: only in memory, in the node's own store, or in a shared one. */
 export type Backend = "none" | "memory" | "fs" | "shared";
@@ -102,28 +103,16 @@ export async function snapshotNode(
   };
 }
 
-/**
- * A test in a file with a {@linkcode snapshotFixture}. The timers of the node continue between
- * tests. `server/embed_test.ts` tests that a node leaves none.
- */
-export function besideNode(name: string, fn: () => Promise<void>): void {
-  Deno.test({ name, sanitizeOps: false, sanitizeResources: false, fn });
-}
-
-/** Like {@linkcode snapshotNode}, before the tests of the calling file and until after them. */
+/** Like {@linkcode snapshotNode}, for the tests of a file. */
 export function snapshotFixture(
+  file: TestFile,
   backend: Backend,
   settings?: Partial<HttpSettings>,
 ): () => SnapshotNode {
-  let node: SnapshotNode | undefined;
-  Deno.test.beforeAll(async () => {
-    node = await snapshotNode(backend, settings);
+  return file.use(async () => {
+    const node = await snapshotNode(backend, settings);
+    return { ...node, [Symbol.asyncDispose]: () => node.stop() };
   });
-  Deno.test.afterAll(() => node?.stop());
-  return () => {
-    if (node === undefined) throw new Error("the node runs only while tests do");
-    return node;
-  };
 }
 
 function coldOf(backend: Backend, root: string): ColdSetup | undefined {

@@ -1,10 +1,12 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { patterned } from "../cold/expectations.ts";
+import { variants } from "../long.ts";
 import { type Answer, type Api, fresh, freshBucket, offset } from "./client.ts";
 import { assertError, assertStatus } from "./expect.ts";
-import { type Backend, besideNode, snapshotFixture } from "./snapshot_node.ts";
+import { type Backend, snapshotFixture } from "./snapshot_node.ts";
 import { EventReader } from "./sse.ts";
+import { TestFile } from "./test_file.ts";
 
 const TEXT = "text/plain";
 const MIB = 1024 * 1024;
@@ -39,9 +41,10 @@ function places({ headers }: Answer) {
 
 /** Tests for all backends. */
 function onBackend(backend: Backend): void {
-  const node = snapshotFixture(backend);
+  const file = new TestFile();
+  const node = snapshotFixture(file, backend);
   const test = (name: string, run: (api: Api) => Promise<void>) =>
-    besideNode(`${backend}: ${name}`, async () => {
+    file.test(`${backend}: ${name}`, async () => {
       await run(node().api);
       assert.deepEqual(node().errors, []);
     });
@@ -218,12 +221,16 @@ function onBackend(backend: Backend): void {
   });
 }
 
-for (const backend of ["none", "memory", "fs", "shared"] as const) onBackend(backend);
+for (const backend of variants(["none", "fs", "shared", "memory"] as const, 3)) onBackend(backend);
 
-const shared = snapshotFixture("shared");
-const node = snapshotFixture("none", { snapshotBytesMax: MIB, bodyBytesInFlightMax: 34 * MIB });
+const file = new TestFile();
+const shared = snapshotFixture(file, "shared");
+const node = snapshotFixture(file, "none", {
+  snapshotBytesMax: MIB,
+  bodyBytesInFlightMax: 34 * MIB,
+});
 
-besideNode(
+file.test(
   "a store that fails for a while is asked again, one that goes on failing is 503",
   async () => {
     const { api, store } = shared();
@@ -239,7 +246,7 @@ besideNode(
   },
 );
 
-besideNode("what can't be published is not uploaded", async () => {
+file.test("what can't be published is not uploaded", async () => {
   const { api, store } = shared();
   const path = await api.create(TEXT, "hello");
   assertStatus(await publish(api, path, 5, "fold"), 204);
@@ -252,7 +259,7 @@ besideNode("what can't be published is not uploaded", async () => {
   assert.equal(store.askedTo("put").length, puts);
 });
 
-besideNode(
+file.test(
   "400 is for what is no offset and what is within a message, 409 beyond the tail",
   async () => {
     const { api } = node();
@@ -279,7 +286,7 @@ besideNode(
   },
 );
 
-besideNode("of any offset exactly the ends of messages can be published, in order", async () => {
+file.test("of any offset exactly the ends of messages can be published, in order", async () => {
   const { api } = node();
   const json = await api.create("application/json", `[1,[2,3],"four"]`);
   const bytes = await api.create(TEXT, "a");
@@ -295,7 +302,7 @@ besideNode("of any offset exactly the ends of messages can be published, in orde
   }
 });
 
-besideNode("404 is for streams that are not there, 410 for those that are gone", async () => {
+file.test("404 is for streams that are not there, 410 for those that are gone", async () => {
   const { api } = node();
   const absent = fresh();
   for (const method of ["PUT", "GET", "DELETE"]) {
@@ -311,7 +318,7 @@ besideNode("404 is for streams that are not there, 410 for those that are gone",
   assertError(await api.get(`${snapshotsOf(source)}/0`), "stream_gone");
 });
 
-besideNode("DELETE of the published one is 409, of any other 404", async () => {
+file.test("DELETE of the published one is 409, of any other 404", async () => {
   const { api } = node();
   const path = await api.create(TEXT, "hello");
   assertError(await api.delete(`${snapshotsOf(path)}/5`), "snapshot_not_found");
@@ -321,7 +328,7 @@ besideNode("DELETE of the published one is 409, of any other 404", async () => {
   assert.equal((await api.get(`${snapshotsOf(path)}/5`)).text, "fold");
 });
 
-besideNode("a body above the bound is 413, whether or not it says how long it is", async () => {
+file.test("a body above the bound is 413, whether or not it says how long it is", async () => {
   const { api } = node();
   const path = await api.create(TEXT, "hello");
   const large = patterned(MIB + 1);
@@ -335,14 +342,14 @@ besideNode("a body above the bound is 413, whether or not it says how long it is
   assertStatus(await publish(api, path, 6, large.subarray(1)), 204);
 });
 
-besideNode("a content type that is none is 400", async () => {
+file.test("a content type that is none is 400", async () => {
   const { api } = node();
   const path = await api.create(TEXT, "hello");
   const answer = await publish(api, path, 5, "fold", { "content-type": "fold" });
   assertError(answer, "invalid_content_type");
 });
 
-besideNode("a request that names another incarnation is 412 on every verb", async () => {
+file.test("a request that names another incarnation is 412 on every verb", async () => {
   const { api } = node();
   const path = fresh();
   const life = (answer: Answer) => answer.headers.get("stream-incarnation") ?? "";
@@ -365,7 +372,7 @@ besideNode("a request that names another incarnation is 412 on every verb", asyn
   }
 });
 
-besideNode("a flat-made stream has snapshots in whatever bucket it lies", async () => {
+file.test("a flat-made stream has snapshots in whatever bucket it lies", async () => {
   const { api } = node();
   const streams: readonly (readonly [flat: string, bucketed: string])[] = [
     ["/v1/stream/alone-with-snapshot", "/_default/alone-with-snapshot"],
@@ -383,7 +390,7 @@ besideNode("a flat-made stream has snapshots in whatever bucket it lies", async 
   }
 });
 
-besideNode("a bucketed stream has snapshots, and a bucket that is not there has none", async () => {
+file.test("a bucketed stream has snapshots, and a bucket that is not there has none", async () => {
   const { api } = node();
   const bucket = freshBucket();
   assertError(await api.get(`/${bucket}/x/snapshot`), "stream_not_found");
@@ -393,7 +400,7 @@ besideNode("a bucketed stream has snapshots, and a bucket that is not there has 
   assertStatus(await api.get(`/${bucket}/x/snapshot`), 307);
 });
 
-besideNode("other methods are 405, and Allow names those that there are", async () => {
+file.test("other methods are 405, and Allow names those that there are", async () => {
   const { api } = node();
   const path = await api.create(TEXT, "hello");
   for (const method of ["POST", "PATCH"]) {
@@ -408,7 +415,7 @@ besideNode("other methods are 405, and Allow names those that there are", async 
   }
 });
 
-besideNode("ranges, ETags and conditions go together as RFC 9110 says", async () => {
+file.test("ranges, ETags and conditions go together as RFC 9110 says", async () => {
   const { api } = node();
   const path = await api.create(TEXT, "hello");
   assertStatus(await publish(api, path, 5, "0123456789"), 204);
@@ -457,7 +464,7 @@ besideNode("ranges, ETags and conditions go together as RFC 9110 says", async ()
   assertStatus(next, 200);
 });
 
-besideNode("pages of other origins may read what a snapshot's answers say", async () => {
+file.test("pages of other origins may read what a snapshot's answers say", async () => {
   const { api } = node();
   const path = await api.create(TEXT, "hello");
   assertStatus(await publish(api, path, 5, "fold"), 204);
@@ -471,7 +478,7 @@ besideNode("pages of other origins may read what a snapshot's answers say", asyn
   for (const name of ["range", "if-range"]) assert.ok(allowed.includes(name), name);
 });
 
-besideNode("a live reader goes on over a snapshot that is published meanwhile", async () => {
+file.test("a live reader goes on over a snapshot that is published meanwhile", async () => {
   const { api } = node();
   const path = await api.create(TEXT, "hello");
   await using reader = await EventReader.open(`${api.url}${path}?offset=5&live=sse`);

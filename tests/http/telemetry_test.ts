@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { startServer } from "../server.ts";
 import { Collector } from "./collector.ts";
+import { SMALL } from "./node.ts";
 
 const TEXT = { "content-type": "text/plain" };
 /** Requests uncompressed data. */
@@ -65,6 +66,7 @@ Deno.test("without OTEL_DENO nothing is exported", async () => {
   await using collector = new Collector();
   await using server = await startServer({
     memory: true,
+    args: SMALL,
     env: { ...collector.env, OTEL_DENO: "false" },
   });
   assert.equal(await ask(`${server.url}/v1/stream/a`, { method: "PUT", headers: TEXT }), 201);

@@ -3,8 +3,11 @@
 import assert from "node:assert/strict";
 import { certify, makeAuthority, writeCertified } from "../fixtures/certificates.ts";
 import { givenUpstream } from "../fixtures/upstream.ts";
+import { variants } from "../long.ts";
 import { runProgram, type ServerProcess, startServer } from "../server.ts";
 import { eventually, pause } from "./expect.ts";
+import { type Served, start } from "./client.ts";
+import { NodeWithin } from "./node.ts";
 
 const TYPE = { "content-type": "text/plain" };
 /** Includes the body, and live reads stay open during the whole renewal. */
@@ -12,10 +15,10 @@ const ANSWER_MS_MAX = 60_000;
 
 /** A client that trusts one authority, with its own connections. */
 class TlsClient implements Disposable {
-  readonly server: ServerProcess;
+  readonly server: Served;
   readonly #client: Deno.HttpClient;
 
-  constructor(authority: string, server: ServerProcess, options: object = {}) {
+  constructor(authority: string, server: Served, options: object = {}) {
     this.server = server;
     this.#client = Deno.createHttpClient({ caCerts: [authority], ...options });
   }
@@ -56,7 +59,7 @@ async function shows(authority: string, server: ServerProcess): Promise<boolean>
   }
 }
 
-for (const [cores, how] of [[1, "on SIGHUP"], [2, "by itself"]] as const) {
+for (const [cores, how] of variants([[2, "by itself"], [1, "on SIGHUP"]] as const)) {
   Deno.test(`--tls-cert is reloaded ${how} under load, with ${cores} shards`, async () => {
     const folder = await Deno.makeTempDir({ prefix: "ursula-tls-" });
     const [before, after] = [await makeAuthority("before"), await makeAuthority("after")];
@@ -215,7 +218,7 @@ Deno.test("an append with HTTP/2 has no effect if its body breaks off", async ()
   const authority = await makeAuthority();
   const files = await writeCertified(`${folder}/node`, await certify(authority));
   const args = ["--tls-cert", files.certificate, "--tls-key", files.key, "--core-count", "1"];
-  const server = await startServer({ memory: true, args });
+  const server = await start({ memory: true, args });
   const client = new TlsClient(authority.pem, server, { http1: false });
   try {
     const path = "/v1/stream/a";
@@ -259,6 +262,9 @@ Deno.test("a node doesn't start with invalid files, and says what is wrong", asy
     ],
   ];
   for (const [args, line] of rows) {
+    await assert.rejects(NodeWithin.start({ memory: true, args }), line);
+  }
+  for (const [args, line] of variants(rows, 2)) {
     const { code, stderr } = await runProgram([
       "--raft-memory",
       "--listen",

@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
+import { longTest } from "../long.ts";
 import { fresh, send, serve, start } from "./client.ts";
 import { assertError, assertStatus, eventually, pause } from "./expect.ts";
 import { EventReader } from "./sse.ts";
+import { SMALL } from "./node.ts";
 
 const api = serve();
 
@@ -35,7 +37,8 @@ Deno.test("nothing extends Stream-Expires-At", async () => {
   assert.ok(Date.now() >= new Date(at).getTime() - 50);
 });
 
-Deno.test("expiry ends live reads", async () => {
+// `http/timing_test.ts` checks this on simulated time.
+longTest("expiry ends live reads", async () => {
   // The reader must be connected before this time, also on a busy machine.
   const headers = { "stream-expires-at": new Date(Date.now() + 5_000).toISOString() };
   const path = await api.create("text/plain", "x", headers);
@@ -99,7 +102,7 @@ Deno.test("only streams with a TTL expire", async () => {
 });
 
 Deno.test("streams also expire while the server is down", async () => {
-  await using server = await start({});
+  await using server = await start({ args: SMALL });
   const path = fresh();
   const put = (name: string, ttl: string) =>
     send(`${server.url}${path}${name}`, "PUT", {
