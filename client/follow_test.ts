@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { failure } from "../tests/client/answers.ts";
 import { VirtualTime } from "../tests/client/virtual_time.ts";
+import { anyCharacter } from "../tests/fixtures/characters.ts";
 import { type ConnectOptions, type FollowOptions, Ursula } from "./mod.ts";
 
 const TYPE = { "content-type": "text/event-stream" };
@@ -72,7 +73,7 @@ async function take(events: readonly Event[], count: number, options: FollowOpti
 }
 
 Deno.test("follow() returns each message once and in order, whatever byte a connection breaks at", async () => {
-  const message = fc.tuple(fc.constantFrom("a/1", "a/2", "a/é"), fc.string({ unit: "binary" }));
+  const message = fc.tuple(fc.constantFrom("a/1", "a/2", "a/é"), fc.string({ unit: anyCharacter }));
   const cut = fc.integer({ min: 1, max: 600 });
   const property = fc.asyncProperty(
     fc.array(message, { minLength: 1, maxLength: 20 }),

@@ -36,7 +36,7 @@ async function listening(
     time: VirtualTime;
   }) => Promise<void>,
 ): Promise<void> {
-  using time = new VirtualTime();
+  using time = new VirtualTime({ hasSockets: true });
   const pass = (ms: number) => time.until(new Promise<void>((resolve) => setTimeout(resolve, ms)));
   const network = new TlsNetwork(key);
   const accepted: Connection[] = [];

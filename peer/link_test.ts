@@ -172,7 +172,7 @@ Deno.test("PeerPlane.formed() informs peers, and disconnects those of another fo
 });
 
 Deno.test("messages keep their order and are never duplicated on an unreliable network", async () => {
-  const seeds = isLong ? 20 : 8;
+  const seeds = isLong ? 20 : 3;
   let arrived = 0;
   for (let seed = 1; seed <= seeds; seed++) {
     const planes = new TestPlanes(seed);

@@ -12,7 +12,9 @@ import type { CallFailed } from "./types.ts";
 const MIB = 1 << 20;
 
 function patterned(length: number): Uint8Array {
-  return new Uint8Array(length).map((_, at) => (at * 7 + (at >> 9)) & 255);
+  const bytes = new Uint8Array(length);
+  for (let at = 0; at < length; at++) bytes[at] = at * 7 + (at >> 9);
+  return bytes;
 }
 
 Deno.test("PeerPlane.send() delivers in order when many messages are sent", async () => {

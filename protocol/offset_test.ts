@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
+import { anyCharacter } from "../tests/fixtures/characters.ts";
 import { formatOffset, OFFSET_BEYOND_ANY_TAIL, parseOffset } from "./offset.ts";
 
 Deno.test("formatOffset() pads to 20 digits", () => {
@@ -66,6 +67,6 @@ Deno.test("parseOffset() refuses everything else", () => {
 
 Deno.test("parseOffset() never throws", () => {
   fc.assert(
-    fc.property(fc.string({ unit: "binary", maxLength: 40 }), (text) => void parseOffset(text)),
+    fc.property(fc.string({ unit: anyCharacter, maxLength: 40 }), (text) => void parseOffset(text)),
   );
 });

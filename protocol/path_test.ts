@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
+import { anyCharacter } from "../tests/fixtures/characters.ts";
 import { bucketOf, isControlStreamId, isReservedBucketId, streamIdOf } from "./names.ts";
 import { parsePath, parseStreamReference, YJS_PATTERN } from "./path.ts";
 
@@ -289,7 +290,7 @@ Deno.test("parsePath() reads what bucketedPath() writes", () => {
 Deno.test("parsePath() never throws or returns a broken key", () => {
   const piece = fc.oneof(
     fc.constantFrom("/", "%", "%2F", "%2e", "..", "v1", "stream", "__ds", "demo", "%00", "%ff"),
-    fc.string({ unit: "binary", maxLength: 3 }),
+    fc.string({ unit: anyCharacter, maxLength: 3 }),
   );
   fc.assert(
     fc.property(fc.array(piece, { maxLength: 12 }), (pieces) => {

@@ -4,6 +4,7 @@
  */
 
 import assert from "node:assert/strict";
+import { isLong } from "../tests/long.ts";
 import type { Message } from "./mod.ts";
 import { failover, FAILOVER_SETTINGS } from "./testing/failover.ts";
 import type { Text } from "./testing/machine.ts";
@@ -34,9 +35,9 @@ function voter(): Member {
   return a;
 }
 
-/** Fails if a group is without a leader for longer than this in any of ten runs. */
+/** Fails if a group is without a leader for longer than this in any of several runs. */
 function failsOverWithin(limitMs: number, more: Partial<typeof FAILOVER_SETTINGS>): void {
-  for (let seed = 0; seed < 10; seed++) {
+  for (let seed = 0; seed < (isLong ? 10 : 3); seed++) {
     const waitedMs = failover({ ...FAILOVER_SETTINGS, ...more }, seed);
     assert.ok(waitedMs.length > 0, `nobody led, seed ${seed}`);
     assert.ok(Math.max(...waitedMs) < limitMs, `${Math.max(...waitedMs)} of ${limitMs} ms`);

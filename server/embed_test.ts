@@ -4,6 +4,7 @@ import type { Worker } from "node:worker_threads";
 import { configFromInput } from "../node/mod.ts";
 import { startS3 } from "../tests/cold/s3_servers.ts";
 import { eventually } from "../tests/http/expect.ts";
+import { isLong, variants } from "../tests/long.ts";
 import { createNode, startNode } from "./embed.ts";
 import { systemMachine } from "./machine.ts";
 import type { UrsulaNode } from "./ursula_node.ts";
@@ -76,7 +77,7 @@ test("close() finishes all requests and releases all resources", async () => {
 
 test("close() ends the workers of a node with several cores", async () => {
   await withDirectory(async (dataDir) => {
-    const node = await createNode({ dataDir, cores: 3, logLevel: "error" });
+    const node = await createNode({ dataDir, cores: isLong ? 3 : 2, logLevel: "error" });
     const { url } = await node.listen({ hostname: "127.0.0.1", port: 0 });
     const responses = await Promise.all(Array.from({ length: 30 }, async (_, at) => {
       const path = `${url}/v1/stream/s${at}`;
@@ -106,7 +107,7 @@ test("listen() throws when it is called twice, or if the address is in use", asy
 
 test("createNode() releases all resources if it fails", async () => {
   await withDirectory(async (dataDir) => {
-    for (const cores of [1, 2]) {
+    for (const cores of variants([2, 1])) {
       const input = { dataDir, cores, logLevel: "error" } as const;
       const node = await createNode(input);
       await assert.rejects(createNode(input), /another process/);

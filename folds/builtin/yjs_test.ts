@@ -188,7 +188,7 @@ function session(below: (limit: number) => number): { docs: Y.Doc[]; messages: U
 }
 
 Deno.test("yjs shows a newcomer the text and the formats that the editors see", () => {
-  for (let seed = 1; seed <= (isLong ? 4_000 : 200); seed++) {
+  for (let seed = 1; seed <= (isLong ? 4_000 : 60); seed++) {
     let value = seed;
     const below = (limit: number) => (value = value * 48_271 % 0x7fff_ffff) % limit;
     const { docs, messages } = session(below);

@@ -3,6 +3,7 @@ import { Buffer } from "node:buffer";
 import fc from "fast-check";
 import { formatEventId } from "../../protocol/mod.ts";
 import { patterned } from "../../tests/cold/expectations.ts";
+import { anyCharacter } from "../../tests/fixtures/characters.ts";
 import { textOf } from "../../tests/fixtures/commands.ts";
 import {
   controlEvent,
@@ -159,7 +160,7 @@ Deno.test("joinBytes() joins two arrays", () => {
 });
 
 Deno.test("shortJsonEvents() gives the same bytes as the two events", () => {
-  const values = fc.array(fc.jsonValue({ stringUnit: "binary" }), { minLength: 1 });
+  const values = fc.array(fc.jsonValue({ stringUnit: anyCharacter }), { minLength: 1 });
   fc.assert(fc.property(values, fc.boolean(), (messages, closed) => {
     const stored = encoder.encode(messages.map((value) => `${JSON.stringify(value)},`).join(""));
     const control = { nextOffset: "7", incarnation: "a1", cursor: 3, upToDate: true, closed };

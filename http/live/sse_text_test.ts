@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
+import { anyCharacter } from "../../tests/fixtures/characters.ts";
 import { textOf } from "../../tests/fixtures/commands.ts";
 import { charsetOf, incompleteTail, textAfter, TextReader, WHOLE } from "./sse_text.ts";
 
@@ -72,7 +73,7 @@ Deno.test("incompleteTail() counts the bytes of an incomplete character", () => 
 });
 
 Deno.test("incompleteTail() finds all incomplete characters", () => {
-  fc.assert(fc.property(fc.string({ unit: "binary" }), fc.nat(), (text, at) => {
+  fc.assert(fc.property(fc.string({ unit: anyCharacter }), fc.nat(), (text, at) => {
     const bytes = encoder.encode(text);
     const cut = bytes.subarray(0, at % (bytes.length + 1));
     const whole = cut.subarray(0, cut.length - incompleteTail(cut));

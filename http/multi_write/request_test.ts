@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
+import { anyCharacter } from "../../tests/fixtures/characters.ts";
 import { ITEMS_MAX, parseItems } from "./request.ts";
 
 const SEEDS = [1, 2, 3];
@@ -61,7 +62,7 @@ Deno.test("parseItems() only returns what HTTP could carry, after any damage", (
       for (const [at, byte] of changes) bytes[at % bytes.length] = byte;
       return bytes;
     });
-  const anyValue = fc.oneof(fc.jsonValue({ maxDepth: 2 }), fc.string({ unit: "binary" }));
+  const anyValue = fc.oneof(fc.jsonValue({ maxDepth: 2 }), fc.string({ unit: anyCharacter }));
   const odd = fc.record({
     path: fc.oneof(fc.constant("/a/b"), anyValue),
     method: fc.oneof(fc.constant("PUT"), anyValue),

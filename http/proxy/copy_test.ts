@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { getEventListeners } from "node:events";
 import { PassThrough } from "node:stream";
+import { CoarseClock } from "../../tests/fixtures/coarse_clock.ts";
 import { type GivenPlane, givenPlane } from "../../tests/fixtures/plane.ts";
 import { pause } from "../../io/mod.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
@@ -22,9 +23,9 @@ interface Given extends GivenPlane {
   mark(streamSeq: string): Promise<unknown>;
 }
 
-async function given(work: (given: Given) => Promise<void>): Promise<void> {
-  const plane = await givenPlane();
-  const { clock, runtime: { streams } } = plane;
+async function given(work: (given: Given) => Promise<void>, clock = new SimClock()): Promise<void> {
+  const plane = await givenPlane({}, {}, undefined, undefined, clock);
+  const { streams } = plane.runtime;
   const key = "proxy/1";
   await plane.ask("PUT", `/v1/stream/${key}`, undefined, {
     "content-type": "application/octet-stream",
@@ -86,7 +87,7 @@ Deno.test("copyResponse() ends a response without data for ten minutes", () =>
     await pass(2 * MINUTE_MS);
     await clock.until(copied);
     assert.equal(await shown(), "9 interrupted");
-  }));
+  }, new CoarseClock()));
 
 Deno.test("copyResponse() ends a response that is too long", () =>
   given(async ({ source, copied, clock, shown }) => {
@@ -104,7 +105,7 @@ Deno.test("copyResponse() ends a response after an hour", () =>
     }
     await clock.until(copied);
     assert.match(await shown(), /^6[01] interrupted$/);
-  }));
+  }, new CoarseClock()));
 
 Deno.test("WriterMonitor closes a response if its writer has failed, and only then", () =>
   given(async ({ clock, runtime: { streams }, incarnation, pass, shown }) => {

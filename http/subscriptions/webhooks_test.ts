@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import type { WebhookRequest, WebhookResult } from "../../io/egress/mod.ts";
+import { CoarseClock } from "../../tests/fixtures/coarse_clock.ts";
 import { type GivenPlane, givenPlane } from "../../tests/fixtures/plane.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
 
@@ -21,8 +22,12 @@ class Given {
   /** Number of webhooks at the moment, and at most. */
   open = 0;
   most = 0;
-  readonly clock = new SimClock();
+  readonly clock: SimClock;
   #plane: GivenPlane | undefined;
+
+  constructor(clock = new SimClock()) {
+    this.clock = clock;
+  }
 
   async start(settings: object): Promise<void> {
     const send = async ({ body }: WebhookRequest) => {
@@ -170,7 +175,7 @@ const DOWN: readonly [string, (given: Given) => WebhookResult | Promise<WebhookR
 
 for (const [what, answer] of DOWN) {
   Deno.test(`a receiver that ${what} for ten minutes loses no event`, async () => {
-    const given = new Given();
+    const given = new Given(new CoarseClock());
     await given.start({ concurrency: 5, dead_letter_stream: "failures/bot", max_attempts: 1 });
     given.respond = () => answer(given);
     await given.write(...names);
@@ -201,7 +206,7 @@ Deno.test("a receiver is left alone for as long as `Retry-After` says", async ()
 });
 
 Deno.test("an event that ends the receiver's process doesn't keep others waiting, and is given up", async () => {
-  const given = new Given();
+  const given = new Given(new CoarseClock());
   await given.start({ concurrency: 2, dead_letter_stream: "failures/bot", max_attempts: 1 });
   given.respond = async (stream) => {
     await given.pause(500);

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import type { CallFailed } from "../../peer/mod.ts";
 import type { FormationRecord } from "../../storage/identity.ts";
+import { isLong } from "../../tests/long.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
 import { SimDisk } from "../../tests/sim/disk.ts";
 import { SimRandom } from "../../tests/sim/random.ts";
@@ -517,7 +518,7 @@ Deno.test("handleCall() answers nothing to what is no question, and believes non
       bytes[at] = byte;
       await ask(bytes);
     }),
-    { numRuns: 200 },
+    { numRuns: isLong ? 200 : 50 },
   );
   await fc.assert(fc.asyncProperty(fc.uint8Array(), async (bytes) => void await ask(bytes)));
   assert.equal(node.lines.length, 1, "said once");

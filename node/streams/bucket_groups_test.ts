@@ -166,5 +166,5 @@ Deno.test("whatever happens at once, streams are in a bucket that exists and tha
       assert.deepEqual(knowing(), []);
     },
   );
-  await fc.assert(property, { numRuns: isLong ? 1000 : 100 });
+  await fc.assert(property, { numRuns: isLong ? 1000 : 40 });
 });

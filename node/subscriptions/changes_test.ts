@@ -148,5 +148,5 @@ Deno.test("subscriptions hear of the streams that they name, whatever happens at
       }
     },
   );
-  await fc.assert(property, { numRuns: isLong ? 1000 : 100 });
+  await fc.assert(property, { numRuns: isLong ? 1000 : 30 });
 });

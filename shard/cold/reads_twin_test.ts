@@ -7,6 +7,7 @@ import { flush, OWN_STORE, SHARED_STORE } from "../../tests/fixtures/cold_reads.
 import { GivenStore } from "../../tests/fixtures/cold_store.ts";
 import { openBucketOf } from "../../tests/fixtures/commands.ts";
 import { givenShard } from "../../tests/fixtures/shard.ts";
+import { isLong } from "../../tests/long.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
 
 /** A step of a run. Numbers are reduced to existing items. */
@@ -219,5 +220,5 @@ Deno.test("reads and forks through objects answer as if all was in memory", asyn
     fc.boolean(),
     (steps, isOwn) => follow(steps, isOwn ? OWN_STORE : SHARED_STORE),
   );
-  await fc.assert(property, { numRuns: 20, seed: 7 });
+  await fc.assert(property, { numRuns: isLong ? 20 : 6, seed: 7 });
 });

@@ -3,6 +3,7 @@ import type { PeerInfo } from "../../peer/mod.ts";
 import { appendOf, createOf, openBucketOf } from "../../tests/fixtures/commands.ts";
 import { GivenShards } from "../../tests/fixtures/shards.ts";
 import { COMMAND_VERSION } from "../../stream/mod.ts";
+import { isLong } from "../../tests/long.ts";
 import { Moves } from "./moves.ts";
 import type { Peers } from "../rpc/peers.ts";
 
@@ -123,7 +124,10 @@ class MovingGroup {
 Deno.test("step() moves a group to other nodes with a pause of at most 100 ms", async () => {
   const moving = new MovingGroup([1, 2, 3, 4, 5, 6]);
   await moving.start();
-  for (const nodes of [[2, 3, 4], [4, 5, 6], [1, 2, 3], [1, 5, 6], [1, 2, 3, 4, 5], [3, 4, 6]]) {
+  const targets = isLong
+    ? [[2, 3, 4], [4, 5, 6], [1, 2, 3], [1, 5, 6], [1, 2, 3, 4, 5], [3, 4, 6]]
+    : [[4, 5, 6], [1, 2, 3, 4, 5], [3, 4, 6]];
+  for (const nodes of targets) {
     await moving.resize(nodes.length);
     await moving.until(nodes);
     assert.deepEqual(moving.voters, nodes.map((node) => `${node}.a`));

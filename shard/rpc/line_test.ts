@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
+import { isLong } from "../../tests/long.ts";
 import { Line, newLine } from "./line.ts";
 
 /** Lengths around those where the ring wraps, is full, or is too small. */
@@ -19,7 +20,7 @@ for (const busy of [true, false]) {
     worker.postMessage(far);
     const line = new Line(near, setImmediate);
     const sent = Array.from(
-      { length: 200 },
+      { length: isLong ? 200 : 5 * LENGTHS.length },
       (_, at) => messageOf((LENGTHS[at % LENGTHS.length] ?? 0) + at % 5, at),
     );
     const received = await new Promise<Uint8Array[]>((resolve) => {

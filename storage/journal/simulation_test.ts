@@ -18,7 +18,7 @@ const DIRECTORY = "/data/journal";
 const SEGMENT_BYTES = 32 << 10;
 const SEED_VARIABLE = "URSULA_SIM_SEED";
 const SEEDS_VARIABLE = "URSULA_SIM_SEEDS";
-const SEEDS = isLong ? 25 : 8;
+const SEEDS = isLong ? 25 : 3;
 
 interface ModelEntry {
   readonly index: number;

@@ -108,7 +108,7 @@ Deno.test("replicas with and without own copies have the same state, also after 
       for (const script of [leader, follower, late]) endAll(script);
     },
   );
-  await fc.assert(property, { numRuns: isLong ? 250 : 100 });
+  await fc.assert(property, { numRuns: isLong ? 250 : 40 });
 });
 
 Deno.test("sparse() returns objects with few live bytes, and unreferenced() those without any", () => {

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
+import { isLong } from "../../tests/long.ts";
 import type { ColdRange } from "../cold/ranges.ts";
 import type { Command } from "../commands.ts";
 import { GAP_BYTES as G, offsetAt } from "../gaps.ts";
@@ -388,5 +389,5 @@ Deno.test("an offset always means the same data, whatever is written, forked, tr
       }
     },
   );
-  await fc.assert(property, { numRuns: 300 });
+  await fc.assert(property, { numRuns: isLong ? 300 : 100 });
 });

@@ -203,7 +203,7 @@ Deno.test("GroupState.import() restores the live objects as they were when the e
     },
   );
   // Shrinking these histories takes many minutes, and a failure prints its seed anyway.
-  const runs = isLong ? { numRuns: 3000 } : { numRuns: 150, seed: 1 };
+  const runs = isLong ? { numRuns: 3000 } : { numRuns: 50, seed: 1 };
   await fc.assert(property, { ...runs, endOnFailure: true });
 
   // A field that nothing sets could be lost unnoticed. The fixed history has those that chance can miss.

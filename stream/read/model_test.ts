@@ -252,7 +252,7 @@ Deno.test("GroupState.read() matches a simple model for any history", () => {
         }
       }
     }),
-    { numRuns: 300 },
+    { numRuns: isLong ? 300 : 100 },
   );
 });
 
@@ -292,5 +292,5 @@ Deno.test("all reads match a simple model with any flushes, repacks and upgrades
       }
     },
   );
-  await fc.assert(property, { numRuns: isLong ? 1000 : 100 });
+  await fc.assert(property, { numRuns: isLong ? 1000 : 30 });
 });

@@ -10,6 +10,7 @@
  * @module
  */
 
+import { setImmediate } from "node:timers";
 import { SimClock } from "../sim/clock.ts";
 import { GlobalTimers } from "../sim/globals.ts";
 
@@ -21,8 +22,11 @@ export class VirtualTime implements Disposable {
   readonly #clock = new SimClock();
   readonly #setRealTimeout = setTimeout.bind(globalThis);
   readonly #timers: GlobalTimers;
+  readonly #hasSockets: boolean;
 
-  constructor() {
+  /** With `hasSockets`, some real milliseconds pass before each timer. */
+  constructor({ hasSockets = false } = {}) {
+    this.#hasSockets = hasSockets;
     this.#clock.wallOffsetMs = Date.now();
     this.#timers = new GlobalTimers(this.#clock);
   }
@@ -36,7 +40,7 @@ export class VirtualTime implements Disposable {
     return this.#timers.pending;
   }
 
-  /** Lets time pass until a promise is settled. Real sockets get some time before each timer. */
+  /** Lets time pass until a promise is settled. */
   async until<T>(promise: Promise<T>): Promise<T> {
     let isSettled = false;
     const settle = () => {
@@ -45,7 +49,10 @@ export class VirtualTime implements Disposable {
     promise.then(settle, settle);
     for (;;) {
       for (let turn = 0; turn < TURNS && !isSettled; turn++) {
-        await new Promise<void>((resolve) => this.#setRealTimeout(resolve, 0));
+        await new Promise<void>((resolve) => {
+          if (this.#hasSockets) this.#setRealTimeout(resolve, 0);
+          else setImmediate(resolve);
+        });
       }
       if (isSettled) return promise;
       if (!await this.#clock.step()) throw new Error("nothing will happen any more");

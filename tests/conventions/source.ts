@@ -24,8 +24,14 @@ export function sourceFile(path: string, text: string): SourceFile {
   return { path, text, code: blankComments(text) };
 }
 
-/** All TypeScript files of the project, sorted by path. */
+let allFiles: Promise<SourceFile[]> | undefined;
+
+/** All TypeScript files of the project, sorted by path. They are only read once. */
 export async function sourceFiles(): Promise<SourceFile[]> {
+  return [...await (allFiles ??= readSourceFiles())];
+}
+
+async function readSourceFiles(): Promise<SourceFile[]> {
   const files: SourceFile[] = [];
   for (const path of [...await paths(".ts"), ...await paths(".tsx")].sort()) {
     files.push(sourceFile(path, await readProjectFile(path)));

@@ -7,6 +7,7 @@ import type { Command } from "../../stream/commands.ts";
 import { footprintOf, stateBytesOf } from "../../stream/footprint.ts";
 import { newSlab } from "../../stream/hot/log.ts";
 import { GroupState } from "../../stream/state.ts";
+import { longTest } from "../long.ts";
 
 v8.setFlagsFromString("--expose-gc");
 const collect = runInNewContext("gc") as () => void;
@@ -25,7 +26,7 @@ function heapBytes(): number {
 
 function apply(state: GroupState, command: Command): void {
   const outcome = state.apply(command, state.index + 1, NOW_MS + state.index);
-  assert.ok("ok" in outcome, `${command.type}: ${JSON.stringify(outcome)}`);
+  if (!("ok" in outcome)) assert.fail(`${command.type}: ${JSON.stringify(outcome)}`);
 }
 
 function emptyState(): GroupState {
@@ -70,6 +71,8 @@ const close = (n: number): Command => ({ type: "close_cursors", id: `/${nameOf(n
 interface Kind {
   /** How many of them make a few megabytes. @default COUNT */
   readonly count?: number;
+  /** Whether it is another kind with other settings. Only `deno task test:long` measures these. */
+  readonly isVariant?: true;
   readonly before?: readonly Command[];
   readonly add: (n: number, state: GroupState) => Command[];
   /** Deletes them. Undefined if a part stays for an hour. */
@@ -87,14 +90,17 @@ const KINDS: Record<string, Kind> = {
     ],
   },
   "streams with a TTL": {
+    isVariant: true,
     add: (n) => [create(n, { ttlSeconds: 1_000_000 })],
     remove: (n) => [remove(n)],
   },
   "streams with limits": {
+    isVariant: true,
     add: (n) => [create(n, { retention: { maxAgeSeconds: 1_000_000 } })],
     remove: (n) => [remove(n)],
   },
   "closed streams of a producer": {
+    isVariant: true,
     add: (n) => [
       create(n),
       appendOf(keyOf(n), "", {
@@ -136,6 +142,7 @@ const KINDS: Record<string, Kind> = {
     add: (n) => [{ type: "intend_bucket", bucket: nameOf(n), action: "create", group: 1 }],
   },
   "deleted buckets": {
+    isVariant: true,
     count: 3 * COUNT,
     add: (n) => [{ type: "set_bucket", bucket: nameOf(n), phase: "closed", version: 2 }],
   },
@@ -155,6 +162,7 @@ const KINDS: Record<string, Kind> = {
   },
   "cursor sets": { count: 3_000, add: (n) => [cursors(n, { pattern: `${nameOf(n)}/*` })] },
   "cursor sets with concurrency": {
+    isVariant: true,
     count: 3_000,
     add: (n) => [cursors(n, { pattern: `${nameOf(n)}/*`, parallel: PARALLEL })],
   },
@@ -171,6 +179,7 @@ const KINDS: Record<string, Kind> = {
     remove: (n) => [remove(n)],
   },
   "positions with concurrency": {
+    isVariant: true,
     count: 1_500,
     before: Array.from(
       { length: 50 },
@@ -213,8 +222,10 @@ const KINDS: Record<string, Kind> = {
   },
 };
 
-for (const [name, { count = COUNT, before = [], add, remove }] of Object.entries(KINDS)) {
-  Deno.test(`footprintOf() is close to the heap with ${name}`, () => {
+for (const [name, kind] of Object.entries(KINDS)) {
+  const { count = COUNT, isVariant, before = [], add, remove } = kind;
+  const test = isVariant ? longTest : Deno.test;
+  test(`footprintOf() is close to the heap with ${name}`, () => {
     const state = emptyState();
     for (const command of before) apply(state, command);
     const empty = { heap: heapBytes(), counted: stateBytesOf(state) };

@@ -7,6 +7,7 @@
 
 import assert from "node:assert/strict";
 import { type Command, type CreateStream, sliceOf } from "../../stream/mod.ts";
+import { isLong } from "../long.ts";
 import { type CountedNode, givenNode, type Work } from "./work.ts";
 
 /** An operation, and the items that there can be many of. */
@@ -20,6 +21,9 @@ interface Operation {
   readonly prepare: (node: CountedNode, count: number) => Promise<void>;
   readonly run: (node: CountedNode) => Promise<object>;
 }
+
+/** The smaller number of messages of a stream. */
+const MESSAGES = isLong ? 2_000 : 1_000;
 
 type Subscribe = Extract<Command, { type: "subscribe" }>;
 
@@ -202,14 +206,14 @@ const OPERATIONS: readonly Operation[] = [
   },
   {
     name: "appending to a stream with many messages",
-    few: 2_000,
+    few: MESSAGES,
     groups: 1,
     prepare: appendMany,
     run: (node) => append(node, "long"),
   },
   {
     name: "reading from the middle of a stream with many messages",
-    few: 2_000,
+    few: MESSAGES,
     groups: 1,
     prepare: appendMany,
     run: async (node) => {
@@ -369,14 +373,14 @@ const OPERATIONS: readonly Operation[] = [
   },
   {
     name: "publishing a snapshot in the middle of many messages",
-    few: 2_000,
+    few: MESSAGES,
     groups: 1,
     prepare: appendMany,
     run: (node) => publish(node, "long", 5_000),
   },
   {
     name: "deleting a stream of many messages",
-    few: 2_000,
+    few: MESSAGES,
     groups: 1,
     prepare: appendMany,
     run: (node) => remove(node, "long"),

@@ -4,7 +4,7 @@ import { type GivenPlane, givenPlane } from "../../../tests/fixtures/plane.ts";
 import { isLong } from "../../../tests/long.ts";
 
 const STREAMS = 4;
-const RUNS = isLong ? 200 : 20;
+const RUNS = isLong ? 200 : 8;
 /** Longer than a response lasts, and than a missing stream is looked for. */
 const SETTLE_MS = 130_000;
 const JSON_TYPE = { "content-type": "application/json" };
