@@ -13,9 +13,12 @@ import type { Site } from "./site.ts";
 /** Within this time, nodes notice a problem, and groups that can move have begun to. */
 export const NOTICED_MS = 12_000;
 
-/** Whether a report says that everything works, and that nothing has to be waited for. */
-export function isFine({ code, sentence }: Health): boolean {
-  return code === "ok" && sentence.startsWith("Everything works");
+/**
+ * Whether a report says that all nodes work, and that nothing has to be waited for. Users of features
+ * let folds and workers fail on purpose, and check those themselves.
+ */
+export function isFine({ code, sentence, failing }: Health): boolean {
+  return code === "ok" && (failing !== undefined || sentence.startsWith("Everything works"));
 }
 
 /** Knows what is wrong with the cluster, and since when. */
