@@ -72,6 +72,10 @@ export class Site implements FeatureWorld {
     return this.clock.monotonicMs();
   }
 
+  get wasOlder(): boolean {
+    return this.plan.commandVersion !== undefined;
+  }
+
   /** The machines that should run. */
   get inService(): SimNode[] {
     return this.machines.filter((machine) => !this.retired.has(machine));
