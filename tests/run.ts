@@ -9,7 +9,7 @@
  * deno task test:long        # everything, with all rounds, seeds and variants
  * ```
  *
- * Two stages run at a time. A line each minute says how far they are. The output of a stage is only
+ * Three stages run at a time. A line each minute says how far they are. The output of a stage is only
  * shown if it fails. The last line is `N passed, N failed`. The exit code is 0 if nothing has failed.
  *
  * @module
@@ -32,7 +32,8 @@ const MEASURING = /^(tests\/scaling\/|io\/heap_test)/;
 const MINUTE_MS = 60_000;
 /** How long a stage can take to exit after a signal. */
 const GRACE_MS = 5000;
-const AT_A_TIME = 2;
+/** More than two cores can run, because many tests wait. The long run has more load in each stage. */
+const AT_A_TIME = isLong ? 2 : 3;
 /** The output of a test that was successful or skipped. */
 const PASSED = / \.\.\. (?:ok|ignored) \(/;
 const ROOT = new URL("../", import.meta.url);
@@ -170,14 +171,18 @@ async function outputOf(stage: Stage): Promise<{ output: string; success: boolea
 }
 
 /** Writes modules that import the tests of a stage. Each module has a part of them. */
-async function importing({ folders = [] }: Stage, count: number): Promise<string[]> {
+async function importing({ folders = [], apart }: Stage, count: number): Promise<string[]> {
   // Other stages that run at the same time have modules with the same names.
   const own = await Deno.makeTempDir({ dir: folder });
   const all = (await paths("_test.ts"))
     .filter((path) => folders.some((folder) => path.startsWith(`${folder}/`)));
-  const shared = all.filter((path) => !MEASURING.test(path));
-  const modules = await Promise.all(Array.from({ length: count }, async (_, part) => {
-    const tests = shared.filter((_, at) => at % count === part);
+  const shared = all.filter((path) => !MEASURING.test(path) && !apart?.test(path));
+  const parts = Array.from(
+    { length: count },
+    (_, part) => shared.filter((_, at) => at % count === part),
+  );
+  if (apart !== undefined) parts.push(all.filter((path) => apart.test(path)));
+  const modules = await Promise.all(parts.map(async (tests, part) => {
     const module = `${own}/${part + 1}_test.ts`;
     await Deno.writeTextFile(
       module,

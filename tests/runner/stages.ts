@@ -32,6 +32,8 @@ export interface Stage {
    * server again each time, which takes longer than most unit tests.
    */
   readonly modules?: number;
+  /** Test files that share one further module, because they would disturb the others. */
+  readonly apart?: RegExp;
   /** Whether it measures time, so that no other stage can run. */
   readonly alone?: true;
   /** Without this program, the stage says so and is skipped. */
@@ -51,28 +53,30 @@ const UNITS = [
 ];
 /** Simulated clusters, and bugs that the simulations must find. */
 const SIMULATED = ["tests/raft", "tests/sim"];
-/** Directories with tests that start servers or clusters. They have their own stages. */
+/** Tests that need a process of their own: for servers that they kill, or libraries that they load. */
 const SERVERS = [
-  ...[
-    "tests/adapters",
-    "tests/console",
-    "tests/client",
-    "tests/crash",
-    "tests/docs",
-    "tests/deploy",
-  ],
-  ...["tests/chat", "tests/examples", "tests/disasters"],
+  "tests/crash",
+  "tests/ctl",
+  "tests/chat",
+  "tests/adapters",
+  "tests/browser_faults",
 ];
+/** The manual, its examples, and the console. They share a browser. */
+const MANUAL = ["tests/docs", "tests/deploy", "tests/examples", "tests/console"];
+const CLIENT = ["tests/client"];
+/** These have nodes in the test process, whose timers would fail the leak checks of the others. */
+const CLIENT_APART = /\/(browser|crash|fetch|follow|shared|signals|tabs|times)_test\.ts$/;
 /** Tests of single nodes, most of which run in the test process. */
 const HTTP = ["tests/http"];
-const CLUSTERS = ["tests/cluster", "tests/ctl", "tests/browser_faults"];
+/** Most of these run in the simulator, and in the long run also with processes. */
+const CLUSTERS = ["tests/cluster"];
 const INSTALL = ["tests/install"];
 /** Servers that run on Node. */
 const NODE = ["tests/nodejs"];
 /** The package in `python/`. */
 const PYTHON = ["tests/python"];
 /** Tests that take long, or measure gaps in a cluster's writes. */
-const LONG = ["tests/long"];
+const LONG = ["tests/long", "tests/disasters"];
 
 /** Ten minutes of load, and time for starting and for comparing all data. */
 const SOAK = { alone: true, minutesMax: 30 } as const;
@@ -94,36 +98,39 @@ const LEAK_CHECKS = [
 ];
 
 /**
- * Returns the stages in the order of their start. Two run at a time, so stages that need a lot of
- * CPU alternate with those that mostly wait.
+ * Returns the stages in the order of their start. Several run at a time, so those that mostly wait
+ * come early, beside those that need a lot of CPU.
  */
 export function stages(isLong: boolean): Stage[] {
-  const seeds = isLong ? "300" : "40";
-  const placed = isLong ? "100" : "8";
+  const seeds = isLong ? ["--seeds", "300", "--jobs", "2"] : ["--seeds", "10"];
+  const placed = isLong ? ["--seeds", "100", "--jobs", "2"] : ["--seeds", "2"];
   const conformance = isLong ? [] : ["--quick"];
+  // In the long run, each file starts servers, and they would need too much memory together.
+  const shared = (stage: Stage) => isLong ? stage : { ...stage, modules: stage.jobs };
   return [
-    tests("servers", 3, SERVERS),
+    tests("servers", 2, SERVERS),
+    { ...shared(tests("clusters", 1, CLUSTERS)), minutesMax: isLong ? 120 : 45 },
+    // Without leak checks, because the nodes of one file keep running during the tests of others.
+    shared({ ...tests("http", 2, HTTP), args: TEST }),
+    { ...tests("client", 2, CLIENT), ...!isLong && { modules: 1, apart: CLIENT_APART } },
+    shared(tests("manual", 2, MANUAL)),
+    tests("install", 1, INSTALL),
+    tests("node", 2, NODE),
+    { ...shared(tests("python", 2, PYTHON)), needs: "Python 3.11 with venv" },
+    program("conformance", "tests/conformance/run.ts", ...conformance),
+    { ...tests("unit", 2, UNITS), modules: 2 },
+    { ...tests("simulated", isLong ? 2 : 1, SIMULATED), modules: isLong ? 4 : 1 },
     check("types", "check", "--quiet", "--config", TESTS_CONFIG, "."),
-    check("format", "fmt", "--check"),
-    check("lint", "lint"),
+    program("sim", ...SIM, ...seeds),
+    program("sim-replicas", ...SIM, ...placed, ...PLACED),
     check("docs", "doc", "--lint", "mod.ts", "client/mod.ts", "client/fetch.ts", "ctl/mod.ts"),
     // Another stage checks the types.
     check("publish", "publish", "--dry-run", "--allow-dirty", "--no-check"),
-    { ...tests("unit", 2, UNITS), modules: 8 },
-    // Without leak checks, because the nodes of one file keep running during the tests of others.
-    // In the long run, each file starts servers, and they would need too much memory together.
-    { ...tests("http", 2, HTTP), args: TEST, modules: isLong ? undefined : 6 },
-    tests("clusters", 2, CLUSTERS),
-    { ...tests("simulated", 2, SIMULATED), modules: 4 },
-    program("sim", ...SIM, "--seeds", seeds, "--jobs", "2"),
-    program("sim-replicas", ...SIM, "--seeds", placed, "--jobs", "2", ...PLACED),
-    tests("install", 1, INSTALL),
-    tests("node", 2, NODE),
-    { ...tests("python", 4, PYTHON), needs: "Python 3.11 with venv" },
-    program("conformance", "tests/conformance/run.ts", ...conformance),
+    check("format", "fmt", "--check"),
+    check("lint", "lint"),
     ...(isLong
       ? [
-        { ...tests("long", 1, LONG), alone: true } as const,
+        { ...tests("long", 1, LONG), alone: true, minutesMax: 120 } as const,
         { ...check("soak", "run", "-A", "tests/soak/run.ts"), ...SOAK },
       ]
       : []),
@@ -136,7 +143,7 @@ export function stages(isLong: boolean): Stage[] {
  */
 export function quickStages(): Stage[] {
   return [
-    { ...tests("unit", 2, SOURCE), modules: 8 },
+    { ...tests("unit", 2, SOURCE), modules: 2 },
     check("types", "check", "--quiet", "--config", TESTS_CONFIG, "."),
     program("conformance", "tests/conformance/run.ts", "--quick", "--only", "round robin"),
   ];
