@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { freePorts } from "../cluster/ports.ts";
 import { start } from "../http/client.ts";
 import { eventually } from "../http/expect.ts";
-import { startServer } from "../server.ts";
+import { SMALL, startServer } from "../server.ts";
 import { browserTest, longBrowserTest } from "./browser.ts";
 import { createStream, openConsole, send } from "./console.ts";
 
@@ -12,7 +12,7 @@ browserTest("the page shows that the server is away, and continues when it is ba
   const [port, adminPort] = freePorts(2);
   const args = ["--core-count", "1", "--listen", `127.0.0.1:${port}`];
   args.push("--admin-listen", `127.0.0.1:${adminPort}`);
-  await using server = await startServer({ args });
+  await using server = await startServer({ args, env: SMALL });
   const { url } = server;
   await createStream(url, "away/a", "application/json", '["before"]');
   await using opened = await openConsole(url, "#/buckets/away/a");

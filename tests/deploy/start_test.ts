@@ -5,6 +5,7 @@ import { fileURLToPath } from "node:url";
 import { bootId } from "../../io/machine.ts";
 import { freePorts } from "../cluster/ports.ts";
 import { eventually } from "../http/expect.ts";
+import { SMALL } from "../server.ts";
 import { at, treesOf } from "./files.ts";
 
 const ROOT = fileURLToPath(new URL("../../", import.meta.url));
@@ -36,6 +37,7 @@ Deno.test({
         clearEnv: true,
         env: {
           ...inherited("HOME", "DENO_DIR", "XDG_CACHE_HOME"),
+          ...SMALL,
           PATH: `${folder}:${Deno.env.get("PATH")}`,
           HOSTNAME: `ursula-${ordinal}`,
           URSULA_RAFT_PEER: peers.join(" "),

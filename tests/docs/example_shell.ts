@@ -6,7 +6,7 @@
  */
 
 import { fileURLToPath } from "node:url";
-import { serverCommand } from "../server.ts";
+import { serverCommand, SMALL } from "../server.ts";
 import { writeDenoConfig } from "./deno_config.ts";
 
 /** The result of a block. */
@@ -138,7 +138,8 @@ async function imitateInstallation(folder: string): Promise<Installation> {
   await writePrograms(`${folder}/bin`);
   // Deno searches for its configuration above the working directory, which is empty.
   await writeDenoConfig(folder);
-  return { folder: `${folder}/here`, env: { PATH: `${folder}/bin:${Deno.env.get("PATH")}` } };
+  const env = { ...SMALL, PATH: `${folder}/bin:${Deno.env.get("PATH")}` };
+  return { folder: `${folder}/here`, env };
 }
 
 async function writePrograms(folder: string): Promise<void> {

@@ -11,7 +11,7 @@ import { fileURLToPath } from "node:url";
 import { OPTIONS } from "../../node/config/options.ts";
 import { freePorts } from "../cluster/ports.ts";
 import { pause } from "../http/expect.ts";
-import { isLong } from "../long.ts";
+import { SMALL } from "../server.ts";
 import { type Block, isAsSaid } from "./page.ts";
 
 const ROOT = fileURLToPath(new URL("../../", import.meta.url));
@@ -22,8 +22,9 @@ const BLOCK_MS_MAX = 240_000;
 const AGAIN_MS_MAX = 120_000;
 /** Most of these blocks start `ursulactl`, which takes CPU time from the nodes. */
 const AGAIN_MS = 1000;
-/** The pages show the default. Nodes start and move their data much faster with fewer groups. */
-const GROUPS = { shown: OPTIONS.raftGroupCount.fallback, real: isLong ? undefined : 4 };
+/** The pages show the default number of groups. */
+const SHOWN_GROUPS = OPTIONS.raftGroupCount.fallback;
+const GROUPS = SMALL.URSULA_RAFT_GROUP_COUNT ?? SHOWN_GROUPS;
 
 /** The result of a block of commands. */
 export interface Outcome {
@@ -78,7 +79,7 @@ export class Machines implements AsyncDisposable {
         MACHINES: this.#folder,
         MACHINE: String(machine),
         URSULA_CORE_COUNT: "1",
-        ...GROUPS.real && { URSULA_RAFT_GROUP_COUNT: String(GROUPS.real) },
+        ...SMALL,
         NO_COLOR: "1",
         ...this.#env,
       },
@@ -149,7 +150,7 @@ export class Machines implements AsyncDisposable {
   /** Replaces the addresses and the number of groups of this test with those of the page. */
   #there(text: string): string {
     return text.replaceAll("127.0.0.", "10.0.0.").replaceAll(String(this.port), "4437")
-      .replaceAll(` ${GROUPS.real} groups`, ` ${GROUPS.shown} groups`);
+      .replaceAll(` ${GROUPS} groups`, ` ${SHOWN_GROUPS} groups`);
   }
 }
 

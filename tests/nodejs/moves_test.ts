@@ -8,18 +8,16 @@ import { Writer } from "../crash/writer.ts";
 import { send } from "../http/client.ts";
 import { pause } from "../http/expect.ts";
 import { isLong, longTest, variants } from "../long.ts";
-import { startServer } from "../server.ts";
+import { SMALL, startServer } from "../server.ts";
 import { ON_DENO, onNode } from "./program.ts";
 
 const ON_NODE = await onNode();
 const RUNTIMES = { Node: ON_NODE, Deno: ON_DENO };
 /** How long to write before the runtime changes. */
 const WRITE_MS = 500;
-/** Each shard loads all source again. */
-const args = ["--core-count", isLong ? "2" : "1"];
 
 Deno.test("a server that changes between Deno and Node keeps all acknowledged appends", async () => {
-  const program = { command: ON_DENO, args };
+  const program = { command: ON_DENO, args: isLong ? ["--core-count", "2"] : [], env: SMALL };
   await using server = await startServer(program);
   const writers = Array.from(
     { length: 12 },
@@ -68,11 +66,11 @@ longTest("a cluster whose nodes change their runtime one by one loses no append"
 
 for (const [owner, command] of variants(Object.entries(RUNTIMES))) {
   Deno.test(`no other process can use the data of a server on ${owner}`, async () => {
-    await using server = await startServer({ command, args: ["--core-count", "1"] });
+    await using server = await startServer({ command, args: ["--core-count", "1"], env: SMALL });
     const { dataDir } = server;
     for (const other of Object.values(RUNTIMES)) {
       await assert.rejects(
-        startServer({ command: other, dataDir, args }),
+        startServer({ command: other, dataDir, env: SMALL }),
         /exit code 1\)[^]*another process uses this data directory/,
       );
     }
@@ -86,12 +84,12 @@ Deno.test({
   async fn() {
     const folder = await Deno.makeTempDir({ prefix: "ursula-path-" });
     await Deno.symlink("/bin/sh", `${folder}/sh`);
-    const env = { PATH: folder };
+    const env = { ...SMALL, PATH: folder };
     await assert.rejects(
-      startServer({ command: ON_NODE, env, args }),
+      startServer({ command: ON_NODE, env }),
       /exit code 1\)[^]*install the package util-linux/,
     );
-    await using server = await startServer({ command: ON_NODE, env, args, memory: true });
+    await using server = await startServer({ command: ON_NODE, env, memory: true });
     assert.equal((await send(`${server.url}/healthz`, "GET")).status, 200);
     await Deno.remove(folder, { recursive: true });
   },
