@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import type { WebhookRequest, WebhookResult } from "../../io/egress/mod.ts";
 import { CoarseClock } from "../../tests/fixtures/coarse_clock.ts";
 import { type GivenPlane, givenPlane } from "../../tests/fixtures/plane.ts";
+import { variants } from "../../tests/long.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
 
 const JSON_TYPE = { "content-type": "application/json" };
@@ -173,7 +174,7 @@ const DOWN: readonly [string, (given: Given) => WebhookResult | Promise<WebhookR
   }],
 ];
 
-for (const [what, answer] of DOWN) {
+for (const [what, answer] of variants(DOWN, 2)) {
   Deno.test(`a receiver that ${what} for ten minutes loses no event`, async () => {
     const given = new Given(new CoarseClock());
     await given.start({ concurrency: 5, dead_letter_stream: "failures/bot", max_attempts: 1 });

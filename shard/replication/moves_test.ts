@@ -3,7 +3,7 @@ import type { PeerInfo } from "../../peer/mod.ts";
 import { appendOf, createOf, openBucketOf } from "../../tests/fixtures/commands.ts";
 import { GivenShards } from "../../tests/fixtures/shards.ts";
 import { COMMAND_VERSION } from "../../stream/mod.ts";
-import { isLong } from "../../tests/long.ts";
+import { isLong, variants } from "../../tests/long.ts";
 import { Moves } from "./moves.ts";
 import type { Peers } from "../rpc/peers.ts";
 
@@ -192,12 +192,15 @@ async function givenPair(): Promise<MovingGroup> {
 }
 
 for (
-  const [what, voters, learners] of [
-    ["is still wanted", [1, 2, 3], []],
-    ["is removed", [1], [2]],
-    ["should vote in its place", [1, 3, 4], []],
-    ["should keep the copy in its place", [1], [3]],
-  ] as const
+  const [what, voters, learners] of variants(
+    [
+      ["is still wanted", [1, 2, 3], []],
+      ["is removed", [1], [2]],
+      ["should vote in its place", [1, 3, 4], []],
+      ["should keep the copy in its place", [1], [3]],
+    ] as const,
+    2,
+  )
 ) {
   Deno.test(`step() keeps the second node's copy if a third one fails and ${what}`, async () => {
     const moving = await givenPair();

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { Ursula } from "../../client/mod.ts";
 import { Link } from "../cluster/link.ts";
 import { isLong } from "../long.ts";
-import { startServer } from "../server.ts";
+import { SMALL, startServer } from "../server.ts";
 
 /** How many wakes of workers are lost. The server sends another one every second. */
 const LOST = isLong ? 60 : 30;
@@ -12,7 +12,8 @@ const SOON_MS = 15_000;
 
 Deno.test("readers and workers notice that the server's disk was put back", async () => {
   await using server = await startServer({
-    args: ["--core-count", "1", ...isLong ? [] : ["--raft-group-count", "8"]],
+    args: ["--core-count", "1"],
+    env: SMALL,
   });
   await using link = Link.open(() => server.address);
   const ursula = new Ursula(`http://${link.address.hostname}:${link.address.port}`);

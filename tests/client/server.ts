@@ -5,13 +5,15 @@
  * @module
  */
 
-import { isLong } from "../long.ts";
-import { type ServerProcess, startServer } from "../server.ts";
+import { type ServerProcess, SMALL, startServer } from "../server.ts";
 
 /** Starts a server in memory that runs until the last test of the module has ended. */
 export async function startForModule(...args: string[]): Promise<ServerProcess> {
-  const small = ["--core-count", "1", ...isLong ? [] : ["--raft-group-count", "8"]];
-  const server = await startServer({ memory: true, args: [...small, ...args] });
+  const server = await startServer({
+    memory: true,
+    env: SMALL,
+    args: ["--core-count", "1", ...args],
+  });
   Deno.test.afterAll(() => server[Symbol.asyncDispose]());
   return server;
 }

@@ -6,10 +6,10 @@ import { ADMIN_PATHS } from "../../protocol/mod.ts";
 import { certify, makeAuthority, writeCertified } from "../fixtures/certificates.ts";
 import { authFileOf, bearer } from "../fixtures/tokens.ts";
 import { isLong } from "../long.ts";
+import { SMALL } from "../server.ts";
 import { send, start } from "./client.ts";
 import { assertError, assertErrorShape, assertStatus, eventually } from "./expect.ts";
 import { RawConnection } from "./raw.ts";
-import { SMALL } from "./node.ts";
 import { TestFile } from "./test_file.ts";
 
 const folder = await Deno.makeTempDir({ prefix: "ursula-admin-auth-" });
@@ -26,15 +26,8 @@ await Deno.writeTextFile(
 Deno.test.afterAll(() => Deno.remove(folder, { recursive: true }));
 const file = new TestFile();
 const server = file.process({
-  args: [
-    ...SMALL,
-    "--auth-file",
-    authFile,
-    "--admin-listen",
-    "0.0.0.0:0",
-    "--raft-group-count",
-    "2",
-  ],
+  env: SMALL,
+  args: ["--auth-file", authFile, "--admin-listen", "0.0.0.0:0", "--raft-group-count", "2"],
 });
 
 const ROUTES: readonly [method: string, path: string][] = [

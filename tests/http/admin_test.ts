@@ -7,20 +7,23 @@ import type { ErrorCode } from "../../protocol/errors.ts";
 import { runProgram } from "../server.ts";
 import { assertError } from "./expect.ts";
 import { TestFile } from "./test_file.ts";
+import { start } from "./client.ts";
 
 const GROUPS = 4;
 const file = new TestFile();
-const server = file.process({
-  // Half of the groups are on the second shard, which needs messages between workers.
-  args: [
-    "--core-count",
-    "2",
-    "--raft-group-count",
-    `${GROUPS}`,
-    "--admin-host",
-    "Ursula-1,b.example",
-  ],
-});
+const server = file.use(() =>
+  start({
+    // Half of the groups are on the second shard, which needs messages between workers.
+    args: [
+      "--core-count",
+      "2",
+      "--raft-group-count",
+      `${GROUPS}`,
+      "--admin-host",
+      "Ursula-1,b.example",
+    ],
+  })
+);
 
 interface Asked {
   readonly method?: string;

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { ADMIN_PATHS } from "../../protocol/mod.ts";
 import { authFileOf, bearer } from "../fixtures/tokens.ts";
-import { startServer } from "../server.ts";
+import { SMALL, startServer } from "../server.ts";
 import { send, start } from "./client.ts";
 import { assertError, assertStatus } from "./expect.ts";
 
@@ -23,6 +23,7 @@ Deno.test("the audit log has the changes of operators on all shards, even after 
     const file = `${folder}/audit.log`;
     const args = ["--auth-file", auth, "--audit-log", file, "--core-count", "2"];
     await using server = await startServer({
+      env: SMALL,
       args: [...args, "--log-requests", "on", "--log-format", "json"],
     });
     const { url, adminUrl } = server;

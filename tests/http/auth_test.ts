@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { exportJWK, generateKeyPair, SignJWT } from "jose";
 import { authFileOf, bearer } from "../fixtures/tokens.ts";
+import { SMALL } from "../server.ts";
 import { Api, type RequestParts, send } from "./client.ts";
 import { assertError, assertStatus, eventually } from "./expect.ts";
 import { TestFile } from "./test_file.ts";
@@ -45,7 +46,7 @@ const file = new TestFile();
 const api = new Api(file.process({
   memory: true,
   args: ["--auth-file", authFile, "--core-count", "2", "--long-poll-timeout", "100ms"],
-  env: { HTTP_PROXY: "http://127.0.0.1:1" },
+  env: { ...SMALL, HTTP_PROXY: "http://127.0.0.1:1" },
 }));
 
 type Scope = "read" | "write";

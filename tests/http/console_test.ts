@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { freePorts } from "../cluster/ports.ts";
+import { isLong } from "../long.ts";
 import { browserOptions, openSharedPage } from "./browser.ts";
 import { send, start } from "./client.ts";
 import { assertError, assertStatus, hasState } from "./expect.ts";
@@ -9,7 +10,7 @@ import { RawConnection } from "./raw.ts";
 import { TestFile } from "./test_file.ts";
 
 const file = new TestFile();
-const api = file.serve("--core-count", "2");
+const api = file.serve("--core-count", isLong ? "2" : "1");
 const server = () => api.server;
 const BROWSER = { accept: "text/html,application/xhtml+xml,*/*;q=0.8" };
 const HTML = { "content-type": "text/html" };

@@ -3,15 +3,17 @@
 import assert from "node:assert/strict";
 import { type Bytes, moduleWith, RETURN_MESSAGE } from "../folds/modules.ts";
 import { isLong } from "../long.ts";
-import { Api, offset } from "./client.ts";
+import { Api, offset, start } from "./client.ts";
 import { assertStatus } from "./expect.ts";
 import { TestFile } from "./test_file.ts";
 
 const file = new TestFile();
 // A request for a state waits as long as a long-poll. On a busy machine, a module gets up to 17 s.
-const api = new Api(file.process({
-  args: ["--raft-group-count", "4", "--core-count", "1", "--long-poll-timeout", "55s"],
-}));
+const api = new Api(file.use(() =>
+  start({
+    args: ["--raft-group-count", "4", "--core-count", "1", "--long-poll-timeout", "55s"],
+  })
+));
 
 const TYPE = "application/octet-stream";
 const WASM = { "content-type": "application/wasm" };

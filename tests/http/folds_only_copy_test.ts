@@ -60,7 +60,7 @@ const CHANGES: Record<string, readonly [object, object]> = {
   "trim added": [COMPACT, TRIM],
 };
 
-for (const [name, [first, second]] of variants(Object.entries(CHANGES), 3)) {
+for (const [name, [first, second]] of variants(Object.entries(CHANGES), 2)) {
   Deno.test(`all rows stay if a fold is bound again with ${name}`, async () => {
     const ways: ((all: string, path: string) => Promise<void>)[] = [
       async (all, path) => {
@@ -101,7 +101,7 @@ Deno.test("a fork has all rows once it gets the fold of its source", async () =>
   await assertRows(fork, COMPACT, ROWS);
 });
 
-for (const fold of [PLAIN, TRIM]) {
+for (const fold of variants([PLAIN, TRIM])) {
   Deno.test(`a failed fold loses no row to a limit: ${JSON.stringify(fold)}`, async () => {
     const { path } = await given();
     await bind(path, fold);

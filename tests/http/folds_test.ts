@@ -4,6 +4,7 @@ import { KINDS } from "../folds/kinds.ts";
 import { testStates } from "../folds/property.ts";
 import { isLong } from "../long.ts";
 import { Api, start } from "./client.ts";
+import { TestFile } from "./test_file.ts";
 
 /** Flushes most messages to cold storage soon. */
 const COLD = [
@@ -11,11 +12,13 @@ const COLD = [
   ...["--cold-flush-bytes", "4KiB", "--cold-flush-interval-ms", "20", "--cold-cache-bytes", "1MiB"],
 ];
 
+const file = new TestFile();
+const server = file.use(() => start({ args: COLD }));
+
 for (const kind of KINDS) {
-  Deno.test(`${kind.name}: the state contains all messages`, async () => {
-    await using server = await start({ args: COLD });
-    const api = new Api(() => server);
-    const target = { send: api.send.bind(api), trouble: () => server.restart() };
+  file.test(`${kind.name}: the state contains all messages`, async () => {
+    const api = new Api(server);
+    const target = { send: api.send.bind(api), trouble: () => server().restart() };
     const effort = isLong ? { runs: 100, troubles: 10 } : { runs: 3, troubles: 10 };
     await testStates(target, kind, effort);
   });

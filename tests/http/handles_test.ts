@@ -6,12 +6,11 @@
 
 import assert from "node:assert/strict";
 import { variants } from "../long.ts";
-import { type ServerProcess, startServer } from "../server.ts";
+import { type ServerProcess, SMALL, startServer } from "../server.ts";
 import { send } from "./client.ts";
 import { eventually, pause } from "./expect.ts";
 import { RawConnection } from "./raw.ts";
 import { EventReader } from "./sse.ts";
-import { SMALL } from "./node.ts";
 
 const HANDLES_MAX = 160;
 /** How long a rejected client tries again. */
@@ -30,6 +29,7 @@ for (const cores of variants(["2", "1"])) {
     async () => {
       await using server = await startServer({
         handlesMax: HANDLES_MAX,
+        env: SMALL,
         // The reader has to outlast the appends, which can be refused for a long time.
         args: ["--core-count", cores, "--sse-max-age", "1h"],
       });
@@ -61,7 +61,7 @@ Deno.test(
   "live readers don't use up all handles, and additional ones get 503",
   { ignore },
   async () => {
-    await using server = await startServer({ handlesMax: HANDLES_MAX, memory: true, args: SMALL });
+    await using server = await startServer({ handlesMax: HANDLES_MAX, memory: true, env: SMALL });
     const url = `${server.url}/v1/stream/a`;
     await send(url, "PUT", { headers: { "content-type": "text/plain" } });
     const readers: RawConnection[] = [];

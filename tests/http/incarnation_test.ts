@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { type Answer, fresh, send, serve, start } from "./client.ts";
 import { assertError, assertStatus } from "./expect.ts";
 import { EventReader } from "./sse.ts";
-import { SMALL } from "./node.ts";
+import { FEW_GROUPS } from "./node.ts";
 
 const api = serve();
 
@@ -140,7 +140,7 @@ Deno.test("a long-poll of a deleted stream ends without data of the next incarna
 });
 
 Deno.test("incarnations are still different after a restart", async () => {
-  await using server = await start({ args: SMALL });
+  await using server = await start({ args: FEW_GROUPS });
   const put = () =>
     send(`${server.url}/v1/stream/reborn`, "PUT", { headers: { "content-type": "text/plain" } });
   const seen = new Set([incarnation(await put())]);

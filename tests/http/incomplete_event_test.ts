@@ -1,14 +1,13 @@
 /** Events whose stream ends before they do. */
 
 import assert from "node:assert/strict";
-import { startServer } from "../server.ts";
+import { SMALL, startServer } from "../server.ts";
 import { Api } from "./client.ts";
-import { SMALL } from "./node.ts";
 
 const LENGTH = 16_000_000;
 
 Deno.test("a long event breaks off if its stream is deleted, and nothing is logged", async () => {
-  await using server = await startServer({ memory: true, args: SMALL });
+  await using server = await startServer({ memory: true, env: SMALL });
   const api = new Api(() => server);
   const path = "/v1/stream/demo/a";
   for (const query of [`${path}?offset=-1&live=sse`, "/__ursula/live?stream=demo/a"]) {

@@ -6,7 +6,7 @@ import { freePorts } from "../cluster/ports.ts";
 import { Api, fresh, freshBucket, serve, start } from "./client.ts";
 import { assertError } from "./expect.ts";
 import { EventReader } from "./sse.ts";
-import { SMALL } from "./node.ts";
+import { FEW_GROUPS } from "./node.ts";
 
 const api = serve();
 const JSON_TYPE = "application/json";
@@ -249,7 +249,7 @@ Deno.test(
   async () => {
     // Nobody else takes this port during the restart.
     await using server = await start({
-      args: [...SMALL, "--listen", `127.0.0.1:${freePorts(1)[0]}`],
+      args: [...FEW_GROUPS, "--listen", `127.0.0.1:${freePorts(1)[0]}`],
     });
     const api = new Api(() => server);
     const paths = await Promise.all(

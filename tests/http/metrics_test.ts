@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { lookUp } from "../../http/metrics/samples.ts";
 import { METRICS } from "../../http/metrics/table.ts";
 import { readMetrics } from "../fixtures/prometheus.ts";
+import { SMALL } from "../server.ts";
 import { Api, fresh } from "./client.ts";
 import { TestFile } from "./test_file.ts";
 
@@ -11,7 +12,9 @@ const APPENDS = 20;
 const TEXT = "text/plain";
 
 const file = new TestFile();
-const api = new Api(file.process({ args: ["--core-count", "2", "--raft-group-count", "8"] }));
+const api = new Api(
+  file.process({ env: SMALL, args: ["--core-count", "2", "--raft-group-count", "8"] }),
+);
 
 async function json() {
   return JSON.parse((await api.get("/__ursula/metrics")).text);

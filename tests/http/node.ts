@@ -14,10 +14,8 @@ import { isLong } from "../long.ts";
 import type { ServerOptions } from "../server.ts";
 import type { Server } from "./client.ts";
 
-/** Flags for tests that don't depend on shards and groups. `deno task test:long` has the defaults. */
-export const SMALL: readonly string[] = isLong
-  ? []
-  : ["--core-count", "1", "--raft-group-count", "8"];
+/** Flags for a node in the test process that starts faster. `deno task test:long` has the default. */
+export const FEW_GROUPS: readonly string[] = isLong ? [] : ["--raft-group-count", "8"];
 
 /** A node of a test, with the same methods as a {@linkcode ServerProcess}. */
 export class NodeWithin implements Server {
@@ -99,7 +97,7 @@ export function nodeFixture(args: readonly string[]): () => NodeWithin {
   const name = args.join(" ");
   let node: NodeWithin | undefined;
   Deno.test.beforeAll(async () => {
-    const options = { memory: true, args: [...SMALL, ...args] };
+    const options = { memory: true, args: [...FEW_GROUPS, ...args] };
     if (!nodes.has(name)) nodes.set(name, NodeWithin.start(options));
     node = await nodes.get(name);
   });

@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
+import { variants } from "../long.ts";
 import { freshBucket, offset, start } from "./client.ts";
 import { assertError, assertStatus, eventually, pause } from "./expect.ts";
 import { EventReader } from "./sse.ts";
-import { SMALL } from "./node.ts";
+import { FEW_GROUPS } from "./node.ts";
 import { TestFile } from "./test_file.ts";
 
 const file = new TestFile();
@@ -190,9 +191,9 @@ file.test("a fork keeps what it has inherited", async () => {
   assert.equal((await api.get(`${path}-later`)).text, "bbbb");
 });
 
-for (const trim of [false, true]) {
+for (const trim of variants([true, false])) {
   file.test(`a fold has all messages, also deleted ones; trim: ${trim}`, async () => {
-    await using server = await start({ args: SMALL });
+    await using server = await start({ args: FEW_GROUPS });
     const ask = async (method: string, path: string, body?: string) => {
       const headers = { "content-type": JSON_TYPE, "stream-max-bytes": "40" };
       const answer = await fetch(`${server.url}/folded/a${path}`, { method, headers, body });
@@ -217,7 +218,7 @@ for (const trim of [false, true]) {
 }
 
 file.test("limits, and what they have deleted, outlast a restart", async () => {
-  await using server = await start({ args: SMALL });
+  await using server = await start({ args: FEW_GROUPS });
   const path = "/v1/stream/kept/a";
   const send = (method: string, body?: string) =>
     fetch(server.url + path, {

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { partsOf } from "../fixtures/multipart.ts";
+import { isLong } from "../long.ts";
 import { type Answer, offset } from "./client.ts";
 import { assertError, assertStatus, pause } from "./expect.ts";
 import { EventReader } from "./sse.ts";
@@ -9,7 +10,7 @@ import { TestFile } from "./test_file.ts";
 
 const COLD = ["--cold-flush-min-hot-bytes", "1KiB", "--cold-flush-interval-ms", "20"];
 const file = new TestFile();
-const api = file.serve("--core-count", "2", ...COLD);
+const api = file.serve("--core-count", isLong ? "2" : "1", ...COLD);
 const JSON_TYPE = "application/json", TEXT = "text/plain";
 const PARTS = { accept: "multipart/mixed" };
 /** Longer than the difference between two clocks of a machine. */

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
-import { startServer } from "../server.ts";
+import { SMALL, startServer } from "../server.ts";
 import { Collector } from "./collector.ts";
-import { SMALL } from "./node.ts";
 
 const TEXT = { "content-type": "text/plain" };
 /** Requests uncompressed data. */
@@ -23,7 +22,7 @@ async function until(isSo: () => boolean): Promise<void> {
 Deno.test("OTEL_DENO exports spans of appends, reads and flushes, and all metrics", async () => {
   await using collector = new Collector();
   await using server = await startServer({
-    env: collector.env,
+    env: { ...SMALL, ...collector.env },
     args: ["--core-count", "1", "--cold-flush-bytes", "4KiB", "--cold-flush-interval-ms", "100"],
   });
   const url = `${server.url}/v1/stream/nobodys-business`;
@@ -66,8 +65,7 @@ Deno.test("without OTEL_DENO nothing is exported", async () => {
   await using collector = new Collector();
   await using server = await startServer({
     memory: true,
-    args: SMALL,
-    env: { ...collector.env, OTEL_DENO: "false" },
+    env: { ...SMALL, ...collector.env, OTEL_DENO: "false" },
   });
   assert.equal(await ask(`${server.url}/v1/stream/a`, { method: "PUT", headers: TEXT }), 201);
   await new Promise((resolve) => setTimeout(resolve, 500));

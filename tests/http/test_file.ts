@@ -16,7 +16,7 @@
 import { isLong } from "../long.ts";
 import { type ServerOptions, type ServerProcess, startServer } from "../server.ts";
 import { Api, type Server, start } from "./client.ts";
-import { SMALL } from "./node.ts";
+import { FEW_GROUPS } from "./node.ts";
 
 type Options = Pick<Deno.TestDefinition, "ignore">;
 type Run = () => void | Promise<void>;
@@ -45,7 +45,7 @@ export class TestFile {
 
   /** Adds a server in memory with these flags. In `deno task test:long`, it is a process. */
   serve(...args: string[]): Api<Server> {
-    return new Api(this.use(() => start({ memory: true, args: [...SMALL, ...args] })));
+    return new Api(this.use(() => start({ memory: true, args: [...FEW_GROUPS, ...args] })));
   }
 
   /** Adds a process, for what can only be seen from outside. */

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { certify, makeAuthority, writeCertified } from "../fixtures/certificates.ts";
 import { givenUpstream } from "../fixtures/upstream.ts";
 import { variants } from "../long.ts";
-import { runProgram, type ServerProcess, startServer } from "../server.ts";
+import { runProgram, type ServerProcess, SMALL, startServer } from "../server.ts";
 import { eventually, pause } from "./expect.ts";
 import { type Served, start } from "./client.ts";
 import { NodeWithin } from "./node.ts";
@@ -67,6 +67,7 @@ for (const [cores, how] of variants([[2, "by itself"], [1, "on SIGHUP"]] as cons
     const args = ["--tls-cert", files.certificate, "--tls-key", files.key];
     const server = await startServer({
       memory: true,
+      env: SMALL,
       args: [...args, "--core-count", String(cores)],
     });
     try {
@@ -89,6 +90,7 @@ Deno.test("the proxy continues its answers, and begins new ones, after a reload"
     await using upstream = await givenUpstream();
     await using server = await startServer({
       memory: true,
+      env: SMALL,
       args: [
         ...["--tls-cert", files.certificate, "--tls-key", files.key],
         ...["--core-count", "1", "--proxy-allow", `${upstream.url}/*`],
@@ -250,11 +252,11 @@ Deno.test("a node doesn't start with invalid files, and says what is wrong", asy
   const auth = `${folder}/auth.json`;
   await Deno.writeTextFile(auth, '{\n  "tokens": [{ "name": "a", "sha256": "1234" }]\n}');
   const rows: [string[], RegExp][] = [
-    [["--tls-cert", files.certificate], /--tls-cert needs --tls-key/],
     [
       ["--tls-cert", files.certificate, "--tls-key", other.key],
       /does not belong to the certificate in/,
     ],
+    [["--tls-cert", files.certificate], /--tls-cert needs --tls-key/],
     [["--auth-file", `${folder}/none.json`], /cannot read the auth file \S+none\.json/],
     [
       ["--auth-file", auth],
@@ -264,7 +266,7 @@ Deno.test("a node doesn't start with invalid files, and says what is wrong", asy
   for (const [args, line] of rows) {
     await assert.rejects(NodeWithin.start({ memory: true, args }), line);
   }
-  for (const [args, line] of variants(rows, 2)) {
+  for (const [args, line] of variants(rows)) {
     const { code, stderr } = await runProgram([
       "--raft-memory",
       "--listen",
@@ -278,7 +280,7 @@ Deno.test("a node doesn't start with invalid files, and says what is wrong", asy
 });
 
 Deno.test("SIGHUP doesn't end a node without files to reload", async () => {
-  await using server = await startServer({ memory: true, args: ["--core-count", "1"] });
+  await using server = await startServer({ memory: true, env: SMALL, args: ["--core-count", "1"] });
   Deno.kill(server.pid, "SIGHUP");
   await eventually(
     async () => /nothing to reload/.test(await server.stderr()),

@@ -3,7 +3,7 @@ import { longTest } from "../long.ts";
 import { fresh, send, serve, start } from "./client.ts";
 import { assertError, assertStatus, eventually, pause } from "./expect.ts";
 import { EventReader } from "./sse.ts";
-import { SMALL } from "./node.ts";
+import { FEW_GROUPS } from "./node.ts";
 
 const api = serve();
 
@@ -102,7 +102,7 @@ Deno.test("only streams with a TTL expire", async () => {
 });
 
 Deno.test("streams also expire while the server is down", async () => {
-  await using server = await start({ args: SMALL });
+  await using server = await start({ args: FEW_GROUPS });
   const path = fresh();
   const put = (name: string, ttl: string) =>
     send(`${server.url}${path}${name}`, "PUT", {
