@@ -22,12 +22,17 @@ import { Provider } from "./provider.ts";
 
 const STARTER = `${ROOT}deploy/starter`;
 const NODE = "node_modules/.bin/node";
-/** Backends end before optimized code has paid for its compilation. */
+/** Pages and backends end before optimized code has paid for its compilation. */
 const V8_FLAGS = ["--max-optimized-bytecode-size=0", "--no-maglev", "--single-threaded-gc"];
 /** Node only saves what it has compiled when it exits, which a crash doesn't allow. */
 const SAVE_CACHE = `import { flushCompileCache } from "node:module";
 setInterval(flushCompileCache, 1000).unref();`;
 const NODE_FLAGS = [...V8_FLAGS, `--import=data:text/javascript,${encodeURIComponent(SAVE_CACHE)}`];
+/** Stories only read the DOM, so the headless shell needn't draw it. */
+const BROWSER_FLAGS = [
+  ...["--enable-begin-frame-control", "--run-all-compositor-stages-before-draw"],
+  ...["--in-process-gpu", `--js-flags=${V8_FLAGS.join()}`],
+];
 
 export class Stage implements AsyncDisposable {
   readonly provider = new Provider();
@@ -79,7 +84,7 @@ export class Stage implements AsyncDisposable {
     this.#server = stack.use(
       await startServer({ args: [...args, "--core-count", "1", "--raft-group-count", "4"] }),
     );
-    this.#browser = stack.use(await launchBrowser());
+    this.#browser = stack.use(await launchBrowser(undefined, BROWSER_FLAGS));
   }
 
   /** Returns two browsers that share nothing. Later stories reuse them, with their caches. */

@@ -50,12 +50,16 @@ export interface OpenPage extends AsyncDisposable {
  * Starts a browser.
  *
  * @param debuggingPort for `chromium.connectOverCDP`. This browser can also hide and freeze its tabs.
+ * @param more further flags
  */
-export function launchBrowser(debuggingPort?: number): Promise<Browser> {
+export function launchBrowser(
+  debuggingPort?: number,
+  more: readonly string[] = [],
+): Promise<Browser> {
   const hasTabs = debuggingPort !== undefined;
   return chromium.launch({
     executablePath: hasTabs ? CHROMIUM : pageProgram,
-    args: hasTabs ? [...FLAGS, `--remote-debugging-port=${debuggingPort}`] : FLAGS,
+    args: [...FLAGS, ...more, ...hasTabs ? [`--remote-debugging-port=${debuggingPort}`] : []],
     timeout: 120_000,
   });
 }
