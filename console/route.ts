@@ -122,7 +122,6 @@ let replacing: ReturnType<typeof setTimeout> | undefined;
 export function goTo(to: Route, replace = false): void {
   clearTimeout(replacing);
   const before = hashOf(route.value);
-  const write = () => history.replaceState(history.state, "", hashOf(route.value));
   if (!replace) {
     write();
     history.pushState({ before }, "", hashOf(to));
@@ -133,8 +132,15 @@ export function goTo(to: Route, replace = false): void {
 
 /** Returns to a page, usually the previous one. The back button then skips the current one. */
 export function returnTo(to: Route): void {
-  if (history.state?.before === hashOf(to)) history.back();
-  else goTo(to, true);
+  if (history.state?.before !== hashOf(to)) return goTo(to, true);
+  // A later write would cancel the way back, or change the address of the previous page.
+  clearTimeout(replacing);
+  write();
+  history.back();
+}
+
+function write(): void {
+  history.replaceState(history.state, "", hashOf(route.value));
 }
 
 function encode(text: string): string {
