@@ -57,12 +57,13 @@ export interface NamedBackup {
 
 /** Summarizes a backup for a list. */
 export function backupSummary({ id, manifest }: NamedBackup): BackupSummary {
-  const { formation, kept, groups, began_at } = manifest;
+  const { formation, kept, temporary, groups, began_at } = manifest;
   return {
     id,
     formation,
     at: groups.map(({ at }) => at).sort()[0] ?? began_at,
-    kept,
+    // Otherwise, `backup prune` would keep it instead of one that an operator has made.
+    kept: kept && temporary !== true,
     streams: groups.reduce((sum, { streams }) => sum + streams, 0),
     bytes: backupFiles(manifest).reduce((sum, { size }) => sum + size, 0),
   };

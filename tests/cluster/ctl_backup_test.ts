@@ -1,7 +1,9 @@
 /** `ursulactl backup --to` needs a backup in the cluster's store, which must not stay there. */
 
 import assert from "node:assert/strict";
-import { BACKUP_HOLD_MS, type BackupList } from "../../protocol/mod.ts";
+import { BACKUP_HOLD_MS } from "../../protocol/mod.ts";
+import { listBackups, readManifest } from "../../storage/backups/mod.ts";
+import { formationsOf } from "../../storage/cold/mod.ts";
 import { s3Flags } from "../cold/s3_servers.ts";
 import { ctlJson } from "../ctl/ctl.ts";
 import { withOperatedCluster } from "../ctl/ctl_case.ts";
@@ -15,16 +17,25 @@ const INTERVAL_MS = 60_000;
 
 Deno.test("no backup is left over, whenever the node restarts or the command is killed", () =>
   simulate(async ({ clock, random }) => {
-    const { args, env } = s3Flags(await startBucket());
+    const bucket = await startBucket();
+    const { args, env } = s3Flags(bucket);
     args.push("--backup-interval", `${INTERVAL_MS}ms`);
     await withOperatedCluster({ nodes: 1, groups: 1, args, env }, async (cluster, _, config) => {
       const node = cluster.node(1);
       const bulk = new Bulk({ bucket: "data", streams: 4, bytes: 10_000, messageBytesMax: 1_000 });
       await bulk.write([node]);
       await ctlJson(["flush-cold", "--all", "--config", config]);
-      const kept = async () =>
-        (await ctlJson<BackupList>(["backup", "ls", "--config", config])).backups
-          .filter(({ kept }) => kept).map(({ id }) => id);
+      const kept = () =>
+        bucket.use(async (store) => {
+          const [formation = ""] = await formationsOf(store, "ursula");
+          const found: string[] = [];
+          for (const id of await listBackups(store, formation)) {
+            // An automatic one can be replaced meanwhile.
+            const manifest = await readManifest(store, formation, id).catch(() => undefined);
+            if (manifest?.kept) found.push(id);
+          }
+          return found;
+        });
       const { id: wanted } = await ctlJson<{ id: string }>(["backup", "--config", config]);
       const computer = new SimCtl({ clock, random });
       const copyTo = (folder: string) =>
@@ -43,6 +54,9 @@ Deno.test("no backup is left over, whenever the node restarts or the command is 
         await pause(1_000);
       }
       assert.ok((await kept()).length > 1, "some commands were cut off at the worst moment");
+      // They must not take the place of the operator's own backups.
+      await ctlJson(["backup", "prune", "--keep", "1", "--config", config]);
+      assert.ok((await kept()).includes(wanted));
 
       // This command takes longer than those backups stay.
       computer.disk.syncMsMin = BACKUP_HOLD_MS / 4;
