@@ -104,5 +104,5 @@ function aboutCopies(erasedBy: Deletion["erasedBy"]): string {
     : `the last copy ${places} will be gone by ${
       new Date(erasedBy.getTime() + MINUTE_MS - 1).toISOString().slice(0, 16)
     }Z; ` +
-      "forks and backups that you make before then can keep theirs, and so can a node that is down";
+      "forks and backups that you have made, or make before then, can keep theirs, and so can a node that is down";
 }
