@@ -173,10 +173,10 @@ export class NodeClient {
 
   /**
    * Sent only once, because its result decides whether to try another node. If a node gets this
-   * again within a minute, it responds with the same operation.
+   * again within a minute, with the same `request`, it responds with the same operation.
    */
-  beginBackup(isTemporary = false): Promise<Operation> {
-    const path = `${ADMIN_PATHS.backups}${isTemporary ? "?temporary=true" : ""}`;
+  beginBackup(isTemporary = false, request = ""): Promise<Operation> {
+    const path = `${ADMIN_PATHS.backups}?temporary=${isTemporary}&request=${request}`;
     return this.#unlessOld(this.#act("POST", path, READ_MS_MAX, "nothing"));
   }
 

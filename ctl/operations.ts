@@ -32,7 +32,12 @@ export async function makeBackup(
   onProgress: OnProgress,
   isTemporary = false,
 ): Promise<NamedBackup> {
-  const { backup } = await follow(cluster, (node) => node.beginBackup(isTemporary), onProgress);
+  const request = crypto.randomUUID().slice(0, 8);
+  const { backup } = await follow(
+    cluster,
+    (node) => node.beginBackup(isTemporary, request),
+    onProgress,
+  );
   if (backup === undefined) throw new CliError("the node did not return the id of the backup");
   return backup;
 }

@@ -140,13 +140,17 @@ async function list(backups: Backups): Promise<Reply> {
 }
 
 function begin(backups: Backups, { search }: { readonly search: string }): Reply {
-  const temporary = new URLSearchParams(search).get("temporary") ?? "false";
+  const query = new URLSearchParams(search);
+  const [temporary, request] = [query.get("temporary") ?? "false", query.get("request") ?? ""];
+  if (request !== "" && !OPERATION.test(request)) {
+    return respondError("invalid_query", {}, { message: "request must be up to 64 hex digits" });
+  }
   if (temporary !== "true" && temporary !== "false") {
     return respondError("invalid_query", {}, { message: "temporary must be true or false" });
   }
   return respondJson(
     202,
-    backups.begin(temporary === "true" ? "temporary" : "kept") satisfies Operation,
+    backups.begin(temporary === "true" ? "temporary" : "kept", request) satisfies Operation,
   );
 }
 

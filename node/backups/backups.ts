@@ -128,9 +128,13 @@ export class Backups {
     return this.#operations.get(id);
   }
 
-  /** Begins a backup that replaces no automatic one. */
-  begin(kind: Exclude<BackupKind, "automatic"> = "kept"): Operation {
-    return this.#operations.begin(`${kind} backup`, async (onProgress) => {
+  /**
+   * Begins a backup that replaces no automatic one.
+   *
+   * @param request tells a repeated request from a new one, which must not get an earlier backup
+   */
+  begin(kind: Exclude<BackupKind, "automatic"> = "kept", request = ""): Operation {
+    return this.#operations.begin(`${kind} backup ${request}`, async (onProgress) => {
       const total = this.#options.access.groupCount;
       onProgress({ done: 0, total });
       return { backup: await this.#make(kind, (done) => onProgress({ done, total })) };

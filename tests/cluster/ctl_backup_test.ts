@@ -69,3 +69,18 @@ Deno.test("no backup is left over, whenever the node restarts or the command is 
       assert.deepEqual(await kept(), [wanted]);
     }, 3 * BACKUP_HOLD_MS);
   }));
+
+Deno.test("backup has the newest data, also right after a command that was killed", () =>
+  simulate(async ({ clock, random }) => {
+    const { args, env } = s3Flags(await startBucket());
+    await withOperatedCluster({ nodes: 1, groups: 1, args, env }, async (cluster, _, config) => {
+      const { url } = cluster.node(1);
+      const killed = new SimCtl({ clock, random }).start(["backup", "--url", url]);
+      await pause(100);
+      killed.kill();
+      await pause(5_000);
+      const beganMs = Date.now();
+      const { at } = await ctlJson<{ at: string }>(["backup", "--config", config]);
+      assert.ok(Date.parse(at) >= beganMs, at);
+    });
+  }));

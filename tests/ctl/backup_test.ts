@@ -8,7 +8,7 @@ import { GivenCluster } from "../fixtures/ctl_cluster.ts";
 import { GivenPlanes, refusal } from "../fixtures/ctl_planes.ts";
 import { ctl, type CtlOptions, type CtlResult } from "./ctl.ts";
 
-const CREATE = "POST /__ursula/backups";
+const CREATE = "POST /__ursula/backups?";
 
 /** A cluster with backups, and a directory for them with a space in its name. */
 class Given implements AsyncDisposable {
@@ -79,7 +79,7 @@ Deno.test("backup makes only one backup, despite lost responses and errors", asy
   const { store, planes } = given;
   let spoilt: (() => Response)[] = [() => refusal(503, "not_ready"), lost, lost];
   planes.intercept = (order) => {
-    if (!order.endsWith(CREATE)) return store.respond(order);
+    if (!order.includes(CREATE)) return store.respond(order);
     const spoil = spoilt.shift();
     if (spoil !== lost) return spoil?.() ?? store.respond(order);
     store.respond(order);
@@ -87,10 +87,12 @@ Deno.test("backup makes only one backup, despite lost responses and errors", asy
   };
   assert.equal((await given.json()).id, store.backups[0]?.id);
   assert.equal(store.backups.length, 1);
-  const [first, ...others] = given.requests(CREATE).map((order) => order.slice(0, 1));
+  const requests = given.requests(CREATE);
+  const [first, ...others] = requests.map((order) => order.slice(0, 1));
   assert.equal(others.length, 3);
   assert.equal(new Set(others).size, 1);
   assert.notEqual(others[0], first);
+  assert.equal(new Set(requests.map((order) => order.split("?")[1])).size, 1);
 
   spoilt = Array(100).fill(lost);
   const { code, stderr } = await given.inFastTime(() => given.backup());

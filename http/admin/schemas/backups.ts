@@ -109,6 +109,13 @@ export const BACKUP_SCHEMAS: Feature = {
       id: "beginBackup",
       parameters: [
         inQuery(
+          "request",
+          text(
+            "Random hex digits, which you send again if you repeat the request. Without them, you can get a backup that an earlier request has begun.",
+            HEX,
+          ),
+        ),
+        inQuery(
           "temporary",
           flag(
             "The backup is only made to be copied. After ten minutes, it is deleted unless you hold it.",
