@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { eventually } from "../http/expect.ts";
 import type { Cluster } from "./cluster.ts";
 import type { ClusterNode } from "./cluster_node.ts";
+import { isSimulated } from "./hosts.ts";
 import { join, placement, settled } from "./joining.ts";
 import { Load } from "./load.ts";
 import { groupOn } from "./operator.ts";
@@ -29,6 +30,8 @@ simClusterTest(
       { streams: 6, readers: isLong ? 6 : 3, paceMs: isLong ? 50 : 200 },
       async (load) => {
         const [first, second, third] = threeOf(cluster);
+        // Only a process has an id.
+        const pid = isSimulated() ? undefined : first.server.pid;
         await load.fault("a second node joins", async () => {
           await join(second, first);
           assert.deepEqual(await settled(cluster), [GROUPS, GROUPS]);
@@ -42,6 +45,7 @@ simClusterTest(
           await join(third, second);
           assert.deepEqual(await settled(cluster), [GROUPS, GROUPS, GROUPS]);
         }, GAP);
+        if (pid !== undefined) assert.equal(first.server.pid, pid, "without a restart");
         await load.fault("the first node is lost", () => first.kill(), GAP);
         await load.fault("it comes back", () => first.start(), GAP);
       },
