@@ -46,6 +46,8 @@ export class GroupTime {
   known: boolean;
   /** How far the date is ahead of the monotonic clock. */
   #dateOffset: number;
+  /** False while a replica that began without data has no date to compare a wall clock with. */
+  #hasDate: boolean;
   #followed = false;
   /** How far the wall clock that it has last followed is ahead of the monotonic clock. */
   #wallOffset = 0;
@@ -63,7 +65,7 @@ export class GroupTime {
     this.#clock = clock;
     this.#beganMs = clock.monotonicMs();
     this.#last = this.newestMs = lastStampMs;
-    this.known = lastStampMs > 0;
+    this.known = this.#hasDate = lastStampMs > 0;
     this.#offset = this.#dateOffset = lastStampMs - this.#beganMs;
   }
 
@@ -137,7 +139,9 @@ export class GroupTime {
    * has old timestamps.
    */
   beganAfter(stampMs: number): void {
-    if (!this.#followed) this.#dateOffset = Math.max(this.#dateOffset, stampMs - this.#beganMs);
+    if (this.#followed || stampMs === 0) return;
+    this.#hasDate = true;
+    this.#dateOffset = Math.max(this.#dateOffset, stampMs - this.#beganMs);
   }
 
   /**
@@ -149,7 +153,7 @@ export class GroupTime {
     const monotonicMs = this.#clock.monotonicMs();
     if (this.known) this.#compare(wallMs, this.now(monotonicMs));
     this.#followDate(wallMs, monotonicMs, isAlone);
-    this.known = this.#followed = true;
+    this.known = this.#hasDate = this.#followed = true;
     this.#wallOffset = wallMs - monotonicMs;
     this.#offset = Math.max(this.#offset, wallMs - monotonicMs);
   }
@@ -167,7 +171,7 @@ export class GroupTime {
   }
 
   #followDate(wallMs: number, monotonicMs: number, isAlone: boolean): void {
-    const jumpMs = this.known ? wallMs - monotonicMs - this.#dateOffset : 0;
+    const jumpMs = this.known && this.#hasDate ? wallMs - monotonicMs - this.#dateOffset : 0;
     if (jumpMs <= OFF_MS_MAX) this.#doubtedMs = undefined;
     else {
       this.#doubtedMs ??= monotonicMs;

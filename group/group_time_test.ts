@@ -110,6 +110,18 @@ Deno.test("GroupTime.beganAfter() keeps an idle group from doubting the clock af
   assert.equal(time.date(clock.monotonicMs()), clock.wallMs());
 });
 
+Deno.test("GroupTime.date() trusts the first clock of a new replica that has got entries before", () => {
+  const clock = new SimClock();
+  const time = new GroupTime(clock, 0);
+  time.beganAfter(0);
+  time.observe(clock.wallMs() - DAY);
+  time.follow(clock.wallMs());
+  assert.equal(time.date(clock.monotonicMs()), clock.wallMs());
+  assert.equal(time.jumpedTo(), undefined);
+  time.follow(clock.wallMs() + DAY);
+  assert.equal(time.date(clock.monotonicMs()), clock.wallMs());
+});
+
 Deno.test("GroupTime.dateOf() gives the right dates after a time with a clock that was ahead", async () => {
   const clock = new SimClock();
   const before = clock.wallMs() - MINUTE;
