@@ -38,6 +38,10 @@ export class ColdWatch implements ReplicaLook {
         node === EVERYBODY
           ? bucket?.content(key) !== undefined
           : world.nodes().some((found) => found.id === node && found.keeps(key)),
+      storage: (node) => {
+        const found = world.nodes().find(({ id }) => id === node);
+        return plan.cluster?.memory === true ? found?.cold : found?.disk;
+      },
       latest: (group) => world.replicas().latest(group),
       live: (group) =>
         world.nodes().flatMap(({ id, groups }) =>
@@ -57,7 +61,7 @@ export class ColdWatch implements ReplicaLook {
     return {
       put: (key, sum) => {
         trace.line(`${where} has ${key}, ${sum}`);
-        this.objects.put(key, sum);
+        this.objects.put(node, key, sum);
       },
       deleted: (key) => {
         trace.line(`${where} loses ${key}`);

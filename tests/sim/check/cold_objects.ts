@@ -22,6 +22,8 @@ export interface ColdWorld {
   readonly replicas: number;
   /** Whether the node, or the shared store ({@linkcode EVERYBODY}), has the object durably. */
   has(node: number, key: string): boolean;
+  /** Returns what holds a node's objects. It is another one after a fault has destroyed them. */
+  storage(node: number): unknown;
   /** Returns the state of a group after all entries that any replica has applied. */
   latest(group: number): GroupState | undefined;
   /** Returns the states of a group on all running nodes. */
@@ -51,6 +53,8 @@ export class ColdObjects {
   readonly #world: ColdWorld;
   /** Size and checksum of all objects that were ever stored, including deleted ones. */
   readonly #known = new Map<string, string>();
+  /** By key and node: where the copies were put. */
+  readonly #storages = new Map<string, Map<number, unknown>>();
 
   constructor(world: ColdWorld) {
     this.#world = world;
@@ -62,14 +66,17 @@ export class ColdObjects {
   }
 
   /** An object is stored completely, on a node or for {@linkcode EVERYBODY}. */
-  put(key: string, sum: string): void {
+  put(node: number, key: string, sum: string): void {
     const before = this.#known.get(key);
     if (before !== undefined && before !== sum) this.#wrong(`${key} is ${sum}, and was ${before}`);
     this.#known.set(key, sum);
+    const storages = this.#storages.get(key) ?? new Map<number, unknown>();
+    this.#storages.set(key, storages.set(node, this.#world.storage(node)));
   }
 
   /** An object is going to be deleted. */
   deleted(node: number, key: string): void {
+    this.#storages.get(key)?.delete(node);
     if (LIFE.test(key) || BACKUP.test(key)) return;
     const name = objectNameOf(key);
     if (name === undefined) return this.#wrong(`${key} is deleted, which is no object`);
@@ -128,7 +135,12 @@ export class ColdObjects {
     if (command.type !== "repack") return;
     const { nodes, replicas } = this.#world;
     let holders = 0;
-    for (let node = 1; node <= nodes; node++) if (this.#world.has(node, key)) holders++;
+    const storages = this.#storages.get(key);
+    for (let node = 1; node <= nodes; node++) {
+      // As with an entry of the log, a copy counts if a fault has destroyed it before the commit.
+      const wasDestroyed = storages?.has(node) && storages.get(node) !== this.#world.storage(node);
+      if (wasDestroyed || this.#world.has(node, key)) holders++;
+    }
     if (2 * holders > replicas) return;
     this.#wrong(`repack refers to ${key}, which ${holders} of ${replicas} replicas have`);
   }

@@ -16,6 +16,7 @@ function given(options: { isShared?: boolean; has?: (node: number) => boolean } 
     nodes: 3,
     replicas: 3,
     has,
+    storage: (node) => node,
     latest: () => state,
     live: () => [{ node: 1, state }],
   });
@@ -43,10 +44,10 @@ const key = objectKey({ formation: FORMATION, group: 0, ...NAME });
 
 Deno.test("ColdObjects.put() finds keys whose bytes change", () => {
   const { objects } = given();
-  objects.put(key, "some");
-  objects.put(key, "some");
+  objects.put(1, key, "some");
+  objects.put(1, key, "some");
   assert.equal(wrong(objects), "");
-  objects.put(key, "others");
+  objects.put(1, key, "others");
   assert.match(wrong(objects), /is others, and was some/);
 });
 
