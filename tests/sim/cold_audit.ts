@@ -14,6 +14,7 @@ import {
   objectKey,
 } from "../../storage/cold/mod.ts";
 import { listBackups, objectsIn, readManifest, readState } from "../../storage/backups/mod.ts";
+import { backupMsMax, keepsMs } from "./cold_setup.ts";
 import type { SimNode } from "./sim_node.ts";
 import { Violation } from "./violation.ts";
 import { pause, type World } from "./world.ts";
@@ -22,6 +23,8 @@ import { pause, type World } from "./world.ts";
 const HELD_MS_MAX = 30_000;
 /** Unused objects are deleted within this time. That includes several sweeps and listings. */
 const SWEPT_MS_MAX = 30_000;
+/** A backup that begins after an object's end may hold it, until three newer ones have replaced it. */
+const HOLDING_BACKUPS = 5;
 const LOOK_MS = 100;
 const LOOK_AT_LEFT_MS = 500;
 
@@ -73,7 +76,10 @@ async function missingFile(
 
 /** Waits until all unused objects are deleted. */
 export async function auditOrphans(world: World): Promise<void> {
-  const untilMs = world.clock.monotonicMs() + (world.plan.cold?.keepsMs ?? 0) + SWEPT_MS_MAX;
+  const { cold, groups } = world.plan;
+  const keptMs = cold === undefined ? 0 : keepsMs(cold, groups);
+  const heldMs = cold?.kind === "shared" ? HOLDING_BACKUPS * backupMsMax(cold, groups) : 0;
+  const untilMs = world.clock.monotonicMs() + keptMs + heldMs + SWEPT_MS_MAX;
   for (;;) {
     const left = await orphan(world);
     if (left === undefined) return;

@@ -14,17 +14,26 @@ import type { ColdPlan, Plan } from "./plan.ts";
  * Shorter than normal, because a run only takes about a minute. But a node has to read all lives and
  * backups within `showMs`, which takes some ten requests. Otherwise, it never deletes anything.
  */
-function livesTiming({ latencyMsMax }: ColdPlan): LivesTiming {
-  const showMs = Math.max(300, 10 * latencyMsMax);
-  return { showMs, rememberedMs: 10 * showMs, backupMs: 6 * showMs };
+function livesTiming(cold: ColdPlan, groups: number): LivesTiming {
+  const showMs = Math.max(300, 10 * cold.latencyMsMax);
+  return { showMs, rememberedMs: 10 * showMs, backupMs: backupMsMax(cold, groups) };
+}
+
+/** How long a backup can take. Groups are saved in turn, and each may read the lives again. */
+export function backupMsMax(
+  { latencyMsMax }: ColdPlan,
+  groups: number,
+): number {
+  return Math.max(1_800, (60 + 20 * groups) * latencyMsMax);
 }
 
 /**
  * How long unused objects stay. A backup has to be complete within this time. If all of them failed,
  * the last complete ones would never be replaced, and would keep their objects.
  */
-function keepsMs({ keepsMs, latencyMsMax }: ColdPlan): number {
-  return Math.max(keepsMs, 60 * latencyMsMax);
+export function keepsMs(cold: ColdPlan, groups: number): number {
+  const { keepsMs, kind, latencyMsMax } = cold;
+  return Math.max(keepsMs, (kind === "shared" ? 60 + 20 * groups : 60) * latencyMsMax);
 }
 
 /** Directory for objects on the disk of a node with its own store. */
@@ -38,7 +47,7 @@ export function coldPlace({ cold, cluster }: Plan): ConfigInput {
 }
 
 /** Returns the sizes and times of the cold tier. Many are smaller than an operator can set. */
-export function coldSizes({ cold }: Plan): Partial<Config> {
+export function coldSizes({ cold, groups }: Plan): Partial<Config> {
   return cold === undefined ? {} : {
     coldFlushIntervalMs: cold.flushIntervalMs,
     coldFlushMinHotBytes: cold.flushMinHotBytes,
@@ -46,17 +55,17 @@ export function coldSizes({ cold }: Plan): Partial<Config> {
     coldFlushMaxConcurrency: cold.flushesMax,
     coldMaxHotBytesPerGroup: cold.hotBytesPerGroupMax,
     coldCacheBytes: cold.cacheBytesMax,
-    bootstrapMaxAgeMs: keepsMs(cold),
+    bootstrapMaxAgeMs: keepsMs(cold, groups),
   };
 }
 
 /** Adds the intervals of checks, which aren't options. */
-export function withTiming(setup: ColdSetup, { cold }: Plan): ColdSetup {
+export function withTiming(setup: ColdSetup, { cold, groups }: Plan): ColdSetup {
   const { presence } = setup;
   return {
     ...setup,
     timing: cold?.timing,
-    presence: presence && { ...presence, timing: cold && livesTiming(cold) },
+    presence: presence && { ...presence, timing: cold && livesTiming(cold, groups) },
   };
 }
 
