@@ -486,7 +486,9 @@ class Simulation implements ClusterWorld {
   #check(): void {
     const nowMs = this.clock.monotonicMs();
     if (this.#watch === undefined) {
-      for (const node of this.nodes) this.#time.check(node.groups, nowMs);
+      for (const { groups, machine } of this.nodes) {
+        this.#time.check(groups, nowMs, nowMs + machine.wallOffsetMs);
+      }
     } else {
       this.#watch.look(this.nodes, nowMs, this.#troubles > 0);
     }

@@ -21,6 +21,8 @@ const SNAPSHOT_BYTES_PER_STREAM = 4 * 1024;
 const SNAPSHOTS = 2;
 /** The log can grow to this multiple of its limit while another RaftSnapshot is written. */
 const LOG_SLACK = 4;
+/** A single node follows its wall clock at once if that is set ahead by no more than this. */
+const CORRECTION_MS_MAX = 1_000;
 
 /**
  * Checks that the disk has no more data than the streams and limits explain. Objects of the cold
@@ -41,18 +43,21 @@ export function checkDiskUsage(disk: SimDisk, plan: Plan, groups: readonly Group
   throw new Violation("bounds", `${used} bytes on disk, where ${bytes} would be enough`);
 }
 
-/** Checks that group time follows the monotonic clock, and not the wall clock. */
+/** Checks that group time follows the monotonic clock, and not the jumps of the wall clock. */
 export class TimeChecker {
   readonly #offsets = new Map<Group, number>();
 
   /** Call this regularly while a node runs. */
-  check(groups: readonly Group[], monotonicMs: number): void {
+  check(groups: readonly Group[], monotonicMs: number, wallMs: number): void {
     for (const group of groups) {
       const offset = group.nowMs - monotonicMs;
       const before = this.#offsets.get(group);
-      this.#offsets.set(group, before ?? offset);
       // Group time is rounded to milliseconds.
-      if (before === undefined || Math.abs(offset - before) <= 1) continue;
+      if (before !== undefined && Math.abs(offset - before) <= 1) continue;
+      this.#offsets.set(group, offset);
+      if (before === undefined) continue;
+      const isCorrected = offset > before && offset - before <= CORRECTION_MS_MAX + 1;
+      if (isCorrected && Math.abs(group.nowMs - wallMs) <= 1) continue;
       throw new Violation("time", `group ${group.id} went ahead by ${offset - before} ms`);
     }
   }

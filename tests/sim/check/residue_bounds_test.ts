@@ -63,9 +63,10 @@ Deno.test("checkDiskUsage() throws if the disk has too much data", async () => {
 Deno.test("TimeChecker throws if group time follows the wall clock", () => {
   const checker = new TimeChecker();
   const group = groupOf(0) as { nowMs: number } & Group;
-  checker.check([group], 0);
-  assert.throws(() => {
-    Object.assign(group, { nowMs: 5_000 });
-    checker.check([group], 10);
-  }, /went ahead/);
+  checker.check([group], 0, 0);
+  const check = (nowMs: number, wallMs: number) => () =>
+    checker.check([Object.assign(group, { nowMs })], 10, wallMs);
+  check(100, 100)();
+  assert.throws(check(200, 100), /went ahead/);
+  assert.throws(check(5_000, 5_000), /went ahead/);
 });
