@@ -14,7 +14,7 @@
  */
 
 import { inParallel } from "../../client/parallel.ts";
-import { bucketOf } from "../../protocol/mod.ts";
+import { bucketOf, type StreamDescription } from "../../protocol/mod.ts";
 import { CallError } from "../client.ts";
 import { messageOf } from "../errors.ts";
 import { pause } from "../time.ts";
@@ -22,7 +22,14 @@ import type { Renaming } from "./place.ts";
 import { isUntouched, originOf, progressOf } from "./progress.ts";
 import { isOutage, unless } from "./remote.ts";
 import type { Outcome, Report } from "./report.ts";
-import { Changed, Conflict, Hopeless, type Listed, type Source } from "./source.ts";
+import {
+  Changed,
+  Conflict,
+  Hopeless,
+  type Listed,
+  type Source,
+  type SourceStream,
+} from "./source.ts";
 import { type Plan, type Rules, StreamCopy } from "./stream_copy.ts";
 import type { Target } from "./target.ts";
 
@@ -148,7 +155,10 @@ export class CopyJob {
         if (isDry) {
           const { tail_position = first_position } = stream.description;
           if (is !== "unchanged") report.add(0, tail_position - first_position);
-          return { is, held: messages_for_later, remark: stream.omission };
+          const loss = plan === "replace" && before !== null
+            ? lossOf(before, stream.description)
+            : undefined;
+          return { is, held: messages_for_later, remark: stream.omission, loss };
         }
         if (plan === "create") await this.#prepareBucket(name, false);
         const copied = await copy.run(plan, before, ({ bytes, lengths }) => {
@@ -266,6 +276,20 @@ export class CopyJob {
 
 /** A server has not responded for too long. */
 export class OutOfReach extends Hopeless {}
+
+/** What a stream of the target has that the source doesn't give back. */
+function lossOf(present: StreamDescription, source: SourceStream["description"]): Outcome["loss"] {
+  const { incarnation, first_position, tail_position } = present;
+  // A copy only has the messages of its source up to where somebody else began to write.
+  const progress = progressOf(present);
+  const sharedUntil = incarnation === source.incarnation
+    ? source.tail_position
+    : progress?.incarnation === source.incarnation
+    ? Math.min(progress.tail, source.tail_position ?? Infinity)
+    : undefined;
+  const bytes = tail_position - Math.max(first_position, sharedUntil ?? 0);
+  return { bytes, isAll: sharedUntil === undefined };
+}
 
 /** Like `Promise.all()`, but leaves nothing running after a failure. */
 async function both<A, B>(one: Promise<A>, other: Promise<B>): Promise<[A, B]> {

@@ -23,6 +23,8 @@ export interface Outcome {
   readonly hasOtherOffsets?: boolean;
   /** Number of messages for later. */
   readonly held?: number;
+  /** What a dry run would delete: all bytes of the target's stream, or those after the source's end. */
+  readonly loss?: { readonly bytes: number; readonly isAll: boolean } | undefined;
 }
 
 /** How to word a report. */
@@ -121,7 +123,8 @@ export class Report {
       await line(written.length - NAMES_SHOWN, `… and ${written.length - NAMES_SHOWN} more`);
     }
     for (const name of replaced) {
-      await screen.line(`${name}: ${isDry ? "would be" : "was"} replaced`);
+      const loss = lossText(this.#outcomes.get(name.slice(1))?.loss);
+      await screen.line(`${name}: ${isDry ? "would be" : "was"} replaced${loss}`);
     }
     for (const { stream, message } of [...remarks, ...conflicts, ...failures]) {
       await screen.line(`${stream}: ${message}`);
@@ -199,4 +202,9 @@ export class Report {
     return [...this.#outcomes].filter(([, outcome]) => test(outcome)).map(([name]) => `/${name}`)
       .sort();
   }
+}
+
+function lossText(loss: Outcome["loss"]): string {
+  if (loss === undefined || loss.bytes <= 0) return "";
+  return `, and lose ${loss.isAll ? "all its" : "its newer"} messages (${sizeText(loss.bytes)})`;
 }

@@ -128,7 +128,9 @@ Deno.test("restore from a folder leaves what is there, and never replaces it wit
     assert.equal((await restore(`/users/fork${n}`, "--as", "/users/old/", "--yes")).code, 0);
     assert.equal(await text(`old/fork${n}`), "[1]");
   }
-  assert.match((await restore("/users/kim/", "--overwrite")).stdout, /kim\/c: would be replaced/);
+  const { stdout: plan } = await restore("/users/kim/", "--overwrite");
+  assert.match(plan, /kim\/a: would be replaced, and lose its newer messages \(2 bytes\)\n/);
+  assert.match(plan, /kim\/c: would be replaced, and lose all its messages \(2 bytes\)\n/);
   assert.equal((await restore("/users/kim/c", "--overwrite", "--yes")).code, 0);
   assert.equal(await text("kim/c"), "[1]");
 
