@@ -109,7 +109,7 @@ export function createReader<T, S>(
       for (;;) {
         try {
           const read = (): Promise<Batch> =>
-            isGone ? startOver() : session.read(offset, wasUpToDate, maxBytes);
+            isGone ? startOver(offset, maxBytes) : session.read(offset, wasUpToDate, maxBytes);
           const batch = await abortable(signal, read);
           const { messages, snapshot, truncatedOffset, upToDate, closed } = batch;
           const isNews = messages.length > 0 || snapshot || truncatedOffset ||

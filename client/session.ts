@@ -48,8 +48,12 @@ export interface Session {
   get(path: string, query?: RequestFields, request?: ServerRequest): Promise<Response>;
   /** Reads the next messages. At the end of the stream, it can wait for new ones. */
   read(offset: string, wait: boolean, maxBytes?: number): Promise<Batch>;
-  /** Reads the snapshot, and the messages after it if there are only a few. */
-  bootstrap(): Promise<Batch>;
+  /**
+   * Reads the snapshot, and the messages after it if there are only a few.
+   *
+   * @param from where the reader is
+   */
+  bootstrap(from: string, maxBytes?: number): Promise<Batch>;
   /** Reads the state of the server's fold. */
   state(): Promise<Batch & { readonly error?: string | undefined }>;
   /** Nothing more will be read. */
@@ -164,10 +168,10 @@ export function startSession(
       };
     },
 
-    async bootstrap() {
+    async bootstrap(from, maxBytes = BOOTSTRAP_BYTES_MAX) {
       const response = await get(`${bucketed}/bootstrap`, {}, { streams: true });
       const { headers } = response;
-      const offset = headers.get("stream-snapshot-offset") ?? "";
+      let offset = headers.get("stream-snapshot-offset") ?? "";
       const parts = readMultipart(response);
       const { value: first } = await parts.next();
       const snapshot = first && offset !== "-1" ? { state: fromBytes(first, mode) } : undefined;
@@ -175,13 +179,15 @@ export function startSession(
       let bytes = 0;
       try {
         for await (const part of parts) {
-          bytes += part.body.length;
+          bytes += part.body.length + 1;
           // Parts of a bootstrap don't have their position or time.
-          if (mode || session.times || bytes > BOOTSTRAP_BYTES_MAX) throw bytes;
+          if (mode || session.times || bytes > Math.min(maxBytes, BOOTSTRAP_BYTES_MAX)) throw bytes;
           messages.push(fromBytes(part));
         }
       } catch {
         // The connection broke, or there is more data. The next reads continue after the snapshot.
+        // Without one, `-1` would get the rows of a compacted stream instead of its messages.
+        if (!snapshot && from !== "-1") offset = headers.get("stream-earliest-offset") ?? offset;
         return { ...NO_MESSAGES, snapshot, offset, incarnation: session.incarnation };
       }
       return {

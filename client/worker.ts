@@ -219,6 +219,8 @@ export async function processClaim<T, S>(
       const { messages, snapshot, offset } = batch;
       // A recovery has cut off the other events.
       if (!messages.length && offset <= from) return;
+      // The event doesn't exist any more, and the handler may have got later ones already.
+      if (retry && snapshot) return void goTo(tail_offset);
       if (!isBegun) {
         // An event that ends its process at once would otherwise be tried for ever.
         await acknowledge(connection, path, claim, offsets, { done: false, begun: true }, {
@@ -254,7 +256,8 @@ export async function processClaim<T, S>(
         }
       } catch (reason) {
         if (job.signal.aborted) return;
-        const isAlone = isSingle || (messages.length < 2 && !(messages[0] instanceof Uint8Array));
+        const isOne = messages.length < (snapshot ? 1 : 2) && !(messages[0] instanceof Uint8Array);
+        const isAlone = isSingle || isOne;
         // A handler that was told to stop may take that for a failure of its event.
         const mayDecide = isOfHandler && !lost.signal.aborted && !over?.aborted;
         const decision = mayDecide ? decisionOf(reason) : undefined;

@@ -11,9 +11,9 @@ function page(message: number, offset: string): Response {
 }
 
 /** The new events of stream `a`, from offset 0 to 4. With `attempt`, a failed one only delays `a`. */
-function claim(attempt?: number): Response {
+function claim(attempt?: number, more: object = {}): Response {
   const stream = { path: "a", acked_offset: "0", tail_offset: "4", has_pending: true };
-  const streams = [attempt === undefined ? stream : { ...stream, attempt }];
+  const streams = [attempt === undefined ? stream : { ...stream, attempt, ...more }];
   return Response.json({ wake_id: "w", generation: 1, token: "t", lease_ttl_ms: 30_000, streams });
 }
 
@@ -43,6 +43,22 @@ Deno.test("a second attempt begins once the server knows of it", async () => {
   await wake?.process(() => assert.equal(requests.length, 3));
   const [begin, end] = await Promise.all(requests.slice(2).map((request) => request.json()));
   assert.deepEqual([begin.begun, begin.done, end.begun, end.done], [true, false, undefined, true]);
+});
+
+Deno.test("a worker doesn't get the snapshot that has just replaced a retried event", async () => {
+  const bootstrap = new Response("--x\r\ncontent-type: application/json\r\n\r\n7\r\n--x--\r\n", {
+    headers: {
+      "content-type": "multipart/mixed; boundary=x",
+      "stream-snapshot-offset": "6",
+      "stream-next-offset": "6",
+    },
+  });
+  const trimmed = failure(410, "offset_trimmed");
+  const responses = [claim(1, { retry: true }), trimmed, bootstrap, Response.json({})];
+  const { requests, ursula } = clientOf(responses);
+  const wake = await ursula.subscription("orders").claim();
+  await wake?.process(() => assert.fail("it may have later messages already"));
+  assert.deepEqual((await requests.at(-1)?.json()).acks, [{ stream: "a", offset: "4" }]);
 });
 
 Deno.test("events are acknowledged once the promise of their handler has settled", async () => {

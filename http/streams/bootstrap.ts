@@ -8,6 +8,7 @@ import {
   CONTENT_TYPE,
   type Query,
   type Route,
+  STREAM_EARLIEST_OFFSET,
   STREAM_SNAPSHOT_OFFSET,
   STREAM_UP_TO_DATE,
 } from "../../protocol/mod.ts";
@@ -114,6 +115,7 @@ function bootstrapHeaders({ facts, snapshot }: Bootstrap, boundary: string): Hea
   headers[STREAM_SNAPSHOT_OFFSET] = snapshot === undefined
     ? "-1"
     : offsetText(facts, snapshot.offset);
+  if (facts.earliest > 0) headers[STREAM_EARLIEST_OFFSET] = offsetText(facts, facts.earliest);
   headers[STREAM_UP_TO_DATE] = "true";
   headers[CACHE_CONTROL] = "no-store";
   return headers;

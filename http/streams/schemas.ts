@@ -515,6 +515,7 @@ export const SNAPSHOT_SCHEMAS: Feature = {
             UP_TO_DATE,
             FIRST_OFFSET,
             header("Stream-Snapshot-Offset", text("The offset of the snapshot, or `-1`.")),
+            EARLIEST_OFFSET,
             ETAG,
           ],
           content: { "multipart/mixed": BYTES },

@@ -87,19 +87,24 @@ async def test_a_snapshot_replaces_messages(ursula: AsyncUrsula, bucket: str) ->
 
 
 async def test_a_reader_is_told_of_messages_that_were_too_old(
-    ursula: AsyncUrsula, bucket: str
+    ursula: AsyncUrsula, bucket: str, url: str
 ) -> None:
     stream = ursula.stream(f"{bucket}/a")
-    await stream.create(max_bytes=10)
-    start = await stream.append("a" * 20)
-    await stream.extend(["b" * 20, "c" * 20])
+    await stream.create()
+    async with httpx.AsyncClient() as client:
+        fold = {"builtin": "state-protocol", "compact": True}
+        (await client.put(f"{url}/{bucket}/a/fold", json=fold)).raise_for_status()
+    await stream.retain(max_bytes=10)
+    rows = [{"type": "t", "key": k, "value": 1, "headers": {"operation": "insert"}} for k in "abc"]
+    start = await stream.append(rows[0])
+    await stream.extend(rows[1:])
 
     async def is_trimmed() -> bool:
-        return await content(stream) == ["c" * 20]
+        return (await stream.last(3)).messages == rows[2:]
 
     await eventually(is_trimmed)
     batch = await anext(stream.batches(start=start))
-    assert (batch.skipped, batch.messages) == (True, ["c" * 20])
+    assert (batch.skipped, batch.messages) == (True, rows[2:])
 
 
 async def test_a_reader_continues_after_the_state_of_a_fold(

@@ -1,7 +1,7 @@
 /** What clients learn of events that workers can't process. */
 
 import assert from "node:assert/strict";
-import { Ursula } from "../../client/mod.ts";
+import { GiveUp, Ursula } from "../../client/mod.ts";
 import { eventually } from "../http/expect.ts";
 import { sharedServer } from "./server.ts";
 
@@ -66,4 +66,44 @@ Deno.test("programs see events that were given up, and retry them", async () => 
   assert.equal(gone?.message, undefined);
   await packer.delete();
   await assert.rejects(packer.retry(), { code: "SUBSCRIPTION_NOT_FOUND" });
+});
+
+Deno.test("a worker only gives up the event that fails, also right after a snapshot", async () => {
+  const sorter = ursula.subscription("sorter");
+  const deadLetterStream = "failures/sorter";
+  await sorter.create({ pattern: "mail/*", wakeStream: "wakes/sorter", deadLetterStream });
+  const letters = { "mail/many": [1, 0, 2], "mail/one": [0] };
+  for (const [name, messages] of Object.entries(letters)) {
+    const stream = ursula.stream<number>(name);
+    await stream.create();
+    await stream.publishSnapshot("earlier", (await stream.append(9)).offset);
+    for (const message of messages) await stream.append(message);
+  }
+  const sorted: Record<string, unknown[]> = {};
+  const stop = new AbortController();
+  const work = sorter.work<number>(({ stream, snapshot, messages }) => {
+    if (messages.includes(0)) throw new GiveUp("no address");
+    (sorted[stream] ??= []).push(...snapshot ? [snapshot.state] : [], ...messages);
+  }, { signal: stop.signal, onError: () => {} });
+  await eventually(async () => (await sorter.info())?.waiting === 0, "all are done or given up");
+  stop.abort();
+  await work;
+  assert.deepEqual(sorted, { "mail/many": ["earlier", 1, 2], "mail/one": ["earlier"] });
+  assert.deepEqual(await Array.fromAsync(sorter.failed(), ({ message }) => message), [0, 0]);
+});
+
+Deno.test("a reader that a limit has overtaken gets messages one by one, and no rows", async () => {
+  const stream = ursula.stream("rows/limited");
+  await stream.create();
+  await stream.fold.set("state-protocol", { compact: true });
+  const changes = ["a", "b", "c", "d"].map((key) => (
+    { type: "row", key, value: 1, headers: { operation: "insert" } }
+  ));
+  const { offset: from } = await stream.append(changes[0]);
+  for (const change of changes.slice(1)) await stream.append(change);
+  await stream.retain({ maxBytes: 2 * Number(from) });
+  await eventually(async () => (await stream.last(4)).messages.length === 2, "two are deleted");
+  const batches = stream.open({ from, maxBytes: 1, live: false }).batches();
+  const found = await Array.fromAsync(batches, ({ messages }) => messages);
+  assert.deepEqual(found, [[changes[2]], [changes[3]]]);
 });

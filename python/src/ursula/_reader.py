@@ -146,21 +146,26 @@ class Reader(Generic[T]):
                     raise
                 # The offset belongs to this stream, so the snapshot must not be of a newer one.
                 self._incarnation = self._incarnation or error.incarnation
-            if snapshot := await self._snapshot():
-                if offset.isdigit() and int(snapshot.offset) <= int(offset):
-                    break
-                self._since = None
-                return self._batch_of(snapshot)
-            offset = "-1"
+            beginning = await self._beginning()
+            if isinstance(beginning, str):
+                offset = beginning
+                continue
+            if offset.isdigit() and int(beginning.offset) <= int(offset):
+                break
+            self._since = None
+            return self._batch_of(beginning)
         raise altered()
 
-    async def _snapshot(self) -> Snapshot | None:
+    async def _beginning(self) -> Snapshot | str:
+        """Returns the snapshot, or without one, the offset of the oldest message."""
         missing = None
         while True:
             head = await self._get(self._paths.flat, method="HEAD")
             offset = head.headers.get("stream-snapshot-offset")
             if not offset:
-                return None
+                # From -1, a compacted stream would return its rows instead of its messages.
+                earliest: str = head.headers.get("stream-earliest-offset", "-1")
+                return earliest
             if offset == missing:
                 raise altered()
             # A newer one can replace it meanwhile.
