@@ -170,11 +170,13 @@ export class PlacementDriver {
     });
     if (members.length === 0) return undefined;
     // Two voters would need each other. So the second node only gets the data until there is a third.
-    const [voter] = voters;
-    const isPair = members.length === 2 && replicas > 2 && voters.length === 1 &&
-      voter !== undefined && members.includes(voter);
-    if (!isPair) return { voters: members, leader: members[0] };
-    return { voters, learners: members.filter((member) => member !== voter), leader: voter };
+    const isPair = members.length === 2 && replicas > 2 && voters.length === 1;
+    // If the voter leaves, all groups choose the same successor, so that only one node is needed.
+    const voter = members.find((member) => voters.includes(member)) ??
+      members.toSorted((one, other) => nodeOf(one) - nodeOf(other))[0];
+    if (!isPair || voter === undefined) return { voters: members, leader: members[0] };
+    const second = members.filter((member) => member !== voter);
+    return { voters: [voter], learners: second, leader: voter };
   }
 
   /** Connects to the nodes in the table. */
