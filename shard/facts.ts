@@ -9,6 +9,9 @@ import type { ColdWork } from "./cold/work.ts";
 import type { MemoryFacts } from "./load/state_memory.ts";
 import type { Stalled, StalledFollowers } from "./replication/stalled_followers.ts";
 
+/** A learner that hasn't heard from its leader for longer has none. */
+const LEADER_SILENT_MS_MAX = 3_000;
+
 /** What a leader knows about another member. */
 export interface FollowerFacts {
   readonly member: string;
@@ -319,22 +322,27 @@ export type RefusedFor =
  * Status of a replica.
  *
  * @param shard index of its shard
+ * @param nowMs on the monotonic clock
  */
 export function factsOf(
   group: Group,
   shard: number,
   cold: ColdWork | undefined,
   stalled: StalledFollowers,
+  nowMs: number,
 ): GroupFacts {
   const status = group.status();
   const { leader, term, lastIndex, commitIndex, appliedIndex, membership } = status;
   const { id, state, leads, hasRoom, overloads } = group;
+  // Unlike a voter, a learner never starts an election, so Raft keeps its last leader for ever.
+  const isLeaderGone = membership.learners.includes(group.member) &&
+    group.silentMs(nowMs) > LEADER_SILENT_MS_MAX;
   const isWhole = cold?.hasCaughtUp(group) ?? true;
   return {
     id,
     shard,
     member: group.member,
-    leader,
+    leader: isLeaderGone ? undefined : leader,
     leads,
     voters: membership.voters,
     learners: membership.learners,

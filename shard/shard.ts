@@ -302,7 +302,8 @@ export class Shard {
 
   /** Status of this node's replica of a group. */
   facts(group: number): GroupFacts {
-    const facts = factsOf(this.group(group), this.#index, this.cold, this.#cluster.stalled);
+    const { stalled } = this.#cluster;
+    const facts = factsOf(this.group(group), this.#index, this.cold, stalled, this.nowMs);
     const { fullNode } = this.balancer.obstacleOf(group) ?? {};
     return fullNode === undefined ? facts : { ...facts, fullNode };
   }
