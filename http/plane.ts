@@ -267,6 +267,9 @@ function createLimiter(
 async function nodeFacts(options: PlaneOptions, startedMs: number): Promise<NodeFacts> {
   const { runtime, io: { clock } } = options;
   const shards = await runtime.shards();
+  const takesGroups = runtime.placements?.table?.nodes.some(({ id, role, state }) =>
+    id === options.identity.nodeId && role === "full" && state !== "leaving"
+  );
   return {
     ...options.identity,
     process: options.usage?.(),
@@ -275,6 +278,7 @@ async function nodeFacts(options: PlaneOptions, startedMs: number): Promise<Node
     uptimeMs: clock.monotonicMs() - startedMs,
     stopping: runtime.stopping,
     draining: runtime.draining,
+    takesGroups: takesGroups ?? true,
     groups: groupsOf(shards),
     shards,
     health: shards.find(({ plane }) => plane?.health !== undefined)?.plane?.health,

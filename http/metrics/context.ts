@@ -27,6 +27,8 @@ export interface NodeFacts extends NodeIdentity {
   readonly stopping: boolean;
   /** Whether it leads as few groups as possible. */
   readonly draining: boolean;
+  /** False if the table of nodes gives it no groups, whatever other nodes do. @default true */
+  readonly takesGroups?: boolean;
   readonly groups: readonly GroupFacts[];
   readonly shards: readonly ShardFacts[];
   /** Health of the cluster; undefined while the node starts. */

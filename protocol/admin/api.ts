@@ -270,6 +270,8 @@ export interface NodeMetrics {
   readonly raft_groups: readonly GroupMetrics[];
   /** Groups that only other nodes have; null if each should have all. Older nodes leave it out. */
   readonly groups_elsewhere?: number | null;
+  /** False for a reader, and for a node that is being removed. Older nodes leave it out. */
+  readonly takes_groups?: boolean;
   /** Of the groups that it leads: subscriptions by type, and streams. Older nodes leave some out. */
   readonly subscriptions?: {
     readonly failing?: Readonly<Record<string, number>>;

@@ -72,6 +72,7 @@ export type HealthMetrics =
     | "node_id"
     | "raft_groups"
     | "groups_elsewhere"
+    | "takes_groups"
     | "disk_low"
     | "memory"
     | "cores"

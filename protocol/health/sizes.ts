@@ -22,10 +22,9 @@ export function shortage(cluster: ClusterState, groups: readonly GroupState[]): 
   const but = `Writes go on, but ${needed.length === 0 ? what : `${what}, so ${lossOf(needed)}`}`;
   const learners = short.flatMap(({ learners }) => learners);
   const copying = inOrder(learners.filter(({ hasCopy }) => !hasCopy).map(({ id }) => id));
-  const running = runningIn(cluster);
   if (isPlaced(cluster)) {
     const copies = Math.max(...short.map((group) => intendedOf(group, cluster).copies));
-    if (copying.length === 0 && running.length < copies) {
+    if (copying.length === 0 && holdersIn(cluster).length < copies) {
       const down = cluster.nodes.filter(({ id, absence }) =>
         absence === "down" && cluster.wanted?.includes(id) !== false
       );
@@ -72,8 +71,10 @@ export function fragility(
   if (few.length === 0 || length < 2) return undefined;
   const needed = neededIn(few);
   const but = `Everything works, but ${lossOf(needed)}`;
-  if (length < VOTERS_SAFE) {
-    return say("ok", `${but}. From a third node on, the cluster survives it.`, needed);
+  const holders = holdersIn(cluster).length;
+  if (holders < VOTERS_SAFE) {
+    const when = holders < length ? "With three nodes that store groups" : "From a third node on";
+    return say("ok", `${but}. ${when}, the cluster survives it.`, needed);
   }
   const why = `${some(few, groups)} ${
     few.length === 1 ? "was" : "were"
@@ -109,7 +110,7 @@ function intendedOf({ intended, voters, learners }: GroupState, cluster: Cluster
   }
   if (intended !== undefined) return intended;
   // A single server that grows gives its groups learners first.
-  const nodes = length === 1 && learners.length > 0 ? runningIn(cluster).length : 0;
+  const nodes = length === 1 && learners.length > 0 ? holdersIn(cluster).length : 0;
   const copies = Math.min(VOTERS_SAFE, nodes);
   return { voters: copies === VOTERS_SAFE ? copies : length, copies };
 }
@@ -122,6 +123,11 @@ function isPlaced({ nodes }: ClusterState): boolean {
 function runningIn({ nodes }: ClusterState): number[] {
   return nodes.filter(({ absence }) => absence !== "down" && absence !== "forming")
     .map(({ id }) => id);
+}
+
+/** The running nodes that can get groups, unlike readers and nodes that are being removed. */
+function holdersIn({ nodes }: ClusterState): number[] {
+  return runningIn({ nodes: nodes.filter(({ metrics }) => metrics?.takes_groups !== false) });
 }
 
 /** The voters that these groups can't do without. */

@@ -114,6 +114,7 @@ export function groupsReport(facts: NodeFacts, isShown: (bucket: string) => bool
     groups_elsewhere: isPlaced(facts)
       ? sum(shards, ({ groupsElsewhere }) => groupsElsewhere ?? 0)
       : null,
+    takes_groups: facts.takesGroups ?? true,
     buckets: buckets(shards, isShown),
   };
 }

@@ -4,10 +4,11 @@
  * @module
  */
 
+import { hasReplicas } from "../../../node/placement/table.ts";
 import { Violation } from "../violation.ts";
 import { isFine } from "./check_health.ts";
 import type { Operator } from "./operator.ts";
-import { retire } from "./procedures.ts";
+import { join, retire } from "./procedures.ts";
 
 /** Enough for several nodes to start, be replaced and catch up, one after the other. */
 const REPAIR_MS = 150_000;
@@ -29,9 +30,16 @@ export async function followAdvice(operator: Operator): Promise<void> {
     sentence = health?.sentence ?? "";
     const command = health?.commands[tried % health.commands.length];
     if (command !== undefined) await obey(operator, command);
+    else if (tried > 0 && lacksNodes(operator, sentence)) await join(operator);
     await site.pause(LOOK_MS);
   }
   throw new Violation("advice", `after ${REPAIR_MS} ms of following it, status says: ${sentence}`);
+}
+
+/** Whether `status` asks for another node, and is right. */
+function lacksNodes({ checks }: Operator, sentence: string): boolean {
+  const [, wanted] = /should be on (\d+) nodes: add a node/.exec(sentence) ?? [];
+  return (checks.members.table?.nodes.filter(hasReplicas).length ?? Infinity) < Number(wanted);
 }
 
 async function obey(operator: Operator, command: string): Promise<unknown> {

@@ -1,4 +1,6 @@
 import assert from "node:assert/strict";
+import { ADMIN_PATHS, type NodeMetrics } from "../../../protocol/mod.ts";
+import { nodeOf } from "../../../storage/member.ts";
 import type { SimNode } from "../sim_node.ts";
 import { restartEmpty } from "./faults.ts";
 import type { Operator } from "./operator.ts";
@@ -74,6 +76,42 @@ test("the second of two nodes is replaced without a vote, and can be forgotten",
   for (const machine of all.slice(1)) await retire(operator, machine);
   await operator.site.pause(12_000);
   assert.match(await succeed(operator, "remove-node --node 2"), /node 2 is forgotten/);
+});
+
+test("a node that joins while the only voter leaves doesn't make two voters", {
+  nodes: 1,
+}, async (operator) => {
+  await grow(operator, 2);
+  await operator.request("DELETE", ADMIN_PATHS.node(1));
+  await grow(operator, 3);
+  const voters = operator.checks.members.groups.map(({ voters }) => voters.map(nodeOf));
+  assert.deepEqual([sizesOf(operator), voters], [[[1, 1], [1, 1]], [[2], [2]]]);
+});
+
+test("the second of two nodes knows no leader while the first one is off", {
+  nodes: 1,
+}, async (operator, all) => {
+  const leaders = async () => {
+    const text = await operator.request("GET", ADMIN_PATHS.metrics, all[1]);
+    return (JSON.parse(text ?? "") as NodeMetrics).raft_groups.map(({ leader_id }) => leader_id);
+  };
+  await grow(operator, 2);
+  await operator.site.pause(5_000);
+  assert.deepEqual(await leaders(), [1, 1]);
+  all[0]?.kill();
+  await operator.site.pause(5_000);
+  assert.deepEqual(await leaders(), [null, null]);
+});
+
+test("status doesn't count on readers for votes", { nodes: 1 }, async (operator, all) => {
+  while (all.length < 3) await join(operator, { role: "reader" });
+  const { sentence, commands } = await operator.status() ?? {};
+  assert.deepEqual(commands, [], sentence);
+  await succeed(operator, "set-voters --voters 1,2,3");
+  await operator.site.pause(6_000);
+  for (const machine of all.slice(2)) assert.ok(await restartEmpty(operator, machine));
+  await operator.site.pause(8_000);
+  assert.match((await operator.status())?.sentence ?? "", /should be on 3 nodes: add a node/);
 });
 
 test("one of three nodes keeps its vote however long it is off, until it is removed", {
