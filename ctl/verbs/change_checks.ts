@@ -98,9 +98,12 @@ export function secretObstacle(
   );
   if (ids.length === 0) return undefined;
   const state = `the next secret of ${named(ids)} differs from that of ${named(others)}`;
-  // Without a majority, either side may have the typo.
-  const nodes = others.length > ids.length ? ids : [...ids, ...others].sort((a, b) => a - b);
-  return { state, action, nodes };
+  // Either side may have the typo, and a majority only makes that less likely.
+  if (others.length <= ids.length) {
+    return { state, action, nodes: [...ids, ...others].sort((a, b) => a - b) };
+  }
+  const otherwise = `if that is done already, set it on ${named(others)} instead`;
+  return { state, action: `${action}; ${otherwise}`, nodes: ids };
 }
 
 type Stage = SettingStages["secret"] | undefined;

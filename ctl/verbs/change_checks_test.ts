@@ -45,3 +45,8 @@ Deno.test("secretObstacle() names the nodes whose secrets would lock one out lat
     assert.deepEqual(obstacle?.nodes, nodes);
   }
 });
+
+Deno.test("secretObstacle() says what to do if most nodes have the same typo", () => {
+  const { action = "" } = obstacleWith("old>nwe", "old>new", "old>nwe") ?? {};
+  assert.match(action, /if that is done already, set it on nodes 1 and 3 instead$/);
+});

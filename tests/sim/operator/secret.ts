@@ -58,7 +58,7 @@ export async function changeSecret(operator: Operator): Promise<void> {
     if (steps === STEPS_MAX || advice.action === null) {
       throw new Violation("advice", `change secret says: ${JSON.stringify(advice)}`);
     }
-    const named = nodes.filter(({ nodeId = 0 }) => advice.restart.includes(nodeId));
+    const named = namedBy(advice, nodes, fresh);
     const errs = !advice.blocked && mistakes < MISTAKES_MAX && random.chance(0.4);
     const unlucky = errs ? oneOf(random, named) : undefined;
     for (const machine of named) {
@@ -90,6 +90,14 @@ async function ask(operator: Operator): Promise<Advice> {
     throw new Violation("health", `"${said}", but the nodes have ${secrets}`);
   }
   return advice;
+}
+
+/** The machines whose secrets the operator has to change. */
+function namedBy({ action, restart }: Advice, nodes: readonly SimNode[], fresh: string): SimNode[] {
+  const among = (ids: readonly number[]) => nodes.filter(({ nodeId = 0 }) => ids.includes(nodeId));
+  const [, others] = /if that is done already, set it on (.*) instead/.exec(action ?? "") ?? [];
+  const isDone = among(restart).every(({ options }) => options.clusterSecretNext === fresh);
+  return among(isDone && others?.match(/\d+/g)?.map(Number) || restart);
 }
 
 /** The secrets of a node after an action. */
