@@ -79,11 +79,13 @@ export class HealthChecker {
       const wanted = Math.min(this.#copies.floorOf(group), full < 3 ? 1 : full);
       if (voters.length < wanted) yield `group ${group} has too few voters`;
     }
+    const empty = this.#members.emptyNodes();
     for (const machine of staying) {
       const known = this.#members.table?.nodes.find(({ id }) => id === machine.nodeId);
       if (known === undefined) continue;
       if (!machine.running) yield `${machine.hostname} is down`;
-      if (site.isUp(machine) && known.absentSinceMs !== undefined) {
+      // A node without its data does count as absent, until it is replaced.
+      if (site.isUp(machine) && known.absentSinceMs !== undefined && !empty.includes(machine)) {
         yield `${machine.hostname} serves, but counts as absent`;
       }
     }

@@ -103,9 +103,11 @@ export class RefusalChecker {
     return table === undefined ? "no table" : `${table.groups[group]} of ${table.replicas}`;
   }
 
-  /** Changes whenever a node joins, is given up, comes back or is replaced. */
+  /**
+   * Changes with any entry of a node, also if that only becomes absent or tells its zone. Each such
+   * change plans all groups anew.
+   */
   #nodes(): string {
-    const nodes = this.#members.table?.nodes ?? [];
-    return nodes.map(({ id, store, state }) => `${id} ${store} ${state}`).join();
+    return JSON.stringify(this.#members.table?.nodes);
   }
 }

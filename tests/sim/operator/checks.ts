@@ -27,6 +27,8 @@ export class Checks {
   readonly #site: Site;
   /** By host name: the last request to drain it, or to end that. Responses can come in another order. */
   readonly #drains = new Map<string, SeenRequest>();
+  /** When a request about members last arrived, or got its response. */
+  orderedMs = 0;
   #sampleMs = 0;
 
   /** @param listed number of nodes with which the cluster forms */
@@ -63,7 +65,9 @@ export class Checks {
     const refused = request && this.refusals.arrived(seen, request);
     const asked = request && isIntended ? this.copies.asked(request) : undefined;
     if (url.pathname === ADMIN_PATHS.maintenance) this.#drains.set(url.hostname, seen);
+    if (request !== undefined) this.orderedMs = this.#site.nowMs;
     return (response) => {
+      if (request !== undefined) this.orderedMs = this.#site.nowMs;
       refused?.(response);
       asked?.(response);
       if (response.status === 500) {

@@ -6,6 +6,7 @@
  */
 
 import type { PlacementTable } from "../../../node/placement/table.ts";
+import { HELD_MS } from "../../../shard/replication/memberships.ts";
 import { Violation } from "../violation.ts";
 import type { Operator } from "./operator.ts";
 
@@ -14,7 +15,8 @@ const WRONG_MS = 10_000;
 
 /** Writes the wrong table, and has the groups planned anew later. */
 export async function writeWrongTable(operator: Operator): Promise<void> {
-  const { site, checks: { members, refusals } } = operator;
+  const { site, checks } = operator;
+  const { members, refusals } = checks;
   const write = async (plan?: (table: PlacementTable) => PlacementTable) => {
     refusals.forget();
     const result = await operator.anyNode()
@@ -27,6 +29,8 @@ export async function writeWrongTable(operator: Operator): Promise<void> {
   const isHeld = () =>
     stateOf() === before && site.inService.every((machine) => site.isUp(machine)) &&
     members.emptyNodes().length === 0 && site.http.faults.lostResponse === 0 &&
+    // After an order, a leader leaves its group alone for a while.
+    site.nowMs - checks.orderedMs > HELD_MS + WRONG_MS &&
     members.groups.some(({ voters }, group) => {
       const [only, other] = members.table?.groups[group] ?? [];
       return other === undefined && voters.length >= 3 && members.ledMs(group) > WRONG_MS &&
