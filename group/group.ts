@@ -52,7 +52,7 @@ import {
   type Unavailable,
 } from "./results.ts";
 import { SnapshotExports, type SnapshotSource } from "./snapshot_source.ts";
-import { type Watcher, Watches } from "./watch.ts";
+import { isBucketWatch, type Watcher, Watches } from "./watch.ts";
 import type { RaftMessage } from "./wire.ts";
 
 /**
@@ -243,7 +243,7 @@ export class Group {
     const request: ReadRequest = { key, from: "now", maxBytes: 0, incarnation, touch: false };
     // Start here, because more entries may be applied before the promise resolves.
     return this.#reads.whenCurrent(() => {
-      if (key.endsWith("/")) return this.watches.addBucket(key, watcher);
+      if (isBucketWatch(key)) return this.watches.addBucket(key, watcher);
       const result = this.#readNow(request);
       return "plan" in result
         ? this.watches.add(key, result.plan.facts, watcher, touch)

@@ -68,5 +68,5 @@ export {
   type WireItem,
   WireWriter,
 } from "./wire.ts";
-export { bucketWatch, type LiveEvent, type Watcher } from "./watch.ts";
+export { bucketWatch, isBucketWatch, type LiveEvent, type Watcher } from "./watch.ts";
 export { compactedFacts } from "./results.ts";

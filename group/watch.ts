@@ -1,6 +1,6 @@
 import { bucketOf } from "../protocol/mod.ts";
 import { type GroupState, sliceOf } from "../stream/mod.ts";
-import type { ReadPlan, Slice, StreamFacts, StreamKey } from "../stream/mod.ts";
+import type { ReadFrom, ReadPlan, Slice, StreamFacts, StreamKey } from "../stream/mod.ts";
 import { SILENT_MS_MAX } from "./options.ts";
 import type { ReadIndex } from "./read_index.ts";
 
@@ -13,7 +13,7 @@ export interface LiveEvent {
   readonly from: number;
   /** The current tail. */
   readonly to: number;
-  /** Bytes from `from` to `to`, in stored form; undefined if there are too many to send. */
+  /** Bytes from `from` to `to`, in stored form; undefined if there are too many, or some are gone. */
   readonly slices: readonly Slice[] | undefined;
   /** Whether the stream is closed, so that `to` is final. */
   readonly closed: boolean;
@@ -48,6 +48,14 @@ const BUCKET_FACTS: StreamFacts = {
 /** What to watch for new streams of a bucket: no stream has this key. */
 export function bucketWatch(bucket: string): StreamKey {
   return `${bucket}/`;
+}
+
+/**
+ * Whether this is a key of {@linkcode bucketWatch}. Such a watch can't continue once it is lost, because
+ * no replica knows which streams were created meanwhile.
+ */
+export function isBucketWatch(key: StreamKey): boolean {
+  return key.endsWith("/");
 }
 
 /** The watched streams of one group. */
@@ -133,7 +141,10 @@ export class Watches {
   wake(key: StreamKey, state: GroupState): void {
     const watched = this.streams.get(key);
     if (watched === undefined) return;
-    const result = state.read(key, watched.sent, EVENT_BYTES_MAX, watched.incarnation);
+    const read = (from: ReadFrom) => state.read(key, from, EVENT_BYTES_MAX, watched.incarnation);
+    let result = read(watched.sent);
+    // The same turn has deleted some of the new messages. Readers find that out by themselves.
+    if ("refused" in result && result.refused === "offset_trimmed") result = read("now");
     if (!("slices" in result)) return this.#end(key, watched, false);
     const event = eventOf(result, watched.sent);
     watched.sent = event.to;
@@ -183,6 +194,6 @@ export class Watches {
 
 function eventOf(plan: ReadPlan, from: number): LiveEvent {
   const { tail, closed } = plan.facts;
-  const whole = plan.upToDate && plan.cold === undefined;
+  const whole = plan.from === from && plan.upToDate && plan.cold === undefined;
   return { from, to: tail, slices: whole ? plan.slices : undefined, closed, ended: false };
 }

@@ -77,6 +77,16 @@ Deno.test("Watches.wake() tells that the stream closed, with its last bytes or w
   assert.deepEqual(alone.told, ["0-0  closed"]);
 });
 
+Deno.test("Watches.wake() goes on if new messages are deleted before it can send them", () => {
+  const stage = new Stage();
+  stage.apply({ type: "delete", key: KEY }, createOf(KEY, { retention: { maxBytes: 1 } }));
+  const { told } = stage.watch();
+  const cuts = [{ key: KEY, incarnation: stage.facts.incarnation, to: 1 }];
+  stage.apply(appendOf(KEY, "a"), appendOf(KEY, "b"), { type: "trim", cuts });
+  stage.apply(appendOf(KEY, "c"));
+  assert.deepEqual(told, ["0-2 too much", "2-3 c"]);
+});
+
 Deno.test("Watches.wake() ends a watch when the incarnation is over, and the next one is another", () => {
   const stage = new Stage();
   const { told } = stage.watch();

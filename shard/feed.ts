@@ -1,5 +1,4 @@
-import { bucketWatch, joinSlices, type LiveEvent } from "../group/mod.ts";
-import { bucketOf } from "../protocol/mod.ts";
+import { isBucketWatch, joinSlices, type LiveEvent } from "../group/mod.ts";
 import type { StreamFacts, StreamKey } from "../stream/mod.ts";
 import { DenseList, type Slot } from "./dense_list.ts";
 import type { GroupAccess } from "./group_access.ts";
@@ -149,9 +148,9 @@ export class Feeds {
     const readers = new Map<StreamKey, number>();
     for (const [name, feed] of this.#feeds) {
       const key = name.slice(name.indexOf(" ") + 1);
-      // Some wait for new streams of a bucket.
-      const isOfStream = key !== bucketWatch(bucketOf(key));
-      if (feed instanceof Feed && isOfStream) readers.set(key, (readers.get(key) ?? 0) + feed.size);
+      if (feed instanceof Feed && !isBucketWatch(key)) {
+        readers.set(key, (readers.get(key) ?? 0) + feed.size);
+      }
     }
     return readers;
   }
@@ -176,7 +175,9 @@ export class Feeds {
     let early: LiveEvent[] = [];
     const watcher = (event: LiveEvent) => {
       if (feed === undefined || !isWatching) return void early.push(event);
-      if (event.lost && this.#access.continues) return void resume(feed, event);
+      if (event.lost && this.#access.continues && !isBucketWatch(key)) {
+        return void resume(feed, event);
+      }
       if (event.ended) this.#feeds.delete(name);
       feed.deliver(event);
     };

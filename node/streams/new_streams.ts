@@ -65,7 +65,8 @@ class BucketReaders implements FeedReader {
       }
       this.#watches = found.filter((feed) => feed !== undefined)
         .map((feed) => ({ feed, slot: feed.add(this) }));
-      if (this.all.size === 0) this.#end();
+      // A feed can end while another one is opened.
+      if (this.all.size === 0 || found.some((feed) => feed?.ended)) this.onEnd();
     });
   }
 
@@ -74,6 +75,8 @@ class BucketReaders implements FeedReader {
   }
 
   onBatch(batch: FeedBatch): void {
+    // Another node had too many names to send.
+    if (batch.bytes === undefined) return this.onEnd();
     for (const key of decoder.decode(batch.bytes).split("\n")) {
       if (key !== "") { for (const reader of [...this.all]) reader.onCreated(key); }
     }

@@ -13,6 +13,8 @@ class WatchedAccess extends LossyAccess {
   readonly watchers = new Set<Watcher>();
   /** A group without a leader. */
   leaderless: number | undefined;
+  /** As on a node of a cluster. */
+  readonly continues = true;
 
   override watch(...[group, key, incarnation, watcher]: Parameters<LossyAccess["watch"]>) {
     if (group === this.leaderless) return undefined;
@@ -85,6 +87,33 @@ Deno.test("readers that come back after a loss hear of new streams again", async
   assert.deepEqual(second.heard, ["demo/b", "demo/c", "demo/d"]);
   assert.equal(first.heard.length, 2);
   second.leave();
+});
+
+Deno.test("readers are told to come again after a loss, even if other nodes could go on", async () => {
+  const { clock, follow, lose } = await given();
+  const { heard } = await follow("demo");
+  lose();
+  await clock.run(10);
+  assert.deepEqual(heard, ["lost"]);
+});
+
+Deno.test("readers are told to come again if names are missing in an event", async () => {
+  const { follow, access } = await given();
+  const { heard } = await follow("demo");
+  const [watcher = assert.fail()] = access.watchers;
+  watcher({ from: 0, to: 300_000, slices: undefined, closed: false, ended: false });
+  assert.deepEqual([heard, access.watchers.size], [["lost"], 0]);
+});
+
+Deno.test("readers are told to come again if a group is lost while they wait for another", async () => {
+  const { clock, follow, lose, access } = await given();
+  const late = Promise.withResolvers<void>();
+  const watch = access.watch.bind(access);
+  access.watch = (...args) =>
+    args[0] > 0 ? watch(...args) : late.promise.then(() => watch(...args));
+  clock.setTimer(5, lose);
+  clock.setTimer(10, late.resolve);
+  assert.deepEqual((await follow("demo")).heard, ["lost"]);
 });
 
 Deno.test("readers hear of new streams in a group that had no leader before they came", async () => {

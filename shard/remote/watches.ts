@@ -1,4 +1,10 @@
-import type { MaybePromise, ReadRequest, ReadResult, Watcher } from "../../group/mod.ts";
+import {
+  isBucketWatch,
+  type MaybePromise,
+  type ReadRequest,
+  type ReadResult,
+  type Watcher,
+} from "../../group/mod.ts";
 import { backoffMs, type Clock, type LogLine, pause, type Random } from "../../io/mod.ts";
 import type { StreamFacts, StreamKey } from "../../stream/mod.ts";
 import type { Peers } from "../rpc/peers.ts";
@@ -108,7 +114,7 @@ export class RemoteWatches {
     const name = nameOf(key, incarnation, touch);
     const stream: WatchedStream = new WatchedStream(group, key, incarnation, touch, {
       onLost: () => {
-        if (stream.watchers.size === 0) stream.end();
+        if (stream.watchers.size === 0 || isBucketWatch(key)) stream.end();
         else void this.#begin(stream);
       },
       onEnd: () => this.#streams.delete(name),

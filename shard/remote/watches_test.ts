@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { LiveEvent, Watcher } from "../../group/mod.ts";
+import { bucketWatch, type LiveEvent, type Watcher } from "../../group/mod.ts";
 import type { CallFailed, PeerInfo } from "../../peer/mod.ts";
 import { sliceOf, type StreamFacts } from "../../stream/mod.ts";
 import { joined } from "../../tests/fixtures/bytes.ts";
@@ -14,7 +14,7 @@ const KEY = "demo/a", INCARNATION = "f0000000.0.1";
 const FACTS = factsOf();
 
 /** Node 2 has a replica, which node 1 watches. Each way takes a millisecond. */
-function given() {
+function given(key = KEY) {
   const clock = new SimClock();
   const watched = new Set<Watcher>();
   const lines: string[] = [];
@@ -64,7 +64,7 @@ function given() {
   });
   const watch = async (events: LiveEvent[]) => {
     const watcher: Watcher = (event) => void events.push(event);
-    const facts = await clock.until(watches.watch(0, KEY, INCARNATION, watcher));
+    const facts = await clock.until(watches.watch(0, key, INCARNATION, watcher));
     return { facts, leave: () => watches.unwatch(watcher) };
   };
   /** Has the replica tell of new data from the position `at` on. */
@@ -154,6 +154,16 @@ Deno.test("a watch that was lost begins again, and tells what is new", async () 
     slices: undefined,
     ended: false,
   });
+  close();
+});
+
+Deno.test("a lost watch for new streams ends, since no replica knows which it has missed", async () => {
+  const { clock, watch, tell, close } = given(bucketWatch("demo"));
+  const events: LiveEvent[] = [];
+  await watch(events);
+  tell(FACTS.tail, 0, { ended: true, lost: true });
+  await clock.run(100);
+  assert.deepEqual(events.map(({ ended, lost }) => [ended, lost]), [[true, true]]);
   close();
 });
 
