@@ -5,6 +5,7 @@ import { CLOSE_MS_MAX, SILENT_TICKS_MAX, TICK_MS } from "./bounds.ts";
 import { type PeerProblem, type PlaneContext, Problems } from "./context.ts";
 import { Link, NOT_SENT } from "./link.ts";
 import type { Session } from "./session.ts";
+import { Twins } from "./twins.ts";
 import type {
   CallFailed,
   CallOptions,
@@ -60,6 +61,7 @@ export class PeerPlane {
   readonly #links = new Map<number, Link>();
   readonly #accepted: AcceptedConnections;
   readonly #listeners: NetworkListener[] = [];
+  readonly #twins = new Twins();
   readonly #versions = new Map<number, Versions>();
   #timer: Timer | undefined;
   #closed = false;
@@ -215,7 +217,7 @@ export class PeerPlane {
 
   /** State of all peers, for operators. */
   report(): PeerReport[] {
-    const { problems } = this.#context;
+    const { problems, clock } = this.#context;
     return Array.from(this.#links, ([nodeId, { info, isUnstable }]) => ({
       nodeId,
       connected: info !== undefined,
@@ -224,6 +226,7 @@ export class PeerPlane {
       wallOffsetMs: info?.wallOffsetMs,
       problem: problems.current(`node ${nodeId}`),
       copyAt: this.#copyOf(nodeId),
+      twinsAt: this.#twins.of(nodeId, clock.monotonicMs()),
     }));
   }
 
@@ -341,6 +344,7 @@ export class PeerPlane {
     this.#versions.set(info.nodeId, info.commandVersions);
     this.#accepted.dropOthers(info);
     const link = this.#links.get(info.nodeId);
+    if (link !== undefined) this.#twins.seen(info, this.#context.clock.monotonicMs());
     if (link?.info !== undefined && link.info.storeId !== info.storeId) {
       link.session?.end(new Error("the node restarted with other data"));
     }

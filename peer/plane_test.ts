@@ -437,6 +437,18 @@ Deno.test("report() contains a second process with the data of a peer", async ()
   assert.equal(one.plane.report()[0]?.copyAt, undefined);
 });
 
+Deno.test("report() contains two processes with the id of a peer and different data", async () => {
+  const planes = new TestPlanes();
+  const [one] = await planes.pair();
+  const twin = await planes.start(2, { machine: 7, storeId: "another" });
+  await planes.run(8_000);
+  const hosts = one.plane.report()[0]?.twinsAt?.map((address) => address.split(":")[0]);
+  assert.deepEqual(hosts, [SimNetwork.hostname(2), SimNetwork.hostname(7)]);
+  await twin.plane.close();
+  await planes.run(8_000);
+  assert.equal(one.plane.report()[0]?.twinsAt, undefined);
+});
+
 Deno.test("report() doesn't confuse a restarted node with a copy", async () => {
   const planes = new TestPlanes();
   const [one, two] = await planes.pair();

@@ -110,6 +110,8 @@ export interface PeerReport {
     | undefined;
   /** Address of a second process that uses a copy of its data. */
   readonly copyAt: string | undefined;
+  /** Addresses of two processes that run with its id, but with different data. */
+  readonly twinsAt?: readonly string[] | undefined;
 }
 
 /** Options of {@linkcode PeerPlane}. */

@@ -18,6 +18,7 @@ export function peersOf({ shards }: Pick<NodeFacts, "shards">): PeerReport[] {
     peers.set(peer.nodeId, {
       ...second.isUnstable && { isUnstable: true },
       ...first,
+      ...second.twinsAt && { twinsAt: second.twinsAt },
       copyAt: first.copyAt ?? second.copyAt,
     });
   }
@@ -51,9 +52,14 @@ export function peerWarningsOf(facts: NodeFacts): NodeWarning[] {
   const peers = peersOf(facts);
   const own = `node ${facts.nodeId}`;
   for (const peer of peers) {
-    const { nodeId: node_id, connected, copyAt, problem } = peer;
+    const { nodeId: node_id, connected, copyAt, twinsAt, problem } = peer;
     if (copyAt !== undefined) {
       warnings.push({ code: "copy", node_id, message: copyProblem(copyAt) });
+    }
+    if (twinsAt !== undefined) {
+      const message = `runs twice with different data, at ${twinsAt.join(" and ")}; stop the ` +
+        "wrong process, and check its --raft-node-id";
+      warnings.push({ code: "same_id", node_id, message });
     }
     if (connected || problem === undefined || problem.isEarly) continue;
     const code = isMismatched(peer) ? "mismatch" : "unreachable";

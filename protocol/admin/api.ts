@@ -219,6 +219,8 @@ export interface PeerMetrics {
   readonly store_id?: string | null;
   /** Set if it breaks again and again. */
   readonly unstable?: true;
+  /** Set if two processes with different data use the id of the other node. */
+  readonly runs_twice?: true;
   /** Why there is none. Continues a sentence that begins with the other node. */
   readonly problem?: string | null;
   /** Set if one of the two refuses the other. Older nodes leave it out. */

@@ -19,7 +19,7 @@ import {
   startCommands,
 } from "./commands.ts";
 import { count, groupsOf, type GroupState, type VoterState } from "./groups.ts";
-import { areSpare, brokenLinks, haveQuorums, unstableLinks } from "./links.ts";
+import { areSpare, brokenLinks, haveQuorums, runningTwice, unstableLinks } from "./links.ts";
 import { lockoutOf, lockoutWords } from "./lockouts.ts";
 import { fragility, shortage } from "./sizes.ts";
 import { memoryTroubleOf } from "./memory.ts";
@@ -291,9 +291,17 @@ function unstable({ nodes }: ClusterState, groups: readonly GroupState[]): Healt
   const isBlind = nodes.filter(({ metrics }) => metrics).length === 1;
   const goesOn = !isBlind && haveQuorums(pairs, running);
   const effect = goesOn ? writesGoOn(areSpare(pairs, running)) : "Writes stop again and again";
+  const code = goesOn ? "node_down" : "majority_down";
+  const twice = runningTwice(nodes);
+  if (twice.length > 0) {
+    const sentence =
+      `${effect}: two processes with different data use the id of ${named(twice)}. ` +
+      "Stop the wrong one; ursulactl status shows their addresses.";
+    return say(code, sentence, twice);
+  }
   const sentence = `${effect}: connections between ${named(ids)} break soon after they are made. ` +
     "Check the MTU of the network, which may lose large packets.";
-  return say(goesOn ? "node_down" : "majority_down", sentence, ids);
+  return say(code, sentence, ids);
 }
 
 /** Why some or all groups accept no writes; undefined if all do. */

@@ -353,6 +353,18 @@ Deno.test("healthOf() says to check the MTU if connections break again and again
   assert.match(sentenceOf([1, 2], [1, 3], [2, 3]), /^Writes stop again and again: .* 1, 2 and 3 /);
 });
 
+Deno.test("healthOf() doesn't blame the network or a disk if two processes use one id", () => {
+  for (const more of [{}, { unstable: true }] as const) {
+    const peers = { nodes: { 2: { connected: false, runs_twice: true, ...more } } } as const;
+    const { sentence, nodes, commands } = healthOf(changed(given(THREE), { 3: { peers } }));
+    assert.match(
+      sentence,
+      /^Writes go on, .*two processes with different data use the id of node 2/,
+    );
+    assert.deepEqual([nodes, commands], [[2], []]);
+  }
+});
+
 Deno.test("healthOf() advises a recovery if a node without data names a backup", () => {
   const healthWith = (backup: string | undefined) => {
     const formation = { reason: "the store has data", backup };

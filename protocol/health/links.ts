@@ -6,6 +6,7 @@
  */
 
 import type { NodeMetrics } from "../admin/api.ts";
+import { inOrder } from "./words.ts";
 
 /** What a node reports; undefined if it hasn't responded. */
 interface Reporter {
@@ -33,7 +34,13 @@ export function brokenLinks(nodes: readonly Reporter[], groups: readonly Voters[
 
 /** Connections that break again and again. */
 export function unstableLinks(nodes: readonly Reporter[]): Pair[] {
-  return links(nodes, ({ unstable }) => unstable === true);
+  return links(nodes, ({ unstable, runs_twice }) => unstable ?? runs_twice ?? false);
+}
+
+/** Nodes whose id two processes use. Each ends the connections of the other. */
+export function runningTwice(nodes: readonly Reporter[]): number[] {
+  const peers = nodes.flatMap(({ metrics }) => Object.entries(metrics?.peers?.nodes ?? {}));
+  return inOrder(peers.filter(([, { runs_twice }]) => runs_twice).map(([id]) => Number(id)));
 }
 
 function links(nodes: readonly Reporter[], isWanted: (peer: Peer) => boolean): Pair[] {

@@ -141,6 +141,7 @@ function peers(facts: NodeFacts): JsonObject {
         connected: peer.connected,
         store_id: peer.storeId ?? null,
         ...peer.isUnstable && { unstable: true },
+        ...peer.twinsAt && { runs_twice: true },
         clock_ahead_ms: clocks.get(peer.nodeId) ?? null,
         problem: peer.connected ? null : peer.problem?.problem ?? null,
         cause: causeOf(peer) ?? null,

@@ -1,0 +1,47 @@
+/**
+ * Notices two processes that run with the same node id, but with different data. Each of their
+ * connections ends those of the other, because it looks like a restart with another disk.
+ *
+ * @module
+ */
+
+import type { PeerInfo } from "./types.ts";
+
+/** A store also comes back once if a node is started without its disk, and then with it. */
+const RETURNS_MIN = 2;
+/** A process that was cut off connects again within a second or two. */
+const REMEMBERED_MS = 5_000;
+
+type Sighting = Pick<PeerInfo, "storeId" | "remote">;
+
+/** The last two stores with which a node has connected. */
+interface Turns {
+  readonly last: Sighting;
+  readonly before: Sighting | undefined;
+  /** How often in a row the store before has come back. */
+  readonly returns: number;
+  /** When the store changed last, on the monotonic clock. */
+  readonly changedMs: number;
+}
+
+/** Follows with which stores the other nodes connect. */
+export class Twins {
+  readonly #turns = new Map<number, Turns>();
+
+  /** Call this for each new connection with a peer. */
+  seen({ nodeId, storeId, remote }: PeerInfo, nowMs: number): void {
+    const { last: before, before: earlier, returns = 0, changedMs = 0 } = this.#turns.get(nodeId) ??
+      {};
+    if (before?.storeId === storeId) return;
+    const isBack = earlier?.storeId === storeId && nowMs - changedMs < REMEMBERED_MS;
+    const last = { storeId, remote };
+    this.#turns.set(nodeId, { last, before, returns: isBack ? returns + 1 : 0, changedMs: nowMs });
+  }
+
+  /** The addresses of the two processes of a node; undefined if there is only one. */
+  of(nodeId: number, nowMs: number): string[] | undefined {
+    const { last, before, returns = 0, changedMs = 0 } = this.#turns.get(nodeId) ?? {};
+    if (!last || !before || returns < RETURNS_MIN || nowMs - changedMs >= REMEMBERED_MS) return;
+    return [before.remote, last.remote].sort();
+  }
+}
