@@ -190,10 +190,13 @@ function laterProblemsOf(shards: readonly ShardFacts[]): Warning[] {
   const held = facts.reduce((sum, { held }) => sum + held, 0);
   const warnings: Warning[] = [];
   if (held > 0) {
+    const buckets = facts.filter(({ held }) => held > 0).map(({ heldIn }) => heldIn);
+    // Without `--bucket`, the command also lets go of all other buckets, and of webhooks.
+    const only = buckets.includes(undefined) ? "" : ` --bucket ${buckets[0]}`;
     warnings.push([
       "messages_held",
       `holds back ${countOf(held, "message")} for later, which another cluster may have ` +
-      "delivered; if that is no problem, run: ursulactl subscriptions resume",
+      `delivered; if that is no problem, run: ursulactl subscriptions resume${only}`,
     ]);
   }
   if (facts.some(({ overdueMs }) => overdueMs > OVERDUE_MS_MAX)) {

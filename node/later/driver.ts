@@ -1,7 +1,8 @@
 import type { Group } from "../../group/mod.ts";
 import { BackgroundTask, type Clock, logFailure, type LogLine } from "../../io/mod.ts";
 import type { LaterFacts, Shard } from "../../shard/mod.ts";
-import type { MessageId, WaitingMessage } from "../../stream/mod.ts";
+import { bucketOf } from "../../protocol/mod.ts";
+import { isPaused, type MessageId, type WaitingMessage } from "../../stream/mod.ts";
 
 /** How often to look at the first message of each group. */
 const CHECK_MS = 100;
@@ -78,7 +79,19 @@ export class DeliveryDriver {
       const sinceMs = Math.max(scheduled.first?.atMs ?? Infinity, punctualMs);
       facts.overdueMs = Math.max(facts.overdueMs, Math.floor(time.wallDate(nowMs) - sinceMs));
     }
-    return facts;
+    return { ...facts, heldIn: this.#heldIn() };
+  }
+
+  /** What a restore or a copy brings has a key, and the rest of the cluster isn't affected. */
+  #heldIn(): string | undefined {
+    let bucket: string | undefined;
+    for (const { group: { leads, state } } of this.#turns) {
+      const { first } = state.waiting.held;
+      if (!leads || first === undefined) continue;
+      if (first.key === undefined || isPaused(state, undefined)) return undefined;
+      bucket ??= bucketOf(first.stream.key);
+    }
+    return bucket;
   }
 
   #step(): number {

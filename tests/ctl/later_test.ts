@@ -57,6 +57,23 @@ Deno.test("the client lists more messages than a page has, and readers get them"
   }));
 });
 
+Deno.test("status names the bucket to resume, unless that would leave messages held", async () => {
+  const { url, adminUrl } = server();
+  const stdin = JSON.stringify({ nodes: [{ id: 1, http_url: url, admin_url: adminUrl }] });
+  const rows = [[{ "stream-message-key": "k" }, " --bucket copied"], [{}, ""]] as const;
+  await new Ursula(url).stream("copied/a").create();
+  for (const [key, option] of rows) {
+    const held = { "content-type": "application/json", "stream-delay": "0", "stream-held": "true" };
+    const init = { method: "POST", headers: { ...held, ...key }, body: "1" };
+    await (await fetch(`${url}/copied/a/later`, init)).text();
+    const { stdout } = await ctl(["status", "--config", "-"], { stdin });
+    const [, advice] = /run: ursulactl (.*)\n/.exec(stdout) ?? [];
+    assert.equal(advice, `subscriptions resume${option}`);
+    await ctl([...advice.split(" "), "--config", "-"], { stdin });
+    assert.doesNotMatch(await run("later /copied/a"), /\(held\)/);
+  }
+});
+
 Deno.test("subscriptions resume lets go of messages that are held, and counts them", async () => {
   const { url, adminUrl } = server();
   const stdin = JSON.stringify({ nodes: [{ id: 1, http_url: url, admin_url: adminUrl }] });
