@@ -16,7 +16,7 @@ import { noProxyOf } from "../io/mod.ts";
 import { endWithNpm } from "../io/npm.ts";
 import { isDeno } from "../io/runtime.ts";
 import { telemetryWarning } from "../io/telemetry.ts";
-import { readCommandLine } from "../node/config/cli.ts";
+import { EXIT_USAGE, readCommandLine } from "../node/config/cli.ts";
 import { asksForTokens, type Config } from "../node/config/mod.ts";
 import { createLog, type Log } from "../node/log.ts";
 import { memoryBudgetOf, needsLargerHeap } from "../node/memory_budget.ts";
@@ -105,7 +105,8 @@ export async function main(): Promise<void> {
       ? ", or with -A for all that it needs"
       : "";
     log("error", `${detail}${hint}`);
-    return await end(EXIT_FAILED);
+    const isInvalid = reason instanceof Error && reason.name === "ConfigError";
+    return await end(isInvalid ? EXIT_USAGE : EXIT_FAILED);
   }
   // Before the output, because programs that wait for it may send a signal immediately.
   stopOnSignals(node);

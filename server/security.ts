@@ -29,7 +29,7 @@ import {
 } from "../io/mod.ts";
 import { tcpNetwork } from "../io/tcp.ts";
 import { type TlsMode, TlsNetwork, useProblem } from "../io/tls.ts";
-import { type Config, isAlone } from "../node/config/mod.ts";
+import { type Config, ConfigError, isAlone } from "../node/config/mod.ts";
 import type { Log } from "../node/log.ts";
 import { FileWatch, type SettingsFiles, systemFiles, type WatchedFiles } from "./file_watch.ts";
 
@@ -99,7 +99,7 @@ export class Security {
    * Reads the files.
    *
    * @param source has the auth file; certificates always come from the real machine
-   * @throws Error with the path and the problem
+   * @throws ConfigError with the path and the problem
    */
   static async open(
     config: Config,
@@ -109,12 +109,19 @@ export class Security {
   ): Promise<Security> {
     const files = filesOf(config);
     const { auth, tls, cluster } = files;
-    const setup = {
-      auth: auth === undefined ? undefined : await readAuthTexts(auth, source.read),
-      tls: tls && await readCertifiedKey(tls),
-      cluster: cluster && await readClusterKey(cluster),
-      clusterMode: config.clusterTlsMode,
-    };
+    let setup: SecuritySetup;
+    try {
+      setup = {
+        auth: auth === undefined ? undefined : await readAuthTexts(auth, source.read),
+        tls: tls && await readCertifiedKey(tls),
+        cluster: cluster && await readClusterKey(cluster),
+        clusterMode: config.clusterTlsMode,
+      };
+    } catch (reason) {
+      // Deno lacks a permission, which its own error explains best.
+      if (!(reason instanceof Error) || reason.name === "NotCapable") throw reason;
+      throw new ConfigError(reason.message);
+    }
     return new Security(files, hostsOf(config), setup, clock, log, source);
   }
 

@@ -264,7 +264,10 @@ Deno.test("a node doesn't start with invalid files, and says what is wrong", asy
     ],
   ];
   for (const [args, line] of rows) {
-    await assert.rejects(NodeWithin.start({ memory: true, args }), line);
+    await assert.rejects(NodeWithin.start({ memory: true, args }), {
+      name: "ConfigError",
+      message: line,
+    });
   }
   for (const [args, line] of variants(rows)) {
     const { code, stderr } = await runProgram([
@@ -273,7 +276,7 @@ Deno.test("a node doesn't start with invalid files, and says what is wrong", asy
       "127.0.0.1:0",
       ...args,
     ]);
-    assert.ok(code === 1 || code === 64, `${code}`);
+    assert.equal(code, 64, stderr);
     assert.match(stderr, line);
   }
   await Deno.remove(folder, { recursive: true });
