@@ -12,6 +12,8 @@ import type { Site } from "./site.ts";
 
 /** Within this time, nodes notice a problem, and groups that can move have begun to. */
 export const NOTICED_MS = 12_000;
+/** Within this time, a new leader has read the table. */
+const TABLE_MS = 3_000;
 
 /**
  * Whether a report says that all nodes work, and that nothing has to be waited for. Users of features
@@ -66,9 +68,10 @@ export class HealthChecker {
     const staying = inService.filter(({ nodeId }) =>
       nodeId !== undefined && !leaving.some(({ id }) => id === nodeId)
     );
-    const full = staying.filter(({ options }) => options.role !== "reader").length;
+    const full = staying.filter(({ options }) => options.role !== "reader");
     for (const [group, { voters, learners }] of this.#members.groups.entries()) {
-      if (!this.#members.leaderOf(group)) yield `group ${group} has no leader`;
+      const leader = this.#members.leaderOf(group);
+      if (leader === undefined) yield `group ${group} has no leader`;
       for (const member of [...voters, ...learners]) {
         // The others already hear from a node that is still starting.
         const holder = site.holderOf(member);
@@ -76,16 +79,23 @@ export class HealthChecker {
         yield `group ${group} lacks its member ${member}`;
       }
       // The second node of two doesn't vote.
-      const wanted = Math.min(this.#copies.floorOf(group), full < 3 ? 1 : full);
-      if (voters.length < wanted) yield `group ${group} has too few voters`;
+      const wanted = Math.min(this.#copies.floorOf(group), full.length < 3 ? 1 : full.length);
+      // A new leader may have to learn from the table that its group should grow.
+      const isKnown = leader !== undefined && (this.#members.ledMs(group) > TABLE_MS ||
+        (leader.state.intendedSize?.voters ?? 0) >= wanted);
+      if (voters.length < wanted && isKnown) yield `group ${group} has too few voters`;
     }
     const empty = this.#members.emptyNodes();
+    // Only the leader of group 0 notes that a node is back, and only if it reaches half of all nodes.
+    const canNote = this.#members.leaderOf(0) !== undefined &&
+      2 * full.filter((machine) => site.isUp(machine)).length >= full.length;
     for (const machine of staying) {
       const known = this.#members.table?.nodes.find(({ id }) => id === machine.nodeId);
       if (known === undefined) continue;
       if (!machine.running) yield `${machine.hostname} is down`;
       // A node without its data does count as absent, until it is replaced.
-      if (site.isUp(machine) && known.absentSinceMs !== undefined && !empty.includes(machine)) {
+      const isBack = site.isUp(machine) && !empty.includes(machine);
+      if (isBack && known.absentSinceMs !== undefined && canNote) {
         yield `${machine.hostname} serves, but counts as absent`;
       }
     }
