@@ -58,6 +58,12 @@ export class MemberGuard {
     return larger(this.#size, { voters: count, copies: count });
   }
 
+  /** Whether the table gives the group less than its size, as after a command that was interrupted. */
+  get isPlanTooSmall(): boolean {
+    const planned = this.#group.leads ? this.#term.planned : undefined;
+    return planned !== undefined && !isSameSize(planned, this.intended);
+  }
+
   /** The size that the guard keeps. Undefined until the upgrade is finished, so that logs can have one. */
   get recorded(): GroupSize | undefined {
     return this.#canRecord(this.#group.core.membership) ? this.#size : undefined;

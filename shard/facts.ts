@@ -40,6 +40,8 @@ export interface GroupFacts {
   readonly learners: readonly string[];
   /** How many voters and copies it should have. The leader knows best. */
   readonly intended: GroupSize;
+  /** On the leader: whether the table of nodes and groups gives it fewer. */
+  readonly isPlanTooSmall?: boolean;
   /** On the leader: members that keep their data although they should go. */
   readonly heldBack: readonly string[];
   /** On the leader: a node that should get the group, but has too little memory. */
@@ -349,6 +351,7 @@ export function factsOf(
     voters: membership.voters,
     learners: membership.learners,
     intended: group.guard.intended,
+    isPlanTooSmall: group.guard.isPlanTooSmall,
     heldBack: group.guard.heldBack,
     term,
     lastIndex,

@@ -146,6 +146,8 @@ export interface GroupMetrics {
   readonly intended_voters?: number;
   /** The same for members with all its data, whether they vote or not. */
   readonly intended_copies?: number;
+  /** On the leader: set if the cluster plans fewer for it, so that it doesn't get more by itself. */
+  readonly plan_too_small?: true;
   /** On the leader: nodes that keep its data although they should go. Older nodes leave it out. */
   readonly held_back?: readonly number[];
   /** Id of this node's store. If it isn't the one in `voter_stores`, the node has lost its data. */

@@ -29,6 +29,8 @@ export interface GroupState {
   }[];
   /** How many voters and copies it should have; undefined if its nodes don't say. */
   readonly intended?: { readonly voters: number; readonly copies: number } | undefined;
+  /** Whether the cluster plans fewer for it. */
+  readonly isPlanTooSmall?: boolean;
   /** Voters and learners that don't catch up. */
   readonly stalled: readonly (StalledMetrics & { readonly id: number })[];
   /** Number of voters that it needs. */
@@ -108,7 +110,8 @@ function groupOf(nodes: readonly NodeState[], reports: readonly Report[]): Group
   const namesLeader = ({ group: { votes, leader_id } }: Report) =>
     leader_id !== null && (votes || !reports.some(({ node }) => node === leader_id));
   const isLed = count(voters, "up", "stalled") >= quorum && reports.some(namesLeader);
-  return { voters, learners, intended, stalled, quorum, isLed };
+  const isPlanTooSmall = known.group.plan_too_small === true;
+  return { voters, learners, intended, isPlanTooSmall, stalled, quorum, isLed };
 }
 
 /** @param store undefined for a learner whose leader hasn't reported it */

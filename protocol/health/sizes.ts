@@ -38,6 +38,14 @@ export function shortage(cluster: ClusterState, groups: readonly GroupState[]): 
         startCommands(down, cluster.seenFrom),
       );
     }
+    if (copying.length === 0 && short.some(({ isPlanTooSmall }) => isPlanTooSmall)) {
+      // With this number, no group loses a copy.
+      const most = Math.max(...groups.map((group) => intendedOf(group, cluster).copies));
+      const help = "A change of voters or replicas isn't finished. If no command does that now, " +
+        `repeat it, or ask for ${most} replicas.`;
+      const commands = [ctlCommand(`replicas ${most}`, cluster.manifest)];
+      return say("too_few_copies", `${but}. ${help}`, needed, commands);
+    }
     const percent = Math.floor(100 * (1 - short.length / groups.length));
     const who = copying.length === 0 ? "other nodes have" : `${named(copying)} ${has(copying)}`;
     return say("catching_up", `${but}. Wait until ${who} copied them (${percent} %).`, needed);

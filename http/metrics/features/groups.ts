@@ -198,6 +198,7 @@ function group(facts: GroupFacts): JsonObject {
     voter_stores: Object.fromEntries(facts.voters.map((voter) => [nodeOf(voter), storeOf(voter)])),
     intended_voters: facts.intended.voters,
     intended_copies: facts.intended.copies,
+    ...facts.isPlanTooSmall && { plan_too_small: true },
     held_back: facts.heldBack.map(nodeOf),
     store_id: storeOf(facts.member),
     votes: facts.votes,

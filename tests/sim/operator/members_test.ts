@@ -114,6 +114,20 @@ test("status doesn't count on readers for votes", { nodes: 1 }, async (operator,
   assert.match((await operator.status())?.sentence ?? "", /should be on 3 nodes: add a node/);
 });
 
+for (const nodes of [2, 4]) {
+  test(`status doesn't wait for a set-voters to ${nodes} nodes that was interrupted`, {
+    nodes: 1,
+  }, async (operator) => {
+    await grow(operator, nodes);
+    // The command writes the size into the log first, and changes the group and the table later.
+    const size = { type: "resize", voters: nodes, copies: nodes } as const;
+    operator.checks.members.leaderOf(1)?.propose(size, () => {});
+    await operator.site.pause(3_000);
+    const { sentence, commands } = await operator.status() ?? {};
+    assert.match(`${commands}`, new RegExp(`^ursulactl replicas ${nodes} `), sentence);
+  });
+}
+
 test("one of three nodes keeps its vote however long it is off, until it is removed", {
   nodes: 1,
   replaceAfterMs: 10_000,
