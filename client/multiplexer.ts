@@ -200,7 +200,7 @@ export function createFollowers(
           retryMs: isLasting ? Infinity : TRY_MS,
           onWait(reason) {
             // Otherwise, the loops soon find out by themselves.
-            if (reason && !isLasting) return;
+            if (reason && !isLasting && !isWorthWaiting(reason)) return;
             for (const loop of [...next.loops, ...reason ? joining : []]) loop.onWait?.(reason);
           },
         });
@@ -213,11 +213,20 @@ export function createFollowers(
         }
         for (const { loops } of older) loops.forEach(assign);
         if (!next.loops.size) end(next);
-      } catch {
-        if (!signal.aborted) fail([next, ...older.filter(({ isStale }) => isStale)]);
+      } catch (reason) {
+        if (signal.aborted) continue;
+        if (isWorthWaiting(reason)) {
+          end(next);
+          next.loops.forEach(assign);
+        } else fail([next, ...older.filter(({ isStale }) => isStale)]);
       }
     }
     isStarting = false;
+  }
+
+  /** Whether a response was refused for a limit that the loops would exceed even more by themselves. */
+  function isWorthWaiting(reason: unknown): boolean {
+    return Object(reason).code === "connection_limit" && loopCount > aloneMax;
   }
 
   /** Chooses the streams of a new response. Returns the responses that it will replace. */

@@ -7,6 +7,7 @@ import { givenPlane } from "../fixtures/plane.ts";
 import { isLong } from "../long.ts";
 import { simulateGlobals } from "../sim/globals.ts";
 import { SimRandom } from "../sim/random.ts";
+import { failure } from "./answers.ts";
 
 const SHARED = "/__ursula/live";
 const SEEDS = isLong ? 200 : 5;
@@ -23,6 +24,8 @@ interface Line {
   breaks?: number;
   /** Whether responses are held back until they are complete. */
   buffers?: boolean;
+  /** Whether the user has reached its limit of connections. */
+  isFull?: boolean;
 }
 
 /** A server and a client. By default, responses never get old, which would end a loop's stall. */
@@ -42,6 +45,7 @@ async function given(line: Line = {}, seed = 1, sseMaxAgeMs = HOUR_MS) {
     await delay();
     if (isShared && line.openingMs) await pause(clock, line.openingMs);
     signal?.throwIfAborted();
+    if (isShared && line.isFull) return failure(429, "connection_limit", { "retry-after": "1" });
     const response = await node.begin(method, pathname + search, init);
     const source = isShared ? response.body?.getReader() : undefined;
     if (!source) return response;
@@ -196,6 +200,21 @@ Deno.test("a proxy that buffers never delays a lone reader, and others only at f
   for (const name of names) await world.append(name);
   await world.clock.run(20_000);
   assert.deepEqual(loops.map(({ got }) => got.length), [101, 1, 1, 1, 1]);
+});
+
+Deno.test("loops that meet a limit of connections wait for one, instead of asking for one each", async () => {
+  const line = { isFull: true };
+  await using world = await given(line);
+  const names = upTo(10).map((at) => `a/${at}`);
+  for (const name of names) await world.create(name);
+  const loops = names.map((name) => world.read(name));
+  await world.clock.run(12_000);
+  line.isFull = false;
+  for (const name of names) await world.append(name);
+  await world.clock.run(2_000);
+  assert.deepEqual(loops.map(({ got }) => got), names.map(() => [0]));
+  const { polls, shared, open } = world.seen;
+  assert.ok(polls <= 2 && shared <= 20 && open === 1, JSON.stringify(world.seen));
 });
 
 Deno.test("one more stream costs about the same with many open ones, and a few responses carry all", async () => {
