@@ -112,11 +112,15 @@ export class History implements Settings {
     return at < 0 ? Infinity : at;
   }
 
+  /** Whether a fold can have this state after this number of messages. */
+  mayHaveState(state: unknown, count: number): boolean {
+    return !this.isWhole || isDeepStrictEqual(plainState(state), this.stateAfter(count));
+  }
+
   /** Checks a state or a snapshot. */
   checkState(state: unknown, count: number): void {
-    const expected = this.stateAfter(count);
-    if (!this.isWhole || isDeepStrictEqual(plainState(state), expected)) return;
-    const [found, wanted] = [state, expected].map((one) => JSON.stringify(one));
+    if (this.mayHaveState(state, count)) return;
+    const [found, wanted] = [state, this.stateAfter(count)].map((one) => JSON.stringify(one));
     throw this.violation(`the state after ${count} messages is ${found} instead of ${wanted}`);
   }
 

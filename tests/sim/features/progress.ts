@@ -6,8 +6,9 @@ import { ROWS } from "./kinds.ts";
 import type { Scene } from "./scene.ts";
 
 /** Without faults, everything arrives within this time. Webhooks can pause for over a minute. */
-const ARRIVED_MS = 100_000;
-const LOOK_MS = 250;
+export const ARRIVED_MS = 100_000;
+/** How often an audit looks. */
+export const LOOK_MS = 250;
 
 /** Checks that a reader, or the workers of a subscription, get all messages in order. */
 export class Progress {
@@ -26,17 +27,22 @@ export class Progress {
     this.#isWorker = isWorker;
   }
 
-  got(name: string, batch: Omit<Batch, "upToDate">): void {
-    const { messages, snapshot, offset, incarnation } = batch;
-    if (messages.length === 0 && snapshot === undefined) return;
+  got(name: string, batch: Omit<Batch, "upToDate"> & { readonly skipped?: boolean }): void {
+    const { messages, snapshot, offset, incarnation, skipped = false } = batch;
     const history = this.#historyOf(name, incarnation);
-    if (history === undefined) return;
+    if (history === undefined || offset === "-1") return;
     const wrong = (detail: string) => history.violation(`${this.#who} ${detail}`);
     const [before, to] = [this.#countOf(history), history.countBefore(offset)];
     const from = to - messages.length;
+    // After a gap, `follow()` reads from the beginning again.
+    const mayBeRows = this.#scene.compacts && !this.#isWorker && (before === 0 || skipped);
+    if (messages.length === 0 && snapshot === undefined) {
+      const hasNoRows = mayBeRows && history.mayHaveState(ROWS.stateOf([]), to);
+      if (hasNoRows) this.#counts.set(history, Math.max(before, to));
+      return;
+    }
     this.#counts.set(history, Math.max(before, to));
     if (!isDeepStrictEqual(messages, history.messages.slice(from, to))) {
-      const mayBeRows = this.#scene.compacts && !this.#isWorker && before === 0;
       if (mayBeRows) return history.checkState(ROWS.stateOf(messages), to);
       throw wrong(`gets ${JSON.stringify(messages)} as the messages before number ${to}`);
     }

@@ -22,7 +22,7 @@ const ENDED = /stream_not_found|stream_gone|incarnation_mismatch/;
 /** Each stream has a reader. They share a connection. */
 export function readers(scene: Scene): Trait {
   const { random, signal } = scene;
-  const caller = new Caller(scene.world, "reader");
+  const caller = new Caller(scene.world, "reader", { collect: true });
   const progress = new Progress(scene, "a reader");
 
   async function read({ name, owner: { incarnation } }: History): Promise<void> {

@@ -4,13 +4,16 @@
  * @module
  */
 
+import { TRANSIENT_ERRORS } from "../../../client/connection.ts";
+import { codeOf } from "../../../client/failures.ts";
 import { type Events, GiveUp, RetryLater, type SubscribeOptions } from "../../../client/mod.ts";
+import { pause } from "../../../io/mod.ts";
 import { ADMIN_PATHS } from "../../../protocol/mod.ts";
 import { ADMIN_PORT, CLIENT_PORT } from "../host.ts";
 import { Violation } from "../violation.ts";
 import { Caller, unless } from "./caller.ts";
 import { DEAD_LETTERS, givenUpEvents, isHopeless } from "./given_up.ts";
-import { Progress } from "./progress.ts";
+import { ARRIVED_MS, LOOK_MS, Progress } from "./progress.ts";
 import { BUCKET, type Scene, type Trait } from "./scene.ts";
 
 const WORKERS = 2;
@@ -66,7 +69,13 @@ export function webhooks(scene: Scene): Trait {
       return new Response(null, { status: 503 });
     }
     const wake = await caller.ursula.webhook(request);
-    await unless(/FENCED|TOKEN_/, wake.process(subscriber.handle));
+    try {
+      await unless(/FENCED|TOKEN_/, wake.process(subscriber.handle));
+    } catch (error) {
+      // In a long outage, the client gives up extending the lease. The nodes call again.
+      if (!TRANSIENT_ERRORS.test(codeOf(error))) throw error;
+      return new Response(null, { status: 503 });
+    }
     return new Response();
   });
   if (webhook === undefined) return {};
@@ -102,7 +111,10 @@ function pulled(
       }
     },
     actions: { [`look at the subscription ${id}`]: () => subscriber.look() },
-    audit: () => subscriber.audit(),
+    async audit() {
+      await subscriber.audit();
+      await subscriber.finish();
+    },
   };
 }
 
@@ -160,5 +172,17 @@ class Subscriber {
   async audit(isCutOff?: () => boolean): Promise<void> {
     await this.#progress.audit(isCutOff);
     await this.look();
+  }
+
+  /** Waits until the workers are done, also with snapshots and with events that they get again. */
+  async finish(): Promise<void> {
+    const { clerk, world: { clock } } = this.#scene;
+    for (const untilMs = clock.monotonicMs() + ARRIVED_MS;; await pause(clock, LOOK_MS)) {
+      const info = await clerk.ursula.subscription(this.#id).info();
+      if (info !== undefined && info.waiting + info.running + info.failing === 0) return;
+      if (clock.monotonicMs() < untilMs) continue;
+      const detail = `the subscription ${this.#id} never finishes: ${JSON.stringify(info)}`;
+      throw new Violation("features", detail);
+    }
   }
 }
