@@ -285,8 +285,6 @@ export function connect(
             request.onWait?.();
             return result;
           }
-          // Another request may have changed the node meanwhile.
-          if (current === node) current = (node + 1) % urls.length;
           const { status, code, cause } = result;
           lastStatus = status;
           spentMs += Math.min(Math.max(Date.now() - startMs, 0), BODY_MS_MAX);
@@ -299,6 +297,11 @@ export function connect(
           const isTransient = TRANSIENT_ERRORS.test(`${status} ${code}`) || cause ||
             (isKnown && status && status < 400) ||
             (status === 401 && attempt.hasOddToken && request.retryMs === Infinity);
+          // A node that refuses a request for its stream is well, and the next one may be down.
+          const isWell = !isTransient && status >= 404 &&
+            (code !== "unexpected_response" || request.method === "HEAD");
+          // Another request may have changed the node meanwhile.
+          if (current === node && !isWell) current = (node + 1) % urls.length;
           if (found) {
             pauseMs = Math.max(
               Math.random() * Math.min(PAUSE_MS * 2 ** count, PAUSE_MS_MAX),
@@ -309,7 +312,7 @@ export function connect(
           if (!isTransient || isOver || (once && maybeApplied)) {
             throw Object.assign(result, { maybeApplied });
           }
-          request.onWait?.(result);
+          if (!found || count >= urls.length) request.onWait?.(result);
         } while ((found = await next(count < urls.length ? 0 : pauseMs)));
       }
     } finally {

@@ -18,6 +18,28 @@ Deno.test("a request goes to the next node when one fails", async () => {
   assert.deepEqual(hosts, ["one", "two", "two"]);
 });
 
+Deno.test("a client stays with a node that says that a stream is missing", async () => {
+  const missing = () => failure(404, "stream_not_found");
+  const withoutBody = new Response(null, { status: 404 });
+  const { requests, ursula } = clientOf([missing(), withoutBody, missing()]);
+  const stream = ursula.stream("a/b");
+  await assert.rejects(stream.state(), { code: "stream_not_found" });
+  assert.equal(await stream.info(), undefined);
+  await assert.rejects(stream.state(), { code: "stream_not_found" });
+  assert.deepEqual(requests.map(({ url }) => new URL(url).host), ["one", "one", "one"]);
+});
+
+Deno.test("a reader only reports that it waits when all nodes have failed", async () => {
+  for (const [failures, expected] of [[1, []], [2, ["unreachable"]]] as const) {
+    const refusals = Array.from({ length: failures }, () => new TypeError("refused"));
+    const { ursula } = clientOf([...refusals, failure(404, "stream_not_found")]);
+    const reasons: unknown[] = [];
+    const reader = ursula.stream("a/b").open({ onWait: (reason) => reasons.push(reason?.code) });
+    await assert.rejects(Array.fromAsync(reader), { code: "stream_not_found" });
+    assert.deepEqual(reasons, expected);
+  }
+});
+
 Deno.test("a state is requested again if the connection breaks during the response", async () => {
   const broken = new ReadableStream({
     pull: (controller) => controller.error(new TypeError("reset")),
