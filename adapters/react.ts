@@ -7,6 +7,8 @@
 import type { Page, Stream, UrsulaError } from "@ursula/client";
 // @ts-types="@types/react"
 import { useCallback, useEffect, useRef, useState } from "react";
+import { codeOf, isGone } from "./errors.ts";
+import { lookMs, pause } from "./pause.ts";
 
 /** Options of {@linkcode useStream}. */
 export interface UseStreamOptions<T> {
@@ -24,7 +26,8 @@ export interface StreamView<T> {
    * - `loading`: older messages are still on their way.
    * - `live`: all messages are here, and new ones follow.
    * - `closed`: the stream is complete.
-   * - `failed`: nothing more comes, see `error`.
+   * - `failed`: see `error`. If the stream doesn't exist, there are no messages until somebody
+   *   creates or restores it. After other errors, nothing more comes.
    */
   readonly status: "loading" | "live" | "closed" | "failed";
   /** Why reading has failed, usually an `UrsulaError`. */
@@ -47,8 +50,9 @@ type Beginning = Pick<Page, "start" | "incarnation">;
 const EARLIER_COUNT = 50;
 
 /**
- * Returns the messages of a stream, and renders again when new ones come. If the stream is deleted and
- * created again, or a recovery has cut it off, its messages are loaded anew.
+ * Returns the messages of a stream, and renders again when new ones come. If the stream is replaced,
+ * or a recovery has cut it off, its messages are loaded anew. While it doesn't exist, the hook looks
+ * for it at least every five seconds.
  *
  * ```tsx
  * const { messages } = useStream(ursula.stream<string>("chats/tea"), { last: 50 });
@@ -127,13 +131,22 @@ async function follow<T>(
   { last, page, signal, begin, show }: FollowOptions<T>,
 ): Promise<void> {
   const onWait = (waiting: UrsulaError | undefined) => show((shown) => ({ ...shown, waiting }));
-  for (let known = page;; known = undefined) {
-    known ??= last === undefined ? undefined : await stream.last(last, { signal });
-    begin(known);
-    const { offset: from, incarnation } = known ?? {};
+  /** Whether the stream has gone or was cut off, and hasn't been read since. */
+  let isLost = false;
+  let looks = 0;
+  begin(page);
+  for (let known = page; !signal.aborted; known = undefined) {
     try {
+      known ??= last === undefined ? undefined : await stream.last(last, { signal });
+      if (known) begin(known);
+      let hasBegun = known !== undefined;
+      const { offset: from, incarnation } = known ?? {};
       for await (const batch of stream.open({ from, incarnation, signal, onWait }).batches()) {
-        if (batch.truncatedOffset !== undefined) break;
+        isLost = batch.truncatedOffset !== undefined;
+        if (isLost) break;
+        if (!hasBegun) begin(undefined);
+        hasBegun = true;
+        looks = 0;
         const status = batch.closed ? "closed" : batch.upToDate ? "live" : undefined;
         show((shown) => ({
           ...shown,
@@ -145,7 +158,13 @@ async function follow<T>(
         if (batch.closed) return;
       }
     } catch (error) {
-      if ((error as { readonly code?: string }).code !== "incarnation_mismatch") throw error;
+      // A new reader gives up in an outage, which the first one would have outlasted.
+      isLost ||= isGone(error);
+      if (!isLost) throw error;
+      if (codeOf(error) === "incarnation_mismatch") continue;
+      begin(undefined);
+      show((shown) => ({ ...shown, status: "failed", error }));
+      await pause(lookMs(looks++), signal);
     }
   }
 }

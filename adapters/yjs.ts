@@ -12,6 +12,7 @@
 import type { Batch, Stream, Ursula, UrsulaError } from "@ursula/client";
 import type { Awareness } from "y-protocols/awareness";
 import * as Y from "yjs";
+import { isGone } from "./errors.ts";
 import { backOff } from "./pause.ts";
 import { shareCursors } from "./yjs_cursors.ts";
 import { framed, updatesIn } from "./yjs_frames.ts";
@@ -281,10 +282,4 @@ function apply(doc: Y.Doc, batch: Batch<Uint8Array, Uint8Array>, origin: unknown
     // After a remote change, Yjs deletes needless marks of formats, which the server still has.
     transaction.local = origin === "copy";
   }, origin);
-}
-
-/** Whether the stream was deleted. */
-function isGone(error: unknown): boolean {
-  const { code } = error as UrsulaError;
-  return /^(stream_not_found|stream_gone|bucket_not_found|incarnation_mismatch)$/.test(code);
 }

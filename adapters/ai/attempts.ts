@@ -16,15 +16,8 @@ import {
   messagesOf,
   streamOfAttempt,
 } from "./chunks.ts";
-import {
-  appendAt,
-  type Attempt,
-  codeOf,
-  type Ended,
-  type Ending,
-  isGone,
-  readChat,
-} from "./log.ts";
+import { codeOf, isGone } from "../errors.ts";
+import { appendAt, type Attempt, type Ended, type Ending, readChat } from "./log.ts";
 import { pause } from "../pause.ts";
 import { settle } from "./tools.ts";
 

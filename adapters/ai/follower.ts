@@ -7,6 +7,7 @@
 import type { Ursula } from "@ursula/client";
 import type { UIMessage, UIMessageChunk } from "ai";
 import { chunksOf, isData, type Item, messagesOf, streamOfAttempt } from "./chunks.ts";
+import { codeOf, isGone } from "../errors.ts";
 import {
   apply,
   type Attempt,
@@ -14,9 +15,8 @@ import {
   type Conversation,
   EMPTY,
   type Ended,
-  isGone,
 } from "./log.ts";
-import { pause, retryMs } from "../pause.ts";
+import { lookMs, pause, retryMs } from "../pause.ts";
 
 /** What a {@linkcode Follower} reports. */
 export interface FollowerListener {
@@ -34,10 +34,6 @@ export interface FollowerListener {
 }
 
 const BEATS_MISSED_MAX = 2;
-/** A chat has no stream before its first question. Pages look for it less and less often. */
-const LOOK_MS_MIN = 500;
-const LOOK_MS_MAX = 5_000;
-const LOOK_GROWTH = 1.05;
 
 /** The newest state of a chat that a page knows. */
 export class Follower {
@@ -51,20 +47,23 @@ export class Follower {
   error: unknown;
   /** Whether the reader of the log waits for a connection or a limit. */
   isWaiting = false;
-  /** Counts how often the log was deleted or cut off. */
+  /** Counts how often the log was deleted, replaced or cut off. */
   losses = 0;
 
   readonly #ursula: () => Ursula;
   readonly #name: string;
   readonly #listener: FollowerListener;
   #hurry = new AbortController();
-  #isExpected = false;
+  /** Ends the current reader of the log. */
+  #restart = new AbortController();
+  /** Called when the next reader has reached the end of the log. */
+  #waiting: (() => void)[] = [];
   /** The attempt whose stream is being read. */
   #key: string | undefined;
   /** Resolves when that stream has been read. */
   #reading: Promise<unknown> | undefined;
-  /** The number of events in `chat`. */
-  #length = 0;
+  /** The ends that this page knows, so that a restore doesn't report them again. */
+  readonly #ends = new Set<string>();
   /** Resolves when all ends have been reported. */
   #reported: Promise<unknown> = Promise.resolve();
 
@@ -78,71 +77,101 @@ export class Follower {
     this.#listener = listener;
   }
 
-  /** The backend has stored something: looks for the log now, and counts a loss if there is none. */
+  /** The backend has stored something. If the log was missing, this looks for it now. */
   expect(): void {
-    this.#isExpected = true;
     this.#hurry.abort();
+  }
+
+  /** Reads the log from its beginning. Resolves when `chat` has all that was stored before. */
+  readAgain(): Promise<void> {
+    this.#restart.abort();
+    return new Promise((resolve) => this.#waiting.push(resolve));
   }
 
   /** Reads until the signal is aborted, whatever fails. */
   async run(signal: AbortSignal): Promise<void> {
     this.#key = undefined;
-    for (let failures = 0, lookMs = LOOK_MS_MIN; !signal.aborted;) {
-      const hurry = this.#hurry = new AbortController();
-      const isExpected = this.#isExpected;
-      this.#isExpected = false;
+    signal.addEventListener("abort", () => this.#restart.abort());
+    for (let failures = 0, looks = 0; !signal.aborted;) {
+      const hurry = (this.#hurry = new AbortController()).signal;
+      const restart = (this.#restart = new AbortController()).signal;
+      const waiting = [...this.#waiting];
+      const onRead = () => {
+        this.#waiting = this.#waiting.filter((resolve) => !waiting.includes(resolve));
+        for (const resolve of waiting.splice(0)) resolve();
+      };
       const ursula = this.#ursula();
       try {
-        await this.#readLog(ursula, signal);
+        await this.#readLog(ursula, signal, restart, onRead);
       } catch (error) {
         if (signal.aborted) return;
         const hadProblem = this.isWaiting || this.error;
         this.isWaiting = false;
-        if (isGone(error)) {
-          const isLost = isExpected || this.chat.changes.length > 0;
-          if (isLost) this.losses++;
-          if (isLost || hadProblem || !this.isLoaded) this.#show(EMPTY, 0, signal);
-          lookMs = Math.min(lookMs * LOOK_GROWTH, LOOK_MS_MAX);
-          await pause(lookMs, signal, hurry.signal);
+        if (restart.aborted) continue;
+        if (codeOf(error) === "incarnation_mismatch") this.losses++;
+        else if (isGone(error)) {
+          // A chat also has no stream before its first question.
+          const isLost = this.chat.changes.length > 0;
+          if (isLost) {
+            this.losses++;
+            looks = 0;
+          }
+          if (isLost || hadProblem || !this.isLoaded) this.#show(EMPTY, signal);
+          onRead();
+          await pause(lookMs(looks++), signal, hurry, restart);
         } else if (ursula === this.#ursula()) {
           this.error = error;
           this.#listener.onChange();
-          await pause(retryMs(failures++), signal, hurry.signal);
+          await pause(retryMs(failures++), signal, hurry, restart);
         }
       }
     }
   }
 
-  /** Reads the log from its beginning. Returns if a recovery has cut it off. */
-  async #readLog(ursula: Ursula, signal: AbortSignal): Promise<void> {
+  /**
+   * Reads the log from its beginning. Returns if a recovery has cut it off.
+   *
+   * @param restart ends the reader of the log, but not that of the answer
+   * @param onRead called whenever it has reached the end
+   */
+  async #readLog(
+    ursula: Ursula,
+    signal: AbortSignal,
+    restart: AbortSignal,
+    onRead: () => void,
+  ): Promise<void> {
     let chat = EMPTY;
-    let length = 0;
     const ends: [Ended, Conversation][] = [];
     let isLive = false;
     const onWait = (reason: unknown) => {
       this.isWaiting = reason !== undefined;
       this.#listener.onChange();
     };
-    const batches = ursula.stream<ChatEvent>(this.#name).open({ signal, onWait }).batches();
+    const batches = ursula.stream<ChatEvent>(this.#name).open({ signal: restart, onWait })
+      .batches();
     for await (const { messages, upToDate, truncatedOffset } of batches) {
       if (truncatedOffset !== undefined) return void this.losses++;
       for (const event of messages) {
         chat = apply(chat, event);
-        const isNew = ++length > this.#length && this.isLoaded;
-        if (isNew && event?.type === "end") ends.push([event, chat]);
+        if (event?.type === "end") ends.push([event, chat]);
       }
       if (!isLive && !upToDate) continue;
       isLive = true;
       for (const [ended, then] of ends.splice(0)) this.#report(ended, then, signal);
-      this.#show(chat, length, signal);
+      this.#show(chat, signal);
+      onRead();
     }
     // Somebody has closed the stream, so the chat stays as it is.
-    while (!signal.aborted) await pause(LOOK_MS_MAX, signal);
+    while (!restart.aborted) await pause(lookMs(Infinity), restart);
   }
 
-  /** Reports an end. An answer can have begun and ended between two batches of the log. */
+  /** Reports a new end. An answer can have begun and ended between two batches of the log. */
   #report(ended: Ended, chat: Conversation, signal: AbortSignal): void {
     const { attempt } = chat;
+    const id = `${attempt?.key} ${ended.ending?.reason}`;
+    const isNew = this.isLoaded && !this.#ends.has(id);
+    this.#ends.add(id);
+    if (!isNew) return;
     const reading = attempt?.key === this.#key ? this.#reading : undefined;
     this.#reported = this.#reported.then(async () => {
       if (ended.hasData && attempt) {
@@ -152,11 +181,10 @@ export class Follower {
     });
   }
 
-  #show(chat: Conversation, length: number, signal: AbortSignal): void {
+  #show(chat: Conversation, signal: AbortSignal): void {
     const attempt = chat.isRunning ? chat.attempt : undefined;
     const start = chat.messages.at(-1);
     this.chat = chat;
-    this.#length = length;
     this.isLoaded = true;
     this.error = undefined;
     if (attempt?.key !== this.#key) {

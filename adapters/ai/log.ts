@@ -10,6 +10,7 @@
 
 import type { Stream, Ursula } from "@ursula/client";
 import type { FinishReason, UIMessage } from "ai";
+import { codeOf, isGone } from "../errors.ts";
 
 /** Why an answer is incomplete. */
 export interface Ending {
@@ -140,14 +141,4 @@ export async function appendAt(
     if (codeOf(error) === "offset_mismatch" || isGone(error)) return false;
     throw error;
   }
-}
-
-/** Returns the code of an `UrsulaError`, also of one from another copy of the client. */
-export function codeOf(error: unknown): string | undefined {
-  return Object(error).code;
-}
-
-/** Whether a request has failed because its stream doesn't exist, or is another one now. */
-export function isGone(error: unknown): boolean {
-  return /^(stream_not_found|bucket_not_found|incarnation_mismatch)$/.test(codeOf(error) ?? "");
 }

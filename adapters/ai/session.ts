@@ -16,8 +16,9 @@ import {
 } from "ai";
 import { hasToWait, type Intent } from "./changes.ts";
 import { hasContent } from "./chunks.ts";
+import { codeOf } from "../errors.ts";
 import { Follower } from "./follower.ts";
-import { type Attempt, codeOf, type Conversation, type Ended } from "./log.ts";
+import type { Attempt, Conversation, Ended } from "./log.ts";
 import { type BackendOptions, type Entry, forget, post, save, savedEntries } from "./outbox.ts";
 import { pause, retryMs } from "../pause.ts";
 import { needsOutput } from "./tools.ts";
@@ -43,6 +44,9 @@ interface ToolOutput {
 
 /** The page that has asked runs a tool at once. Others wait this long, in case it was closed. */
 const TOOL_TAKEOVER_MS = 5_000;
+/** A change that the backend has stored may be lost if the page hasn't read it after this time. */
+const ARRIVAL_MS = 5_000;
+const LOST = "Your message is missing from the chat, which may have been deleted or restored.";
 const OUTDATED = "The chat has changed in the meantime, so your edit was not saved.";
 
 /** Shows a chat and changes it. The functions that `useChat()` also has take the same arguments. */
@@ -57,7 +61,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
   /** The ids of the changes from this page. */
   readonly #own = new Set<string>();
   /** The tool calls that this page has run or is about to. */
-  readonly #toolCalls = new Set<string>();
+  readonly #toolCalls = new Map<string, object>();
   /** Exists while somebody listens, or a change has to be sent. */
   #running: AbortController | undefined;
   /** Aborted and replaced whenever something happens. */
@@ -227,6 +231,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
     for (const { change } of this.#entries) this.#own.add(change.id);
     this.#toolCalls.clear();
     this.#follower.run(running.signal);
+    for (const entry of this.#entries) if (entry.isStored) this.#expect(entry, running.signal);
     this.#sendAll(running.signal);
     return running;
   }
@@ -263,7 +268,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
         continue;
       }
       const isDone = await this.#sendOnce(entry, signal);
-      if (entry.isStored) this.#follower.expect();
+      if (entry.isStored) this.#expect(entry, signal);
       this.#update();
       failures = isDone ? 0 : failures + 1;
       if (!isDone) await pause(retryMs(failures - 1), signal);
@@ -291,6 +296,26 @@ export class ChatSession<M extends UIMessage = UIMessage> {
     return true;
   }
 
+  /**
+   * Ends the wait for a stored change that the log doesn't have: a restore has lost it, or the page
+   * reads a standby that never got it. It isn't sent again by itself, which would undo a deletion.
+   */
+  async #expect(entry: Entry, signal: AbortSignal): Promise<void> {
+    const isMissing = () => !signal.aborted && this.#entries.includes(entry);
+    this.#follower.expect();
+    await pause(ARRIVAL_MS, signal);
+    if (isMissing()) await this.#follower.readAgain();
+    if (!isMissing()) return;
+    const { type } = entry.change;
+    if (type === "question" || type === "edit") {
+      entry.isStored = false;
+      entry.error = new Error(LOST);
+      this.#call(this.options.onError, entry.error);
+    } else this.#remove([entry]);
+    if (type === "output") this.#toolCalls.clear();
+    this.#update();
+  }
+
   async #check({ id: seen }: Attempt): Promise<void> {
     if (!this.#running) return;
     const change = { type: "check", seen, id: generateId() } as const;
@@ -301,10 +326,10 @@ export class ChatSession<M extends UIMessage = UIMessage> {
 
   #update(): void {
     const { chat, losses } = this.#follower;
-    const isLost = losses !== this.#losses;
+    // An older copy of the log can wait for an output again.
+    if (losses !== this.#losses) this.#toolCalls.clear();
     this.#losses = losses;
-    this.#remove(this.#entries.filter(({ change, isStored }) => {
-      if (isStored && isLost) return true;
+    this.#remove(this.#entries.filter(({ change }) => {
       if (change.type !== "stop") return chat.changes.includes(change.id);
       return chat.changes.includes(change.seen) &&
         !(chat.isRunning && chat.attempt?.id === change.seen);
@@ -365,12 +390,14 @@ export class ChatSession<M extends UIMessage = UIMessage> {
       // Some providers use the same ids in every answer.
       const key = `${chat.attempt?.id} ${toolCallId}`;
       if (this.#toolCalls.has(key)) continue;
-      this.#toolCalls.add(key);
       const dynamic = type === "dynamic-tool";
       const toolCall = { toolCallId, toolName: getToolName(part), input, dynamic };
+      this.#toolCalls.set(key, toolCall);
       pause(waitMs, signal).then(async () => {
         const now = this.#predict().chat;
-        const isOpen = now.attempt === chat.attempt && now.messages.at(-1)?.parts
+        const isSame = now.attempt?.id === chat.attempt?.id &&
+          this.#toolCalls.get(key) === toolCall;
+        const isOpen = isSame && now.messages.at(-1)?.parts
           .some((other) => needsOutput(other) && other.toolCallId === toolCallId);
         if (!isOpen || signal.aborted || this.#listeners.size === 0) return;
         try {

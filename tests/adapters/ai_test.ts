@@ -160,6 +160,17 @@ class App implements AsyncDisposable {
     this.leave(reloaded);
   }
 
+  /** Returns a function that replaces the chat's log with what it has now, as a restore does. */
+  async backUp(): Promise<() => Promise<void>> {
+    const log = this.ursula.stream(this.stream);
+    const events = await Array.fromAsync(log.open({ live: false }));
+    return async () => {
+      await log.delete();
+      await log.create();
+      await log.appendBatch(events);
+    };
+  }
+
   post(change: object, headers = {}, stream = this.stream): Promise<Response> {
     return this.backend(
       new Request("http://app.test/api/chat", {
@@ -481,6 +492,58 @@ Deno.test("deleting a chat stops its model, and the chat stays deleted", async (
   const prefix = app.stream.replace("chats/", "");
   const left = () => Array.fromAsync(app.ursula.bucket("chats").streams({ prefix }));
   await eventually(async () => (await left()).length === 0, "no stream is left");
+});
+
+Deno.test("a page shows a restored chat, and doesn't report its old answers again", async () => {
+  await using app = new App({ silenceMs: 200 });
+  const ends: string[] = [];
+  const onFinish = ({ isError }: { isError: boolean }) => ends.push(isError ? "error" : "done");
+  const page = await app.open({ onFinish });
+  page.sendMessage({ text: "A" });
+  (await app.call(1)).say("a").end();
+  page.sendMessage({ text: "B" });
+  const call = await app.call(2);
+  const restore = await app.backUp();
+  call.say("b").end();
+  await app.shows("A | a | B | b | ready", page);
+
+  await app.ursula.stream(app.stream).delete();
+  await app.shows("ready", page);
+  await restore();
+  await app.shows("A | a | B | (interrupted) | error", page);
+  assert.deepEqual(ends, ["done", "done", "error"]);
+});
+
+Deno.test("a tool in the page runs again if a restore has lost its output", async () => {
+  await using app = new App();
+  let runs = 0;
+  const page = await app.open({ onToolCall: () => void runs++ });
+  page.sendMessage({ text: "A" });
+  (await app.call(1)).use("locate").end("tool-calls");
+  await until(() => runs === 1, "the tool runs");
+  const restore = await app.backUp();
+  page.addToolOutput({ tool: "locate", toolCallId: "locate", output: "here" });
+  (await app.call(2)).say("a").end();
+  await app.shows("A | tool-locate:output-available a | ready", page);
+  await restore();
+  await until(() => runs === 2, "the tool runs again");
+});
+
+Deno.test("a question that was stored and is lost shows an error, and can be sent again", async () => {
+  await using app = new App();
+  const chat = app.start();
+  await chat.setMessages(app.stream, [messageOf("assistant", "Hi")]);
+  const page = await app.open();
+  // The page reads a standby, which this question has never reached.
+  app.backend = () => Promise.resolve(Response.json({ result: "stored" }));
+  page.sendMessage({ text: "A" });
+  await until(() => page.view.status !== "submitted", "the page stops waiting");
+  assert.equal(textOf(page), "Hi | A | error");
+  assert.match(`${page.view.error}`, /missing from the chat/);
+  app.backend = chat;
+  page.retry();
+  (await app.call(1)).say("a").end();
+  await app.shows("Hi | A | a | ready", page);
 });
 
 Deno.test("a refused question stays in its page, and can be sent again", async () => {

@@ -26,10 +26,11 @@ function Messages() {
   const stream = ursula.stream<string>(name);
   const { messages, status, error, hasEarlier, loadEarlier } = useStream(stream, { last: 2 });
   const button = (text: string, onClick: () => void) => createElement("button", { onClick }, text);
+  const state = error ? `${status}: ${Object(error).code}` : status;
   return createElement(
     "main",
     null,
-    createElement("p", null, `${name}: ${messages.join(" ")} (${error ?? status})`),
+    createElement("p", null, `${name}: ${messages.join(" ")} (${state})`),
     hasEarlier && button("Earlier", () => void loadEarlier(1)),
     button("Cake", () => setName("chats/cake")),
   );

@@ -46,9 +46,17 @@ Deno.test("the hooks follow their streams in StrictMode", browserOptions, async 
   await tea.append("new");
   await text("chats/tea: new (live)");
 
+  // An operator deletes it, and restores it later.
+  await tea.delete();
+  await text("chats/tea:  (failed: stream_not_found)");
+  await tea.create();
+  await Promise.all(["1", "2", "3"].map((text) => tea.append(text)));
+  await page.until(`document.querySelector("p").textContent.endsWith("2 3 (live)")`);
+
+  await press("Cake");
+  await text("chats/cake:  (failed: stream_not_found)");
   await cake.create();
   await cake.append("apple");
-  await press("Cake");
   await text("chats/cake: apple (live)");
   await cake.close();
   await text("chats/cake: apple (closed)");
