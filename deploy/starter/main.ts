@@ -10,7 +10,7 @@ const app = await startApp({
   port: Number(PORT),
   dataDir: DATA_DIR,
   password: PASSWORD,
-  ursula: URSULA_URL ?? Number(PORT) + 1,
+  ursula: URSULA_URL?.split(",").map((url) => url.trim()) ?? Number(PORT) + 1,
   questionsPerMinute: Number(QUESTIONS_PER_MINUTE),
   silenceMs: Number(SILENCE_MS),
   isDev: process.argv.includes("--dev"),

@@ -3,8 +3,8 @@
 /** What a page gets for its cookie. */
 export interface Session {
   readonly user: string;
-  /** Where the page reaches Ursula. */
-  readonly ursulaUrl: string;
+  /** Where the page reaches the nodes of Ursula. */
+  readonly ursulaUrls: readonly string[];
   /** Lets the page read the user's streams for at least six minutes. */
   readonly token: string;
 }

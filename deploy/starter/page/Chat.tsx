@@ -1,5 +1,5 @@
 import { type DurableChat, useDurableChat } from "@ursula/adapters/ai-react";
-import { useRef } from "react";
+import { useEffect, useRef } from "react";
 import type { Message } from "../server/assistant.ts";
 import { chatOf } from "../shared.ts";
 import type { Account } from "./account.ts";
@@ -14,7 +14,7 @@ const SUGGESTIONS = [
 ];
 
 export function Chat(
-  { id, account: { user, ursula } }: { id: string; account: Account },
+  { id, account: { user, ursula, renew } }: { id: string; account: Account },
 ) {
   const chat: DurableChat<Message> = useDurableChat<Message>({
     ursula,
@@ -33,6 +33,16 @@ export function Chat(
   const isBusy = status === "submitted" || status === "streaming";
   // The last answer shows its own ending.
   const isShown = error?.message === chat.endings.get(messages.at(-1)?.id ?? "")?.text;
+
+  // The page could wait in vain if the backend has switched to a standby.
+  const isWaiting = isBusy || chat.isReconnecting;
+  useEffect(() => {
+    if (!isWaiting) return;
+    const check = () => renew().catch(() => {});
+    check();
+    const timer = setInterval(check, 3_000);
+    return () => clearInterval(timer);
+  }, [isWaiting, renew]);
 
   const scroller = useRef<HTMLDivElement>(null);
   function ask(text: string) {

@@ -5,6 +5,8 @@ import type { Session } from "../shared.ts";
 export interface Account {
   readonly user: string;
   readonly ursula: Ursula;
+  /** Gets a new token. Reloads the page if the login has ended, or Ursula has other addresses. */
+  renew(): Promise<void>;
 }
 
 const RENEW_MS = 5 * 60_000;
@@ -22,19 +24,20 @@ export async function loadAccount(): Promise<Account | undefined> {
   }
   if (!first) return;
 
-  const { user, ursulaUrl } = first;
+  const { user, ursulaUrls } = first;
   let current = { token: first.token, renewAt: Date.now() + RENEW_MS };
+  async function renew(): Promise<void> {
+    const session = await getSession();
+    if (session?.user === user && session.ursulaUrls.join() === ursulaUrls.join()) {
+      current = { token: session.token, renewAt: Date.now() + RENEW_MS };
+    } else location.reload();
+  }
   // The client calls this for each request, and again later if it fails.
   async function token(): Promise<string> {
-    if (Date.now() > current.renewAt) {
-      const session = await getSession();
-      if (session?.user === user) {
-        current = { token: session.token, renewAt: Date.now() + RENEW_MS };
-      } else location.reload();
-    }
+    if (Date.now() > current.renewAt) await renew();
     return current.token;
   }
-  return { user, ursula: new Ursula(ursulaUrl, { token, retryMs: Infinity }) };
+  return { user, renew, ursula: new Ursula(ursulaUrls, { token, retryMs: Infinity }) };
 }
 
 /** Logs in or out, in all tabs. Returns the reason if that fails. */

@@ -20,6 +20,7 @@ export function useChatList(
     ursula,
     user,
   ]);
+  // While the list is deleted, this has no messages.
   const { messages } = useStream(list);
   const chats = useMemo(() => chatsOf(messages), [messages]);
 
@@ -46,7 +47,8 @@ function chatsOf(events: readonly ListEvent[]): ListedChat[] {
     }
     if (event.type === "answered" && chat) chat.answers++;
     if (event.type === "read" && chat) {
-      chat.read = Math.max(chat.read, event.answers);
+      // A tab may have seen more answers than a restored list has.
+      chat.read = Math.max(chat.read, Math.min(event.answers, chat.answers));
     }
   }
   return [...chats.values()].reverse();

@@ -41,7 +41,7 @@ async function open(user: string, stream = chatOf(user, "first")) {
     cookie: (await logIn(user)).headers.get("set-cookie")?.split(";")[0] ?? "",
   };
   const session: Session = await (await fetch(`${app.url}/api/session`, { headers })).json();
-  const ursula = new Ursula(session.ursulaUrl, { token: session.token });
+  const ursula = new Ursula(session.ursulaUrls, { token: session.token });
   const chat = new ChatSession({
     ursula,
     stream,

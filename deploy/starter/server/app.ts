@@ -16,8 +16,8 @@ export interface AppOptions extends ChatOptions {
   readonly port: number;
   readonly dataDir: string;
   readonly password: string;
-  /** The URL of your Ursula, or a port on which to run one in this process. */
-  readonly ursula: string | number;
+  /** The URLs of your Ursula's nodes, or a port on which to run one in this process. */
+  readonly ursula: readonly string[] | number;
   /** Whether Vite serves the page, and updates it when a file changes. */
   readonly isDev?: boolean;
 }
@@ -31,11 +31,11 @@ export interface App {
 /** Starts Ursula and the web server. */
 export async function startApp(options: AppOptions): Promise<App> {
   const keys = await loadKeys(options.dataDir);
-  const node = typeof options.ursula === "string"
-    ? { url: options.ursula, close: () => {} }
-    : await startUrsula(options.ursula, options.dataDir, keys.authFile);
-  const ursula = new Ursula(node.url, { token: keys.backendToken });
-  const login = createLogin(ursula, node.url, keys, options.password);
+  const node = typeof options.ursula === "number"
+    ? await startUrsula(options.ursula, options.dataDir, keys.authFile)
+    : { urls: options.ursula, close: () => {} };
+  const ursula = new Ursula(node.urls, { token: keys.backendToken });
+  const login = createLogin(ursula, node.urls, keys, options.password);
   const chats = createChats(ursula, login.userOf, options);
   const web = new Hono().use(csrf()).route("/api", login.routes).route("/api", chats.routes);
   if (existsSync("dist")) {
@@ -79,5 +79,5 @@ async function startUrsula(port: number, dataDir: string, authFile: string) {
     logLevel: "warn",
   });
   const { url } = await node.listen();
-  return { url, close: () => node.close() };
+  return { urls: [url], close: () => node.close() };
 }

@@ -20,7 +20,15 @@ export function createChats(
   userOf: (request: Request) => Promise<string | undefined>,
   { questionsPerMinute, silenceMs }: ChatOptions,
 ) {
-  const note = (user: string, event: ListEvent) => ursula.stream(listOf(user)).append(event);
+  /** Adds to the user's list. If somebody has deleted the list, only a question begins a new one. */
+  async function note(user: string, event: ListEvent): Promise<void> {
+    const list = ursula.stream(listOf(user));
+    if (event.type === "asked") await list.create();
+    await list.append(event).catch((error) => {
+      if (error.status !== 404) throw error;
+    });
+  }
+
   /** How often each user has asked this process in this minute. */
   const questions = new Map<string, number>();
   setInterval(() => questions.clear(), 60_000).unref();

@@ -15,7 +15,7 @@ const LOGIN_SECONDS = 7 * 86_400;
  */
 export function createLogin(
   ursula: Ursula,
-  ursulaUrl: string,
+  ursulaUrls: readonly string[],
   keys: Keys,
   password: string,
 ) {
@@ -63,7 +63,7 @@ export function createLogin(
       return c.json(
         {
           user,
-          ursulaUrl,
+          ursulaUrls,
           token: await keys.userToken(user),
         } satisfies Session,
       );
