@@ -1,17 +1,23 @@
-/** A few of the stories that `run.ts` plays. */
+/** A few of the stories that `run.ts` plays, and those of an operator. */
 
 import assert from "node:assert/strict";
 import { browserOptions } from "../http/browser.ts";
 import { isLong } from "../long.ts";
+import { replaceUser, switchToStandby } from "./operations.ts";
 import { groupsOf, play } from "./rounds.ts";
 import { Stage } from "./stage.ts";
 
-Deno.test("the starter's chat survives random clicks and faults", browserOptions, async () => {
+Deno.test("the starter's chat survives", browserOptions, async (test) => {
   await using stage = await Stage.start();
-  // In the group of seed 36, both the backend and the server crash.
-  for (const seeds of isLong ? groupsOf(1, 100) : groupsOf(36, 3)) {
-    for (const { steps, problem } of await play(stage, seeds)) {
-      assert.ok(problem === undefined, `${steps.join(", ")}\n${problem}`);
+  await test.step("random clicks and faults", async () => {
+    // In the group of seed 36, both the backend and the server crash.
+    for (const seeds of isLong ? groupsOf(1, 100) : groupsOf(36, 3)) {
+      for (const { steps, problem } of await play(stage, seeds)) {
+        assert.ok(problem === undefined, `${steps.join(", ")}\n${problem}`);
+      }
     }
-  }
+  });
+  await test.step("a user whose streams are replaced", () => replaceUser(stage));
+  // This leaves the stage without a server.
+  await test.step("a switch to a standby", () => switchToStandby(stage));
 });

@@ -21,6 +21,8 @@ export class Turn {
   answers: string[] = [];
   /** How far the answer may have come if it ends early. Empty when it is known to have ended. */
   #stages: string[] = [];
+  /** All stages of its newest attempt, also those that a page has already passed. */
+  #begun: string[] = [];
   /** The answer after a slow model is released. */
   #whole = "";
 
@@ -62,6 +64,7 @@ export class Turn {
         ends: ["(failed)", "(interrupted)"].map((ending) => join(this.#whole, ending)),
       }[kind];
     }
+    this.#begun = [...this.#stages];
   }
 
   /** A page has shown this. */
@@ -70,6 +73,18 @@ export class Turn {
     if (!answer.endsWith(RUNNING)) this.#stages = [];
     // What a page has shown is never lost.
     this.#stages = this.#stages.filter((stage) => stage.startsWith(answer.slice(0, -2)));
+  }
+
+  /** Returns this turn as a backup would restore it: no model writes there any more. */
+  restored(): Turn {
+    const turn = new Turn(this.question);
+    turn.answers = [...this.answers];
+    if (!this.answer.endsWith(RUNNING)) return turn;
+    // The chat and the stream of its answer aren't restored at the same moment.
+    turn.answers = this.#begun.filter((stage) => stage !== this.#whole).map((stage) =>
+      join(stage, "(interrupted)")
+    );
+    return turn;
   }
 
   release(): void {

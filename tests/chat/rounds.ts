@@ -56,6 +56,7 @@ export async function play(stage: Stage, seeds: readonly number[]): Promise<Resu
 
   await all((story) => story.begin());
   for (let round = 0; round < ROUNDS; round++) {
+    if (round > 0) await all((story) => story.operate());
     if (!random.chance(FAULT_CHANCE)) {
       await all((story) => story.look().then(() => story.click()).then(() => story.disturb()));
       continue;

@@ -10,15 +10,21 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { cp, mkdir, readdir, readFile, symlink, writeFile } from "node:fs/promises";
+import { type AddressInfo, createServer } from "node:net";
 import process from "node:process";
 import { createInterface } from "node:readline";
 import type { Browser, BrowserContext } from "playwright-core";
+import { Ursula } from "../../client/mod.ts";
 import { cached } from "../cached.ts";
 import { freePorts } from "../cluster/ports.ts";
 import { launchBrowser } from "../http/browser.ts";
 import { ROOT, run } from "../install/commands.ts";
 import { type ServerProcess, startServer } from "../server.ts";
+import { Operator } from "./operator.ts";
 import { Provider } from "./provider.ts";
+
+/** May do anything. */
+export const OPERATOR_TOKEN = "the-operator-of-the-stage-0123456789";
 
 const STARTER = `${ROOT}deploy/starter`;
 const NODE = "node_modules/.bin/node";
@@ -41,6 +47,7 @@ export class Stage implements AsyncDisposable {
   /** What the backend has written to standard error. */
   log = "";
   url = "";
+  serverUrl = "";
   #folder = "";
   #env: Record<string, string> = {};
   #browser: Browser | undefined;
@@ -67,9 +74,15 @@ export class Stage implements AsyncDisposable {
     await build(folder);
     const [port = 0, serverPort = 0] = freePorts(2);
     this.url = `http://127.0.0.1:${port}`;
+    this.serverUrl = `http://127.0.0.1:${serverPort}`;
+    // The first node that the app knows is always down.
+    const broken = createServer((socket) => socket.destroy());
+    await once(broken.listen(0, "127.0.0.1"), "listening");
+    stack.defer(() => new Promise((resolve) => broken.close(() => resolve())));
+    const brokenUrl = `http://127.0.0.1:${(broken.address() as AddressInfo).port}`;
     this.#env = {
       PORT: String(port),
-      URSULA_URL: `http://127.0.0.1:${serverPort}`,
+      URSULA_URL: `${brokenUrl}, ${this.serverUrl}`,
       OPENAI_API_KEY: "none",
       OPENAI_BASE_URL: await this.provider.listen(),
       QUESTIONS_PER_MINUTE: "1000",
@@ -80,11 +93,41 @@ export class Stage implements AsyncDisposable {
     stack.defer(() => this.endBackend("SIGKILL"));
     // This writes the auth file.
     await this.startBackend();
-    const args = ["--listen", `127.0.0.1:${serverPort}`, "--auth-file", `${folder}/data/auth.json`];
-    this.#server = stack.use(
-      await startServer({ args: [...args, "--core-count", "1", "--raft-group-count", "4"] }),
-    );
+    const auth = JSON.parse(await readFile(`${folder}/data/auth.json`, "utf8"));
+    const sha256 = createHash("sha256").update(OPERATOR_TOKEN).digest("hex");
+    auth.tokens = [{ name: "operator", sha256, scopes: ["read", "write"], buckets: ["*"] }];
+    await writeFile(`${folder}/data/auth.json`, JSON.stringify(auth));
+    this.#server = stack.use(await this.#startServer("--listen", `127.0.0.1:${serverPort}`));
     this.#browser = stack.use(await launchBrowser(undefined, BROWSER_FLAGS));
+  }
+
+  #startServer(...args: string[]): Promise<ServerProcess> {
+    const small = ["--core-count", "1", "--raft-group-count", "4"];
+    return startServer({
+      args: [...args, ...small, "--auth-file", `${this.#folder}/data/auth.json`],
+    });
+  }
+
+  /** Starts an empty server that accepts the same tokens. */
+  startStandby(): Promise<ServerProcess> {
+    return this.#startServer();
+  }
+
+  get operator(): Operator {
+    return new Operator(new Ursula(this.serverUrl, { token: OPERATOR_TOKEN }));
+  }
+
+  /** Logs a user in on these devices, and returns a client with their token. */
+  async logIn(user: string, devices: readonly BrowserContext[]): Promise<Ursula> {
+    const { url } = this;
+    const body = new URLSearchParams({ user, password: "demo" });
+    const headers = { origin: url };
+    const login = await fetch(`${url}/api/login`, { method: "POST", body, headers });
+    const [cookie = ""] = login.headers.get("set-cookie")?.split(";") ?? [];
+    const [name = "", value = ""] = cookie.split("=");
+    for (const device of devices) await device.addCookies([{ name, value, url }]);
+    const session = await (await fetch(`${url}/api/session`, { headers: { cookie } })).json();
+    return new Ursula(session.ursulaUrls, { token: session.token });
   }
 
   /** Returns two browsers that share nothing. Later stories reuse them, with their caches. */
@@ -94,9 +137,10 @@ export class Stage implements AsyncDisposable {
     return this.#devices[player] ??= [await create(), await create()];
   }
 
-  /** Does nothing if it runs. */
-  async startBackend(): Promise<void> {
+  /** Does nothing if it runs. @param serverUrl replaces its addresses of Ursula from now on */
+  async startBackend(serverUrl?: string): Promise<void> {
     if (this.#backend) return;
+    if (serverUrl) this.#env.URSULA_URL = serverUrl;
     const options = { cwd: this.#folder, env: this.#env };
     const child = this.#backend = spawn(
       `${this.#folder}/${NODE}`,

@@ -12,9 +12,10 @@ import assert from "node:assert/strict";
 import { setTimeout } from "node:timers/promises";
 import type { BrowserContext } from "playwright-core";
 import { readChat } from "../../adapters/ai/log.ts";
-import { Ursula } from "../../client/mod.ts";
+import type { Ursula } from "../../client/mod.ts";
 import { SimRandom } from "../sim/random.ts";
 import { join, RUNNING, Turn, WAITING } from "./model.ts";
+import type { Backup } from "./operator.ts";
 import type { Plan } from "./provider.ts";
 import type { Stage } from "./stage.ts";
 import { Tab } from "./tab.ts";
@@ -24,6 +25,13 @@ interface Chat {
   turns: Turn[];
   /** The tabs that may still have to send a click. */
   readonly senders: Set<Tab>;
+}
+
+/** The user's streams and chats at an earlier time. */
+interface Saved {
+  readonly backup: Backup;
+  readonly turns: ReadonlyMap<Chat, readonly Turn[]>;
+  readonly orders: ReadonlyMap<string, string>;
 }
 
 /** Something to do, and how likely it is. */
@@ -54,6 +62,7 @@ export class Story {
   #tabs: Tab[] = [];
   #ursula: Ursula | undefined;
   #names = 0;
+  #saved: Saved | undefined;
   /** The tab of this round. */
   #tab: Tab | undefined;
   /** The answer that the question of this round waits for. */
@@ -68,19 +77,20 @@ export class Story {
 
   /** Logs in, and opens the first tab. */
   async begin(): Promise<void> {
-    const { url } = this.#stage;
-    const body = new URLSearchParams({ user: this.#user, password: "demo" });
-    const login = await fetch(`${url}/api/login`, {
-      method: "POST",
-      body,
-      headers: { origin: url },
-    });
-    const [cookie = ""] = login.headers.get("set-cookie")?.split(";") ?? [];
-    const [name = "", value = ""] = cookie.split("=");
-    for (const device of this.#devices) await device.addCookies([{ name, value, url }]);
-    const session = await (await fetch(`${url}/api/session`, { headers: { cookie } })).json();
-    this.#ursula = new Ursula(session.ursulaUrl, { token: session.token });
+    this.#ursula = await this.#stage.logIn(this.#user, this.#devices);
     await this.#openTab();
+  }
+
+  /** Sometimes, an operator backs up the user's streams, deletes them, or restores them. */
+  async operate(): Promise<void> {
+    const saved = this.#saved;
+    await this.#choose([
+      [12, "", () => {}],
+      [saved ? 0 : 3, "back up", () => this.#backUp()],
+      [0.7, "delete the user", () => this.#replace(undefined, true)],
+      [saved ? 3 : 0, "delete and restore", () => this.#replace(saved, true)],
+      [saved ? 3 : 0, "overwrite", () => this.#replace(saved, false)],
+    ]);
   }
 
   /** Goes to a tab, and waits until it is right. */
@@ -123,9 +133,12 @@ export class Story {
         return shown.join() === titles.join() ? undefined : `the list is ${list}, not ${titles}`;
       });
     }
-    const refunded = refunds.filter((order) => order.includes(this.#user)).sort();
-    const approved = this.#approved.filter((order) => refunded.includes(order)).sort();
-    assert.deepEqual(refunded, approved, "only approved orders are refunded, and each once");
+    // After a restore, the user can approve an order again.
+    const approved = [...this.#approved];
+    for (const order of refunds.filter((order) => order.includes(this.#user))) {
+      assert.ok(approved.includes(order), `${order} is refunded without an approval of its own`);
+      approved.splice(approved.indexOf(order), 1);
+    }
     assert.deepEqual(this.#questions.filter((text) => provider.isHeld(text)), [], "no model runs");
     this.#assertNoErrors();
   }
@@ -133,6 +146,50 @@ export class Story {
   /** Leaves the stage as it was. */
   async end(): Promise<void> {
     for (const tab of this.#tabs) await tab.close();
+  }
+
+  /** Waits until all clicks have arrived. Slow answers keep running. */
+  async #settle(): Promise<void> {
+    for (const chat of this.#chats.filter(({ turns }) => turns.length > 0)) {
+      const tab = this.#tabs.find((tab) => tab.chat === chat.id) ?? this.#pick(this.#tabs);
+      const open = tab.chat;
+      await this.#agree(chat, tab);
+      await tab.goTo(open);
+    }
+  }
+
+  async #backUp(): Promise<void> {
+    await this.#settle();
+    this.#saved = {
+      backup: await this.#stage.operator.backUp(this.#user),
+      turns: new Map(this.#chats.map((chat) => [chat, chat.turns.map((turn) => turn.restored())])),
+      orders: new Map(this.#orders),
+    };
+  }
+
+  /**
+   * Deletes the user's streams, and restores them if there is a backup.
+   *
+   * @param isSeen whether the tabs show that they are gone; otherwise, they are offline meanwhile
+   */
+  async #replace(saved: Saved | undefined, isSeen: boolean): Promise<void> {
+    const { operator, provider } = this.#stage;
+    await this.#settle();
+    for (const device of this.#devices) await device.setOffline(!isSeen);
+    await operator.remove(this.#user);
+    await this.#until(async () => {
+      if (this.#questions.some((text) => provider.isHeld(text))) return "a model still runs";
+      for (const tab of isSeen ? this.#tabs : []) {
+        const { lines, list } = await tab.read();
+        if (lines.length + list.length > 0) return `a tab still shows ${lines} and ${list}`;
+      }
+    });
+    if (saved) await operator.restore(saved.backup);
+    for (const [question, order] of saved?.orders ?? []) this.#orders.set(question, order);
+    for (const chat of this.#chats) {
+      chat.turns = saved?.turns.get(chat)?.map((turn) => turn.restored()) ?? [];
+    }
+    for (const device of this.#devices) await device.setOffline(false);
   }
 
   #assertNoErrors(): void {
