@@ -22,34 +22,7 @@ export function shortage(cluster: ClusterState, groups: readonly GroupState[]): 
   const but = `Writes go on, but ${needed.length === 0 ? what : `${what}, so ${lossOf(needed)}`}`;
   const learners = short.flatMap(({ learners }) => learners);
   const copying = inOrder(learners.filter(({ hasCopy }) => !hasCopy).map(({ id }) => id));
-  if (isPlaced(cluster)) {
-    const copies = Math.max(...short.map((group) => intendedOf(group, cluster).copies));
-    if (copying.length === 0 && holdersIn(cluster).length < copies) {
-      const down = cluster.nodes.filter(({ id, absence }) =>
-        absence === "down" && cluster.wanted?.includes(id) !== false
-      );
-      const start = down.length === 0 ? "" : `start ${named(down.map(({ id }) => id))}, `;
-      const help =
-        `Each should be on ${copies} nodes: ${start}add a node, or ask for fewer replicas.`;
-      return say(
-        "too_few_copies",
-        `${but}. ${help}`,
-        needed,
-        startCommands(down, cluster.seenFrom),
-      );
-    }
-    if (copying.length === 0 && short.some(({ isPlanTooSmall }) => isPlanTooSmall)) {
-      // With this number, no group loses a copy.
-      const most = Math.max(...groups.map((group) => intendedOf(group, cluster).copies));
-      const help = "A change of voters or replicas isn't finished. If no command does that now, " +
-        `repeat it, or ask for ${most} replicas.`;
-      const commands = [ctlCommand(`replicas ${most}`, cluster.manifest)];
-      return say("too_few_copies", `${but}. ${help}`, needed, commands);
-    }
-    const percent = Math.floor(100 * (1 - short.length / groups.length));
-    const who = copying.length === 0 ? "other nodes have" : `${named(copying)} ${has(copying)}`;
-    return say("catching_up", `${but}. Wait until ${who} copied them (${percent} %).`, needed);
-  }
+  if (isPlaced(cluster)) return placedShortage(cluster, groups, short, { but, needed, copying });
   // In a cluster from a list, nothing gives a learner its vote once `replace-node` has ended.
   const ids = inOrder(learners.map(({ id }) => id));
   if (ids.length === 0) {
@@ -64,6 +37,43 @@ export function shortage(cluster: ClusterState, groups: readonly GroupState[]): 
     ids,
     commands,
   );
+}
+
+/** What helps in a cluster whose groups follow a table. `but` is the beginning of the sentence. */
+function placedShortage(
+  cluster: ClusterState,
+  groups: readonly GroupState[],
+  short: readonly GroupState[],
+  { but, needed, copying }: { but: string; needed: number[]; copying: number[] },
+): Health {
+  const copied = `copied them (${Math.floor(100 * (1 - short.length / groups.length))} %).`;
+  if (copying.length > 0) {
+    const help = `Wait until ${named(copying)} ${has(copying)} ${copied}`;
+    return say("catching_up", `${but}. ${help}`, needed);
+  }
+  const copiesOf = (all: readonly GroupState[]) =>
+    Math.max(...all.map((group) => intendedOf(group, cluster).copies));
+  const down = cluster.nodes.filter(({ id, absence }) =>
+    absence === "down" && cluster.wanted?.includes(id) !== false
+  );
+  const ids = down.map(({ id }) => id), starts = startCommands(down, cluster.seenFrom);
+  if (holdersIn(cluster).length < copiesOf(short)) {
+    const start = ids.length === 0 ? "" : `start ${named(ids)}, `;
+    const help = `Each should be on ${copiesOf(short)} nodes: ${start}add a node, or ask for ` +
+      "fewer replicas.";
+    return say("too_few_copies", `${but}. ${help}`, needed, starts);
+  }
+  if (short.some(({ isPlanTooSmall }) => isPlanTooSmall)) {
+    // With this number, no group loses a copy.
+    const most = copiesOf(groups);
+    const help = "A change of voters or replicas isn't finished. If no command does that now, " +
+      `repeat it, or ask for ${most} replicas.`;
+    const commands = [...starts, ctlCommand(`replicas ${most}`, cluster.manifest)];
+    return say("too_few_copies", `${but}. ${help}`, needed, commands);
+  }
+  // The table may plan them on a node that is down, even if enough others run.
+  const wait = ids.length === 0 ? "Wait" : `Start ${named(ids)}, and wait`;
+  return say("catching_up", `${but}. ${wait} until other nodes have ${copied}`, needed, starts);
 }
 
 /**

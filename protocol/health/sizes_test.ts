@@ -64,6 +64,14 @@ Deno.test("shortage() doesn't advise waiting if there are too few nodes", () => 
   assert.deepEqual(commands, ["ssh third systemctl restart ursula"]);
 });
 
+Deno.test("shortage() names a node that is down, because the groups may wait for it", () => {
+  const down = { id: 4, host: "fourth", metrics: undefined, absence: "down" } as const;
+  const nodes = [...cluster("table", 3).nodes, down];
+  const { sentence, commands } = shortage({ nodes }, [group([1, 2], {}, [3, 3])]) ?? {};
+  assert.match(sentence ?? "", /Start node 4, and wait until other nodes have copied them/);
+  assert.deepEqual(commands, ["ssh fourth systemctl restart ursula"]);
+});
+
 Deno.test("shortage() names the command that finishes a replacement, also with an older release", () => {
   for (const intended of [[3, 3] as const, [2, 3] as const, undefined]) {
     const { code, commands } =
