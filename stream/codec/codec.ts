@@ -29,6 +29,7 @@
  * | 10 | A stored state that may be the only copy of deleted messages outlasts the binding of its fold, and forks inherit it. A snapshot can skip the message at which a fold that trims has failed. An event isn't processed once more after it was deleted. A retry and the search for existing messages keep each other's events. Only events of a subscription's own streams are processed once more. A subscription forgets all about a stream that no longer belongs to it; `use_version` repairs what earlier rules have left. |
  * | 11 | A group knows how many voters and copies it should have. New objects can be compressed. A group has a reserve of places for subscriptions. A fold that has failed can be tried again. |
  * | 12 | A worker can choose the pause after a failure, keep it from counting as an attempt, or give the event up. An append can wait for a time, and `resume` also lets go of those that are held. A copy can begin at any position, with a snapshot or a stored state, and subscriptions can take its messages as processed. |
+ * | 13 | The failure of an event that a limit has deleted meanwhile doesn't count for the next event. |
  *
  * @module
  */
@@ -41,7 +42,7 @@ import { CborWriter } from "./cbor.ts";
 import { HeaderReader, malformed } from "./fields.ts";
 
 /** Newest command version that this release supports. */
-export const COMMAND_VERSION = 12;
+export const COMMAND_VERSION = 13;
 
 /** Oldest supported command version. All commands except `use_version` are encoded with it. */
 export const COMMAND_VERSION_FIRST = 1;
@@ -72,6 +73,7 @@ export const SINCE = {
   workerDecisions: 12,
   waitingMessages: 12,
   copies: 12,
+  ignoringDeletedFailures: 13,
 } as const;
 
 /** Commands that do something else since command version 6. */
@@ -116,6 +118,9 @@ const CHANGED_IN_10 = new Set<Command["type"]>([
 /** Returns the lowest command version whose rules support everything in a command. */
 export function versionFor(command: Command): number {
   if (command.type === "subscribe") return SINCE.subscriptionReserve;
+  if (command.type === "ack" && command.end?.until !== undefined) {
+    return SINCE.ignoringDeletedFailures;
+  }
   if (command.type === "ack" && (command.end?.pauseMs !== undefined || command.end?.givesUp)) {
     return SINCE.workerDecisions;
   }

@@ -58,11 +58,16 @@ class Given {
     this.run({ type: "open_cursors", ...cursorSet, parallel });
   }
 
+  /** A worker gets the next event. */
+  claim() {
+    const claim = { id: ID, version: this.#version, generation: ++this.#generation };
+    this.run({ type: "offer_streams", ...claim, limit: 1 });
+    return claim;
+  }
+
   /** A worker gets the next event and gives it back. */
   work(as: StreamReturn["as"], offset = 0): void {
-    const generation = ++this.#generation;
-    const claim = { id: ID, version: this.#version, generation };
-    this.run({ type: "offer_streams", ...claim, limit: 1 });
+    const claim = this.claim();
     this.run({ type: "ack", ...claim, end: { as }, acks: [{ key: KEY, offset }] });
   }
 
@@ -109,6 +114,22 @@ Deno.test("events that don't exist any more are not given up", () => {
   const other = new Given(8);
   other.configure({ ...PARALLEL, deadLetters: "chats/other" });
   assert.equal(other.givenUp, 0);
+});
+
+Deno.test("the failure of an event that a limit has just deleted doesn't count for the next", () => {
+  const cases = [[13, 4, 0], [13, 5, 1], [12, 4, 1]] as const;
+  for (const [version, until, failing] of cases) {
+    const given = new Given(version);
+    for (const text of "de") {
+      const body = { data: sliceOf(new TextEncoder().encode(text)) };
+      given.run({ type: "append", key: KEY, contentType: "text/plain", closed: false, body });
+    }
+    const claim = given.claim();
+    given.run({ type: "trim", cuts: [{ key: KEY, incarnation: given.incarnation, to: 4 }] });
+    given.run({ type: "ack", ...claim, end: { as: "failed", until, givesUp: true }, acks: [] });
+    const { lost, free } = given.state.cursorSets.get(ID)?.queue ?? assert.fail();
+    assert.deepEqual([lost.size, free.size], [failing, 1 - failing], `${version} ${until}`);
+  }
 });
 
 Deno.test("before command version 8, a group counts all events that were ever given up", async () => {

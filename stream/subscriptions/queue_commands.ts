@@ -136,6 +136,9 @@ export function ackOne(
   if (retry !== undefined && end.isUncounted && retry.from < retry.to) {
     fail(state, queue, stream, cursor.position, { ...end, until: undefined });
     state.cursorSets.notePause(cursorSet);
+  } else if (retry === undefined && isDeleted(state, cursorSet, stream, cursor.position, end)) {
+    // mark: an event fails after a limit has deleted it
+    isLost = true;
   } else if (retry === undefined && end.as !== "done" && isFault && cursor.position < stream.tail) {
     fail(state, queue, stream, cursor.position, end);
   }
@@ -153,6 +156,18 @@ export function ackOne(
   cursorSet.isOver = true;
   state.cursorSets.unreported.delete(cursorSet);
   return { ...acked, ...rest, over: cursorSet.since };
+}
+
+/** Whether a limit has moved the cursor past the event that has failed, while its worker had it. */
+function isDeleted(
+  { commandVersion }: GroupData,
+  { deleted }: CursorSet,
+  stream: Stream,
+  position: number,
+  { until }: StreamReturn,
+): boolean {
+  return commandVersion >= SINCE.ignoringDeletedFailures && deleted?.has(stream) === true &&
+    until !== undefined && positionAt(stream.gaps, until) <= position;
 }
 
 /** Whether everything up to an offset is acknowledged: a worker has sent the same request before. */
