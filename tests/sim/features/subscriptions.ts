@@ -113,7 +113,8 @@ function pulled(
     actions: { [`look at the subscription ${id}`]: () => subscriber.look() },
     async audit() {
       await subscriber.audit();
-      await subscriber.finish();
+      // In later audits, the workers have stopped.
+      if (!scene.signal.aborted) await subscriber.finish();
     },
   };
 }
