@@ -46,7 +46,7 @@ interface ToolOutput {
 const TOOL_TAKEOVER_MS = 5_000;
 /** A change that the backend has stored may be lost if the page hasn't read it after this time. */
 const ARRIVAL_MS = 5_000;
-const LOST = "Your message is missing from the chat, which may have been deleted or restored.";
+const LOST = "Your message was not saved. The chat may have been deleted or restored.";
 const OUTDATED = "The chat has changed in the meantime, so your edit was not saved.";
 
 /** Shows a chat and changes it. The functions that `useChat()` also has take the same arguments. */

@@ -539,7 +539,7 @@ Deno.test("a question that was stored and is lost shows an error, and can be sen
   page.sendMessage({ text: "A" });
   await until(() => page.view.status !== "submitted", "the page stops waiting");
   assert.equal(textOf(page), "Hi | A | error");
-  assert.match(`${page.view.error}`, /missing from the chat/);
+  assert.match(`${page.view.error}`, /not saved.*restored/);
   app.backend = chat;
   page.retry();
   (await app.call(1)).say("a").end();
