@@ -13,7 +13,7 @@ const HARMLESS = [
   ...["nodes", "busy", "busy --buckets", "folds", "subscriptions", "tokens", "upgrade"],
   ...["ls", "ls -l /writers", "later /writers", "cat /writers/0 --last 3", "backup ls"],
   ...["change tls", "wait-ready --timeout 5s", "snapshot --all", "purge --all"],
-  "rotate-webhook-key",
+  ...["rotate-webhook-key", "store forget 0123456789abcdef"],
 ];
 const LINES = "one\ntwo\nthree\n";
 

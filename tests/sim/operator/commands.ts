@@ -7,7 +7,7 @@
 import { ADMIN_PATHS } from "../../../protocol/mod.ts";
 import { oneOf } from "../plan.ts";
 import { lookAround, rotateBackups, useAndRemove } from "./chores.ts";
-import { copy, restore } from "./copies.ts";
+import { copy, restore, resumeCopy } from "./copies.ts";
 import { restartEmpty } from "./faults.ts";
 import { putBackOldCopy } from "./old_copy.ts";
 import type { Operator, Step } from "./operator.ts";
@@ -145,6 +145,7 @@ export const COMMANDS: Readonly<Record<string, Step>> = {
   },
   "copy": { weight: 1.5, run: copy },
   "restore": { weight: 1.5, run: restore },
+  "resume a copy": { weight: 1, run: resumeCopy },
   "request for voters": {
     weight: 4,
     run: (operator) =>

@@ -25,6 +25,20 @@ export async function copy(operator: Operator): Promise<void> {
   );
 }
 
+/** Lets go of the messages for later in a new copy. Those that a recovery holds must stay held. */
+export async function resumeCopy(operator: Operator): Promise<void> {
+  const bucket = `resumed-${Math.round(operator.site.nowMs)}`;
+  // A request that was given up can still add a message later.
+  if ((await operator.ctl(`copy /writers /${bucket} --timeout 10s`)).code !== 0) return;
+  if ((await operator.ctl(`subscriptions resume --bucket ${bucket}`)).code !== 0) return;
+  const ursula = new Ursula(clientUrl(operator.anyNode()), { retryMs: READ_MS_MAX });
+  // The next fault may have begun.
+  const waiting = await Array.fromAsync(ursula.stream(`${bucket}/reminders`).waiting())
+    .catch(() => []);
+  const held = waiting.find(({ held }) => held);
+  if (held !== undefined) throw new Violation("later", `${held.id} of ${bucket} is still held`);
+}
+
 /** Makes a backup, and restores the streams from it. */
 export async function restore(operator: Operator): Promise<void> {
   const beganMs = operator.site.nowMs;
