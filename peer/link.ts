@@ -95,6 +95,13 @@ export class Link implements SessionOwner {
     this.#dial();
   }
 
+  /** Ends the session, because the peer has connected with another store. That isn't the network's fault. */
+  endForOtherStore(): void {
+    this.#session?.end(new Error("the node restarted with other data"));
+    this.#hasBroken = false;
+    this.#breaks = 0;
+  }
+
   /** Tries a second connection, with TLS, and closes it again. Returns why it failed. */
   async tryTls(): Promise<PeerProblem | undefined> {
     const { clock, network } = this.#context;

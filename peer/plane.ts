@@ -345,9 +345,7 @@ export class PeerPlane {
     this.#accepted.dropOthers(info);
     const link = this.#links.get(info.nodeId);
     if (link !== undefined) this.#twins.seen(info, this.#context.clock.monotonicMs());
-    if (link?.info !== undefined && link.info.storeId !== info.storeId) {
-      link.session?.end(new Error("the node restarted with other data"));
-    }
+    if (link?.info !== undefined && link.info.storeId !== info.storeId) link.endForOtherStore();
     link?.dialNow();
   }
 

@@ -447,6 +447,8 @@ Deno.test("report() contains two processes with the id of a peer and different d
   await twin.plane.close();
   await planes.run(8_000);
   assert.equal(one.plane.report()[0]?.twinsAt, undefined);
+  // The network wasn't at fault.
+  assert.ok(!one.plane.report()[0]?.isUnstable);
 });
 
 Deno.test("report() doesn't confuse a restarted node with a copy", async () => {
