@@ -8,6 +8,7 @@ import { DuplicateKey, parseJsonc } from "../../protocol/mod.ts";
 import { adminListenOf } from "./admin.ts";
 import { clusterFileEntries, clusterOf } from "./cluster.ts";
 import { coldOf } from "./cold.ts";
+import { CLIENT_VARIABLES, idleOptionWarnings } from "./idle_options.ts";
 import { narrowPatternWarnings } from "./narrow_patterns.ts";
 import {
   envName,
@@ -96,6 +97,8 @@ export async function resolveConfig(sources: ConfigSources): Promise<ResolvedCon
   for (const one of given) warnings.push(...unitWarnings(one, home));
   const resolved = layer(given, sources.machine);
   warnings.push(...narrowPatternWarnings(resolved.config));
+  const isGiven = (option: OptionKey) => given.some(({ key }) => key === option);
+  warnings.push(...idleOptionWarnings(resolved.config, isGiven, sources.env));
   const dataDir = given.findLast(({ key }) => key === "dataDir")?.raw;
   return {
     ...resolved,
@@ -182,7 +185,7 @@ function givenByEnv(env: ConfigSources["env"], warnings: string[]): Given[] {
       warnings.push(`ignored unknown variable ${name}; it is now the flag ${successor}`);
     } else if (wasDropped(flagOf(name))) {
       warnings.push(`ignored unknown variable ${name}; nothing replaces it`);
-    } else {
+    } else if (!CLIENT_VARIABLES.includes(name)) {
       const known = [...keyByEnv.keys(), CONFIG_FILE_ENV];
       warnings.push(`ignored ${unknown(`variable ${name}`, name, known, "").message}`);
     }

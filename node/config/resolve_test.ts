@@ -135,6 +135,21 @@ Deno.test("resolveConfig() warns about unknown variables of its own prefix alone
   assert.equal(config.logLevel, "info");
 });
 
+Deno.test("resolveConfig() warns about settings that others make useless", async () => {
+  const warned = async (layers: Layers) => (await resolve(layers)).warnings.join("\n");
+  const join = { join: "127.0.0.1:14437" }, auth = { "auth-file": "auth.json" };
+  assert.equal(await warned({ flags: join }), "");
+  assert.match(await warned({ flags: { ...join, "raft-node-id": "2" } }), /ignored --raft-node-id/);
+  const listen = { "cluster-listen": "127.0.0.1:5000" };
+  const secret = { URSULA_CLUSTER_SECRET: "s".repeat(32) };
+  assert.equal(await warned({ flags: listen }), "");
+  assert.equal(await warned({ flags: { ...listen, ...auth }, env: secret }), "");
+  assert.match(await warned({ flags: { ...listen, ...auth } }), /without URSULA_CLUSTER_SECRET/);
+  const env = { URSULA_TOKEN: "t", URSULA_URL: "http://127.0.0.1:4437" };
+  assert.equal(await warned({ flags: auth, env }), "");
+  assert.match(await warned({ env }), /^URSULA_TOKEN is only for clients[^\n]*$/);
+});
+
 Deno.test("configFromInput() takes what a program gives, and checks it alike", () => {
   const config = configFromInput({
     listen: "[::1]:0",

@@ -59,7 +59,8 @@ export const SECRET_OPTIONS: { readonly [K in SecretKey]: Option<OptionValues[K]
   clusterSecret: secretOption(
     "cluster-secret",
     "Secret that all nodes share",
-    "It is required unless `--cluster-listen` is on loopback.",
+    "It is required unless `--cluster-listen` is on loopback. A single server with an " +
+      "`--auth-file` needs it in any case before others can join.",
   ),
   clusterSecretNext: secretOption("cluster-secret-next", "New secret, accepted already"),
   clusterSecretPrevious: secretOption("cluster-secret-previous", "Old secret, still accepted"),
