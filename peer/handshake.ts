@@ -241,7 +241,7 @@ export function readHelloHeader(header: Uint8Array, protocols: Versions = PROTOC
   if (MAGIC.some((byte, at) => header[at] !== byte)) {
     const detail = header[0] === TLS_HANDSHAKE
       ? "uses TLS, but this node has no --cluster-tls-cert"
-      : "does not speak the peer protocol";
+      : "does not speak the peer protocol; the port for other nodes is that of --cluster-listen";
     throw new Refusal("protocol", detail);
   }
   const view = viewOf(header);

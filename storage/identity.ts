@@ -235,7 +235,11 @@ export function checkIdentity(
   for (const [key, name] of Object.entries(names) as [keyof typeof names, string][]) {
     const [is, wanted] = [found[key], expected[key]];
     if (wanted === undefined || is === wanted) continue;
-    throw new IdentityMismatch(path, `has ${name} ${is}, but this node was started with ${wanted}`);
+    const how = key === "nodeId" ? `; start it as before, with --join or --raft-node-id ${is}` : "";
+    throw new IdentityMismatch(
+      path,
+      `has ${name} ${is}, but this node was started with ${wanted}${how}`,
+    );
   }
   const [is, wanted] = [found.objectsIn, expected.objectsIn];
   if (wanted === undefined || is === undefined || is === wanted) return;

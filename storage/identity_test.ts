@@ -103,7 +103,7 @@ Deno.test("the error of checkIdentity() contains both values that differ", () =>
   checkIdentity(DIRECTORY, IDENTITY, {});
   const cases = [
     [{ clusterId: "prod" }, /cluster id ursula, but .* prod$/],
-    [{ nodeId: 2 }, /node id 1, but .* 2$/],
+    [{ nodeId: 2 }, /node id 1, but .* 2; .* --join or --raft-node-id 1$/],
     [{ groupCount: 16 }, /group count 64, but .* 16$/],
   ] as const;
   for (const [expected, message] of cases) {

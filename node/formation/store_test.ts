@@ -183,7 +183,7 @@ Deno.test("openStore() names a single node's id as configured, and its cluster a
   assert.deepEqual(store.record?.members, [store.member]);
   assert.deepEqual(store.founders, [store.member]);
   await store.close();
-  await assert.rejects(at.open(), /node id 7, but this node was started with 1/);
+  await assert.rejects(at.open(), /node id 7, but this node was started with 1; .*--join/);
 });
 
 Deno.test("openStore() leaves a node of several empty until it adopts a formation", async () => {
