@@ -66,7 +66,8 @@ export interface ChatHandlerOptions<M extends UIMessage = UIMessage> {
   readonly waitUntil?: ((promise: Promise<unknown>) => void) | undefined;
   /**
    * An answer counts as interrupted if its process shows no sign of life for this long. The model
-   * itself may be silent for any time.
+   * itself may be silent for any time. A page first waits for up to three quarters of this time, and
+   * then has a running process watch the answer for all of it.
    *
    * @default 10_000
    */
@@ -150,8 +151,11 @@ export function createChatHandler<M extends UIMessage = UIMessage>(
     from: ChatRequest,
   ): Promise<Receipt["result"] | Response> {
     const log = ursula.stream<ChatEvent>(stream);
-    for (let isAdmitted = false;;) {
+    for (let isAdmitted = false, existed = false;;) {
       const chat = await readChat(ursula, stream);
+      // The app may not want a chat that was just deleted to begin again.
+      if (existed && chat.offset === undefined) isAdmitted = false;
+      existed = chat.offset !== undefined;
       if (chat.changes.includes(change.id)) return "stored";
       if (hasToWait(chat, change)) return "busy";
       const effect = effectOf(chat, change);

@@ -494,6 +494,18 @@ Deno.test("deleting a chat stops its model, and the chat stays deleted", async (
   await eventually(async () => (await left()).length === 0, "no stream is left");
 });
 
+Deno.test("admit() decides again if the chat is deleted before the question is stored", async () => {
+  await using app = new App();
+  const log = app.ursula.stream(app.stream);
+  await log.create();
+  app.backend = app.start({
+    admit: async () => await log.delete() ? undefined : new Response("Deleted", { status: 410 }),
+  });
+  const response = await app.post(question("A"));
+  assert.deepEqual([response.status, await response.text()], [410, "Deleted"]);
+  assert.ok(!await log.info());
+});
+
 Deno.test("a page shows a restored chat, and doesn't report its old answers again", async () => {
   await using app = new App({ silenceMs: 200 });
   const ends: string[] = [];
