@@ -32,7 +32,7 @@ for (const file of await readdir(join(ROOT, "dist/packages"))) {
   manifest.dependencies[`@ursula/${part}`] = `file:vendor/${file}`;
 }
 await write(join(project, "package.json"), `${JSON.stringify(manifest, null, 2)}\n`);
-await write(join(project, ".gitignore"), "node_modules/\ndist/\ndata/\n.env\n");
+await write(join(project, ".gitignore"), "node_modules/\ndist/\ndata/\nbackup/\n.env\n");
 execSync("npm install --no-audit --no-fund", { cwd: project, stdio: "inherit" });
 console.log(`\nYour chat is ready:\n\n  cd ${name}\n  npm test\n  npm start`);
 

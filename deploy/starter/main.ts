@@ -1,21 +1,38 @@
 import { existsSync } from "node:fs";
 import process from "node:process";
+import { Ursula } from "@ursula/client";
 import { startApp } from "./server/app.ts";
 
 if (existsSync(".env")) process.loadEnvFile();
-const { PORT = 8000, DATA_DIR = "data", PASSWORD = "demo", URSULA_URL } = process.env;
-const { QUESTIONS_PER_MINUTE = 20, SILENCE_MS = 10_000 } = process.env;
+const { DATA_DIR = "data", PASSWORD = "demo", URSULA_URL } = process.env;
+const port = numberIn("PORT", 8000);
+const urls = URSULA_URL?.split(",").map((url) => url.trim());
+try {
+  if (urls) new Ursula(urls);
+} catch (error) {
+  fail(`URSULA_URL: ${(error as Error).message}`);
+}
 
 const app = await startApp({
-  port: Number(PORT),
+  port,
   dataDir: DATA_DIR,
   password: PASSWORD,
-  ursula: URSULA_URL?.split(",").map((url) => url.trim()) ?? Number(PORT) + 1,
-  questionsPerMinute: Number(QUESTIONS_PER_MINUTE),
-  silenceMs: Number(SILENCE_MS),
+  ursula: urls ?? port + 1,
+  questionsPerMinute: numberIn("QUESTIONS_PER_MINUTE", 20),
+  silenceMs: numberIn("SILENCE_MS", 10_000),
   isDev: process.argv.includes("--dev"),
 });
 const hint = PASSWORD === "demo" ? ' and the password "demo"' : "";
 console.log(`Open ${app.url}, and log in with any name${hint}.`);
 
 for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, app.close);
+
+function numberIn(name: string, byDefault: number): number {
+  const text = process.env[name] ?? String(byDefault);
+  return /^\d+$/.test(text) ? Number(text) : fail(`${name}: "${text}" is not a whole number`);
+}
+
+function fail(problem: string): never {
+  console.error(problem);
+  process.exit(1);
+}

@@ -17,6 +17,33 @@ export type ListEvent =
   | { readonly type: "read"; readonly id: string; readonly answers: number }
   | { readonly type: "deleted"; readonly id: string };
 
+export interface ListedChat {
+  readonly id: string;
+  title: string;
+  answers: number;
+  /** How many of the answers the user has seen, on any device. */
+  read: number;
+}
+
+/** Returns the chats of a list, the newest first. */
+export function chatsOf(events: readonly ListEvent[]): ListedChat[] {
+  const chats = new Map<string, ListedChat>();
+  for (const event of events) {
+    const { id } = event;
+    const chat = chats.get(id);
+    if (event.type === "asked" || event.type === "deleted") chats.delete(id);
+    if (event.type === "asked") {
+      chats.set(id, { id, answers: 0, read: 0, ...chat, title: event.title });
+    }
+    if (event.type === "answered" && chat) chat.answers++;
+    if (event.type === "read" && chat) {
+      // A tab may have seen more answers than a restored list has.
+      chat.read = Math.max(chat.read, Math.min(event.answers, chat.answers));
+    }
+  }
+  return [...chats.values()].reverse();
+}
+
 /** The name of the stream with a user's list of chats. */
 export function listOf(user: string): string {
   return `users/${user}/list`;

@@ -3,7 +3,13 @@
 import assert from "node:assert/strict";
 import { browserOptions } from "../http/browser.ts";
 import { isLong } from "../long.ts";
-import { replaceUser, switchToStandby } from "./operations.ts";
+import {
+  askBeforeRestore,
+  mistype,
+  replaceUser,
+  switchToStandby,
+  typeAtOnce,
+} from "./operations.ts";
 import { groupsOf, play } from "./rounds.ts";
 import { Stage } from "./stage.ts";
 
@@ -18,6 +24,9 @@ Deno.test("the starter's chat survives", browserOptions, async (test) => {
     }
   });
   await test.step("a user whose streams are replaced", () => replaceUser(stage));
+  await test.step("questions before a restore", () => askBeforeRestore(stage));
+  await test.step("typing right after a click", () => typeAtOnce(stage));
+  await test.step("wrong settings", () => mistype(stage));
   // This leaves the stage without a server.
   await test.step("a switch to a standby", () => switchToStandby(stage));
 });

@@ -1,15 +1,17 @@
+/// <reference lib="dom" />
 /**
- * Fixed stories in which an operator runs real commands while tabs are open.
+ * Fixed stories. In most, an operator runs real commands while tabs are open.
  *
  * @module
  */
 
 import assert from "node:assert/strict";
+import { freePorts } from "../cluster/ports.ts";
 import { ctl } from "../ctl/ctl.ts";
 import { eventually } from "../http/expect.ts";
 import { RUNNING } from "./model.ts";
 import type { Plan } from "./provider.ts";
-import { OPERATOR_TOKEN, type Stage } from "./stage.ts";
+import type { Stage } from "./stage.ts";
 import { Tab } from "./tab.ts";
 
 /** A user with a tab for chat `a`, and one for chat `b` on another device. */
@@ -52,9 +54,12 @@ function untilRead(stage: Stage, user: string, answers: number): Promise<void> {
   }, `${answers} answers are read`);
 }
 
-async function run(...args: string[]): Promise<void> {
-  const env = { URSULA_TOKEN: OPERATOR_TOKEN, URSULA_FROM_TOKEN: OPERATOR_TOKEN };
-  const { code, stdout, stderr } = await ctl(args, { env });
+function command({ operatorToken }: Stage, ...args: string[]) {
+  return ctl(args, { env: { URSULA_TOKEN: operatorToken, URSULA_FROM_TOKEN: operatorToken } });
+}
+
+async function run(stage: Stage, ...args: string[]): Promise<void> {
+  const { code, stdout, stderr } = await command(stage, ...args);
   assert.equal(code, 0, stdout + stderr);
 }
 
@@ -67,11 +72,11 @@ export async function replaceUser(stage: Stage): Promise<void> {
   await shows(a, ["A", "a"], ["A"]);
   await shows(b, [], ["A"]);
   await untilRead(stage, "kim", 1);
-  await run("copy", streams, copy);
+  await run(stage, "copy", streams, copy);
   await ask(a, "B");
   await untilRead(stage, "kim", 2);
 
-  await run("copy", copy, streams, "--overwrite");
+  await run(stage, "copy", copy, streams, "--overwrite");
   await shows(a, ["A", "a"], ["A"]);
   await ask(a, "C", "slow");
   await shows(a, ["A", "a", "C", `c ${RUNNING}`], ["A"]);
@@ -83,7 +88,7 @@ export async function replaceUser(stage: Stage): Promise<void> {
   for (const tab of [a, b]) await shows(tab, [], []);
   await b.page.reload();
   await shows(b, [], []);
-  await run("copy", copy, streams);
+  await run(stage, "copy", copy, streams);
   for (const tab of [a, b]) await shows(tab, [], ["A"]);
 
   await stage.operator.remove("kim");
@@ -93,6 +98,98 @@ export async function replaceUser(stage: Stage): Promise<void> {
   await shows(a, [], ["D"]);
 }
 
+/** Questions between a deletion and a restore block no chat, and no chat is hidden afterwards. */
+export async function askBeforeRestore(stage: Stage): Promise<void> {
+  await using user = await visit(stage, "lee");
+  const { a, b, ask } = user;
+  const url = ["--url", stage.serverUrl];
+  const backup = `${stage.folder}/backup`;
+  const restore = ["restore", "/users/lee/", "--from", backup, "--yes", ...url];
+  await ask(a, "G");
+  await shows(a, ["G", "g"], ["G"]);
+  await untilRead(stage, "lee", 1);
+  const old = await a.noteChat();
+  await b.goTo(old);
+  await shows(b, ["G", "g"], ["G"]);
+  await run(stage, "backup", "--to", backup, ...url);
+
+  // One tab sees the deletion, and the other asks before it does.
+  await b.device.setOffline(true);
+  await b.enter("Question", "Late");
+  await run(stage, "rm", "/users/lee/", "--yes", ...url);
+  await shows(a, [], []);
+  await ask(a, "H");
+  await shows(a, ["H", "h"], ["H"]);
+  assert.notEqual(await a.noteChat(), old);
+  await b.device.setOffline(false);
+  const refusal = b.page.getByText("This chat has been deleted.");
+  await eventually(async () => await refusal.count() === 1, "the question is refused");
+  await b.press("Dismiss");
+  await b.page.reload();
+  await shows(b, [], ["H"]);
+  await ask(b, "I");
+  await shows(b, ["I", "i"], ["I", "H"]);
+  assert.notEqual(await b.noteChat(), old);
+
+  const { code, stdout } = await command(stage, ...restore);
+  assert.equal(code, 1);
+  assert.deepEqual(stdout.match(/^\/.*: .*/gm), ["/users/lee/list: another stream has this name"]);
+  await a.page.reload();
+  await b.goTo(old);
+  await shows(b, ["G", "g"], ["G", "I", "H"]);
+
+  await run(stage, ...restore, "--overwrite");
+  await shows(b, ["G", "g"], ["G"]);
+  await a.page.reload();
+  await eventually(async () => (await b.read()).list.sort().join() === "G,H,I", "all are listed");
+
+  // The list remembers that the user has deleted this chat.
+  await b.page.evaluate((id: string) => fetch(`/api/chats/${id}`, { method: "DELETE" }), old);
+  await eventually(async () => (await b.read()).list.length === 2, "it is deleted");
+  await run(stage, "restore", `/users/lee/chats/${old}`, "--from", backup, "--yes", ...url);
+  await a.page.reload();
+  await eventually(async () => (await b.read()).list[0] === "G", "it is listed again");
+}
+
+/** What is typed right after a click belongs to the chat that the click opens. */
+export async function typeAtOnce(stage: Stage): Promise<void> {
+  await using user = await visit(stage, "max");
+  const { a, ask } = user;
+  await ask(a, "J");
+  await shows(a, ["J", "j"], ["J"]);
+  for (const selector of ["nav button", "nav button", "nav a", "header .quiet"]) {
+    const text = await a.page.evaluate(async (selector: string) => {
+      globalThis.confirm = () => true;
+      const moved = new Promise((resolve) => addEventListener("hashchange", resolve));
+      document.querySelector<HTMLElement>(selector)?.click();
+      await Promise.resolve();
+      document.execCommand("insertText", false, "typed");
+      await moved;
+      await new Promise((resolve) => setTimeout(resolve, 100));
+      return document.querySelector("textarea")?.value;
+    }, selector);
+    assert.equal(text, "typed", `after a click on ${selector}`);
+  }
+  await shows(a, [], []);
+}
+
+/** A wrong setting is named in one line. Only those that can never work prevent the start. */
+export async function mistype(stage: Stage): Promise<void> {
+  const [closed] = freePorts(1);
+  const cases: [Record<string, string>, RegExp, boolean][] = [
+    [{ URSULA_URL: "127.0.0.1:1" }, /^URSULA_URL.*must begin with http:.*\n$/, false],
+    [{ URSULA_URL: `http://127.0.0.1:${closed}` }, /^URSULA_URL.*ECONNREFUSED.*\n$/, true],
+    [{ URSULA_URL: stage.url }, /^URSULA_URL.*unexpected response.*\n$/, true],
+    [{ URSULA_URL: stage.serverUrl, DATA_DIR: "other" }, /^URSULA_URL.*other.auth.json.*\n$/, true],
+    [{ QUESTIONS_PER_MINUTE: "many" }, /^QUESTIONS_PER_MINUTE.*number.*\n$/, false],
+  ];
+  for (const [env, expected, starts] of cases) {
+    const { text, hasStarted } = await stage.problemWith(env);
+    assert.match(text, expected);
+    assert.equal(hasStarted, starts, text);
+  }
+}
+
 /** Open tabs follow the backend to a standby that lacks the end of an answer. */
 export async function switchToStandby(stage: Stage): Promise<void> {
   await using user = await visit(stage, "sam");
@@ -100,7 +197,7 @@ export async function switchToStandby(stage: Stage): Promise<void> {
   await ask(a, "E", "slow");
   await shows(a, ["E", `e ${RUNNING}`], ["E"]);
   await using standby = await stage.startStandby();
-  await run("copy", `${stage.serverUrl}/users/sam/`, standby.url);
+  await run(stage, "copy", `${stage.serverUrl}/users/sam/`, standby.url);
   stage.provider.release("E");
   await shows(a, ["E", "e end"], ["E"]);
 

@@ -23,9 +23,6 @@ import { type ServerProcess, startServer } from "../server.ts";
 import { Operator } from "./operator.ts";
 import { Provider } from "./provider.ts";
 
-/** May do anything. */
-export const OPERATOR_TOKEN = "the-operator-of-the-stage-0123456789";
-
 const STARTER = `${ROOT}deploy/starter`;
 const NODE = "node_modules/.bin/node";
 /** Pages and backends end before optimized code has paid for its compilation. */
@@ -48,7 +45,10 @@ export class Stage implements AsyncDisposable {
   log = "";
   url = "";
   serverUrl = "";
-  #folder = "";
+  /** May do anything. */
+  operatorToken = "";
+  /** The app's folder, which is deleted at the end. */
+  folder = "";
   #env: Record<string, string> = {};
   #browser: Browser | undefined;
   readonly #devices: BrowserContext[][] = [];
@@ -69,7 +69,7 @@ export class Stage implements AsyncDisposable {
 
   async #start(): Promise<void> {
     const stack = this.#stack;
-    const folder = this.#folder = await Deno.makeTempDir({ prefix: "ursula-chat-" });
+    const folder = this.folder = await Deno.makeTempDir({ prefix: "ursula-chat-" });
     stack.defer(() => Deno.remove(folder, { recursive: true }));
     await build(folder);
     const [port = 0, serverPort = 0] = freePorts(2);
@@ -93,18 +93,16 @@ export class Stage implements AsyncDisposable {
     stack.defer(() => this.endBackend("SIGKILL"));
     // This writes the auth file.
     await this.startBackend();
-    const auth = JSON.parse(await readFile(`${folder}/data/auth.json`, "utf8"));
-    const sha256 = createHash("sha256").update(OPERATOR_TOKEN).digest("hex");
-    auth.tokens = [{ name: "operator", sha256, scopes: ["read", "write"], buckets: ["*"] }];
-    await writeFile(`${folder}/data/auth.json`, JSON.stringify(auth));
-    this.#server = stack.use(await this.#startServer("--listen", `127.0.0.1:${serverPort}`));
+    this.operatorToken = await readFile(`${folder}/data/operator-token`, "utf8");
+    const [client, admin] = [`127.0.0.1:${serverPort}`, `127.0.0.1:${serverPort + 1}`];
+    this.#server = stack.use(await this.#startServer("--listen", client, "--admin-listen", admin));
     this.#browser = stack.use(await launchBrowser(undefined, BROWSER_FLAGS));
   }
 
   #startServer(...args: string[]): Promise<ServerProcess> {
     const small = ["--core-count", "1", "--raft-group-count", "4"];
     return startServer({
-      args: [...args, ...small, "--auth-file", `${this.#folder}/data/auth.json`],
+      args: [...args, ...small, "--auth-file", `${this.folder}/data/auth.json`],
     });
   }
 
@@ -114,7 +112,7 @@ export class Stage implements AsyncDisposable {
   }
 
   get operator(): Operator {
-    return new Operator(new Ursula(this.serverUrl, { token: OPERATOR_TOKEN }));
+    return new Operator(new Ursula(this.serverUrl, { token: this.operatorToken }));
   }
 
   /** Logs a user in on these devices, and returns a client with their token. */
@@ -141,9 +139,9 @@ export class Stage implements AsyncDisposable {
   async startBackend(serverUrl?: string): Promise<void> {
     if (this.#backend) return;
     if (serverUrl) this.#env.URSULA_URL = serverUrl;
-    const options = { cwd: this.#folder, env: this.#env };
+    const options = { cwd: this.folder, env: this.#env };
     const child = this.#backend = spawn(
-      `${this.#folder}/${NODE}`,
+      `${this.folder}/${NODE}`,
       [...NODE_FLAGS, "main.ts"],
       options,
     );
@@ -154,6 +152,21 @@ export class Stage implements AsyncDisposable {
     });
     await Promise.race([once(lines, "line"), once(child, "exit")]);
     assert.equal(child.exitCode, null, this.log);
+  }
+
+  /** Runs another backend until it reports a problem. Returns that, and whether it has started. */
+  async problemWith(env: Record<string, string>): Promise<{ text: string; hasStarted: boolean }> {
+    const child = spawn(`${this.folder}/${NODE}`, [...V8_FLAGS, "main.ts"], {
+      cwd: this.folder,
+      env: { ...this.#env, PORT: "0", ...env },
+      timeout: 20_000,
+    });
+    const result = { text: "", hasStarted: false };
+    const endIfDone = () => result.text && result.hasStarted && child.kill("SIGKILL");
+    child.stderr.on("data", (data) => (result.text += data, endIfDone()));
+    child.stdout.on("data", () => (result.hasStarted = true, endIfDone()));
+    await once(child, "close");
+    return result;
   }
 
   async endBackend(signal: "SIGKILL" | "SIGTERM"): Promise<void> {

@@ -21,7 +21,8 @@ import type { Stage } from "./stage.ts";
 import { Tab } from "./tab.ts";
 
 interface Chat {
-  readonly id: string;
+  /** Changes with its first question. */
+  id: string;
   turns: Turn[];
   /** The tabs that may still have to send a click. */
   readonly senders: Set<Tab>;
@@ -30,6 +31,7 @@ interface Chat {
 /** The user's streams and chats at an earlier time. */
 interface Saved {
   readonly backup: Backup;
+  readonly ids: ReadonlyMap<Chat, string>;
   readonly turns: ReadonlyMap<Chat, readonly Turn[]>;
   readonly orders: ReadonlyMap<string, string>;
 }
@@ -162,6 +164,7 @@ export class Story {
     await this.#settle();
     this.#saved = {
       backup: await this.#stage.operator.backUp(this.#user),
+      ids: new Map(this.#chats.map((chat) => [chat, chat.id])),
       turns: new Map(this.#chats.map((chat) => [chat, chat.turns.map((turn) => turn.restored())])),
       orders: new Map(this.#orders),
     };
@@ -188,8 +191,15 @@ export class Story {
     for (const [question, order] of saved?.orders ?? []) this.#orders.set(question, order);
     for (const chat of this.#chats) {
       chat.turns = saved?.turns.get(chat)?.map((turn) => turn.restored()) ?? [];
+      await this.#move(chat, saved?.ids.get(chat) ?? chat.id);
     }
     for (const device of this.#devices) await device.setOffline(false);
+  }
+
+  /** Gives a chat another id, and takes its tabs there. */
+  async #move(chat: Chat, id: string): Promise<void> {
+    for (const tab of this.#tabs) if (tab.chat === chat.id) await tab.goTo(id);
+    chat.id = id;
   }
 
   #assertNoErrors(): void {
@@ -206,6 +216,15 @@ export class Story {
       const turn = this.#newTurn(chat, chat.turns.length);
       const isSlow = this.#plan(chat, turn);
       await tab.enter("Question", turn.question);
+      if (!last) {
+        assert.notEqual(await tab.noteChat(), chat.id, "a first question gets a new id");
+        await this.#move(chat, tab.chat);
+        // The page opens that chat first, and shows the question in its next frame.
+        await this.#until(async () => {
+          const { lines } = await tab.read();
+          return lines[0] === turn.question ? undefined : "the first question isn't shown";
+        });
+      }
       if (last?.answer.endsWith(RUNNING)) {
         this.#awaited = last;
       } else if (isSlow && this.#random.chance(0.4)) {
@@ -268,7 +287,11 @@ export class Story {
         await tab.device.setOffline(false);
         await tab.page.reload();
       }],
-      [20, "change the chat", () => tab.goTo(tab.chat === "a" ? "b" : "a")],
+      [
+        20,
+        "change the chat",
+        () => tab.goTo(this.#chats.find(({ id }) => id !== tab.chat)?.id ?? ""),
+      ],
       [this.#tabs.length < TABS_MAX ? 15 : 0, "open a tab", () => this.#openTab(tab.chat)],
       [idle ? 5 : 0, "close a tab", async () => {
         this.#tabs = this.#tabs.filter((other) => other !== idle);

@@ -64,6 +64,11 @@ export class Tab {
     }, chat);
   }
 
+  /** Returns the id in the address, which the first question of a chat changes. */
+  async noteChat(): Promise<string> {
+    return this.chat = await this.page.evaluate(() => location.hash.slice(1));
+  }
+
   /** Presses a button in the message at this index, or else the last one with this text. */
   async press(text: string, index?: number): Promise<void> {
     const isFound = await this.page.evaluate(([text, index]: readonly [string, number?]) => {

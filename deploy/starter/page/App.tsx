@@ -1,26 +1,12 @@
-import { generateId } from "ai";
-import { useEffect, useState } from "react";
-import { isChatId } from "../shared.ts";
+import { type MouseEvent, useState } from "react";
 import { type Account, changeAccount } from "./account.ts";
+import { newChat, useOpenChat } from "./address.ts";
 import { Chat } from "./Chat.tsx";
 import { useChatList } from "./list.ts";
 
-/** The id of the open chat is in the address, also before its first question. */
-function idInAddress(): string {
-  if (!isChatId(location.hash.slice(1))) {
-    history.replaceState(null, "", `#${generateId()}`);
-  }
-  return location.hash.slice(1);
-}
-
 export function App({ account }: { account: Account }) {
-  const [id, setId] = useState(idInAddress);
+  const { id, question, goTo, begin } = useOpenChat();
   const [isListOpen, setListOpen] = useState(false);
-  useEffect(() => {
-    const follow = () => setId(idInAddress());
-    addEventListener("hashchange", follow);
-    return () => removeEventListener("hashchange", follow);
-  }, []);
 
   const chats = useChatList(account, id);
   const open = chats.find((chat) => chat.id === id);
@@ -29,12 +15,17 @@ export function App({ account }: { account: Account }) {
     0,
   );
 
+  function follow(event: MouseEvent, id: string) {
+    // With these keys, the browser opens another tab.
+    if (!(event.ctrlKey || event.metaKey || event.shiftKey)) goTo(id);
+  }
+
   async function remove() {
     if (!confirm("Delete this chat?")) return;
+    goTo(newChat());
     const response = await fetch(`/api/chats/${id}`, { method: "DELETE" })
       .catch(() => undefined);
-    if (response?.ok) location.hash = generateId();
-    else alert("The chat couldn't be deleted. Please try again.");
+    if (!response?.ok) alert("The chat couldn't be deleted. Please try again.");
   }
 
   async function logOut() {
@@ -45,7 +36,7 @@ export function App({ account }: { account: Account }) {
   return (
     <div className={isListOpen ? "app list-open" : "app"}>
       <nav aria-label="Chats" onClick={() => setListOpen(false)}>
-        <button type="button" onClick={() => location.hash = generateId()}>
+        <button type="button" onClick={() => goTo(newChat())}>
           New chat
         </button>
         <ul>
@@ -53,6 +44,7 @@ export function App({ account }: { account: Account }) {
             <li key={chat.id}>
               <a
                 href={`#${chat.id}`}
+                onClick={(event) => follow(event, chat.id)}
                 aria-current={chat === open ? "page" : undefined}
               >
                 <span className="title">{chat.title}</span>
@@ -86,7 +78,7 @@ export function App({ account }: { account: Account }) {
             </button>
           )}
         </header>
-        <Chat key={id} id={id} account={account} />
+        <Chat key={id} {...{ id, account, question, begin }} />
       </main>
     </div>
   );

@@ -3,6 +3,7 @@ import { useEffect, useRef } from "react";
 import type { Message } from "../server/assistant.ts";
 import { chatOf } from "../shared.ts";
 import type { Account } from "./account.ts";
+import { isNewChat } from "./address.ts";
 import { Composer } from "./Composer.tsx";
 import { Answer, Question } from "./Messages.tsx";
 
@@ -13,9 +14,16 @@ const SUGGESTIONS = [
   "Show me an answer that fails",
 ];
 
-export function Chat(
-  { id, account: { user, ursula, renew } }: { id: string; account: Account },
-) {
+interface Props {
+  id: string;
+  account: Account;
+  /** The first question, if it has yet to be sent. */
+  question?: string;
+  /** Opens another chat with this question. */
+  begin: (question: string) => void;
+}
+
+export function Chat({ id, account: { user, ursula, renew }, question, begin }: Props) {
   const chat: DurableChat<Message> = useDurableChat<Message>({
     ursula,
     stream: chatOf(user, id),
@@ -44,8 +52,20 @@ export function Chat(
     return () => clearInterval(timer);
   }, [isWaiting, renew]);
 
+  // The backend recognizes the first question by its id, which is that of the chat.
+  const unsent = useRef(question);
+  useEffect(() => {
+    if (unsent.current) chat.sendMessage({ id, parts: [{ type: "text", text: unsent.current }] });
+    unsent.current = undefined;
+  }, []);
+
   const scroller = useRef<HTMLDivElement>(null);
   function ask(text: string) {
+    const mayExist = isBusy || chat.isLoading || messages.some(({ role }) => role === "assistant");
+    if (isNewChat(id) || !mayExist) {
+      chat.clearError();
+      return begin(text);
+    }
     chat.sendMessage({ text });
     scroller.current?.scrollTo({ top: 0 }); // its end
   }

@@ -51,10 +51,15 @@ async function open(user: string, stream = chatOf(user, "first")) {
   return { ursula, stream, chat };
 }
 
+/** A first question has the id of its chat. */
+function begin(chat: ChatSession, text: string): Promise<void> {
+  return chat.sendMessage({ id: "first", parts: [{ type: "text", text }] });
+}
+
 test("a question gets an answer, which is stored", async (context) => {
   const { ursula, stream, chat } = await open("kim");
   context.after(chat.subscribe(() => {}));
-  await chat.sendMessage({ text: "Hello?" });
+  await begin(chat, "Hello?");
   assert.match(JSON.stringify(chat.view.messages[1]), /only a demo/);
   assert.deepEqual(
     (await readChat(ursula, stream)).messages,
@@ -68,14 +73,22 @@ test("users can't use the chats of others, or write answers", async () => {
   await assert.rejects(ursula.stream(chatOf("sam", "first")).append({}), {
     code: "forbidden",
   });
-  await chat.sendMessage({ text: "Hello?" });
+  await begin(chat, "Hello?");
   assert.match(String(chat.view.error), /not your chat/);
+});
+
+test("only a first question creates a chat", async () => {
+  const { ursula, stream, chat } = await open("lee");
+  await chat.sendMessage({ text: "And then?" });
+  assert.match(String(chat.view.error), /has been deleted/);
+  assert.ok(!await ursula.stream(stream).info());
 });
 
 test("a user can only ask so often", async (context) => {
   const { chat } = await open("alex");
   context.after(chat.subscribe(() => {}));
-  for (let count = 0; count < 3; count++) {
+  await begin(chat, "A refund, please");
+  for (let count = 0; count < 2; count++) {
     await chat.sendMessage({ text: "A refund, please" });
   }
   assert.match(String(chat.view.error), /2 questions per minute/);

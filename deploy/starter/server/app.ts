@@ -10,6 +10,7 @@ import { csrf } from "hono/csrf";
 import { type ChatOptions, createChats } from "./chats.ts";
 import { createLogin } from "./login.ts";
 import { loadKeys } from "./tokens.ts";
+import { startUrsula, useUrsula } from "./ursula.ts";
 
 export interface AppOptions extends ChatOptions {
   /** 0 chooses a free one. */
@@ -32,8 +33,8 @@ export interface App {
 export async function startApp(options: AppOptions): Promise<App> {
   const keys = await loadKeys(options.dataDir);
   const node = typeof options.ursula === "number"
-    ? await startUrsula(options.ursula, options.dataDir, keys.authFile)
-    : { urls: options.ursula, close: () => {} };
+    ? await startUrsula(options.ursula, options.dataDir, keys)
+    : useUrsula(options.ursula, keys);
   const ursula = new Ursula(node.urls, { token: keys.backendToken });
   const login = createLogin(ursula, node.urls, keys, options.password);
   const chats = createChats(ursula, login.userOf, options);
@@ -67,17 +68,4 @@ export async function startApp(options: AppOptions): Promise<App> {
       await node.close();
     },
   };
-}
-
-async function startUrsula(port: number, dataDir: string, authFile: string) {
-  const { createNode } = await import("@ursula/server");
-  const node = await createNode({
-    dataDir: `${dataDir}/streams`,
-    authFile,
-    listen: `127.0.0.1:${port}`,
-    cores: 1,
-    logLevel: "warn",
-  });
-  const { url } = await node.listen();
-  return { urls: [url], close: () => node.close() };
 }

@@ -2,17 +2,16 @@ import { createChatHandler } from "@ursula/adapters/ai";
 import type { Ursula } from "@ursula/client";
 import { APICallError, RetryError } from "ai";
 import { Hono } from "hono";
-import { chatOf, isChatId, type ListEvent, listOf } from "../shared.ts";
+import { chatOf, isChatId } from "../shared.ts";
 import { answer, type Message } from "./assistant.ts";
+import { note, repairList, titleOf } from "./list.ts";
 
 export interface ChatOptions {
   /** How often one user can ask the model. */
   readonly questionsPerMinute: number;
-  /** How long after a crash of the backend its answers count as interrupted. */
+  /** How long the backend watches a silent answer before it counts as interrupted. */
   readonly silenceMs?: number;
 }
-
-const TITLE_LENGTH_MAX = 80;
 
 /** The routes that change chats. Pages read them from Ursula. */
 export function createChats(
@@ -20,15 +19,6 @@ export function createChats(
   userOf: (request: Request) => Promise<string | undefined>,
   { questionsPerMinute, silenceMs }: ChatOptions,
 ) {
-  /** Adds to the user's list. If somebody has deleted the list, only a question begins a new one. */
-  async function note(user: string, event: ListEvent): Promise<void> {
-    const list = ursula.stream(listOf(user));
-    if (event.type === "asked") await list.create();
-    await list.append(event).catch((error) => {
-      if (error.status !== 404) throw error;
-    });
-  }
-
   /** How often each user has asked this process in this minute. */
   const questions = new Map<string, number>();
   setInterval(() => questions.clear(), 60_000).unref();
@@ -52,33 +42,35 @@ export function createChats(
           `You can ask ${questionsPerMinute} questions per minute. Please wait a moment.`;
         return new Response(text, { status: 429 });
       }
-      const title = messages[0]?.parts.find((part) => part.type === "text")?.text ?? "Chat";
-      await note(user, {
-        type: "asked",
-        id,
-        title: title.slice(0, TITLE_LENGTH_MAX),
-      });
+      // Only its first question creates a chat. Any other would take the name of a deleted one.
+      if (messages[0]?.id !== id && !await ursula.stream(stream).info()) {
+        return new Response("This chat has been deleted. Please ask in a new one.", {
+          status: 410,
+        });
+      }
+      await note(ursula, user, { type: "asked", id, title: titleOf(messages) });
     },
     async onEnd({ stream, ending }) {
       const { user, id } = partsOf(stream);
-      if (ending?.reason !== "stopped") {
-        await note(user, {
-          type: "answered",
-          id,
-        });
-      }
+      if (ending?.reason !== "stopped") await note(ursula, user, { type: "answered", id });
     },
   });
 
   const routes = new Hono()
     .post("/chat", (c) => handler(c.req.raw))
+    .post("/list/repair", async (c) => {
+      const user = await userOf(c.req.raw);
+      if (!user) return c.text("Please log in again.", 401);
+      await repairList(ursula, user);
+      return c.body(null, 204);
+    })
     .delete("/chats/:id", async (c) => {
       const [user, id] = [await userOf(c.req.raw), c.req.param("id")];
       if (!user) return c.text("Please log in again.", 401);
       if (!isChatId(id)) return c.notFound();
       // This also stops its model.
       await ursula.stream(chatOf(user, id)).delete();
-      await note(user, { type: "deleted", id });
+      await note(ursula, user, { type: "deleted", id });
       return c.body(null, 204);
     });
 

@@ -1,4 +1,4 @@
-import { randomBytes } from "node:crypto";
+import { createHash, randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { SignJWT } from "jose/jwt/sign";
@@ -23,6 +23,8 @@ const USER_LIMITS = {
   requests: "200/s",
   bucket_bytes: "100MiB",
 };
+/** What the token in the file `operator-token` can do. The app doesn't use it. */
+const OPERATOR = { name: "operator", scopes: ["read", "write", "admin"], buckets: ["*"] };
 const REUSE_MS = 4 * 60_000;
 
 export interface Keys {
@@ -47,9 +49,12 @@ export async function loadKeys(dataDir: string): Promise<Keys> {
       key: await exportJWK(privateKey),
       cookie: randomBytes(32).toString("hex"),
     };
+    const token = randomBytes(32).toString("hex");
+    const tokens = [{ ...OPERATOR, sha256: createHash("sha256").update(token).digest("hex") }];
     await mkdir(dataDir, { recursive: true });
     await writeFile(`${dataDir}/${ISSUER.jwks_file}`, JSON.stringify({ keys }));
-    await writeFile(authFile, JSON.stringify({ issuers: [ISSUER] }, null, 2));
+    await writeFile(authFile, JSON.stringify({ issuers: [ISSUER], tokens }, null, 2));
+    await writeFile(`${dataDir}/operator-token`, token, { mode: 0o600 });
     await writeFile(file, JSON.stringify(secrets), { mode: 0o600 });
   }
   const { key, cookie } = JSON.parse(await readFile(file, "utf8"));

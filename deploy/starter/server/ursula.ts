@@ -1,0 +1,33 @@
+import { readChat } from "@ursula/adapters/ai";
+import { Ursula } from "@ursula/client";
+import { chatOf } from "../shared.ts";
+import type { Keys } from "./tokens.ts";
+
+/** Runs Ursula in this process. `ursulactl` also needs the next port. */
+export async function startUrsula(port: number, dataDir: string, { authFile }: Keys) {
+  const { createNode } = await import("@ursula/server");
+  const node = await createNode({
+    dataDir: `${dataDir}/streams`,
+    authFile,
+    listen: `127.0.0.1:${port}`,
+    cores: 1,
+    logLevel: "warn",
+  });
+  const { url } = await node.listen();
+  await node.listenAdmin();
+  return { urls: [url], close: () => node.close() };
+}
+
+/** Uses your own nodes. It only warns about those that fail, because they may be back in a moment. */
+export function useUrsula(urls: readonly string[], { authFile, backendToken }: Keys) {
+  for (const url of urls) {
+    const node = new Ursula(url, { token: backendToken, retryMs: 0 });
+    readChat(node, chatOf("nobody", "check")).catch((error) => {
+      const advice = error.status === 401
+        ? `Does it run with --auth-file ${authFile}?`
+        : "Is the address right, and is Ursula running?";
+      console.error(`URSULA_URL: ${url} doesn't work at the moment. ${advice} (${error.message})`);
+    });
+  }
+  return { urls, close: () => {} };
+}
