@@ -14,6 +14,7 @@ import { browserOptions, launchBrowser } from "../http/browser.ts";
 import { start } from "../http/client.ts";
 import { isLong, variants } from "../long.ts";
 import { OFFLINE, ROOT, run, use } from "./commands.ts";
+import { moveOut } from "./starter_move.ts";
 
 /** The programs that a reader has before the installation. */
 const TOOLS =
@@ -208,6 +209,8 @@ Deno.test({ ...browserOptions, ignore: !isLong, name: "the starter works" }, asy
   });
 
   await test.step({ ...browserOptions, name: "its page answers", fn: () => chatIn(chat) });
+
+  await test.step("its README leads to a server of its own", () => moveOut(chat));
 });
 
 /** Starts the starter, logs in, asks a question, and reloads the page. */
