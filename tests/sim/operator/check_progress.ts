@@ -12,7 +12,7 @@ import { Violation } from "../violation.ts";
 const SHORT = [
   ...["status", "change", "nodes", "replicas", "undrain", "busy", "folds", "subscriptions"],
   ...["tokens", "ls", "later", "cat", "append", "retain", "rotate-webhook-key"],
-  ...["backup ls", "backup prune"],
+  ...["backup ls", "backup prune", "store forget"],
 ];
 /** They first look at the cluster, and have nothing to say about an interruption until then. */
 const LOOK_FIRST = ["restart", "backup"];
