@@ -1,4 +1,10 @@
-import type { ReadRequest, ReadResult, Unavailable, Watcher } from "../../group/mod.ts";
+import type {
+  BootstrapBroken,
+  ReadRequest,
+  ReadResult,
+  Unavailable,
+  Watcher,
+} from "../../group/mod.ts";
 import type { Clock, LogLine, Random } from "../../io/mod.ts";
 import type { StreamFacts, StreamKey } from "../../stream/mod.ts";
 import type { BootstrapReads } from "../cold/bootstrap_reads.ts";
@@ -32,6 +38,11 @@ const SESSION_MS_MAX = 120_000;
 
 const NO_LEADER: Unavailable = { unavailable: "no_leader" };
 const OVERLOADED: Unavailable = { unavailable: "overloaded" };
+/**
+ * Without a reply, the other node may have moved on to the stretch after the lost one. Callers repeat
+ * a question that ends with `no_leader`, and would skip messages.
+ */
+const STRETCH_LOST: BootstrapBroken = { broken: "the node that has the messages didn't reply" };
 
 /** Options of {@linkcode RemoteGroups}. */
 export interface RemoteGroupsOptions {
@@ -228,15 +239,22 @@ export class RemoteGroups {
       found.usedMs = this.#options.clock.monotonicMs();
       this.#sessions.set(id, found);
     }
+    if (question === "next_stretch") return await this.#nextStretch(group, found) as ResultOf<Q>;
+    return await this.replicas.ask(node, group, question, { session } as FieldsOf<Q>) ?? NO_LEADER;
+  }
+
+  async #nextStretch(
+    group: number,
+    { node, session }: Session,
+  ): Promise<ResultOf<"next_stretch"> | Unavailable> {
     const { objects } = this.#options;
     // A stretch can't be asked for twice, so the other node reads it if the store fails here.
-    if (question === "next_stretch" && objects && objects.reads.recentFailure === undefined) {
-      const planned = await this.replicas.ask(node, group, "plan_stretch", { session }) ??
-        NO_LEADER;
-      if (!("plan" in planned)) return planned as ResultOf<Q> | Unavailable;
-      return await objects.bootstraps.complete(group, planned) as ResultOf<Q>;
+    if (objects === undefined || objects.reads.recentFailure !== undefined) {
+      return await this.replicas.ask(node, group, "next_stretch", { session }) ?? STRETCH_LOST;
     }
-    return await this.replicas.ask(node, group, question, { session } as FieldsOf<Q>) ?? NO_LEADER;
+    const planned = await this.replicas.ask(node, group, "plan_stretch", { session }) ??
+      STRETCH_LOST;
+    return "plan" in planned ? await objects.bootstraps.complete(group, planned) : planned;
   }
 }
 

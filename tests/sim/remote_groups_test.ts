@@ -251,3 +251,23 @@ Deno.test("a node without the group gets older data from the store in common", a
     await clock.run(1_000);
   }
 });
+
+for (const [where, cold] of [["memory", undefined], ["a store in common", EAGER]] as const) {
+  Deno.test(`a bootstrap from ${where} skips no messages if another node's reply is lost`, async () => {
+    const stage = await given(1, { cold });
+    const node = stage.node(5);
+    await stage.create(node, "demo/a");
+    await stage.append(node, "demo/a", "first".padEnd(300_000));
+    const begun = await stage.do(
+      node,
+      ({ streams }) => streams.bootstrap({ key: "demo/a", touch: false }),
+    );
+    assert.ok("next" in begun);
+    for (const id of [1, 2, 3]) stage.network.cut(id, 5, { oneWay: true });
+    stage.clock.setTimer(100, () => {
+      for (const id of [1, 2, 3]) stage.network.break(id, 5);
+      stage.network.heal();
+    });
+    assert.deepEqual(Object.keys(await stage.do(node, () => begun.next())), ["broken"]);
+  });
+}
