@@ -129,15 +129,16 @@ export async function welcome(
   return { nodeId, nodes: peersOf(table), settings };
 }
 
-/** The id of a node that was removed and still has its data, or that the cluster had before a recovery. */
+/**
+ * The id in the data directory of a removed node, which can't start with another one. Otherwise, the
+ * id that its address had before a recovery.
+ */
 function earlierId(
   { nodes, former = [] }: PlacementTable,
-  { nodeId, formation, port }: JoinRequest,
+  { nodeId, port }: JoinRequest,
   host: string,
 ): number | undefined {
-  const id = formation === undefined
-    ? former.find((node) => node.host === host && node.port === port)?.id
-    : nodeId;
+  const id = nodeId ?? former.find((node) => node.host === host && node.port === port)?.id;
   return nodes.some((node) => node.id === id) ? undefined : id;
 }
 

@@ -114,6 +114,16 @@ Deno.test("welcome() gives the id of a removed node to no other one", async () =
   assert.deepEqual([other, old].map((one) => "nodeId" in one && one.nodeId), [5, 4]);
 });
 
+Deno.test("welcome() keeps the id of a node that was removed before it got any data", async () => {
+  const { join, remove, miss } = given();
+  await join();
+  await remove(4);
+  await miss(4);
+  await remove(4);
+  const response = await join({ nodeId: 4 });
+  assert.equal("nodeId" in response && response.nodeId, 4);
+});
+
 Deno.test("setLeaving() forgets no node that a group still has", async () => {
   const { placements, join, remove, miss, members } = given();
   await join();
