@@ -35,14 +35,16 @@ export async function restore(
     );
   }
   const isDry = options.yes !== true;
-  await using chosen = new ChosenBackup(context);
-  let again = "run this again";
+  const chosen = new ChosenBackup(context);
+  let nextStep = "to continue, run this again";
   using _command = new LongCommand(context, {
-    nextStep: () => isDry ? "nothing was changed" : `to continue, ${again}`,
+    nextStep: () => isDry ? "nothing was changed" : nextStep,
     cleanUp: () => chosen[Symbol.asyncDispose](),
   });
+  // Letting go of the backup takes a request, during which the command can still be interrupted.
+  await using _held = chosen;
   const { summary: { id, at }, manifest, store } = await chosen.open(options);
-  if (options.backup === undefined) again += ` with --backup ${id}`;
+  if (options.backup === undefined) nextStep += ` with --backup ${id}`;
   await screen.line(`backup ${id}, as of ${timeText(at)}`);
   using source = await store.streams(manifest, place, bucket);
   const urls = (await context.addresses()).map(({ httpUrl }) => httpUrl);
@@ -71,4 +73,5 @@ export async function restore(
     await screen.line(`nothing was changed; to restore, add ${which}--yes`);
   }
   report.check("restored", isDry);
+  nextStep = "the restore has already ended";
 }

@@ -1,57 +1,19 @@
 import assert from "node:assert/strict";
 import { ADMIN_PATHS, type NodeMetrics } from "../../../protocol/mod.ts";
 import { nodeOf } from "../../../storage/member.ts";
-import type { SimNode } from "../sim_node.ts";
 import { restartEmpty } from "./faults.ts";
 import type { Operator } from "./operator.ts";
-import type { OperatorPlan } from "./plan.ts";
 import { join, retire } from "./procedures.ts";
 import { recoverJoined } from "./recover_joined.ts";
 import { recover } from "./recoveries.ts";
-import { simulateOperator } from "./simulation.ts";
+import { grow, storyTest, succeed } from "./story.ts";
 import { writeWrongTable } from "./wrong_table.ts";
-
-/** Runs a story with all checkers. Afterwards, the advice of `status` has to repair the cluster. */
-function test(
-  name: string,
-  plan: Partial<OperatorPlan>,
-  story: (operator: Operator, machines: SimNode[]) => Promise<unknown>,
-): void {
-  Deno.test(name, async () => {
-    const usual = {
-      groups: 2,
-      commandVersion: undefined,
-      replaceAfterMs: 900_000,
-      isMemory: false,
-      zones: 0,
-      isBrisk: false,
-    };
-    const { failure, tail } = await simulateOperator(1, {
-      plan: { ...usual, ...plan },
-      story: (operator) => story(operator, operator.site.machines),
-    });
-    assert.equal(failure, undefined, `${tail}`);
-  });
-}
-
-/** Lets a single server grow to this number of nodes. */
-async function grow(operator: Operator, nodes: number): Promise<void> {
-  const { site, checks: { members } } = operator;
-  while (site.machines.length < nodes) await join(operator);
-  await site.until(() => members.groups.every((_, group) => members.isAtRest(group)), 30_000);
-}
-
-async function succeed(operator: Operator, line: string): Promise<string> {
-  const { code, stdout, stderr } = await operator.ctl(line);
-  assert.equal(code, 0, stderr);
-  return stdout;
-}
 
 function sizesOf({ checks }: Operator): number[][] {
   return checks.members.groups.map(({ voters, learners }) => [voters.length, learners.length]);
 }
 
-test(
+storyTest(
   "two lost disks of five are replaced one after the other",
   { nodes: 5 },
   async (operator, all) => {
@@ -61,7 +23,7 @@ test(
   },
 );
 
-test("the second of two nodes is replaced without a vote, and can be forgotten", {
+storyTest("the second of two nodes is replaced without a vote, and can be forgotten", {
   nodes: 1,
 }, async (operator, all) => {
   await grow(operator, 2);
@@ -78,7 +40,7 @@ test("the second of two nodes is replaced without a vote, and can be forgotten",
   assert.match(await succeed(operator, "remove-node --node 2"), /node 2 is forgotten/);
 });
 
-test("a node that joins while the only voter leaves doesn't make two voters", {
+storyTest("a node that joins while the only voter leaves doesn't make two voters", {
   nodes: 1,
 }, async (operator) => {
   await grow(operator, 2);
@@ -88,7 +50,7 @@ test("a node that joins while the only voter leaves doesn't make two voters", {
   assert.deepEqual([sizesOf(operator), voters], [[[1, 1], [1, 1]], [[2], [2]]]);
 });
 
-test("the second of two nodes knows no leader while the first one is off", {
+storyTest("the second of two nodes knows no leader while the first one is off", {
   nodes: 1,
 }, async (operator, all) => {
   const leaders = async () => {
@@ -103,7 +65,7 @@ test("the second of two nodes knows no leader while the first one is off", {
   assert.deepEqual(await leaders(), [null, null]);
 });
 
-test("status doesn't count on readers for votes", { nodes: 1 }, async (operator, all) => {
+storyTest("status doesn't count on readers for votes", { nodes: 1 }, async (operator, all) => {
   while (all.length < 3) await join(operator, { role: "reader" });
   const { sentence, commands } = await operator.status() ?? {};
   assert.deepEqual(commands, [], sentence);
@@ -115,7 +77,7 @@ test("status doesn't count on readers for votes", { nodes: 1 }, async (operator,
 });
 
 for (const nodes of [2, 4]) {
-  test(`status doesn't wait for a set-voters to ${nodes} nodes that was interrupted`, {
+  storyTest(`status doesn't wait for a set-voters to ${nodes} nodes that was interrupted`, {
     nodes: 1,
   }, async (operator) => {
     await grow(operator, nodes);
@@ -128,7 +90,7 @@ for (const nodes of [2, 4]) {
   });
 }
 
-test("one of three nodes keeps its vote however long it is off, until it is removed", {
+storyTest("one of three nodes keeps its vote however long it is off, until it is removed", {
   nodes: 1,
   replaceAfterMs: 10_000,
 }, async (operator, all) => {
@@ -141,7 +103,7 @@ test("one of three nodes keeps its vote however long it is off, until it is remo
   assert.deepEqual(sizesOf(operator), [[2, 0], [2, 0]]);
 });
 
-test("a wrong table costs no voter, but replicas does", { nodes: 5 }, async (operator) => {
+storyTest("a wrong table costs no voter, but replicas does", { nodes: 5 }, async (operator) => {
   await succeed(operator, "replicas 5");
   await operator.site.pause(12_000);
   await writeWrongTable(operator);
@@ -151,7 +113,7 @@ test("a wrong table costs no voter, but replicas does", { nodes: 5 }, async (ope
   assert.deepEqual(sizesOf(operator), [[3, 0], [3, 0]]);
 });
 
-test("a cluster that grew with --join is recovered, and its nodes keep their ids", {
+storyTest("a cluster that grew with --join is recovered, and its nodes keep their ids", {
   nodes: 1,
   coldBackend: "s3",
 }, async (operator, all) => {
@@ -163,7 +125,7 @@ test("a cluster that grew with --join is recovered, and its nodes keep their ids
   assert.ok(operator.site.isRecovered);
 });
 
-test("messages for later are held after a recovery, and appear once after resume", {
+storyTest("messages for later are held after a recovery, and appear once after resume", {
   nodes: 3,
   coldBackend: "s3",
 }, async (operator) => {

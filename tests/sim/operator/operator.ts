@@ -6,7 +6,7 @@
 
 import type { Health } from "../../../protocol/mod.ts";
 import type { CtlResult } from "../../ctl/ctl.ts";
-import { SimCtl } from "../ctl.ts";
+import { type SimCommand, SimCtl } from "../ctl.ts";
 import type { SimDisk } from "../disk.ts";
 import { SimProcess } from "../globals.ts";
 import { oneOf } from "../plan.ts";
@@ -38,6 +38,8 @@ export class Operator {
   recent: SimNode | undefined;
   /** Called whenever a request of the operator reaches a machine. */
   onRequest: (machine: SimNode) => void = () => {};
+  /** The command that it has started last. */
+  command: SimCommand | undefined;
   readonly #ctl: SimCtl;
   /** By name of the process. */
   readonly #verbs = new Map<string, string | undefined>();
@@ -115,7 +117,7 @@ export class Operator {
       return 0;
     };
     const startedMs = site.nowMs;
-    const command = this.#ctl.start([...args, ...nodes], { shell, stdin });
+    const command = this.command = this.#ctl.start([...args, ...nodes], { shell, stdin });
     this.#verbs.set(command.name, args[0]);
     const timers = [site.clock.setTimer(PATIENCE_MS, command.kill)];
     if (!this.isCareful && random.chance(0.15)) {
