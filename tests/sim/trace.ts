@@ -45,8 +45,8 @@ export class Trace {
     return this.#lines.slice(-LINES_KEPT);
   }
 
-  /** Returns the hash of all lines. Nothing can be added afterwards. */
+  /** Returns the hash of all lines so far. */
   digest(): string {
-    return this.#hash.update(this.#lines.join("\n")).digest("hex");
+    return this.#hash.copy().update(this.#lines.join("\n")).digest("hex");
   }
 }

@@ -16,6 +16,8 @@ const HEAVY = { "content-type": `text/plain; padding=${PADDING}` };
 /** More of them than this can't fit into one node, even with what a full one still accepts. */
 const FITTING_MAX = 500;
 const AT_ONCE = 16;
+/** Nodes count their memory every 20 ms. Without a pause, work takes no time in the simulator. */
+const ROUND_MS_MAX = 20;
 
 /** Once in a run, the owner creates streams until the memory is full, and deletes them again. */
 export function fullMemory(scene: Scene): Trait {
@@ -38,7 +40,7 @@ export function fullMemory(scene: Scene): Trait {
     isDone = true;
     const { world } = scene;
     let count = 0;
-    for (let fits = true; fits && !world.draining;) {
+    for (let fits = true; fits && !world.draining; await scene.pause(ROUND_MS_MAX)) {
       const added = await Promise.all(Array.from({ length: AT_ONCE }, () => add(count++)));
       fits = !added.includes(false);
       if (count <= FITTING_MAX * world.urls.length) continue;
