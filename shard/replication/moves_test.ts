@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import type { PeerInfo } from "../../peer/mod.ts";
 import { appendOf, createOf, openBucketOf } from "../../tests/fixtures/commands.ts";
 import { GivenShards } from "../../tests/fixtures/shards.ts";
-import { COMMAND_VERSION } from "../../stream/mod.ts";
+import { COMMAND_VERSION, stateBytesOf } from "../../stream/mod.ts";
 import { isLong, variants } from "../../tests/long.ts";
 import { Moves } from "./moves.ts";
 import type { Peers } from "../rpc/peers.ts";
@@ -51,7 +51,7 @@ class MovingGroup {
   step(nodes: readonly number[], learners: readonly number[] = []) {
     const { id, group } = this.shards.leader;
     let moves = this.#moves.get(id);
-    if (moves === undefined) this.#moves.set(id, moves = new Moves(this.#peers, undefined));
+    if (moves === undefined) this.#moves.set(id, moves = new Moves(this.peers, undefined));
     return moves.step(
       group,
       { voters: nodes.map((node) => `${node}.a`), learners: learners.map((node) => `${node}.a`) },
@@ -113,7 +113,7 @@ class MovingGroup {
     }
   }
 
-  get #peers(): Peers {
+  get peers(): Peers {
     const peer = (nodeId: number) =>
       this.#running(nodeId) &&
       { nodeId, storeId: "a", memory: this.shards.memory.get(nodeId) } as unknown as PeerInfo;
@@ -336,4 +336,28 @@ Deno.test("step() only moves a group to a node with memory for it, unless it lac
   setUsed(1);
   await moving.until(wanted);
   await moving.shards.stop();
+});
+
+Deno.test("step() counts the groups that are on their way against the memory of a node", async () => {
+  const [first, second] = [new MovingGroup([1, 2, 3, 4]), new MovingGroup([1, 2, 3, 4])];
+  for (const moving of [first, second]) await moving.start();
+  const one = first.shards.leader.group;
+  // These shards only have a group 0, so that of another cluster stands in for group 1.
+  const other = new Proxy(second.shards.leader.group, {
+    get(group, name) {
+      const value = name === "id" ? 1 : Reflect.get(group, name);
+      return typeof value === "function" ? value.bind(group) : value;
+    },
+  });
+  const moves = new Moves(first.peers, undefined), place = { voters: ["1.a", "2.a", "4.a"] };
+  const setRoom = (groups: number) =>
+    first.shards.memory.set(4, { bytesMax: groups * stateBytesOf(one.state), usedPart: 0 });
+  setRoom(1.5);
+  assert.deepEqual([one, other].map((group) => moves.step(group, place, 0)), [
+    "changing",
+    "waiting",
+  ]);
+  setRoom(10);
+  assert.equal(moves.step(other, place, 0), "changing");
+  for (const { shards } of [first, second]) await shards.stop();
 });

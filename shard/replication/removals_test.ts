@@ -138,3 +138,51 @@ Deno.test("a replaced replica that comes back keeps its data while the group lac
   assert.deepEqual(shards.leader.group.guard.heldBack, []);
   await shards.stop();
 });
+
+/** A group that should have one voter and a second copy, and two nodes that can keep that. */
+async function givenTwoCopies(where?: "in memory") {
+  const shards = await given(where);
+  const { id, group, member } = shards.leader;
+  const [old = 0, next = 0] = shards.nodeIds.filter((other) => other !== id);
+  /** Asks for the leader as the only voter, with these learners. Returns whether that is accepted. */
+  const keep = (...nodes: number[]) =>
+    group.changeMembership({ voters: [member], learners: nodes.map((node) => `${node}.a`) }) ===
+      undefined;
+  await shards.submit({ type: "resize", voters: 1, copies: 2 });
+  return { shards, old, next, keep };
+}
+
+Deno.test("a removed learner keeps its data while the only voter has no second copy", async () => {
+  const { shards, old, next, keep } = await givenTwoCopies();
+  await shards.until(() => keep(old, next));
+  await shards.clock.run(1_000);
+  const oldDisk = shards.kill(old);
+  await shards.until(() => keep(next));
+  const nextDisk = shards.kill(next);
+  await shards.clock.run(2_000);
+  await shards.startOnDisk(old, "a", oldDisk);
+  await shards.clock.run(40_000);
+  assert.ok(!shards.at(old).group.core.dropped);
+  await shards.startOnDisk(next, "a", nextDisk);
+  await shards.until(() => shards.at(old).group.core.dropped);
+  await shards.stop();
+});
+
+Deno.test("a learner can only take the place of a copy once it has all objects", async () => {
+  const { shards, old, next, keep } = await givenTwoCopies("in memory");
+  const { open, group } = shards.leader;
+  const flush: GroupOrder = { order: "flush", key: KEY };
+  assert.ok("flushedBytes" in await shards.clock.until(open.shard.orders.run(group, flush)));
+  shards.intercept = ({ to, request }, result) =>
+    to === next && decodeRequest(request).ask === "whole"
+      ? Promise.resolve({ failed: "unanswered" })
+      : result();
+  await shards.until(() => keep(old, next));
+  for (let second = 0; second < 10; second++) {
+    await shards.clock.run(1_000);
+    assert.ok(!keep(next));
+  }
+  shards.intercept = (_call, result) => result();
+  await shards.until(() => keep(next));
+  await shards.stop();
+});
