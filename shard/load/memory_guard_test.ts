@@ -26,7 +26,7 @@ function limits(): MemorySetup & { readonly fill: (part: number) => void } {
 /** With so many streams, a bucket or folder no longer has little. */
 const MANY = Array.from({ length: 8 }, (_, n) => `many-${n}`);
 
-const cursors = (id: string, pattern: string): Command => (
+const cursors = (id: string, pattern: string): Extract<Command, { type: "open_cursors" }> => (
   {
     type: "open_cursors",
     id,
@@ -76,6 +76,7 @@ const COMMANDS: readonly (readonly [from: number, name: string, command: Command
   [Infinity, "a bucket that exists", { type: "intend_bucket", bucket: "demo", action: "create" }],
   [Infinity, "a subscription that exists", { ...SUBSCRIBE, id: "/old" }],
   [Infinity, "a wake", appendOf("demo/wakes", "x")],
+  [Infinity, "a dead letter", appendOf("demo/failures", "x", stamp("new", 0))],
   [Infinity, "an acknowledgement", {
     type: "ack",
     id: "/old",
@@ -94,10 +95,14 @@ for (const part of [0.9, 1, 33 / 32, 19 / 16, 5 / 4]) {
     const { clock, shard, open } = await givenShard({ memory });
     const submit = (command: Command) => clock.until(shard.submit(0, command));
     await submit(openBucketOf("demo"));
-    for (const name of ["a", "wakes", "watched", ...MANY]) await submit(createOf(`demo/${name}`));
+    for (const name of ["a", "wakes", "failures", "watched", ...MANY]) {
+      await submit(createOf(`demo/${name}`));
+    }
     await submit(appendOf("demo/a", "x", stamp("old", 0)));
     await submit({ ...SUBSCRIBE, id: "/old" });
     await submit(cursors("/old", "demo/watched"));
+    const parallel = { concurrency: 1, maxAttempts: 1, deadLetters: "demo/failures" };
+    await submit({ ...cursors("/jobs", "demo/jobs"), parallel });
     memory.fill(part);
     await clock.run(200);
     for (const [from, name, command] of COMMANDS) {
