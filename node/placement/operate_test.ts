@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { GroupAccess } from "../../shard/mod.ts";
-import { movesOf, setLeaving } from "./operate.ts";
+import { movesOf, setLeaving, setReplicas } from "./operate.ts";
 import type { PlacedNode, PlacementTable } from "./table.ts";
 
 const node = (id: number, absentSinceMs?: number): PlacedNode => ({
@@ -69,6 +69,31 @@ Deno.test("setLeaving() refuses unless enough nodes remain for all replicas, or 
       [result, table.nodes[0]?.state],
       canLeave ? [undefined, "leaving"] : [{ refused: "too_few_nodes" }, "active"],
       `${replicas} replicas and ${others} other nodes`,
+    );
+  }
+});
+
+Deno.test("setReplicas() only succeeds once every group has its new size", async () => {
+  for (const leaderless of [[], [0], [1], [0, 1]]) {
+    const nodes = [node(1), node(2), node(3)];
+    const table = { replicas: 3, replaceAfterMs: 1, nodes, groups: Array(2).fill([1, 2, 3]) };
+    const access = {
+      groupCount: 2,
+      ask: () => ({ ...members("123"), size: { voters: 3, copies: 3 } }),
+      submit: (group: number) =>
+        leaderless.includes(group) ? { unavailable: "no_leader" } : { ok: "done" },
+    } as unknown as GroupAccess; // all it uses
+    const result = await setReplicas(
+      {
+        access,
+        placements: { change: (change) => Promise.resolve(change(table)) },
+      },
+      1,
+      undefined,
+    );
+    assert.deepEqual(
+      result,
+      leaderless.length > 0 ? { unavailable: "outcome_unknown" } : undefined,
     );
   }
 });
