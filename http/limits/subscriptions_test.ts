@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import fc from "fast-check";
 import { SUBSCRIPTIONS_MAX } from "../../stream/subscriptions/subscriptions.ts";
 import { bearer } from "../../tests/fixtures/tokens.ts";
 import { GuardedNode } from "../../tests/http/guarded_node.ts";
@@ -62,6 +63,23 @@ Deno.test("requests at the same time create as many subscriptions as the limit a
   const responses = await node.given.clock.until(Promise.all(ids.map(backend.begin)));
   const count = (wanted: number) => responses.filter(({ status }) => status === wanted).length;
   assert.deepEqual([201, 200, 409].map(count), [5, 2, 36]);
+});
+
+Deno.test("take() keeps the limit in whatever order counts and creations end", async () => {
+  await fc.assert(
+    fc.asyncProperty(fc.scheduler(), fc.integer({ min: 1, max: 3 }), async (order, most) => {
+      let own = 0;
+      // A count can be out of date by the time that it arrives.
+      const places = new SubscriptionPlaces(() =>
+        order.schedule(Promise.resolve({ exists: false, own, home: { own, all: own } }))
+      );
+      const create = () => order.schedule(Promise.resolve()).then(() => ({ number: ++own }));
+      await order.waitFor(
+        Promise.all(Array.from("abcde", (id) => places.take(id, "kim", most, create))),
+      );
+      assert.equal(own, most);
+    }),
+  );
 });
 
 Deno.test("each address has its own subscriptions if pages share a token", async () => {

@@ -176,6 +176,18 @@ Deno.test("a request without valid items counts itself", async () => {
   assert.equal((await node.alone({ path: WRITES, body: "[" })).status, 429);
 });
 
+Deno.test("a request whose token is refused counts itself", async () => {
+  await using node = await given(
+    { limits: { requests: { amount: 1, periodMs: 60_000 } } },
+    authFileOf({ reader: { scopes: ["read"], buckets: ["*"] } }),
+  );
+  for (const [token, status] of [["unknown", 401], ["reader", 403]] as const) {
+    const request = { path: WRITES, headers: bearer(token), body: multiWriteOf([post(A)]) };
+    assert.equal((await node.alone(request)).status, status);
+    assert.equal((await node.alone(request)).status, 429, token);
+  }
+});
+
 Deno.test("the items of one request can't overfill a bucket together", async () => {
   await using node = await given({ limits: { bucketBytes: 10_000 } });
   await node.outcomes([put(A), put(OTHER)]);
