@@ -83,6 +83,15 @@ Deno.test("an event is processed once more, apart from new ones", () => {
   assert.deepEqual(parts.sort(), [[0, 1, true], [2, 3, false]]);
 });
 
+Deno.test("an event is processed once more, however often that is asked for meanwhile", () => {
+  const { take, end, retry } = given();
+  assert.deepEqual([retry(0, 1), retry(0, 1)], [true, true]);
+  assert.deepEqual(partOf(take()), [0, 1, true]);
+  assert.equal(retry(0, 1), true);
+  end("done", 1);
+  assert.equal(take(), undefined);
+});
+
 Deno.test("an event that fails once more isn't tried again", () => {
   const { take, end, retry } = given();
   assert.equal(retry(0, 1), true);
