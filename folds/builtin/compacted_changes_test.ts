@@ -40,6 +40,15 @@ Deno.test("CompactedChanges keeps fields that a later value lacks, unless the ro
   );
 });
 
+Deno.test("CompactedChanges keeps no row and no field from before a reset", () => {
+  const before = ["a", "b"].map((key) => change("insert", key, { n: 1, m: 1 }));
+  const after = change("insert", "a", { n: 2 });
+  assert.deepEqual(
+    compact(...before, { headers: { control: "reset" } }, after),
+    plain(false, after),
+  );
+});
+
 Deno.test("CompactedChanges keeps the last transactions that were replaced, and says what it skips", () => {
   const changes = Array.from({ length: 100 }, (_, n) => change("upsert", "a", n, `t${n}`));
   const [hasSkipped, ...kept] = compact("other", ...changes);
