@@ -178,6 +178,23 @@ Deno.test("what a move that was given up leaves is named until it is removed", a
   await given.expectGone(await given.erase());
 });
 
+Deno.test("what a move leaves in a bucket is still named while that doesn't respond", async () => {
+  const given = await Given.with(S3);
+  await given.restart({ ...S3, coldMoveTo: "s3://second" });
+  await given.clock.run(10_000);
+  const second = given.buckets.at("s3://second");
+  for (const isDown of [true, false]) {
+    second.faults.isDown = isDown;
+    await given.restart(S3);
+    await given.clock.run(MINUTE);
+    const { erased_within_ms, old_data } = await given.promised();
+    assert.equal(erased_within_ms, undefined);
+    assert.match(`${old_data}`, /s3:..second/);
+  }
+  await given.removeOldData();
+  assert.ok((await given.promised()).erased_within_ms);
+});
+
 Deno.test("what a restored disk leaves is named until it is removed", async () => {
   const given = await Given.with(FILES);
   await given.restart({ ...FILES, restored: "today" });
