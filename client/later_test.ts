@@ -81,3 +81,17 @@ Deno.test("append() sends nothing if the time or the key isn't valid", async () 
   await assert.rejects(stream.append(new Blob(["1"]), { delayMs: 1 }), TypeError);
   assert.deepEqual(requests, []);
 });
+
+Deno.test("waiting() asks for further pages of the same stream, and not of a new one at its path", async () => {
+  const { stream, requests } = given(({ url }) => {
+    const [id, next] = url.includes("after") ? ["2-2", null] : ["1-1", "1-1"];
+    const messages = [{ id, key: null, deliver_at: AT, held: false, body: "[1]" }];
+    const page = { content_type: "application/json", count: 2, next, messages };
+    return Response.json(page, { headers: { "stream-incarnation": "first" } });
+  });
+  assert.deepEqual(await Array.fromAsync(stream.waiting(), ({ id }) => id), ["1-1", "2-2"]);
+  assert.deepEqual(requests, [
+    "GET /a/b%2Fc/later",
+    "GET /a/b%2Fc/later?after=1-1&incarnation=first",
+  ]);
+});
