@@ -68,12 +68,15 @@ export class PlacementDriver {
   /** The nodes of the last table, and the same as text while this node is connected to just these. */
   #nodes: readonly ClusterPeer[];
   #known = "";
+  /** How many more steps can be left out, because there was no table. */
+  #idleSteps = 0;
+  #isHurried = false;
 
   constructor(options: PlacementDriverOptions) {
     this.#options = options;
     this.#nodes = options.nodes;
     this.#task = new BackgroundTask({
-      step: async () => await this.#reconcile() ? RECONCILE_MS : NO_TABLE_POLL_MS,
+      step: () => this.#step(),
       onError: logFailure(options.log, "cannot move groups"),
       repeat: { clock: options.clock, everyMs: RECONCILE_MS },
     }).start(0);
@@ -86,11 +89,29 @@ export class PlacementDriver {
 
   /** Checks the table now, because a node has joined. */
   hurry(): void {
+    this.#isHurried = true;
     this.#task.hurry();
   }
 
   stop(): void {
     void this.#task.stop();
+  }
+
+  async #step(): Promise<void> {
+    if (this.#idleSteps-- > 0 && !this.#isHurried && !this.#hearsOfNewNode()) return;
+    this.#idleSteps = 0;
+    this.#isHurried = false;
+    if (!await this.#reconcile()) this.#idleSteps = NO_TABLE_POLL_MS / RECONCILE_MS - 1;
+  }
+
+  /**
+   * Whether a peer is connected to a node that this one doesn't know. If that has just joined, it will
+   * lead groups within seconds, perhaps also the one with the table that says where it is.
+   */
+  #hearsOfNewNode(): boolean {
+    const { peers, self } = this.#options, { nodes } = peers;
+    const isNew = (id: number) => id !== self.nodeId && !nodes.includes(id);
+    return nodes.some((id) => peers.peer(id)?.reaches.some(isNew));
   }
 
   /** Returns whether there is a table. */

@@ -53,6 +53,35 @@ Deno.test("an older list of nodes doesn't end the connection to a newer node", a
   driver.stop();
 });
 
+Deno.test("a node without a table seldom asks for one, until a peer reaches a new node", async () => {
+  const clock = new SimClock();
+  const cluster: { table?: PlacementTable; reaches: number[] } = { reaches: [1, 3] };
+  let reads = 0, nodes: number[] = [];
+  // The casts leave out what the driver doesn't use.
+  const driver = new PlacementDriver({
+    ...{ clock, log: () => {}, isMemory: false, nodes: [], self: { nodeId: 1, storeId: "s1" } },
+    placements: { read: () => (reads++, Promise.resolve(cluster.table)) } as unknown as Placements,
+    groups: [],
+    balancer: { moveTowards: () => "arrived" },
+    peers: {
+      nodes: [2, 3],
+      peer: (id) =>
+        id === 2
+          ? { reaches: cluster.reaches, commandVersions: { max: 99 } } as unknown as PeerInfo
+          : undefined,
+      setPeers: (peers) => void (nodes = peers.map(({ nodeId }) => nodeId)),
+      call: () => Promise.resolve(new Uint8Array()),
+    },
+  });
+  await clock.run(10_500);
+  assert.equal(reads, 3);
+  cluster.table = tableOf(1, 2, 3, 4);
+  cluster.reaches.push(4);
+  await clock.run(1_000);
+  assert.deepEqual(nodes, [1, 2, 3, 4]);
+  driver.stop();
+});
+
 /** Returns the table after node 1 has led group 0 for a while, with connections to these nodes. */
 async function observedBy(given: PlacementTable, connected: readonly number[], ms: number) {
   const clock = new SimClock();
