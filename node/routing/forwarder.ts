@@ -186,6 +186,8 @@ export class Forwarder {
     const { group, command } = submission;
     const onResult = (result: CommandResult) => {
       if ("unavailable" in result && isLeaderless(result.unavailable)) {
+        // If this node has just left the group, others may still have named it as the leader.
+        this.#replicas.forgetLeader(group, this.#options.nodeId);
         this.#redirect(submission, redirectNode(result.leader));
       } else {
         this.#complete(submission, result);

@@ -61,3 +61,32 @@ Deno.test("Forwarder sends no message for later to a leader that can't read it",
   );
   assert.deepEqual(result, { refused: "upgrade_unfinished" });
 });
+
+Deno.test("Forwarder looks for the leader again if others name this node, which has left the group", async () => {
+  const clock = new SimClock();
+  const leaders = ["1.a", "2.a"];
+  const peers = {
+    nodes: [2],
+    peer: () => ({ protocol: Infinity }),
+    call: () => Promise.resolve(encodeResult({ ok: "done" })),
+  };
+  const replicas = new Replicas(
+    { groupCount: 8, peers, clock, nodesOf: () => [2] } as unknown as ReplicasOptions, // all it uses
+  );
+  Object.assign(replicas, {
+    ask: () => Promise.resolve({ serves: true, leads: false, leader: leaders.shift() }),
+  });
+  const local = {
+    propose: async (group: number, _: unknown, done: (result: CommandResult) => void) =>
+      done({ unavailable: "not_leader", leader: await replicas.findLeader(group) }),
+  };
+  const forwarder = new Forwarder(
+    { nodeId: 1, local, peers, replicas, clock } as unknown as ForwarderOptions, // all it uses
+  );
+  const beganMs = clock.monotonicMs();
+  const result = new Promise((done) => forwarder.propose(5, appendOf("demo/a", "x"), done));
+  assert.deepEqual(await clock.until(result), { ok: "done" });
+  const ms = clock.monotonicMs() - beganMs;
+  assert.ok(ms < 50, `it took ${ms} ms`);
+  forwarder.close();
+});
