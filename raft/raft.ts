@@ -9,6 +9,7 @@ import {
   isJoint,
   isMember,
   isSoleVoter,
+  isVoter,
   type MembershipChange,
   nextMembership,
 } from "./membership.ts";
@@ -97,6 +98,8 @@ export class Raft<P extends Payload> {
     const core = this.#core;
     if (core.role !== "leader") return this.#refused("not_leader");
     if (core.transfer !== undefined) return this.#refused("transferring");
+    // It steps down once its removal is committed, and would never learn the result of a later entry.
+    if (!isVoter(core.membership, core.id)) return this.#refused("transferring");
     const { log, config } = core;
     if (!core.tracker.hasRoom) return this.#refused("overloaded");
     const uncommitted = log.last - log.committed;

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { Message, SnapshotMark } from "./mod.ts";
-import type { Text } from "./testing/machine.ts";
+import { Text } from "./testing/machine.ts";
 import { append, Member, only, voteRequest } from "./testing/member.ts";
 
 const ELECTION_MS = 100;
@@ -92,4 +92,21 @@ Deno.test("a member without its state takes no entries, but a RaftSnapshot", () 
   assert.deepEqual(requests(snapshot(5)), []);
   assert.ok(!a.raft.dropped);
   assert.deepEqual(only(a.hear(append(2, 5, 2, [2])).flush(), "append_ack").at(-1)?.match, 6);
+});
+
+Deno.test("a leader that removes itself only takes commands that it can still commit", () => {
+  const a = new Member().leadCommitted();
+  a.raft.proposeMembership({ voters: ["b", "c", "d"], learners: [] });
+  const commit = () => {
+    const index = a.raft.lastIndex;
+    a.flush();
+    for (const id of ["b", "c"]) a.ack(id, index).flush();
+  };
+  assert.ok("index" in a.raft.propose(new Text("joint")));
+  commit();
+  assert.equal(a.raft.role, "leader");
+  assert.ok("refused" in a.raft.propose(new Text("late")));
+  commit();
+  assert.equal(a.raft.role, "follower");
+  assert.equal(a.raft.status().commitIndex, a.raft.lastIndex);
 });
