@@ -329,37 +329,9 @@ function stopped(cluster: ClusterState, groups: readonly GroupState[]): Health |
     ]);
   }
   const short = groups.filter(({ voters, quorum }) =>
-    count(voters, "up") < quorum && count(voters, "down", "cut off", "empty") > 0
+    count(voters, "up") < quorum && count(voters, "down", "cut off") > 0
   );
-  if (short.length > 0) {
-    const ids = idsOf(short, "down", "cut off", "empty");
-    const missing = short.map(({ voters, quorum }) => quorum - count(voters, "up"));
-    const all = new Set(short.flatMap(({ voters }) => voters.map(({ id }) => id))).size;
-    const isSame = all === nodes.length;
-    const what = isSame && ids.length > 1
-      ? `${ids.length} of ${all} nodes are down (${ids.join(", ")})`
-      : `${named(ids)} ${is(ids)} down`;
-    const enough = Math.max(...missing);
-    const start = ids.length === 1
-      ? "Start it."
-      : isSame && enough < ids.length
-      ? `Start ${enough === 1 ? "one" : enough} of them.`
-      : "Start them.";
-    // If this node reaches nobody, that is likelier than that all others are down.
-    const isCutOff = ids.length > 1 && ids.length === nodes.length - 1 &&
-      !ids.includes(seenFrom ?? 0);
-    const sentence = seenFrom === undefined
-      ? `${writes(short, groups)} stopped: ${what}. ${start}`
-      : isCutOff
-      ? `${
-        writes(short, groups)
-      } stopped on node ${seenFrom}, which is cut off: it can't reach any ` +
-        "other node. Repair its network, or start the others if they are down."
-      : `${writes(short, groups)} stopped on node ${seenFrom}, which can't reach ${named(ids)}. ` +
-        `${start.slice(0, -1)}, or repair the network.`;
-    const down = nodes.filter(({ id }) => ids.includes(id));
-    return say("majority_down", sentence, ids, startCommands(down, seenFrom));
-  }
+  if (short.length > 0) return majorityDown(cluster, short, groups);
   const unled = groups.filter(({ isLed }) => !isLed);
   if (unled.length > 0) {
     const ids = idsOf(unled, "up");
@@ -378,6 +350,49 @@ function stopped(cluster: ClusterState, groups: readonly GroupState[]): Health |
     `${writes(blocked, groups)} stopped: ${disks(full)} almost full. Reads and deletes ` +
     "still work. Grow the disks, or delete streams or other files.";
   return say("disks_full", sentence, full);
+}
+
+/** Which nodes have to start, so that the groups in `short` have a majority again. */
+function majorityDown(
+  { nodes, seenFrom }: ClusterState,
+  short: readonly GroupState[],
+  groups: readonly GroupState[],
+): Health {
+  const ids = idsOf(short, "down", "cut off");
+  const missing = short.map(({ voters, quorum }) => quorum - count(voters, "up"));
+  const all = new Set(short.flatMap(({ voters }) => voters.map(({ id }) => id))).size;
+  const isSame = all === nodes.length;
+  const what = isSame && ids.length > 1
+    ? `${ids.length} of ${all} nodes are down (${ids.join(", ")})`
+    : `${named(ids)} ${is(ids)} down`;
+  const enough = Math.max(...missing);
+  const start = ids.length === 1
+    ? "Start it."
+    : isSame && enough < ids.length
+    ? `Start ${enough === 1 ? "one" : enough} of them.`
+    : "Start them.";
+  // If this node reaches nobody, that is likelier than that all others are down.
+  const isCutOff = ids.length > 1 && ids.length === nodes.length - 1 &&
+    !ids.includes(seenFrom ?? 0);
+  const sentence = seenFrom === undefined
+    ? `${writes(short, groups)} stopped: ${what}. ${start}`
+    : isCutOff
+    ? `${
+      writes(short, groups)
+    } stopped on node ${seenFrom}, which is cut off: it can't reach any ` +
+      "other node. Repair its network, or start the others if they are down."
+    : `${writes(short, groups)} stopped on node ${seenFrom}, which can't reach ${named(ids)}. ` +
+      `${start.slice(0, -1)}, or repair the network.`;
+  const down = nodes.filter(({ id }) => ids.includes(id));
+  const empty = idsOf(short, "empty");
+  const also = empty.length === 0
+    ? ""
+    : ` Also, ${runWithoutData(empty)}. If most nodes have lost theirs, recover the cluster.`;
+  return say("majority_down", sentence + also, ids, startCommands(down, seenFrom));
+}
+
+function runWithoutData(ids: readonly number[]): string {
+  return `${named(ids)} ${ids.length === 1 ? "runs without its" : "run without their"} data`;
 }
 
 /** Which nodes don't catch up; undefined if all do. @param effect what this means for writes */
@@ -411,9 +426,8 @@ function weakened(cluster: ClusterState, groups: readonly GroupState[]): Health 
   const empty = membersOf(groups, "empty");
   if (empty.length > 0) {
     const [its, it] = empty.length === 1 ? ["its", "the node"] : ["their", "the nodes"];
-    const sentence =
-      `${goOn}: ${named(empty)} ${empty.length === 1 ? "runs" : "run"} without ${its} ` +
-      `data. Mount ${its} disk, or replace ${it} if the data is lost.`;
+    const sentence = `${goOn}: ${runWithoutData(empty)}. ` +
+      `Mount ${its} disk, or replace ${it} if the data is lost.`;
     const lost = nodes.filter(({ id }) => empty.includes(id));
     return say("data_lost", sentence, empty, replaceCommands(lost, manifest));
   }

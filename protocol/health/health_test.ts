@@ -140,6 +140,19 @@ Deno.test("healthOf() says which node lacks data that it had confirmed", () => {
   assert.match(commands.join("\n"), /replace-node --node 2/);
 });
 
+Deno.test("healthOf() doesn't advise starting a node that runs without its data", () => {
+  const cluster = given({ 2: "new", 3: "c" }, [{ voters: THREE }]);
+  const { code, sentence, commands } = healthOf(cluster);
+  assert.equal(code, "majority_down");
+  assert.equal(
+    sentence,
+    "Writes are stopped: node 1 is down. Start it. Also, node 2 runs without its data. " +
+      "If most nodes have lost theirs, recover the cluster.",
+  );
+  assert.deepEqual(commands, ["ssh 10.0.0.1 systemctl restart ursula"]);
+  assert.match(healthOf({ ...cluster, seenFrom: 2 }).sentence, /which can't reach node 1\. /);
+});
+
 Deno.test("healthOf() says which nodes to start when a majority is down", () => {
   const { code, severity, sentence, commands } = healthOf(given({ 3: "c" }, [{ voters: THREE }]));
   assert.deepEqual([code, severity], ["majority_down", "page"]);
