@@ -128,6 +128,13 @@ export async function addLearner(context: Context, options: RoleOptions): Promis
     },
     assign: (leader, group) => leader.addLearner(group, node),
   });
+  // The learner was added even if this request fails, as it does with an older release.
+  const placement = await (await context.cluster()).node(node).placement().catch(() => undefined);
+  if (typeof placement?.replicas !== "number") return;
+  await context.screen.note(
+    "this cluster chooses the nodes of each group by itself, and removes other learners within " +
+      "seconds; for a copy that stays, use set-voters or replicas",
+  );
 }
 
 /** Options of {@linkcode replaceNode}. */

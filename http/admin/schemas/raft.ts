@@ -90,7 +90,13 @@ export const RAFT_SCHEMAS: Feature = {
         ...["node_outdated", "transfer_failed"] as const,
       ],
     },
-    "POST /__ursula/raft/{group}/learners/{node}": { id: "addLearner", ...CHANGE },
+    "POST /__ursula/raft/{group}/learners/{node}": {
+      id: "addLearner",
+      ...CHANGE,
+      details:
+        `${CHANGE.details} A cluster that a node has joined, or whose number of replicas was set, ` +
+        "chooses the nodes of each group by itself, and removes other learners within seconds.",
+    },
     "POST /__ursula/raft/{group}/replace/{node}": { id: "replaceMember", ...CHANGE },
     "POST /__ursula/raft/{group}/membership": {
       id: "setVoters",
