@@ -32,8 +32,8 @@ export interface Gap {
 const PROGRESS_MS_MAX = 60_000;
 /** Maximum time for the last message of each writer and reader. */
 const SETTLE_MS_MAX = 60_000;
-/** Number of loads, so that each one has its own streams. */
-let loads = 0;
+/** Number of loads in each cluster. It names their streams, which must not depend on other tests. */
+const loads = new WeakMap<Cluster, number>();
 
 interface Followed {
   readonly reader: Reader;
@@ -51,7 +51,8 @@ export class Load {
   readonly #reading: Promise<unknown>;
 
   private constructor(cluster: Cluster, options: LoadOptions) {
-    const name = `load-${++loads}`;
+    const count = 1 + (loads.get(cluster) ?? 0), name = `load-${count}`;
+    loads.set(cluster, count);
     this.cluster = cluster;
     this.writers = Array.from(
       { length: options.streams ?? 40 },
