@@ -225,7 +225,7 @@ export class LeaderBalancer {
     for (const learner of learners) {
       if (!this.#replaces && !hasReplaced(learner)) continue;
       const known = others.find(({ id }) => id === learner);
-      if (known?.state !== "replicate") continue;
+      if (known?.state !== "replicate" || known.silentMs > SILENT_MS_MAX) continue;
       if (commitIndex - known.match > LEARNER_LAG_ENTRIES_MAX) continue;
       if (this.#learners?.hasAllObjects(group, learner, nowMs) === false) continue;
       // mark: the replacement of a member becomes a voter

@@ -232,6 +232,13 @@ Deno.test("in memory mode a member whose node came back with nothing is replaced
   assert.deepEqual(ready.done, ["voters 1.a,3.a,2.b learners "]);
 });
 
+Deno.test("check() lets no learner vote that has fallen silent", () => {
+  const others = [member("3.a"), member("2.b", { silentMs: 900 })];
+  const { group, done } = given({ voters: ["1.a", "3.a"], learners: ["2.b"], others });
+  checked(new LeaderBalancer(peersWith({ 3: "a" }), true), group);
+  assert.deepEqual(done, []);
+});
+
 Deno.test("a learner that lost its store, too, is replaced by the next one", () => {
   const { group, done } = given({ voters: ["1.a", "3.a"], learners: ["2.b"] });
   checked(new LeaderBalancer(peersWith({ 2: "c", 3: "a" }), true), group);

@@ -2,7 +2,7 @@ import { type Group, LEARNER_LAG_ENTRIES_MAX } from "../../group/mod.ts";
 import type { MemberId, MembershipChange, RaftStatus } from "../../raft/mod.ts";
 import { nodeOf } from "../../storage/member.ts";
 
-/** A voter that has been silent for longer gets no groups. */
+/** A member that has been silent for longer gets no vote, and no groups to lead. */
 export const SILENT_MS_MAX = 300;
 
 /** Tells which learners have all objects of their groups in their own store. */
@@ -12,7 +12,8 @@ export interface LearnersSource {
 }
 
 /**
- * Whether a learner has everything that a voter needs.
+ * Whether a learner has everything that a voter needs, and still responds. In a quiet group, one
+ * that has failed stays up to date for a long time.
  *
  * @param learners tells which learners have all objects; undefined if none can be missing
  */
@@ -24,7 +25,7 @@ export function mayVote(
 ): boolean {
   // Always ask, because the reply takes a while.
   const hasAllObjects = learners?.hasAllObjects(group, learner, nowMs) ?? true;
-  return hasAllObjects && group.core.caughtUp(learner, LEARNER_LAG_ENTRIES_MAX);
+  return hasAllObjects && canLead(learner, group.status());
 }
 
 /** Whether the voter could lead immediately. */

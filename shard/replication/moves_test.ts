@@ -235,6 +235,16 @@ Deno.test("step() keeps the second node's copy if it is down while a third one j
   await shards.stop();
 });
 
+Deno.test("step() gives no vote to a learner that had everything, but has failed since", async () => {
+  const moving = await givenPair();
+  const disk = moving.shards.kill(2);
+  await moving.keepTrying([1, 2, 3]);
+  assert.deepEqual([moving.voters, moving.learners], [["1.a"], ["2.a", "3.a"]]);
+  await moving.shards.startOnDisk(2, "a", disk);
+  await moving.until([1, 2, 3]);
+  await moving.shards.stop();
+});
+
 Deno.test("step() removes the second node once others have its copy, or none is wanted", async () => {
   const moving = await givenPair();
   await moving.keepTrying([1], [3]);
