@@ -13,6 +13,8 @@ import type { Site } from "./site.ts";
 
 /** Others may believe for this long that they reach a node. */
 const SEEN_MS = 6_000;
+/** After this time, a leader knows that a member is silent. */
+const SILENT_MS = 1_500;
 
 /** Looks at each change of members, and of the table. */
 export class PlaceChecker {
@@ -22,13 +24,14 @@ export class PlaceChecker {
   #wantsTwo = false;
   /** Every id that the table has had, with the store that it had last. */
   readonly #stores = new Map<number, string>();
-  /** By node id: when a machine last ran with it. */
-  readonly #ranMs = new Map<number | undefined, number>();
+  /** By node id, and by member: when a machine last ran with it. */
+  readonly #ranMs = new Map<number | string | undefined, number>();
 
   constructor(site: Site, members: MemberWatch) {
     this.#site = site;
     this.#members = members;
     members.onChange.add((group, before, after) => this.#checkVotes(group, before, after));
+    members.onPromotion = (group, member) => this.#checkPromotion(group, member);
     members.onTable = (before, after) => this.#checkTable(before, after);
   }
 
@@ -40,7 +43,15 @@ export class PlaceChecker {
   /** Call this several times a second. */
   sample(): void {
     const { machines, nowMs } = this.#site;
-    for (const { nodeId, running } of machines) if (running) this.#ranMs.set(nodeId, nowMs);
+    for (const { nodeId, member, running } of machines) {
+      if (running) this.#ranMs.set(nodeId, nowMs).set(member, nowMs);
+    }
+  }
+
+  #checkPromotion(group: number, member: string): void {
+    this.sample();
+    const offMs = this.#site.nowMs - (this.#ranMs.get(member) ?? Infinity);
+    if (offMs > SILENT_MS) this.#fail(`${member} gets a vote in group ${group} although it is off`);
   }
 
   #checkVotes(group: number, before: Members, after: Members): void {

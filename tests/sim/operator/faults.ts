@@ -50,6 +50,19 @@ export const FAULTS: Readonly<Record<string, Step>> = {
     when: ({ site, checks }) => site.plan.commandVersion === undefined && !!checks.members.table,
     run: writeWrongTable,
   },
+  "connections between nodes break": {
+    weight: 1.5,
+    when: ({ nodes }) => nodes.length > 1,
+    async run(operator) {
+      const { site, random } = operator;
+      // Calls that are on their way lose the request or the reply.
+      for (const endMs = site.nowMs + LONG_MS; site.nowMs < endMs && !operator.isCareful;) {
+        const [one, other] = [operator.anyNode(), operator.anyNode()];
+        if (one !== other) site.network.break(one.id, other.id);
+        await site.pause(random.next() * 400);
+      }
+    },
+  },
   "connections of programs break": {
     weight: 1,
     async run(operator) {

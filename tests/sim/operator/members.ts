@@ -24,6 +24,8 @@ export class MemberWatch {
   table: PlacementTable | undefined;
   /** Called after each change of a group's members. */
   readonly onChange = new Set<(group: number, before: Members, after: Members) => void>();
+  /** Called when a leader proposes a vote for a learner. */
+  onPromotion: (group: number, member: string) => void = () => {};
   /** Called after each change of the table, except for the first. */
   onTable: (before: PlacementTable, after: PlacementTable) => void = () => {};
   readonly #site: Site;
@@ -32,6 +34,8 @@ export class MemberWatch {
   readonly #indexes: number[] = [];
   /** By group: its latest term with a leader, and when that began. */
   readonly #terms: { readonly term: number; readonly sinceMs: number }[] = [];
+  /** Promotions that were reported. A new leader can inherit one. */
+  readonly #promotions = new Set<string>();
   #tableVersion = 0;
 
   constructor(site: Site) {
@@ -79,7 +83,13 @@ export class MemberWatch {
       .map((replica) => replica.status())
       .filter(({ membershipIndex }) => membershipIndex > (this.#indexes[id] ?? 0))
       .map(({ membership }) => membership.voters);
-    return [this.groups[id]?.voters ?? [], ...proposed];
+    const { voters = [], learners = [] } = this.groups[id] ?? {};
+    // A leader can give a learner its vote before it notices that the disk is gone.
+    const planned = [...voters, ...learners].filter((member) =>
+      this.table?.groups[id]?.includes(nodeOf(member))
+    );
+    const isMoving = planned.length > 2 && planned.some((member) => learners.includes(member));
+    return [voters, ...proposed, ...isMoving ? [planned] : []];
   }
 
   /** Whether any group has a machine's present store as a member. */
@@ -111,6 +121,12 @@ export class MemberWatch {
       const states = nodes.map(({ id, state }) => `${id} ${state}`).join(", ");
       this.#site.trace.line(`table: ${states}; groups on ${groups.join(" ")}`);
       if (before !== undefined) this.onTable(before, this.table);
+    }
+    for (const learner of index > (this.#indexes[id] ?? 0) ? this.groups[id]?.learners ?? [] : []) {
+      const promotion = `${id} ${this.#indexes[id]} ${learner}`;
+      if (!after.voters.includes(learner) || this.#promotions.has(promotion)) continue;
+      this.#promotions.add(promotion);
+      this.onPromotion(id, learner);
     }
     const isSettled = index <= commitIndex && after.outgoing.length === 0;
     if (!isSettled || index <= (this.#indexes[id] ?? -1)) return;
