@@ -128,6 +128,7 @@ export async function addLearner(context: Context, options: RoleOptions): Promis
     },
     assign: (leader, group) => leader.addLearner(group, node),
   });
+  if (options.dryRun === true) return;
   // The learner was added even if this request fails, as it does with an older release.
   const placement = await (await context.cluster()).node(node).placement().catch(() => undefined);
   if (typeof placement?.replicas !== "number") return;
