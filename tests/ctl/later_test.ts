@@ -2,10 +2,10 @@
 
 import assert from "node:assert/strict";
 import { Ursula } from "../../client/mod.ts";
-import { serverFixture } from "../server.ts";
+import { serverFixture, SMALL } from "../server.ts";
 import { ctl } from "./ctl.ts";
 
-const server = serverFixture({ memory: true });
+const server = serverFixture({ env: SMALL, memory: true });
 
 async function run(line: string, stdin?: string): Promise<string> {
   const { stdout, stderr } = await ctl([...line.split(" "), "--url", server().url], { stdin });

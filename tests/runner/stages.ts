@@ -53,14 +53,12 @@ const UNITS = [
 ];
 /** Simulated clusters, and bugs that the simulations must find. */
 const SIMULATED = ["tests/raft", "tests/sim"];
-/** Tests that need a process of their own: for servers that they kill, or libraries that they load. */
-const SERVERS = [
-  "tests/crash",
-  "tests/ctl",
-  "tests/chat",
-  "tests/adapters",
-  "tests/browser_faults",
-];
+/** Servers that are killed, and `ursulactl`. */
+const SERVERS = ["tests/crash", "tests/ctl"];
+/** These keep a server running until all tests of their module have ended. */
+const SERVERS_APART = /\/(later|rm|streams)_test\.ts$/;
+/** Each file needs a module of its own, for the libraries that it loads. */
+const APPS = ["tests/chat", "tests/adapters", "tests/browser_faults"];
 /** The manual, its examples, and the console. They share a browser. */
 const MANUAL = ["tests/docs", "tests/deploy", "tests/examples", "tests/console"];
 const CLIENT = ["tests/client"];
@@ -108,7 +106,8 @@ export function stages(isLong: boolean): Stage[] {
   // In the long run, each file starts servers, and they would need too much memory together.
   const shared = (stage: Stage) => isLong ? stage : { ...stage, modules: stage.jobs };
   return [
-    tests("servers", 2, SERVERS),
+    { ...shared(tests("servers", 2, SERVERS)), apart: SERVERS_APART },
+    tests("apps", 2, APPS),
     { ...shared(tests("clusters", 1, CLUSTERS)), minutesMax: isLong ? 120 : 45 },
     // Without leak checks, because the nodes of one file keep running during the tests of others.
     shared({ ...tests("http", 2, HTTP), args: TEST }),
