@@ -36,7 +36,9 @@ export function whyNotReady(facts: NodeFacts): string | undefined {
   const { stopping, groups, nodeId, isConnected, shards } = facts;
   if (stopping) return "this node is shutting down";
   if (isPlaced(facts)) {
-    if (!peersOf(facts).some(({ connected }) => connected)) {
+    // A node that has all groups may be their only voter.
+    const needsOthers = shards.some(({ groupsElsewhere = 0 }) => groupsElsewhere > 0);
+    if (needsOthers && !peersOf(facts).some(({ connected }) => connected)) {
       return "this node has no connection to another node";
     }
   } else {

@@ -87,7 +87,7 @@ export class HealthChecker {
     }
     const empty = this.#members.emptyNodes();
     // Only the leader of group 0 notes that a node is back, and only if it reaches half of all nodes.
-    const canNote = this.#members.leaderOf(0) !== undefined &&
+    const canNote = this.#members.isServed(0) &&
       2 * full.filter((machine) => site.isUp(machine)).length >= full.length;
     for (const machine of staying) {
       const known = this.#members.table?.nodes.find(({ id }) => id === machine.nodeId);

@@ -56,6 +56,12 @@ export class MemberWatch {
       .sort((one, other) => other.core.term - one.core.term)[0];
   }
 
+  /** Whether a group has a leader that isn't cut off. */
+  isServed(id: number): boolean {
+    const leader = this.leaderOf(id);
+    return leader !== undefined && this.#site.isUp(this.#site.holderOf(leader.member));
+  }
+
   /** How long ago a group got its last leader. */
   ledMs(id: number): number {
     return this.#site.nowMs - (this.#terms[id]?.sinceMs ?? 0);

@@ -15,6 +15,7 @@ import { followAdvice, repair } from "./advice.ts";
 import { NOTICED_MS } from "./check_health.ts";
 import { COMMANDS } from "./commands.ts";
 import { ambush, FAULTS } from "./faults.ts";
+import { checkReadiness } from "./load_balancer.ts";
 import { Operator, type Step } from "./operator.ts";
 import { drawOperatorPlan, type OperatorPlan } from "./plan.ts";
 import { insist } from "./procedures.ts";
@@ -95,6 +96,7 @@ async function run(
   await Promise.all(first.map((machine) => machine.start()));
   const users = createUsers();
   const using = users.map((user) => inBackground(user.run()));
+  inBackground(checkReadiness(operator));
   await site.pause(2_000);
   const begun: Promise<unknown>[] = [];
   const calmDown = async () => {
