@@ -77,6 +77,11 @@ export class GroupTicks {
 
   #tickGroup(group: Group, nowMs: number, wallMs: number | undefined): void {
     if (wallMs !== undefined) group.time.follow(wallMs, this.#isSingle());
+    else if (group.leads) {
+      const { length: voters } = group.core.membership.voters;
+      const leaderMs = this.#wall.nowMs(voters);
+      if (leaderMs !== undefined) group.time.follow(leaderMs, voters === 1);
+    }
     group.tick(nowMs);
     for (const keys of group.deadlines.takeTouched()) {
       this.#submitTouch(group.id, { type: "touch", keys });

@@ -4,17 +4,23 @@ import type { Peers } from "./rpc/peers.ts";
 
 /** A clock with the time in ms since the Unix epoch; undefined if it can't be trusted. */
 export interface Wall {
-  nowMs(): number | undefined;
+  /** @param voters set if a leader asks for its group: how many voters that has */
+  nowMs(voters?: number): number | undefined;
 }
 
 /** Clocks agree if they differ by at most this. */
 const WALL_OFFSET_MS_MAX = 1_000;
 /** How often the log reports a wrong clock. */
 const TELL_MS = 60_000;
+/** Nodes that run have connected within this time, and a leader that is cut off has stepped down. */
+const CONNECT_MS = 5_000;
 
 /**
  * The time that a majority of the cluster's clocks agrees on. This is this node's own clock if it
  * is one of them, or the only one.
+ *
+ * A group can work while half of all nodes are down, because they have no vote in it. Its leader then
+ * goes by the nodes that are left.
  */
 export class AgreedClock implements Wall {
   readonly #clock: Clock;
@@ -23,6 +29,8 @@ export class AgreedClock implements Wall {
   readonly #log: LogLine;
   readonly #own: Wall;
   #toldMs = -Infinity;
+  /** Since when the connected nodes have been no majority, on the monotonic clock. */
+  #fewSinceMs: number | undefined;
 
   /**
    * @param others returns the ids of all other nodes of the cluster, which can change
@@ -43,17 +51,26 @@ export class AgreedClock implements Wall {
   }
 
   /** In ms since the Unix epoch; undefined if too few nodes are connected or agree. */
-  nowMs(): number | undefined {
+  nowMs(voters?: number): number | undefined {
     if (this.#others().length === 0) return this.#own.nowMs();
     // How far each clock is ahead of this node's, including its own.
     const offsets = [0, ...this.#offsets().values()];
-    const majority = Math.floor((this.#others().length + 1) / 2) + 1;
+    const majority = Math.floor(this.#counted(offsets.length, voters) / 2) + 1;
     if (offsets.length < majority) return undefined;
+    if (majority === 1) return this.#own.nowMs();
     const agreeing = offsets.filter((offsetMs) => Math.abs(offsetMs) <= WALL_OFFSET_MS_MAX);
     if (agreeing.length >= majority) return this.#clock.wallMs();
     const agreedMs = earliestOfMost(offsets, majority);
     this.#tell(agreedMs);
     return agreedMs === undefined ? undefined : this.#clock.wallMs() + agreedMs;
+  }
+
+  /** The number of nodes of which most have to agree. @param connected including this one */
+  #counted(connected: number, voters: number | undefined): number {
+    const all = this.#others().length + 1, nowMs = this.#clock.monotonicMs();
+    this.#fewSinceMs = 2 * connected > all ? undefined : this.#fewSinceMs ?? nowMs;
+    const stayAway = nowMs - (this.#fewSinceMs ?? nowMs) >= CONNECT_MS;
+    return stayAway && voters !== undefined ? Math.max(connected, voters) : all;
   }
 
   /** How far the clocks of connected nodes are ahead of this node's, by node. */

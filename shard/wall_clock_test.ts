@@ -54,6 +54,22 @@ Deno.test("AgreedClock.nowMs() is undefined, and says so once a minute, when no 
   assert.equal(lines.length, 2);
 });
 
+Deno.test("AgreedClock.nowMs() lets a leader do without nodes that stay away", async () => {
+  const away = [undefined, undefined];
+  const rows = [[1, away, true], [3, away, false], [3, [5, ...away], true], [
+    1,
+    [60_000, ...away],
+    false,
+  ]] as const;
+  for (const [voters, offsets, isTrusted] of rows) {
+    const { clock, wall } = givenAgreed(...offsets);
+    assert.equal(wall.nowMs(voters), undefined, "they may be about to connect");
+    await clock.run(5_000);
+    assert.equal(wall.nowMs(voters), isTrusted ? clock.wallMs() : undefined);
+    assert.equal(wall.nowMs(), undefined);
+  }
+});
+
 Deno.test("AgreedClock.nowMs() is undefined without a word when too few are connected", () => {
   const { wall, lines } = givenAgreed(undefined, undefined);
   assert.equal(wall.nowMs(), undefined);
