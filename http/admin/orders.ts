@@ -40,6 +40,20 @@ export async function runOrder(
   group: number,
   order: GroupOrder,
 ): Promise<Reply> {
+  // The next plan would take the group away from a reader again, and could cost it a voter.
+  const coming = order.order === "membership"
+    ? order.voters
+    : order.order === "learner"
+    ? [order.node]
+    : [];
+  const reader = node.placements?.table?.nodes.find(({ id, role }) =>
+    role === "reader" && coming.includes(id)
+  );
+  if (reader !== undefined) {
+    const message = `node ${reader.id} has the role reader, so it stores no groups; ` +
+      "choose another node, or restart it without --role reader";
+    return respondError("invalid_node", {}, { message });
+  }
   const result = await node.order(group, order);
   // The shard has stopped.
   if ("unavailable" in result) {

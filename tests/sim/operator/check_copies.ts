@@ -91,9 +91,6 @@ export class CopyChecker {
       this.#site.nowMs - (this.#keptMs.get(member) ?? -Infinity) < UNNOTICED_MS;
     this.sample();
     const isComplete = (member: string) => {
-      // A reader isn't meant to store groups, so the table removes it as a learner.
-      const isReader = this.#site.holderOf(member)?.options.role === "reader";
-      if (isReader && !after.learners.includes(member)) return false;
       const known = this.#learners.get(`${group} ${member}`);
       return after.learners.includes(member) ? known !== undefined : known?.isComplete;
     };
