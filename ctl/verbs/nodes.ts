@@ -106,7 +106,8 @@ export async function removeNode(context: Context, options: RemoveNodeOptions): 
       ? `${plural(before.groups, "group")} would move away from node ${id}`
       : stateOf(report) === undefined
       ? `node ${id} is forgotten`
-      : `node ${id} has no groups any more: you can stop it, then run this again to forget it`,
+      : `node ${id} has no groups any more: you can stop it, then run this again to forget it, ` +
+        "which works once it has been off for 15 seconds",
   );
 }
 
