@@ -1,0 +1,64 @@
+/**
+ * The command line of `deno task sim`.
+ *
+ * @module
+ */
+
+import { randomInt } from "node:crypto";
+import { Command, InvalidArgumentError } from "commander";
+
+/** New seeds begin below this. Only the low 32 bits of a seed count. */
+const FIRST_SEED_MAX = 2 ** 31;
+
+/** What to simulate. */
+export interface Options {
+  readonly first: number;
+  readonly count: number;
+  readonly jobs: number;
+  readonly verbose?: true;
+  readonly marks?: true;
+  readonly operator?: true;
+  readonly features?: true;
+  readonly nodes?: number;
+  readonly subscriptions?: number;
+  readonly folds?: number;
+  readonly replicas?: number;
+}
+
+type Flags = Omit<Options, "first" | "count"> & { seeds: number; from?: number; seed?: number };
+
+/** Reads the flags. Exits after `--help`, or if one is wrong. */
+export function parseOptions(args: readonly string[]): Options {
+  const { seeds, from, seed, ...rest } = new Command("deno task sim")
+    .description(
+      "Simulates a cluster for each seed. One seed in five has an operator, and another one has " +
+        "features. A third of those with an operator have features, too. With --nodes, " +
+        "--replicas, --subscriptions or --folds, seeds only have them if you ask for that.",
+    )
+    .option("--seeds <count>", "number of seeds", atLeast(1), 10_000)
+    .option("--from <seed>", "the first seed (default: a new one)", atLeast(0))
+    .option("--seed <seed>", "run only this seed", atLeast(0))
+    .option("--jobs <count>", "number of processes", atLeast(1), 1)
+    .option("--verbose", "print everything that happens, if there is one process")
+    .option("--marks", "list the marked branches that no seed has reached")
+    .option("--operator", "give every seed an operator")
+    .option("--features", "let every seed switch on some features")
+    .option("--nodes <count>", "number of nodes at the beginning", atLeast(1))
+    .option("--replicas <count>", "replicas of each group (default: one on each node)", atLeast(1))
+    .option("--subscriptions <count>", "only simulate this many subscriptions", atLeast(0))
+    .option("--folds <count>", "only simulate this many streams with folds", atLeast(0))
+    .showHelpAfterError("For all flags, add --help.")
+    .parse(args, { from: "user" })
+    .opts<Flags>();
+  if (seed !== undefined) return { ...rest, first: seed, count: 1, jobs: 1 };
+  const first = from ?? randomInt(FIRST_SEED_MAX);
+  if (from === undefined) console.log(`first seed ${first}`);
+  return { ...rest, first, count: seeds };
+}
+
+function atLeast(least: number): (text: string) => number {
+  return (text) => {
+    if (/^\d+$/.test(text) && Number(text) >= least) return Number(text);
+    throw new InvalidArgumentError(`Use a whole number of at least ${least}.`);
+  };
+}
