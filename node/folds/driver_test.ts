@@ -103,3 +103,37 @@ for (const [unavailable, warns] of [["not_leader", false], ["stopping", true]] a
     assert.equal(lines.length > 0, warns, `${lines}`);
   });
 }
+
+Deno.test("a stream that is deleted, but stays for its fork, isn't folded any further", async () => {
+  const { clock, shard } = await givenShard();
+  const settings = {
+    fold: "yjs",
+    contentType: "a/b",
+    takes: "all",
+    storeEvery: 4,
+    trims: false,
+  } as const;
+  const keys = [KEY, "demo/b"];
+  const commands = keys.flatMap((key): Command[] => [
+    createOf(key),
+    createOf(`${key}-fork`, { fork: { source: key, subOffset: 0 } }),
+    { type: "fold", key, settings, body: undefined },
+    appendOf(key, "abcdef"),
+  ]);
+  for (const command of [openBucketOf("demo"), ...commands]) {
+    assert.ok("ok" in await clock.until(shard.submit(0, command)));
+  }
+  // One of the streams is being folded then, and the other waits for its turn.
+  const fold = async ({ messages }: FoldRequest): Promise<FoldResult> => {
+    for (const key of keys) await shard.submit(0, { type: "delete", key });
+    return { state: new Uint8Array(1), folded: messages.length, skipped: 0 };
+  };
+  const lines: string[] = [];
+  const log = (line: string) => void lines.push(line);
+  const access = new LossyAccess(shard, clock);
+  const driver = new FoldDriver({ shard, access, clock, tier: undefined, log, executor: { fold } });
+  await clock.run(2_000);
+  driver.stop();
+  assert.ok(keys.every((key) => shard.group(0).state.streams.get(key)?.softDeleted));
+  assert.deepEqual([lines, driver.facts().stored], [[], 0]);
+});

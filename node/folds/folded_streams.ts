@@ -123,7 +123,8 @@ export class FoldedStreams {
     const untilMs = clock.monotonicMs() + RESULT_MS_MAX;
     for (;;) {
       // It was deleted in the meantime, and there may be another one.
-      const isSame = group.state.streams.get(key)?.incarnation === facts.incarnation;
+      const present = group.state.streams.get(key);
+      const isSame = present?.incarnation === facts.incarnation && !present.softDeleted;
       if (!isSame) return await this.stateOf(group, question);
       const found = foldOf(group, key);
       if (found === undefined) return { refused: "fold_not_found", facts };
@@ -340,12 +341,11 @@ export class FoldedStreams {
   ): Promise<Progress | undefined> {
     const { clock, executor } = this.#options;
     const { stream, fold } = found;
-    const { key, softDeleted } = stream;
+    const { key } = stream;
     const origin = idOf(found);
     const isAbandoned = () => {
       const present = foldOf(group, key);
-      return present === undefined || idOf(present) !== origin ||
-        present.stream.softDeleted !== softDeleted;
+      return present === undefined || idOf(present) !== origin;
     };
     const how = howToFold(group, fold);
     const reader = new MessageReader(stream.type.json);
@@ -357,7 +357,7 @@ export class FoldedStreams {
       while (!isLast && reader.bytes < bytesMin && reader.count < FOLD_MESSAGES) {
         const stretch = await next();
         if ("broken" in stretch) {
-          if (stream.ended) return;
+          if (isAbandoned()) return;
           throw new Error(stretch.broken);
         }
         reader.add(stretch);
@@ -427,6 +427,7 @@ export class FoldedStreams {
 /** A stream with its fold; undefined if nothing folds it. */
 export function foldOf({ state }: Group, key: StreamKey): FoldedStream | undefined {
   const stream = state.streams.get(key);
+  if (stream?.softDeleted) return undefined;
   const fold = stream && state.folds.of(stream);
   return fold && { stream, fold, origin: originOf(stream, fold) };
 }
