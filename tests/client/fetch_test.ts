@@ -16,6 +16,20 @@ import { pause } from "../http/expect.ts";
 const api = serve("--proxy-allow", "http://localhost:*/*");
 const QUESTION = { role: "user", content: "Hello" } as const;
 
+/** Adds a test that ends after the last requests of the pages that it has left behind. */
+function test(name: string, body: () => Promise<void>): void {
+  Deno.test(name, async () => {
+    const { fetch } = globalThis, sent: Promise<Response>[] = [];
+    globalThis.fetch = (input, init) => sent[sent.length] = fetch(input, init);
+    try {
+      await body();
+      while (sent.length > 0) await Promise.allSettled(sent.splice(0)).then(() => pause(50));
+    } finally {
+      globalThis.fetch = fetch;
+    }
+  });
+}
+
 function storage(): ResponseStorage & { names(): string[] } {
   const values = new Map<string, string>();
   return {
@@ -62,7 +76,7 @@ async function firstOf(completion: Completion): Promise<string | null | undefine
   return value?.choices[0]?.delta.content;
 }
 
-Deno.test("OpenAI's SDK continues an answer after a reload, and asks again for the next one", async () => {
+test("OpenAI's SDK continues an answer after a reload, and asks again for the next one", async () => {
   await using model = await givenUpstream();
   const kept = storage();
   const begun = complete(openAi(model.url, kept));
@@ -83,7 +97,7 @@ Deno.test("OpenAI's SDK continues an answer after a reload, and asks again for t
   assert.equal(await textOf(await next), "Another");
 });
 
-Deno.test("an aborted signal ends the answer at the model", async () => {
+test("an aborted signal ends the answer at the model", async () => {
   await using model = await givenUpstream();
   const stop = new AbortController();
   const client = openAi(model.url, storage());
@@ -103,7 +117,7 @@ Deno.test("an aborted signal ends the answer at the model", async () => {
   await unanswered.over;
 });
 
-Deno.test("the same request twice at a time gets two answers", async () => {
+test("the same request twice at a time gets two answers", async () => {
   await using model = await givenUpstream();
   const client = openAi(model.url, storage());
   const texts: Promise<string>[] = [];
@@ -119,7 +133,7 @@ Deno.test("the same request twice at a time gets two answers", async () => {
   assert.deepEqual(await Promise.all(texts), ["one", "two"]);
 });
 
-Deno.test("an answer that breaks off is an error, and the same request begins anew", async () => {
+test("an answer that breaks off is an error, and the same request begins anew", async () => {
   await using model = await givenUpstream();
   const kept = storage();
   const begun = complete(openAi(model.url, kept));
@@ -140,7 +154,7 @@ Deno.test("an answer that breaks off is an error, and the same request begins an
   assert.match(await (await fetch(url)).text(), /Your tea/);
 });
 
-Deno.test("errors of a model reach its SDK", async () => {
+test("errors of a model reach its SDK", async () => {
   await using model = await givenUpstream();
   const begun = complete(openAi(model.url, storage()));
   const { response } = await model.next();
@@ -154,7 +168,7 @@ Deno.test("errors of a model reach its SDK", async () => {
   });
 });
 
-Deno.test("Anthropic's SDK gets its events", async () => {
+test("Anthropic's SDK gets its events", async () => {
   await using model = await givenUpstream();
   const fetch = createDurableFetch(api.url, { storage: storage() });
   const client = new Anthropic({ apiKey: "sk-test", baseURL: model.url, fetch, maxRetries: 0 });
@@ -181,7 +195,7 @@ Deno.test("Anthropic's SDK gets its events", async () => {
   assert.equal(await message.finalText(), "Your tea");
 });
 
-Deno.test("the AI SDK continues a chat after a reload", async () => {
+test("the AI SDK continues a chat after a reload", async () => {
   await using app = await givenUpstream();
   const kept = storage();
   const load = () => {
@@ -216,7 +230,7 @@ Deno.test("the AI SDK continues a chat after a reload", async () => {
   assert.equal(app.count, 2);
 });
 
-Deno.test("TanStack AI continues a run after a reload", async () => {
+test("TanStack AI continues a run after a reload", async () => {
   await using app = await givenUpstream();
   const kept = storage();
   const load = () => {
@@ -236,7 +250,7 @@ Deno.test("TanStack AI continues a run after a reload", async () => {
   assert.equal(app.count, 1);
 });
 
-Deno.test("a server without the proxy says so", async () => {
+test("a server without the proxy says so", async () => {
   await using model = await givenUpstream();
   await using server = await start();
   const fetch = createDurableFetch(server.url);
@@ -246,7 +260,7 @@ Deno.test("a server without the proxy says so", async () => {
 
 const POST = { method: "POST", body: '{"id":"tea"}' };
 
-Deno.test("a response has the status and headers of its source, also after a reload", async () => {
+test("a response has the status and headers of its source, also after a reload", async () => {
   await using model = await givenUpstream();
   const headers = {
     "x-request-id": "req_7",
@@ -274,7 +288,7 @@ Deno.test("a response has the status and headers of its source, also after a rel
   assert.equal(model.count, 5);
 });
 
-Deno.test("a chat that reloads before the first word gets its new answer, and no earlier one", async () => {
+test("a chat that reloads before the first word gets its new answer, and no earlier one", async () => {
   await using app = await givenUpstream();
   const kept = storage();
   const closed = new AbortController();
@@ -296,7 +310,7 @@ Deno.test("a chat that reloads before the first word gets its new answer, and no
   assert.equal(app.count, 2);
 });
 
-Deno.test("a model is asked once if a load balancer doesn't wait for its headers", async () => {
+test("a model is asked once if a load balancer doesn't wait for its headers", async () => {
   await using model = await givenUpstream();
   for (const cut of [() => new Response("<html>", { status: 504 }), () => assert.fail("reset")]) {
     const impatient = new AbortController();
@@ -315,7 +329,7 @@ Deno.test("a model is asked once if a load balancer doesn't wait for its headers
   assert.equal(model.count, 2);
 });
 
-Deno.test("processes that give a request the same name get the same response", async () => {
+test("processes that give a request the same name get the same response", async () => {
   await using model = await givenUpstream();
   const headers = { "stream-attempt": crypto.randomUUID() };
   const ask = async () => {
@@ -329,7 +343,7 @@ Deno.test("processes that give a request the same name get the same response", a
   assert.deepEqual([...await both, await ask(), model.count], ["tea", "tea", "tea", 1]);
 });
 
-Deno.test("requests that aren't ours are really sent", async () => {
+test("requests that aren't ours are really sent", async () => {
   await using app = await givenUpstream();
   const fetch = createDurableFetch(api.url, { storage: storage() });
   const SDK = { headers: { "x-stainless-lang": "js" } };
