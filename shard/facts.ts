@@ -37,6 +37,8 @@ export interface GroupFacts {
   /** Whether this node's replica leads. */
   readonly leads: boolean;
   readonly voters: readonly string[];
+  /** The previous voters, during a joint change. */
+  readonly outgoing: readonly string[];
   readonly learners: readonly string[];
   /** How many voters and copies it should have. The leader knows best. */
   readonly intended: GroupSize;
@@ -349,6 +351,7 @@ export function factsOf(
     leader: isLeaderGone ? undefined : leader,
     leads,
     voters: membership.voters,
+    outgoing: membership.outgoing,
     learners: membership.learners,
     intended: group.guard.intended,
     isPlanTooSmall: group.guard.isPlanTooSmall,

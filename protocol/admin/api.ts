@@ -142,6 +142,8 @@ export interface GroupMetrics {
   readonly learners: readonly number[];
   /** By node id: id of the store that the voter had when it joined. */
   readonly voter_stores: Readonly<Record<string, string>>;
+  /** The stores of the previous voters, while a change still needs their majority, too. */
+  readonly outgoing_voter_stores?: Readonly<Record<string, string>>;
   /** How many voters it should have. Only the leader knows for sure. Older nodes leave it out. */
   readonly intended_voters?: number;
   /** The same for members with all its data, whether they vote or not. */

@@ -84,15 +84,19 @@ function groupOf(nodes: readonly NodeState[], reports: readonly Report[]): Group
   const leader = reports.filter(({ group }) => group.leads).sort(newest)[0];
   const [known = reports[0]] = leader === undefined ? [...reports].sort(newest) : [leader];
   if (known === undefined) throw new Error("invariant: somebody has told about the group");
-  const { id, voters: ids, voter_stores } = known.group;
+  const { id, voters: ids, voter_stores, outgoing_voter_stores = {} } = known.group;
   const stalled = (leader?.group.followers ?? []).flatMap(({ node_id, stalled }) =>
     stalled ? [{ id: node_id, ...stalled }] : []
   );
-  const voters = ids.map((voter) => {
-    const state = voterState(nodes, { id: voter, store: voter_stores[voter] }, id, leader);
+  const stateOf = (voter: number, store: string | undefined): GroupState["voters"][number] => {
+    const state = voterState(nodes, { id: voter, store }, id, leader);
     const isStalled = state === "up" && stalled.some(({ id }) => id === voter);
     return { id: voter, state: isStalled ? "stalled" : state };
-  });
+  };
+  const voters = deciding(
+    ids.map((voter) => stateOf(voter, voter_stores[voter])),
+    Object.entries(outgoing_voter_stores).map(([voter, store]) => stateOf(Number(voter), store)),
+  );
   const learners = known.group.learners.map((learner) => {
     const follower = leader?.group.followers?.find(({ node_id, store_id }) =>
       node_id === learner && (store_id === undefined || store_id !== voter_stores[learner])
@@ -112,6 +116,16 @@ function groupOf(nodes: readonly NodeState[], reports: readonly Report[]): Group
   const isLed = count(voters, "up", "stalled") >= quorum && reports.some(namesLeader);
   const isPlanTooSmall = known.group.plan_too_small === true;
   return { voters, learners, intended, isPlanTooSmall, stalled, quorum, isLed };
+}
+
+/** During a change, a group needs a majority of its old voters, too. Returns them if they are worse off. */
+function deciding(
+  voters: GroupState["voters"],
+  outgoing: GroupState["voters"],
+): GroupState["voters"] {
+  const margin = (some: GroupState["voters"]) => count(some, "up") - Math.floor(some.length / 2);
+  const isWorse = count(outgoing, "up") < outgoing.length && margin(outgoing) < margin(voters);
+  return isWorse ? outgoing : voters;
 }
 
 /** @param store undefined for a learner whose leader hasn't reported it */

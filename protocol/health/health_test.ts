@@ -153,6 +153,25 @@ Deno.test("healthOf() doesn't advise starting a node that runs without its data"
   assert.match(healthOf({ ...cluster, seenFrom: 2 }).sentence, /which can't reach node 1\. /);
 });
 
+Deno.test("healthOf() counts the old voters of a group that is changing its voters", () => {
+  const voters = { 1: "a", 2: "new", 3: "c" };
+  const changing = (stores: Stores, outgoing_voter_stores: Stores, leader?: number) => {
+    const cluster = given(stores, [{ voters, leader }]);
+    for (const { metrics } of cluster.nodes) {
+      for (const group of metrics?.raft_groups ?? []) {
+        Object.assign(group, { outgoing_voter_stores });
+      }
+    }
+    return healthOf(cluster).sentence;
+  };
+  assert.match(
+    changing({ 2: "new", 3: "c" }, THREE),
+    /^Writes are stopped: node 1 is down\. Start it/,
+  );
+  assert.match(changing(voters, THREE, 3), /another failure stops them: node 2/);
+  assert.equal(changing(voters, { 3: "c" }, 3), "Everything works.");
+});
+
 Deno.test("healthOf() says which nodes to start when a majority is down", () => {
   const { code, severity, sentence, commands } = healthOf(given({ 3: "c" }, [{ voters: THREE }]));
   assert.deepEqual([code, severity], ["majority_down", "page"]);

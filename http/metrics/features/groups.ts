@@ -177,6 +177,10 @@ function halted(groups: readonly GroupFacts[], reason: GroupFacts["halted"]): Js
   );
 }
 
+function storesOf(members: readonly string[]): JsonObject {
+  return Object.fromEntries(members.map((member) => [nodeOf(member), storeOf(member)]));
+}
+
 function group(facts: GroupFacts): JsonObject {
   const followers = facts.followers.map(({ member, match, silentMs, stalled, snapshotSteps }) => ({
     node_id: nodeOf(member),
@@ -195,7 +199,8 @@ function group(facts: GroupFacts): JsonObject {
     leads: facts.leads,
     voters: facts.voters.map(nodeOf),
     learners: facts.learners.map(nodeOf),
-    voter_stores: Object.fromEntries(facts.voters.map((voter) => [nodeOf(voter), storeOf(voter)])),
+    voter_stores: storesOf(facts.voters),
+    ...facts.outgoing.length > 0 && { outgoing_voter_stores: storesOf(facts.outgoing) },
     intended_voters: facts.intended.voters,
     intended_copies: facts.intended.copies,
     ...facts.isPlanTooSmall && { plan_too_small: true },
