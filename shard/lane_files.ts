@@ -8,7 +8,7 @@ import type { ShardHooks, ShardIo, ShardSetup } from "./setup.ts";
 
 type FilesIo = Pick<ShardIo, "clock" | "random" | "disk">;
 
-interface FilesHooks extends Pick<ShardHooks, "log" | "onFatal" | "onState"> {
+interface FilesHooks extends Pick<ShardHooks, "log" | "onFatal" | "onState" | "onLog"> {
   /** Called after each sync of the journal. */
   readonly onSync: (durationMs: number) => void;
 }
@@ -86,6 +86,7 @@ async function replay(
     await journal.close();
     throw reason;
   }
+  hooks.onLog?.(journal, stored);
   // After a crash between a RaftSnapshot and its mark, the mark has to be written now.
   for (const { id, mark } of replicas) {
     if (mark.index === 0) continue;

@@ -353,7 +353,7 @@ async function openLane(
     : await openFiles(directory, number, setup, io, hooks, isAlone);
   const journal = files?.journal;
   const log = journal ?? new MemoryLog();
-  hooks.onLog?.(log, files?.stored);
+  if (files === undefined) hooks.onLog?.(log, undefined);
   const replicas = files?.replicas ?? await loadReplicas(number, setup);
   const { onFatal } = hooks;
   const lane = new Lane({

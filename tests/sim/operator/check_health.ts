@@ -5,6 +5,7 @@
  */
 
 import type { Health } from "../../../protocol/mod.ts";
+import { everyMember } from "../../../raft/mod.ts";
 import { Violation } from "../violation.ts";
 import type { CopyChecker } from "./check_copies.ts";
 import type { MemberWatch } from "./members.ts";
@@ -73,6 +74,8 @@ export class HealthChecker {
       const leader = this.#members.leaderOf(group);
       if (leader === undefined) yield `group ${group} has no leader`;
       for (const member of [...voters, ...learners]) {
+        // A removal counts as soon as it is in the leader's log.
+        if (leader !== undefined && !everyMember(leader.core.membership).includes(member)) continue;
         // The others already hear from a node that is still starting.
         const holder = site.holderOf(member);
         if (holder?.running && !site.http.unreachable.has(holder.hostname)) continue;

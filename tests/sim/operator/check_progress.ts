@@ -18,14 +18,27 @@ const SHORT = [
 const LOOK_FIRST = ["restart", "backup"];
 const SILENT_MS_MAX = 20_000;
 
-/** Call this when a command has ended after `ms`. @throws Violation */
-export function checkProgress(line: string, { code, stderr }: CtlResult, ms: number): void {
+/**
+ * Call this when a command has ended after `ms`.
+ *
+ * @param hasBegun whether it has reached a node. Before that, an interruption leaves nothing to do.
+ * @throws Violation
+ */
+export function checkProgress(
+  line: string,
+  { code, stderr }: CtlResult,
+  ms: number,
+  hasBegun: boolean,
+): void {
   const [verb = ""] = line.split(" ");
   if (SHORT.some((words) => `${line} `.startsWith(`${words} `))) return;
   if (ms > SILENT_MS_MAX && !/^after .*: /m.test(stderr)) {
     throw new Violation("progress", `${line} shows no progress for ${Math.round(ms)} ms`);
   }
-  if (code === INTERRUPTED && !LOOK_FIRST.includes(verb) && !stderr.includes("interrupted: ")) {
+  if (
+    hasBegun && code === INTERRUPTED && !LOOK_FIRST.includes(verb) &&
+    !stderr.includes("interrupted: ")
+  ) {
     throw new Violation("advice", `${line} is interrupted, and doesn't say what to do`);
   }
 }

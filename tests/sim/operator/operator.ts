@@ -43,6 +43,8 @@ export class Operator {
   readonly #ctl: SimCtl;
   /** By name of the process. */
   readonly #verbs = new Map<string, string | undefined>();
+  /** Names of the processes whose requests have arrived. */
+  readonly #senders = new Set<string>();
   /** By content: the name of each manifest that was written. */
   readonly #manifests = new Map<string, Promise<string>>();
 
@@ -57,6 +59,7 @@ export class Operator {
     this.checks = new Checks(site, site.plan.nodes);
     this.#ctl = new SimCtl({ clock: site.clock, random: random.fork(), trace: site.trace });
     site.http.observers.add((request) => {
+      this.#senders.add(request.sender);
       const verb = this.#verbs.get(request.sender);
       const machine = site.at(request.url.hostname);
       if (verb !== undefined && machine !== undefined) this.onRequest(machine);
@@ -126,7 +129,7 @@ export class Operator {
     }
     const result = await command.result;
     for (const timer of timers) timer.cancel();
-    checkProgress(line, result, site.nowMs - startedMs);
+    checkProgress(line, result, site.nowMs - startedMs, this.#senders.has(command.name));
     // A row that no longer fits the verb would test nothing.
     if (/unknown (option|command)|required option/.test(result.stderr)) {
       throw new Error(`${line}: ${result.stderr}`);
