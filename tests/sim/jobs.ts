@@ -8,6 +8,9 @@ import { isUnreachedLine, unreachedByAll } from "./marks.ts";
 const PROGRAM = fileURLToPath(new URL("./run.ts", import.meta.url));
 const TALLY = /^(\d+) passed, (\d+) failed$/;
 
+/** A process runs no more seeds than this, because its resident memory grows by megabytes with each. */
+export const BATCH_SEEDS_MAX = 100;
+
 /** Numbers of seeds. */
 export interface Tally {
   readonly passed: number;
@@ -19,7 +22,7 @@ interface JobResult extends Tally {
   readonly unreached?: readonly string[];
 }
 
-/** Runs `count` seeds from `first` in `jobs` processes. After `stop`, each ends with its current seed. */
+/** Runs `count` seeds from `first` in `jobs` processes at a time. After `stop`, each ends with its current seed. */
 export async function runJobs(
   jobs: number,
   first: number,
@@ -27,16 +30,26 @@ export async function runJobs(
   flags: readonly string[],
   stop: AbortSignal,
 ): Promise<Tally> {
-  const each = Math.ceil(count / jobs);
-  const parts: Promise<JobResult>[] = [];
-  for (let from = first; from < first + count; from += each) {
-    const seeds = Math.min(each, first + count - from);
-    parts.push(runJob(["--from", `${from}`, "--seeds", `${seeds}`, ...flags], seeds, stop));
-  }
-  const results = await Promise.all(parts);
+  const each = Math.min(BATCH_SEEDS_MAX, Math.ceil(count / jobs)), end = first + count;
+  const results: JobResult[] = [], beganMs = performance.now();
+  const total = (name: keyof Tally) => results.reduce((sum, result) => sum + result[name], 0);
+  let next = first;
+  const work = async () => {
+    while (next < end && !stop.aborted) {
+      const from = next, seeds = Math.min(each, end - from);
+      next += seeds;
+      results.push(
+        await runJob(["--from", `${from}`, "--seeds", `${seeds}`, ...flags], seeds, stop),
+      );
+      const seconds = Math.round((performance.now() - beganMs) / 1000);
+      console.log(
+        `${total("passed") + total("failed")} seeds, ${total("failed")} failed, ${seconds} s`,
+      );
+    }
+  };
+  await Promise.all(Array.from({ length: jobs }, work));
   const reports = results.map(({ unreached }) => unreached).filter((lines) => lines !== undefined);
   for (const line of unreachedByAll(reports)) console.log(line);
-  const total = (name: keyof Tally) => results.reduce((sum, result) => sum + result[name], 0);
   return { passed: total("passed"), failed: total("failed") };
 }
 
@@ -49,7 +62,8 @@ async function runJob(
   const child = spawn(Deno.execPath(), ["run", "-A", PROGRAM, ...flags], {
     stdio: ["ignore", "pipe", "inherit"],
   });
-  stop.addEventListener("abort", () => child.kill("SIGINT"));
+  const interrupt = () => child.kill("SIGINT");
+  stop.addEventListener("abort", interrupt);
   const unreached: string[] = [];
   // If the process dies, all its seeds have failed.
   let result: JobResult = { passed: 0, failed: seeds };
@@ -59,5 +73,6 @@ async function runJob(
     else if (isUnreachedLine(line)) unreached.push(line);
     else console.log(line);
   }
+  stop.removeEventListener("abort", interrupt);
   return result;
 }

@@ -39,7 +39,7 @@ export function parseOptions(args: readonly string[]): Options {
     .option("--from <seed>", "the first seed (default: a new one)", atLeast(0))
     .option("--seed <seed>", "run only this seed", atLeast(0))
     .option("--jobs <count>", "number of processes", atLeast(1), 1)
-    .option("--verbose", "print everything that happens, if there is one process")
+    .option("--verbose", "print everything that happens, and use only one process")
     .option("--marks", "list the marked branches that no seed has reached")
     .option("--operator", "give every seed an operator")
     .option("--features", "let every seed switch on some features")

@@ -7,7 +7,7 @@
 import type { Feature } from "./features/feature.ts";
 import { FEATURES } from "./features/mod.ts";
 import { drawFeatures, withFeatures } from "./features/plan.ts";
-import { runJobs } from "./jobs.ts";
+import { BATCH_SEEDS_MAX, runJobs } from "./jobs.ts";
 import { unreachedLine, watchMarks } from "./marks.ts";
 import { simulateOperator } from "./operator/simulation.ts";
 import { type Options, parseOptions } from "./options.ts";
@@ -22,7 +22,6 @@ import {
 import { SimRandom } from "./random.ts";
 import { simulate } from "./simulation.ts";
 
-const PROGRESS_EVERY = 100;
 /** What seeds have in addition to clients and faults, in turn. */
 const EXTRAS = ["subscriptions", "nothing", "folds", "operator", "features"] as const;
 const PLANS: Record<string, (plan: Plan) => Plan> = {
@@ -56,7 +55,7 @@ async function main(options: Options): Promise<number> {
     : folds === undefined
     ? undefined
     : onlyFolds(folds);
-  if (jobs > 1) {
+  if (!verbose && (jobs > 1 || count > BATCH_SEEDS_MAX)) {
     const { passed, failed } = await runJobs(
       jobs,
       first,
@@ -69,7 +68,6 @@ async function main(options: Options): Promise<number> {
   }
   const print = verbose ? (line: string) => console.log(line) : undefined;
   const unreached = options.marks ? await watchMarks() : undefined;
-  const beganMs = performance.now();
   let [done, failed] = [0, 0];
   for (let seed = first; seed < first + count && !stop.signal.aborted; seed++) {
     stray = undefined;
@@ -102,10 +100,7 @@ async function main(options: Options): Promise<number> {
     }
     const seedMs = performance.now() - seedBeganMs;
     if (seedMs > SLOW_MS) console.log(`seed ${seed} took ${(seedMs / 1000).toFixed(0)} s`);
-    if (++done % PROGRESS_EVERY === 0) {
-      const seconds = (performance.now() - beganMs) / 1000;
-      console.log(`${done} seeds, ${failed} failed, ${seconds.toFixed(0)} s`);
-    }
+    done++;
   }
   for (const mark of await unreached?.() ?? []) console.log(unreachedLine(mark));
   console.log(`${done - failed} passed, ${failed} failed`);
