@@ -15,7 +15,13 @@ import {
 } from "../../shard/mod.ts";
 import { storeAfter, type StreamKey } from "../../stream/mod.ts";
 import { SnapshotGroup } from "../streams/stream_snapshots.ts";
-import { beginningOf, FoldedStreams, type FoldedStreamsOptions, foldOf } from "./folded_streams.ts";
+import {
+  beginningOf,
+  FoldedStreams,
+  type FoldedStreamsOptions,
+  foldOf,
+  isHandedOver,
+} from "./folded_streams.ts";
 import { keepsHistory, withMark } from "./yjs_history.ts";
 
 /** How often to look for work. */
@@ -112,7 +118,7 @@ export class FoldDriver {
       try {
         if (group.leads) await this.#store(group, key);
       } catch (reason) {
-        failure ??= { reason };
+        if (!isHandedOver(reason)) failure ??= { reason };
       }
       this.#queued.delete(key);
       turn.end(clock.monotonicMs() - beganMs);

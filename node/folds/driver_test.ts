@@ -137,3 +137,29 @@ Deno.test("a stream that is deleted, but stays for its fork, isn't folded any fu
   assert.ok(keys.every((key) => shard.group(0).state.streams.get(key)?.softDeleted));
   assert.deepEqual([lines, driver.facts().stored], [[], 0]);
 });
+
+Deno.test("a fold that fails while its group is handed over leaves that to the next leader", async () => {
+  const { clock, shard } = await givenShard();
+  const settings = {
+    fold: "yjs",
+    contentType: "a/b",
+    takes: "all",
+    storeEvery: 4,
+    trims: false,
+  } as const;
+  const binding = { type: "fold", key: KEY, settings, body: undefined } as const;
+  for (const command of [openBucketOf("demo"), createOf(KEY), binding, appendOf(KEY, "abcdef")]) {
+    assert.ok("ok" in await clock.until(shard.submit(0, command)));
+  }
+  shard.submit = () => Promise.resolve({ unavailable: "not_leader" });
+  const fold = ({ state }: FoldRequest): Promise<FoldResult> =>
+    Promise.resolve({ state, folded: 0, skipped: 0, failure: outOfMemory(MIB) });
+  const lines: string[] = [];
+  const log = (line: string) => void lines.push(line);
+  const access = new LossyAccess(shard, clock);
+  const driver = new FoldDriver({ shard, access, clock, tier: undefined, log, executor: { fold } });
+  await clock.run(1_000);
+  const asked = driver.stateOf(shard.group(0), { key: KEY, touch: false, wantsState: true });
+  assert.deepEqual([await clock.until(asked), lines], [{ unavailable: "not_leader" }, []]);
+  driver.stop();
+});

@@ -153,6 +153,7 @@ export class FoldedStreams {
         await withDeadline(clock, untilMs, this.advance(group, key));
       } catch (reason) {
         if (this.#stopping.signal.aborted) return { unavailable: "stopping" };
+        if (isHandedOver(reason)) return { unavailable: "not_leader" };
         const moved = await group.lead();
         if (moved !== undefined) return moved; // the new leader has the state
         this.#options.log(`cannot fold a stream of group ${group.id}: ${reason}`, "warn");
@@ -406,7 +407,9 @@ export class FoldedStreams {
       ...failure,
     });
     if ("unavailable" in recorded) {
-      throw new Error(`a failure can't be recorded: ${recorded.unavailable}`);
+      throw new Error(`a failure can't be recorded: ${recorded.unavailable}`, {
+        cause: recorded.unavailable,
+      });
     }
   }
 
@@ -422,6 +425,11 @@ export class FoldedStreams {
     }
     return state;
   }
+}
+
+/** Whether folding has ended because the group gets another leader, which also happens without faults. */
+export function isHandedOver(reason: unknown): boolean {
+  return reason instanceof Error && reason.cause === "not_leader";
 }
 
 /** A stream with its fold; undefined if nothing folds it. */
