@@ -144,8 +144,9 @@ simTest("the lost cluster and the recovered one can run at the same time", async
   try {
     await withCluster({ ...options, args }, async (lost) => {
       await library.write(lost.nodes);
-      const name = await backedUp(s3);
       const before = withoutTails(await library.read(lost.node(1)));
+      // After the reading, which can take longer than a backup is kept.
+      const name = await backedUp(s3);
       await lost.node(1).kill();
       const [formation = ""] = name.split("/");
       const recovered = await Cluster.prepare({ ...options, args: [...args, "--recover", name] });
