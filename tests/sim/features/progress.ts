@@ -49,6 +49,8 @@ export class Progress {
     if (snapshot !== undefined) history.checkState(snapshot.state, from);
     if (from < before && !this.#isWorker) throw wrong(`gets message ${from} again`);
     if (from <= before) return;
+    // The rows can happen to be the last messages.
+    if (mayBeRows && isDeepStrictEqual(ROWS.stateOf(messages), history.stateAfter(to))) return;
     if (snapshot === undefined && !history.wasLimited) {
       throw wrong(`misses the messages from ${before} to ${from}`);
     }
