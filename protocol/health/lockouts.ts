@@ -48,7 +48,8 @@ const CAUSES: Readonly<Record<LockoutCause, (others: string) => [why: string, he
   settings: (others) => [
     `the settings differ from those of ${others}`,
     "Correct them; the logs of these nodes say which. A node that has begun a cluster of its own " +
-    "by mistake needs --join and an empty data directory.",
+    "by mistake needs --join and an empty data directory. If a node was removed from the " +
+    "cluster, stop it and take it out of nodes.json.",
   ],
 };
 

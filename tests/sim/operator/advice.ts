@@ -30,6 +30,7 @@ export async function followAdvice(operator: Operator): Promise<void> {
     sentence = health?.sentence ?? "";
     const command = health?.commands[tried % health.commands.length];
     if (command !== undefined) await obey(operator, command);
+    else if (sentence.includes("If a node was removed")) await retireForgotten(operator);
     else if (tried > 0 && lacksNodes(operator, sentence)) await join(operator);
     await site.pause(LOOK_MS);
   }
@@ -57,15 +58,20 @@ async function obey(operator: Operator, command: string): Promise<unknown> {
   await site.until(() => site.isUp(machine), START_MS);
 }
 
-/** Follows the advice, and also starts the machines that it does not mention. */
-export async function repair(operator: Operator): Promise<void> {
-  const { site, checks: { members: { table } } } = operator;
-  // The operator switches a machine off once the cluster has forgotten its node.
+/** Switches the machines off whose nodes the cluster has forgotten. */
+async function retireForgotten(operator: Operator): Promise<void> {
+  const { table } = operator.checks.members;
   for (const machine of operator.nodes) {
     if (table?.nodes.some(({ id }) => id === machine.nodeId) === false) {
       await retire(operator, machine);
     }
   }
+}
+
+/** Follows the advice, and also starts the machines that it does not mention. */
+export async function repair(operator: Operator): Promise<void> {
+  const { site } = operator;
+  await retireForgotten(operator);
   await followAdvice(operator);
   const stopped = site.inService.filter((machine) => !site.isUp(machine));
   if (stopped.length === 0) return;

@@ -3,7 +3,7 @@ import { ADMIN_PATHS, type NodeMetrics } from "../../../protocol/mod.ts";
 import { nodeOf } from "../../../storage/member.ts";
 import { restartEmpty } from "./faults.ts";
 import type { Operator } from "./operator.ts";
-import { join, retire } from "./procedures.ts";
+import { bootRemoved, join, retire } from "./procedures.ts";
 import { recoverJoined } from "./recover_joined.ts";
 import { recover } from "./recoveries.ts";
 import { grow, storyTest, succeed } from "./story.ts";
@@ -69,8 +69,15 @@ storyTest("status doesn't count on readers for votes", { nodes: 1 }, async (oper
   while (all.length < 3) await join(operator, { role: "reader" });
   const { sentence, commands } = await operator.status() ?? {};
   assert.deepEqual(commands, [], sentence);
-  await succeed(operator, "set-voters --voters 1,2,3");
-  await operator.site.pause(6_000);
+  // Voters that become readers keep their votes while no other node can take them.
+  for (const role of ["full", "reader"] as const) {
+    for (const machine of all.slice(1)) {
+      machine.options = { ...machine.options, role };
+      await operator.site.restart(machine);
+      await operator.site.pause(6_000);
+    }
+    assert.deepEqual(sizesOf(operator), [[3, 0], [3, 0]], role);
+  }
   for (const machine of all.slice(2)) assert.ok(await restartEmpty(operator, machine));
   await operator.site.pause(8_000);
   assert.match((await operator.status())?.sentence ?? "", /should be on 3 nodes: add a node/);
@@ -101,6 +108,20 @@ storyTest("one of three nodes keeps its vote however long it is off, until it is
   await succeed(operator, "remove-node --node 3");
   assert.match(await succeed(operator, "remove-node --node 3"), /node 3 is forgotten/);
   assert.deepEqual(sizesOf(operator), [[2, 0], [2, 0]]);
+});
+
+storyTest("status says what to do about a forgotten node that boots without --join", {
+  nodes: 1,
+}, async (operator, all) => {
+  await grow(operator, 4);
+  await succeed(operator, "remove-node --node 1");
+  for (const machine of all.slice(0, 1)) await retire(operator, machine);
+  await operator.site.pause(15_000);
+  assert.match(await succeed(operator, "remove-node --node 1"), /node 1 is forgotten/);
+  await operator.site.pause(2_000);
+  await bootRemoved(operator);
+  await operator.site.pause(18_000);
+  assert.match((await operator.status())?.sentence ?? "", /node 1 is locked out.*was removed/);
 });
 
 storyTest("a wrong table costs no voter, but replicas does", { nodes: 5 }, async (operator) => {
