@@ -13,7 +13,12 @@ import { systemRandom } from "../io/random.ts";
 import { coldBackendOf } from "../node/cold/cold.ts";
 import { resolveConfig } from "../node/config/mod.ts";
 import { type BackupManifest, type NamedBackup, S3_URL } from "../protocol/mod.ts";
-import { clustersIn, listBackups, readManifest, verifyBackup } from "../storage/backups/mod.ts";
+import {
+  clustersIn,
+  listBackups,
+  readListedManifest,
+  verifyBackup,
+} from "../storage/backups/mod.ts";
 import { type ColdBackend, type ColdStore, openColdStore } from "../storage/cold/mod.ts";
 import { BackupSource } from "./copy/backup_source.ts";
 import { ClusterStore } from "./copy/cluster_store.ts";
@@ -117,7 +122,8 @@ export class BackupStore implements Disposable {
     for (const { formation } of await clustersIn(store, undefined)) {
       for (const id of await listBackups(store, formation)) {
         try {
-          backups.push({ id, manifest: await readManifest(store, formation, id) });
+          const manifest = await readListedManifest(store, formation, id);
+          if (manifest !== undefined) backups.push({ id, manifest });
         } catch (error) {
           problems.push(messageOf(error));
         }

@@ -51,6 +51,27 @@ export async function readManifest(
   return decodeManifest(await store.get(key, 0, stat.size, signal), store.name, key);
 }
 
+/**
+ * Reads the manifest of a backup that was just listed; undefined if it was deleted in the meantime.
+ *
+ * @throws ColdError
+ */
+export async function readListedManifest(
+  store: ColdStore,
+  formation: string,
+  id: string,
+  signal?: AbortSignal,
+): Promise<BackupManifest | undefined> {
+  try {
+    return await readManifest(store, formation, id, signal);
+  } catch (reason) {
+    const isMissing = reason instanceof ColdError && reason.kind === "not_found";
+    // One wrong response must not cost a backup its states.
+    if (isMissing && !(await listBackups(store, formation, signal)).includes(id)) return undefined;
+    throw reason;
+  }
+}
+
 /** Writes a manifest. The backup is complete then. @throws ColdError */
 export async function writeManifest(
   store: ColdStore,

@@ -19,7 +19,14 @@
  */
 
 export { clustersIn, dateOfBackup, type StoredCluster, timeOfBackup } from "./clusters.ts";
-export { listBackups, readFile, readManifest, readState, writeManifest } from "./backups.ts";
+export {
+  listBackups,
+  readFile,
+  readListedManifest,
+  readManifest,
+  readState,
+  writeManifest,
+} from "./backups.ts";
 export {
   backupIdAt,
   backupIdOf,

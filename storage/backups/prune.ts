@@ -1,6 +1,6 @@
 import { BACKUP_HOLD_MS, type BackupManifest } from "../../protocol/mod.ts";
 import type { ColdStore } from "../cold/mod.ts";
-import { readManifest } from "./backups.ts";
+import { readListedManifest } from "./backups.ts";
 import { heldBackups } from "./holds.ts";
 import { backupIdOf, backupsPrefix, manifestKey, statePartOf } from "./keys.ts";
 import { type AutomaticBackup, replacedOf } from "./retention.ts";
@@ -51,8 +51,9 @@ export class BackupPruner {
     }
     const manifests = new Map<string, BackupManifest>();
     for (const id of ids.sort().reverse()) {
-      const known = this.#manifests.get(id);
-      manifests.set(id, known ?? await readManifest(store, this.#formation, id, signal));
+      const manifest = this.#manifests.get(id) ??
+        await readListedManifest(store, this.#formation, id, signal);
+      if (manifest !== undefined) manifests.set(id, manifest);
     }
     const replaced = replacedOf(await this.#automatic(manifests, signal));
     const abandoned = await this.#abandoned(manifests, nowMs, signal);

@@ -105,6 +105,33 @@ Deno.test("prune() deletes nothing if a manifest can't be read", async () => {
   assert.equal(await has(state), true);
 });
 
+Deno.test("prune() goes on if somebody else deletes a backup meanwhile", async () => {
+  const { store, backUp, prune, ids } = given();
+  const { id } = await backUp(1);
+  for (let index = 2; index <= 6; index++) await backUp(index);
+  const list = store.list.bind(store);
+  store.list = async function* (prefix) {
+    yield* list(prefix);
+    await store.delete(`${FORMATION}/backups/${id}.json`);
+  };
+  await prune();
+  assert.equal((await ids()).length, 3);
+});
+
+Deno.test("prune() deletes nothing while the store lists a manifest that it can't find", async () => {
+  const { store, backUp, prune, has } = given();
+  const { id, key } = await backUp(1);
+  store.nowMs += 2 * HOUR_MS;
+  const [list, manifest] = [store.list.bind(store), `${FORMATION}/backups/${id}.json`];
+  await store.delete(manifest);
+  store.list = async function* (prefix) {
+    yield* list(prefix);
+    if (manifest.startsWith(prefix)) yield manifest;
+  };
+  await assert.rejects(prune(), { kind: "not_found" });
+  assert.equal(await has(key), true);
+});
+
 Deno.test("prune() keeps a backup while any reader holds it, and forgets readers that went silent", async () => {
   const { store, backUp, prune, ids, has } = given();
   const { id, key } = await backUp(1);
