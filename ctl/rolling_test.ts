@@ -201,6 +201,23 @@ Deno.test("RollingRestart doesn't restart a voter that a group needs", () => {
   }
 });
 
+Deno.test("RollingRestart restarts no old or new voter of a group that is changing its voters", () => {
+  const cluster = new GivenCluster();
+  cluster.voters = [1];
+  cluster.leaders.fill(1);
+  assert.equal(whyUnsafeToStop(cluster.view(), 3, OPTIONS.lagMax), undefined);
+  for (const [voters, old] of [[[1], 3], [[1, 2, 3], 2]] as const) {
+    cluster.voters = [...voters];
+    cluster.node(1).extra = {};
+    const outgoing_voter_stores = { [old]: cluster.node(old).storeId };
+    const groups = cluster.view().nodes[0]?.metrics?.raft_groups ?? [];
+    cluster.node(1).extra = {
+      raft_groups: groups.map((one) => ({ ...one, outgoing_voter_stores })),
+    };
+    assert.deepEqual(cluster.follow(rolling([3])), ["end: group 0 is changing its voters"]);
+  }
+});
+
 Deno.test("RollingRestart reports the real problem even while a leadership is moving", () => {
   const cluster = new GivenCluster();
   cluster.voters = [1, 2];

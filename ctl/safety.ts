@@ -28,7 +28,11 @@ export function whyUnsafeToStop(
   for (const group of groups) {
     const led = leaderOf(view, group);
     if (led === undefined) return causeOfNoLeader(view, id, group);
-    const { voters } = led.group;
+    const { voters, outgoing_voter_stores: outgoing } = led.group;
+    // Until the change is complete, the group also needs a majority of its old voters.
+    if (outgoing !== undefined && (id in outgoing || voters.includes(id))) {
+      return `group ${group} is changing its voters`;
+    }
     if (!voters.includes(id)) continue;
     const others = voters.filter((voter) => voter !== id);
     if (others.length < Math.floor(voters.length / 2) + 1) {
