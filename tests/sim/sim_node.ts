@@ -126,6 +126,8 @@ export class SimNode implements SimHost {
   readonly files: Map<string, string> = new Map();
   /** Number of processes that were started. */
   lives = 0;
+  /** By member: when the last process with that data directory ended, in ms of the run. */
+  readonly endedMs: Map<string, number> = new Map();
   /** Whether the node has lost its data and wasn't replaced yet. */
   isWiped = false;
   /** Whether bits of its data have changed. */
@@ -515,6 +517,7 @@ export class SimNode implements SimHost {
     process.clock.close();
     for (const port of process.ports.values()) port.close();
     this.#process = undefined;
+    if (this.member !== "") this.endedMs.set(this.member, this.#clock.monotonicMs());
     process.die();
   }
 }

@@ -24,8 +24,6 @@ export class PlaceChecker {
   #wantsTwo = false;
   /** Every id that the table has had, with the store that it had last. */
   readonly #stores = new Map<number, string>();
-  /** By node id, and by member: when a machine last ran with it. */
-  readonly #ranMs = new Map<number | string | undefined, number>();
 
   constructor(site: Site, members: MemberWatch) {
     this.#site = site;
@@ -40,17 +38,18 @@ export class PlaceChecker {
     this.#wantsTwo ||= (voters?.length ?? replicas) === 2;
   }
 
-  /** Call this several times a second. */
-  sample(): void {
+  /** For how long no machine has run as such a member. */
+  #offMs(isMeant: (member: string) => boolean): number {
     const { machines, nowMs } = this.#site;
-    for (const { nodeId, member, running } of machines) {
-      if (running) this.#ranMs.set(nodeId, nowMs).set(member, nowMs);
+    if (machines.some(({ running, member }) => running && member !== "" && isMeant(member))) {
+      return 0;
     }
+    const ends = machines.flatMap(({ endedMs }) => [...endedMs]).filter(([one]) => isMeant(one));
+    return nowMs - Math.max(0, ...ends.map(([, ms]) => ms));
   }
 
   #checkPromotion(group: number, member: string): void {
-    this.sample();
-    const offMs = this.#site.nowMs - (this.#ranMs.get(member) ?? Infinity);
+    const offMs = this.#offMs((one) => one === member);
     if (offMs > SILENT_MS) this.#fail(`${member} gets a vote in group ${group} although it is off`);
   }
 
@@ -74,7 +73,7 @@ export class PlaceChecker {
     }
     for (const { id, store, state, absentSinceMs } of after.nodes) {
       const earlier = before.nodes.find((node) => node.id === id);
-      const isOff = this.#site.nowMs - (this.#ranMs.get(id) ?? 0) > SEEN_MS &&
+      const isOff = this.#offMs((member) => nodeOf(member) === id) > SEEN_MS &&
         !this.#site.machines.some(({ running, nodeId }) => running && (nodeId ?? id) === id);
       if (earlier?.absentSinceMs !== undefined && absentSinceMs === undefined && isOff) {
         this.#fail(`node ${id} is ${state} and present again although it is off`);

@@ -49,7 +49,6 @@ export class Checks {
     this.copies.sample();
     this.health.sample();
     this.refusals.sample();
-    this.#places.sample();
     this.#checkIds();
   }
 
