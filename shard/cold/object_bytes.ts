@@ -89,19 +89,27 @@ export function checkRange({ number, length: bytes }: ObjectName, at: number, le
   throw new RangeError(`bytes ${at} to ${at + length} of object ${number}, which has ${bytes}`);
 }
 
+/**
+ * Whether all of an object is pinned in memory. A reader can know it from another replica while this one
+ * has only applied its first pieces.
+ */
+export function isPinnedWhole(state: ColdState, { number, term, length }: ObjectName): boolean {
+  const record = state.objects.get(number);
+  if (record?.term !== term || record.length !== length) return false;
+  return state.isPinned(number) && (record.staged ?? length) === length;
+}
+
 /** A copy of an object's bytes if they are pinned in memory; otherwise undefined. */
 export function pinnedRange(
   state: ColdState,
-  { number, term, length: bytes }: ObjectName,
+  object: ObjectName,
   at: number,
   length: number,
 ): Uint8Array | undefined {
-  const record = state.objects.get(number);
-  if (record?.term !== term || record.length !== bytes) return undefined;
-  if (!state.pinnedObjects().includes(number)) return undefined;
+  if (!isPinnedWhole(state, object)) return undefined;
   const slices: Slice[] = [];
   let from = 0;
-  for (const { slab, start, end } of state.pinnedPayload(number)) {
+  for (const { slab, start, end } of state.pinnedPayload(object.number)) {
     if (from >= at + length) break;
     const skipped = Math.max(0, at - from);
     const last = Math.min(end, start + at + length - from);

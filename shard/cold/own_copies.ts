@@ -15,7 +15,7 @@ import { connectedMember, type Peers } from "../rpc/peers.ts";
 import { Semaphore } from "../semaphore.ts";
 import { ColdFetcher } from "./fetcher.ts";
 import type { ColdJob } from "./jobs.ts";
-import { isDamage, type RepairOutcome } from "./object_bytes.ts";
+import { isDamage, isPinnedWhole, type RepairOutcome } from "./object_bytes.ts";
 import type { StoredObjects } from "./own_store.ts";
 import {
   confirms,
@@ -268,12 +268,9 @@ export class OwnCopies implements ColdJob {
    */
   #pinnedPart(group: Group, request: PartRequest): Uint8Array | undefined {
     const { tier, stored } = this.#parts;
-    const { number, term, length, offset, partBytes } = request;
+    const { number, offset, partBytes } = request;
     const { cold } = group.state;
-    if (stored.has(group.id, request) || !cold.isPinned(number)) return undefined;
-    const known = cold.objects.get(number);
-    if (known?.term !== term || known.length !== length) return undefined;
-    if (known.staged !== undefined && known.staged < length) return undefined;
+    if (stored.has(group.id, request) || !isPinnedWhole(cold, request)) return undefined;
     const payload = bytesOf(cold.pinnedPayload(number));
     return plainRange(tier.object(group.id, request), payload, offset, partBytes);
   }

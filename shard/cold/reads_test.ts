@@ -392,6 +392,21 @@ Deno.test("fetch() gives bytes of objects, from memory while they are pinned the
   given.open.abandon();
 });
 
+Deno.test("fetch() makes up no bytes of an object whose last pieces this replica lacks", async () => {
+  const given = await givenCold(OWN_STORE);
+  const { clock, shard, store, group, submit } = given;
+  const data = Uint8Array.of(1, 2, 3, 4);
+  const object = { number: 1, term: group.status().term, length: data.length };
+  await submit({ type: "stage", object, at: 0, body: { data: sliceOf(data.slice(0, 2)) } });
+  const fetch = () => clock.until(shard.fetch(shard.group(0), object, 0, data.length));
+  assert.ok("unavailable" in await fetch());
+  // A repair copies the object from a replica that is ahead.
+  const name = { formation: COLD_FORMATION, group: 0, ...object, bytes: data.length };
+  await putObject(store, name, [data]);
+  assert.deepEqual(await fetch(), data);
+  given.open.abandon();
+});
+
 Deno.test("what was fetched or looked up names the snapshot that its stream begins with", async () => {
   const { given } = await mixed();
   const object = { number: 9, term: 1, length: 2 };
