@@ -23,7 +23,7 @@ import { areSpare, brokenLinks, haveQuorums, runningTwice, unstableLinks } from 
 import { lockoutOf, lockoutWords } from "./lockouts.ts";
 import { fragility, shortage } from "./sizes.ts";
 import { memoryTroubleOf } from "./memory.ts";
-import { disks, has, inOrder, is, named, say, utc, writes } from "./words.ts";
+import { disks, has, IF_REMOVED, inOrder, is, named, say, utc, writes } from "./words.ts";
 
 /** What a cluster does for clients, and what can fail because of their programs. */
 export type Failing = "subscriptions" | "folds";
@@ -481,7 +481,7 @@ function weakened(cluster: ClusterState, groups: readonly GroupState[]): Health 
   if (late.length === 0 && outsider !== undefined) {
     const sentence =
       `Writes go on, but node ${outsider.id} can't join the cluster: ${outsider.formation?.reason}.`;
-    return say("not_joined", sentence, [outsider.id]);
+    return say("not_joined", `${sentence} ${IF_REMOVED}`, [outsider.id]);
   }
   if (late.length === 0) return undefined;
   const sentence = `Writes go on, and ${named(late)} still ${

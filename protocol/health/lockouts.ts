@@ -6,7 +6,7 @@
 
 import type { LockoutCause, NodeMetrics, SettingStages } from "../admin/api.ts";
 import type { Pair } from "./links.ts";
-import { inOrder, is, named } from "./words.ts";
+import { IF_REMOVED, inOrder, is, named } from "./words.ts";
 
 /** What a node reports; undefined if it hasn't responded. */
 export interface PeerReporter {
@@ -48,8 +48,7 @@ const CAUSES: Readonly<Record<LockoutCause, (others: string) => [why: string, he
   settings: (others) => [
     `the settings differ from those of ${others}`,
     "Correct them; the logs of these nodes say which. A node that has begun a cluster of its own " +
-    "by mistake needs --join and an empty data directory. If a node was removed from the " +
-    "cluster, stop it and take it out of nodes.json.",
+    `by mistake needs --join and an empty data directory. ${IF_REMOVED}`,
   ],
 };
 

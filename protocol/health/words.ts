@@ -58,3 +58,7 @@ export function writes(groups: readonly unknown[], all: readonly unknown[]): str
 export function inOrder(ids: readonly number[]): number[] {
   return [...new Set(ids)].sort((one, other) => one - other);
 }
+
+/** The others refuse a node that they have forgotten, and can't tell it from one with wrong settings. */
+export const IF_REMOVED =
+  "If a node was removed from the cluster, stop it and take it out of nodes.json.";

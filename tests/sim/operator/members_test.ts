@@ -110,19 +110,26 @@ storyTest("one of three nodes keeps its vote however long it is off, until it is
   assert.deepEqual(sizesOf(operator), [[2, 0], [2, 0]]);
 });
 
-storyTest("status says what to do about a forgotten node that boots without --join", {
-  nodes: 1,
-}, async (operator, all) => {
-  await grow(operator, 4);
-  await succeed(operator, "remove-node --node 1");
-  for (const machine of all.slice(0, 1)) await retire(operator, machine);
-  await operator.site.pause(15_000);
-  assert.match(await succeed(operator, "remove-node --node 1"), /node 1 is forgotten/);
-  await operator.site.pause(2_000);
-  await bootRemoved(operator);
-  await operator.site.pause(18_000);
-  assert.match((await operator.status())?.sentence ?? "", /node 1 is locked out.*was removed/);
-});
+const BOOTS = { "with its data": { nodes: 1 }, "empty": { nodes: 3, isMemory: true } };
+
+for (const [how, plan] of Object.entries(BOOTS)) {
+  storyTest(`status says what to do about a forgotten node that boots ${how}`, {
+    ...plan,
+  }, async (operator, all) => {
+    await grow(operator, 4);
+    await succeed(operator, "remove-node --node 1");
+    for (const machine of all.slice(0, 1)) await retire(operator, machine);
+    await operator.site.pause(15_000);
+    assert.match(await succeed(operator, "remove-node --node 1"), /node 1 is forgotten/);
+    await operator.site.pause(2_000);
+    await bootRemoved(operator);
+    await operator.site.pause(18_000);
+    assert.match(
+      (await operator.status())?.sentence ?? "",
+      /node 1 (is locked out|can't join).*was removed/,
+    );
+  });
+}
 
 storyTest("a wrong table costs no voter, but replicas does", { nodes: 5 }, async (operator) => {
   await succeed(operator, "replicas 5");
