@@ -13,15 +13,17 @@ import {
   type GroupAccess,
   groupOf,
 } from "../../shard/mod.ts";
-import { storeAfter, type StreamKey } from "../../stream/mod.ts";
+import { type GroupState, storeAfter, type Stream, type StreamKey } from "../../stream/mod.ts";
 import { SnapshotGroup } from "../streams/stream_snapshots.ts";
 import {
   beginningOf,
+  type FoldedStream,
   FoldedStreams,
   type FoldedStreamsOptions,
   foldOf,
   isHandedOver,
 } from "./folded_streams.ts";
+import type { KnownState } from "./known_states.ts";
 import { keepsHistory, withMark } from "./yjs_history.ts";
 
 /** How often to look for work. */
@@ -58,7 +60,7 @@ export class FoldDriver {
 
   constructor(options: FoldDriverOptions) {
     this.#options = options;
-    this.#streams = new FoldedStreams(options, (group, key) => this.#storeKnown(group, key, true));
+    this.#streams = new FoldedStreams(options, (group, key) => this.#storeKnown(group, key));
     this.#task = new BackgroundTask({
       step: (signal) => this.#storeDue(signal),
       onError: logFailure(options.log, "cannot store the state of a fold"),
@@ -82,12 +84,12 @@ export class FoldDriver {
     const { counts, stateBytes } = this.#streams;
     const found = { streams: 0, buckets: 0, failed: 0, due: 0, lagBytes: 0 };
     for (const id of shard.groups) {
-      const { state: { folds }, leads } = shard.group(id);
+      const { state, state: { folds }, leads } = shard.group(id);
       if (!leads || !folds.any) continue;
       found.streams += folds.own.size;
       found.failed += folds.failed.size;
-      found.due += folds.due.size;
-      for (const stream of folds.due) {
+      for (const stream of dueIn(state)) {
+        found.due++;
         found.lagBytes += stream.tail - beginningOf(stream).position;
       }
       const isHome = (bucket: string) => groupOf(bucket, shard.groupCount) === id;
@@ -149,8 +151,7 @@ export class FoldDriver {
     this.#noteDue();
     for (const group of this.#folding()) {
       if (!group.ready) continue;
-      const { due, pressing } = group.state.folds;
-      for (const { key } of [...pressing, ...due]) {
+      for (const { key } of [...group.state.folds.pressing.keys(), ...dueIn(group.state)]) {
         if (!this.#queued.has(key)) this.#due.add(ownerOf(key), { group, key });
         this.#queued.add(key);
       }
@@ -168,7 +169,7 @@ export class FoldDriver {
   #noteDue(): void {
     const { clock } = this.#options;
     const due = new Set(
-      this.#folding().flatMap(({ state }) => [...state.folds.due]).map(({ key }) => key),
+      this.#folding().flatMap(({ state }) => dueIn(state)).map(({ key }) => key),
     );
     for (const key of this.#dueSinceMs.keys()) if (!due.has(key)) this.#dueSinceMs.delete(key);
     for (const key of due) {
@@ -179,27 +180,42 @@ export class FoldDriver {
   async #store(group: Group, key: StreamKey): Promise<void> {
     const tail = group.state.streams.get(key)?.tail ?? 0;
     await this.#streams.advance(group, key);
-    await this.#storeKnown(group, key, false, tail);
-  }
-
-  /**
-   * Stores the state that is in memory.
-   *
-   * @param isUrgent whether to store it even if that isn't due
-   * @param tail where the stream ended before it was folded
-   */
-  async #storeKnown(group: Group, key: StreamKey, isUrgent: boolean, tail = 0): Promise<void> {
-    const { clock, tier, access } = this.#options;
     const found = foldOf(group, key);
     const known = found && this.#streams.knownState(found);
     if (found === undefined || known === undefined) return;
-    const { stream, origin, fold } = found;
-    const { incarnation } = stream;
+    const { stream, fold } = found, { pressing } = group.state.folds;
+    const to = Math.min(known.position, storableTo(group.state, stream));
+    const lag = to - beginningOf(stream).position;
+    if (lag <= 0) pressing.delete(stream);
+    if (lag < storeAfter(stream, fold) && !pressing.has(stream)) return;
+    const reached = to < known.position
+      ? await this.#streams.earlierState(group, found, to)
+      : known;
+    if (reached === undefined || !await this.#write(group, found, reached)) return;
+    // If it is due again already, there are only messages that came in the meantime, or that
+    // workers still needed.
+    if (to >= tail || to < known.position) this.#dueSinceMs.delete(key);
+  }
+
+  /** Stores the state that is in memory even if that isn't due, unless workers need its messages. */
+  async #storeKnown(group: Group, key: StreamKey): Promise<void> {
+    const found = foldOf(group, key);
+    const known = found && this.#streams.knownState(found);
+    if (found === undefined || known === undefined) return;
+    if (known.position > storableTo(group.state, found.stream)) return;
+    await this.#write(group, found, known);
+  }
+
+  /** Stores a state unless the stored one is as far. Returns whether it is stored now. */
+  async #write(
+    group: Group,
+    { stream, origin, fold }: FoldedStream,
+    known: Omit<KnownState, "origin">,
+  ): Promise<boolean> {
+    const { clock, tier, access } = this.#options;
+    const { key, incarnation } = stream;
     const { position } = known;
-    const isPressing = isUrgent || group.state.folds.pressing.has(stream);
-    const lag = position - beginningOf(stream).position;
-    if (lag === 0) group.state.folds.pressing.delete(stream);
-    if (lag === 0 || (lag < storeAfter(stream, fold) && !isPressing)) return;
+    if (position <= beginningOf(stream).position) return false;
     const isMarked = keepsHistory(fold) && known.history !== "lacking";
     const state = isMarked ? withMark(known.state) : known.state;
     const hash = createHash("sha256");
@@ -216,11 +232,28 @@ export class FoldDriver {
       command: (object) => ({ type: "store_state", object, ...folded }),
     });
     // Leaderships also move without any fault, and the next leader stores the state.
-    if ("unavailable" in result && result.unavailable === "not_leader") return;
+    if ("unavailable" in result && result.unavailable === "not_leader") return false;
     if ("unavailable" in result) throw new Error(result.unavailable);
-    if (!("ok" in result) || result.ok !== "published") return;
+    if (!("ok" in result) || result.ok !== "published") return false;
     this.#stored++;
-    // If it is due again already, there are only messages that came in the meantime.
-    if (position >= tail) this.#dueSinceMs.delete(key);
+    return true;
   }
+}
+
+/**
+ * Up to where the state of a stream may be stored. With `trims`, that deletes the messages in it, so
+ * it waits for workers. Only a limit takes events from them.
+ */
+function storableTo({ folds, cursorSets }: GroupState, stream: Stream): number {
+  if (!folds.of(stream)?.settings.trims) return Infinity;
+  return Math.max(cursorSets.neededFrom(stream), folds.pressing.get(stream) ?? 0);
+}
+
+/** The streams with enough new messages for a state, without those that wait for workers. */
+function dueIn(state: GroupState): Stream[] {
+  return [...state.folds.due].filter((stream) => {
+    const fold = state.folds.of(stream);
+    const lag = storableTo(state, stream) - beginningOf(stream).position;
+    return fold !== undefined && lag >= storeAfter(stream, fold);
+  });
 }

@@ -185,6 +185,28 @@ export class FoldedStreams {
     return turn;
   }
 
+  /**
+   * Folds a stream anew from its stored state, up to the end of a message or for a while. The state in
+   * memory stays as it is. Returns undefined if the stream or its fold has changed meanwhile.
+   *
+   * @throws Error if the server can't do it now
+   */
+  async earlierState(group: Group, found: FoldedStream, to: number): Promise<Progress | undefined> {
+    const { stream } = found, { signal } = this.#stopping;
+    const leave = await this.#places.large.enter(ownerOf(stream.key), signal);
+    if (leave === undefined) throw signal.reason;
+    try {
+      const { position } = beginningOf(stream);
+      if (isOutdated(group, found) || position >= to) return;
+      return await this.#withMessages(group, stream, position, to, async (next) => {
+        const state = await this.#loadBeginning(group, found);
+        return await this.#foldAll(group, found, { position, state }, next, () => {});
+      });
+    } finally {
+      leave();
+    }
+  }
+
   async #takeTurn(group: Group, key: StreamKey): Promise<void> {
     const { signal } = this.#stopping;
     for (let size = this.#sizeOf(group, key);; size = "large") {
@@ -221,7 +243,7 @@ export class FoldedStreams {
       if (found !== undefined && this.#needsStoredDocument(found)) return;
     }
     if (found === undefined) return;
-    const { stream, fold } = found;
+    const { stream } = found;
     const { clock } = this.#options;
     const beginning = beginningOf(stream);
     const known = this.knownState(found);
@@ -232,10 +254,7 @@ export class FoldedStreams {
     const keep = (reached: Progress) =>
       this.#known.set(key, { origin, history, ...reached }, clock.monotonicMs());
     const reached = await this.#withMessages(group, stream, from, to, async (next) => {
-      let state = known?.state ?? await this.#load(group, beginning.object);
-      // A fold with `trims` can begin with the stored state of one without.
-      const mayHaveMark = known === undefined && beginning.object !== stream.rare?.snapshot;
-      if (mayHaveMark && fold.settings.fold === "yjs") state = withoutMark(state) ?? state;
+      const state = known?.state ?? await this.#loadBeginning(group, found);
       // Even reading this state may take more memory than there is.
       if (from === to && state.length > 0 && failure?.reason === "out_of_memory") {
         return void keep({ ...known, position: from, state });
@@ -343,11 +362,7 @@ export class FoldedStreams {
     const { clock, executor } = this.#options;
     const { stream, fold } = found;
     const { key } = stream;
-    const origin = idOf(found);
-    const isAbandoned = () => {
-      const present = foldOf(group, key);
-      return present === undefined || idOf(present) !== origin;
-    };
+    const isAbandoned = () => isOutdated(group, found);
     const how = howToFold(group, fold);
     const reader = new MessageReader(stream.type.json);
     const untilMs = clock.monotonicMs() + TURN_MS;
@@ -413,6 +428,15 @@ export class FoldedStreams {
     }
   }
 
+  /** The state with which folding begins. */
+  async #loadBeginning(group: Group, { stream, fold }: FoldedStream): Promise<Uint8Array> {
+    const { object } = beginningOf(stream);
+    // A fold with `trims` can begin with the stored state of one without.
+    const mayHaveMark = fold.settings.fold === "yjs" && object !== stream.rare?.snapshot;
+    const state = await this.#load(group, object);
+    return mayHaveMark ? withoutMark(state) ?? state : state;
+  }
+
   /** The bytes of a stored state. */
   async #load(group: Group, object: ObjectName | undefined): Promise<Uint8Array> {
     if (object === undefined || object.length === 0) return NOTHING;
@@ -438,6 +462,12 @@ export function foldOf({ state }: Group, key: StreamKey): FoldedStream | undefin
   if (stream?.softDeleted) return undefined;
   const fold = stream && state.folds.of(stream);
   return fold && { stream, fold, origin: originOf(stream, fold) };
+}
+
+/** Whether the stream has ended since it was found, or its fold has begun again. */
+function isOutdated(group: Group, found: FoldedStream): boolean {
+  const present = foldOf(group, found.stream.key);
+  return present === undefined || idOf(present) !== idOf(found);
 }
 
 /** Where folding begins: with a stored state, the StreamSnapshot, or nothing. */

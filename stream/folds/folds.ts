@@ -64,8 +64,8 @@ export class FoldTable {
   readonly own = new Set<Stream>();
   /** Streams with enough new messages that their state should be stored. */
   readonly due = new Set<Stream>();
-  /** Streams whose state should be stored because its messages are about to be deleted. */
-  readonly pressing = new Set<Stream>();
+  /** Streams whose state should be stored, because a limit is about to delete up to this position. */
+  readonly pressing = new Map<Stream, number>();
   /** Streams whose fold has failed. */
   readonly failed = new Set<Stream>();
   #moduleBytes = 0;

@@ -19,6 +19,7 @@
  */
 
 import { weighCursorSet, weighPositions } from "../footprint.ts";
+import { lastBoundary, noneKnown, segmentAt } from "../read/boundaries.ts";
 import { olderThan } from "../read/times.ts";
 import { earliestOf, type Stream } from "../stream.ts";
 import { Tally } from "../tally.ts";
@@ -192,6 +193,22 @@ export class CursorTable {
 
   of(stream: Stream): readonly CursorSet[] {
     return this.#index.of(stream);
+  }
+
+  /** Returns where the first message begins that a worker still has to process, or Infinity. */
+  neededFrom(stream: Stream): number {
+    let from = Infinity;
+    for (const cursorSet of this.size === 0 ? [] : this.of(stream)) {
+      const next = cursorSet.cursors.get(stream)?.position ?? beginningFor(cursorSet, stream);
+      from = Math.min(from, next ?? from);
+      for (const retry of cursorSet.queue?.retries.get(stream) ?? []) {
+        from = Math.min(from, retry.from);
+      }
+    }
+    if (from >= stream.tail) return Infinity;
+    // A worker can stop in the middle of a message.
+    const segment = stream.log && segmentAt(stream.log, from, noneKnown);
+    return segment === undefined ? from : lastBoundary(segment, from);
   }
 
   /** Returns the cursor sets that a new stream would have. */

@@ -119,7 +119,9 @@ export class RetentionQueue {
       if (to > earliestOf(stream)) cuts.push({ key, incarnation, to });
       if (seek !== undefined && needed > wanted) seeks.push({ key, incarnation, ...seek });
       const end = seek === undefined ? wanted : partAt(stream, wanted)?.to ?? wanted;
-      if (needed < end && !isStuck(stream)) folds.pressing.add(stream);
+      if (needed < end && !isStuck(stream)) {
+        folds.pressing.set(stream, Math.max(end, folds.pressing.get(stream) ?? 0));
+      }
       return needed < end;
     };
     let scanned = 0;

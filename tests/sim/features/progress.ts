@@ -54,6 +54,10 @@ export class Progress {
     if (snapshot === undefined && !history.wasLimited) {
       throw wrong(`misses the messages from ${before} to ${from}`);
     }
+    // A fold with `trim` waits for workers.
+    if (this.#isWorker && !history.wasLimited && from > history.published) {
+      throw wrong(`gets the state of a fold instead of the messages from ${before} to ${from}`);
+    }
     this.#skipped.set(history, from);
   }
 
