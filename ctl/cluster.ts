@@ -1,4 +1,4 @@
-import type { Absence, ClusterState, NodeState } from "../protocol/mod.ts";
+import { type Absence, type ClusterState, type NodeState, UNKNOWN_ID } from "../protocol/mod.ts";
 import { CallError, metricsAt, NodeClient } from "./client.ts";
 import { Aborted, CliError, messageOf } from "./errors.ts";
 import type { Manifest } from "./manifest.ts";
@@ -22,9 +22,6 @@ const POLL_MS = 200;
 const FRESH_MS = 400;
 /** Groups that are changed at the same time. */
 const GROUPS_AT_A_TIME = 4;
-
-/** Used for a node that was given by its URL and doesn't respond with its id. */
-export const UNKNOWN_ID = 0;
 
 /** The nodes of the manifest. */
 export class Cluster {

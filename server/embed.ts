@@ -3,20 +3,15 @@ import process from "node:process";
 import config from "../deno.json" with { type: "json" };
 import { type AdminOptions, createAdminHandler } from "../http/admin/mod.ts";
 import { type AuditLog, auditLogOf } from "../http/audit_log.ts";
-import { Gate, refusalOf, TokenDays } from "../http/auth/mod.ts";
-import { handleConsole } from "../http/console/mod.ts";
+import { Gate, TokenDays } from "../http/auth/mod.ts";
 import type { Handler } from "../http/handler.ts";
 import { passOn } from "../http/location.ts";
 import type { NodeIdentity } from "../http/metrics/context.ts";
-import { respondPublicHealth, unformedHealth } from "../http/metrics/health.ts";
+import { unformedHealth } from "../http/metrics/health.ts";
 import { Samples } from "../http/metrics/history.ts";
 import { INSTRUMENTS } from "../http/metrics/mod.ts";
-import { health, respondUnformed } from "../http/metrics/readiness.ts";
 import { ClientPlane } from "../http/plane.ts";
-import type { Reply } from "../http/reply.ts";
-import type { HttpHeaders, HttpRequest } from "../http/request.ts";
 import type { LogRequest } from "../http/request_log.ts";
-import { needsOf, routeOf } from "../http/routes.ts";
 import type { HttpSettings } from "../http/settings.ts";
 import {
   FileHandleMonitor,
@@ -50,10 +45,10 @@ import {
   stagesOf,
   withKnownNodes,
 } from "../node/mod.ts";
-import { ADMIN_PATHS, type Health } from "../protocol/mod.ts";
 import { type Machine, systemMachine } from "./machine.ts";
 import { renewNetwork, Security, type SecuritySetup } from "./security.ts";
 import { type PlaneSetup, settingsOf } from "./settings.ts";
+import { handleUnformed, JoiningPorts, type Unformed } from "./unformed.ts";
 import type { ListenAddress, UrsulaNode } from "./ursula_node.ts";
 
 /** The version of this package. */
@@ -79,25 +74,27 @@ export async function createNode(input: ConfigInput = {}): Promise<UrsulaNode> {
   const machine = systemMachine();
   // When to collect garbage in this thread is up to the program, whose heap it is.
   const heap = machine.heap && { ...machine.heap, limitGarbage: () => {} };
-  return await startNode(config, log, { ...machine, heap });
+  return await startNode(config, log, { ...machine, heap }, { ownsPorts: false });
 }
 
 /**
  * Assembles and starts a node from a complete configuration. If its cluster hasn't formed yet, this
- * resolves without waiting for that.
+ * resolves without waiting for that. It does wait until `--join` has given the node its id.
  *
+ * @param options.ownsPorts whether it may respond at its configured addresses meanwhile
  * @throws if the node can't start, after it has released all that it had opened
  */
 export async function startNode(
   config: Config,
   log: Log,
   machine: Machine = systemMachine(),
+  options: { readonly ownsPorts: boolean } = { ownsPorts: true },
 ): Promise<UrsulaNode> {
   let security: Security | undefined;
   let node: Node | undefined;
   try {
     security = await Security.open(config, machine.clock, log, machine.files);
-    const parts = await prepareParts(config, log, machine, security);
+    const parts = await prepareParts(config, log, machine, security, options);
     // A node already writes while it opens, so it can fail before there is anything to end.
     let failure: Error | undefined;
     let onFatal = (reason: Error): void => void (failure ??= reason);
@@ -143,13 +140,18 @@ async function prepareParts(
   log: Log,
   machine: Machine,
   security: Security,
+  { ownsPorts }: { readonly ownsPorts: boolean },
 ): Promise<Parts> {
   const { clock, random, disk } = machine;
   const { auth } = security.setup;
   const gate = auth && new Gate(auth, clock, (line) => log("warn", line));
   const network = machine.networkOf(security.setup);
   const basics = { clock, random, disk, network, ...machine.probe?.io };
-  const config = await withKnownNodes(given, basics, lineLogOf(log));
+  const ports = ownsPorts
+    ? new JoiningPorts({ config: given, machine, security, gate, log: lineLogOf(log) })
+    : undefined;
+  const config = await withKnownNodes(given, basics, lineLogOf(log), (why) => ports?.show(why))
+    .finally(() => ports?.close());
   const tracer = await machine.openTracer(VERSION);
   const memory = memoryBudgetOf(config, machine.memoryBytes(), machine.heap?.limitBytes());
   machine.heap?.limitGarbage(memory.shortBytes);
@@ -302,7 +304,7 @@ class EmbeddedNode implements UrsulaNode {
   /** Connections may start before there is a plane. */
   readonly #handle: Handler = (request, arrival) =>
     this.#plane === undefined
-      ? this.#handleUnformed(request)
+      ? handleUnformed(this.#unformed, request)
       : this.#plane.handle(request, arrival);
 
   async listen(
@@ -347,7 +349,7 @@ class EmbeddedNode implements UrsulaNode {
         return { nodeId: this.#config.nodeId, node, context: plane.context, streams };
       },
       problem: () => this.#node.formationProblem,
-      health: () => this.#unformedHealth,
+      health: () => unformedHealth(this.#config.nodeId, this.#node.formationProblem),
       console: this.#config.console,
       clients: (asked) => {
         // With a tunnel or a proxy, the port for clients can be different.
@@ -423,25 +425,8 @@ class EmbeddedNode implements UrsulaNode {
     }
   }
 
-  get #unformedHealth(): Health {
-    return unformedHealth(this.#config.nodeId, this.#node.formationProblem);
-  }
-
-  /** Responses to clients before the cluster has formed. */
-  async #handleUnformed(request: HttpRequest): Promise<Reply> {
-    const { pathname } = new URL(request.url);
-    const file = this.#config.console ? await handleConsole(pathname, request) : undefined;
-    const reply = file ?? await this.#replyUnformed(pathname, request.headers);
-    return request.method === "HEAD" ? { ...reply, body: null } : reply;
-  }
-
-  async #replyUnformed(pathname: string, headers: HttpHeaders): Promise<Reply> {
-    if (pathname === "/healthz") return health();
-    if (pathname !== ADMIN_PATHS.health) return respondUnformed(this.#node.formationProblem);
-    const route = routeOf(pathname);
-    const needs = typeof route === "string" ? [] : needsOf(route, "GET", headers);
-    const refusal = this.#gate && refusalOf(await this.#gate.identify(headers), needs);
-    return refusal ?? respondPublicHealth(this.#unformedHealth);
+  get #unformed(): Unformed {
+    return { config: this.#config, gate: this.#gate, problem: this.#node.formationProblem };
   }
 
   #addressOf({ hostname, port }: Listener): ListenAddress {

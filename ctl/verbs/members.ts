@@ -182,6 +182,7 @@ export async function replaceNode(context: Context, options: ReplaceNodeOptions)
 /** Groups in which the new node does not vote yet. */
 function groupsToDo(view: ClusterView, id: number): number[] {
   const node = nodeOf(view, id);
+  if (node?.absence !== undefined && node.absence !== "down") throw new Aborted(whyAbsent(node));
   if (node?.metrics === undefined) {
     throw new Aborted(`the new, empty node ${id} must be running first: ${node?.trouble}`);
   }

@@ -6,8 +6,8 @@ import {
   named,
   type NodeWarning,
   type Severity,
+  UNKNOWN_ID,
 } from "../../protocol/mod.ts";
-import { UNKNOWN_ID } from "../cluster.ts";
 import type { Context } from "../context.ts";
 import { type Colour, duration, numberList, plural, sizeText, table } from "../output.ts";
 import { VERSION_HEAD, versionCells, versionsDiffer } from "../versions.ts";
@@ -79,6 +79,9 @@ export async function status(context: Context): Promise<void> {
     if (reason === null) continue;
     const name = id === null ? `the node at ${http_url}` : `node ${id}`;
     await screen.line(`${name} ${VERBS[state] ?? `is ${state}`}: ${reason}`);
+  }
+  if (health.commands.length > 0 && silent.some(({ id }) => id && health.nodes.includes(id))) {
+    await screen.line("if a node stays down although you have started it, its log says why", "dim");
   }
   for (const { node_id, message } of warnings) {
     await screen.line(`node ${node_id}: ${message}`, "yellow");

@@ -5,7 +5,7 @@
  */
 
 import type { Clock, Network, Random } from "../../io/mod.ts";
-import { ANY_NODE, GUEST, type PeerAddress, PeerPlane } from "../../peer/mod.ts";
+import { ANY_NODE, GUEST, type PeerAddress, PeerPlane, type PeerReport } from "../../peer/mod.ts";
 import { PEER_KINDS } from "../../shard/mod.ts";
 import { COMMAND_VERSION, COMMAND_VERSION_FIRST } from "../../stream/mod.ts";
 import type { HostPort } from "../config/mod.ts";
@@ -21,12 +21,12 @@ export interface Guest {
   readonly io: { readonly clock: Clock; readonly random: Random; readonly network: Network };
 }
 
-/** Sends a `JOIN` call to one node. Without a reply, returns what went wrong, if that is known. */
+/** Sends a `JOIN` call to one node. Without a reply, returns the state of the connection. */
 export async function callAsGuest(
   guest: Guest,
   { hostname, port }: HostPort,
   request: Uint8Array,
-): Promise<Uint8Array | string | undefined> {
+): Promise<Uint8Array | PeerReport | undefined> {
   const connected = Promise.withResolvers<void>();
   const peers = [{ nodeId: ANY_NODE, hostname, port }];
   const plane = planeOf(guest, peers, new Uint8Array(), () => connected.resolve());
@@ -34,7 +34,7 @@ export async function callAsGuest(
   try {
     await connected.promise;
     const response = await plane.call(ANY_NODE, PEER_KINDS.JOIN, [request]);
-    return response instanceof Uint8Array ? response : plane.report()[0]?.problem?.problem;
+    return response instanceof Uint8Array ? response : plane.report()[0];
   } finally {
     timer.cancel();
     await plane.close();

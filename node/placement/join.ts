@@ -6,7 +6,8 @@
  */
 
 import { formatHostPort, type LogLine, pause } from "../../io/mod.ts";
-import type { PeerInfo } from "../../peer/mod.ts";
+import { causeOf, type PeerInfo } from "../../peer/mod.ts";
+import type { FormationProblem } from "../../protocol/mod.ts";
 import { type Identity, readIdentity } from "../../storage/identity.ts";
 import {
   type ClusterPeer,
@@ -165,8 +166,15 @@ function hostOf(remote: string): string {
 /**
  * The configuration of a node, with the cluster's nodes as they are now or were known last. A node that
  * joins a cluster also gets its id, and waits for it, unless it has to recover that cluster itself.
+ *
+ * @param onWait gets the reason after each attempt, if the node has no data that others could need
  */
-export async function withKnownNodes(config: Config, io: Io, log: LogLine): Promise<Config> {
+export async function withKnownNodes(
+  config: Config,
+  io: Io,
+  log: LogLine,
+  onWait?: Asking["onWait"],
+): Promise<Config> {
   const { cluster, raftMemory, dataDir } = config;
   const known = raftMemory ? undefined : await readKnownCluster(io.disk, dataDir);
   if (cluster.join === undefined) {
@@ -194,8 +202,10 @@ export async function withKnownNodes(config: Config, io: Io, log: LogLine): Prom
     : undefined;
   const self = { nodeId: found?.nodeId, formation: found?.formation?.id };
   const waitMsMax = isKnown ? KNOWN_MS_MAX : Infinity;
-  const response = await askAny(cluster.join, config, self, { guest, log, waitMsMax, waiting })
-    .finally(() => waiting?.close());
+  // A node without a cluster counts as empty, and too many of those call for a recovery.
+  const isOutsider = found?.formation === undefined || (!isKnown && wasAlone(found));
+  const asking = { guest, log, waitMsMax, waiting, onWait: isOutsider ? onWait : undefined };
+  const response = await askAny(cluster.join, config, self, asking).finally(() => waiting?.close());
   if (response !== undefined && "id" in response) {
     log(`no node has data, so this one recovers the cluster, as node ${response.id}`);
     return alone(config, response.id, storeId);
@@ -244,6 +254,15 @@ interface Asking {
   readonly waitMsMax: number;
   /** Set if the node may have to recover the cluster. */
   readonly waiting: WaitingNode | undefined;
+  readonly onWait: ((problem: FormationProblem) => Promise<void> | undefined) | undefined;
+}
+
+/** Why no reply has come. */
+interface NoReply {
+  /** For the log. */
+  readonly refused: string;
+  /** For anyone, so without addresses. */
+  readonly reason: string;
 }
 
 /**
@@ -254,7 +273,7 @@ async function askAny(
   addresses: readonly HostPort[],
   config: Config,
   { nodeId, formation }: Pick<JoinRequest, "nodeId" | "formation">,
-  { guest, log, waitMsMax, waiting }: Asking,
+  { guest, log, waitMsMax, waiting, onWait }: Asking,
 ): Promise<Extract<JoinResponse, { nodeId: number }> | PlacedNode | undefined> {
   const { storeId, io } = guest;
   const { cluster, zone = "", role } = config;
@@ -275,14 +294,18 @@ async function askAny(
     const address = addresses[attempt % addresses.length] as HostPort; // There is at least one.
     const asked = { ...request, asks: address.hostname };
     const response = await ask(guest, address, asked);
-    if (response !== undefined && "nodeId" in response) return response;
-    const turn = response !== undefined && "waiting" in response
-      ? await waiting?.turn()
-      : undefined;
+    if ("nodeId" in response) return response;
+    const turn = "waiting" in response ? await waiting?.turn() : undefined;
     if (typeof turn === "object") return turn;
+    const why = response.refused;
+    const reason = "reason" in response
+      ? response.reason
+      : `the node in its --join doesn't let it in: ${why}`;
+    const data = formation === undefined
+      ? ""
+      : "its data directory is that of a single server, and ";
+    await onWait?.({ reason: `${data}${reason}${turn ? "; its log says who recovers" : ""}` });
     if (attempt % ATTEMPTS_PER_LOG_LINE === 0) {
-      const why = response?.refused ??
-        "it doesn't answer; a single server may have to be restarted with URSULA_CLUSTER_SECRET first";
       const node = formatHostPort(address.hostname, address.port);
       log(`waiting for node ${node} to join its cluster: ${why}${turn ? `; ${turn}` : ""}`, "warn");
     }
@@ -291,19 +314,27 @@ async function askAny(
   return undefined;
 }
 
-/** Asks one node. Undefined if it doesn't reply. */
+/** Asks one node. */
 async function ask(
   guest: Guest,
   address: HostPort,
   request: JoinRequest,
-): Promise<JoinResponse | undefined> {
+): Promise<JoinResponse | NoReply> {
   const reply = await callAsGuest(
     guest,
     address,
     new TextEncoder().encode(JSON.stringify(request)),
   );
-  if (typeof reply === "string") return { refused: `it ${reply}` };
-  return reply === undefined || reply.length === 0
-    ? undefined
-    : JSON.parse(new TextDecoder().decode(reply));
+  if (reply instanceof Uint8Array && reply.length > 0) {
+    return JSON.parse(new TextDecoder().decode(reply));
+  }
+  const peer = reply instanceof Uint8Array ? undefined : reply;
+  const refused = peer?.problem === undefined
+    ? "it doesn't answer; a single server may have to be restarted with URSULA_CLUSTER_SECRET first"
+    : `it ${peer.problem.problem}`;
+  const reason = peer === undefined || causeOf(peer) === undefined
+    ? "no node answers at the address in its --join, which must be the --cluster-listen of a " +
+      "node that runs"
+    : "it and the node in its --join don't accept each other; its log says why";
+  return { refused, reason };
 }

@@ -88,7 +88,8 @@ function setAside(each: string): string[] {
   ];
 }
 
-function mountCommands(nodes: readonly NodeState[]): string[] {
+/** Restarts nodes with their disks mounted. */
+export function mountCommands(nodes: readonly NodeState[]): string[] {
   return hostsOf(nodes).map((host) =>
     `ssh ${host} 'systemctl stop ursula; mount -a; systemctl start ursula'`
   );

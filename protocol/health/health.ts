@@ -13,6 +13,7 @@ import type { FormationProblem, GroupMetrics, NodeMetrics } from "../admin/api.t
 import type { HealthCode, Severity } from "./codes.ts";
 import {
   ctlCommand,
+  mountCommands,
   recoverCommands,
   replaceCommands,
   restoreCommands,
@@ -51,6 +52,9 @@ export interface Health {
  * couldn't be verified, or it waits for its cluster to form.
  */
 export type Absence = "down" | "no access" | "untrusted" | "forming";
+
+/** The id of a node that doesn't know its own yet, or doesn't say it. */
+export const UNKNOWN_ID = 0;
 
 /** What is known about a node. */
 export interface NodeState {
@@ -193,7 +197,7 @@ function withoutGroups(cluster: ClusterState): Health {
   const forming = nodes.filter(({ absence }) => absence === "forming");
   const [first] = forming;
   if (first !== undefined) {
-    const ids = forming.map(({ id }) => id);
+    const ids = forming.map(({ id }) => id).filter((id) => id !== UNKNOWN_ID);
     const [backup] = forming.flatMap(({ formation }) => formation?.backup ?? []);
     if (backup !== undefined) {
       const sentence = "Nothing works, and waiting doesn't help: all nodes have lost their data. " +
@@ -203,9 +207,9 @@ function withoutGroups(cluster: ClusterState): Health {
     // The first node forms the cluster, and the others only wait for it.
     const reason = first.formation?.reason ?? "it is starting";
     const down = nodes.filter(({ absence }) => absence === "down");
-    const sentence =
-      `Nothing works yet: ${named(ids)} ${has(ids)} no data, and the cluster has not ` +
-      `formed: ${reason}.`;
+    const unnamed = forming.length === 1 ? "the node" : `${forming.length} nodes`;
+    const sentence = `Nothing works yet: ${ids.length < forming.length ? unnamed : named(ids)} ` +
+      `${has(forming)} no data, and the cluster has not formed: ${reason}.`;
     return say("not_formed", sentence, ids, startCommands(down, seenFrom));
   }
   const down = nodes.filter(({ absence }) => absence === "down");
@@ -426,10 +430,19 @@ function weakened(cluster: ClusterState, groups: readonly GroupState[]): Health 
   const empty = membersOf(groups, "empty");
   if (empty.length > 0) {
     const [its, it] = empty.length === 1 ? ["its", "the node"] : ["their", "the nodes"];
-    const sentence = `${goOn}: ${runWithoutData(empty)}. ` +
-      `Mount ${its} disk, or replace ${it} if the data is lost.`;
     const lost = nodes.filter(({ id }) => empty.includes(id));
-    return say("data_lost", sentence, empty, replaceCommands(lost, manifest));
+    const outsider = lost.find(({ formation }) => formation !== undefined);
+    if (outsider === undefined) {
+      const sentence = `${goOn}: ${runWithoutData(empty)}. ` +
+        `Mount ${its} disk, or replace ${it} if the data is lost.`;
+      return say("data_lost", sentence, empty, replaceCommands(lost, manifest));
+    }
+    const [also, starts] = alsoDown(cluster);
+    const sentence = `${goOn}: ${runWithoutData(empty)}. ` +
+      `${empty.length === 1 ? "It" : `Node ${outsider.id}`} can't join the cluster: ` +
+      `${outsider.formation?.reason}. Mount its disk. If the data is lost, let the node join, and ` +
+      `then replace it.${also}`;
+    return say("data_lost", sentence, empty, [...starts, ...mountCommands(lost)]);
   }
   const cutOff = membersOf(groups, "cut off");
   const down = membersOf(groups, "down");
@@ -479,15 +492,29 @@ function weakened(cluster: ClusterState, groups: readonly GroupState[]): Health 
   ).map(({ id }) => id);
   const [outsider] = nodes.filter(({ absence }) => absence === "forming");
   if (late.length === 0 && outsider !== undefined) {
-    const sentence =
-      `Writes go on, but node ${outsider.id} can't join the cluster: ${outsider.formation?.reason}.`;
-    return say("not_joined", `${sentence} ${IF_REMOVED}`, [outsider.id]);
+    const who = outsider.id === UNKNOWN_ID ? "a node" : `node ${outsider.id}`;
+    const reason = outsider.formation?.reason ?? "it is starting";
+    const sentence = `Writes go on, but ${who} can't join the cluster: ${reason}.`;
+    const [also, starts] = alsoDown(cluster);
+    return say("not_joined", `${sentence} ${IF_REMOVED}${also}`, [outsider.id], starts);
   }
   if (late.length === 0) return undefined;
   const sentence = `Writes go on, and ${named(late)} still ${
     late.length === 1 ? "copies" : "copy"
   } what the others have. Wait before you stop another node.`;
   return say("catching_up", sentence, late);
+}
+
+/** Names and starts the nodes that are down, because one that can't join may be waiting for them. */
+function alsoDown({ nodes, wanted, seenFrom }: ClusterState): [sentence: string, starts: string[]] {
+  const down = nodes.filter(({ id, absence }) =>
+    absence === "down" && wanted?.includes(id) !== false
+  );
+  const ids = down.map(({ id }) => id);
+  return [
+    ids.length === 0 ? "" : ` Also, ${named(ids)} ${is(ids)} down.`,
+    startCommands(down, seenFrom),
+  ];
 }
 
 /** The node with the most data; undefined if no responding node has all of these groups. */

@@ -1,0 +1,113 @@
+/**
+ * What a node responds while it has no cluster.
+ *
+ * @module
+ */
+
+import { createAdminHandler } from "../http/admin/mod.ts";
+import { type Gate, refusalOf } from "../http/auth/mod.ts";
+import { handleConsole } from "../http/console/mod.ts";
+import { respondPublicHealth, unformedHealth } from "../http/metrics/health.ts";
+import { health, respondUnformed } from "../http/metrics/readiness.ts";
+import type { Reply } from "../http/reply.ts";
+import type { HttpHeaders, HttpRequest } from "../http/request.ts";
+import { needsOf, routeOf } from "../http/routes.ts";
+import type { Listener } from "../http/transport/mod.ts";
+import type { LogLine } from "../io/mod.ts";
+import { adminProblem, asksForTokens, type Config } from "../node/mod.ts";
+import { ADMIN_PATHS, type FormationProblem, UNKNOWN_ID } from "../protocol/mod.ts";
+import type { Machine } from "./machine.ts";
+import type { Security } from "./security.ts";
+
+/** A node without a cluster. */
+export interface Unformed {
+  readonly config: Pick<Config, "nodeId" | "console">;
+  readonly gate: Gate | undefined;
+  /** Why it has none, if that is known. */
+  readonly problem: FormationProblem | undefined;
+}
+
+/** Responds to a client. */
+export async function handleUnformed(node: Unformed, request: HttpRequest): Promise<Reply> {
+  const { pathname } = new URL(request.url);
+  const file = node.config.console ? await handleConsole(pathname, request) : undefined;
+  const reply = file ?? await replyOf(node, pathname, request.headers);
+  return request.method === "HEAD" ? { ...reply, body: null } : reply;
+}
+
+async function replyOf(
+  { config, gate, problem }: Unformed,
+  pathname: string,
+  headers: HttpHeaders,
+): Promise<Reply> {
+  if (pathname === "/healthz") return health();
+  if (pathname !== ADMIN_PATHS.health) return respondUnformed(problem);
+  const route = routeOf(pathname);
+  const needs = typeof route === "string" ? [] : needsOf(route, "GET", headers);
+  const refusal = gate && refusalOf(await gate.identify(headers), needs);
+  return refusal ?? respondPublicHealth(unformedHealth(config.nodeId, problem));
+}
+
+/** Options of {@linkcode JoiningPorts}. */
+export interface JoiningPortsOptions {
+  readonly config: Config;
+  readonly machine: Pick<Machine, "listen">;
+  readonly security: Security;
+  readonly gate: Gate | undefined;
+  readonly log: LogLine;
+}
+
+/**
+ * The ports for clients and operators while a node waits on `--join`. It can't be assembled without
+ * its id, and would seem to be down until then.
+ */
+export class JoiningPorts {
+  readonly #options: JoiningPortsOptions;
+  #problem: FormationProblem | undefined;
+  #listeners: Listener[] | undefined;
+
+  constructor(options: JoiningPortsOptions) {
+    this.#options = options;
+  }
+
+  /** Responds with this problem from now on. Call it one at a time. */
+  async show(problem: FormationProblem): Promise<void> {
+    this.#problem = problem;
+    this.#listeners ??= await this.#listen();
+  }
+
+  /** Frees the ports for the node. */
+  async close(): Promise<void> {
+    const listeners = this.#listeners?.splice(0) ?? [];
+    await Promise.all(listeners.map((listener) => listener.stop()));
+  }
+
+  async #listen(): Promise<Listener[]> {
+    const { config, machine, security, gate, log } = this.#options;
+    const unnamed = { nodeId: UNKNOWN_ID, console: config.console };
+    const clients = (request: HttpRequest) =>
+      handleUnformed({ config: unnamed, gate, problem: this.#problem }, request);
+    const admin = createAdminHandler({
+      serving: () => undefined,
+      problem: () => this.#problem,
+      health: () => unformedHealth(UNKNOWN_ID, this.#problem),
+      console: config.console,
+      hostNames: config.adminHosts,
+      gate,
+      onError: (reason) => log(`cannot answer an operator: ${reason}`, "warn"),
+    });
+    const options = { shared: false, tls: security.setup.tls, log };
+    const isAllowed = adminProblem(config.adminListen, asksForTokens(config)) === undefined;
+    // The node reports an address that it can't use when it listens itself.
+    const results = await Promise.allSettled([
+      machine.listen(clients, { ...config.listen, ...options }),
+      ...isAllowed ? [machine.listen(admin, { ...config.adminListen, ...options })] : [],
+    ]);
+    const listeners = results.flatMap((one) => one.status === "fulfilled" ? one.value : []);
+    security.onRenew = async ({ auth, tls }) => {
+      if (auth !== undefined) gate?.renew(auth);
+      if (tls !== undefined) await Promise.all(listeners.map((listener) => listener.renew(tls)));
+    };
+    return listeners;
+  }
+}

@@ -1,0 +1,47 @@
+import assert from "node:assert/strict";
+import type { SimNode } from "../sim_node.ts";
+import { followAdvice } from "./advice.ts";
+import type { Operator } from "./operator.ts";
+import { peerAddress } from "./site.ts";
+import { grow, storyTest, succeed } from "./story.ts";
+
+/** Starts a machine with an empty disk and this `--join`. */
+async function joinEmpty({ site }: Operator, machine: SimNode, join: string): Promise<void> {
+  machine.kill();
+  machine.wipe();
+  machine.options = { ...machine.options, join: [join] };
+  site.start(machine);
+  await site.pause(8_000);
+}
+
+storyTest("status and replace-node say why an empty node waits on --join", {
+  nodes: 1,
+}, async (operator, all) => {
+  await grow(operator, 3);
+  const [first, , third] = all;
+  assert.ok(first && third);
+  await joinEmpty(operator, third, `${first.hostname}:9`);
+  const { code, sentence = "", commands } = await operator.status() ?? {};
+  assert.equal(code, "data_lost", sentence);
+  assert.match(sentence, /node 3 runs without its data\. It can't join the cluster: .*--join/);
+  assert.ok(!sentence.includes(first.hostname), sentence);
+  assert.doesNotMatch(`${commands}`, /restart|replace-node/);
+  const { stderr } = await operator.ctl("replace-node --node 3");
+  assert.match(stderr, /node 3 waits for its cluster to form: .*--join/);
+  // It doesn't know its id yet.
+  const own = await operator.ctl("status", third);
+  assert.match(own.stdout, /^Nothing works yet: the node has no data, .*--join/);
+  await joinEmpty(operator, third, peerAddress(first));
+});
+
+storyTest("status also advises to start the node that an empty one waits for", {
+  nodes: 1,
+}, async (operator, all) => {
+  await grow(operator, 4);
+  await succeed(operator, "set-voters --voters 1,2,3");
+  const [, , third, fourth] = all;
+  assert.ok(third && fourth);
+  await fourth.stop();
+  await joinEmpty(operator, third, peerAddress(fourth));
+  await followAdvice(operator);
+});
