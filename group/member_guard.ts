@@ -114,7 +114,7 @@ export class MemberGuard {
     for (const member of change.learners) {
       if (!voters.includes(member) && !learners.includes(member)) added.set(member, lastIndex);
     }
-    const size = larger(this.#size, aim);
+    const size = larger(group.state.intendedSize ?? this.intended, aim);
     if (isSameSize(size, group.state.intendedSize) || !this.#canRecord(change)) return;
     group.propose({ type: "resize", ...size }, () => {});
   }

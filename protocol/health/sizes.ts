@@ -118,15 +118,15 @@ function isShort({ voters, learners }: GroupState, intended: Size): boolean {
   return voters.length < intended.voters || copies < intended.copies;
 }
 
-/** The size that a group reports. Older releases have none, or none in the log, so it is guessed. */
+/** The size that a group reports. Older releases report none, so it is guessed. */
 function intendedOf({ intended, voters, learners }: GroupState, cluster: ClusterState): Size {
   const { length } = voters;
+  if (intended !== undefined) return intended;
   if (!isPlaced(cluster)) {
     // An even number of voters and a learner is what an unfinished replacement looks like.
     const least = length % 2 === 0 && learners.length > 0 ? length + 1 : length;
-    return { voters: Math.max(least, intended?.voters ?? 0), copies: intended?.copies ?? least };
+    return { voters: least, copies: least };
   }
-  if (intended !== undefined) return intended;
   // A single server that grows gives its groups learners first.
   const nodes = length === 1 && learners.length > 0 ? holdersIn(cluster).length : 0;
   const copies = Math.min(VOTERS_SAFE, nodes);

@@ -73,7 +73,7 @@ Deno.test("shortage() names a node that is down, because the groups may wait for
 });
 
 Deno.test("shortage() names the command that finishes a replacement, also with an older release", () => {
-  for (const intended of [[3, 3] as const, [2, 3] as const, undefined]) {
+  for (const intended of [[3, 3] as const, undefined]) {
     const { code, commands } =
       shortage(cluster("list", 3), [group([1, 2], { 3: true }, intended)]) ?? {};
     assert.equal(code, "too_few_copies");
@@ -88,7 +88,9 @@ Deno.test("fragility() says whose loss would stop writes, and there is nothing t
     fragility(cluster("table", 2), pair)?.sentence ?? "",
     /^Everything works, but the loss of node 1 would stop writes. From a third node on/,
   );
-  for (const few of [group([1], {}, [1, 1]), group([1]), group([1, 2], {}, [2, 2])]) {
+  // `replace-node` gives no learner a vote that the group's size doesn't ask for.
+  const learning = [2, 3].map((copies) => group([1, 2], { 3: true }, [2, copies]));
+  for (const few of [group([1], {}, [1, 1]), group([1]), group([1, 2], {}, [2, 2]), ...learning]) {
     const groups = [group([1, 2, 3]), few];
     assert.equal(shortage(cluster("list", 3), groups), undefined);
     const { code, sentence, commands } = fragility(cluster("list", 3), groups) ?? {};

@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { ADMIN_PATHS, type NodeMetrics } from "../../../protocol/mod.ts";
 import { nodeOf } from "../../../storage/member.ts";
+import { COMMANDS } from "../../../stream/mod.ts";
 import { restartEmpty } from "./faults.ts";
 import type { Operator } from "./operator.ts";
-import { bootRemoved, join, retire } from "./procedures.ts";
+import { bootRemoved, join, retire, upgrade } from "./procedures.ts";
 import { recoverJoined } from "./recover_joined.ts";
 import { recover } from "./recoveries.ts";
 import { grow, storyTest, succeed } from "./story.ts";
@@ -161,3 +162,28 @@ storyTest("messages for later are held after a recovery, and appear once after r
   await recover(operator);
   assert.match((await operator.ctl("later /writers/reminders")).stdout, /\(held\)/);
 });
+
+for (const [nodes, voters] of [[3, "1,2"], [5, "1,2,3,4"]] as const) {
+  storyTest(`a learner beside the voters ${voters} is no unfinished replacement`, {
+    nodes,
+  }, async (operator) => {
+    await succeed(operator, `set-voters --voters ${voters}`);
+    await succeed(operator, `add-learner --node ${nodes} --all`);
+    await operator.site.pause(3_000);
+    assert.match((await operator.status())?.sentence ?? "", /^Everything works/);
+  });
+
+  storyTest(`a replacement beside the voters ${voters} that an older release began is finished`, {
+    nodes,
+    commandVersion: COMMANDS.resize.since - 1,
+  }, async (operator, all) => {
+    const last = all.at(-1) ?? assert.fail();
+    assert.ok(await restartEmpty(operator, last));
+    await succeed(operator, `add-learner --node ${nodes} --all`);
+    await upgrade(operator);
+    assert.ok(await restartEmpty(operator, last));
+    await operator.site.until(() => operator.site.isUp(last), 5_000);
+    await succeed(operator, `replace-node --node ${nodes}`);
+    assert.deepEqual(sizesOf(operator), [[nodes, 0], [nodes, 0]]);
+  });
+}

@@ -30,7 +30,7 @@ export function storyTest(
       plan: { ...usual, ...plan },
       story: (operator) => story(operator, operator.site.machines),
     });
-    assert.equal(failure, undefined, `${tail}`);
+    assert.equal(failure, undefined, tail.join("\n"));
   });
 }
 
