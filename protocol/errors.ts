@@ -377,7 +377,7 @@ const TABLE = {
   ),
   not_caught_up: unsure(
     503,
-    "the new voter did not catch up in time and stays a learner; repeat the request to go on",
+    "a node that should vote did not catch up in time; repeat the request to go on",
   ),
   no_cold_store: refused(
     409,

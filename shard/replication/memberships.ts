@@ -103,8 +103,9 @@ export class Memberships {
       if ("refused" in known) return known;
       const coming = voters.filter((member) => !known.voters.includes(member));
       const size = { voters: voters.length, copies: voters.length };
-      const failure = await this.#caughtUp(group, coming) ?? await this.#handOver(group, voters) ??
-        await this.#resize(group, size);
+      const isLosing = known.voters.some((member) => !voters.includes(member));
+      const failure = await this.#caughtUp(group, coming, isLosing ? voters : coming) ??
+        await this.#handOver(group, voters) ?? await this.#resize(group, size);
       return failure ?? await this.#settle(group, ({ learners }) => ({
         voters,
         learners: learners.filter((member) => !voters.includes(member)),
@@ -185,24 +186,34 @@ export class Memberships {
     return { refused: "shutting_down" };
   }
 
-  /** Waits until learners can vote. Returns why that failed. */
-  async #caughtUp(group: Group, coming: readonly MemberId[]): Promise<OrderRefused | undefined> {
+  /**
+   * Waits until learners can vote. Returns why that failed.
+   *
+   * @param needed the members that have to respond first, including these learners
+   */
+  async #caughtUp(
+    group: Group,
+    coming: readonly MemberId[],
+    needed = coming,
+  ): Promise<OrderRefused | undefined> {
     const { polling, present } = this.#options;
     const beganMs = polling.nowMs();
     const untilMs = beganMs + CATCH_UP_MS_MAX;
     while (!polling.isOver()) {
       if (!group.leads) return notLeader(group.status());
-      const gone = coming.filter((member) => present(nodeOf(member)) !== member);
+      const gone = needed.filter((member) => present(nodeOf(member)) !== member);
       if (gone.length > 0) return { refused: "node_absent", nodes: gone.map(nodeOf) };
       const nowMs = polling.nowMs();
-      // One that was up to date may have just failed, and its vote could cost the majority.
+      // One that was up to date may have just failed, and the new majority could depend on it.
       const { others } = group.status();
       const isHeard = (member: MemberId) =>
+        member === group.member ||
         others.some(({ id, silentMs }) =>
           id === member && silentMs + RAFT_TIMING.heartbeatIntervalMs < nowMs - beganMs
         );
-      const late = coming.filter((member) =>
-        !mayVote(group, member, this.#options.learners, nowMs) || !isHeard(member)
+      const late = needed.filter((member) =>
+        (coming.includes(member) && !mayVote(group, member, this.#options.learners, nowMs)) ||
+        !isHeard(member)
       );
       if (late.length === 0) return undefined;
       if (nowMs >= untilMs) return { refused: "not_caught_up", nodes: late.map(nodeOf) };

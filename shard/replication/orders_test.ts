@@ -170,8 +170,10 @@ Deno.test("an order that has added a learner isn't refused when the node goes aw
 
 Deno.test("an order that is proposed isn't refused when its leader steps down", async () => {
   const shards = await given();
+  const { group } = shards.at(1);
+  const { lastIndex } = group.status();
   const waiting = obey(shards, 1, { order: "membership", voters: [1, 2] });
-  shards.cut = (from, to) => from === 1 || to === 1;
+  shards.cut = (from, to) => (from === 1 || to === 1) && group.status().lastIndex > lastIndex;
   assert.deepEqual(await shards.clock.until(waiting), { refused: "outcome_unknown" });
 });
 
@@ -189,6 +191,19 @@ Deno.test("a learner that has just failed gets no vote, although it was up to da
   assert.deepEqual(result, { refused: "not_caught_up", nodes: [2] });
   shards.kill(2);
   await submit(shards, appendOf(KEY, "still by the first"));
+  await shards.stop();
+});
+
+Deno.test("no voter is removed if one that should stay has just failed", async () => {
+  const shards = await given();
+  Object.assign(shards.at(3).group, { step: () => {} });
+  Object.assign(shards.at(3).group.core.coalesced, { hear: () => false });
+  const waiting = obey(shards, 1, { order: "membership", voters: [1, 3] });
+  await shards.clock.run(1_000);
+  shards.kill(3);
+  assert.deepEqual(await shards.clock.until(waiting), { refused: "node_absent", nodes: [3] });
+  assert.equal(shards.at(1).group.guard.intended.voters, 3);
+  await submit(shards, appendOf(KEY, "by the first and the second"));
   await shards.stop();
 });
 
