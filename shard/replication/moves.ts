@@ -80,7 +80,8 @@ export class Moves {
   step(group: Group, place: Place, nowMs: number): MoveProgress {
     const { voters, learners = [] } = place;
     const aim = { voters: voters.length, copies: voters.length + learners.length };
-    const { progress, kept = [] } = this.#step(group, { voters, learners }, aim, nowMs);
+    const next = this.#reachable(group, { voters, learners });
+    const { progress, kept = [] } = this.#step(group, next, aim, nowMs);
     group.guard.notePlan(aim, kept);
     // A new replica that is given up, and added again, isn't progress.
     if (progress === "changing") return progress;
@@ -127,6 +128,29 @@ export class Moves {
         return { reason: `node ${node} has too little memory`, fullNode: node };
       }
     }
+  }
+
+  /**
+   * The members to go for now. A node that has lost its data gets its vote back without waiting for
+   * other new nodes that are down.
+   */
+  #reachable(group: Group, place: MembershipChange): MembershipChange {
+    const { voters, learners } = group.core.membership;
+    const wanted = [...place.voters, ...place.learners];
+    if (wanted.every((id) => voters.includes(id) || this.#isPresent(id))) return place;
+    const renewed = voters.map((old) =>
+      place.voters.find((id) => nodeOf(id) === nodeOf(old) && this.#isPresent(id)) ?? old
+    );
+    if (areSame(renewed, voters)) return place;
+    const stays = (id: MemberId) => wanted.includes(id) && this.#isPresent(id);
+    return {
+      voters: renewed,
+      learners: learners.filter((id) => stays(id) && !renewed.includes(id)),
+    };
+  }
+
+  #isPresent(member: MemberId): boolean {
+    return connectedMember(this.#peers, nodeOf(member)) === member;
   }
 
   /** @returns with `kept`: members that should go now, but can't */
@@ -193,12 +217,12 @@ export class Moves {
     const { hotBytes, cold } = group.state;
     const isSmall = hotBytes + cold.objects.liveBytes + stateBytesOf(group.state) < SMALL_BYTES;
     if (this.#copying.size >= (isSmall ? COPYING_SMALL_MAX : COPYING_MAX)) return "waiting";
-    const isPresent = (member: MemberId) => connectedMember(this.#peers, nodeOf(member)) === member;
-    if (voters.length >= VOTERS_ENOUGH && !coming.every(isPresent)) return "waiting";
+    const present = coming.filter((member) => this.#isPresent(member));
+    if (voters.length >= VOTERS_ENOUGH && present.length < coming.length) return "waiting";
     // The node doesn't count what is on its way yet, and the leaders of other groups send as much.
     const sentBytes = VOTERS_ENOUGH * this.#copying.values().reduce((sum, bytes) => sum + bytes, 0);
-    const added = coming.filter((member) =>
-      !learners.includes(member) && isPresent(member) &&
+    const added = present.filter((member) =>
+      !learners.includes(member) &&
       this.#hasRoom(group, member, aim.voters, sentBytes)
     );
     if (added.length === 0) return "waiting";

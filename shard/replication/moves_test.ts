@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import type { PeerInfo } from "../../peer/mod.ts";
 import { appendOf, createOf, openBucketOf } from "../../tests/fixtures/commands.ts";
 import { GivenShards } from "../../tests/fixtures/shards.ts";
+import { storeOf } from "../../storage/member.ts";
 import { COMMAND_VERSION, stateBytesOf } from "../../stream/mod.ts";
 import { isLong, variants } from "../../tests/long.ts";
 import { Moves } from "./moves.ts";
@@ -52,9 +53,10 @@ class MovingGroup {
     const { id, group } = this.shards.leader;
     let moves = this.#moves.get(id);
     if (moves === undefined) this.#moves.set(id, moves = new Moves(this.peers, undefined));
+    const memberOn = (node: number) => this.#running(node)?.member ?? `${node}.a`;
     return moves.step(
       group,
-      { voters: nodes.map((node) => `${node}.a`), learners: learners.map((node) => `${node}.a`) },
+      { voters: nodes.map(memberOn), learners: learners.map(memberOn) },
       this.shards.clock.monotonicMs(),
     );
   }
@@ -114,9 +116,11 @@ class MovingGroup {
   }
 
   get peers(): Peers {
-    const peer = (nodeId: number) =>
-      this.#running(nodeId) &&
-      { nodeId, storeId: "a", memory: this.shards.memory.get(nodeId) } as unknown as PeerInfo;
+    const peer = (nodeId: number) => {
+      const { member } = this.#running(nodeId) ?? {};
+      const memory = this.shards.memory.get(nodeId);
+      return member && { nodeId, storeId: storeOf(member), memory } as unknown as PeerInfo;
+    };
     return { peer } as unknown as Peers; // the part that Moves use
   }
 }
@@ -179,6 +183,23 @@ Deno.test("step() doesn't replace voters while that would make the group weaker"
   await moving.until([1, 2, 4]);
   await shards.stop();
 });
+
+for (const isLearner of [true, false]) {
+  Deno.test(`step() replaces a lost store while another new node is down${isLearner ? ", after it began" : ""}`, async () => {
+    const moving = new MovingGroup([1, 2, 3, 4]);
+    const { shards } = moving;
+    await moving.start();
+    const [lost = 0, leaving = 0] = [1, 2, 3].filter((id) => id !== shards.leader.id);
+    shards.kill(4);
+    shards.kill(lost);
+    await shards.startOnDisk(lost, "b");
+    await shards.clock.run(STEP_MS);
+    if (isLearner) assert.equal(moving.step([1, 2, 3]), "changing");
+    await moving.keepTrying([1, 2, 3, 4].filter((id) => id !== leaving));
+    assert.deepEqual(moving.voters, [1, 2, 3].map((id) => shards.at(id).member));
+    await shards.stop();
+  });
+}
 
 /** Node 1 votes, and node 2 keeps a copy. */
 async function givenPair(): Promise<MovingGroup> {
