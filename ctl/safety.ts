@@ -71,6 +71,11 @@ export function whyUnhealthy(
     if (problem !== undefined) return problem;
     if (group.lag > lagMax) return `node ${id} is ${group.lag} entries behind in group ${number}`;
   }
+  // A node without a disk comes back with no groups at all.
+  const lacking = groupIds(view).find((number) =>
+    !node.groups.has(number) && leaderOf(view, number)?.group.voters.includes(id)
+  );
+  return lacking === undefined ? undefined : `node ${id} has no data of group ${lacking} yet`;
 }
 
 /**

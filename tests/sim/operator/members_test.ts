@@ -187,3 +187,15 @@ for (const [nodes, voters] of [[3, "1,2"], [5, "1,2,3,4"]] as const) {
     assert.deepEqual(sizesOf(operator), [[nodes, 0], [nodes, 0]]);
   });
 }
+
+storyTest("restart waits until a node without a disk has its votes again", {
+  nodes: 3,
+  isMemory: true,
+}, async (operator, all) => {
+  await grow(operator, 4);
+  for (const { nodeId } of all) {
+    await succeed(operator, `restart --restart-cmd {host} --nodes ${nodeId}`);
+    const voters = operator.checks.members.groups.flatMap(({ voters }) => voters);
+    assert.deepEqual(voters.filter((member) => !operator.site.holderOf(member)), []);
+  }
+});
