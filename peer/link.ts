@@ -55,6 +55,8 @@ export class Link implements SessionOwner {
   /** Whether the last connection has ended, and the current attempt is the first since then. */
   #hasBroken = false;
   #breaks = 0;
+  /** The peer's process in the last connection. If it has restarted, the network isn't at fault. */
+  #processId: string | undefined;
   #closed = false;
 
   /** @param onChange called when the peer connects, disconnects or changes its state */
@@ -234,7 +236,8 @@ export class Link implements SessionOwner {
     this.#session = session;
     this.#upSinceMs = clock.monotonicMs();
     const isAtOnce = this.#hasBroken && this.#upSinceMs - this.#dialledMs < AT_ONCE_MS;
-    this.#breaks = isAtOnce ? this.#breaks + 1 : 0;
+    this.#breaks = isAtOnce && session.processId === this.#processId ? this.#breaks + 1 : 0;
+    this.#processId = session.processId;
     problems.settle(this.#name);
     log(`connected to ${this.#name}`);
     session.start(self);

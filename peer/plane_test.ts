@@ -494,3 +494,20 @@ Deno.test("PeerPlane works on a real network", async () => {
   await Promise.all([one.close(), two.close()]);
   clock.close();
 });
+
+Deno.test("report() doesn't blame the network for a node that restarts again and again", async () => {
+  const planes = new TestPlanes();
+  let [one, two] = await planes.pair();
+  for (let round = 0; round < 4; round++) {
+    await planes.run(3_000);
+    await two.plane.close();
+    two = await planes.start(2);
+  }
+  await planes.run(3_000);
+  assert.deepEqual(one.plane.report().map(({ isUnstable }) => Boolean(isUnstable)), [false]);
+  for (let round = 0; round < 4; round++) {
+    planes.network.break(1, 2);
+    await planes.run(3_000);
+  }
+  assert.ok(one.plane.report()[0]?.isUnstable);
+});
