@@ -261,6 +261,8 @@ export interface NodeMetrics {
   readonly clock?: { readonly ahead_ms: number } | null;
   /** Whether its disk is almost full, so that it accepts no new data. Older nodes leave it out. */
   readonly disk_low?: boolean;
+  /** Null if it keeps its data in memory only. */
+  readonly journal?: { readonly bytes: number } | null;
   /** Its shards. */
   readonly cores?: readonly {
     /** Whether writes to the disk have taken more than a second lately. */

@@ -88,9 +88,14 @@ function setAside(each: string): string[] {
   ];
 }
 
+/** Whether a node has no disk, so that it loses all that it has if it stops. */
+export function isInMemory({ metrics }: NodeState): boolean {
+  return metrics?.journal === null;
+}
+
 /** Restarts nodes with their disks mounted. */
 export function mountCommands(nodes: readonly NodeState[]): string[] {
-  return hostsOf(nodes).map((host) =>
+  return hostsOf(nodes.filter((node) => !isInMemory(node))).map((host) =>
     `ssh ${host} 'systemctl stop ursula; mount -a; systemctl start ursula'`
   );
 }

@@ -147,7 +147,8 @@ function voterState(
       );
   const groups = node?.metrics?.raft_groups ?? [];
   const own = (groups.find((one) => one.id === group) ?? groups[0])?.store_id;
-  const present = own ?? link?.store_id ?? undefined;
+  const seen = nodes.flatMap(({ metrics }) => metrics?.peers?.nodes?.[id] ?? []);
+  const present = own ?? (link ?? seen.find(({ connected }) => connected))?.store_id ?? undefined;
   if (present !== undefined && store !== undefined && present !== store) return "empty";
   // Of a node without any group, older releases report no store. A new learner has none either.
   const hasNone = present === undefined && node?.metrics?.raft_groups.length === 0 &&
@@ -158,7 +159,6 @@ function voterState(
   if (node?.metrics !== undefined) return leader === undefined ? "up" : "cut off";
   if (leader !== undefined) return "down";
   if (node?.absence === "no access" || node?.absence === "untrusted") return "up";
-  const seen = nodes.flatMap(({ metrics }) => metrics?.peers?.nodes?.[id] ?? []);
   if (seen.length > 0) return seen.some(({ connected }) => connected) ? "up" : "down";
   // Nobody has asked this node. Followers only have a leader if a majority follows it.
   const isFollowed = nodes.some(({ metrics }) =>

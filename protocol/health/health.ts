@@ -13,6 +13,7 @@ import type { FormationProblem, GroupMetrics, NodeMetrics } from "../admin/api.t
 import type { HealthCode, Severity } from "./codes.ts";
 import {
   ctlCommand,
+  isInMemory,
   mountCommands,
   recoverCommands,
   replaceCommands,
@@ -78,6 +79,7 @@ export type HealthMetrics =
     | "groups_elsewhere"
     | "takes_groups"
     | "disk_low"
+    | "journal"
     | "memory"
     | "cores"
     | "peers"
@@ -433,8 +435,11 @@ function weakened(cluster: ClusterState, groups: readonly GroupState[]): Health 
     const lost = nodes.filter(({ id }) => empty.includes(id));
     const outsider = lost.find(({ formation }) => formation !== undefined);
     if (outsider === undefined) {
-      const sentence = `${goOn}: ${runWithoutData(empty)}. ` +
-        `Mount ${its} disk, or replace ${it} if the data is lost.`;
+      const help = lost.every(isInMemory)
+        ? `${empty.length === 1 ? "It has" : "They have"} no --data-dir: if that is intended and ` +
+          `this lasts, replace ${it}.`
+        : `Mount ${its} disk, or replace ${it} if the data is lost.`;
+      const sentence = `${goOn}: ${runWithoutData(empty)}. ${help}`;
       return say("data_lost", sentence, empty, replaceCommands(lost, manifest));
     }
     const [also, starts] = alsoDown(cluster);
@@ -517,12 +522,12 @@ function alsoDown({ nodes, wanted, seenFrom }: ClusterState): [sentence: string,
   ];
 }
 
-/** The node with the most data; undefined if no responding node has all of these groups. */
+/** The node with the most data; undefined if no responding node has all of these groups on disk. */
 function newestOf(
   nodes: readonly NodeState[],
   groups: readonly GroupState[],
 ): NodeState | undefined {
-  return nodes.filter(({ id }) =>
+  return nodes.filter((node) => !isInMemory(node)).filter(({ id }) =>
     groups.every(({ voters }) => voters.some((voter) => voter.id === id && voter.state === "up"))
   ).sort(longestFirst)[0];
 }

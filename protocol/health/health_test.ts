@@ -508,3 +508,31 @@ Deno.test("healthOf() compares the voters with those that the leader says there 
   const cluster = changed(given(THREE, [{ voters, leader: 1 }]), { 1: { raft_groups } });
   assert.equal(healthOf(cluster).code, "too_few_copies");
 });
+
+Deno.test("healthOf() doesn't advise to restart or stop a node that has its data in memory", () => {
+  const inMemory = ({ nodes }: ClusterState) =>
+    healthOf({
+      nodes: nodes.map((node) => ({
+        ...node,
+        metrics: node.metrics && { ...node.metrics, journal: null },
+      })),
+    });
+  const one = inMemory(given({ ...THREE, 1: "x" }));
+  assert.equal(one.code, "data_lost");
+  assert.match(one.sentence, /node 1 runs without its data\. It has no --data-dir: /);
+  assert.deepEqual(one.commands, ["ursulactl replace-node --node 1 --config nodes.json"]);
+  const most = inMemory(given({ 1: "x", 2: "y", 3: "c" }, [{ voters: THREE }]));
+  assert.equal(most.code, "majority_lost");
+  assert.match(most.sentence, /Recover the cluster from a backup\.$/);
+  assert.deepEqual(most.commands, []);
+});
+
+Deno.test("healthOf() sees a node without its data although the leader doesn't respond", () => {
+  const { nodes: [first = assert.fail(), ...others] } = given({ 1: "a" });
+  const peers = {
+    nodes: { 2: { connected: true, store_id: "x" }, 3: { connected: true, store_id: "c" } },
+  };
+  const metrics = first.metrics && { ...first.metrics, peers };
+  const { code, nodes } = healthOf({ nodes: [{ ...first, metrics }, ...others] });
+  assert.deepEqual([code, nodes], ["data_lost", [2]]);
+});
