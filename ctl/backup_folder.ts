@@ -6,7 +6,7 @@
  * | `FORMATION/GROUP/NAME.object` | objects |
  * | `FORMATION/backups/GROUP/NAME.state` | parts of the groups' states |
  * | `FORMATION/backups/ID.json` | a manifest, which lists the files of a backup |
- * | `.unfinished/` | files that are being written, and checksums of those that no manifest lists yet |
+ * | `.unfinished/` | files that are being written, checksums of those that no manifest lists yet, and the manifest of a backup that is being removed |
  *
  * @module
  */
@@ -27,6 +27,7 @@ import type { LockedFile, Machine } from "./machine.ts";
 
 const UNFINISHED = ".unfinished";
 const CHECKSUMS = "checksums.jsonl";
+const REMOVED = "removed.json";
 
 /** A file to be fetched. The checksum of an object is known once it is here. */
 export type WantedFile = Omit<BackupFile, "sha256"> & Partial<BackupFile>;
@@ -111,11 +112,14 @@ export class BackupFolder {
       throw new CliError(`${this.path}: another ursulactl is using this folder`);
     }
     try {
-      for (const name of await files.list(unfinished)) {
-        if (name !== CHECKSUMS) await files.remove(`${unfinished}/${name}`);
+      const names = await files.list(unfinished);
+      for (const name of names) {
+        if (name !== CHECKSUMS && name !== REMOVED) await files.remove(`${unfinished}/${name}`);
       }
       const { backups, problems } = await this.list();
-      return new FolderChange(this, this.#machine, lock, backups, problems);
+      const change = new FolderChange(this, this.#machine, lock, backups, problems);
+      if (names.includes(REMOVED) && problems.length === 0) await change.finishRemoval();
+      return change;
     } catch (error) {
       lock.close();
       throw error;
@@ -220,10 +224,20 @@ export class FolderChange implements Disposable {
       throw new CliError(`${problem}; delete this file if you can't restore it`);
     }
     this.backups = this.backups.filter((one) => one !== backup);
-    await this.#removeUnneeded(backupFiles(backup.manifest));
     const { id, manifest: { formation } } = backup;
-    // Last, so that it is found again after a crash.
-    await this.#machine.files.remove(`${this.#folder.path}/${formation}/backups/${id}.json`);
+    const { path } = this.#folder;
+    // After a crash, the backup isn't listed with files missing, and its files are still found.
+    const from = `${path}/${formation}/backups/${id}.json`;
+    await writing(from, this.#machine.files.rename(from, `${path}/${UNFINISHED}/${REMOVED}`));
+    await this.#sync(`${formation}/backups`);
+    await this.finishRemoval();
+  }
+
+  /** Removes the files of the backup whose manifest was put aside. */
+  async finishRemoval(): Promise<void> {
+    const path = `${this.#folder.path}/${UNFINISHED}/${REMOVED}`;
+    await this.#removeUnneeded(backupFiles(parseManifest(await this.#machine.readTextFile(path))));
+    await this.#machine.files.remove(path);
   }
 
   [Symbol.dispose](): void {

@@ -114,3 +114,22 @@ Deno.test("an interrupted backup continues with the files that it has", () =>
     assert.deepEqual(await problemsIn(folder), []);
     assert.match(await folder.problemOf(unneeded) ?? "", /missing/);
   }));
+
+Deno.test("an interrupted removal leaves no damaged backup, and the next change finishes it", () =>
+  withFolder(async (folder) => {
+    {
+      let left = 1;
+      const remove = (path: string) =>
+        left-- > 0 ? ownMachine.files.remove(path) : Promise.reject(new Error("killed"));
+      const dying = { ...ownMachine, files: { ...ownMachine.files, remove } };
+      using change = await new BackupFolder(dying, folder.path).change();
+      await add(change, 1, ["old", "older", "same"]);
+      await add(change, 2, ["same", "new"]);
+      await assert.rejects(change.remove(change.backups[1] ?? assert.fail()), /killed/);
+    }
+    assert.deepEqual(await problemsIn(folder), []);
+    using change = await folder.change();
+    assert.equal(change.backups.length, 1);
+    assert.deepEqual(await problemsIn(folder), []);
+    assert.match(await folder.problemOf(fileOf(0, "older")) ?? "", /missing/);
+  }));
