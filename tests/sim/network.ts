@@ -61,6 +61,7 @@ export class SimNetwork {
   readonly #hosts = new Map<number, Host>();
   /** Blocked directions, as `from>to`. */
   readonly #cuts = new Set<string>();
+  readonly #isolated = new Set<number>();
   #hanging: (() => void)[] = [];
   /** Ends that wait until a connection isn't blocked any more. They may be closed. */
   readonly #stalled = new Set<SimEnd>();
@@ -96,9 +97,15 @@ export class SimNetwork {
     if (options.reset) this.break(from, to);
   }
 
+  /** Blocks everything between a node and all others, also those that don't exist yet. */
+  isolate(nodeId: number): void {
+    this.#isolated.add(nodeId);
+  }
+
   /** Ends all blocks. Hanging connections and attempts to connect continue. */
   heal(): void {
     this.#cuts.clear();
+    this.#isolated.clear();
     const stalled = [...this.#stalled];
     this.#stalled.clear();
     for (const end of stalled) end.heal();
@@ -261,6 +268,9 @@ export class SimNetwork {
   }
 
   #isCut(from: Host, to: Host): boolean {
+    if (from !== to && (this.#isolated.has(from.nodeId) || this.#isolated.has(to.nodeId))) {
+      return true;
+    }
     return this.#cuts.size > 0 && this.#cuts.has(`${from.nodeId}>${to.nodeId}`);
   }
 

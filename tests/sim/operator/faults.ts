@@ -95,9 +95,9 @@ export async function cutOff(
   machine: SimNode,
   wait: () => Promise<unknown>,
 ): Promise<void> {
-  const { machines, network, http } = operator.site;
+  const { network, http } = operator.site;
   operator.recent = machine;
-  for (const { id } of machines) if (id !== machine.id) network.cut(machine.id, id);
+  network.isolate(machine.id);
   http.unreachable.add(machine.hostname);
   await wait();
   network.heal();
