@@ -136,7 +136,6 @@ function voterState(
   leader: Report | undefined,
 ): VoterState {
   const node = nodes.find((node) => node.id === id);
-  if (node?.absence === "forming") return "empty";
   const link = nodes.find(({ id }) => id === leader?.node)?.metrics?.peers?.nodes?.[id];
   const isCut = link?.connected === false;
   const isHeard = id === leader?.node || !isCut &&
@@ -149,6 +148,8 @@ function voterState(
   const own = (groups.find((one) => one.id === group) ?? groups[0])?.store_id;
   const seen = nodes.flatMap(({ metrics }) => metrics?.peers?.nodes?.[id] ?? []);
   const present = own ?? (link ?? seen.find(({ connected }) => connected))?.store_id ?? undefined;
+  // A node that joins can become a member before it responds to operators.
+  if (node?.absence === "forming" && (present === undefined || present !== store)) return "empty";
   if (present !== undefined && store !== undefined && present !== store) return "empty";
   // Of a node without any group, older releases report no store. A new learner has none either.
   const hasNone = present === undefined && node?.metrics?.raft_groups.length === 0 &&

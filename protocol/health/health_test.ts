@@ -536,3 +536,16 @@ Deno.test("healthOf() sees a node without its data although the leader doesn't r
   const { code, nodes } = healthOf({ nodes: [{ ...first, metrics }, ...others] });
   assert.deepEqual([code, nodes], ["data_lost", [2]]);
 });
+
+Deno.test("healthOf() doesn't take a member that is still starting for one that lost its data", () => {
+  const { nodes: [, ...others] } = given(THREE, [{ voters: THREE, leader: 3 }]);
+  const starting: NodeState = { id: 1, host: "10.0.0.1", metrics: undefined, absence: "forming" };
+  for (const [store_id, code] of [["a", "not_joined"], ["x", "data_lost"]]) {
+    const peers = { nodes: { 1: { connected: true, store_id } } };
+    const nodes = others.map((node) => ({
+      ...node,
+      metrics: node.metrics && { ...node.metrics, peers },
+    }));
+    assert.equal(healthOf({ nodes: [starting, ...nodes] }).code, code);
+  }
+});
