@@ -301,10 +301,12 @@ async function askAny(
     const reason = "reason" in response
       ? response.reason
       : `the node in its --join doesn't let it in: ${why}`;
+    // The sentences around the reason say that a node without a cluster has no data.
     const data = formation === undefined
       ? ""
-      : "its data directory is that of a single server, and ";
-    await onWait?.({ reason: `${data}${reason}${turn ? "; its log says who recovers" : ""}` });
+      : "; its data directory isn't empty, but the streams that it stored as a single server " +
+        "don't count as data of the cluster that it asks to join";
+    await onWait?.({ reason: `${reason}${data}${turn ? "; its log says who recovers" : ""}` });
     if (attempt % ATTEMPTS_PER_LOG_LINE === 0) {
       const node = formatHostPort(address.hostname, address.port);
       log(`waiting for node ${node} to join its cluster: ${why}${turn ? `; ${turn}` : ""}`, "warn");

@@ -45,3 +45,19 @@ storyTest("status also advises to start the node that an empty one waits for", {
   await joinEmpty(operator, third, peerAddress(fourth));
   await followAdvice(operator);
 });
+
+storyTest("status doesn't let the directory of a single server pass for an empty one", {
+  nodes: 1,
+}, async (operator, [only]) => {
+  assert.ok(only);
+  const { site } = operator;
+  const { options } = only;
+  only.options = { ...options, join: [`${only.hostname}:9`] };
+  await site.restart(only);
+  await site.pause(8_000);
+  const { stdout } = await operator.ctl("status", only);
+  assert.match(stdout, /^Nothing works yet: .*--join.*isn't empty.*single server.*don't count/);
+  only.kill();
+  only.options = options;
+  site.start(only);
+});
