@@ -11,6 +11,7 @@ import {
   leaderOf,
   type NodeView,
   nodeView,
+  NOT_IN_URLS,
   unlistedNodes,
   whyNoLeader,
 } from "./view.ts";
@@ -66,16 +67,22 @@ export class Cluster {
   node(id: number): NodeClient {
     const node = this.nodes.find((node) => node.id === id);
     if (node === undefined) {
+      if (this.#byUrl) throw new CliError(`node ${id} is ${NOT_IN_URLS}`);
       const known = this.nodes.map(({ id }) => id).join(", ");
       throw new CliError(`node ${id} is not in the manifest, which lists ${known}`);
     }
     return node;
   }
 
+  /** A manifest has the id of each node. */
+  get #byUrl(): boolean {
+    return this.nodes.some(({ address }) => address.id === undefined);
+  }
+
   /** Reads the state of every node. */
   async view(): Promise<ClusterView> {
     const nodes = await Promise.all(this.nodes.map(fetchView));
-    return { atMs: performance.now(), nodes };
+    return { atMs: performance.now(), nodes, byUrl: this.#byUrl };
   }
 
   /** All nodes, as the sentence of health needs them. Asks others for those that aren't listed. */

@@ -5,6 +5,7 @@ import {
   isPlaced,
   leaderOf,
   nodeOf,
+  NOT_IN_URLS,
   whyAbsent,
   whyNoLeader,
 } from "./view.ts";
@@ -131,7 +132,9 @@ function memberProblem(
 /** Why the node is unhealthy in all groups. */
 export function nodeProblem(view: ClusterView, id: number): string | undefined {
   const node = nodeOf(view, id);
-  if (node === undefined) return `node ${id} votes but is not in the manifest`;
+  if (node === undefined) {
+    return `node ${id} votes but is ${view.byUrl ? NOT_IN_URLS : "not in the manifest"}`;
+  }
   if (node.metrics === undefined) return whyAbsent(node);
   if (node.metrics.stopping) return `node ${id} is shutting down`;
   // Where every node should have all groups, one that doesn't is never ready. That may be intended.

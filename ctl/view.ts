@@ -28,7 +28,12 @@ export interface ClusterView {
   /** When all had responded, in ms of a monotonic clock. */
   readonly atMs: number;
   readonly nodes: readonly NodeView[];
+  /** Whether the nodes come from `--url`, so that the user has no manifest to correct. */
+  readonly byUrl?: boolean;
 }
+
+/** What to say after a node that a command needs, if `--url` leaves it out. */
+export const NOT_IN_URLS = "not among the nodes of --url; name all nodes with --config nodes.json";
 
 /** A group with its leader. */
 export interface LedGroup {
@@ -137,9 +142,9 @@ export function whyNoLeader(view: ClusterView, id: number): string {
   const leader = leaderIdOf(view, id);
   if (leader === undefined) return `group ${id} has no leader`;
   const node = nodeOf(view, leader);
-  return node === undefined
-    ? `node ${leader}, which leads group ${id}, is not in the manifest; list all nodes`
-    : whyAbsent(node);
+  if (node !== undefined) return whyAbsent(node);
+  const missing = view.byUrl ? NOT_IN_URLS : "not in the manifest; list all nodes";
+  return `node ${leader}, which leads group ${id}, is ${missing}`;
 }
 
 /** How many groups the node leads. */

@@ -101,7 +101,10 @@ async function examine(
     if (setting === "cold-storage") return { view, reports };
     const unlisted = unlistedNodes(view);
     if (unlisted.length > 0) {
-      throw new Aborted(`the manifest lacks ${named(unlisted)}; all nodes have to take part`);
+      const [list, help] = view.byUrl
+        ? ["--url", ", so name them with --config nodes.json"]
+        : ["the manifest", ""];
+      throw new Aborted(`${list} lacks ${named(unlisted)}; all nodes have to take part${help}`);
     }
     const obstacle = await obstacleOf(setting, cluster, view);
     if (!obstacle?.details?.length || view.atMs > endMs) return { view, reports, obstacle };

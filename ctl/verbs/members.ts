@@ -1,4 +1,4 @@
-import type { GroupMetrics } from "../../protocol/mod.ts";
+import { type GroupMetrics, healthOf } from "../../protocol/mod.ts";
 import { CallError, type NodeClient } from "../client.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Context } from "../context.ts";
@@ -18,6 +18,7 @@ import {
   groupIds,
   leaderOf,
   nodeOf,
+  type NodeView,
   progressOf,
   whyAbsent,
   whyNoLeader,
@@ -171,15 +172,39 @@ export async function replaceNode(context: Context, options: ReplaceNodeOptions)
   );
   await screen.result({ node_id: id, ...changed, dry_run: dryRun });
   checkChanged(changed, groups.length);
+  if (groups.length === 0) return await sayNothingToReplace(context, cluster, view, id);
   const would = dryRun === true ? "would be replaced" : "was replaced";
-  await screen.line(
-    groups.length === 0
-      ? `node ${id} is already a voter in every group; nothing to replace`
-      : `node ${id} ${would} in ${plural(changed.groups.length, "group")}`,
-  );
+  await screen.line(`node ${id} ${would} in ${plural(changed.groups.length, "group")}`);
 }
 
-/** Groups in which the new node does not vote yet. */
+/** Also names what the operator may have meant: a vote for this node, or another node. */
+async function sayNothingToReplace(
+  { screen, nodeOptions }: Context,
+  cluster: Cluster,
+  view: ClusterView,
+  id: number,
+): Promise<void> {
+  await screen.line(`node ${id} has its data; nothing to replace`);
+  const { length } = groupIds(view).filter((group) =>
+    leaderOf(view, group)?.group.learners.includes(id)
+  );
+  if (length > 0) {
+    await screen.line(
+      `it has no vote in ${
+        plural(length, "group")
+      }, as intended; ursulactl set-voters changes that`,
+    );
+  }
+  const { code, nodes } = healthOf(await cluster.stateOf(view));
+  for (const other of code === "data_lost" ? nodes.filter((node) => node !== id) : []) {
+    await screen.line(
+      `but node ${other} lacks its data: mount its disk, or if the data is lost, run ` +
+        `ursulactl replace-node --node ${other} ${nodeOptions}`,
+    );
+  }
+}
+
+/** Groups in which the new node does not have the role of the old one yet. */
 function groupsToDo(view: ClusterView, id: number): number[] {
   const node = nodeOf(view, id);
   if (node?.absence !== undefined && node.absence !== "down") throw new Aborted(whyAbsent(node));
@@ -196,10 +221,17 @@ function groupsToDo(view: ClusterView, id: number): number[] {
       `node ${id} is not a member of any group; use ursulactl set-voters to add it`,
     );
   }
-  // An earlier run may have stopped at a learner. Its leader knows whether it should vote.
-  return its.filter((led) => !isCurrent(view, led, id) || led.learners.includes(id)).map((led) =>
-    led.id
-  );
+  // An earlier run may have stopped at a learner.
+  return its.filter((led) =>
+    !isCurrent(view, led, id) || (led.learners.includes(id) && !isFinishedLearner(node, led))
+  ).map((led) => led.id);
+}
+
+/** Whether a learner has all data, and its group wants no further voter. Older releases don't say. */
+function isFinishedLearner(node: NodeView, led: GroupMetrics): boolean {
+  const own = node.groups.get(led.id);
+  return led.voters.length >= (led.intended_voters ?? Infinity) &&
+    own?.caught_up === true && !own.cold_objects_lacking;
 }
 
 async function replaceIn(leader: NodeClient, group: number, id: number): Promise<void> {
