@@ -109,6 +109,11 @@ export async function removeNode(context: Context, options: RemoveNodeOptions): 
       : `node ${id} has no groups any more: you can stop it, then run this again to forget it, ` +
         "which works once it has been off for 15 seconds",
   );
+  if (undo || dryRun) return;
+  await screen.line(
+    `if a node's --join names only node ${id}, change it: such a node still restarts with its ` +
+      "data, but can't join again without its data",
+  );
 }
 
 /** Sets how many nodes have each group. */

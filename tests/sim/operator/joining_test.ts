@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import type { SimNode } from "../sim_node.ts";
 import { followAdvice } from "./advice.ts";
 import type { Operator } from "./operator.ts";
+import { retire } from "./procedures.ts";
 import { peerAddress } from "./site.ts";
 import { grow, storyTest, succeed } from "./story.ts";
 
@@ -60,4 +61,24 @@ storyTest("status doesn't let the directory of a single server pass for an empty
   only.kill();
   only.options = options;
   site.start(only);
+});
+
+storyTest("remove-node reminds of --join, which only a node without data needs", {
+  nodes: 1,
+}, async (operator, all) => {
+  await grow(operator, 4);
+  const { site } = operator;
+  const [first, second] = all;
+  assert.ok(first && second);
+  const reminder = /--join names only node 1.*without its data/;
+  assert.doesNotMatch(await succeed(operator, "remove-node --node 1 --dry-run"), reminder);
+  assert.match(await succeed(operator, "remove-node --node 1"), reminder);
+  await retire(operator, first);
+  await site.pause(15_000);
+  assert.match(await succeed(operator, "remove-node --node 1"), reminder);
+  const { options } = second;
+  second.options = { ...options, join: [peerAddress(first)] };
+  await site.restart(second);
+  assert.ok(await site.until(() => site.isUp(second), 15_000));
+  second.options = options;
 });
