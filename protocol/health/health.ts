@@ -436,8 +436,7 @@ function weakened(cluster: ClusterState, groups: readonly GroupState[]): Health 
     const outsider = lost.find(({ formation }) => formation !== undefined);
     if (outsider === undefined) {
       const help = lost.every(isInMemory)
-        ? `${empty.length === 1 ? "It has" : "They have"} no --data-dir: if that is intended and ` +
-          `this lasts, replace ${it}.`
+        ? `With --raft-memory, a restart does that. If this lasts, replace ${it}.`
         : `Mount ${its} disk, or replace ${it} if the data is lost.`;
       const sentence = `${goOn}: ${runWithoutData(empty)}. ${help}`;
       return say("data_lost", sentence, empty, replaceCommands(lost, manifest));

@@ -519,7 +519,7 @@ Deno.test("healthOf() doesn't advise to restart or stop a node that has its data
     });
   const one = inMemory(given({ ...THREE, 1: "x" }));
   assert.equal(one.code, "data_lost");
-  assert.match(one.sentence, /node 1 runs without its data\. It has no --data-dir: /);
+  assert.match(one.sentence, /node 1 runs without its data\. With --raft-memory, /);
   assert.deepEqual(one.commands, ["ursulactl replace-node --node 1 --config nodes.json"]);
   const most = inMemory(given({ 1: "x", 2: "y", 3: "c" }, [{ voters: THREE }]));
   assert.equal(most.code, "majority_lost");
