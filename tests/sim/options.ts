@@ -25,17 +25,39 @@ export interface Options {
   readonly replicas?: number;
 }
 
-type Flags = Omit<Options, "first" | "count"> & { seeds: number; from?: number; seed?: number };
+/** The flags that were given. */
+type Flags = Partial<Omit<Options, "first" | "count"> & Record<"seeds" | "from" | "seed", number>>;
+
+const SEEDS_DEFAULT = 10_000;
+
+/** Each flag, with those that a run can't follow at the same time. */
+const CONFLICTS = [
+  ["seed", ["seeds", "from"]],
+  ["subscriptions", ["folds", "operator", "features"]],
+  ["folds", ["operator", "features"]],
+  ["replicas", ["operator"]],
+] as const;
+
+/** Why these flags don't work together; undefined if they do. */
+export function conflictOf(flags: Flags): string | undefined {
+  for (const [name, others] of CONFLICTS) {
+    const other = others.find((other) => flags[other] !== undefined);
+    if (flags[name] === undefined || other === undefined) continue;
+    return `--${name} can't be used with --${other}; leave one of them out`;
+  }
+  const { nodes = Infinity, replicas = 0 } = flags;
+  return replicas > nodes ? `--replicas ${replicas} is more than --nodes ${nodes}` : undefined;
+}
 
 /** Reads the flags. Exits after `--help`, or if one is wrong. */
 export function parseOptions(args: readonly string[]): Options {
-  const { seeds, from, seed, ...rest } = new Command("deno task sim")
+  const command = new Command("deno task sim")
     .description(
       "Simulates a cluster for each seed. One seed in five has an operator, and another one has " +
         "features. A third of those with an operator have features, too. With --nodes, " +
         "--replicas, --subscriptions or --folds, seeds only have them if you ask for that.",
     )
-    .option("--seeds <count>", "number of seeds", atLeast(1), 10_000)
+    .option("--seeds <count>", `number of seeds (default: ${SEEDS_DEFAULT})`, atLeast(1))
     .option("--from <seed>", "the first seed (default: a new one)", atLeast(0))
     .option("--seed <seed>", "run only this seed", atLeast(0))
     .option("--jobs <count>", "number of processes", atLeast(1), 1)
@@ -48,8 +70,11 @@ export function parseOptions(args: readonly string[]): Options {
     .option("--subscriptions <count>", "only simulate this many subscriptions", atLeast(0))
     .option("--folds <count>", "only simulate this many streams with folds", atLeast(0))
     .showHelpAfterError("For all flags, add --help.")
-    .parse(args, { from: "user" })
-    .opts<Flags>();
+    .parse(args, { from: "user" });
+  const flags = command.opts<Flags & Pick<Options, "jobs">>();
+  const conflict = conflictOf(flags);
+  if (conflict !== undefined) command.error(`error: ${conflict}`);
+  const { seeds = SEEDS_DEFAULT, from, seed, ...rest } = flags;
   if (seed !== undefined) return { ...rest, first: seed, count: 1, jobs: 1 };
   const first = from ?? randomInt(FIRST_SEED_MAX);
   if (from === undefined) console.log(`first seed ${first}`);

@@ -4,7 +4,6 @@
  * @module
  */
 
-import type { Feature } from "./features/feature.ts";
 import { FEATURES } from "./features/mod.ts";
 import { drawFeatures, withFeatures } from "./features/plan.ts";
 import { BATCH_SEEDS_MAX, runJobs } from "./jobs.ts";
@@ -32,10 +31,8 @@ const PLANS: Record<string, (plan: Plan) => Plan> = {
 const SLOW_MS = 10_000;
 
 /** The features for a run with an operator, whose commands have no token. */
-function featuresOf(seed: number): Feature[] {
-  return drawFeatures(new SimRandom(seed)).filter((name) => name !== "tokens").flatMap((name) =>
-    FEATURES[name] ?? []
-  );
+function featuresOf(seed: number): string[] {
+  return drawFeatures(new SimRandom(seed)).filter((name) => name !== "tokens");
 }
 
 /** The first rejected promise that the server hasn't handled. */
@@ -82,11 +79,12 @@ async function main(options: Options): Promise<number> {
       const whole = change?.(drawn, random) ?? drawn;
       return replicas === undefined ? whole : withReplicas(replicas)(whole);
     };
-    const { failure, tail, digest } = hasOperator
+    const operated = hasOperator && hasFeatures ? featuresOf(seed) : [];
+    const { failure, tail, digest, plan: { features = operated } } = hasOperator
       ? await simulateOperator(seed, {
         print,
         nodes,
-        features: hasFeatures ? featuresOf(seed) : [],
+        features: operated.flatMap((name) => FEATURES[name] ?? []),
       })
       : await simulate(seed, { print, nodes, plan });
     const reason = stray ?? failure;
@@ -94,6 +92,7 @@ async function main(options: Options): Promise<number> {
       failed++;
       if (!verbose && count === 1) console.log(tail.join("\n"));
       console.log(`seed ${seed} failed: ${reason instanceof Error ? reason.stack : reason}`);
+      console.log(`features: ${features.join(", ") || "none"}`);
       console.log(`replay: ${["deno task sim --seed", seed, ...flags].join(" ")}`);
     } else if (verbose) {
       console.log(`digest ${digest}`);
