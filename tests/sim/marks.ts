@@ -22,6 +22,8 @@ const FOLDERS = [
 ];
 /** A mark, up to the statement that it belongs to. */
 const MARK = /^ *\/\/ mark: (.+)\n(?: *\/\/.*\n)* */gm;
+/** Lines of JSDoc may show a mark as an example. */
+const TRAILING_MARK = /^ *[^ *].*\/\/ mark:/;
 const UNREACHED = "not reached: ";
 
 /** A marked branch. */
@@ -39,10 +41,16 @@ export function findMarks(folders: readonly string[] = FOLDERS): Mark[] {
       .sort()
       .flatMap((file) => {
         const path = `${folder}/${file}`;
-        const text = readFileSync(new URL(path, ROOT), "utf8");
-        return Array.from(text.matchAll(MARK), ([, name = ""]) => ({ path, name }));
+        return marksIn(path, readFileSync(new URL(path, ROOT), "utf8"));
       })
   );
+}
+
+/** The marks in the text of a file. @throws if one is behind code, where it would be overlooked */
+export function marksIn(path: string, text: string): Mark[] {
+  const at = text.split("\n").findIndex((line) => TRAILING_MARK.test(line));
+  if (at >= 0) throw new Error(`${path}:${at + 1}: a mark needs a line of its own`);
+  return Array.from(text.matchAll(MARK), ([, name = ""]) => ({ path, name }));
 }
 
 /**
