@@ -135,7 +135,7 @@ export class Moves {
    * other new nodes that are down.
    */
   #reachable(group: Group, place: MembershipChange): MembershipChange {
-    const { voters, learners } = group.core.membership;
+    const { voters, learners } = group.status().membership;
     const wanted = [...place.voters, ...place.learners];
     if (wanted.every((id) => voters.includes(id) || this.#isPresent(id))) return place;
     const renewed = voters.map((old) =>
