@@ -80,8 +80,7 @@ export class Moves {
   step(group: Group, place: Place, nowMs: number): MoveProgress {
     const { voters, learners = [] } = place;
     const aim = { voters: voters.length, copies: voters.length + learners.length };
-    const next = this.#reachable(group, { voters, learners });
-    const { progress, kept = [] } = this.#step(group, next, aim, nowMs);
+    const { progress, kept = [] } = this.#step(group, { voters, learners }, aim, nowMs);
     group.guard.notePlan(aim, kept);
     // A new replica that is given up, and added again, isn't progress.
     if (progress === "changing") return progress;
@@ -134,8 +133,7 @@ export class Moves {
    * The members to go for now. A node that has lost its data gets its vote back without waiting for
    * other new nodes that are down.
    */
-  #reachable(group: Group, place: MembershipChange): MembershipChange {
-    const { voters, learners } = group.status().membership;
+  #reachable({ voters, learners }: MembershipChange, place: MembershipChange): MembershipChange {
     const wanted = [...place.voters, ...place.learners];
     if (wanted.every((id) => voters.includes(id) || this.#isPresent(id))) return place;
     const renewed = voters.map((old) =>
@@ -156,12 +154,13 @@ export class Moves {
   /** @returns with `kept`: members that should go now, but can't */
   #step(
     group: Group,
-    place: MembershipChange,
+    goal: MembershipChange,
     aim: GroupSize,
     nowMs: number,
   ): { progress: MoveProgress; kept?: readonly MemberId[] } {
     const status = group.status();
     if (!isSettled(status) || status.transferringTo !== undefined) return { progress: "changing" };
+    const place = this.#reachable(status.membership, goal);
     const { voters, learners } = status.membership;
     const wanted = [...place.voters, ...place.learners];
     const coming = wanted.filter((member) => !voters.includes(member));
