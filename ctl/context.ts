@@ -65,11 +65,6 @@ export class Context {
     return this.#options.config !== undefined || this.#options.url !== undefined;
   }
 
-  /** Whether the nodes come from a manifest, which should list all of them. */
-  get hasManifest(): boolean {
-    return this.#options.config !== undefined;
-  }
-
   /** Options that name the same nodes in another command. */
   get nodeOptions(): string {
     const { config, url } = this.#options;

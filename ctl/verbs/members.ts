@@ -23,6 +23,7 @@ import {
   whyAbsent,
   whyNoLeader,
 } from "../view.ts";
+import { sayHealth } from "./status.ts";
 
 /** Options of {@linkcode setVoters}. */
 export interface SetVotersOptions extends GroupOptions {
@@ -195,13 +196,8 @@ async function sayNothingToReplace(
       }, as intended; ursulactl set-voters changes that`,
     );
   }
-  const { code, nodes } = healthOf(await cluster.stateOf(view));
-  for (const other of code === "data_lost" ? nodes.filter((node) => node !== id) : []) {
-    await screen.line(
-      `but node ${other} lacks its data: mount its disk, or if the data is lost, run ` +
-        `ursulactl replace-node --node ${other} ${nodeOptions}`,
-    );
-  }
+  const health = healthOf({ ...await cluster.stateOf(view), manifest: nodeOptions });
+  if (health.code === "data_lost") await sayHealth(screen, health);
 }
 
 /** Groups in which the new node does not have the role of the old one yet. */

@@ -9,7 +9,15 @@ import {
   UNKNOWN_ID,
 } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
-import { type Colour, duration, numberList, plural, sizeText, table } from "../output.ts";
+import {
+  type Colour,
+  duration,
+  numberList,
+  plural,
+  type Screen,
+  sizeText,
+  table,
+} from "../output.ts";
 import { VERSION_HEAD, versionCells, versionsDiffer } from "../versions.ts";
 import {
   type ClusterView,
@@ -41,7 +49,7 @@ export async function status(context: Context): Promise<void> {
   const state = await cluster.stateOf(view);
   const found = healthOf({ ...state, manifest: context.nodeOptions });
   const silent = nodes.filter(({ id, state }) => id !== null && state === "down");
-  const health = withManifest(found, silent, context.hasManifest ? unlisted : []);
+  const health = withManifest(found, silent, view.byUrl ? [] : unlisted);
   const cold = coldSizes(view);
   await screen.result({
     health,
@@ -51,10 +59,7 @@ export async function status(context: Context): Promise<void> {
     warnings,
     ...cold && { cold },
   });
-  await screen.line(health.sentence, HEALTH_COLOURS[health.severity]);
-  for (const line of health.commands.flatMap((command) => command.split("\n"))) {
-    await screen.line(`  ${line}`);
-  }
+  await sayHealth(screen, health);
   // If all nodes have the same version, one column is enough.
   const width = versionsDiffer(view) ? VERSION_HEAD.length : 1;
   const rows = nodes.map(({ id, state, groups, leads, lag, uptime_ms, http_url }, at) => {
@@ -69,7 +74,7 @@ export async function status(context: Context): Promise<void> {
     await screen.line(line, COLOURS[nodes[at]?.state ?? ""]);
   }
   if (unlisted.length > 0) {
-    const how = context.hasManifest ? "to the manifest" : "with --url";
+    const how = view.byUrl ? "with --url" : "to the manifest";
     await screen.line(
       `the cluster also has ${named(unlisted)}, which you can add ${how}`,
       "yellow",
@@ -97,6 +102,14 @@ export async function status(context: Context): Promise<void> {
   if (cold === undefined) return;
   const [real, stored] = [sizeText(cold.bytes), sizeText(cold.stored_bytes)];
   await screen.line(`cold storage has ${real} of streams, stored in ${stored}`, "dim");
+}
+
+/** Prints the sentence, and below it the commands that repair the cluster. */
+export async function sayHealth(screen: Screen, health: Health): Promise<void> {
+  await screen.line(health.sentence, HEALTH_COLOURS[health.severity]);
+  for (const line of health.commands.flatMap((command) => command.split("\n"))) {
+    await screen.line(`  ${line}`);
+  }
 }
 
 /** Sizes of one copy of all cold data; undefined if there is none, or no node knows them. */

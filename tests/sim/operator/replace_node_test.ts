@@ -4,13 +4,17 @@ import assert from "node:assert/strict";
 import { restartEmpty } from "./faults.ts";
 import { storyTest, succeed } from "./story.ts";
 
-storyTest("replace-node of the wrong node names the empty one", {
+storyTest("replace-node of the wrong node says what status says about the empty one", {
   nodes: 3,
 }, async (operator, [, second]) => {
   assert.ok(second && await restartEmpty(operator, second));
   await operator.site.pause(5_000);
   const said = await succeed(operator, "replace-node --node 3");
-  assert.match(said, /^node 3 has its data; nothing to replace\n.*node 2 .*replace-node --node 2 /);
+  const [first, ...advice] = said.trimEnd().split("\n");
+  assert.equal(first, "node 3 has its data; nothing to replace");
+  assert.match(`${advice}`, /^Writes go on.*node 2 .*replace-node --node 2 /);
+  const status = await succeed(operator, "status");
+  assert.deepEqual(advice, status.split("\n").slice(0, advice.length));
 });
 
 storyTest("replace-node doesn't claim to have replaced a learner that has its data", {
