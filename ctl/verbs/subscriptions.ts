@@ -104,7 +104,11 @@ async function retry(
   }
   await screen.result({ events, gone, next_offset: next });
   await screen.line(`workers get ${plural(events, "event")} again`);
-  if (gone > 0) await screen.line(`${plural(gone, "event")} no longer exist, or wait already`);
+  if (gone > 0) {
+    await screen.line(
+      `skipped ${plural(gone, "event")}: already waiting, or deleted, such as by trim or a limit`,
+    );
+  }
   await screen.line(`to retry only later ones next time, use --from ${next}`);
 }
 
