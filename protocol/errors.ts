@@ -354,7 +354,7 @@ const TABLE = {
   no_cluster: refused(409, "this node is not part of a cluster"),
   too_few_nodes: refused(
     409,
-    "too few nodes would be left for all replicas of a group: add a node first, or set fewer replicas",
+    "too few nodes would be left for all replicas of a group: add a node first, keep one that is leaving, or set fewer replicas",
   ),
   node_absent: refusedForNow(409, "the leader of the group has no connection to the node"),
   node_unreachable: refusedForNow(503, "this node has no connection to the other node; try again"),

@@ -109,7 +109,17 @@ export async function removeNode(context: Context, options: RemoveNodeOptions): 
       : `node ${id} has no groups any more: you can stop it, then run this again to forget it, ` +
         "which works once it has been off for 15 seconds",
   );
-  if (undo || dryRun) return;
+  if (undo) return;
+  const { length } = report.nodes.filter(({ node_id, role, state }) =>
+    node_id !== id && role === "full" && (state === "active" || state === "absent")
+  );
+  if (length < (report.replicas ?? 0)) {
+    await screen.line(
+      `this leaves ${plural(length, "node")} for ${report.replicas} replicas`,
+      "yellow",
+    );
+  }
+  if (dryRun) return;
   await screen.line(
     `if a node's --join names only node ${id}, change it: such a node still restarts with its ` +
       "data, but can't join again without its data",

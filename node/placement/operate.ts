@@ -153,8 +153,8 @@ export async function setLeaving(
     const node = table.nodes.find(({ id }) => id === nodeId);
     if (node === undefined) return { refused: "invalid_node" };
     const others = table.nodes.filter((other) => other !== node);
-    const isAmong = (role: "voters" | "learners") =>
-      groups.some((members) => members[role].some((member) => nodeOf(member) === nodeId));
+    const isAmong = (role: "voters" | "learners", id = nodeId) =>
+      groups.some((members) => members[role].some((member) => nodeOf(member) === id));
     const isAbsent = node.absentSinceMs !== undefined;
     const isGone = node.state === "lost" || (node.state === "leaving" && isAbsent);
     if (isLeaving && isGone && !isAmong("voters") && !isAmong("learners")) {
@@ -163,7 +163,12 @@ export async function setLeaving(
     }
     const left = others.filter(hasReplicas).length;
     // A single node can stay behind as it has begun. Two can if the third has failed, or never voted.
-    const isSpare = left === 1 || (left > 1 && (isAbsent || (left === 2 && !isAmong("voters"))));
+    const isUseless = isAbsent || (left === 2 && !isAmong("voters"));
+    // A healthy voter that is leaving would otherwise go without a successor.
+    const isAwaited = others.some(({ id, state, absentSinceMs }) =>
+      state === "leaving" && absentSinceMs === undefined && isAmong("voters", id)
+    );
+    const isSpare = left === 1 || (left > 1 && isUseless && !isAwaited);
     const isNeeded = isLeaving && hasReplicas(node) && left < table.replicas && !isSpare;
     if (isNeeded) return { refused: "too_few_nodes" };
     const state = isLeaving ? "leaving" : "active";

@@ -93,6 +93,12 @@ export function isInMemory({ metrics }: NodeState): boolean {
   return metrics?.journal === null;
 }
 
+/** Whether no node has a disk. Those without metrics are taken to be like the others. */
+export function areInMemory(nodes: readonly NodeState[]): boolean {
+  const known = nodes.filter(({ metrics }) => metrics !== undefined);
+  return known.length > 0 && known.every(isInMemory);
+}
+
 /** Restarts nodes with their disks mounted. */
 export function mountCommands(nodes: readonly NodeState[]): string[] {
   return hostsOf(nodes.filter((node) => !isInMemory(node))).map((host) =>

@@ -12,6 +12,7 @@
 import type { FormationProblem, GroupMetrics, NodeMetrics } from "../admin/api.ts";
 import type { HealthCode, Severity } from "./codes.ts";
 import {
+  areInMemory,
   ctlCommand,
   isInMemory,
   mountCommands,
@@ -147,19 +148,14 @@ function writesGoOn(survivesFailure: boolean): string {
 }
 
 /** Which nodes take no part, although no group needs them; undefined if all do. */
-function unused({ nodes, wanted, seenFrom, manifest }: ClusterState): Health | undefined {
+function unused(cluster: ClusterState): Health | undefined {
+  const { nodes, wanted, manifest } = cluster;
   const reports = nodes.flatMap(({ metrics }) => metrics ?? []);
   const down = nodes.filter(({ id, absence }) =>
     absence === "down" && wanted?.includes(id) !== false &&
     !reports.some(({ peers }) => peers?.nodes?.[id]?.connected)
   );
-  if (down.length > 0) {
-    const ids = down.map(({ id }) => id);
-    const it = ids.length === 1 ? "it" : "them";
-    const sentence = `Writes go on, and no group needs ${it}, but ${named(ids)} ${is(ids)} down. ` +
-      `Start ${it}, or remove ${it} from the cluster and from your manifest.`;
-    return say("spare_down", sentence, ids, startCommands(down, seenFrom));
-  }
+  if (down.length > 0) return spareDown(cluster, down);
   const ids = reports.filter(({ draining, stopping }) => draining && !stopping)
     .map(({ node_id }) => node_id);
   if (ids.length === 0) return undefined;
@@ -167,6 +163,38 @@ function unused({ nodes, wanted, seenFrom, manifest }: ClusterState): Health | u
     `${ids.length === 1 ? "it" : "them"}, unless a restart or other work is under way.`;
   const commands = ids.map((id) => ctlCommand(`undrain --node ${id}`, manifest));
   return say("drained", sentence, ids, commands);
+}
+
+/** What to do about nodes that are down and have no groups. */
+function spareDown(
+  { nodes, seenFrom, manifest }: ClusterState,
+  down: readonly NodeState[],
+): Health {
+  const reports = nodes.flatMap(({ metrics }) => metrics ?? []);
+  const known = down.filter(({ id }) =>
+    reports.some(({ peers }) => peers?.nodes === undefined || id in peers.nodes)
+  );
+  const ids = (known.length > 0 ? known : down).map(({ id }) => id);
+  const it = ids.length === 1 ? "it" : "them";
+  const what = `${named(ids)} ${is(ids)} down`;
+  if (known.length === 0) {
+    const sentence = `Writes go on, but ${what} and ${is(ids)}n't part of the cluster. ` +
+      `If a node is new, start it. ${IF_REMOVED}`;
+    return say("spare_down", sentence, ids);
+  }
+  const starts = startCommands(known, seenFrom);
+  const leaving = reports.filter(({ takes_groups, raft_groups }) =>
+    takes_groups === false && raft_groups.some(({ votes }) => votes)
+  ).map(({ node_id }) => node_id);
+  if (leaving.length === 0) {
+    const sentence = `Writes go on, and no group needs ${it}, but ${what}. ` +
+      `Start ${it}, or remove ${it} from the cluster and from your manifest.`;
+    return say("spare_down", sentence, ids, starts);
+  }
+  const sentence = `Writes go on, but ${what}, and the removal of ${named(leaving)} may wait for ` +
+    `${it}. Start ${named(ids)}, or undo the removal.`;
+  const undo = leaving.map((id) => ctlCommand(`remove-node --node ${id} --undo`, manifest));
+  return say("spare_down", sentence, ids, [...starts, ...undo]);
 }
 
 /** All groups accept writes, and are as they should be. */
@@ -240,7 +268,7 @@ function withoutGroups(cluster: ClusterState): Health {
       )
       : say(
         "majority_lost",
-        `${lost} Recover the cluster from a backup.`,
+        `${lost} ${fromBackup(nodes)}`,
         empty,
         restoreCommands(cluster),
       );
@@ -324,7 +352,7 @@ function stopped(cluster: ClusterState, groups: readonly GroupState[]): Health |
       ? `Node ${source.id} still has everything${upTo(source)}: recover the cluster from there.`
       : down.length > 0
       ? `Start ${named(down)}, which may still have everything.`
-      : "Recover the cluster from a backup.";
+      : fromBackup(nodes);
     const sentence = `${writes(lost, groups)} stopped, and waiting doesn't help: ${named(ids)} ` +
       `${has(ids)} lost ${ids.length === 1 ? "its" : "their"} data. ${rest}`;
     const without = nodes.filter(({ id }) => ids.includes(id));
@@ -397,6 +425,11 @@ function majorityDown(
   return say("majority_down", sentence + also, ids, startCommands(down, seenFrom));
 }
 
+function fromBackup(nodes: readonly NodeState[]): string {
+  const empty = " To begin empty instead, stop all nodes, and then start them.";
+  return `Recover the cluster from a backup.${areInMemory(nodes) ? empty : ""}`;
+}
+
 function runWithoutData(ids: readonly number[]): string {
   return `${named(ids)} ${ids.length === 1 ? "runs without its" : "run without their"} data`;
 }
@@ -442,11 +475,16 @@ function weakened(cluster: ClusterState, groups: readonly GroupState[]): Health 
       return say("data_lost", sentence, empty, replaceCommands(lost, manifest));
     }
     const [also, starts] = alsoDown(cluster);
+    const [help, mounts] = areInMemory(nodes)
+      ? ["With --raft-memory, it gets its data from the others once it has joined.", []]
+      : [
+        "Mount its disk. If the data is lost, let the node join, and then replace it.",
+        mountCommands(lost),
+      ];
     const sentence = `${goOn}: ${runWithoutData(empty)}. ` +
       `${empty.length === 1 ? "It" : `Node ${outsider.id}`} can't join the cluster: ` +
-      `${outsider.formation?.reason}. Mount its disk. If the data is lost, let the node join, and ` +
-      `then replace it.${also}`;
-    return say("data_lost", sentence, empty, [...starts, ...mountCommands(lost)]);
+      `${outsider.formation?.reason}. ${help}${also}`;
+    return say("data_lost", sentence, empty, [...starts, ...mounts]);
   }
   const cutOff = membersOf(groups, "cut off");
   const down = membersOf(groups, "down");

@@ -523,7 +523,7 @@ Deno.test("healthOf() doesn't advise to restart or stop a node that has its data
   assert.deepEqual(one.commands, ["ursulactl replace-node --node 1 --config nodes.json"]);
   const most = inMemory(given({ 1: "x", 2: "y", 3: "c" }, [{ voters: THREE }]));
   assert.equal(most.code, "majority_lost");
-  assert.match(most.sentence, /Recover the cluster from a backup\.$/);
+  assert.match(most.sentence, /from a backup\. To begin empty .*stop all nodes, and then start/);
   assert.deepEqual(most.commands, []);
 });
 
@@ -548,4 +548,15 @@ Deno.test("healthOf() doesn't take a member that is still starting for one that 
     }));
     assert.equal(healthOf({ nodes: [starting, ...nodes] }).code, code);
   }
+});
+
+Deno.test("healthOf() knows from the others that a node without metrics has no disk", () => {
+  const { nodes } = changed(given(THREE), { 2: { journal: null }, 3: { journal: null } });
+  const formation = { reason: "it is starting" };
+  const starting = { id: 1, host: "10.0.0.1", metrics: undefined, absence: "forming" } as const;
+  const { sentence, commands } = healthOf({
+    nodes: [{ ...starting, formation }, ...nodes.slice(1)],
+  });
+  assert.match(sentence, /node 1 runs without its data.*--raft-memory/);
+  assert.doesNotMatch(`${sentence} ${commands}`, /mount/i);
 });
