@@ -2,12 +2,13 @@
 
 import assert from "node:assert/strict";
 import { s3Flags } from "../cold/s3_servers.ts";
-import { eventually } from "../http/expect.ts";
+import { assertStatus, eventually, pause } from "../http/expect.ts";
 import { isLong, longTest } from "../long.ts";
 import { Bulk } from "./bulk.ts";
 import type { Cluster } from "./cluster.ts";
 import { withCluster } from "./cluster_case.ts";
 import type { ClusterNode } from "./cluster_node.ts";
+import { send } from "./send.ts";
 import { simClusterTest, simTest } from "./simulation.ts";
 import { startBucket } from "./buckets.ts";
 
@@ -76,6 +77,20 @@ simClusterTest(
       await timed(`node ${node.id} replaced`, () => node.start());
     }
     for (const node of cluster.nodes) await bulk.check(node);
+  },
+);
+
+simClusterTest(
+  "in memory mode, a cluster that has lost most nodes begins empty once all have stopped",
+  { groups: GROUPS, memory: true },
+  async (cluster) => {
+    const path = "/v1/stream/cold/lost";
+    assertStatus(await send(cluster.node(1).url + path, "PUT"), 201);
+    await Promise.all([2, 3].map((id) => cluster.node(id).kill()));
+    await Promise.all([2, 3].map((id) => cluster.node(id).launch()));
+    await pause(5_000);
+    await killAll(cluster);
+    assertStatus(await send(cluster.node(2).url + path, "PUT"), 201);
   },
 );
 
