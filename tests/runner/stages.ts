@@ -112,13 +112,14 @@ export function stages(isLong: boolean): Stage[] {
     // Without leak checks, because the nodes of one file keep running during the tests of others.
     shared({ ...tests("http", 2, HTTP), args: TEST }),
     { ...tests("client", 2, CLIENT), ...!isLong && { modules: 1, apart: CLIENT_APART } },
+    // It only uses one core, so the other one would be idle if this were the last stage to end.
+    { ...tests("simulated", isLong ? 2 : 1, SIMULATED), modules: isLong ? 4 : 1 },
     shared(tests("manual", 2, MANUAL)),
     tests("install", 1, INSTALL),
     tests("node", 2, NODE),
     { ...shared(tests("python", 2, PYTHON)), needs: "Python 3.11 with venv" },
     program("conformance", "tests/conformance/run.ts", ...conformance),
     { ...tests("unit", 2, UNITS), modules: 2 },
-    { ...tests("simulated", isLong ? 2 : 1, SIMULATED), modules: isLong ? 4 : 1 },
     check("types", "check", "--quiet", "--config", TESTS_CONFIG, "."),
     program("sim", ...SIM, ...seeds),
     program("sim-replicas", ...SIM, ...placed, ...PLACED),

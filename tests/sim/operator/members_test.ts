@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { ADMIN_PATHS, type NodeMetrics } from "../../../protocol/mod.ts";
 import { nodeOf } from "../../../storage/member.ts";
 import { COMMANDS } from "../../../stream/mod.ts";
+import { variants } from "../../long.ts";
 import { restartEmpty } from "./faults.ts";
 import type { Operator } from "./operator.ts";
 import { bootRemoved, join, retire, upgrade } from "./procedures.ts";
@@ -84,7 +85,7 @@ storyTest("status doesn't count on readers for votes", { nodes: 1 }, async (oper
   assert.match((await operator.status())?.sentence ?? "", /should be on 3 nodes: add a node/);
 });
 
-for (const nodes of [2, 4]) {
+for (const nodes of variants([2, 4])) {
   storyTest(`status doesn't wait for a set-voters to ${nodes} nodes that was interrupted`, {
     nodes: 1,
   }, async (operator) => {
@@ -163,7 +164,7 @@ storyTest("messages for later are held after a recovery, and appear once after r
   assert.match((await operator.ctl("later /writers/reminders")).stdout, /\(held\)/);
 });
 
-for (const [nodes, voters] of [[3, "1,2"], [5, "1,2,3,4"]] as const) {
+for (const [nodes, voters] of variants([[3, "1,2"], [5, "1,2,3,4"]] as const)) {
   storyTest(`a learner beside the voters ${voters} is no unfinished replacement`, {
     nodes,
   }, async (operator) => {

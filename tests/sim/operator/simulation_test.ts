@@ -25,7 +25,10 @@ Deno.test("simulateOperator() runs the users of a feature, and fails if their au
       audit: () => Promise.reject(violation),
     }),
   };
-  const { failure } = await simulateOperator(39, { features: [feature] });
+  const { failure } = await simulateOperator(39, {
+    features: [feature],
+    story: () => Promise.resolve(),
+  });
   assert.equal(failure, violation);
   assert.deepEqual(statuses, [200]);
 });
