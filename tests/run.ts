@@ -26,7 +26,7 @@ interface Result extends Counts {
 }
 
 /** How long everything takes, as in the README. */
-const DURATION = "about 10 minutes on two cores";
+const DURATION = "10 to 15 minutes on two cores";
 /** Tests that measure the heap or count steps. Other tests in their isolate would change the result. */
 const MEASURING = /^(tests\/scaling\/|io\/heap_test)/;
 const MINUTE_MS = 60_000;
