@@ -523,7 +523,10 @@ Deno.test("healthOf() doesn't advise to restart or stop a node that has its data
   assert.deepEqual(one.commands, ["ursulactl replace-node --node 1 --config nodes.json"]);
   const most = inMemory(given({ 1: "x", 2: "y", 3: "c" }, [{ voters: THREE }]));
   assert.equal(most.code, "majority_lost");
-  assert.match(most.sentence, /from a backup\. To begin empty .*stop all nodes, and then start/);
+  assert.match(
+    most.sentence,
+    /Recover the cluster from a backup\. To begin empty instead, stop all nodes, and then start them\.$/,
+  );
   assert.deepEqual(most.commands, []);
 });
 
