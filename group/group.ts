@@ -39,6 +39,7 @@ import {
 import { MemberGuard } from "./member_guard.ts";
 import { DROP_VERSION, type GroupCore, type GroupOptions, RAFT_TIMING } from "./options.ts";
 import { ReadIndex } from "./read_index.ts";
+import { RecentDeletes } from "./recent_deletes.ts";
 import {
   AS_IS,
   type CommandResult,
@@ -65,6 +66,8 @@ export class Group {
   readonly time: GroupTime;
   /** Replaced when a RaftSnapshot is installed. */
   state: GroupState;
+  /** Replaced with the state, because a RaftSnapshot can hide any delete. */
+  deletes: RecentDeletes;
   /** Whether the group is in its shard's list for the next turn. */
   dirty = false;
   /** Bootstraps in progress; see {@linkcode Group.bootstrap}. */
@@ -113,6 +116,7 @@ export class Group {
     this.id = options.id;
     this.member = options.member;
     this.state = options.state;
+    this.deletes = new RecentDeletes(options.state, options.clock);
     this.#log = options.log;
     this.#clock = options.clock;
     this.#onDirty = options.onDirty;
@@ -518,6 +522,7 @@ export class Group {
     // mark: a replica replaces its state with a RaftSnapshot
     this.#log.putSnapshotMark(this.id, mark.index, mark.term, true);
     this.state = state;
+    this.deletes = new RecentDeletes(state, this.#clock);
     this.logBytes = 0;
     this.#placed = mark.index;
     this.time.observe(state.stampMs);

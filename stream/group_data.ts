@@ -76,6 +76,8 @@ export class GroupData {
   exportHook: ExportHook | undefined = undefined;
   /** Streams that have changed or ended since their readers were last told. */
   readonly changed = new Set<StreamKey>();
+  /** Called when a stream is deleted, expires or is replaced. */
+  onDelete: ((key: StreamKey) => void) | undefined = undefined;
 
   /**
    * `formation` is a short id for the cluster, and part of every incarnation. With `pinsFlushed`,
@@ -185,6 +187,7 @@ export class GroupData {
     this.cursorSets.ended(stream);
     this.waiting.removeAll(stream);
     this.changed.add(stream.key);
+    this.onDelete?.(stream.key);
     stream.softDeleted = true;
     stream.bucket.softDeleted++;
     updateSize(stream);
@@ -198,6 +201,7 @@ export class GroupData {
       const stream: Stream = next;
       next = undefined;
       if (!stream.softDeleted) this.changed.add(stream.key);
+      this.onDelete?.(stream.key);
       this.#drop(stream);
       const { key, rare } = stream;
       if (rare?.link !== undefined) this.paths.addErrand({ key, ...rare.link });

@@ -180,7 +180,10 @@ function submit(
 ): void {
   bodies.bytesInFlight += bodyBytes;
   const entered = admission.enter();
-  streams.append(ignoresProducer ? { ...command, producer: undefined } : command).then(
+  const routed = ignoresProducer
+    ? { ...command, producer: undefined, allowsDuplicates: true }
+    : command;
+  streams.append(routed).then(
     (result) => {
       bodies.bytesInFlight -= bodyBytes;
       admission.leave(entered, !("unavailable" in result));

@@ -21,6 +21,7 @@ import {
 import { decodeQuestion, decodeSubmit, encodeResult } from "../../shard/rpc/call_codec.ts";
 import { encodeValue } from "../../shard/rpc/sent_values.ts";
 import type { Command, StreamFacts, StreamKey } from "../../stream/mod.ts";
+import { AppendRetries } from "./append_retries.ts";
 import { Forwarder, type ForwarderOptions, REDIRECTS_MAX } from "./forwarder.ts";
 import { LargeBodies, type LargeBodiesOptions } from "./large_bodies.ts";
 import { RETRY_PAUSE_MS, RETRY_TIMEOUT_MS, withDeadline } from "./retry.ts";
@@ -46,7 +47,7 @@ export class Cluster implements GroupAccess {
   readonly local: GroupAccess;
   readonly #options: ForwarderOptions;
   readonly #forwarder: Forwarder;
-  readonly #bodies: LargeBodies;
+  readonly #retries: AppendRetries;
   #closed = false;
 
   constructor(options: ForwarderOptions & Pick<LargeBodiesOptions, "random" | "largeBytes">) {
@@ -54,17 +55,25 @@ export class Cluster implements GroupAccess {
     this.local = options.local;
     this.#options = options;
     const forwarder = this.#forwarder = new Forwarder(options);
-    this.#bodies = new LargeBodies({
+    const { clock, peers } = options;
+    const ask: GroupAccess["ask"] = (...given) => this.ask(...given);
+    const bodies = new LargeBodies({
       ...options,
-      ask: (...given) => this.ask(...given),
+      ask,
       forward: (...given) => forwarder.propose(...given),
+    });
+    this.#retries = new AppendRetries({
+      clock,
+      ask,
+      propose: (group, command, done) => bodies.propose(group, command, done),
+      isIsolated: () => peers.nodes?.every((node) => peers.peer?.(node) === undefined) ?? false,
     });
   }
 
   propose(group: number, command: Command, done: (result: CommandResult) => void): void {
     // Each append takes a tenth less time than through the parts for other nodes.
     if (this.#options.peers.isAlone) return this.local.propose(group, command, done);
-    this.#bodies.propose(group, command, done);
+    this.#retries.propose(group, command, done);
   }
 
   submit(group: number, command: Command): Promise<CommandResult> {
@@ -152,6 +161,7 @@ export class Cluster implements GroupAccess {
   /** Stops all retries. Waiting commands end with `stopping`. */
   close(): void {
     this.#closed = true;
+    this.#retries.close();
     this.#forwarder.close();
   }
 

@@ -109,7 +109,7 @@ class Submission {
  * with a SUBMIT call to the leader's node.
  *
  * A command is only sent again if a result proves that no log has it. If a call gets no reply,
- * the client gets `outcome_unknown`. While there is no known leader, commands wait in order, and
+ * the result is `outcome_unknown`. While there is no known leader, commands wait in order, and
  * one of each group is tried every 10 ms. Once it succeeds, the others follow immediately.
  */
 export class Forwarder {

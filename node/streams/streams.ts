@@ -22,7 +22,6 @@ import {
 } from "../../shard/mod.ts";
 import type { WaitingPage, WaitingQuestion } from "../../shard/later/questions.ts";
 import type {
-  AppendStream,
   CancelMessage,
   CreateStream,
   DeleteStream,
@@ -30,6 +29,7 @@ import type {
   StreamFacts,
   StreamKey,
 } from "../../stream/mod.ts";
+import type { RoutedAppend } from "../routing/append_retries.ts";
 import { retryWhile } from "../routing/retry.ts";
 import type { Buckets, MissingBucket } from "./buckets.ts";
 import { completeLink, type Forks, isMoved, type Moved } from "./forks.ts";
@@ -113,7 +113,7 @@ export class Streams {
   }
 
   /** POST (protocol §5.2). */
-  append(command: AppendStream): Promise<CommandResult> {
+  append(command: RoutedAppend): Promise<CommandResult> {
     if (this.busy.isCounting) {
       const { start = 0, end = 0 } = command.body?.data ?? {};
       this.busy.add(command.key, end - start);

@@ -124,6 +124,18 @@ export const STREAM_QUESTIONS = {
     record({ link: optional(record({ home: uint, token: uint })) }),
     ({ state }, { key }) => ({ link: state.linkOf(key) }),
   ),
+  /** The incarnation at a key, if any, and for how long no stream was deleted there, at least. */
+  incarnation: {
+    ...toLeader(
+      { key },
+      record({ incarnation: optional(text), msSinceDelete: uint }),
+      ({ state, deletes }, { key }) => ({
+        incarnation: state.streams.get(key)?.incarnation,
+        msSinceDelete: deletes.msSince(key),
+      }),
+    ),
+    since: 12,
+  },
   /** The leader's group time. */
   time: toLeader({}, record({ nowMs: uint }), ({ nowMs }) => ({ nowMs })),
 } as const;

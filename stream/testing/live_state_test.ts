@@ -30,7 +30,15 @@ import { Producers } from "../write/producers.ts";
 export const MAY_DIFFER: Readonly<Record<string, readonly string[]>> = {
   Stream: ["footprint", "cachedCursorSets", "exportSeen"],
   RareParts: ["queuedMs"],
-  GroupData: ["retention", "streamBytes", "contentTypes", "exports", "exportHook", "changed"],
+  GroupData: [
+    "retention",
+    "streamBytes",
+    "contentTypes",
+    "exports",
+    "exportHook",
+    "onDelete",
+    "changed",
+  ],
   ColdState: ["pinsFlushed", "hot", "oldestHotMs"],
   Objects: ["added"],
   FoldTable: ["pressing"],

@@ -14,6 +14,7 @@ import { erasures, forks, replacements } from "./lifecycle.ts";
 import { limits } from "./limits.ts";
 import { fullMemory, LITTLE_MEMORY_BYTES } from "./memory.ts";
 import { mistakes, trespasses } from "./mistakes.ts";
+import { oneShotProducers } from "./one_shot.ts";
 import { follower, readers, visitors } from "./readers.ts";
 import { Scene, type TraitOf } from "./scene.ts";
 import { snapshots } from "./snapshots.ts";
@@ -40,6 +41,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   later: row(messagesForLater),
   follow: row(follower),
   answers: row(manyAnswers),
+  one_shot: row(oneShotProducers),
   // The end of a response would hide that a reader is stuck.
   visitors: row(visitors, { options: { sseMaxAgeMs: 3_600_000 } }),
   erase: row(erasures, { options: { eraseIntervalMs: 3_000 } }),

@@ -1,0 +1,204 @@
+/**
+ * Retries idempotent appends after a failover, because the protocol's official clients don't.
+ *
+ * - Once an attempt had an unknown outcome, the result is a success or `outcome_unknown`. After a
+ *   refusal, the client would reuse the sequence number, and lose its next message as a duplicate.
+ * - A retry only goes to the incarnation of the first attempt. A recreated stream has no record of
+ *   the producer, and would store the append again.
+ * - Pipelined appends keep their order. After a failure, the pipeline stalls until nothing is in
+ *   flight, and then sends all its unfinished appends again.
+ *
+ * @module
+ */
+
+import type { CommandResult, Unavailable } from "../../group/mod.ts";
+import { type Backoff, backoffMs, type Clock, pause } from "../../io/mod.ts";
+import type { GroupAccess, ResultOf } from "../../shard/mod.ts";
+import type { AppendStream, Command, StreamKey } from "../../stream/mod.ts";
+import { RETRY_PAUSE_MS } from "./retry.ts";
+
+/**
+ * No retry begins later than this after an append has arrived. It covers the slowest failover, that
+ * of a leader whose disk hangs.
+ */
+export const RETRY_WINDOW_MS = 12_000;
+const BACKOFF: Backoff = { minMs: RETRY_PAUSE_MS, maxMs: 500 };
+
+const UNKNOWN: CommandResult = { unavailable: "outcome_unknown" };
+
+/** An append, with a hint that stays on this node. */
+export interface RoutedAppend extends AppendStream {
+  /** Whether storing the body twice is harmless, as for a Yjs update. */
+  readonly allowsDuplicates?: boolean;
+}
+
+/** Options of {@linkcode AppendRetries}. */
+export interface AppendRetriesOptions {
+  readonly clock: Clock;
+  /** Makes one attempt, wherever the group's leader is. */
+  readonly propose: GroupAccess["propose"];
+  /** Asks the group's leader, and waits for an election. */
+  readonly ask: GroupAccess["ask"];
+  /** Whether this node reaches no other. Its clients had better fail over than wait for retries. */
+  readonly isIsolated: () => boolean;
+}
+
+/** An append whose client waits for the result. */
+interface Pending {
+  readonly command: RoutedAppend;
+  readonly done: (result: CommandResult) => void;
+  readonly arrivedMs: number;
+  /** What the client gets unless a retry succeeds; undefined until an attempt fails. */
+  failure: CommandResult | undefined;
+}
+
+/** The unfinished appends of one producer and epoch to one stream. */
+interface Pipeline {
+  readonly id: string;
+  readonly group: number;
+  readonly key: StreamKey;
+  /** In order of arrival. */
+  readonly appends: Set<Pending>;
+  inFlight: number;
+  /** Whether an append waits for a retry. New ones queue up behind it. */
+  isStalled: boolean;
+  /** Rounds of retries since the last success. */
+  rounds: number;
+}
+
+/** Proposes commands, and retries the idempotent appends among them. */
+export class AppendRetries {
+  readonly #options: AppendRetriesOptions;
+  readonly #pipelines = new Map<string, Pipeline>();
+  readonly #closing = new AbortController();
+
+  constructor(options: AppendRetriesOptions) {
+    this.#options = options;
+  }
+
+  /** Proposes a command to its group. Calls `done` once. */
+  propose(group: number, command: Command, done: (result: CommandResult) => void): void {
+    const { clock, propose } = this.#options;
+    if (command.type !== "append" || !isIdempotent(command)) return propose(group, command, done);
+    const pipeline = this.#pipelineOf(group, command);
+    const append: Pending = { command, done, arrivedMs: clock.monotonicMs(), failure: undefined };
+    pipeline.appends.add(append);
+    if (!pipeline.isStalled) this.#send(pipeline, append, command);
+  }
+
+  /** Stops retrying. */
+  close(): void {
+    this.#closing.abort();
+    for (const pipeline of this.#pipelines.values()) {
+      if (pipeline.inFlight === 0) this.#giveUp(pipeline, { unavailable: "stopping" });
+    }
+  }
+
+  #pipelineOf(group: number, { key, producer }: AppendStream): Pipeline {
+    const id = `${group} ${key.length} ${key} ${producer?.epoch} ${producer?.id}`;
+    let pipeline = this.#pipelines.get(id);
+    if (pipeline === undefined) {
+      pipeline = { id, group, key, appends: new Set(), inFlight: 0, isStalled: false, rounds: 0 };
+      this.#pipelines.set(id, pipeline);
+    }
+    return pipeline;
+  }
+
+  #send(pipeline: Pipeline, append: Pending, command: AppendStream): void {
+    pipeline.inFlight++;
+    this.#options.propose(pipeline.group, command, (result) => {
+      pipeline.inFlight--;
+      if ("ok" in result) {
+        pipeline.rounds = 0;
+        this.#finish(pipeline, append, result);
+      } else {
+        append.failure = append.failure === UNKNOWN || isUnknown(result) ? UNKNOWN : result;
+        if (this.#shouldRetry(pipeline, append, result)) pipeline.isStalled = true;
+        else this.#finish(pipeline, append, append.failure);
+      }
+      if (pipeline.isStalled && pipeline.inFlight === 0) void this.#retry(pipeline);
+    });
+  }
+
+  #shouldRetry({ appends }: Pipeline, append: Pending, result: CommandResult): boolean {
+    const { clock, isIsolated } = this.#options;
+    if (clock.monotonicMs() - append.arrivedMs >= RETRY_WINDOW_MS || isIsolated()) return false;
+    if (append.failure !== UNKNOWN) return isGap(result) && hasPredecessor(appends, append);
+    // The result of a duplicate wouldn't have the id of the scheduled message.
+    if (append.command.later !== undefined) return false;
+    // Another shard or node may be retrying the append that fills the gap.
+    return "unavailable" in result || isGap(result);
+  }
+
+  /** Waits for a leader, and resends the appends of a stalled pipeline. */
+  async #retry(pipeline: Pipeline): Promise<void> {
+    const { clock, ask } = this.#options;
+    const { signal } = this.#closing;
+    await pause(clock, backoffMs(BACKOFF, ++pipeline.rounds), signal);
+    if (signal.aborted) return this.#giveUp(pipeline, { unavailable: "stopping" });
+    const found = await ask(pipeline.group, "incarnation", { key: pipeline.key });
+    if ("unavailable" in found && found.unavailable === "no_leader") {
+      return this.#giveUp(pipeline, found);
+    }
+    pipeline.isStalled = false;
+    for (const append of [...pipeline.appends]) {
+      // An attempt can fail synchronously.
+      if (pipeline.isStalled) return;
+      const { command, failure, arrivedMs } = append;
+      if (failure === undefined || command.incarnation !== undefined) {
+        this.#send(pipeline, append, command);
+      } else if (isUnchanged(found, clock.monotonicMs() - arrivedMs)) {
+        // mark: a node retries an append after a failover
+        const incarnation = failure === UNKNOWN ? found.incarnation : undefined;
+        this.#send(pipeline, append, { ...command, incarnation });
+      } else {
+        this.#finish(pipeline, append, failure);
+      }
+    }
+  }
+
+  /** Ends a pipeline with nothing in flight. @param reason for appends that were never sent */
+  #giveUp(pipeline: Pipeline, reason: Unavailable): void {
+    for (const append of pipeline.appends) this.#finish(pipeline, append, append.failure ?? reason);
+  }
+
+  #finish({ id, appends }: Pipeline, append: Pending, result: CommandResult): void {
+    appends.delete(append);
+    if (appends.size === 0) this.#pipelines.delete(id);
+    append.done(result);
+  }
+}
+
+function isIdempotent({ producer, closed, body, allowsDuplicates }: RoutedAppend): boolean {
+  return producer !== undefined || (closed && body === undefined) || allowsDuplicates === true;
+}
+
+function isUnknown(result: CommandResult): boolean {
+  return "unavailable" in result && result.unavailable === "outcome_unknown";
+}
+
+/** Whether the stream lacks an earlier append of the producer. */
+function isGap(result: CommandResult): boolean {
+  return "refused" in result &&
+    (result.refused === "producer_gap" || result.refused === "producer_epoch_start");
+}
+
+/** Whether an append has overtaken one that arrived earlier, with a lower sequence number. */
+function hasPredecessor(appends: Iterable<Pending>, append: Pending): boolean {
+  for (const other of appends) {
+    if (other === append) break;
+    if ((other.command.producer?.seq ?? 0) < (append.command.producer?.seq ?? 0)) return true;
+  }
+  return false;
+}
+
+/**
+ * Whether the leader has proved that the stream wasn't deleted within the last `ms`. A leader of an
+ * older release can't.
+ */
+function isUnchanged(
+  found: ResultOf<"incarnation"> | Unavailable,
+  ms: number,
+): found is ResultOf<"incarnation"> {
+  return "msSinceDelete" in found && found.msSinceDelete > ms;
+}
