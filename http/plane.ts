@@ -231,6 +231,7 @@ function createContext(
     stalled,
     outgoing: new Outgoing(clock, settings.outgoingBytesMax, stalled),
     proxy: new UpstreamProxy(settings, runtime.streams, clock, onError),
+    peersSpeak: (protocol) => runtime.peersSpeak(protocol),
     limiter: createLimiter(options, bodies, liveReaders),
     recentReads: new RecentReads(),
     largeReplies: new LargeReplies(clock),

@@ -332,6 +332,12 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
     return this.#connections.checks;
   }
 
+  /** Whether all connected nodes speak this version of the peer protocol. */
+  peersSpeak(protocol: number): boolean {
+    const { plane } = this.#connections;
+    return plane.nodes.every((node) => (plane.peer(node)?.protocol ?? protocol) >= protocol);
+  }
+
   /** What is known about the other nodes. */
   get peers(): readonly PeerReport[] {
     return this.#connections.plane.report();

@@ -9,7 +9,7 @@ import { type Reply, respondError, respondFailure } from "../reply.ts";
 import type { HttpHeaders } from "../request.ts";
 import type { ProxyContext } from "./context.ts";
 import { forPages, keyOf } from "./fields.ts";
-import { ownerIn } from "./ids.ts";
+import { ownerIn, publicIdOf, withOwner } from "./ids.ts";
 import { refuse } from "./refusals.ts";
 
 /** How long a signed URL is valid, and how long a stored response is kept after it was last read. */
@@ -20,6 +20,22 @@ export function paramsOf({ request }: Exchange): URLSearchParams {
   const { url } = request;
   const start = url.indexOf("?");
   return new URLSearchParams(start < 0 ? "" : url.slice(start));
+}
+
+/**
+ * The stored id of the answer that a request is for. A short id stays as it is, unless the signature
+ * or the token names its owner.
+ */
+export function requestedId(exchange: Exchange, { key }: Route): string {
+  const id = streamIdOf(key), params = paramsOf(exchange);
+  return params.has("signature")
+    ? signedId(id, params)
+    : withOwner(id, ownerOf(exchange.credentials));
+}
+
+/** The stored id that a signed URL claims to be for. */
+export function signedId(id: string, params: URLSearchParams): string {
+  return withOwner(id, params.get("signature")?.split(".")[2] ?? "");
 }
 
 /** Returns why a request isn't allowed, if it isn't. */
@@ -46,17 +62,25 @@ export const mayRead: Check = (context, exchange, route) =>
   (paramsOf(exchange).has("signature") ? checkSignedUrl : mayDescribe)(context, exchange, route);
 
 /** Metadata needs a token. */
-export const mayDescribe: Check = (context, exchange, { key }) =>
-  checkToken(context, exchange, (credentials) => needFor(credentials, READ, streamIdOf(key)));
+export const mayDescribe: Check = (context, exchange, route) =>
+  checkToken(
+    context,
+    exchange,
+    (credentials) => needFor(credentials, READ, requestedId(exchange, route)),
+  );
 
 /** Deleting needs a token. */
-export const mayDelete: Check = (context, exchange, { key }) =>
-  checkToken(context, exchange, (credentials) => needFor(credentials, DELETE, streamIdOf(key)));
+export const mayDelete: Check = (context, exchange, route) =>
+  checkToken(
+    context,
+    exchange,
+    (credentials) => needFor(credentials, DELETE, requestedId(exchange, route)),
+  );
 
 /** Checks the signed URL of a request. Those of a user's answers count together, with limits like theirs. */
-export const checkSignedUrl: Check = async (context, exchange, { key }) => {
+export const checkSignedUrl: Check = async (context, exchange, route) => {
   exchange.extraHeaders = forPages();
-  const id = streamIdOf(key), owner = ownerIn(id);
+  const id = requestedId(exchange, route), owner = ownerIn(id);
   const refusal = await checkSignature(context, exchange, id);
   if (refusal === undefined && owner !== undefined) {
     exchange.credentials = context.gate?.standInFor(owner);
@@ -69,7 +93,9 @@ export function needFor(credentials: Credentials, access: Access, id: string): N
   // Many pages may share a token without a user, and those in URLs must only get what they name.
   const isOwn = credentials.upstreams !== undefined && credentials.subject !== undefined &&
     ownerIn(id) === ownerOf(credentials);
-  return isOwn ? { ...access, rights: [] } : { ...access, bucket: PROXY_BUCKET, stream: keyOf(id) };
+  return isOwn
+    ? { ...access, rights: [] }
+    : { ...access, bucket: PROXY_BUCKET, stream: keyOf(publicIdOf(id)) };
 }
 
 /** Checks an access token. The official client sends it in the URL. Returns why it isn't enough. */
@@ -128,11 +154,15 @@ export function shownUrl({ protocol, host, pathname, search }: URL): string {
   return `${protocol}//${host}${pathname}${search && "?..."}`;
 }
 
-/** Parameters with which anybody can read and stop a stored response. */
-export function signedQuery(keys: KeyRing, id: string, wallMs: number): string {
+/**
+ * The id and query with which anybody can read and stop a stored response. The owner of a short id is
+ * part of the signature, because clients may keep no other parameters.
+ */
+export function signedPath(keys: KeyRing, id: string, wallMs: number): string {
   const expires = String(Math.floor(wallMs / 1000) + RESPONSE_SECONDS);
-  const signature = `${keys.kid}.${keys.sign(signedText(id, expires))}`;
-  return new URLSearchParams({ expires, signature }).toString();
+  const publicId = publicIdOf(id), owner = publicId === id ? "" : `.${ownerIn(id)}`;
+  const signature = `${keys.kid}.${keys.sign(signedText(id, expires))}${owner}`;
+  return `${publicId}?${new URLSearchParams({ expires, signature })}`;
 }
 
 /** Nothing else that these keys sign begins like this. */

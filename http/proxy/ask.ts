@@ -18,7 +18,14 @@ import {
   respondError,
   respondFailure,
 } from "../reply.ts";
-import { checkSignature, needFor, refuseUrl, RESPONSE_SECONDS, shownUrl } from "./access.ts";
+import {
+  checkSignature,
+  needFor,
+  refuseUrl,
+  RESPONSE_SECONDS,
+  shownUrl,
+  signedId,
+} from "./access.ts";
 import type { Attempt, Claim } from "./attempt.ts";
 import type { ProxyContext } from "./context.ts";
 import {
@@ -30,7 +37,7 @@ import {
   UPSTREAM_STATUS,
 } from "./fields.ts";
 import { forwarded, headOf } from "./headers.ts";
-import { idFor, prefixFor } from "./ids.ts";
+import { prefixFor, randomIdFor, SHORT_ID_PROTOCOL } from "./ids.ts";
 import { attemptOf, join } from "./named.ts";
 import type { Place } from "./place.ts";
 import { refuse } from "./refusals.ts";
@@ -182,9 +189,10 @@ async function send(
 async function targetOf(context: ProxyContext, exchange: Exchange): Promise<Target | Reply> {
   const url = exchange.request.headers.get(STREAM_REPLACE);
   const { credentials } = exchange;
-  if (url === null) return { id: idFor(credentials) };
-  const [, id = "", query] = /\/v1\/proxy\/([\w-]{1,64})\?(.*)$/.exec(url) ?? [];
-  const refusal = await checkSignature(context, exchange, id, new URLSearchParams(query)) ??
+  if (url === null) return { id: randomIdFor(credentials, context.peersSpeak(SHORT_ID_PROTOCOL)) };
+  const [, publicId = "", query] = /\/v1\/proxy\/([\w-]{1,64})\?(.*)$/.exec(url) ?? [];
+  const params = new URLSearchParams(query), id = signedId(publicId, params);
+  const refusal = await checkSignature(context, exchange, id, params) ??
     (credentials && refusalOf(credentials, [needFor(credentials, DELETE, id)]));
   if (refusal !== undefined) return refusal;
   const found = await context.streams.read({ key: keyOf(id), ...NO_DATA });

@@ -1,3 +1,4 @@
+import type { Listings } from "../../node/streams/listing.ts";
 import type { KeyStore } from "../../node/subscriptions/key_store.ts";
 import type { ReadContext } from "../streams/context.ts";
 import type { UpstreamProxy } from "./proxy.ts";
@@ -8,4 +9,7 @@ export interface ProxyContext extends ReadContext {
   readonly proxy: UpstreamProxy;
   /** Signs the URLs of stored responses. */
   readonly keys: KeyStore;
+  readonly listings: Listings;
+  /** Whether all connected nodes speak this version of the peer protocol. */
+  readonly peersSpeak: (protocol: number) => boolean;
 }

@@ -1,28 +1,66 @@
 /**
- * The id of an answer says who has asked for it: `OWNER-UUID`. So the answers of an owner are the streams
- * with one prefix, and nothing else has to be stored. Without an auth file, and in earlier releases, an
- * id is only a UUID, and the answer has no owner.
+ * The ids of answers.
+ *
+ * An answer is stored as `OWNER-UUID`, so an owner's answers share a prefix, by which their quota is
+ * measured. Without an auth file, the stored id is only a UUID, and the answer has no owner.
+ *
+ * The draft wants a plain UUID in URLs. So an unnamed answer gets a _short id_: a UUID of version 8
+ * (RFC 9562, 5.8) with the first 60 bits of its owner, and 62 random ones. `lookup.ts` finds the rest
+ * of the owner. All other URLs contain the stored id.
  *
  * @module
  */
 
+import { Buffer } from "node:buffer";
 import { hash, randomUUID } from "node:crypto";
 import { type Credentials, OWNER_LENGTH, ownerOf } from "../auth/mod.ts";
 
-const UUID_LENGTH = 36;
+/** The peer protocol version from which nodes understand short ids. */
+export const SHORT_ID_PROTOCOL = 12;
 
-/** How the ids of a sender's answers begin. */
+const UUID_LENGTH = 36;
+const SHORT_ID = /^([0-9a-f]{8})-([0-9a-f]{4})-8([0-9a-f]{3})-[0-9a-f]{4}-[0-9a-f]{12}$/;
+/** 60 bits in Base64. */
+const OWNER_START_LENGTH = 10;
+
+/** How the stored ids of a sender's answers begin. */
 export function prefixFor(credentials: Credentials | undefined): string {
   return credentials === undefined ? "" : `${ownerOf(credentials)}-`;
 }
 
 /**
- * The id for an answer. That of a named attempt follows from its name, so the way it is made must never
- * change. It has the length of a UUID, but another form, so no name can give the id of another answer.
+ * The stored id for a named attempt. It follows from the name, so the way it is made must never change.
+ * It has the length of a UUID, but another form, so no name can give the id of another answer.
  */
-export function idFor(credentials: Credentials | undefined, name?: string): string {
-  const own = name === undefined ? randomUUID() : hash("sha256", name).slice(0, UUID_LENGTH);
-  return prefixFor(credentials) + own;
+export function idFor(credentials: Credentials | undefined, name: string): string {
+  return prefixFor(credentials) + hash("sha256", name).slice(0, UUID_LENGTH);
+}
+
+/** A new stored id for an unnamed answer. @param isShort whether it gets a short id */
+export function randomIdFor(credentials: Credentials | undefined, isShort: boolean): string {
+  const prefix = prefixFor(credentials), uuid = randomUUID();
+  if (prefix === "" || !isShort) return prefix + uuid;
+  const hex = Buffer.from(prefix, "base64url").toString("hex");
+  return `${prefix}${hex.slice(0, 8)}-${hex.slice(8, 12)}-8${hex.slice(12, 15)}${uuid.slice(18)}`;
+}
+
+/** The id in the URL of an answer. */
+export function publicIdOf(storedId: string): string {
+  const uuid = storedId.slice(-UUID_LENGTH);
+  return SHORT_ID.test(uuid) ? uuid : storedId;
+}
+
+/** The start of the owner's name in a short id; undefined for any other id. */
+export function ownerStartIn(id: string): string | undefined {
+  const hex = SHORT_ID.exec(id)?.slice(1).join("");
+  return hex && Buffer.from(`${hex}0`, "hex").toString("base64url").slice(0, OWNER_START_LENGTH);
+}
+
+/** Returns the stored id if `id` is a short id of this owner, and otherwise `id`. */
+export function withOwner(id: string, owner: string): string {
+  const isOwner = owner.length === OWNER_LENGTH && /^[\w-]+$/.test(owner) &&
+    owner.slice(0, OWNER_START_LENGTH) === ownerStartIn(id);
+  return isOwner ? `${owner}-${id}` : id;
 }
 
 /** Whether an answer is that of a named attempt. */
@@ -30,7 +68,7 @@ export function isNamed(id: string): boolean {
   return !id.slice(-UUID_LENGTH).includes("-");
 }
 
-/** The owner of an answer; undefined if it has none. */
+/** The owner in a stored id; undefined if it has none. */
 export function ownerIn(id: string): string | undefined {
   return id.length === OWNER_LENGTH + 1 + UUID_LENGTH ? id.slice(0, OWNER_LENGTH) : undefined;
 }

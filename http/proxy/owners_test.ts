@@ -142,3 +142,47 @@ Deno.test("a user that takes all places leaves a reserve for others", async () =
   await node.endAnswers();
   assert.equal((await kim.ask()).status, 201);
 });
+
+const UUID_PATH = /^\/v1\/proxy\/[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
+
+Deno.test("the id of an unnamed answer is a UUID, which a backend can use without knowing the owner", async () => {
+  await using node = await given();
+  const kim = await userOf(node, "kim");
+  const url = locationIn(await kim.ask()), path = bare(url);
+  assert.match(path, UUID_PATH);
+  await node.endAnswers("Hello");
+  // The name of another owner begins in the same way, and is listed first.
+  const [{ stream_id }] = JSON.parse((await node.prepare("GET", "/proxy/streams")).text).streams;
+  const other = `${stream_id.slice(0, 10)}${"-".repeat(13)}${crypto.randomUUID()}`;
+  await node.prepare("PUT", `/v1/stream/proxy/${other}`);
+  assert.equal((await senderOf(node, {}).send("GET", url)).text, "Hello");
+  assert.equal((await node.prepare("GET", path)).text, "Hello");
+  assert.equal((await node.prepare("HEAD", path)).status, 200);
+  assert.equal((await node.prepare("DELETE", path)).status, 204);
+  assert.equal(await kim.status("GET", url), 404);
+  assert.equal((await node.prepare("DELETE", path)).status, 204);
+});
+
+Deno.test("the owner in a signature gives no rights, and can't be changed", async () => {
+  await using node = await given();
+  const kim = await userOf(node, "kim"), sam = await userOf(node, "sam");
+  const url = locationIn(await kim.ask());
+  assert.equal(await sam.status("DELETE", url), 403);
+  for (const changed of [url.replace(/\.[^.]*$/, ""), `${url.slice(0, -6)}AAAAAA`]) {
+    assert.equal(await sam.status("GET", changed), 401);
+  }
+});
+
+Deno.test("named attempts, and all answers while older nodes run, have the owner in their id", async () => {
+  await using node = await given();
+  const kim = await userOf(node, "kim"), sam = await userOf(node, "sam");
+  const named = locationIn(await kim.ask({ "stream-attempt": "a" }));
+  assert.match(bare(named), /\/[\w-]{22}-ca978112ca1bbdcafac231b39a23dc4da786$/);
+  node.given.runtime.peersSpeak = (protocol) => protocol <= 11;
+  const url = locationIn(await kim.ask());
+  node.given.runtime.peersSpeak = () => true;
+  assert.match(url, /\/[\w-]{22}-[0-9a-f-]{36}\?expires=\d+&signature=[^.]+\.[^.]+$/);
+  await interrupt(node);
+  assert.equal(bare(locationIn(await kim.ask({ "stream-replace": url }))), bare(url));
+  assert.deepEqual([await sam.status("GET", url), await sam.status("GET", bare(url))], [200, 403]);
+});

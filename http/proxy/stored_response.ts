@@ -7,11 +7,12 @@ import { type Reply, respond, respondError, respondFailure } from "../reply.ts";
 import { remove as removeStream } from "../streams/create.ts";
 import { head } from "../streams/head.ts";
 import { read as readStream } from "../streams/read.ts";
-import { checkSignedUrl, paramsOf, signedQuery } from "./access.ts";
+import { checkSignedUrl, paramsOf, requestedId, signedPath } from "./access.ts";
 import { Attempt } from "./attempt.ts";
 import type { ProxyContext } from "./context.ts";
 import { fieldsOf, keyOf, UPSTREAM_CONTENT_TYPE, UPSTREAM_RESPONSE } from "./fields.ts";
 import { isNamed, prefixFor } from "./ids.ts";
+import { lookUp } from "./lookup.ts";
 import { refuse } from "./refusals.ts";
 import { change } from "./writer.ts";
 
@@ -32,7 +33,7 @@ export function respondBegun(
   { id, type, head }: { readonly id: string; readonly type: string; readonly head: string },
 ): Reply {
   return respond(status, {
-    [LOCATION]: `${base}/${id}?${signedQuery(ring, id, clock.wallMs())}`,
+    [LOCATION]: `${base}/${signedPath(ring, id, clock.wallMs())}`,
     [UPSTREAM_CONTENT_TYPE]: type,
     [UPSTREAM_RESPONSE]: head,
     "cache-control": "no-store",
@@ -46,10 +47,10 @@ export function read(
   route: Route,
   query: Query,
 ): void {
-  begin(context, exchange, route).then((refusal) => {
-    if (refusal !== undefined) exchange.reply(refusal);
+  begin(context, exchange, route).then((stored) => {
+    if ("status" in stored) exchange.reply(stored);
     else if (!OFFSET.test(query.offset ?? "-1")) exchange.reply(respondError("invalid_offset"));
-    else readStream(context, exchange, route, query);
+    else readStream(context, exchange, stored, query);
   }).catch((reason) => exchange.fail(reason));
 }
 
@@ -57,8 +58,10 @@ async function begin(
   context: ProxyContext,
   exchange: Exchange,
   route: Route,
-): Promise<Reply | undefined> {
-  const { key } = route;
+): Promise<Route | Reply> {
+  const stored = await lookUp(context, exchange, route);
+  if ("status" in stored) return stored;
+  const { key } = stored;
   const found = await context.streams.read({ key, from: "now", maxBytes: 0, touch: false });
   if (!("plan" in found)) return respondFailure(found);
   const { facts } = found.plan;
@@ -66,6 +69,7 @@ async function begin(
   const { sseMaxAgeMs, longPollTimeoutMs } = context.settings;
   const readMs = 2 * Math.max(sseMaxAgeMs, longPollTimeoutMs);
   if (!facts.closed) context.proxy.monitorWriter(key, facts.incarnation, readMs);
+  return stored;
 }
 
 /** `HEAD /v1/proxy/{id}` */
@@ -75,10 +79,12 @@ export async function describe(
   route: Route,
   query: Query,
 ): Promise<Reply> {
-  const { key } = route;
+  const stored = await lookUp(context, exchange, route);
+  if ("status" in stored) return stored;
+  const { key } = stored;
   const found = await context.streams.read({ key, from: "now", maxBytes: 0, touch: false });
   if ("plan" in found) exchange.extraHeaders = fieldsOf(found.plan.facts);
-  return await head(context, exchange, route, query);
+  return await head(context, exchange, stored, query);
 }
 
 /** `PATCH /v1/proxy/{id}?action=abort`: tells the writer to stop, on whichever node it is. */
@@ -90,7 +96,7 @@ export async function abort(
   const refusal = await checkSignedUrl(context, exchange, route);
   if (refusal !== undefined) return refusal;
   if (paramsOf(exchange).get("action") !== "abort") return refuse("INVALID_ACTION");
-  return await stopAnswer(context, route.key);
+  return await stopAnswer(context, keyOf(requestedId(exchange, route)));
 }
 
 /** Leaves the mark with which the writer of an answer stops. */
@@ -111,7 +117,9 @@ export async function remove(
   route: Route,
   query: Query,
 ): Promise<Reply> {
-  const reply = await removeStream(context, exchange, route, query);
+  const stored = await lookUp(context, exchange, route);
+  if ("status" in stored) return stored;
+  const reply = await removeStream(context, exchange, stored, query);
   const isGone = reply.status === 204 || reply.status === 404;
   const id = streamIdOf(route.key);
   const failure = isGone && isNamed(id)
