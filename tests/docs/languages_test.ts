@@ -20,17 +20,24 @@ const RESTART = `kill $SERVER; wait $SERVER\n${START}`;
 const post = (path: string, message: object) =>
   `curl -f http://127.0.0.1:5437/${path} -H 'Content-Type: application/json' \\
   -d '${JSON.stringify(message)}'`;
+const close = (path: string) =>
+  `curl -f -X POST http://127.0.0.1:5437/${path} -H 'Stream-Closed: true'`;
 const example = (commands: readonly string[], prints?: string) =>
   `\n\`\`\`sh\n${commands.join("\n")}\n\`\`\`\n${prints ? `\`\`\`text\n${prints}\n\`\`\`\n` : ""}`;
 
-/** The first program continues, and a second one begins with the snapshot and a later message. */
+/**
+ * The first program continues, and a second one begins with the snapshot and a later message. On a
+ * closed stream, the program exits.
+ */
 const TOTAL = example([
   "until curl -sfL -w '\\n' http://127.0.0.1:5437/shop/sales/snapshot; do sleep 0.1; done",
   RESTART,
   post("shop/sales", { amount: 5 }),
   "grep -m 1 'total 12' <(tail -F total.log)",
   "head -n 1 <(./total)",
-], "7\ntotal 12\ntotal 12");
+  close("shop/sales"),
+  "timeout 20 ./total && echo exited",
+], "7\ntotal 12\ntotal 12\ntotal 12\nexited");
 
 /** A signature with the right form, time and key. */
 const FORGED = example([
@@ -46,8 +53,9 @@ const WORKER = example([
   "until [ $(cat offset) = 00000000000000000031 ]; do sleep 0.1; done",
   "kill $(jobs -p | grep -vx $SERVER)",
   post("v1/stream/orders", { item: "cups" }),
-  "head -n 1 <(.venv/bin/python worker.py)",
-], "packing milk\npacking cups");
+  close("v1/stream/orders"),
+  "timeout 20 .venv/bin/python worker.py && echo exited",
+], "packing milk\npacking cups\nexited");
 
 const noRust = OFFICIAL === undefined
   ? " (skipped: URSULA_TEST_OFFICIAL isn't set)"
