@@ -19,8 +19,10 @@ export const LIST_LIMIT_MAX = 1000;
 export interface Query {
   /** Where to begin, for `parseOffset()`. */
   readonly offset: string | undefined;
-  /** Live mode, for {@linkcode parseLive}. */
+  /** Live mode, for {@linkcode parseLive}. `live=false` counts as missing. */
   readonly live: string | undefined;
+  /** What polyfills of `EventSource` send instead of the header `Last-Event-ID`. */
+  readonly lastEventId: string | undefined;
   /** The last `Stream-Cursor` that the client has received. */
   readonly cursor: string | undefined;
   /** `timeout_ms`, for {@linkcode parseTimeoutMs}. */
@@ -91,6 +93,7 @@ export function parseQuery(search: string): Query | ErrorCode {
     }
     at = end + 1;
   }
+  if (query.live?.toLowerCase() === "false") query.live = undefined;
   return query;
 }
 
@@ -138,6 +141,7 @@ function emptyQuery(): Mutable<Query> {
   return {
     offset: undefined,
     live: undefined,
+    lastEventId: undefined,
     cursor: undefined,
     timeoutMs: undefined,
     maxBytes: undefined,
@@ -173,6 +177,7 @@ function assign(query: Mutable<Query>, name: string, value: string): void {
       query.incarnation ??= parseIncarnation(value);
       break;
     case "live":
+    case "lastEventId":
     case "cursor":
     case "last":
     case "since":

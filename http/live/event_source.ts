@@ -58,12 +58,14 @@ export function visibleError({ headers, url }: HttpRequest, reply: Reply, retryM
     return asEvent(headers, url, reply, retryMs);
   }
   // Other clients that reconnect treat this as the end of the events, and try again.
-  const comesBack = reply.status === 503 && headers.has(LAST_EVENT_ID) && !isBrowser(headers);
+  const isReconnect = headers.has(LAST_EVENT_ID) || idIn(url, "lastEventId") !== "";
+  const comesBack = reply.status === 503 && isReconnect && !isBrowser(headers);
   return comesBack ? asEvents(headers, reply, KEEP_ALIVE) : reply;
 }
 
 function asEvent(request: HttpHeaders, url: string, reply: Reply, retryMs: number): Reply {
-  const known = request.get(LAST_EVENT_ID) ?? offsetIn(url);
+  const known = request.get(LAST_EVENT_ID) ??
+    (idIn(url, "lastEventId") || idIn(url, "offset").replace("!", ""));
   const { error } = JSON.parse(String(reply.body)) as { error: { code: string; message: string } };
   const entry = ERRORS[error.code as ErrorCode];
   const isAbsent = ABSENT.includes(error.code);
@@ -93,7 +95,7 @@ function asEvents(request: HttpHeaders, { headers }: Reply, events: Uint8Array):
   return respond(200, headers, events);
 }
 
-/** The offset in a URL, if it can be part of an id. */
-function offsetIn(url: string): string {
-  return /^[\w~.-]*/.exec(new URL(url).searchParams.get("offset") ?? "")?.[0] ?? "";
+/** The part of a parameter that can be an id. A line break would let a URL forge events. */
+function idIn(url: string, name: string): string {
+  return /^[\w~.-]*!?/.exec(new URL(url).searchParams.get(name) ?? "")?.[0] ?? "";
 }

@@ -22,8 +22,11 @@ class Tab {
   signs = 0;
   readonly #given: GivenPlane;
   readonly #path: string;
+  readonly #isPolyfill: boolean;
 
-  constructor(given: GivenPlane, path: string) {
+  /** @param isPolyfill whether it resumes with `?lastEventId=` instead of the header */
+  constructor(given: GivenPlane, path: string, isPolyfill = false) {
+    this.#isPolyfill = isPolyfill;
     this.#given = given;
     this.#path = path;
   }
@@ -33,7 +36,14 @@ class Tab {
     assert.ok(this.isOpen, "it has given up");
     const { ask, clock } = this.#given;
     const last: Record<string, string> = this.id === "" ? {} : { "last-event-id": this.id };
-    const response = await ask("GET", this.#path, undefined, { ...BROWSER, ...last });
+    const response = this.#isPolyfill
+      ? await ask(
+        "GET",
+        `${this.#path}&lastEventId=${encodeURIComponent(this.id)}`,
+        undefined,
+        BROWSER,
+      )
+      : await ask("GET", this.#path, undefined, { ...BROWSER, ...last });
     this.isOpen = response.status === 200 &&
       response.headers.get("content-type") === "text/event-stream";
     const text = await clock.until(response.text(), 70_000);
@@ -206,4 +216,55 @@ Deno.test("clients that see statuses get them", async () => {
     assert.equal((await response.json()).error.code, "stream_not_found");
   }
   await close();
+});
+
+for (
+  const path of [
+    `${S}?offset=-1`,
+    `${S}?offset=now`,
+    `${S}?last=1`,
+    `${S}?offset=wrong`,
+    "/__ursula/live?stream=a",
+  ]
+) {
+  Deno.test(`a polyfill sees the same as an EventSource at ${path}`, async () => {
+    const given = await givenPlane();
+    const native = new Tab(given, `${path}&live=sse`);
+    const polyfill = new Tab(given, `${path}&live=sse`, true);
+    const close = () => given.ask("POST", S, undefined, { "stream-closed": "true" });
+    const steps = [
+      () => given.ask("PUT", S, "one", TEXT),
+      () => given.ask("POST", S, "two", TEXT),
+      () => given.ask("DELETE", S),
+      () => given.ask("PUT", S, "new", TEXT),
+      ...[close, close],
+    ];
+    for (const step of steps) {
+      await step();
+      if (native.isOpen) assert.deepEqual(await polyfill.connect(), await native.connect());
+    }
+    assert.deepEqual([native.isOpen, polyfill.isOpen], [false, false]);
+    await given.close();
+  });
+}
+
+Deno.test("lastEventId yields to the header, and can't add events to a response", async () => {
+  const given = await givenPlane();
+  await given.ask("PUT", S, "abc", TEXT);
+  const tab = new Tab(given, `${S}?live=sse&lastEventId=1`);
+  assert.deepEqual([await tab.connect(), await tab.connect()], [["bc"], []]);
+  const forged = encodeURIComponent("x\nevent: data\ndata:forged\n\n");
+  const seen = await new Tab(given, `${S}?live=sse&lastEventId=${forged}`).connect();
+  assert.deepEqual(seen, ["400 invalid_offset"]);
+  await given.close();
+});
+
+Deno.test("live=false is an ordinary read", async () => {
+  const given = await givenPlane();
+  await given.ask("PUT", S, "abc", TEXT);
+  for (const [query, text] of [["live=false", "abc"], ["live=False&offset=3", ""]]) {
+    const response = await given.ask("GET", `${S}?${query}`);
+    assert.deepEqual([response.status, await response.text()], [200, text]);
+  }
+  await given.close();
 });

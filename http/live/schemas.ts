@@ -16,7 +16,7 @@ import {
   type Schema,
   text,
 } from "../openapi/schema.ts";
-import { events, LAST_EVENT_ID, TIMEOUT } from "../openapi/terms.ts";
+import { events, LAST_EVENT_ID, LAST_EVENT_ID_IN_URL, TIMEOUT } from "../openapi/terms.ts";
 import type { Control } from "./multiplex/events.ts";
 import { PATTERNS_MAX } from "./multiplex/request.ts";
 
@@ -100,6 +100,7 @@ export const LIVE_SCHEMAS: Feature = {
       parameters: [
         ...Object.entries(FIELDS).map(([name, schema]) => inQuery(name, schema)),
         LAST_EVENT_ID,
+        LAST_EVENT_ID_IN_URL,
       ],
       ...RESULTS,
     },

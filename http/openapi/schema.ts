@@ -47,7 +47,7 @@ export function flag(description?: string): Schema {
   return { type: "boolean", description };
 }
 
-/** A time in the format of RFC 3339. */
+/** A time in the format of RFC 3339. Not for request headers, where some generators reject it. */
 export function time(description?: string): Schema {
   return text(description, { format: "date-time" });
 }

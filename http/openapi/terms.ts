@@ -59,7 +59,10 @@ export const IF_NONE_MATCH: Parameter = header(
 /** How a read waits for new messages. */
 export const LIVE: Parameter = inQuery(
   "live",
-  choice(["long-poll", "sse"], "Waits for new messages, with a long-poll or server-sent events."),
+  choice(
+    ["long-poll", "sse", "false"],
+    "Waits for new messages, with a long-poll or server-sent events. `false` doesn't wait.",
+  ),
 );
 
 /** How long a long-poll waits. */
@@ -80,6 +83,12 @@ export const PAGE_LIMIT: Parameter = inQuery(
 export const LAST_EVENT_ID: Parameter = header(
   "Last-Event-ID",
   text("Continues server-sent events after the event with this `id`."),
+);
+
+/** What polyfills of `EventSource` send when they reconnect. */
+export const LAST_EVENT_ID_IN_URL: Parameter = inQuery(
+  "lastEventId",
+  text("Like the header `Last-Event-ID`, which takes precedence."),
 );
 
 /** Where to continue. */

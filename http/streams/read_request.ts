@@ -79,7 +79,8 @@ export function parseRead(
   if (query.live !== undefined && live === undefined) return "invalid_live";
   // A browser reconnects with the original URL, so the header with its position has priority (HTML,
   // 9.2.4).
-  const last = parseEventId((live === "sse" && headers.get(LAST_EVENT_ID)) || "");
+  const lastId = live === "sse" && (headers.get(LAST_EVENT_ID) || query.lastEventId);
+  const last = parseEventId(lastId || "");
   const isReturning = last.offset !== "";
   const offset = isReturning ? last.offset : query.offset;
   const offsetIncarnation = isReturning ? last.incarnation : query.offsetIncarnation;

@@ -42,6 +42,7 @@ import {
   IF_NONE_MATCH,
   INCARNATION,
   LAST_EVENT_ID,
+  LAST_EVENT_ID_IN_URL,
   LIVE,
   NO_STREAM,
   OFFSET,
@@ -213,7 +214,10 @@ export const CREATE_STREAM: Description = {
         maximum: SECONDS_MAX,
       }),
     ),
-    header("Stream-Expires-At", time("Deletes the stream at this time. Not with `Stream-TTL`.")),
+    header(
+      "Stream-Expires-At",
+      text("Deletes the stream at this RFC 3339 time. Not with `Stream-TTL`."),
+    ),
     ...SET_RETENTION,
     header(
       "Stream-Forked-From",
@@ -296,7 +300,7 @@ export const APPEND_OR_WAIT: Description = {
   ...APPEND_TO_STREAM,
   parameters: [
     ...APPEND_TO_STREAM.parameters ?? [],
-    header("Stream-Deliver-At", time("Lets the message wait until this time.")),
+    header("Stream-Deliver-At", text("Lets the message wait until this RFC 3339 time.")),
     header(
       "Stream-Delay",
       text("Lets it wait for this many seconds, or for a duration such as `10m`.", {
@@ -331,6 +335,7 @@ export const READ_STREAM: Description = {
     ...IF_INCARNATION,
     IF_NONE_MATCH,
     LAST_EVENT_ID,
+    LAST_EVENT_ID_IN_URL,
   ],
   responses: {
     200: {

@@ -111,3 +111,10 @@ Deno.test("no description is loaded when a server starts", async () => {
     );
   assert.deepEqual(eager, []);
 });
+
+// openapi-python-client would leave out the whole operation.
+Deno.test("no request header has a format that generators turn into a date", () => {
+  const dated = APIS.flatMap(operationsOf).flatMap(([, { parameters }]) => parameters)
+    .filter((one) => one.in === "header" && JSON.stringify(one).includes('"format":"date'));
+  assert.deepEqual(dated.map(({ name }) => name), []);
+});

@@ -76,7 +76,7 @@ export async function parseLiveParams(
   }
   const fields = new URLSearchParams(text);
   // Browsers reconnect with the original URL, so `Last-Event-ID` is more current (HTML, 9.2.4).
-  const id = headers.get(LAST_EVENT_ID) || fields.get("id");
+  const id = headers.get(LAST_EVENT_ID) || fields.get("lastEventId") || fields.get("id");
   if (id !== null && id.length > ID_LENGTH_MAX) {
     return { code: "bad_request", message: "id is too long: send the id of an event" };
   }
