@@ -6,6 +6,7 @@
 
 import type { CommandResult, ReadRequest, ReadResult, Unavailable } from "../../group/mod.ts";
 import { joinSlices } from "../../group/mod.ts";
+import { RETRY_PAUSE_MS } from "../../node/routing/retry.ts";
 import type { MissingBucket } from "../../node/streams/buckets.ts";
 import type { AppendStream, CreateStream, DeleteStream, ReadPlan } from "../../stream/mod.ts";
 import { readCall } from "./check/namespace.ts";
@@ -73,6 +74,10 @@ export async function append(
   const { namespace, ledger, trace } = world;
   const command: AppendStream = { ...asked, body: write && bodyOf(write) };
   const request = namespace.begin(command, asked.key);
+  // If the node retries, its first attempt is a request of its own, whose reply was lost.
+  const mayRetry = world.nodes.length > 1 &&
+    (command.producer !== undefined || command.body === undefined);
+  const firstAttempt = mayRetry ? namespace.begin(command, asked.key) : undefined;
   const mayBeThere = write?.maybe === true;
   if (write !== undefined) write.maybe = true;
   const beganMs = world.clock.monotonicMs();
@@ -82,6 +87,13 @@ export async function append(
   );
   trace.line(`${who} ${show(asked)} w${write?.id} -> ${show(answer)}`);
   checkDamage(world, node, answer, beganMs);
+  const mayBeOwnDuplicate = mayRetry && "ok" in answer && answer.ok === "repeated" &&
+    world.clock.monotonicMs() - beganMs >= RETRY_PAUSE_MS;
+  if (firstAttempt !== undefined) {
+    namespace.end(firstAttempt, {
+      unavailable: mayBeOwnDuplicate ? "outcome_unknown" : "no_leader",
+    });
+  }
   if (isUnknown(answer)) {
     namespace.lost(request, overOf(answer));
     return answer;
@@ -90,7 +102,7 @@ export async function append(
     if ("ok" in answer && answer.ok === "appended") {
       ledger.acknowledged(write, answer.facts.incarnation, answer.facts.tail);
     } else {
-      write.maybe = mayBeThere;
+      write.maybe = mayBeThere || mayBeOwnDuplicate;
     }
   }
   if ("facts" in answer) note(world, asked.key, answer.facts);
