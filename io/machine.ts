@@ -55,11 +55,18 @@ export function availableMemoryBytes(
   machineBytes: number = Math.min(totalmem(), process.constrainedMemory() || Infinity),
 ): number {
   const listed = readText(CGROUPS_FILE) ?? "";
-  const paths = [
-    ...foldersOf(listed, "").map((folder) => `${folder}/memory.max`),
-    ...foldersOf(listed, "memory").map((folder) => `${folder}/memory.limit_in_bytes`),
-  ];
-  const limits = paths.map((path) => Number(readText(path)?.trim()) || 0);
+  const limits = [
+    // Above `memory.high`, the kernel throttles the process until it all but stops.
+    ...foldersOf(listed, "").flatMap((folder) => [
+      readText(`${folder}/memory.max`),
+      readText(`${folder}/memory.high`),
+    ]),
+    // `memory.stat` includes the limits of parents that a container can't see, such as an ECS task.
+    ...foldersOf(listed, "memory").flatMap((folder) => [
+      readText(`${folder}/memory.limit_in_bytes`),
+      /^hierarchical_memory_limit (\d+)/m.exec(readText(`${folder}/memory.stat`) ?? "")?.[1],
+    ]),
+  ].map(Number);
   return Math.min(machineBytes, ...limits.filter((limit) => limit > 0));
 }
 

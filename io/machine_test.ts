@@ -128,3 +128,29 @@ Deno.test("availableCores() is the limit of the cgroup, if the machine has more"
   assert.equal(coresWith({ ...v1, "/sys/fs/cgroup/cpu/cpu.cfs_quota_us": "-1\n" }), 32);
   assert.equal(coresWith({ ...v1, "/sys/fs/cgroup/cpu/cpu.cfs_quota_us": "300000\n" }), 3);
 });
+
+Deno.test("availableMemoryBytes() obeys the limit of a parent that the container can't see", () => {
+  const stat = `cache 4096\nhierarchical_memory_limit ${GiB}\nhierarchical_memsw_limit ${
+    2 * GiB
+  }\n`;
+  assert.equal(
+    bytesWith({
+      "/proc/self/cgroup": "9:memory:/ecs/task/container\n",
+      "/sys/fs/cgroup/memory/memory.limit_in_bytes": "9223372036854771712\n",
+      "/sys/fs/cgroup/memory/memory.stat": stat,
+    }),
+    GiB,
+  );
+});
+
+Deno.test("availableMemoryBytes() obeys memory.high of the service or of its slice", () => {
+  for (const cgroup of ["system.slice", "system.slice/ursula.service"]) {
+    const files = {
+      "/proc/self/cgroup": "0::/system.slice/ursula.service\n",
+      "/sys/fs/cgroup/memory.high": "max\n",
+      "/sys/fs/cgroup/system.slice/ursula.service/memory.max": `${2 * GiB}\n`,
+      [`/sys/fs/cgroup/${cgroup}/memory.high`]: `${GiB}\n`,
+    };
+    assert.equal(bytesWith(files), GiB);
+  }
+});
