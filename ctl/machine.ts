@@ -41,6 +41,8 @@ export interface Files {
 /** What ursulactl needs from its environment. Tests replace it. */
 export interface Machine {
   readonly stdin: ReadableStream<Uint8Array>;
+  /** Whether standard input is a terminal. @default false */
+  readonly isInteractive?: boolean;
   readonly stdout: Output;
   readonly stderr: Output;
   /** An environment variable. */

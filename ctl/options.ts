@@ -1,11 +1,35 @@
 import { InvalidArgumentError } from "commander";
-import { parseDuration as parseWithUnit, parseSince, splitList } from "../protocol/mod.ts";
+import {
+  parseDuration as parseWithUnit,
+  parseSince,
+  parseSize,
+  splitList,
+} from "../protocol/mod.ts";
 
 /** Parses `30s`, `500ms`, `5 min`, or seconds without a unit. Returns ms. */
 export function parseDuration(text: string): number {
   const ms = parseWithUnit(text) ?? parseWithUnit(/^[\d.]+$/.test(text) ? `${text}s` : "");
   if (ms === undefined) throw new InvalidArgumentError("Expected a duration such as 30s or 5m.");
   return ms;
+}
+
+/** A duration in ms or a size in bytes, and whether it was written with a unit. */
+export interface Amount {
+  readonly value: number;
+  readonly hasUnit: boolean;
+}
+
+/** Like {@linkcode parseDuration}, for options where a forgotten unit can delete data. */
+export function parseAge(text: string): Amount {
+  return { value: parseDuration(text), hasUnit: parseWithUnit(text) !== undefined };
+}
+
+/** A size such as `10MB`, or a number of bytes. */
+export function parseBytes(text: string): Amount {
+  if (/^\d+$/.test(text)) return { value: parseCount(text), hasUnit: false };
+  const value = parseSize(text);
+  if (value === undefined) throw new InvalidArgumentError("Expected a size such as 500kB or 10MB.");
+  return { value, hasUnit: true };
 }
 
 /** Checks a time, such as `2030-01-31T14:05:00Z` or `10m`. */

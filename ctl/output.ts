@@ -94,6 +94,23 @@ export class Screen {
     await this.#writing;
   }
 
+  /** Whether a person sees a question, and can answer it. */
+  get canAsk(): boolean {
+    return this.#machine.stderr.isTerminal && this.#machine.isInteractive === true;
+  }
+
+  /** Asks a question in the terminal. Anything but `y` or `yes` means no. */
+  async confirm(question: string): Promise<boolean> {
+    await this.settle();
+    this.#write(`${printable(question)} [y/N] `);
+    await this.#writing;
+    // A terminal delivers one line at a time.
+    for await (const line of this.#machine.stdin) {
+      return /^y(es)?$/i.test(new TextDecoder().decode(line).trim());
+    }
+    return false;
+  }
+
   async #print(text: string): Promise<void> {
     await this.settle();
     await this.#machine.stdout.write(encoder.encode(text));

@@ -104,6 +104,9 @@ export const ownMachine: Machine = {
   get stdin() {
     return Readable.toWeb(process.stdin) as unknown as ReadableStream<Uint8Array>;
   },
+  get isInteractive() {
+    return process.stdin.isTTY === true;
+  },
   stdout: outputTo(process.stdout),
   stderr: outputTo(process.stderr),
   env: (name) => process.env[name],

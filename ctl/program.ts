@@ -6,6 +6,8 @@ import { long } from "./long_command.ts";
 import type { Machine } from "./machine.ts";
 import {
   checkSince,
+  parseAge,
+  parseBytes,
   parseCount,
   parseDuration,
   parseGroups,
@@ -389,9 +391,10 @@ export function buildProgram(
   );
   verb("retain <place>", "delete old messages of a stream, or of all streams in a bucket", [
     flag("--max-age <s>", "delete messages after this time, such as 7d; 0 removes the limit")
-      .argParser(parseDuration),
-    flag("--max-bytes <n>", "keep this many bytes of each stream; 0 removes the limit")
-      .argParser(parseCount),
+      .argParser(parseAge),
+    flag("--max-bytes <n>", "keep this much of each stream, such as 10MB; 0 removes the limit")
+      .argParser(parseBytes),
+    flag("--yes", "don't ask before a number without a unit deletes messages"),
     DRY_RUN,
   ], retain);
   verb(

@@ -1,21 +1,28 @@
+import { type ListedStream, type Ursula, UrsulaError } from "../../client/mod.ts";
 import type { Context } from "../context.ts";
 import { CliError, UsageError } from "../errors.ts";
+import type { Amount } from "../options.ts";
+import { plural } from "../output.ts";
+
+/** A message that expires within this time is gone before anybody can correct the command. */
+const IMMINENT_MS = 60_000;
 
 /** Options of {@linkcode retain}. */
 export interface RetainOptions {
-  /** In ms. */
-  readonly maxAge?: number;
-  readonly maxBytes?: number;
+  readonly maxAge?: Amount;
+  readonly maxBytes?: Amount;
   readonly dryRun?: boolean;
+  readonly yes?: boolean;
 }
 
 /** Changes how much is kept of a stream, or of all streams in a bucket. */
 export async function retain(
   context: Context,
   place: string,
-  { maxAge, maxBytes, dryRun = false }: RetainOptions,
+  options: RetainOptions,
 ): Promise<void> {
-  const { screen } = context;
+  const { screen } = context, { dryRun = false, yes = false } = options;
+  const maxAge = options.maxAge?.value, maxBytes = options.maxBytes?.value;
   if (maxAge === undefined && maxBytes === undefined) {
     throw new UsageError("--max-age or --max-bytes is required");
   }
@@ -23,6 +30,11 @@ export async function retain(
   const maxAgeSeconds = maxAge && Math.ceil(maxAge / 1_000);
   const limits = { maxAgeSeconds, maxBytes };
   const ursula = await context.streams();
+  const warning = !dryRun && !yes && screen.canAsk &&
+    await missingUnitWarning(ursula, key, options);
+  if (warning && !await screen.confirm(`${warning} Continue?`)) {
+    throw new CliError("nothing was changed; add a unit, such as 7d or 10MB");
+  }
   if (key.includes("/")) {
     const stream = ursula.stream(key);
     if (!dryRun) await stream.retain(limits);
@@ -46,4 +58,44 @@ export async function retain(
   await screen.line(
     `/${key} ${dryRun ? "would keep" : "keeps"} its newest messages ${changes.join(" and ")}`,
   );
+}
+
+/** Explains the numbers without a unit, if they can delete stored messages. */
+async function missingUnitWarning(
+  ursula: Ursula,
+  key: string,
+  { maxAge, maxBytes }: RetainOptions,
+): Promise<string | undefined> {
+  const ms = maxAge?.hasUnit === false ? maxAge.value : 0;
+  const bytes = maxBytes?.hasUnit === false ? maxBytes.value : 0;
+  const meanings = [
+    ...ms > 0 ? [`--max-age means ${plural(ms / 1_000, "second")}`] : [],
+    ...bytes > 0 ? [`--max-bytes means ${plural(bytes, "byte")}`] : [],
+  ];
+  // A listing doesn't have the time of the oldest message, so the stream's age stands in for it.
+  const isAtRisk = (stream: ListedStream): boolean =>
+    (ms > 0 && stream.bytes > 0 && stream.createdAt.getTime() + ms < Date.now() + IMMINENT_MS) ||
+    (bytes > 0 && stream.bytes > bytes);
+  if (meanings.length === 0 || !await mayHave(ursula, key, isAtRisk)) return undefined;
+  return `Without a unit, ${meanings.join(" and ")}. This can delete stored messages of /${key}.`;
+}
+
+/** Whether a stream, or any in a bucket, passes a test. Also true if the token can't list them. */
+async function mayHave(
+  ursula: Ursula,
+  key: string,
+  test: (stream: ListedStream) => boolean,
+): Promise<boolean> {
+  const [bucket = "", ...path] = key.split("/");
+  try {
+    for await (const stream of ursula.bucket(bucket).streams({ prefix: path.join("/") })) {
+      // An exact name sorts first under its prefix.
+      if (path.length > 0) return stream.name === key && test(stream);
+      if (test(stream)) return true;
+    }
+    return false;
+  } catch (error) {
+    if (error instanceof UrsulaError && error.status === 403) return true;
+    throw error;
+  }
 }

@@ -14,7 +14,7 @@ export interface CtlOptions {
   /** Standard input. @default empty */
   readonly stdin?: string | ReadableStream<Uint8Array>;
   readonly env?: Readonly<Record<string, string>>;
-  /** Whether standard output and error are terminals. */
+  /** Whether standard input, output and error are terminals. */
   readonly terminal?: boolean;
   /** Closes standard output after this many bytes. */
   readonly breaksAfterBytes?: number;
@@ -66,6 +66,7 @@ export async function ctl(args: readonly string[], options: CtlOptions = {}): Pr
   const exits: number[] = [];
   const machine: Machine = {
     stdin: typeof stdin === "string" ? new Blob([stdin]).stream() : stdin,
+    isInteractive: options.terminal,
     ...outputs,
     env: (name) => env[name],
     // Simulated time would go on during an asynchronous read.

@@ -465,3 +465,31 @@ Deno.test("retain changes the limits of a stream or bucket", async () => {
   assert.match((await run("retain", "/missing", ["--max-age", "1"])).stderr, /does not exist/);
   assert.match((await run("retain", "/kept/missing", ["--max-age", "1"])).stderr, /does not exist/);
 });
+
+Deno.test("in a terminal, retain asks before a number without a unit deletes messages", async () => {
+  await appended("/asked/ab", "a message of 21 bytes");
+  await fetch(`${server().url}/asked/a`, { method: "PUT" }).then((one) => one.text());
+  const retain = (line: string, stdin = "", terminal = true) => {
+    const [place = "", ...args] = line.split(" ");
+    return run("retain", place, args, { stdin, terminal });
+  };
+  const limits = async () => {
+    const { headers } = await fetch(`${server().url}/asked/ab`, { method: "HEAD" });
+    return [headers.get("stream-max-age"), headers.get("stream-max-bytes")];
+  };
+  for (const line of ["/asked --max-age 7", "/asked/ab --max-age 7", "/asked --max-bytes 7"]) {
+    for (const answer of ["", "\n", "no\n"]) {
+      const { code, stderr } = await retain(line, answer);
+      assert.match(stderr, /means 7 (seconds|bytes)\. .* \[y\/N\] .*nothing was changed/);
+      assert.deepEqual([code, await limits()], [1, [null, null]]);
+    }
+  }
+  await printed(retain("/asked --max-age 55", "Y\n"));
+  assert.deepEqual(await limits(), ["55", null]);
+  const unasked = ["--max-age 55s", "--max-age 55 --yes", "--max-age 7 --dry-run", "--max-age 0"]
+    .concat("--max-age 604800", "--max-bytes 21", "--max-bytes 7B");
+  for (const args of unasked) await printed(retain(`/asked ${args}`));
+  await printed(retain("/asked/a --max-age 7"));
+  await printed(retain("/asked --max-age 7", "", false));
+  assert.deepEqual(await limits(), ["7", "7"]);
+});
