@@ -4,6 +4,7 @@
  * @module
  */
 
+import { storedBackups } from "../../storage/backups/mod.ts";
 import {
   ColdError,
   type ColdStore,
@@ -13,6 +14,7 @@ import {
   markKey,
   olderFormations,
   readLives,
+  type StoredBackup,
 } from "../../storage/cold/mod.ts";
 import type { BucketPlace } from "./notes.ts";
 import { quoted } from "./shell.ts";
@@ -23,46 +25,85 @@ export interface OwnCluster {
   readonly formation: string;
 }
 
-/**
- * Returns a sentence for each other cluster of the same name in the cluster's store.
- *
- * @param place of the store
- * @throws ColdError
- */
-export async function earlierClusters(
-  store: ColdStore,
-  place: BucketPlace,
-  { clusterId, formation }: OwnCluster,
-  signal: AbortSignal,
-): Promise<string[]> {
-  const others = (await formationsOf(store, clusterId, signal)).filter((id) => id !== formation);
-  if (others.length === 0) return [];
-  const needed = await olderFormations(store, formation, signal);
-  const markedMs = (await store.stat(markKey(formation), signal))?.modifiedMs ?? -Infinity;
-  const ownLives = await readLives(store, formation, signal);
-  const nowMs = Math.max(...ownLives.map(({ seenMs }) => seenMs));
-  const sinceMs = Math.max(markedMs, nowMs - LIVES_TIMING.rememberedMs);
-  // They show themselves in the older folder for as long as they need it.
-  const ownProcesses = new Set(ownLives.flatMap(({ processes }) => [...processes.keys()]));
-  const found: string[] = [];
-  for (const other of others) {
-    const url = urlOf(place, other);
-    if (needed.includes(other)) {
-      found.push(`has data of an earlier cluster in ${url}, which it still needs`);
-      continue;
-    }
-    const isInUse = (await readLives(store, other, signal)).some(({ processes }) =>
-      [...processes].some(([id, seenMs]) => seenMs > sinceMs && !ownProcesses.has(id))
-    );
-    found.push(
-      isInUse
-        ? `shares its bucket with another cluster of this name, which has run within the last week ` +
-          `and keeps its own copy of the data in ${url}`
-        : `has data and backups of an earlier cluster in ${url}; if that cluster is gone for good, ` +
-          `and this one has a backup, run: ${removal(place, other)}`,
-    );
+/** The other clusters of the same name in the cluster's store. */
+export class EarlierClusters {
+  readonly store: ColdStore;
+  readonly #place: BucketPlace;
+  readonly #own: OwnCluster;
+  /** By formation and id, so that each manifest is read once. */
+  readonly #backups = new Map<string, ReadonlyMap<string, StoredBackup>>();
+
+  /** @param place of the store */
+  constructor(store: ColdStore, place: BucketPlace, own: OwnCluster) {
+    this.store = store;
+    this.#place = place;
+    this.#own = own;
   }
-  return found;
+
+  /**
+   * Returns a sentence for each. It only advises to remove a folder that no running cluster needs, for
+   * its streams or for its backups.
+   *
+   * @throws ColdError
+   */
+  async describe(signal: AbortSignal): Promise<string[]> {
+    const { store } = this, { clusterId, formation } = this.#own;
+    const others = (await formationsOf(store, clusterId, signal)).filter((id) => id !== formation);
+    if (others.length === 0) return [];
+    const needed = await olderFormations(store, formation, signal);
+    const inUse = await this.#inUse(others, signal);
+    for (const user of [formation, ...inUse]) {
+      const known = this.#backups.get(user) ?? new Map();
+      this.#backups.set(user, await storedBackups(store, user, known, signal));
+    }
+    return others.map((other) => {
+      const url = urlOf(this.#place, other), has = `has data of an earlier cluster in ${url}`;
+      if (needed.includes(other)) return `${has}, which it still needs`;
+      if (inUse.includes(other)) {
+        return "shares its bucket with another cluster of this name, which has run within the " +
+          `last week and keeps its own copy of the data in ${url}`;
+      }
+      const [newest, ...older] = this.#backupsThatNeed(other, formation);
+      if (newest !== undefined) {
+        const more = older.length === 0 ? "" : ` and ${older.length} before it`;
+        return `${has}, which it still needs for the backup ${newest}${more}; automatic backups ` +
+          "expire, and others can be replaced with ursulactl backup and ursulactl backup prune";
+      }
+      if (inUse.some((user) => this.#backupsThatNeed(other, user).length > 0)) {
+        return `${has}, which another cluster of this name still needs for its backups`;
+      }
+      return `has data and backups of an earlier cluster in ${url}; if that cluster is gone for ` +
+        `good, and this one has a backup, run: ${removal(this.#place, other)}`;
+    });
+  }
+
+  /** The formations whose folders other processes have used lately. */
+  async #inUse(others: readonly string[], signal: AbortSignal): Promise<string[]> {
+    const { store } = this, { formation } = this.#own;
+    const markedMs = (await store.stat(markKey(formation), signal))?.modifiedMs ?? -Infinity;
+    const ownLives = await readLives(store, formation, signal);
+    const nowMs = Math.max(...ownLives.map(({ seenMs }) => seenMs));
+    const sinceMs = Math.max(markedMs, nowMs - LIVES_TIMING.rememberedMs);
+    // They show themselves in the older folder for as long as they need it.
+    const ownProcesses = new Set(ownLives.flatMap(({ processes }) => [...processes.keys()]));
+    const found: string[] = [];
+    for (const other of others) {
+      const isInUse = (await readLives(store, other, signal)).some(({ processes }) =>
+        [...processes].some(([id, seenMs]) => seenMs > sinceMs && !ownProcesses.has(id))
+      );
+      if (isInUse) found.push(other);
+    }
+    return found;
+  }
+
+  /**
+   * The ids of the backups of `user` that were made before it had copied the objects of `older`, newest
+   * first. An object whose stream was deleted in the meantime is never copied.
+   */
+  #backupsThatNeed(older: string, user: string): string[] {
+    return [...this.#backups.get(user) ?? []]
+      .filter(([, backup]) => backup.olderFormations?.includes(older) ?? true).map(([id]) => id);
+  }
 }
 
 /** Whether a store has anything of a cluster; undefined if it doesn't say. */

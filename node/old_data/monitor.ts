@@ -18,7 +18,7 @@ import { coldBackendOf, foldersOf, moveTargetOf } from "../cold/cold.ts";
 import type { Config } from "../config/mod.ts";
 import { folderOfSource } from "../recovery/recovery.ts";
 import type { Io } from "../runtime.ts";
-import { earlierClusters, hasFolder, leftByMove } from "./buckets.ts";
+import { EarlierClusters, hasFolder, leftByMove } from "./buckets.ts";
 import { oldFolders } from "./folders.ts";
 import { type BucketPlace, isSame, noteOf, type Place, readNotes, writeNote } from "./notes.ts";
 
@@ -47,14 +47,23 @@ export class OldDataMonitor {
   /** Where objects are stored now: two places during a move. */
   readonly #used: readonly Place[];
   readonly #tasks: readonly BackgroundTask[];
+  /** Undefined unless the cluster uses a bucket. */
+  readonly #earlier: EarlierClusters | undefined;
   #onDisks: readonly string[] = [];
   #inStore: readonly string[] = [];
   #inOtherStores: readonly string[] = [];
 
   constructor(options: OldDataOptions) {
-    const { config, io: { clock }, log } = this.#options = options;
+    const { config, formation, shared, io: { clock }, log } = this.#options = options;
     this.#backend = coldBackendOf(config);
     this.#used = [this.#backend, moveTargetOf(config)].flatMap((one) => placeOf(one) ?? []);
+    const [place] = this.#used;
+    if (shared !== undefined && place !== undefined && "bucket" in place) {
+      this.#earlier = new EarlierClusters(shared, place, {
+        clusterId: config.clusterId,
+        formation,
+      });
+    }
     const onError = logFailure(log, "cannot check for old data");
     const repeat = { clock, everyMs: CHECK_MS };
     // A bucket that doesn't respond must not delay what is known about the disks.
@@ -115,22 +124,16 @@ export class OldDataMonitor {
 
   /** Returns when to look again. */
   async #checkBuckets(stopping: AbortSignal): Promise<number> {
-    const { config: { clusterId }, formation, shared, io: { clock } } = this.#options;
+    const { clock } = this.#options.io, earlier = this.#earlier;
     const found: string[] = [];
     for (const place of await this.#noted()) {
       if ("bucket" in place) found.push(...await this.#checkOther(place, stopping));
     }
     this.#inOtherStores = found;
-    const [place] = this.#used;
-    if (shared !== undefined && place !== undefined && "bucket" in place) {
+    if (earlier !== undefined) {
       try {
-        this.#inStore = await within(shared, clock, RESPONSE_MS_MAX, (signal) => {
-          return earlierClusters(
-            shared,
-            place,
-            { clusterId, formation },
-            AbortSignal.any([signal, stopping]),
-          );
+        this.#inStore = await within(earlier.store, clock, RESPONSE_MS_MAX, (signal) => {
+          return earlier.describe(AbortSignal.any([signal, stopping]));
         });
       } catch (reason) {
         // Other warnings are about that.

@@ -36,11 +36,11 @@ async function storedBackup(
   const storedMs = stat.modifiedMs ?? Infinity;
   try {
     const manifest = await readManifest(store, formation, id, signal);
-    const isRecovering = manifest.older_formations.length > 0;
+    const olderFormations = manifest.older_formations;
     const { kept, retention_ms: retentionMs, groups } = manifest;
     const history = retentionMs !== undefined &&
       { history: { retentionMs, stampsMs: groups.map(({ stamp_ms }) => stamp_ms) } };
-    return { storedMs, life: lifeOf(manifest), kept, isRecovering, ...history };
+    return { storedMs, life: lifeOf(manifest), kept, olderFormations, ...history };
   } catch (reason) {
     if (!(reason instanceof ColdError)) throw reason;
     if (reason.kind === "not_found") return undefined;

@@ -74,8 +74,11 @@ export interface StoredBackup {
   readonly life: string | undefined;
   /** Whether only an operator deletes it. Others are replaced soon, unless they have a `history`. */
   readonly kept: boolean;
-  /** Whether some of its objects may have been copied to this formation's folder later. */
-  readonly isRecovering?: boolean;
+  /**
+   * Other formations whose folders can have its objects, which may be copied after the backup was
+   * made. Undefined if its manifest is unreadable.
+   */
+  readonly olderFormations?: readonly string[];
   /** Set for an automatic backup that can stay for days, see `storage/backups/retention.ts`. */
   readonly history?: {
     readonly retentionMs: number;
@@ -282,8 +285,8 @@ export class Users {
 
   /** Whether a backup may contain the object. Compares times, and doesn't read the states. */
   #holds(backup: StoredBackup, own: Life, { modifiedMs, idleMs, lost }: Unused): boolean {
-    const { storedMs, life, kept, isRecovering, history } = backup;
-    if (modifiedMs > storedMs + ROUNDING_MS && isRecovering !== true) return false;
+    const { storedMs, life, kept, olderFormations = [], history } = backup;
+    if (modifiedMs > storedMs + ROUNDING_MS && olderFormations.length === 0) return false;
     if (life === undefined || !own.id.startsWith(life)) {
       // Other lives can refer to objects that this one has never known or has forgotten. But a history
       // outlasts restarts: if each earlier life kept everything, nothing would ever be deleted.

@@ -120,7 +120,7 @@ Deno.test("Users.mayDelete() keeps objects that a backup may need", () => {
     assert.equal(heldBy({ life: other }, 15 * HOUR, 12 * HOUR), true);
   }
   // The object was copied from an older formation, which the backup uses.
-  assert.equal(heldBy({ isRecovering: true }, 9 * HOUR, 8 * HOUR), true);
+  assert.equal(heldBy({ olderFormations: ["old"] }, 9 * HOUR, 8 * HOUR), true);
 });
 
 Deno.test("Users.mayDelete() keeps what a history of backups needs, and no more, after restarts", () => {
