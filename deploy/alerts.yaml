@@ -259,6 +259,13 @@ groups:
           runbook: docs/alerts.md#ursulasyncslow
   - name: ursula-requests
     rules:
+      - alert: UrsulaRequestsFail
+        expr: max by (job) (ursula_health{code="requests_failing"}) > 0
+        for: 2m
+        labels: { severity: page }
+        annotations:
+          summary: Requests keep failing with server errors.
+          runbook: docs/alerts.md#ursularequestsfail
       - alert: UrsulaErrors
         expr: sum by (instance) (rate(ursula_http_responses_total{status="500"}[5m])) > 0
         for: 1m

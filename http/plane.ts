@@ -169,6 +169,7 @@ export class ClientPlane {
     const { refused } = this.#room;
     return {
       traffic: { responses: traffic.responses, durations: traffic.durations },
+      failures: traffic.failures.list(clock.monotonicMs()),
       liveReaders: { now: readers.count, max: readers.max, refused: readers.refused },
       bodies: {
         now: bodies.bytesInFlight,

@@ -51,6 +51,8 @@ export interface Reply {
   /** Callers can add headers. */
   readonly headers: HeaderMap;
   readonly body: Uint8Array | SharedBody | ReadableStream<Uint8Array> | string | null;
+  /** The code in the body of an error. */
+  readonly errorCode?: ErrorCode;
 }
 
 /** Creates a response. It keeps `headers`, and changes them when it is sent. */
@@ -86,7 +88,8 @@ export function respondError(
   headers["content-type"] = "application/json";
   headers["cache-control"] = "no-store";
   if (retryable && status >= 429) headers[RETRY_AFTER] = RETRY_AFTER_SECONDS;
-  return respond(options.status ?? status, headers, renderError(code, options.message));
+  const body = renderError(code, options.message);
+  return { status: options.status ?? status, headers, body, errorCode: code };
 }
 
 /** Why a command or read failed: the state machine has refused it, or there is no result. */

@@ -34,6 +34,7 @@ export {
   type MemoryUse,
   memoryWords,
 } from "./admin/memory.ts";
+export { FAILURE_WINDOW_SECONDS } from "./health/outcomes.ts";
 export { named } from "./health/words.ts";
 export * from "./admin/jsonc.ts";
 export * from "./admin/keys.ts";

@@ -108,6 +108,8 @@ export interface PlaneFacts {
   };
   /** Statistics of its responses. Only the server knows what the numbers mean. */
   readonly traffic: TrafficFacts;
+  /** The cluster's own errors that clients got lately, each with its age in seconds. */
+  readonly failures?: readonly (readonly [code: string, age: number])[];
   /** Requests that were refused because of their sender, by the limit. */
   readonly limited?: Readonly<Record<LimitName, number>>;
   /** Why tokens can't be checked now. */
@@ -230,6 +232,8 @@ export interface BackupRounds {
   readonly dueMs: number | undefined;
   /** Why the last one failed, or old ones can't be removed; undefined if all is well. */
   readonly problem?: string | undefined;
+  /** Whether this node makes the automatic ones, and the last one failed. */
+  readonly isFailing?: boolean;
   readonly completed: number;
   readonly failed: number;
 }

@@ -42,7 +42,10 @@ export interface NodeReport extends NodeMetrics {
     readonly upload_failures: number;
     readonly read_failures: number;
   } | null;
-  readonly backups?: { readonly interval_ms: number; readonly last_ms: number | null };
+  readonly backups?: NodeMetrics["backups"] & {
+    readonly interval_ms: number;
+    readonly last_ms: number | null;
+  };
 }
 
 /** A node of the cluster. */

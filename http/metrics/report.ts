@@ -10,7 +10,7 @@ import { journalReport } from "./features/journal.ts";
 import { laterReport } from "./features/later.ts";
 import { memoryReport } from "./features/memory.ts";
 import { nodeReport } from "./features/node.ts";
-import { requestsReport } from "./features/requests.ts";
+import { failuresReport, requestsReport } from "./features/requests.ts";
 import { subscriptionsReport } from "./features/subscriptions.ts";
 import type { JsonObject } from "./json.ts";
 
@@ -52,5 +52,6 @@ export function reportOf(facts: NodeFacts, credentials?: Credentials): JsonObjec
     later: laterReport(shards),
     folds: foldsReport(shards),
     http: requestsReport(shards),
+    recent_failures: failuresReport(shards),
   };
 }

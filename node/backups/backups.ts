@@ -115,6 +115,7 @@ export class Backups {
       lastMs: this.#leads ? this.#lastMs : undefined,
       dueMs: this.#leads ? clock.wallMs() + this.#dueMs - clock.monotonicMs() : undefined,
       problem: this.#problems.made ?? this.#problems.pruned,
+      isFailing: this.#leads && this.#problems.made !== undefined,
       completed: this.#completed,
       failed: this.#failed,
     };
@@ -244,10 +245,12 @@ export class Backups {
     const nowMs = clock.monotonicMs();
     const isDue = () => this.#leads && nowMs >= Math.max(this.#dueMs, this.#tryMs);
     try {
-      if (isDue() || nowMs >= this.#readMs) await this.#readLast();
+      // An operator may have made up for a failed backup through another node.
+      if (isDue() || nowMs >= this.#readMs || this.facts().isFailing) await this.#readLast();
       if (!isDue()) return;
       this.#tryMs = nowMs + intervalMs;
       if (await this.#isFirstUser()) await this.#make("automatic");
+      this.#problems.made = undefined;
     } catch (reason) {
       if (this.#task.signal.aborted) return;
       this.#problems.made = `the backup failed: ${messageOf(reason)}`;

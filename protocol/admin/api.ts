@@ -286,6 +286,10 @@ export interface NodeMetrics {
     readonly streams_failing?: number;
   } | null;
   readonly folds?: { readonly failed: number } | null;
+  /** `failing`: this node makes the automatic backups, and the latest one failed. */
+  readonly backups?: { readonly failing?: boolean } | null;
+  /** By error code: how many seconds ago requests failed with it. Older nodes leave it out. */
+  readonly recent_failures?: Readonly<Record<string, readonly number[]>>;
 }
 
 /** The nodes of the cluster. */

@@ -53,6 +53,10 @@ export const HEALTH_CODES = {
     severity: "page",
     meaning: "A node runs, but doesn't catch up with the others. Another failure may stop writes.",
   },
+  requests_failing: {
+    severity: "page",
+    meaning: "Requests have been failing with the same server error for 15 seconds or more.",
+  },
   too_few_copies: {
     severity: "ticket",
     meaning: "Writes go on, but groups have too few voters or copies, and won't get more unaided.",
@@ -80,6 +84,10 @@ export const HEALTH_CODES = {
   drained: {
     severity: "ticket",
     meaning: "Writes go on, but a node is drained, so the others lead its groups.",
+  },
+  backups_failing: {
+    severity: "ticket",
+    meaning: "The latest automatic backup failed.",
   },
   unknown: {
     severity: "page",

@@ -26,6 +26,7 @@ import { areSpare, brokenLinks, haveQuorums, runningTwice, unstableLinks } from 
 import { lockoutOf, lockoutWords } from "./lockouts.ts";
 import { fragility, shortage } from "./sizes.ts";
 import { memoryTroubleOf } from "./memory.ts";
+import { failingBackups, failingRequests } from "./outcomes.ts";
 import { disks, has, IF_REMOVED, inOrder, is, named, say, utc, writes } from "./words.ts";
 
 /** What a cluster does for clients, and what can fail because of their programs. */
@@ -86,6 +87,8 @@ export type HealthMetrics =
     | "peers"
     | "subscriptions"
     | "folds"
+    | "backups"
+    | "recent_failures"
   >
   & Partial<Pick<NodeMetrics, "stages" | "uptime_ms" | "draining" | "stopping">>;
 
@@ -110,8 +113,10 @@ export function healthOf(cluster: ClusterState): Health {
   const health = confirmedLost(cluster) ?? unstable(cluster, groups) ?? stopped(cluster, groups) ??
     weakened(cluster, groups) ?? lacksMemory(cluster, "memory_full") ??
     shortage(cluster, groups) ?? lacksMemory(cluster, "memory_short") ?? unused(cluster) ??
-    working(cluster, groups);
-  return lockedOut(cluster, groups, health) ?? health;
+    failingBackups(cluster.nodes) ?? working(cluster, groups);
+  const cause = lockedOut(cluster, groups, health) ?? health;
+  // An urgent cause says more than the errors that follow from it.
+  return cause.severity === "page" ? cause : failingRequests(cluster.nodes) ?? cause;
 }
 
 /** Why nodes seem to be down or cut off although they run; undefined if none is locked out. */

@@ -48,6 +48,7 @@ export function backupsReport(
     last_ms: rounds.lastMs ?? null,
     due_ms: rounds.dueMs ?? null,
     problem: rounds.problem === undefined ? null : shown(rounds.problem),
+    failing: rounds.isFailing === true,
     completed: rounds.completed,
     failed: rounds.failed,
     stored_bytes: sum(all, ({ storedBytes }) => storedBytes),

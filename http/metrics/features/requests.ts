@@ -47,3 +47,12 @@ export function requestsReport(shards: readonly ShardFacts[]): JsonObject {
   }
   return { responses, latency };
 }
+
+/** `recent_failures` in the JSON report: by error code, how many seconds ago requests failed. */
+export function failuresReport(shards: readonly ShardFacts[]): JsonObject {
+  const ages: Record<string, number[]> = {};
+  for (const [code, age] of shards.flatMap(({ plane }) => plane?.failures ?? [])) {
+    if (!ages[code]?.includes(age)) (ages[code] ??= []).push(age);
+  }
+  return ages;
+}

@@ -6,6 +6,8 @@
 
 import type { Health } from "../../../protocol/mod.ts";
 import { everyMember } from "../../../raft/mod.ts";
+import type { SeenResponse } from "../http.ts";
+import type { SimNode } from "../sim_node.ts";
 import { Violation } from "../violation.ts";
 import type { CopyChecker } from "./check_copies.ts";
 import type { MemberWatch } from "./members.ts";
@@ -15,6 +17,17 @@ import type { Site } from "./site.ts";
 export const NOTICED_MS = 12_000;
 /** Within this time, a new leader has read the table. */
 const TABLE_MS = 3_000;
+/** Errors persist if they go on for this long, without a longer gap than the second time. */
+const PERSISTS_MS = 10_000;
+const GAP_MS = 5_000;
+
+/** The same error, again and again, from one process. */
+interface Streak {
+  readonly machine: SimNode;
+  readonly life: number;
+  readonly firstMs: number;
+  lastMs: number;
+}
 
 /**
  * Whether a report says that all nodes work, and that nothing has to be waited for. Users of features
@@ -33,6 +46,7 @@ export class HealthChecker {
   #problems = new Map<string, number>();
   /** By host name: the life of the process that was drained. */
   readonly #drained = new Map<string, number | undefined>();
+  readonly #streaks = new Map<string, Streak>();
 
   constructor(site: Site, members: MemberWatch, copies: CopyChecker) {
     this.#site = site;
@@ -43,6 +57,15 @@ export class HealthChecker {
   /** The server on a machine was drained, or undrained. */
   drained(hostname: string, isDrained: boolean): void {
     this.#drained.set(hostname, isDrained ? this.#site.at(hostname)?.lives : undefined);
+  }
+
+  /** A user has got a response from the server on a machine. */
+  responded(hostname: string, { status, code }: SeenResponse): void {
+    const { nowMs } = this.#site, machine = this.#site.at(hostname);
+    if (!machine || status < 500 || /bucket_full|not_ready|shutting_down/.test(`${code}`)) return;
+    const text = `${hostname} responds with ${status} ${code}`, streak = this.#streaks.get(text);
+    if (streak !== undefined && this.#continues(streak)) streak.lastMs = nowMs;
+    else this.#streaks.set(text, { machine, life: machine.lives, firstMs: nowMs, lastMs: nowMs });
   }
 
   /** Call this several times a second. */
@@ -62,6 +85,22 @@ export class HealthChecker {
     }
   }
 
+  #continues({ machine, life, lastMs }: Streak): boolean {
+    return machine.running && machine.lives === life && this.#site.nowMs - lastMs <= GAP_MS;
+  }
+
+  *#failures(staying: readonly SimNode[]): Generator<string> {
+    for (const [text, streak] of this.#streaks) {
+      const persists = this.#continues(streak) && streak.lastMs - streak.firstMs >= PERSISTS_MS;
+      if (persists && staying.includes(streak.machine)) yield text;
+    }
+    for (const { hostname, runtime } of staying) {
+      // Only the node that makes the backups knows when the next one is due.
+      const { dueMs, problem } = runtime?.backups?.facts() ?? {};
+      if (dueMs && problem?.startsWith("the backup failed")) yield `backups fail on ${hostname}`;
+    }
+  }
+
   *#find(): Generator<string> {
     const site = this.#site;
     const { inService } = site;
@@ -69,6 +108,9 @@ export class HealthChecker {
     const staying = inService.filter(({ nodeId }) =>
       nodeId !== undefined && !leaving.some(({ id }) => id === nodeId)
     );
+    const isMember = ({ nodeId }: SimNode) =>
+      this.#members.table?.nodes.some(({ id }) => id === nodeId) ?? true;
+    yield* this.#failures(staying.filter((machine) => isMember(machine) && site.isUp(machine)));
     const full = staying.filter(({ options }) => options.role !== "reader");
     for (const [group, { voters, learners }] of this.#members.groups.entries()) {
       const leader = this.#members.leaderOf(group);

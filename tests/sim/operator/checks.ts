@@ -5,6 +5,7 @@
  */
 
 import { ADMIN_PATHS } from "../../../protocol/mod.ts";
+import { CLIENT_PORT } from "../host.ts";
 import type { SeenRequest, SeenResponse } from "../http.ts";
 import { Violation } from "../violation.ts";
 import { CopyChecker } from "./check_copies.ts";
@@ -69,6 +70,9 @@ export class Checks {
       if (request !== undefined) this.orderedMs = this.#site.nowMs;
       refused?.(response);
       asked?.(response);
+      if (url.port === `${CLIENT_PORT}` && url.pathname !== "/readyz") {
+        this.health.responded(url.hostname, response);
+      }
       if (response.status === 500) {
         this.#site.fail(new Violation("requests", `${method} ${url} got 500 ${response.code}`));
       }

@@ -63,6 +63,18 @@ export const FAULTS: Readonly<Record<string, Step>> = {
       }
     },
   },
+  "S3 is down": {
+    weight: 1.5,
+    when: ({ site }) => site.plan.coldBackend === "s3",
+    async run(operator) {
+      const { site } = operator;
+      const bucket = site.buckets.at("s3://first");
+      bucket.faults.isDown = true;
+      await site.until(() => operator.isCareful, 4 * LONG_MS);
+      await operator.status();
+      bucket.heal();
+    },
+  },
   "connections of programs break": {
     weight: 1,
     async run(operator) {

@@ -46,7 +46,7 @@ export class Site implements FeatureWorld {
   draining = false;
   failure: Error | undefined;
   readonly #random: SimRandom;
-  readonly #buckets: SimBuckets;
+  readonly buckets: SimBuckets;
   readonly #receiver = new Receiver(this);
   readonly #startedMs = new Map<SimNode, number>();
 
@@ -63,7 +63,7 @@ export class Site implements FeatureWorld {
     this.#random = random;
     const latencyMsMax = plan.cluster?.latencyMsMax;
     this.network = new SimNetwork({ clock, random: random.fork(), latencyMsMax });
-    this.#buckets = new SimBuckets({ clock, random: random.fork(), latencyMsMax: 20 });
+    this.buckets = new SimBuckets({ clock, random: random.fork(), latencyMsMax: 20 });
     const hostOf = (name: string) => this.at(name);
     this.http = new SimHttp({ clock, random: random.fork(), hostOf, trace, latencyMsMax });
   }
@@ -113,7 +113,7 @@ export class Site implements FeatureWorld {
   /** Adds a machine with an empty disk, without starting it. */
   addMachine(options: ConfigInput): SimNode {
     const { clock, network, trace, replicas } = this;
-    const world = { clock, network, trace, buckets: this.#buckets, random: this.#random.fork() };
+    const world = { clock, network, trace, buckets: this.buckets, random: this.#random.fork() };
     const machine: SimNode = new SimNode(this.machines.length + 1, this.plan, world, {
       onStart: () => {
         this.#startedMs.set(machine, this.nowMs);

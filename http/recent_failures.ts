@@ -1,0 +1,34 @@
+import { ERROR_CODES, type ErrorCode, ERRORS, FAILURE_WINDOW_SECONDS } from "../protocol/mod.ts";
+
+/** Server errors that a client's own quota or conflict causes, or a node's normal start and stop. */
+const EXPECTED: readonly ErrorCode[] = [
+  "bucket_full",
+  "subscription_busy",
+  "not_ready",
+  "shutting_down",
+];
+const OWN_FAILURES: ReadonlySet<ErrorCode> = new Set(
+  ERROR_CODES.filter((code) => ERRORS[code].status >= 500 && !EXPECTED.includes(code)),
+);
+
+/** When a shard has failed requests through the cluster's own fault. Health depends on this. */
+export class RecentFailures {
+  /** For each code, the latest seconds with such an error, oldest first. */
+  readonly #seconds = new Map<ErrorCode, number[]>();
+
+  /** Records an error that was sent to a client, unless the cluster isn't at fault. */
+  add(code: ErrorCode, nowMs: number): void {
+    if (!OWN_FAILURES.has(code)) return;
+    const seconds = this.#seconds.get(code) ?? [], now = Math.floor(nowMs / 1_000);
+    if (seconds.at(-1) === now) return;
+    this.#seconds.set(code, [...seconds, now].slice(-FAILURE_WINDOW_SECONDS));
+  }
+
+  /** The errors within the window, each with its age in seconds. */
+  list(nowMs: number): [code: string, age: number][] {
+    const now = Math.floor(nowMs / 1_000);
+    return [...this.#seconds]
+      .flatMap(([code, seconds]) => seconds.map((second): [string, number] => [code, now - second]))
+      .filter(([, age]) => age < FAILURE_WINDOW_SECONDS);
+  }
+}

@@ -1,0 +1,66 @@
+/**
+ * Health by outcome: requests and backups that fail, whatever the cause.
+ *
+ * @module
+ */
+
+import type { Health, NodeState } from "./health.ts";
+import { named, say } from "./words.ts";
+
+/** For how many seconds nodes report their failed requests. */
+export const FAILURE_WINDOW_SECONDS = 90;
+
+/** Errors persist once they have occurred in this many different seconds, over this time. */
+const STREAK_LENGTH_MIN = 3;
+const STREAK_SECONDS_MIN = 15;
+/** A streak ends after this time without an error, so that separate failovers don't add up. */
+const QUIET_SECONDS = 10;
+/** The same for {@linkcode FAULTS}. A read of cold data takes 20 s to time out. */
+const FAULT_QUIET_SECONDS = 30;
+
+/** Errors that neither a failover nor a peak of load explains, and what to do about each. */
+const FAULTS: Readonly<Record<string, string>> = {
+  cold_unavailable: "Check cold storage, and the nodes' access to it.",
+  cold_damaged: "The log names the objects that are damaged or missing.",
+  keys_unavailable: "Check that the nodes can reach the issuer of the tokens.",
+  internal: "The log has the cause.",
+};
+const SEE_WARNINGS = "Check the warnings of ursulactl status, and the log.";
+
+/** Which of the cluster's own errors persist; undefined if none does. */
+export function failingRequests(nodes: readonly NodeState[]): Health | undefined {
+  const failuresOn = ({ metrics }: NodeState) => metrics?.recent_failures ?? {};
+  const codes = [...new Set(nodes.flatMap((node) => Object.keys(failuresOn(node))))]
+    .filter((code) => persists(code, nodes.flatMap((node) => failuresOn(node)[code] ?? []))).sort();
+  if (codes.length === 0) return undefined;
+  const ids = nodes.filter((node) =>
+    codes.some((code) => failuresOn(node)[code]?.some((age) => age <= quietSecondsOf(code)))
+  ).map(({ id }) => id);
+  const advice = codes.flatMap((code) => FAULTS[code] ?? []).join(" ") || SEE_WARNINGS;
+  const sentence = `Requests keep failing on ${named(ids)}, with ${codes.join(", ")}. ${advice}`;
+  return say("requests_failing", sentence, ids);
+}
+
+/** Undefined unless the latest automatic backup has failed. */
+export function failingBackups(nodes: readonly NodeState[]): Health | undefined {
+  const ids = nodes.filter(({ metrics }) => metrics?.backups?.failing).map(({ id }) => id);
+  if (ids.length === 0) return undefined;
+  const sentence = `The latest backup failed on ${named(ids)}. Check cold storage and that ` +
+    "node's log. This clears with the next successful backup.";
+  return say("backups_failing", sentence, ids);
+}
+
+/** @param ages how many seconds ago requests failed with this code */
+function persists(code: string, ages: readonly number[]): boolean {
+  const streak: number[] = [];
+  for (const age of [...new Set(ages)].sort((one, other) => one - other)) {
+    if (age - (streak.at(-1) ?? 0) > quietSecondsOf(code)) break;
+    streak.push(age);
+  }
+  return streak.length >= STREAK_LENGTH_MIN &&
+    Math.max(...streak) - Math.min(...streak) >= STREAK_SECONDS_MIN;
+}
+
+function quietSecondsOf(code: string): number {
+  return code in FAULTS ? FAULT_QUIET_SECONDS : QUIET_SECONDS;
+}
