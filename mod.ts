@@ -52,5 +52,9 @@ export async function createNode(input: ConfigInput = {}): Promise<UrsulaNode> {
   return await node.createNode(input);
 }
 
+// Never called. It adds the entry points of threads to the module graph, so that Deno caches them with
+// the package. Otherwise, the first fold would need the registry.
+void (() => [import("./server/worker.ts"), import("./folds/worker.ts")]);
+
 // Without a top-level `await`, so that programs in CommonJS can import this module with `require()`.
 if (import.meta.main) void import("./server/main.ts").then(({ main }) => main());

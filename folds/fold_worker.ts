@@ -1,4 +1,5 @@
-import { Worker } from "node:worker_threads";
+import type { Worker } from "node:worker_threads";
+import { startThread } from "../io/thread.ts";
 import type { Clock, Timer } from "../io/mod.ts";
 import type { Order, WorkerReply } from "./orders.ts";
 
@@ -124,7 +125,7 @@ function spawnWorker(heapBytes: number): Worker {
     maxYoungGenerationSizeMb: Math.min(Math.ceil(heapMib / 8), 48),
   };
   const url = new URL("./worker.ts", import.meta.url);
-  return new Worker(url, { resourceLimits, workerData: heapBytes });
+  return startThread(url, { resourceLimits, workerData: heapBytes });
 }
 
 /** These buffers are copies that only the worker needs. */

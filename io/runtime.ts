@@ -62,7 +62,7 @@ function problemWith({ deno, node = "" }: Versions): string | undefined {
     : ["Deno", deno, OLDEST_DENO];
   if (rankOf(version) >= rankOf(oldest)) return undefined;
   const way = name === "Node"
-    ? '. "npm install node@24" installs Node 24 for this folder'
+    ? '. "npm pkg set allowScripts.node=true --json && npm install node@24" installs Node 24 for this folder'
     : '. "deno upgrade" installs the latest Deno';
   return `Ursula needs Node ${OLDEST_NODE} or Deno ${OLDEST_DENO}, or a later version of either, ` +
     `and this is ${name} ${version}${way}`;
@@ -70,7 +70,8 @@ function problemWith({ deno, node = "" }: Versions): string | undefined {
 
 /** URL of the module that was started; undefined if it isn't a file. */
 function mainModule(): string | undefined {
-  if (isDeno) return Deno.mainModule;
+  // Deno leaves the specifier of a package unresolved, and has none in a worker.
+  if (isDeno) return Deno.mainModule?.replace(/^jsr:.*/, (name) => import.meta.resolve(name));
   const [, program = ""] = process.argv;
   // The commands that npm installs are links.
   return existsSync(program) ? pathToFileURL(realpathSync(program)).href : undefined;

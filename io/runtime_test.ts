@@ -18,7 +18,10 @@ Deno.test("requireRuntime() refuses versions older than package.json asks for", 
   );
   assert.throws(
     () => requireRuntime({ node: "22.20.0" }),
-    refused("Node 22.20.0", '"npm install node@24" installs Node 24 for this folder'),
+    refused(
+      "Node 22.20.0",
+      '"npm pkg set allowScripts.node=true --json && npm install node@24" installs Node 24 for this folder',
+    ),
   );
 });
 
