@@ -9,9 +9,10 @@ spec:
   replicas: 3
   # Nodes need each other to get ready, so they must start together.
   podManagementPolicy: Parallel
-  # Restarts one pod at a time, and waits until it is ready.
+  # After a change, run ./rollout. With parallel pods, RollingUpdate would delete a healthy pod while
+  # another is down, because it ignores the disruption budget.
   updateStrategy:
-    type: RollingUpdate
+    type: OnDelete
   # A node leads groups again after 5 s.
   minReadySeconds: 10
   selector:

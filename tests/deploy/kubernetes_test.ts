@@ -131,3 +131,9 @@ Deno.test("in deploy/kubernetes, a node has time to stop, and only its own varia
   assert.equal(at(container, "readinessProbe", "httpGet", "path"), "/readyz");
   assert.equal(at(container, "startupProbe", "httpGet", "path"), "/readyz");
 });
+
+Deno.test("in deploy/kubernetes, a change deletes no pod past the disruption budget", async () => {
+  assert.deepEqual(at(await manifest("StatefulSet"), "spec", "updateStrategy"), {
+    type: "OnDelete",
+  });
+});
