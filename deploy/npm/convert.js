@@ -111,8 +111,11 @@ export async function write(file, text, mode = 0o644) {
 async function loadCompiler() {
   const { dependencies } = await readJson(join(ROOT, "deploy/npm/package.json"));
   if (Object.keys(dependencies).some((name) => !existsSync(new URL(name, PACKAGES)))) {
-    // npm runs scripts with its own options, such as `--global`.
-    execSync("npm ci --no-global --no-audit --no-fund", { cwd: HERE, stdio: ["ignore", 2, 2] });
+    // npm runs scripts with its own options, such as `--global` or `--dry-run`.
+    execSync("npm ci --no-global --no-dry-run --no-audit --no-fund", {
+      cwd: HERE,
+      stdio: ["ignore", 2, 2],
+    });
   }
   return import(new URL("oxc-transform/index.js", PACKAGES).href);
 }

@@ -45,6 +45,7 @@ export async function buildLibrary(folder, to) {
   await convert(from, to, entries, "d.ts");
   await convertToCommonJs(from, join(to, "cjs"), entries);
   await copyFile(join(ROOT, "LICENSE"), join(to, "LICENSE"));
+  await copyFile(join(from, "README.md"), join(to, "README.md"));
   const { name, version, license, exports } = config;
   await writeJson(join(to, "package.json"), {
     ...{ name, version, license, type: "module", ...FIELDS[folder] },

@@ -24,7 +24,7 @@ export async function node24(): Promise<string> {
   if (version.localeCompare(WANTED, "en", { numeric: true }) >= 0) return path;
 
   const folder = await cached("node-24", async (building) => {
-    await writeFile(join(building, "package.json"), "{}");
+    await writeFile(join(building, "package.json"), '{ "allowScripts": { "node": true } }');
     const args = ["install", "--no-audit", "--no-fund", "--loglevel=error", "node@24"];
     const { status, stderr } = spawnSync("npm", args, { cwd: building, encoding: "utf8" });
     if (status !== 0) throw new Error(`npm install node@24 failed:\n${stderr}`);
