@@ -41,7 +41,7 @@ jobs:
         with:
           node-version: 24
       - run: npx --yes deno@2.9.6 task compile
-      - run: dist/ursula --version
+      - run: npx --yes deno@2.9.6 task smoke --ctl dist/ursulactl dist/ursula
       - run: tar -C dist -czf "ursula-$GITHUB_REF_NAME-${{ matrix.platform }}.tar.gz" ursula ursulactl
       - uses: actions/upload-artifact@v4
         with:
@@ -58,11 +58,15 @@ jobs:
       GH_TOKEN: ${{ github.token }}
     steps:
       - uses: actions/checkout@v5
-      - name: Build and push the image
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+      - name: Build, test and push the image
         run: |
           image="ghcr.io/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}"
           docker build -f deploy/Dockerfile -t "$image" .
-          docker run --rm "$image" --version
+          npx --yes deno@2.9.6 task smoke --data-dir /data \
+            docker run --rm --network host --volume smoke:/data "$image"
           echo "$GH_TOKEN" | docker login ghcr.io -u "$GITHUB_ACTOR" --password-stdin
           docker push "$image"
       - uses: actions/download-artifact@v5

@@ -11,8 +11,9 @@ import { assertStatus } from "../http/expect.ts";
 import { longTest } from "../long.ts";
 import { withNode24 } from "../nodejs/install.ts";
 import { startServer } from "../server.ts";
-import { OFFLINE, ROOT, run, use } from "./commands.ts";
+import { OFFLINE, ROOT, run } from "./commands.ts";
 import { useCommonJs } from "./commonjs.ts";
+import { smokeTest } from "./smoke.ts";
 
 const folder = await Deno.makeTempDir({ prefix: "ursula-install-" });
 const NODE_24 = await withNode24();
@@ -28,9 +29,6 @@ async function emptyProject(name: string): Promise<string> {
   return path;
 }
 
-/** Commands of the npm package. */
-const NPX = { command: ["npx", "ursula"], env: ALONE };
-const NPX_CTL = ["npx", "ursulactl"];
 const IMPORTS = `
 import { createEventStore } from "@ursula/adapters/mcp";
 import { Ursula } from "@ursula/client";
@@ -48,7 +46,7 @@ longTest(
       "!! node_modules/\n",
     );
     await test.step("node mod.ts, node ctl/mod.ts", () =>
-      use({ command: ["node", `${checkout}/mod.ts`], cwd: folder, env: ALONE }, [
+      smokeTest({ command: ["node", `${checkout}/mod.ts`], cwd: folder, env: ALONE }, [
         "node",
         `${checkout}/ctl/mod.ts`,
       ]));
@@ -57,8 +55,7 @@ longTest(
 
 longTest("npm install of a git URL", async (test) => {
   const project = await emptyProject("git");
-  await run(project, ["npm", "install", "--no-audit", `git+file://${ROOT}`]);
-  await use({ ...NPX, cwd: project }, NPX_CTL);
+  await run(project, ["npm", "install", "--no-audit", "--allow-git=root", `git+file://${ROOT}`]);
   await test.step("the programs of the docs find the client and the adapters", async () => {
     await Deno.writeTextFile(`${project}/docs.mts`, IMPORTS);
     for (const runtime of [["node"], [Deno.execPath(), "run", "-A", "--check"]]) {
@@ -70,7 +67,10 @@ longTest("npm install of a git URL", async (test) => {
 
 longTest("deno run of a checkout, from another directory", async () => {
   const deno = [Deno.execPath(), "run", "-A"];
-  await use({ command: [...deno, `${ROOT}mod.ts`], cwd: folder }, [...deno, `${ROOT}ctl/mod.ts`]);
+  await smokeTest({ command: [...deno, `${ROOT}mod.ts`], cwd: folder }, [
+    ...deno,
+    `${ROOT}ctl/mod.ts`,
+  ]);
 });
 
 longTest("deno install -g, as in the docs", async () => {
@@ -83,7 +83,7 @@ longTest("deno install -g, as in the docs", async () => {
   const env = { DENO_INSTALL_ROOT: `${folder}/root`, DENO_DIR: `${folder}/installed` };
   await run(ROOT, ["sh", "-c", commands.join(" && ")], env);
   const bin = `${folder}/root/bin`;
-  await use({ command: [`${bin}/ursula`], cwd: folder, env: { ...OFFLINE, ...env } }, [
+  await smokeTest({ command: [`${bin}/ursula`], cwd: folder, env: { ...OFFLINE, ...env } }, [
     `${bin}/ursulactl`,
   ]);
 });

@@ -13,7 +13,8 @@ import { readProjectFile } from "../conventions/source.ts";
 import { browserOptions, launchBrowser } from "../http/browser.ts";
 import { start } from "../http/client.ts";
 import { isLong, variants } from "../long.ts";
-import { OFFLINE, ROOT, run, use } from "./commands.ts";
+import { documentedCommands, OFFLINE, ROOT, run } from "./commands.ts";
+import { smokeTest } from "./smoke.ts";
 import { moveOut } from "./starter_move.ts";
 
 /** The programs that a reader has before the installation. */
@@ -45,12 +46,7 @@ const COMPILER_OPTIONS = {
 
 const folder = await Deno.realPath(await Deno.makeTempDir({ prefix: "ursula-install-" }));
 const project = `${folder}/project`;
-const readme = await readProjectFile("README.md");
-/** The first two blocks of the README's section, for this checkout. */
-const [installation = "", starter = ""] = Array.from(
-  readme.slice(readme.indexOf("\n## Install\n")).matchAll(/^```console\n([^]*?)^```$/gm),
-  ([, block = ""]) => block.replaceAll(/^\$ /gm, "").replace("/path/to/ursula", `'${ROOT}'`),
-);
+const [installation = "", starter = ""] = await documentedCommands("README.md", "Install");
 const BEFORE = { PATH: `${folder}/tools` };
 /** The environment after the installation. */
 const after = { PATH: "" };
@@ -75,7 +71,7 @@ function alone(): Record<string, string> {
 Deno.test("the installation has the three packages, and the commands", async () => {
   const names = Array.from(Deno.readDirSync(`${project}/node_modules/@ursula`), ({ name }) => name);
   assert.deepEqual(names.map((name) => `@ursula/${name}`).sort(), INSTALLED);
-  await use({ command: ["ursula"], cwd: project, env: alone() }, ["ursulactl"]);
+  await smokeTest({ command: ["ursula"], cwd: project, env: alone() }, ["ursulactl"]);
 });
 
 Deno.test("@ursula/server works as a library", async (test) => {

@@ -1,0 +1,75 @@
+/**
+ * Follows the docs in a fresh clone, with each major version of npm. The short run only has npm 12,
+ * which blocks install scripts and git dependencies by default. Only committed changes are tested.
+ */
+
+import assert from "node:assert/strict";
+import { cached } from "../cached.ts";
+import { isLong, variants } from "../long.ts";
+import { withNode24 } from "../nodejs/install.ts";
+import { documentedCommands, OFFLINE, ROOT, run } from "./commands.ts";
+import { smokeTest } from "./smoke.ts";
+
+/** Returns environment variables with this major version of npm. */
+async function withNpm(major: number): Promise<{ readonly PATH: string }> {
+  const node = await withNode24();
+  const folder = await cached(`npm-${major}`, async (building) => {
+    await Deno.writeTextFile(`${building}/package.json`, "{}");
+    await run(building, ["npm", "install", "--no-audit", `npm@${major}`], node);
+  });
+  return { PATH: `${folder}/node_modules/.bin:${node.PATH}` };
+}
+
+for (const major of variants([12, 11, 10])) {
+  Deno.test(`with npm ${major}`, async (test) => {
+    const folder = await Deno.makeTempDir({ prefix: "ursula-npm-" });
+    await using cleanUp = new AsyncDisposableStack();
+    cleanUp.defer(() => Deno.remove(folder, { recursive: true }));
+    const clone = `${folder}/clone`, env = { ...await withNpm(major), REPO: clone };
+    const shell = (script: string) => run(folder, ["bash", "-ec", script], env);
+    await run(folder, ["git", "clone", "--quiet", ROOT, clone]);
+    const [installation, starter] = await documentedCommands("README.md", "Install", clone);
+    const [fromGit] = await documentedCommands("docs/deploy.md", "Other ways to install", clone);
+
+    await test.step("npm start runs the server", async () => {
+      assert.match(await shell("cd clone; npm start -- --version"), /^ursula \d/m);
+    });
+
+    await test.step("the clone passes a dry run of publishing", async () => {
+      assert.match(await shell("cd clone; npm publish --dry-run --offline"), /\+ @ursula\/server@/);
+    });
+
+    await test.step("the installation brings its own Node 24", async () => {
+      const versions = "node_modules/.bin/node --version; ursula --version";
+      assert.match(
+        await shell(`mkdir app; cd app; ${installation}${versions}`),
+        /^v24\..*\nursula/m,
+      );
+    });
+
+    await test.step("each package has a README, and passes a dry run of publishing", async () => {
+      for (const name of ["server", "client", "adapters"]) {
+        const archive = `./clone/dist/packages/ursula-${name}-*.tgz`;
+        assert.match(
+          await shell(`npm publish --dry-run --offline ${archive} 2>&1`),
+          /B README\.md/,
+        );
+      }
+    });
+
+    await test.step("an installation from the git URL passes the smoke test", async () => {
+      await shell(`mkdir git; cd git; echo {} > package.json; ${fromGit}`);
+      const options = { cwd: `${folder}/git`, env: { ...env, ...OFFLINE } };
+      await smokeTest({ command: ["npx", "ursula"], ...options }, ["npx", "ursulactl"]);
+    });
+
+    await test.step({
+      name: "the starter brings its own Node 24, and passes its tests",
+      ignore: !isLong,
+      async fn() {
+        const printed = await shell(`${starter}cd my-chat; node_modules/.bin/node -v; npm test`);
+        assert.match(printed, /^v24\.[^]*\bpass [1-9]/m);
+      },
+    });
+  });
+}
