@@ -70,8 +70,12 @@ function problemWith({ deno, node = "" }: Versions): string | undefined {
 
 /** URL of the module that was started; undefined if it isn't a file. */
 function mainModule(): string | undefined {
-  // Deno leaves the specifier of a package unresolved, and has none in a worker.
-  if (isDeno) return Deno.mainModule?.replace(/^jsr:.*/, (name) => import.meta.resolve(name));
+  if (isDeno) {
+    // Deno leaves the specifier of a package unresolved.
+    const [own, ctl] = /^jsr:\/?@ursula\/server(?:@[^/]+)?(\/ctl)?$/.exec(Deno.mainModule) ?? [];
+    if (own === undefined) return Deno.mainModule;
+    return ctl ? import.meta.resolve("../ctl/mod.ts") : import.meta.resolve("../mod.ts");
+  }
   const [, program = ""] = process.argv;
   // The commands that npm installs are links.
   return existsSync(program) ? pathToFileURL(realpathSync(program)).href : undefined;
