@@ -10,6 +10,9 @@ import { withNode24 } from "../nodejs/install.ts";
 import { documentedCommands, OFFLINE, ROOT, run } from "./commands.ts";
 import { smokeTest } from "./smoke.ts";
 
+/** Without `--force`, it would fail once this version is on the registry. */
+const DRY_RUN = "npm publish --dry-run --force";
+
 /** Returns environment variables with this major version of npm. */
 async function withNpm(major: number): Promise<{ readonly PATH: string }> {
   const node = await withNode24();
@@ -36,7 +39,7 @@ for (const major of variants([12, 11, 10])) {
     });
 
     await test.step("the clone passes a dry run of publishing", async () => {
-      assert.match(await shell("cd clone; npm publish --dry-run --offline"), /\+ @ursula\/server@/);
+      assert.match(await shell(`cd clone; ${DRY_RUN}`), /\+ @ursula\/server@/);
     });
 
     await test.step("the installation brings its own Node 24", async () => {
@@ -51,7 +54,7 @@ for (const major of variants([12, 11, 10])) {
       for (const name of ["server", "client", "adapters"]) {
         const archive = `./clone/dist/packages/ursula-${name}-*.tgz`;
         assert.match(
-          await shell(`npm publish --dry-run --offline ${archive} 2>&1`),
+          await shell(`${DRY_RUN} ${archive} 2>&1`),
           /B README\.md/,
         );
       }
