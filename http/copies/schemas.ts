@@ -13,6 +13,7 @@ import type {
 import { type Feature, header, inPath, inQuery, json, required } from "../openapi/description.ts";
 import {
   about,
+  anyJson,
   BYTES,
   flag,
   integer,
@@ -70,7 +71,7 @@ const STREAM = named(
 );
 
 const PROGRESS = header("Stream-Copy-Progress", text("Any text that says how far the copy is."));
-const BODY = { content: { "application/json": {}, ...ANY_DATA }, isOptional: true } as const;
+const BODY = { content: { "application/json": anyJson(), ...ANY_DATA }, isOptional: true } as const;
 const STORED = { 204: { meaning: "It is stored.", headers: CERTAIN_TAIL } };
 
 /** The routes for copies. */

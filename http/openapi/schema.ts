@@ -42,6 +42,14 @@ export function number(description?: string): Schema {
   return { type: "number", description };
 }
 
+/**
+ * Any JSON value, as one of several kinds of request body. `allOf` changes nothing for a validator.
+ * Without it, openapi-python-client generates an operation that raises a TypeError for every body.
+ */
+export function anyJson(description?: string): Schema {
+  return { allOf: [{}], description };
+}
+
 /** `true` or `false`. */
 export function flag(description?: string): Schema {
   return { type: "boolean", description };

@@ -14,7 +14,7 @@ import {
   required,
   type SentError,
 } from "../openapi/description.ts";
-import { choice, integer, text } from "../openapi/schema.ts";
+import { anyJson, choice, integer, text } from "../openapi/schema.ts";
 import { ANY_DATA, INCARNATION, NO_STREAM } from "../openapi/terms.ts";
 import { HEAD_STREAM, READ_STREAM } from "../streams/schemas.ts";
 import { type RefusalCode, REFUSALS } from "./refusals.ts";
@@ -99,7 +99,7 @@ export const PROXY_SCHEMAS: Feature = {
         ),
         SECRET,
       ],
-      body: { content: { "application/json": {}, ...ANY_DATA }, isOptional: true },
+      body: { content: { "application/json": anyJson(), ...ANY_DATA }, isOptional: true },
       responses: {
         201: {
           meaning: "The other server has begun its response, which is being stored.",

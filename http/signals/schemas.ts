@@ -1,5 +1,5 @@
 import { type Feature, inPath } from "../openapi/description.ts";
-import { text } from "../openapi/schema.ts";
+import { anyJson, text } from "../openapi/schema.ts";
 import { ANY_DATA, events, NO_STREAM } from "../openapi/terms.ts";
 import { CHANNEL_BYTES_MAX } from "./send.ts";
 
@@ -21,7 +21,7 @@ export const SIGNAL_SCHEMAS: Feature = {
       details: "A signal reaches those who listen at this moment, and is never stored.",
       parameters: [CHANNEL],
       body: {
-        content: { "application/json": {}, "text/plain": text(), ...ANY_DATA },
+        content: { "application/json": anyJson(), "text/plain": text(), ...ANY_DATA },
         isOptional: true,
       },
       responses: { 204: { meaning: "The signal is on its way." } },

@@ -19,6 +19,7 @@ import {
 } from "../openapi/description.ts";
 import {
   about,
+  anyJson,
   BYTES,
   choice,
   flag,
@@ -63,7 +64,7 @@ const amountOr = (word: string) => ({
 });
 
 const MESSAGES: Content = {
-  "application/json": { description: "One message, or an array of messages." },
+  "application/json": anyJson("One message, or an array of messages."),
   "text/plain": text(),
   ...ANY_DATA,
 };
@@ -491,7 +492,7 @@ export const SNAPSHOT_SCHEMAS: Feature = {
       id: "publishSnapshot",
       details: "The snapshot replaces the messages before its offset, which are deleted.",
       parameters: AT_OFFSET,
-      body: { content: { "application/json": {}, ...ANY_DATA }, isOptional: true },
+      body: { content: { "application/json": anyJson(), ...ANY_DATA }, isOptional: true },
       responses: {
         204: { meaning: "It is the current snapshot.", headers: [...TAIL, SNAPSHOT_OFFSET] },
       },

@@ -118,3 +118,12 @@ Deno.test("no request header has a format that generators turn into a date", () 
     .filter((one) => one.in === "header" && JSON.stringify(one).includes('"format":"date'));
   assert.deepEqual(dated.map(({ name }) => name), []);
 });
+
+Deno.test("a JSON body with alternatives has a schema from which generators make a type", () => {
+  const untyped = APIS.flatMap(operationsOf).filter(([, { requestBody }]) => {
+    const { "application/json": json, ...others } = requestBody?.content ?? {};
+    const keywords = Object.keys(json?.schema ?? {}).filter((name) => name !== "description");
+    return json !== undefined && Object.keys(others).length > 0 && keywords.length === 0;
+  });
+  assert.deepEqual(untyped.map(([, { operationId }]) => operationId), [], "use anyJson()");
+});
