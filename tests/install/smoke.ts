@@ -44,7 +44,8 @@ export async function smokeTest(options: SmokeOptions, ctl?: readonly string[]):
     await stop(server, 1);
     await server.restart();
     await read(server.url);
-    const problems = (await server.stderr()).match(/(?<!^npm) (?:warn|error) .*/gm) ?? [];
+    // Lines of the server begin with a time, unlike those of npm.
+    const problems = (await server.stderr()).match(/^\d\S+ (?:warn|error) .*/gm) ?? [];
     const isExpected = (line: string) => SLOWNESS.test(line) || options.warning?.test(line);
     assert.deepEqual(problems.filter((line) => !isExpected(line)), []);
     if (ctl !== undefined) {
