@@ -18,10 +18,15 @@ import type { AppendStream, Command, StreamKey } from "../../stream/mod.ts";
 import { RETRY_PAUSE_MS } from "./retry.ts";
 
 /**
- * No retry begins later than this after an append has arrived. It covers the slowest failover, that
- * of a leader whose disk hangs.
+ * An attempt that fails later than this after the append's arrival is the last. The window covers the
+ * slowest failover, that of a leader whose disk hangs.
  */
 export const RETRY_WINDOW_MS = 12_000;
+/**
+ * How long an append waits for the first one of its epoch, which another shard or node may have sent to
+ * a frozen leader. That takes 2 s to notice. Clients recover from other gaps, but not from this one.
+ */
+const EPOCH_START_MS = 2_500;
 const BACKOFF: Backoff = { minMs: RETRY_PAUSE_MS, maxMs: 500 };
 
 const UNKNOWN: CommandResult = { unavailable: "outcome_unknown" };
@@ -49,7 +54,9 @@ interface Pending {
   readonly done: (result: CommandResult) => void;
   readonly arrivedMs: number;
   /** What the client gets unless a retry succeeds; undefined until an attempt fails. */
-  failure: CommandResult | undefined;
+  failure?: CommandResult;
+  /** The incarnation that may have stored an attempt with an unknown outcome, once it is known. */
+  pinned?: string | undefined;
 }
 
 /** The unfinished appends of one producer and epoch to one stream. */
@@ -81,9 +88,9 @@ export class AppendRetries {
     const { clock, propose } = this.#options;
     if (command.type !== "append" || !isIdempotent(command)) return propose(group, command, done);
     const pipeline = this.#pipelineOf(group, command);
-    const append: Pending = { command, done, arrivedMs: clock.monotonicMs(), failure: undefined };
+    const append: Pending = { command, done, arrivedMs: clock.monotonicMs() };
     pipeline.appends.add(append);
-    if (!pipeline.isStalled) this.#send(pipeline, append, command);
+    if (!pipeline.isStalled) this.#send(pipeline, append);
   }
 
   /** Stops retrying. */
@@ -104,11 +111,15 @@ export class AppendRetries {
     return pipeline;
   }
 
-  #send(pipeline: Pipeline, append: Pending, command: AppendStream): void {
+  #send(pipeline: Pipeline, append: Pending): void {
+    const { command, pinned } = append;
+    const attempt = pinned === undefined ? command : { ...command, incarnation: pinned };
     pipeline.inFlight++;
-    this.#options.propose(pipeline.group, command, (result) => {
+    this.#options.propose(pipeline.group, attempt, (result) => {
       pipeline.inFlight--;
-      if ("ok" in result) {
+      // A fork in another group has replaced the stream.
+      const isReplaced = pinned !== undefined && "ok" in result && result.ok === "moved";
+      if ("ok" in result && !isReplaced) {
         pipeline.rounds = 0;
         this.#finish(pipeline, append, result);
       } else {
@@ -122,8 +133,12 @@ export class AppendRetries {
 
   #shouldRetry({ appends }: Pipeline, append: Pending, result: CommandResult): boolean {
     const { clock, isIsolated } = this.#options;
-    if (clock.monotonicMs() - append.arrivedMs >= RETRY_WINDOW_MS || isIsolated()) return false;
-    if (append.failure !== UNKNOWN) return isGap(result) && hasPredecessor(appends, append);
+    const ageMs = clock.monotonicMs() - append.arrivedMs;
+    if (ageMs >= RETRY_WINDOW_MS || isIsolated()) return false;
+    if (append.failure !== UNKNOWN) {
+      if (awaitsEpochStart(result) && ageMs < EPOCH_START_MS) return true;
+      return isGap(result) && hasPredecessor(appends, append);
+    }
     // The result of a duplicate wouldn't have the id of the scheduled message.
     if (append.command.later !== undefined) return false;
     // Another shard or node may be retrying the append that fills the gap.
@@ -145,12 +160,14 @@ export class AppendRetries {
       // An attempt can fail synchronously.
       if (pipeline.isStalled) return;
       const { command, failure, arrivedMs } = append;
-      if (failure === undefined || command.incarnation !== undefined) {
-        this.#send(pipeline, append, command);
+      if (failure === undefined) {
+        this.#send(pipeline, append);
       } else if (isUnchanged(found, clock.monotonicMs() - arrivedMs)) {
         // mark: a node retries an append after a failover
-        const incarnation = failure === UNKNOWN ? found.incarnation : undefined;
-        this.#send(pipeline, append, { ...command, incarnation });
+        if (failure === UNKNOWN && found.incarnation !== undefined) {
+          append.pinned = command.incarnation ?? found.incarnation;
+        }
+        this.#send(pipeline, append);
       } else {
         this.#finish(pipeline, append, failure);
       }
@@ -181,6 +198,11 @@ function isUnknown(result: CommandResult): boolean {
 function isGap(result: CommandResult): boolean {
   return "refused" in result &&
     (result.refused === "producer_gap" || result.refused === "producer_epoch_start");
+}
+
+/** Whether the first append of a new epoch is missing, and no recovery has lost it. */
+function awaitsEpochStart(result: CommandResult): boolean {
+  return "refused" in result && result.refused === "producer_epoch_start" && !result.recovered;
 }
 
 /** Whether an append has overtaken one that arrived earlier, with a lower sequence number. */

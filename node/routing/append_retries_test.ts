@@ -72,3 +72,11 @@ Deno.test("AppendRetries.close() ends a stalled pipeline", async () => {
   assert.deepEqual(await results, [UNKNOWN, { unavailable: "stopping" }]);
   assert.deepEqual([await clock.step(), sent.length], [false, 1]);
 });
+
+Deno.test("AppendRetries only follows a link to a fork if the group didn't have the stream", async () => {
+  const moved = { ok: "moved", target: 1 } as CommandResult; // all that matters here
+  const recreated = given([UNKNOWN, moved]);
+  assert.deepEqual(await recreated.clock.until(recreated.append(1)), UNKNOWN);
+  const linked = given([UNKNOWN, moved], { msSinceDelete: 60_000 });
+  assert.deepEqual(await linked.clock.until(linked.append(1)), moved);
+});

@@ -129,6 +129,20 @@ failoverTest(
     }),
 );
 
+failoverTest("a new epoch survives if its appends go through different nodes", async (scene) => {
+  const { producer, leader, third } = scene;
+  await producer.append("a");
+  const stamp = (seq: number) => ({ "producer-epoch": "1", "producer-seq": `${seq}` });
+  leader.pause();
+  const first = producer.append("b", stamp(0));
+  await pause(1_200);
+  const second = new OneShotProducer(third.url + PATH).append("c", stamp(1));
+  assert.deepEqual([await first, await second], ["200", "200"]);
+  assert.deepEqual(await stored(producer.url), ["a", "b", "c"]);
+  assert.equal(await producer.append("d", { "producer-epoch": "2" }), "400 producer_epoch_start");
+  leader.continue();
+});
+
 failoverTest("a retry of an append that was stored gets 204, despite If-Match", async (scene) => {
   const { producer } = scene;
   const tail = (await send(producer.url, "HEAD")).headers.get("stream-next-offset") ?? "";
