@@ -332,10 +332,9 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
     return this.#connections.checks;
   }
 
-  /** Whether all connected nodes speak this version of the peer protocol. */
+  /** Whether all other nodes are known to speak this version of the peer protocol. */
   peersSpeak(protocol: number): boolean {
-    const { plane } = this.#connections;
-    return plane.nodes.every((node) => (plane.peer(node)?.protocol ?? protocol) >= protocol);
+    return this.#connections.plane.allSpeak(protocol);
   }
 
   /** What is known about the other nodes. */

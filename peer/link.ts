@@ -35,6 +35,8 @@ const AT_ONCE_MS = 500;
  * messages and calls.
  */
 export class Link implements SessionOwner {
+  /** The protocol version of the current or last connection; 0 before the first. */
+  protocol = 0;
   readonly #context: PlaneContext;
   readonly #address: PeerAddress;
   readonly #name: string;
@@ -238,6 +240,7 @@ export class Link implements SessionOwner {
     const isAtOnce = this.#hasBroken && this.#upSinceMs - this.#dialledMs < AT_ONCE_MS;
     this.#breaks = isAtOnce && session.processId === this.#processId ? this.#breaks + 1 : 0;
     this.#processId = session.processId;
+    this.protocol = session.info.protocol;
     problems.settle(this.#name);
     log(`connected to ${this.#name}`);
     session.start(self);

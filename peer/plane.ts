@@ -186,6 +186,11 @@ export class PeerPlane {
     return this.#links.get(nodeId)?.call(kind, parts, options) ?? Promise.resolve(NOT_SENT);
   }
 
+  /** Whether all peers spoke this protocol version or a later one when they were last connected. */
+  allSpeak(protocol: number): boolean {
+    return [...this.#links.values()].every((link) => link.protocol >= protocol);
+  }
+
   /** The connected peer that gets messages; undefined without a connection. */
   peer(nodeId: number): PeerInfo | undefined {
     return this.#links.get(nodeId)?.info;

@@ -511,3 +511,12 @@ Deno.test("report() doesn't blame the network for a node that restarts again and
   }
   assert.ok(one.plane.report()[0]?.isUnstable);
 });
+
+Deno.test("allSpeak() remembers a peer that is down, and doubts one that it has never met", async () => {
+  assert.equal((await new TestPlanes().start(1)).plane.allSpeak(12), false);
+  const planes = new TestPlanes();
+  const [one, two] = await planes.pair();
+  await two.plane.close();
+  await planes.run(3_000);
+  assert.deepEqual([one.plane.allSpeak(12), one.plane.allSpeak(99)], [true, false]);
+});

@@ -1,4 +1,5 @@
 import { EgressError } from "../../io/egress/mod.ts";
+import { retryWhile } from "../../node/routing/retry.ts";
 import {
   CONTENT_SECURITY_POLICY,
   CONTENT_TYPE,
@@ -251,11 +252,8 @@ async function store(
     // An attempt has the right to its id, even if the earlier answer has gone meanwhile.
     if (!("ok" in deleted) && claim === undefined) return fail(respondFailure(deleted));
   }
-  const settings = { contentType: typeWith(type), ttlSeconds: RESPONSE_SECONDS, closed: false };
-  const created = await streams.create({ type: "create", key, ...settings }, "make");
-  if ("unavailable" in created) return fail(respondFailure(created));
-  if (!("ok" in created) || created.ok !== "created") return fail(refuse("STORAGE_ERROR"));
-  const own = created.facts.incarnation;
+  const own = await createAnswer(context, key, type);
+  if (typeof own !== "string") return fail(own);
   if (claim !== undefined && !await claim.begin(head)) {
     response.end();
     await streams.delete({ type: "delete", key, incarnation: own });
@@ -263,4 +261,27 @@ async function store(
   }
   proxy.copy(key, own, response, place);
   return respondBegun(context, 201, base, ring, { id, type, head });
+}
+
+/**
+ * Creates the stream for an answer, and returns its incarnation. Retries during a failover, because the
+ * model has already been asked.
+ */
+async function createAnswer(
+  { streams, clock }: ProxyContext,
+  key: string,
+  type: string,
+): Promise<string | Reply> {
+  const settings = { contentType: typeWith(type), ttlSeconds: RESPONSE_SECONDS, closed: false };
+  let attempts = 0;
+  const result = await retryWhile(clock, () => {
+    attempts++;
+    return streams.create({ type: "create", key, ...settings }, "make");
+  }, (one) => "unavailable" in one && ["outcome_unknown", "no_leader"].includes(one.unavailable));
+  if ("unavailable" in result) return respondFailure(result);
+  // Only this request has the right to the key, so an empty stream is from an earlier attempt.
+  const isOwn = "ok" in result &&
+    (result.ok === "created" ||
+      (result.ok === "existed" && attempts > 1 && result.facts.tail === 0));
+  return isOwn ? result.facts.incarnation : refuse("STORAGE_ERROR");
 }

@@ -10,6 +10,6 @@ export interface ProxyContext extends ReadContext {
   /** Signs the URLs of stored responses. */
   readonly keys: KeyStore;
   readonly listings: Listings;
-  /** Whether all connected nodes speak this version of the peer protocol. */
+  /** Whether all other nodes are known to speak this version of the peer protocol. */
   readonly peersSpeak: (protocol: number) => boolean;
 }
