@@ -4,8 +4,8 @@ import { CliError, UsageError } from "../errors.ts";
 import type { Amount } from "../options.ts";
 import { plural } from "../output.ts";
 
-/** A message that expires within this time is gone before anybody can correct the command. */
-const IMMINENT_MS = 60_000;
+/** Messages that expire within this time count as deleted. It covers the usual numbers of days. */
+const IMMINENT_MS = 15 * 60_000;
 
 /** Options of {@linkcode retain}. */
 export interface RetainOptions {
