@@ -7,6 +7,8 @@ metadata:
     app.kubernetes.io/name: ursula
 spec:
   maxUnavailable: 1
+  # Otherwise, a fix couldn't be rolled out while several pods are failing.
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:
       app.kubernetes.io/name: ursula
