@@ -111,3 +111,4 @@ export type { MaybePromise } from "../group/mod.ts";
 export type { LineLevel, LogLine } from "../io/mod.ts";
 export { largestKeysOf, Rates } from "./load/rates.ts";
 export { type Total, UsageLedger, type Use } from "./load/usage.ts";
+export { RecentFailures } from "./recent_failures.ts";

@@ -26,6 +26,8 @@ export interface ColdTrouble {
   readonly uploads: string | undefined;
   /** Why a read failed within the last minute. */
   readonly reads: string | undefined;
+  /** The errors of recent reads, each with its age in seconds. */
+  readonly failedReads?: readonly (readonly [code: string, age: number])[];
   /** Why a background task fails, such as deleting objects. It will be repeated. */
   readonly work?: string;
   /** Other users of the store. Because of them, no old objects are deleted. */

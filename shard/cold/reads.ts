@@ -19,6 +19,7 @@ import {
   sliceOf,
   type TimeRuns,
 } from "../../stream/mod.ts";
+import { RecentFailures } from "../recent_failures.ts";
 import { Semaphore } from "../semaphore.ts";
 import type { ColdCounters } from "./facts.ts";
 import {
@@ -95,6 +96,7 @@ export class ColdReads {
   readonly #semaphore = new Semaphore(READ_BYTES_MAX, READS_WAITING_MAX);
   readonly #underWay = new Set<AbortController>();
   readonly #rows = new RangeRows(ROWS_BYTES_MAX);
+  readonly #failedReads = new RecentFailures();
   #closed = false;
 
   constructor({ tier, clock, counters, log, repair }: ColdReadsOptions) {
@@ -113,6 +115,11 @@ export class ColdReads {
   /** Why a read failed within the last minute; undefined if none did. */
   get recentFailure(): string | undefined {
     return this.#failures.recent(this.#clock.monotonicMs());
+  }
+
+  /** The errors of recent reads, each with its age in seconds. */
+  get failedReads(): [code: string, age: number][] {
+    return this.#failedReads.list(this.#clock.monotonicMs());
   }
 
   /** Aborts all reads in progress. They end with `stopping`. */
@@ -261,7 +268,10 @@ export class ColdReads {
       if (reason === STOPPING || this.#closed) return STOPPING;
       this.#counters.readFailures++;
       this.#failures.report(reason, this.#clock.monotonicMs());
-      return failureOf(reason);
+      const failure = failureOf(reason);
+      const code = failure.unavailable === "cold_damaged" ? "cold_damaged" : "cold_unavailable";
+      this.#failedReads.add(code, this.#clock.monotonicMs());
+      return failure;
     } finally {
       timer.cancel();
       this.#underWay.delete(aborting);

@@ -158,10 +158,12 @@ export class ColdWork {
   get trouble(): ColdTrouble {
     const { others } = this.#parts.tier.users ?? {};
     const recoveredFrom = this.#recovered?.neededFormations ?? [];
+    const { failedReads } = this.reads;
     const work = this.#jobs.find(({ problem }) => problem !== undefined)?.problem;
     return {
       uploads: this.#parts.health.failure,
       reads: this.reads.recentFailure,
+      ...(failedReads.length > 0 && { failedReads }),
       ...(work !== undefined && { work }),
       ...(others !== undefined && others.length > 0 && { otherUsers: others }),
       ...(recoveredFrom.length > 0 && { recoveredFrom }),

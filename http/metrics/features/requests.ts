@@ -51,7 +51,11 @@ export function requestsReport(shards: readonly ShardFacts[]): JsonObject {
 /** `recent_failures` in the JSON report: by error code, how many seconds ago requests failed. */
 export function failuresReport(shards: readonly ShardFacts[]): JsonObject {
   const ages: Record<string, number[]> = {};
-  for (const [code, age] of shards.flatMap(({ plane }) => plane?.failures ?? [])) {
+  // A read of cold data can also fail in the middle of a response with status 200.
+  const lists = shards.flatMap((
+    { plane, coldTrouble },
+  ) => [plane?.failures, coldTrouble.failedReads]);
+  for (const [code, age] of lists.flatMap((list) => list ?? [])) {
     if (!ages[code]?.includes(age)) (ages[code] ??= []).push(age);
   }
   return ages;

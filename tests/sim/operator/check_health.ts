@@ -62,7 +62,9 @@ export class HealthChecker {
   /** A user has got a response from the server on a machine. */
   responded(hostname: string, { status, code }: SeenResponse): void {
     const { nowMs } = this.#site, machine = this.#site.at(hostname);
-    if (!machine || status < 500 || /bucket_full|not_ready|shutting_down/.test(`${code}`)) return;
+    if (
+      !machine || status < 500 || /bucket_full|fold_behind|not_ready|shutting_down/.test(`${code}`)
+    ) return;
     const text = `${hostname} responds with ${status} ${code}`, streak = this.#streaks.get(text);
     if (streak !== undefined && this.#continues(streak)) streak.lastMs = nowMs;
     else this.#streaks.set(text, { machine, life: machine.lives, firstMs: nowMs, lastMs: nowMs });

@@ -7,6 +7,7 @@ import { storyTest, succeed } from "./story.ts";
 const READS = {
   "plain": "/chats/old",
   "multiplexed": "/__ursula/live?stream=chats/old&live=long-poll",
+  "bootstrap": "/chats/old/bootstrap",
 };
 
 for (const [kind, path] of Object.entries(READS)) {
@@ -23,7 +24,8 @@ for (const [kind, path] of Object.entries(READS)) {
       await site.pause(70_000);
       assert.equal((await operator.status())?.code, "backups_failing");
       for (const endMs = site.nowMs + 45_000; site.nowMs < endMs; await site.pause(1_000)) {
-        assert.match(await (await fetch(url + path)).text(), /cold_unavailable/);
+        const text = await fetch(url + path).then((one) => one.text()).catch(() => "cut off");
+        assert.match(text, kind === "bootstrap" ? /cut off/ : /cold_unavailable/);
       }
       assert.equal((await operator.status())?.code, "requests_failing");
       assert.equal((await (await fetch(`${url}/__ursula/health`)).json()).severity, "page");

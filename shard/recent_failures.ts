@@ -1,8 +1,9 @@
 import { ERROR_CODES, type ErrorCode, ERRORS, FAILURE_WINDOW_SECONDS } from "../protocol/mod.ts";
 
-/** Server errors that a client's own quota or conflict causes, or a node's normal start and stop. */
+/** Server errors that a client's own quota, fold or conflict causes, or a node's normal start and stop. */
 const EXPECTED: readonly ErrorCode[] = [
   "bucket_full",
+  "fold_behind",
   "subscription_busy",
   "not_ready",
   "shutting_down",
