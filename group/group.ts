@@ -39,7 +39,7 @@ import {
 import { MemberGuard } from "./member_guard.ts";
 import { DROP_VERSION, type GroupCore, type GroupOptions, RAFT_TIMING } from "./options.ts";
 import { ReadIndex } from "./read_index.ts";
-import { RecentDeletes } from "./recent_deletes.ts";
+import { RecentResets } from "./recent_resets.ts";
 import {
   AS_IS,
   type CommandResult,
@@ -66,8 +66,8 @@ export class Group {
   readonly time: GroupTime;
   /** Replaced when a RaftSnapshot is installed. */
   state: GroupState;
-  /** Replaced with the state, because a RaftSnapshot can hide any delete. */
-  deletes: RecentDeletes;
+  /** Replaced with the state, because a RaftSnapshot can hide any reset. */
+  resets: RecentResets;
   /** Whether the group is in its shard's list for the next turn. */
   dirty = false;
   /** Bootstraps in progress; see {@linkcode Group.bootstrap}. */
@@ -116,7 +116,7 @@ export class Group {
     this.id = options.id;
     this.member = options.member;
     this.state = options.state;
-    this.deletes = new RecentDeletes(options.state, options.clock);
+    this.resets = new RecentResets(options.state, options.clock);
     this.#log = options.log;
     this.#clock = options.clock;
     this.#onDirty = options.onDirty;
@@ -522,7 +522,7 @@ export class Group {
     // mark: a replica replaces its state with a RaftSnapshot
     this.#log.putSnapshotMark(this.id, mark.index, mark.term, true);
     this.state = state;
-    this.deletes = new RecentDeletes(state, this.#clock);
+    this.resets = new RecentResets(state, this.#clock);
     this.logBytes = 0;
     this.#placed = mark.index;
     this.time.observe(state.stampMs);

@@ -76,8 +76,8 @@ export class GroupData {
   exportHook: ExportHook | undefined = undefined;
   /** Streams that have changed or ended since their readers were last told. */
   readonly changed = new Set<StreamKey>();
-  /** Called when a stream is deleted, expires or is replaced. */
-  onDelete: ((key: StreamKey) => void) | undefined = undefined;
+  /** Called when a stream is deleted, expires or is replaced, and when a producer's epoch changes. */
+  onReset: ((key: StreamKey, producerId?: string) => void) | undefined = undefined;
 
   /**
    * `formation` is a short id for the cluster, and part of every incarnation. With `pinsFlushed`,
@@ -144,6 +144,10 @@ export class GroupData {
 
   /** Stores an accepted request of a producer. */
   acceptProducer(stream: Stream, producer: ProducerStamp): void {
+    // An epoch begins with sequence number 0.
+    if (producer.seq === 0 && stream.rare?.producers?.get(producer.id)) {
+      this.onReset?.(stream.key, producer.id);
+    }
     const producers = rareOf(stream).producers ??= new Producers(
       this.commandVersion >= SINCE.producersByLastUse,
     );
@@ -187,7 +191,7 @@ export class GroupData {
     this.cursorSets.ended(stream);
     this.waiting.removeAll(stream);
     this.changed.add(stream.key);
-    this.onDelete?.(stream.key);
+    this.onReset?.(stream.key);
     stream.softDeleted = true;
     stream.bucket.softDeleted++;
     updateSize(stream);
@@ -201,7 +205,7 @@ export class GroupData {
       const stream: Stream = next;
       next = undefined;
       if (!stream.softDeleted) this.changed.add(stream.key);
-      this.onDelete?.(stream.key);
+      this.onReset?.(stream.key);
       this.#drop(stream);
       const { key, rare } = stream;
       if (rare?.link !== undefined) this.paths.addErrand({ key, ...rare.link });

@@ -3,6 +3,7 @@
  *
  * - Once an attempt had an unknown outcome, the result is a success or `outcome_unknown`. After a
  *   refusal, the client would reuse the sequence number, and lose its next message as a duplicate.
+ *   The exception is a producer that was provably fenced all along, which needs its 403 to claim.
  * - A retry only goes to the incarnation of the first attempt. A recreated stream has no record of
  *   the producer, and would store the append again.
  * - Pipelined appends keep their order. After a failure, the pipeline stalls until nothing is in
@@ -54,7 +55,7 @@ interface Pending {
   readonly done: (result: CommandResult) => void;
   readonly arrivedMs: number;
   /** What the client gets unless a retry succeeds; undefined until an attempt fails. */
-  failure?: CommandResult;
+  failure?: CommandResult | undefined;
   /** The incarnation that may have stored an attempt with an unknown outcome, once it is known. */
   pinned?: string | undefined;
 }
@@ -64,6 +65,7 @@ interface Pipeline {
   readonly id: string;
   readonly group: number;
   readonly key: StreamKey;
+  readonly producerId: string | undefined;
   /** In order of arrival. */
   readonly appends: Set<Pending>;
   inFlight: number;
@@ -105,7 +107,16 @@ export class AppendRetries {
     const id = `${group} ${key.length} ${key} ${producer?.epoch} ${producer?.id}`;
     let pipeline = this.#pipelines.get(id);
     if (pipeline === undefined) {
-      pipeline = { id, group, key, appends: new Set(), inFlight: 0, isStalled: false, rounds: 0 };
+      pipeline = {
+        id,
+        group,
+        key,
+        producerId: producer?.id,
+        appends: new Set(),
+        inFlight: 0,
+        isStalled: false,
+        rounds: 0,
+      };
       this.#pipelines.set(id, pipeline);
     }
     return pipeline;
@@ -151,27 +162,37 @@ export class AppendRetries {
     const { signal } = this.#closing;
     await pause(clock, backoffMs(BACKOFF, ++pipeline.rounds), signal);
     if (signal.aborted) return this.#giveUp(pipeline, { unavailable: "stopping" });
-    const found = await ask(pipeline.group, "incarnation", { key: pipeline.key });
+    const { group, key, producerId } = pipeline;
+    const found = await ask(group, "incarnation", { key, producerId });
     if ("unavailable" in found && found.unavailable === "no_leader") {
       return this.#giveUp(pipeline, found);
     }
     pipeline.isStalled = false;
-    for (const append of [...pipeline.appends]) {
+    for (const append of [...pipeline.appends].sort((one, other) => seqOf(one) - seqOf(other))) {
       // An attempt can fail synchronously.
       if (pipeline.isStalled) return;
-      const { command, failure, arrivedMs } = append;
-      if (failure === undefined) {
-        this.#send(pipeline, append);
-      } else if (isUnchanged(found, clock.monotonicMs() - arrivedMs)) {
-        // mark: a node retries an append after a failover
-        if (failure === UNKNOWN && found.incarnation !== undefined) {
-          append.pinned = command.incarnation ?? found.incarnation;
-        }
-        this.#send(pipeline, append);
-      } else {
-        this.#finish(pipeline, append, failure);
-      }
+      this.#resend(pipeline, append, found);
     }
+  }
+
+  /** Sends an append of a stalled pipeline, if what the leader has found makes that safe. */
+  #resend(pipeline: Pipeline, append: Pending, found: ResultOf<"incarnation"> | Unavailable): void {
+    const { command, failure } = append;
+    if (failure === undefined) return this.#send(pipeline, append);
+    const ageMs = this.#options.clock.monotonicMs() - append.arrivedMs;
+    // A leader of an older release can't rule out a delete.
+    if ("unavailable" in found || found.msSinceDelete <= ageMs) {
+      return this.#finish(pipeline, append, failure);
+    }
+    const { epoch = 0, msSinceChange = 0 } = found.producer ?? {};
+    if (epoch > (command.producer?.epoch ?? Infinity) && msSinceChange > ageMs) {
+      // The producer was fenced before the request arrived, so no attempt was or will be stored.
+      append.failure = append.pinned = undefined;
+    } else if (failure === UNKNOWN && found.incarnation !== undefined) {
+      append.pinned = command.incarnation ?? found.incarnation;
+    }
+    // mark: a node retries an append after a failover
+    this.#send(pipeline, append);
   }
 
   /** Ends a pipeline with nothing in flight. @param reason for appends that were never sent */
@@ -188,6 +209,10 @@ export class AppendRetries {
 
 function isIdempotent({ producer, closed, body, allowsDuplicates }: RoutedAppend): boolean {
   return producer !== undefined || (closed && body === undefined) || allowsDuplicates === true;
+}
+
+function seqOf({ command }: Pending): number {
+  return command.producer?.seq ?? 0;
 }
 
 function isUnknown(result: CommandResult): boolean {
@@ -209,18 +234,7 @@ function awaitsEpochStart(result: CommandResult): boolean {
 function hasPredecessor(appends: Iterable<Pending>, append: Pending): boolean {
   for (const other of appends) {
     if (other === append) break;
-    if ((other.command.producer?.seq ?? 0) < (append.command.producer?.seq ?? 0)) return true;
+    if (seqOf(other) < seqOf(append)) return true;
   }
   return false;
-}
-
-/**
- * Whether the leader has proved that the stream wasn't deleted within the last `ms`. A leader of an
- * older release can't.
- */
-function isUnchanged(
-  found: ResultOf<"incarnation"> | Unavailable,
-  ms: number,
-): found is ResultOf<"incarnation"> {
-  return "msSinceDelete" in found && found.msSinceDelete > ms;
 }

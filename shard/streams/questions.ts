@@ -124,15 +124,26 @@ export const STREAM_QUESTIONS = {
     record({ link: optional(record({ home: uint, token: uint })) }),
     ({ state }, { key }) => ({ link: state.linkOf(key) }),
   ),
-  /** The incarnation at a key, if any, and for how long no stream was deleted there, at least. */
+  /**
+   * The incarnation at a key and the epoch of a producer there, if they exist, with lower bounds for the
+   * times since a delete and since a change of the epoch.
+   */
   incarnation: {
     ...toLeader(
-      { key },
-      record({ incarnation: optional(text), msSinceDelete: uint }),
-      ({ state, deletes }, { key }) => ({
-        incarnation: state.streams.get(key)?.incarnation,
-        msSinceDelete: deletes.msSince(key),
+      { key, producerId: optional(text) },
+      record({
+        incarnation: optional(text),
+        msSinceDelete: uint,
+        producer: optional(record({ epoch: uint, msSinceChange: uint })),
       }),
+      ({ state, resets }, { key, producerId = "" }) => {
+        const stream = state.streams.get(key), known = stream?.rare?.producers?.get(producerId);
+        return {
+          incarnation: stream?.incarnation,
+          msSinceDelete: resets.msSince(key),
+          producer: known && { epoch: known.epoch, msSinceChange: resets.msSince(key, producerId) },
+        };
+      },
     ),
     since: 12,
   },

@@ -61,7 +61,7 @@ export const TABLE_FIELDS: Readonly<Record<string, Readonly<Record<string, Unsto
     contentTypes: notReplicated("only saves memory"),
     exports: notReplicated("each replica counts its own exports"),
     exportHook: notReplicated("belongs to an export of this replica"),
-    onDelete: notReplicated("belongs to this replica"),
+    onReset: notReplicated("belongs to this replica"),
     changed: notReplicated("for the readers of this replica"),
   } satisfies Rest<GroupData, RecordOf<"head">>,
   Recoveries: {

@@ -36,7 +36,7 @@ export const MAY_DIFFER: Readonly<Record<string, readonly string[]>> = {
     "contentTypes",
     "exports",
     "exportHook",
-    "onDelete",
+    "onReset",
     "changed",
   ],
   ColdState: ["pinsFlushed", "hot", "oldestHotMs"],

@@ -143,6 +143,29 @@ failoverTest("a new epoch survives if its appends go through different nodes", a
   leader.continue();
 });
 
+failoverTest(
+  "a producer that was fenced before its append learns so, and can claim",
+  async (scene) => {
+    const { producer } = scene;
+    for (const epoch of ["2", "3"]) {
+      await new OneShotProducer(producer.url).append(epoch, { "producer-epoch": epoch });
+    }
+    await pause(100);
+    assert.equal(await duringCrash(scene, () => producer.append("a")), "403 producer_epoch_stale");
+  },
+);
+
+failoverTest(
+  "a stored append isn't refused because its producer was fenced since",
+  async (scene) => {
+    const response = await withLostReply(scene, () => scene.producer.append("a"), async () => {
+      await new OneShotProducer(scene.third.url + PATH).append("b", { "producer-epoch": "1" });
+    });
+    assert.equal(response, UNKNOWN);
+    assert.deepEqual(await stored(scene.producer.url), ["a", "b"]);
+  },
+);
+
 failoverTest("a retry of an append that was stored gets 204, despite If-Match", async (scene) => {
   const { producer } = scene;
   const tail = (await send(producer.url, "HEAD")).headers.get("stream-next-offset") ?? "";

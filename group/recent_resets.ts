@@ -1,0 +1,50 @@
+import { crc32 } from "node:zlib";
+import type { Clock } from "../io/mod.ts";
+import type { GroupState, StreamKey } from "../stream/mod.ts";
+
+/** How many resets a replica remembers. Each takes 16 bytes. */
+export const RECENT_RESETS_MAX = 1024;
+
+/**
+ * When this replica applied its latest _resets_, after which a duplicate can't be recognized: the end
+ * of a stream, or a new epoch of a producer. A node asks for this before it retries an append.
+ *
+ * Keys are stored as hashes. A collision only prevents a retry.
+ */
+export class RecentResets {
+  readonly #clock: Pick<Clock, "monotonicMs">;
+  /** Two ring buffers with the same indexes. */
+  readonly #hashes: number[] = [];
+  readonly #timesMs: number[] = [];
+  #next = 0;
+  /** Resets up to this time are unknown. */
+  #horizonMs: number;
+
+  /** Records the resets in `state` from now on. */
+  constructor(state: Pick<GroupState, "onReset">, clock: Pick<Clock, "monotonicMs">) {
+    state.onReset = (key, producerId) => this.#add(hashOf(key, producerId));
+    this.#clock = clock;
+    this.#horizonMs = clock.monotonicMs();
+  }
+
+  #add(hash: number): void {
+    this.#horizonMs = this.#timesMs[this.#next] ?? this.#horizonMs;
+    this.#hashes[this.#next] = hash;
+    this.#timesMs[this.#next] = this.#clock.monotonicMs();
+    this.#next = (this.#next + 1) % RECENT_RESETS_MAX;
+  }
+
+  /**
+   * A lower bound for the time since a stream with this key was deleted, or with `producerId`, since
+   * that producer's epoch changed. In whole ms.
+   */
+  msSince(key: StreamKey, producerId?: string): number {
+    const hash = hashOf(key, producerId);
+    const timesMs = this.#timesMs.filter((_, at) => this.#hashes[at] === hash);
+    return Math.floor(this.#clock.monotonicMs() - Math.max(this.#horizonMs, ...timesMs));
+  }
+}
+
+function hashOf(key: StreamKey, producerId: string | undefined): number {
+  return crc32(producerId === undefined ? key : `${key}\n${producerId}`);
+}
