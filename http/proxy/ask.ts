@@ -1,5 +1,4 @@
 import { EgressError } from "../../io/egress/mod.ts";
-import { retryWhile } from "../../node/routing/retry.ts";
 import {
   CONTENT_SECURITY_POLICY,
   CONTENT_TYPE,
@@ -19,20 +18,13 @@ import {
   respondError,
   respondFailure,
 } from "../reply.ts";
-import {
-  checkSignature,
-  needFor,
-  refuseUrl,
-  RESPONSE_SECONDS,
-  shownUrl,
-  signedId,
-} from "./access.ts";
+import { checkSignature, needFor, refuseUrl, shownUrl, signedId } from "./access.ts";
+import { createAnswer, deleteAnswer } from "./answer_stream.ts";
 import type { Attempt, Claim } from "./attempt.ts";
 import type { ProxyContext } from "./context.ts";
 import {
   keyOf,
   STREAM_ATTEMPT,
-  typeWith,
   UPSTREAM_CONTENT_TYPE,
   UPSTREAM_RESPONSE,
   UPSTREAM_STATUS,
@@ -248,9 +240,9 @@ async function store(
   const ring = await keys.get();
   if ("unavailable" in ring) return fail(respondFailure(ring));
   if (incarnation !== undefined) {
-    const deleted = await streams.delete({ type: "delete", key, incarnation });
+    const failure = await deleteAnswer(context, key, incarnation);
     // An attempt has the right to its id, even if the earlier answer has gone meanwhile.
-    if (!("ok" in deleted) && claim === undefined) return fail(respondFailure(deleted));
+    if (failure !== undefined && claim === undefined) return fail(failure);
   }
   const own = await createAnswer(context, key, type);
   if (typeof own !== "string") return fail(own);
@@ -261,27 +253,4 @@ async function store(
   }
   proxy.copy(key, own, response, place);
   return respondBegun(context, 201, base, ring, { id, type, head });
-}
-
-/**
- * Creates the stream for an answer, and returns its incarnation. Retries during a failover, because the
- * model has already been asked.
- */
-async function createAnswer(
-  { streams, clock }: ProxyContext,
-  key: string,
-  type: string,
-): Promise<string | Reply> {
-  const settings = { contentType: typeWith(type), ttlSeconds: RESPONSE_SECONDS, closed: false };
-  let attempts = 0;
-  const result = await retryWhile(clock, () => {
-    attempts++;
-    return streams.create({ type: "create", key, ...settings }, "make");
-  }, (one) => "unavailable" in one && ["outcome_unknown", "no_leader"].includes(one.unavailable));
-  if ("unavailable" in result) return respondFailure(result);
-  // Only this request has the right to the key, so an empty stream is from an earlier attempt.
-  const isOwn = "ok" in result &&
-    (result.ok === "created" ||
-      (result.ok === "existed" && attempts > 1 && result.facts.tail === 0));
-  return isOwn ? result.facts.incarnation : refuse("STORAGE_ERROR");
 }
