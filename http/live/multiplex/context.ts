@@ -1,4 +1,5 @@
 import type { Listings } from "../../../node/streams/listing.ts";
+import type { Traffic } from "../../exchange.ts";
 import type { FoldsContext } from "../../folds/context.ts";
 import type { SignalsContext } from "../../signals/context.ts";
 import type { LiveContext } from "../context.ts";
@@ -7,4 +8,6 @@ import type { LiveContext } from "../context.ts";
 export interface MultiplexContext extends LiveContext, FoldsContext, SignalsContext {
   /** Finds the streams that match a pattern. */
   readonly listings: Listings;
+  /** Errors in events count for health, although the response has status 200. */
+  readonly traffic: Pick<Traffic, "failures">;
 }

@@ -426,6 +426,7 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
       const code = unavailable === "not_leader" || unavailable === "stopping"
         ? "no_leader"
         : unavailable;
+      this.#context.traffic.failures.add(code, this.#context.clock.monotonicMs());
       return this.#retryLater(stream, code);
     }
     const { refused, facts } = why;
