@@ -67,7 +67,8 @@ export class EarlierClusters {
       if (newest !== undefined) {
         const more = older.length === 0 ? "" : ` and ${older.length} before it`;
         return `${has}, which it still needs for the backup ${newest}${more}; automatic backups ` +
-          "expire, and others can be replaced with ursulactl backup and ursulactl backup prune";
+          "expire, and to replace the others, run ursulactl backup, and then ursulactl " +
+          "backup prune --keep N";
       }
       if (inUse.some((user) => this.#backupsThatNeed(other, user).length > 0)) {
         return `${has}, which another cluster of this name still needs for its backups`;
