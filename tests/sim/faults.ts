@@ -130,7 +130,7 @@ export async function failDisk(
   await world.events(2 * EVENTS_MAX, () => fault.path !== undefined || !node.running);
   // A node can continue without a copy of an object for some time.
   const isFatal = fault.path !== undefined && !fault.path.startsWith(COLD_ROOT);
-  if (isFatal) await mustEnd(world, node, `${operation} failed`);
+  if (isFatal) await mustEnd(world, node, `${operation} of ${fault.path} failed`);
   if (node.running) node.kill();
   const losesPower = world.plan.fsync && random.chance(0.5);
   if (losesPower) node.cutPower();
