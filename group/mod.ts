@@ -27,6 +27,7 @@ export {
   type CommandResult,
   type Completion,
   cutSlices,
+  isUnknown,
   joinSlices,
   type MaybePromise,
   type ReadRequest,

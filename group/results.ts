@@ -51,6 +51,11 @@ export interface Unavailable {
 /** The result of a command. */
 export type CommandResult = Outcome | Unavailable;
 
+/** Whether a command may have been applied, or may still be. */
+export function isUnknown(result: CommandResult): boolean {
+  return "unavailable" in result && result.unavailable === "outcome_unknown";
+}
+
 /** A read of a stream in its group. */
 export interface ReadRequest {
   readonly key: StreamKey;

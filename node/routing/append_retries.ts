@@ -12,7 +12,7 @@
  * @module
  */
 
-import type { CommandResult, Unavailable } from "../../group/mod.ts";
+import { type CommandResult, isUnknown, type Unavailable } from "../../group/mod.ts";
 import { type Backoff, backoffMs, type Clock, pause } from "../../io/mod.ts";
 import type { GroupAccess, ResultOf } from "../../shard/mod.ts";
 import type { AppendStream, Command, StreamKey } from "../../stream/mod.ts";
@@ -213,10 +213,6 @@ function isIdempotent({ producer, closed, body, allowsDuplicates }: RoutedAppend
 
 function seqOf({ command }: Pending): number {
   return command.producer?.seq ?? 0;
-}
-
-function isUnknown(result: CommandResult): boolean {
-  return "unavailable" in result && result.unavailable === "outcome_unknown";
 }
 
 /** Whether the stream lacks an earlier append of the producer. */

@@ -1,4 +1,9 @@
-import type { CommandResult, MaybePromise, Unavailable } from "../../group/mod.ts";
+import {
+  type CommandResult,
+  isUnknown,
+  type MaybePromise,
+  type Unavailable,
+} from "../../group/mod.ts";
 import { type Clock, pause } from "../../io/mod.ts";
 import type { GroupAccess } from "../../shard/mod.ts";
 import type { Command } from "../../stream/mod.ts";
@@ -39,7 +44,7 @@ export function submitUntilKnown(
   return retryWhile(
     clock,
     () => access.submit(group, command),
-    (result) => "unavailable" in result && result.unavailable === "outcome_unknown",
+    isUnknown,
   );
 }
 

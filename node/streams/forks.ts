@@ -1,9 +1,10 @@
-import type {
-  CommandResult,
-  MaybePromise,
-  ReadRequest,
-  ReadResult,
-  Unavailable,
+import {
+  type CommandResult,
+  isUnknown,
+  type MaybePromise,
+  type ReadRequest,
+  type ReadResult,
+  type Unavailable,
 } from "../../group/mod.ts";
 import type { Clock } from "../../io/mod.ts";
 import { type GroupAccess, groupOf } from "../../shard/mod.ts";
@@ -296,10 +297,6 @@ export class Forks {
 
 function isReserved(result: CommandResult): boolean {
   return "refused" in result && result.refused === "path_reserved";
-}
-
-function isUnknown(result: CommandResult): boolean {
-  return "unavailable" in result && result.unavailable === "outcome_unknown";
 }
 
 function isSourceMissing(result: CommandResult): boolean {

@@ -1,14 +1,15 @@
-import type {
-  BootstrapBroken,
-  BootstrapRequest,
-  BootstrapResult,
-  BootstrapStart,
-  BootstrapStretch,
-  CommandResult,
-  PublishedSnapshot,
-  ReadRequest,
-  ReadResult,
-  Unavailable,
+import {
+  type BootstrapBroken,
+  type BootstrapRequest,
+  type BootstrapResult,
+  type BootstrapStart,
+  type BootstrapStretch,
+  type CommandResult,
+  isUnknown,
+  type PublishedSnapshot,
+  type ReadRequest,
+  type ReadResult,
+  type Unavailable,
 } from "../../group/mod.ts";
 import type { Clock } from "../../io/mod.ts";
 import { bucketOf } from "../../protocol/mod.ts";
@@ -240,7 +241,7 @@ function isReserved(result: CommandResult): boolean {
 
 /** The stream doesn't exist, whatever happened to its bucket. */
 function inTime(result: CommandResult): CommandResult {
-  return "unavailable" in result && result.unavailable === "outcome_unknown" ? NO_LEADER : result;
+  return isUnknown(result) ? NO_LEADER : result;
 }
 
 function isBucketBusy(result: CommandResult): boolean {

@@ -21,7 +21,13 @@
  * @module
  */
 
-import type { CommandResult, Group, MaybePromise, Unavailable } from "../../group/mod.ts";
+import {
+  type CommandResult,
+  type Group,
+  isUnknown,
+  type MaybePromise,
+  type Unavailable,
+} from "../../group/mod.ts";
 import { type Backoff, backoffMs, type Clock, pause } from "../../io/mod.ts";
 import {
   ColdError,
@@ -191,10 +197,6 @@ async function stage(
 
 function isCondemned(result: CommandResult): boolean {
   return "ok" in result && result.ok === "condemned";
-}
-
-function isUnknown(result: CommandResult): boolean {
-  return "unavailable" in result && result.unavailable === "outcome_unknown";
 }
 
 /** A snapshot that was published before can have this object or another one. */
