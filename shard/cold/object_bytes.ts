@@ -7,6 +7,7 @@ import {
   unlessAborted,
 } from "../../storage/cold/mod.ts";
 import { type ColdState, copySlices, type ObjectName, type Slice } from "../../stream/mod.ts";
+import { RecentFailures } from "../recent_failures.ts";
 
 /** Most bytes of an object in one result of `fetch`: a block of the reader. */
 export const FETCH_BYTES_MAX = 1 << 20;
@@ -152,6 +153,8 @@ export function failureOf(reason: unknown): Unavailable {
 
 /** Logs failed reads, but rarely, however many readers there are. */
 export class ReadFailures {
+  /** When reads have failed lately, for health. */
+  readonly errors: RecentFailures = new RecentFailures();
   readonly #log: LogLine;
   /** When the log last had a line about an object, or about the store. The oldest is first. */
   readonly #loggedMs = new Map<string, number>();
@@ -172,6 +175,7 @@ export class ReadFailures {
   report(reason: unknown, nowMs: number): void {
     const what = reason instanceof Error ? reason.message : String(reason);
     this.#last = { text: what, atMs: nowMs };
+    this.errors.add(isDamage(reason) ? "cold_damaged" : "cold_unavailable", nowMs);
     const subject = isDamage(reason) ? reason.key : "";
     const loggedMs = this.#loggedMs.get(subject);
     if (loggedMs !== undefined && nowMs - loggedMs < QUIET_MS) return;

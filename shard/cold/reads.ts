@@ -19,7 +19,6 @@ import {
   sliceOf,
   type TimeRuns,
 } from "../../stream/mod.ts";
-import { RecentFailures } from "../recent_failures.ts";
 import { Semaphore } from "../semaphore.ts";
 import type { ColdCounters } from "./facts.ts";
 import {
@@ -96,7 +95,6 @@ export class ColdReads {
   readonly #semaphore = new Semaphore(READ_BYTES_MAX, READS_WAITING_MAX);
   readonly #underWay = new Set<AbortController>();
   readonly #rows = new RangeRows(ROWS_BYTES_MAX);
-  readonly #failedReads = new RecentFailures();
   #closed = false;
 
   constructor({ tier, clock, counters, log, repair }: ColdReadsOptions) {
@@ -119,7 +117,7 @@ export class ColdReads {
 
   /** The errors of recent reads, each with its age in seconds. */
   get failedReads(): [code: string, age: number][] {
-    return this.#failedReads.list(this.#clock.monotonicMs());
+    return this.#failures.errors.list(this.#clock.monotonicMs());
   }
 
   /** Aborts all reads in progress. They end with `stopping`. */
@@ -268,10 +266,7 @@ export class ColdReads {
       if (reason === STOPPING || this.#closed) return STOPPING;
       this.#counters.readFailures++;
       this.#failures.report(reason, this.#clock.monotonicMs());
-      const failure = failureOf(reason);
-      const code = failure.unavailable === "cold_damaged" ? "cold_damaged" : "cold_unavailable";
-      this.#failedReads.add(code, this.#clock.monotonicMs());
-      return failure;
+      return failureOf(reason);
     } finally {
       timer.cancel();
       this.#underWay.delete(aborting);
