@@ -477,12 +477,17 @@ Deno.test("in a terminal, retain asks before a number without a unit deletes mes
     const { headers } = await fetch(`${server().url}/asked/ab`, { method: "HEAD" });
     return [headers.get("stream-max-age"), headers.get("stream-max-bytes")];
   };
-  for (const line of ["/asked --max-age 7", "/asked/ab --max-age 365", "/asked --max-bytes 7"]) {
+  const meanings = {
+    "/asked --max-age 7": "7 seconds",
+    "/asked/ab --max-age 365": "365 seconds",
+    "/asked --max-bytes 7": "7 bytes",
+  };
+  for (const [line, meaning] of Object.entries(meanings)) {
     for (const answer of ["", "\n", "no\n"]) {
       const { code, stderr } = await retain(line, answer);
       assert.match(
         stderr,
-        /means (7 seconds|365 seconds|7 bytes)\. .* \[y\/N\] .*nothing was changed/,
+        new RegExp(`means ${meaning}\\. .* \\[y/N\\] .*nothing was changed`),
       );
       assert.deepEqual([code, await limits()], [1, [null, null]]);
     }

@@ -62,7 +62,9 @@ for (const major of variants([12, 11, 10])) {
 
     await test.step("an installation from the git URL passes the smoke test", async () => {
       await shell(`mkdir git; cd git; echo {} > package.json; ${fromGit}`);
-      const options = { cwd: `${folder}/git`, env: { ...env, ...OFFLINE } };
+      // The package must work without a network or npm's cache.
+      const alone = { ...env, ...OFFLINE, npm_config_cache: `${folder}/empty` };
+      const options = { cwd: `${folder}/git`, env: alone };
       await smokeTest({ command: ["npx", "ursula"], ...options }, ["npx", "ursulactl"]);
     });
 

@@ -20,7 +20,7 @@ import { run } from "./commands.ts";
 const PATH = "/smoke/settings";
 const headers = { "content-type": "application/json" };
 /** Warnings of a server whose disk or first election is slow, because the machine is busy. */
-const SLOWNESS = /disk slow: |have no leader$|they elect no leader\./;
+const SLOWNESS = / warn .*(?:disk slow: |have no leader$|they elect no leader\.)/;
 
 /** How to start the server. */
 export interface SmokeOptions extends Pick<ServerOptions, "command" | "cwd" | "env" | "dataDir"> {
@@ -40,6 +40,7 @@ export async function smokeTest(options: SmokeOptions, ctl?: readonly string[]):
     assert.equal(JSON.parse(metrics.text).cores.length, 2);
     await write(server.url);
     await read(server.url);
+    await loadPage(server.url);
     await loadConsole(server.adminUrl);
     await stop(server, 1);
     await server.restart();
@@ -74,10 +75,15 @@ async function read(url: string): Promise<void> {
   assert.equal((await send(`${url}${PATH}/state`, "GET")).text, '{"a":1,"b":2}');
 }
 
-async function loadConsole(url: string): Promise<void> {
+async function loadPage(url: string): Promise<string> {
   const page = await send(`${url}/`, "GET", { headers: { accept: "text/html" } });
   assert.match(page.text, /^<!doctype html>/i);
-  const [, script = assert.fail(page.text)] = /<script[^>]* src="([^"]+)"/.exec(page.text) ?? [];
+  return page.text;
+}
+
+async function loadConsole(url: string): Promise<void> {
+  const html = await loadPage(url);
+  const [, script = assert.fail(html)] = /<script[^>]* src="([^"]+)"/.exec(html) ?? [];
   assertStatus(await send(new URL(script, url).href, "GET"), 200);
 }
 
