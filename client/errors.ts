@@ -88,6 +88,29 @@ export class UrsulaError extends Error {
   }
 }
 
+/** Whether this is an error of the client, even of another copy of it in the same program. */
+export function isUrsulaError(error: unknown): error is UrsulaError {
+  try {
+    return (error as Error | undefined)?.name === "UrsulaError";
+  } catch {
+    // A handler can throw anything, even an object whose getters throw.
+    return false;
+  }
+}
+
+/** Whether this is an {@linkcode UrsulaError} with one of these codes. A typo doesn't compile. */
+export function hasCode<Code extends ServerErrorCode | ClientErrorCode>(
+  error: unknown,
+  ...codes: readonly Code[]
+): error is UrsulaError & { readonly code: Code } {
+  return isUrsulaError(error) && codes.includes(error.code as Code);
+}
+
+/** Whether this is an {@linkcode UrsulaError} with one of these HTTP statuses. */
+export function hasStatus(error: unknown, ...statuses: readonly number[]): boolean {
+  return isUrsulaError(error) && statuses.includes(error.status);
+}
+
 /**
  * Creates the error for a response that a proxy has changed, or that belongs to another request.
  * Another attempt can't help.

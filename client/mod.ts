@@ -37,7 +37,7 @@ export type { Bytes, Source, StartSource } from "./content.ts";
 export type { RetryLaterOptions } from "./decisions.ts";
 export { GiveUp, RetryLater } from "./decisions.ts";
 export type { Appended, ClientErrorCode, ErrorCode, ErrorDetails } from "./errors.ts";
-export { UrsulaError } from "./errors.ts";
+export { hasCode, UrsulaError } from "./errors.ts";
 export type { BuiltinFold, Fold, FoldInfo, FoldOptions } from "./fold.ts";
 export type {
   FollowedBatch,
@@ -58,6 +58,7 @@ export type { Part } from "./multipart.ts";
 export { readMultipart } from "./multipart.ts";
 export type { OpenOptions, Reader, WaitOptions } from "./reader.ts";
 export type { Retention } from "./retention.ts";
+export { backoffMs, isRetryable } from "./retry.ts";
 export type { Batch } from "./session.ts";
 export type { Misspelled } from "./start.ts";
 export type {
