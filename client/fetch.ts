@@ -14,15 +14,15 @@
  */
 
 import { onAbort } from "./abort.ts";
-import type { ConnectOptions } from "./connection.ts";
-import { askBackend, chatOf, idIn } from "./fetch_chats.ts";
-import { ATTEMPT, begunIn, errorIn, initOf, PROXY, ProxyClient } from "./fetch_proxy.ts";
-import { type Known, type ResponseStorage, Unfinished } from "./fetch_storage.ts";
-import { newId } from "./known.ts";
-import { discard, wasNotSent } from "./response.ts";
+import type { ConnectOptions } from "./transport/connection.ts";
+import { askBackend, chatOf, idIn } from "./fetch/chats.ts";
+import { ATTEMPT, begunIn, errorIn, initOf, PROXY, ProxyClient } from "./fetch/proxy.ts";
+import { type Known, type ResponseStorage, Unfinished } from "./fetch/storage.ts";
+import { newId } from "./writing/known.ts";
+import { discard, wasNotSent } from "./transport/response.ts";
 
-export type { ConnectOptions } from "./connection.ts";
-export { type ResponseStorage, storageIn } from "./fetch_storage.ts";
+export type { ConnectOptions } from "./transport/connection.ts";
+export { type ResponseStorage, storageIn } from "./fetch/storage.ts";
 
 /** Options of {@linkcode createDurableFetch}. */
 export interface DurableFetchOptions extends Pick<ConnectOptions, "token" | "fetch"> {

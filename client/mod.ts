@@ -16,13 +16,13 @@
  * @module
  */
 
-import { type Bucket, bucketOf, type ListOptions } from "./bucket.ts";
-import { connect, type Connection, type ConnectOptions } from "./connection.ts";
-import type { FollowOptions, PatternReader } from "./follow.ts";
-import { Stream, type StreamOptions } from "./stream.ts";
-import { type Subscription, subscriptionOf } from "./subscription.ts";
-import type { Wake } from "./wake.ts";
-import type { KnownKeys } from "./webhook.ts";
+import { type Bucket, bucketOf, type ListOptions } from "./resources/bucket.ts";
+import { connect, type Connection, type ConnectOptions } from "./transport/connection.ts";
+import type { FollowOptions, PatternReader } from "./reading/pattern.ts";
+import { Stream, type StreamOptions } from "./resources/stream.ts";
+import { type Subscription, subscriptionOf } from "./workers/subscription.ts";
+import type { Wake } from "./workers/wake.ts";
+import type { KnownKeys } from "./workers/webhook.ts";
 
 export type {
   Bucket,
@@ -30,37 +30,43 @@ export type {
   Deletion,
   ListedStream,
   ListOptions,
-} from "./bucket.ts";
+} from "./resources/bucket.ts";
 export type { ServerErrorCode } from "./codes.ts";
-export type { ConnectOptions } from "./connection.ts";
-export type { Bytes, Source, StartSource } from "./content.ts";
-export type { RetryLaterOptions } from "./decisions.ts";
-export { GiveUp, RetryLater } from "./decisions.ts";
+export type { ConnectOptions } from "./transport/connection.ts";
+export type { Bytes, Source, StartSource } from "./encoding/content.ts";
+export type { RetryLaterOptions } from "./workers/decisions.ts";
+export { GiveUp, RetryLater } from "./workers/decisions.ts";
 export type { Appended, ClientErrorCode, ErrorCode, ErrorDetails } from "./errors.ts";
 export { hasCode, UrsulaError } from "./errors.ts";
-export type { BuiltinFold, Fold, FoldInfo, FoldOptions } from "./fold.ts";
+export type { BuiltinFold, Fold, FoldInfo, FoldOptions } from "./resources/fold.ts";
 export type {
   FollowedBatch,
   FollowedMessage,
   FollowOptions,
   PatternReader,
   Position,
-} from "./follow.ts";
+} from "./reading/pattern.ts";
 export type {
   FailedEvent,
   FailedOptions,
   MessageCounts,
   Retried,
   SubscriptionInfo,
-} from "./given_up.ts";
-export type { DeliveryOptions, LaterOptions, Scheduled, Waiting, WaitingOptions } from "./later.ts";
-export type { Part } from "./multipart.ts";
-export { readMultipart } from "./multipart.ts";
-export type { OpenOptions, Reader, WaitOptions } from "./reader.ts";
-export type { Retention } from "./retention.ts";
+} from "./workers/dead_letters.ts";
+export type {
+  DeliveryOptions,
+  LaterOptions,
+  Scheduled,
+  Waiting,
+  WaitingOptions,
+} from "./writing/scheduled.ts";
+export type { Part } from "./encoding/multipart.ts";
+export { readMultipart } from "./encoding/multipart.ts";
+export type { OpenOptions, Reader, WaitOptions } from "./reading/reader.ts";
+export type { Retention } from "./resources/retention.ts";
 export { backoffMs, isRetryable } from "./retry.ts";
-export type { Batch } from "./session.ts";
-export type { Misspelled } from "./start.ts";
+export type { Batch } from "./reading/session.ts";
+export type { Misspelled } from "./encoding/offsets.ts";
 export type {
   AppendOptions,
   Chunk,
@@ -74,8 +80,13 @@ export type {
   Stream,
   StreamInfo,
   StreamOptions,
-} from "./stream.ts";
-export type { SubscribeOptions, Subscription, UpdateOptions, WorkOptions } from "./subscription.ts";
+} from "./resources/stream.ts";
+export type {
+  SubscribeOptions,
+  Subscription,
+  UpdateOptions,
+  WorkOptions,
+} from "./workers/subscription.ts";
 export type {
   Events,
   Handler,
@@ -86,7 +97,7 @@ export type {
   PendingStream,
   ProcessOptions,
   Wake,
-} from "./wake.ts";
+} from "./workers/wake.ts";
 
 /** A server or a cluster. */
 export class Ursula {
@@ -133,7 +144,7 @@ export class Ursula {
     options: FollowOptions<S> = {},
   ): PatternReader<T, S> {
     const connection = this.#connection;
-    const load = () => import("./follow.ts");
+    const load = () => import("./reading/pattern.ts");
     return {
       async *batches() {
         yield* (await load()).batchesOf<T, S>(connection, pattern, options);
@@ -168,13 +179,13 @@ export class Ursula {
    * @throws {UrsulaError} `invalid_signature` if it isn't
    */
   async webhook(request: Request): Promise<Wake> {
-    const { readWebhook } = await import("./webhook.ts");
+    const { readWebhook } = await import("./workers/webhook.ts");
     return readWebhook(this.#connection, this.#keys, request);
   }
 
   /** Lists the names of all buckets in alphabetical order. */
   async *buckets(options: ListOptions = {}): AsyncGenerator<string, void, void> {
-    const { pagesOf } = await import("./listing.ts");
+    const { pagesOf } = await import("./resources/listing.ts");
     for await (const { buckets = [] } of pagesOf(this.#connection, "/", options)) {
       for (const { bucket_id } of buckets) yield bucket_id;
     }

@@ -1,5 +1,5 @@
 import { Buffer } from "node:buffer";
-import { endOfCharacters } from "../client/content.ts";
+import { endOfCharacters } from "../client/encoding/content.ts";
 import { joined } from "./lines.ts";
 
 const encoder = new TextEncoder();

@@ -5,7 +5,7 @@
  */
 
 import type { Batch, LastOptions, Stream } from "../../client/mod.ts";
-import { isJson } from "../../client/content.ts";
+import { isJson } from "../../client/encoding/content.ts";
 import type { Message } from "../messages/message.ts";
 import { readBody, send, sendForJson, ursula } from "./server.ts";
 

@@ -1,6 +1,6 @@
 import { useState } from "preact/hooks";
-import { isJson } from "../../client/content.ts";
-import type { WaitingPage } from "../../client/later.ts";
+import { isJson } from "../../client/encoding/content.ts";
+import type { WaitingPage } from "../../client/writing/scheduled.ts";
 import { sendForJson } from "../api/server.ts";
 import { clientStream, type StreamName, streamPath } from "../api/streams.ts";
 import { formatCount, formatTime } from "../text/numbers.ts";

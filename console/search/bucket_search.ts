@@ -5,7 +5,7 @@
  * @module
  */
 
-import { isJson } from "../../client/content.ts";
+import { isJson } from "../../client/encoding/content.ts";
 import { UrsulaError } from "../../client/mod.ts";
 import { ursula } from "../api/server.ts";
 import { readFacts, readTimes, type StreamName } from "../api/streams.ts";

@@ -10,7 +10,7 @@
  */
 
 import { bytesBetween } from "../api/offsets.ts";
-import { isJson } from "../../client/content.ts";
+import { isJson } from "../../client/encoding/content.ts";
 import { readBody, send, urlOf } from "../api/server.ts";
 import { readBetween, type StreamFacts, type StreamName, streamPath } from "../api/streams.ts";
 import { EMPTY_FEED, type FeedStart, type FeedState } from "../messages/feed.ts";

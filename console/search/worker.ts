@@ -5,7 +5,7 @@
  * @module
  */
 
-import { splitJson } from "../../client/json_array.ts";
+import { splitJson } from "../../client/encoding/json_array.ts";
 import type { Message } from "../messages/message.ts";
 import type { Filter } from "./filter.ts";
 

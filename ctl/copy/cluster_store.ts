@@ -1,4 +1,4 @@
-import { joinBytes } from "../../client/content.ts";
+import { joinBytes } from "../../client/encoding/content.ts";
 import { ADMIN_PATHS, CONTENT_RANGE } from "../../protocol/mod.ts";
 import { ColdError, type ColdStore, type ObjectStat } from "../../storage/cold/mod.ts";
 import { CallError } from "../client.ts";

@@ -6,7 +6,7 @@
  */
 
 import { inParallel } from "../../client/parallel.ts";
-import { pathsOf } from "../../client/path.ts";
+import { pathsOf } from "../../client/encoding/path.ts";
 import {
   CONTENT_TYPE,
   STREAM_DELIVER_AT,

@@ -1,4 +1,4 @@
-import { joinBytes } from "../../client/content.ts";
+import { joinBytes } from "../../client/encoding/content.ts";
 import { CallError, reasonOf, refusal } from "../client.ts";
 
 /** Time limit for a response, and for its next bytes. */

@@ -1,4 +1,4 @@
-import { pathsOf } from "../../client/path.ts";
+import { pathsOf } from "../../client/encoding/path.ts";
 import { type FoldJson, formatOffset } from "../../protocol/mod.ts";
 import { CallError } from "../client.ts";
 import { CliError } from "../errors.ts";

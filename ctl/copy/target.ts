@@ -1,6 +1,6 @@
 import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
-import { pathsOf } from "../../client/path.ts";
+import { pathsOf } from "../../client/encoding/path.ts";
 import {
   CONTENT_TYPE,
   COPY_BASE,

@@ -5,9 +5,9 @@
  */
 
 import { Buffer } from "node:buffer";
-import type { WaitingPage } from "../../client/later.ts";
-import { readMultipart } from "../../client/multipart.ts";
-import { pathsOf } from "../../client/path.ts";
+import type { WaitingPage } from "../../client/writing/scheduled.ts";
+import { readMultipart } from "../../client/encoding/multipart.ts";
+import { pathsOf } from "../../client/encoding/path.ts";
 import type {
   CopiedSettings,
   FoldJson,

@@ -1,4 +1,4 @@
-import { offsetFor } from "../../client/start.ts";
+import { offsetFor } from "../../client/encoding/offsets.ts";
 import type { SubscriptionStatus } from "../../protocol/mod.ts";
 import { CallError, type NodeClient } from "../client.ts";
 import type { Context } from "../context.ts";

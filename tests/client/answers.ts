@@ -5,7 +5,7 @@
  */
 
 import { Ursula } from "../../client/mod.ts";
-import type { ConnectOptions } from "../../client/connection.ts";
+import type { ConnectOptions } from "../../client/transport/connection.ts";
 
 /** The server responds, closes the connection, or never responds. */
 export type Answer = Response | Error | "silence";

@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { ConnectOptions } from "../../client/connection.ts";
+import type { ConnectOptions } from "../../client/transport/connection.ts";
 import { Ursula } from "../../client/mod.ts";
 import { type Item, parseItems } from "../../http/multi_write/request.ts";
 import { PATIENCE_MS } from "../../http/multi_write/results.ts";

@@ -56,9 +56,9 @@ const SIGNALS: Record<string, Open> = {
 async function outcomeOf(open: Open, trouble: Partial<ReturnType<typeof given>["state"]>) {
   // Loading a module takes real time.
   await Promise.all([
-    import("../../client/callers.ts"),
-    import("../../client/follow.ts"),
-    import("../../client/signals.ts"),
+    import("../../client/sharing/callers.ts"),
+    import("../../client/reading/pattern.ts"),
+    import("../../client/signals/channel.ts"),
   ]);
   using time = new VirtualTime();
   const pass = (ms: number) => time.until(new Promise((resolve) => setTimeout(resolve, ms)));

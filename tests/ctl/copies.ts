@@ -7,7 +7,7 @@
 
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
-import { readMultipart } from "../../client/multipart.ts";
+import { readMultipart } from "../../client/encoding/multipart.ts";
 import { batchOf } from "../fixtures/batch.ts";
 import { eventually } from "../http/expect.ts";
 import { NodeWithin } from "../http/node.ts";

@@ -1,4 +1,4 @@
-import { connect, type Connection } from "../../../client/connection.ts";
+import { connect, type Connection } from "../../../client/transport/connection.ts";
 import { type ConnectOptions, Ursula, UrsulaError } from "../../../client/mod.ts";
 import type { FeatureWorld } from "./feature.ts";
 import type { Token } from "./tokens.ts";

@@ -4,8 +4,8 @@
  * @module
  */
 
-import { TRANSIENT_ERRORS } from "../../../client/connection.ts";
-import { codeOf } from "../../../client/failures.ts";
+import { TRANSIENT_ERRORS } from "../../../client/transport/connection.ts";
+import { codeOf } from "../../../client/workers/failures.ts";
 import { type Events, GiveUp, RetryLater, type SubscribeOptions } from "../../../client/mod.ts";
 import { pause } from "../../../io/mod.ts";
 import { ADMIN_PATHS } from "../../../protocol/mod.ts";

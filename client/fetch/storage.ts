@@ -1,0 +1,125 @@
+/**
+ * Remembers the unfinished responses of the durable `fetch`.
+ *
+ * @module
+ */
+
+import type { Ursula } from "../mod.ts";
+
+/** Remembers unfinished responses, such as `sessionStorage`. */
+export interface ResponseStorage {
+  /** Returns null if there is no such name. */
+  getItem(name: string): string | null | Promise<string | null>;
+  /** Also replaces an earlier value. */
+  setItem(name: string, value: string): unknown;
+  /** Forgets a name. */
+  removeItem(name: string): unknown;
+}
+
+/** Signed URLs are valid for as long. */
+const DAY_SECONDS = 86_400;
+const PREFIX = "ursula:";
+
+/**
+ * Remembers unfinished responses in streams, for all who can read these.
+ *
+ * @param path first part of their names, such as `answers`
+ */
+export function storageIn(ursula: Pick<Ursula, "stream">, path: string): ResponseStorage {
+  const streamOf = (name: string) => ursula.stream<string>(`${path}/${name}`);
+  const setItem = async (name: string, value: string) => {
+    await streamOf(name).create({ ttlSeconds: DAY_SECONDS });
+    await streamOf(name).append(value);
+  };
+  return {
+    async getItem(name) {
+      if (!await streamOf(name).info()) return null;
+      return (await streamOf(name).last(1)).messages[0] || null;
+    },
+    setItem,
+    removeItem: (name) => setItem(name, ""),
+  };
+}
+
+/** An unfinished response. Pages of other releases may read and write this, too. */
+export interface Known {
+  /** Identifies the request. */
+  readonly request: string;
+  /** The name of its attempt. Earlier releases have none. */
+  readonly attempt?: string | undefined;
+  /** Path of its signed URL, and what signs it. Until it has begun, there is no signature. */
+  readonly path: string;
+  readonly signed: Readonly<Record<string, string>>;
+  readonly type: string;
+  /** Its status and headers, as in `Upstream-Response`. */
+  readonly head?: string | undefined;
+}
+
+/** Changes a storage in the order of the calls. If that fails, only a reload loses the response. */
+export class Unfinished {
+  readonly #storage: ResponseStorage;
+  /** By name: the last change that is under way. */
+  readonly #changes = new Map<string, Promise<void>>();
+  /** What the storage has failed to forget. */
+  readonly #ended = new Set<string>();
+
+  constructor(storage: ResponseStorage = ownStorage()) {
+    this.#storage = storage;
+  }
+
+  async get(name: string): Promise<Known | undefined> {
+    await this.#changes.get(name);
+    const stored = await this.#stored(name);
+    return stored && this.#ended.has(idOf(stored)) ? undefined : stored;
+  }
+
+  /** Remembers a new request instead of any other. */
+  set(name: string, known: Known): Promise<void> {
+    return this.#change(name, () => this.#storage.setItem(PREFIX + name, JSON.stringify(known)));
+  }
+
+  /** Replaces or forgets what is known, unless another request has taken its place. */
+  update(name: string, before: Known, after?: Known): void {
+    void this.#change(name, async () => {
+      const id = idOf(before);
+      if (!after) this.#ended.add(id);
+      const stored = await this.#stored(name);
+      if (stored && idOf(stored) === id) {
+        if (after) await this.#storage.setItem(PREFIX + name, JSON.stringify(after));
+        else await this.#storage.removeItem(PREFIX + name);
+      }
+      this.#ended.delete(id);
+    });
+  }
+
+  async #stored(name: string): Promise<Known | undefined> {
+    const text = await this.#storage.getItem(PREFIX + name);
+    return text ? JSON.parse(text) : undefined;
+  }
+
+  #change(name: string, change: () => unknown): Promise<void> {
+    const done: Promise<void> = Promise.resolve(this.#changes.get(name)).then(change)
+      .catch(() => {})
+      .then(() => void (this.#changes.get(name) === done && this.#changes.delete(name)));
+    this.#changes.set(name, done);
+    return done;
+  }
+}
+
+function idOf({ attempt, path }: Known): string {
+  return attempt ?? path;
+}
+
+function ownStorage(): ResponseStorage {
+  try {
+    if (globalThis.sessionStorage) return sessionStorage;
+  } catch {
+    // The page must not use it.
+  }
+  const values = new Map<string, string>();
+  return {
+    getItem: (key) => values.get(key) ?? null,
+    setItem: (key, value) => void values.set(key, value),
+    removeItem: (key) => void values.delete(key),
+  };
+}

@@ -1,0 +1,61 @@
+import type { Connection } from "../transport/connection.ts";
+import type { RequestOptions } from "./stream.ts";
+
+/** The built-in folds of the server. */
+export type BuiltinFold =
+  | "json-merge-patch"
+  | "latest-by-key"
+  | "state-protocol"
+  | "totals-by-key"
+  | "yjs";
+
+/** Options of a fold. */
+export interface FoldOptions extends RequestOptions {
+  /** Store the state after this many bytes of messages. @default 1 MiB */
+  readonly snapshotEvery?: number | undefined;
+  /** Publish the state as a snapshot, which deletes the messages before it. @default false */
+  readonly trim?: boolean | undefined;
+  /** With `state-protocol`: readers from the beginning get the current rows. @default false */
+  readonly compact?: boolean | undefined;
+}
+
+/** The current fold and its progress. */
+export interface FoldInfo {
+  /** The name of a built-in fold, or the digest of a module. */
+  readonly fold: string;
+  /** The position after the last message in the state. Undefined for a bucket. */
+  readonly offset: string | undefined;
+  /** Size of the messages after that position. Undefined for a bucket. */
+  readonly lagBytes: number | undefined;
+  /** Set if readers from the beginning get the current rows. */
+  readonly compact?: true;
+  /** Why the next message can't be folded. */
+  readonly error: string | undefined;
+}
+
+/** A fold keeps the state that results from all messages of a stream on the server. */
+export interface Fold {
+  /**
+   * Starts to fold.
+   *
+   * @param fold a built-in fold or a WebAssembly module
+   * @returns false if this fold already exists
+   * @throws {UrsulaError} `fold_exists` if there is another one
+   */
+  set(fold: BuiltinFold | Uint8Array, options?: FoldOptions): Promise<boolean>;
+  /** Returns the current fold, or undefined without one. */
+  info(options?: RequestOptions): Promise<FoldInfo | undefined>;
+  /** Stops folding. Streams and snapshots aren't changed. Returns false if there was no fold. */
+  delete(options?: RequestOptions): Promise<boolean>;
+}
+
+/** @param target path of a stream, or of all streams of a bucket */
+export function foldOf(connection: Connection, target: string): Fold {
+  const path = `${target}/fold`;
+  const load = () => import("./fold_requests.ts");
+  return {
+    set: async (...given) => (await load()).setFold(connection, path, ...given),
+    info: async (options) => (await load()).foldInfo(connection, path, options),
+    delete: (options) => connection.remove(path, options),
+  };
+}

@@ -1,0 +1,135 @@
+/**
+ * Lists buckets and streams, and deletes many streams. Programs only load this module when they do so, since few web pages need
+ * it.
+ *
+ * @module
+ */
+
+import type { DeleteStreamsOptions, Deletion, ListedStream, ListOptions } from "./bucket.ts";
+import { type Connection, toOffset } from "../transport/connection.ts";
+import { toBytes } from "../encoding/content.ts";
+import { alteredResponseError, UrsulaError } from "../errors.ts";
+import { inParallel } from "../parallel.ts";
+import { pathsOf } from "../encoding/path.ts";
+
+/** How many streams to delete at the same time. More would delay the requests of others. */
+const DELETIONS_MAX = 16;
+/** How often to look for streams that were created meanwhile. */
+const ROUNDS_MAX = 10;
+
+/** A page of a listing. */
+interface ListPage {
+  readonly buckets?: readonly { readonly bucket_id: string }[];
+  readonly streams?: readonly {
+    readonly stream_id: string;
+    readonly status: "Open" | "Closed";
+    readonly content_type: string;
+    readonly tail_offset: number;
+    /** Older servers leave it out. */
+    readonly bytes?: number;
+    readonly created_at_ms: number;
+    readonly last_write_at_ms: number;
+    readonly messages_for_later?: number;
+  }[];
+  readonly next_cursor: string | null;
+}
+
+/** Returns a text that sorts like the names on the server: by the bytes of UTF-8. */
+function sortable(name: string): string {
+  return String.fromCharCode(...toBytes(name));
+}
+
+/** Returns all pages of a listing. */
+export async function* pagesOf(
+  connection: Connection,
+  path: string,
+  { prefix, after, signal }: ListOptions,
+): AsyncGenerator<ListPage, void, void> {
+  for (let cursor: string | null | undefined = after; cursor !== null;) {
+    const response = await connection.send(path, { query: { prefix, after: cursor }, signal });
+    const page: ListPage = await response.json();
+    for (const item of page.streams ?? page.buckets ?? []) {
+      const name = "stream_id" in item ? item.stream_id : item.bucket_id;
+      const isAfter = sortable(name) > sortable(cursor ?? "");
+      if (!isAfter || !name.startsWith(prefix ?? "")) throw alteredResponseError();
+    }
+    yield page;
+    cursor = page.next_cursor;
+  }
+}
+
+/** Lists the streams of a bucket. */
+export async function* streamsOf(
+  connection: Connection,
+  bucket: string,
+  options: ListOptions,
+): AsyncGenerator<ListedStream, void, void> {
+  const path = `/${encodeURIComponent(bucket)}/streams`;
+  for await (const { streams = [] } of pagesOf(connection, path, options)) {
+    for (const stream of streams) {
+      yield {
+        name: `${bucket}/${stream.stream_id}`,
+        contentType: stream.content_type,
+        offset: toOffset(stream.tail_offset),
+        bytes: stream.bytes ?? stream.tail_offset,
+        closed: stream.status === "Closed",
+        createdAt: new Date(stream.created_at_ms),
+        lastWriteAt: new Date(stream.last_write_at_ms),
+        ...stream.messages_for_later && { waiting: stream.messages_for_later },
+      };
+    }
+  }
+}
+
+/** Deletes streams of a bucket until it lists no more that can be deleted. */
+export async function deleteStreams(
+  connection: Connection,
+  bucket: string,
+  { prefix, exact, dryRun, onProgress, signal }: DeleteStreamsOptions,
+): Promise<Deletion> {
+  if (typeof prefix !== "string") {
+    throw new TypeError('deleteStreams() needs a prefix; "" means all');
+  }
+  async function find(): Promise<ListedStream[]> {
+    const found: ListedStream[] = [];
+    for await (const stream of streamsOf(connection, bucket, { prefix, signal })) {
+      if (exact) return stream.name === `${bucket}/${prefix}` ? [stream] : []; // it would be first
+      found.push(stream);
+    }
+    return found;
+  }
+
+  let left = await find();
+  let deleted = 0;
+  const errors = new Map<string, Error>();
+  for (let round = 0; !dryRun && left.length > errors.size && round < ROUNDS_MAX; round++) {
+    errors.clear();
+    await inParallel(left, DELETIONS_MAX, async ({ name }) => {
+      try {
+        if (await connection.remove(pathsOf(name).flat, { signal })) deleted++;
+      } catch (error) {
+        const { status = 0, code } = error instanceof UrsulaError ? error : {};
+        // A repeated request gets this if there are forks.
+        if (code === "stream_gone") deleted++;
+        else if (status >= 400 && status < 500) errors.set(name, error as Error);
+        else throw error;
+      } finally {
+        onProgress?.(deleted);
+      }
+    });
+    left = await find();
+  }
+  // A token for some of the streams may not read the bucket.
+  const about: { erased_within_ms?: number; old_data?: string[] } = await connection
+    .send(`/${encodeURIComponent(bucket)}`, { signal }).then(
+      (response) => response.json(),
+      () => ({}),
+    );
+  const { erased_within_ms: ms, old_data: oldData } = about;
+  return {
+    deleted,
+    left: left.map((stream) => ({ ...stream, error: errors.get(stream.name) })),
+    erasedBy: ms === undefined ? undefined : new Date(Date.now() + ms),
+    ...oldData && { oldData },
+  };
+}

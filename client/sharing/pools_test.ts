@@ -1,0 +1,107 @@
+import assert from "node:assert/strict";
+import type { Connection } from "../transport/connection.ts";
+import { type Follower, followerOf } from "./pools.ts";
+
+/** Loops that share a response, whose events the test sends. */
+function given() {
+  const asked: string[] = [];
+  let events: ReadableStreamDefaultController<Uint8Array> | undefined;
+  const send: Connection["send"] = (path, { body, signal } = {}) => {
+    asked.push(`${path} ${body}`);
+    const stream = new ReadableStream<Uint8Array>({
+      start(control) {
+        events = control;
+        signal?.addEventListener("abort", () => control.error(signal.reason));
+      },
+    });
+    return Promise.resolve(new Response(stream));
+  };
+  // The only parts that are used.
+  const connection = {
+    urls: ["http://one"],
+    options: {},
+    collects: true,
+    send,
+  } as unknown as Connection;
+  const followers: Follower[] = [];
+  const follow = (name: string, offset: string, incarnation = "i") => {
+    const follower = followerOf(connection, name);
+    followers.push(follower);
+    return { follower, next: follower.next(offset, incarnation) };
+  };
+  return {
+    asked,
+    follow,
+    /** Starts two loops that send their own requests, as the first ones always do. */
+    async fill() {
+      for (const name of ["x", "y"]) assert.equal(await follow(name, "0").next, undefined);
+    },
+    async tell(event: object) {
+      while (events === undefined) await new Promise((resolve) => setTimeout(resolve, 5));
+      events.enqueue(new TextEncoder().encode(`event: data\ndata:${JSON.stringify(event)}\n\n`));
+    },
+    /** Ends all loops, and with them the response. */
+    async leave() {
+      for (const { leave } of followers) leave();
+      await new Promise((resolve) => setTimeout(resolve, 0));
+    },
+  };
+}
+
+/** An event with a JSON message. */
+function message(stream: string, offset: string, data: unknown) {
+  return { stream, offset, encoding: "json", data: [data] };
+}
+
+Deno.test("many loops get the messages of their streams from one response", async () => {
+  const { asked, follow, fill, tell, leave } = given();
+  await fill();
+  const [a, b] = [follow("a", "0"), follow("b", "4")];
+  await tell(message("b", "6~i", "for b"));
+  await tell(message("a", "2~i", "for a"));
+  assert.deepEqual(await (await a.next)?.json(), ["for a"]);
+  const response = await b.next;
+  assert.equal(response?.headers.get("stream-next-offset"), "6");
+  assert.deepEqual(await response?.json(), ["for b"]);
+  assert.deepEqual(asked, ["/__ursula/live stream=a&from=0%7Ei&stream=b&from=4%7Ei"]);
+  await leave();
+});
+
+Deno.test("a loop gets no message of a new stream at the same path", async () => {
+  const { follow, fill, tell, leave } = given();
+  await fill();
+  const [old, present] = [follow("a", "2", "old"), follow("a", "2", "new")];
+  await tell(message("a", "4~new", "news"));
+  assert.deepEqual(await (await present.next)?.json(), ["news"]);
+  assert.equal(await old.next, undefined, "it finds out by itself");
+  await leave();
+});
+
+Deno.test("a loop that has missed a message reads it by itself", async () => {
+  const { follow, fill, tell, leave } = given();
+  await fill();
+  const { follower, next } = follow("a", "0");
+  await tell(message("a", "2~i", 1));
+  assert.deepEqual(await (await next)?.json(), [1]);
+  const later = follower.next("2", "i");
+  // The server hasn't sent this one's data.
+  await tell({ stream: "a", offset: "4~i" });
+  assert.equal(await later, undefined);
+  await leave();
+});
+
+Deno.test("a loop that asks for the same offset again doesn't get the messages after it", async () => {
+  const { follow, fill, tell, leave, asked } = given();
+  await fill();
+  const { follower, next } = follow("a", "0");
+  await tell(message("a", "2~i", 1));
+  await tell(message("a", "4~i", 2));
+  await next;
+  // For example, the request for the times of the first message has failed.
+  const again = follower.next("0", "i");
+  while (asked.length < 2) await new Promise((resolve) => setTimeout(resolve, 5));
+  assert.equal(asked[1], "/__ursula/live stream=a&from=0%7Ei");
+  await tell(message("a", "2~i", 1));
+  assert.equal((await again)?.headers.get("stream-next-offset"), "2");
+  await leave();
+});

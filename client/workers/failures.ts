@@ -1,0 +1,52 @@
+/**
+ * Reads what a handler has thrown, which can be anything, even something whose properties throw.
+ *
+ * @module
+ */
+
+import type { RetryLater } from "./decisions.ts";
+import { UrsulaError } from "../errors.ts";
+import type { Failure } from "./wake.ts";
+
+/** How much the server stores of the reason why an event has failed. */
+const REASON_LENGTH_MAX = 1_024;
+/** The pause if a handler doesn't know how long it should be. */
+const PAUSE_MS = 1_000;
+
+/** Returns the status and code of an error of the client. Others can have any properties. */
+export function codeOf(reason: unknown): string {
+  try {
+    return reason instanceof UrsulaError ? `${reason.status} ${reason.code}` : "";
+  } catch {
+    return "";
+  }
+}
+
+/** Returns what a handler wants to happen to its event, if it has said so. */
+export function decisionOf(reason: unknown): Omit<Failure, "error"> | undefined {
+  try {
+    const { name, afterMs, counts } = reason as RetryLater;
+    if (name === "GiveUp") return { give_up: true };
+    if (name !== "RetryLater") return undefined;
+    // JSON has no infinite numbers.
+    const ms = Math.min(Math.max(Number(afterMs), 0), Number.MAX_SAFE_INTEGER);
+    return { retry_after_ms: Number.isNaN(ms) ? PAUSE_MS : ms, counts: counts !== false };
+  } catch {
+    return undefined;
+  }
+}
+
+/** Returns a text for operators. */
+export function describe(reason: unknown): string {
+  let text: string | undefined;
+  try {
+    text = String(reason);
+    if (text === "[object Object]") text = JSON.stringify(reason);
+    const cause = decisionOf(reason) && (reason as Error).cause;
+    if (cause !== undefined) text += `: ${cause}`;
+  } catch {
+    // Not even its text can be read.
+  }
+  // The server refuses half a character.
+  return (text ?? "an error without a text").slice(0, REASON_LENGTH_MAX).toWellFormed();
+}

@@ -1,0 +1,129 @@
+/**
+ * Creates subscriptions, and changes their settings. Few web pages need this.
+ *
+ * @module
+ */
+
+import { type Connection, ignoreError } from "../transport/connection.ts";
+import { toJson } from "../encoding/content.ts";
+import { UrsulaError } from "../errors.ts";
+import { offsetFor } from "../encoding/offsets.ts";
+import { Stream } from "../resources/stream.ts";
+import type { SubscribeOptions, UpdateOptions } from "./subscription.ts";
+
+/** How many webhooks or workers there can be at a time by default. */
+const WEBHOOKS_MAX = 10;
+const WORKERS_MAX = 1_000;
+/** The server's default. Older ones can't be told to go back to it. */
+const LEASE_MS = 30_000;
+/** The server leaves out this bucket if the rest of a name has one segment. */
+const IN_DEFAULT = /^_default\/(?=[^/]+$)/;
+
+/** Returns settings that can change, as the server names them. */
+function settingsOf(options: UpdateOptions): object {
+  const { webhook, leaseMs, concurrency, maxAttempts, deadLetterStream } = options;
+  return {
+    webhook: webhook && { url: webhook },
+    lease_ttl_ms: leaseMs,
+    concurrency,
+    max_attempts: maxAttempts,
+    dead_letter_stream: deadLetterStream,
+  };
+}
+
+/** Sends a subscription with these settings. Returns false if it exists with them. */
+function put(connection: Connection, path: string, options: SubscribeOptions): Promise<boolean> {
+  const { webhook, pattern, streams, wakeStream, since, signal } = options;
+  const body = toJson({
+    type: typeOf(options),
+    pattern,
+    streams,
+    wake_stream: webhook ? undefined : wakeStream,
+    since: since && offsetFor(since) === "-1" ? "beginning" : since,
+    ...settingsOf(options),
+  });
+  return connection.put(path, { body, signal });
+}
+
+function typeOf({ webhook }: SubscribeOptions): string {
+  return webhook ? "webhook" : "pull-wake";
+}
+
+function concurrencyOf({ concurrency, webhook }: SubscribeOptions): number {
+  return concurrency || (webhook ? WEBHOOKS_MAX : WORKERS_MAX);
+}
+
+async function createStreams(connection: Connection, options: SubscribeOptions): Promise<void> {
+  const { wakeStream, deadLetterStream, signal } = options;
+  for (const name of [wakeStream, deadLetterStream]) {
+    // It may exist with other settings.
+    if (name) await ignoreError(/stream_exists/, new Stream(connection, name).create({ signal }));
+  }
+}
+
+/** Creates a subscription, or confirms that it exists with these settings. */
+export async function createAt(
+  connection: Connection,
+  path: string,
+  options: SubscribeOptions,
+): Promise<boolean> {
+  const putWith = (concurrency?: number) => put(connection, path, { ...options, concurrency });
+  await createStreams(connection, options);
+  try {
+    return await putWith(concurrencyOf(options));
+  } catch (reason) {
+    const { code } = Object(reason);
+    if (options.concurrency || !/ALREADY_EXISTS|upgrade_unfinished/.test(code)) throw reason;
+    // Any concurrency will do: an operator may have changed it, an older client may have created the
+    // subscription without one, or the cluster still has an older server.
+    if (!options.deadLetterStream) return await putWith();
+    if (code === "upgrade_unfinished") throw reason;
+    const { concurrency } = await (await connection.send(path, { signal: options.signal })).json();
+    if (!concurrency) throw reason;
+    return await putWith(concurrency);
+  }
+}
+
+/** Creates a subscription, or changes it to have these settings. */
+export async function createOrUpdateAt(
+  connection: Connection,
+  path: string,
+  options: SubscribeOptions,
+): Promise<boolean> {
+  const { streams = [], leaseMs = LEASE_MS, signal } = options;
+  const whole = { ...options, concurrency: concurrencyOf(options) };
+  await createStreams(connection, options);
+  const isNew = await ignoreError(/ALREADY_EXISTS/, put(connection, path, whole));
+  if (isNew !== undefined) return isNew;
+  const known = await (await connection.send(path, { signal })).json();
+  // The server drops slashes at the ends of a path.
+  const differs = (name: string, given = "") =>
+    given.split("/").filter(Boolean).join("/") !== (known[name] ?? "");
+  const fixed = differs("type", typeOf(options))
+    ? "between a webhook and a wakeStream"
+    : differs("pattern", options.pattern)
+    ? `its pattern, which is ${known.pattern}`
+    : !options.webhook && differs("wake_stream", options.wakeStream?.replace(IN_DEFAULT, "")) &&
+      `its wakeStream, which is ${known.wake_stream}`;
+  if (fixed) {
+    const message = `the subscription ${known.id} can't change ${fixed}: ` +
+      "use another id, or delete the subscription and create it again";
+    throw new UrsulaError("SUBSCRIPTION_ALREADY_EXISTS", message, { status: 409 });
+  }
+  const { maxAttempts = null, deadLetterStream = null } = options;
+  await updateAt(connection, path, { ...whole, leaseMs, maxAttempts, deadLetterStream });
+  if (streams.length > 0) {
+    await connection.send(`${path}/streams`, { method: "POST", body: toJson({ streams }), signal });
+  }
+  return false;
+}
+
+/** Changes the settings of a subscription. */
+export async function updateAt(
+  { send }: Connection,
+  path: string,
+  options: UpdateOptions,
+): Promise<void> {
+  const { signal } = options;
+  await send(path, { method: "PATCH", body: toJson(settingsOf(options)), signal });
+}

@@ -1,0 +1,141 @@
+import type { Connection } from "../transport/connection.ts";
+import type { FailedEvent, FailedOptions, Retried, SubscriptionInfo } from "./dead_letters.ts";
+import type { RequestOptions } from "../resources/stream.ts";
+import type { Handler, OptionsFor, ProcessOptions, Wake } from "./wake.ts";
+
+/** Options of `Subscription.create()`. */
+export interface SubscribeOptions extends RequestOptions {
+  /** A pattern for names of streams. `*` matches one segment, and `**` any number. */
+  readonly pattern?: string | undefined;
+  /** Names of additional streams. */
+  readonly streams?: readonly string[] | undefined;
+  /** Where to send a request when there are new events. */
+  readonly webhook?: string | undefined;
+  /** Without a webhook: the stream that informs workers about new events. Created if necessary. */
+  readonly wakeStream?: string | undefined;
+  /** How long a worker can be silent before another one gets its events. @default 30_000 */
+  readonly leaseMs?: number | undefined;
+  /**
+   * How many workers or webhooks can process events at the same time, each those of one stream. With
+   * 1, only one at a time. @default 1_000 workers, or 10 webhooks
+   */
+  readonly concurrency?: number | undefined;
+  /** Give up an event after it has failed this often. Needs a `deadLetterStream`. @default 5 */
+  readonly maxAttempts?: number | undefined;
+  /** Where to note events that were given up. Created if necessary. */
+  readonly deadLetterStream?: string | undefined;
+  /**
+   * Includes events that existing streams already have: those since a time, such as
+   * `2030-01-31T14:05:00Z` or `10m`, or all with `beginning`.
+   */
+  readonly since?: string | undefined;
+}
+
+/** Settings that can change. `null` removes one. */
+export interface UpdateOptions extends RequestOptions {
+  /** Where to send a request when there are new events. */
+  readonly webhook?: string | undefined;
+  /** How long a worker can be silent before another one gets its events. */
+  readonly leaseMs?: number | undefined;
+  /** How many workers or webhooks can process events at the same time. */
+  readonly concurrency?: number | null | undefined;
+  /** How often an event can fail before it is given up. */
+  readonly maxAttempts?: number | null | undefined;
+  /** Where to note events that were given up. */
+  readonly deadLetterStream?: string | null | undefined;
+}
+
+/** Options for processing events. */
+export interface WorkOptions extends ProcessOptions {
+  /** The worker's name for operators. */
+  readonly worker?: string | undefined;
+  /**
+   * How long running handlers can go on after the signal of `work()` was aborted. Then their own
+   * signals are aborted. Their events come again later. @default 8_000
+   */
+  readonly graceMs?: number | undefined;
+  /**
+   * Called with the error of a handler if the subscription has `concurrency`. The event comes again
+   * later, or is given up. A cancelled job and a `RetryLater` that doesn't count aren't errors. Also called, once, if the server answers so slowly that workers can lose
+   * their leases. Errors of this function are printed. @default console.error
+   */
+  readonly onError?: ((error: unknown) => void) | undefined;
+}
+
+/** Wakes workers when streams have new events. */
+export interface Subscription {
+  /**
+   * Creates the subscription. Returns false if it already exists with the same settings.
+   *
+   * @throws {UrsulaError} `SUBSCRIPTION_ALREADY_EXISTS` if it has other settings. The message names
+   * them.
+   */
+  create(options: SubscribeOptions): Promise<boolean>;
+  /**
+   * Creates the subscription, or changes it to have these settings. Those that you leave out get their
+   * defaults. `streams` are added, but none are removed. No event gets lost.
+   *
+   * @returns false if it already existed
+   * @throws {UrsulaError} `SUBSCRIPTION_ALREADY_EXISTS` if it has another `pattern` or `wakeStream`
+   */
+  createOrUpdate(options: SubscribeOptions): Promise<boolean>;
+  /** Changes settings, and leaves the others as they are. No event gets lost. */
+  update(options: UpdateOptions): Promise<void>;
+  /** Returns how its workers get on, or undefined if it doesn't exist. */
+  info(options?: RequestOptions): Promise<SubscriptionInfo | undefined>;
+  /**
+   * Reads the events that were given up, oldest first, also those that were retried. Each needs a
+   * request.
+   */
+  failed<T = unknown>(options?: FailedOptions): AsyncGenerator<FailedEvent<T>, void, void>;
+  /**
+   * Lets workers process the events once more that were given up, also those that were retried
+   * before, unless you say where to begin. There is one more attempt.
+   */
+  retry(options?: FailedOptions): Promise<Retried>;
+  /** Deletes the subscription, but no events. Returns true even if it didn't exist. */
+  delete(options?: RequestOptions): Promise<boolean>;
+  /** Gets the new events, unless there are none or another worker has them. */
+  claim(options?: WorkOptions): Promise<Wake | undefined>;
+  /**
+   * Processes all new events. You can run many workers, and each event goes to one of them.
+   * Resolves after the signal is aborted and the handler has returned, or had `graceMs` to do so.
+   *
+   * Outages don't end it, even if they let the handler fail. It gets these events again.
+   *
+   * @throws any other error of the handler, unless the subscription has `concurrency`
+   */
+  work<T = unknown, S = unknown, R = unknown>(
+    handler: Handler<T, S, R>,
+    options?: OptionsFor<R, WorkOptions>,
+  ): Promise<void>;
+}
+
+/** Creates a {@linkcode Subscription} without sending a request. */
+export function subscriptionOf(connection: Connection, id: string): Subscription {
+  const path = `/v1/stream/__ds/subscriptions/${encodeURIComponent(id)}`;
+  const load = () => import("./dead_letters.ts");
+  const change = () => import("./settings.ts");
+
+  return {
+    create: async (options) => (await change()).createAt(connection, path, options),
+    createOrUpdate: async (options) => (await change()).createOrUpdateAt(connection, path, options),
+    update: async (options) => (await change()).updateAt(connection, path, options),
+    delete: (options) => connection.remove(path, options),
+    info: async (options = {}) => (await load()).infoOf(connection, path, options),
+    async *failed<T>(options: FailedOptions = {}) {
+      yield* (await load()).failedEvents<T>(connection, path, options);
+    },
+    retry: async (options = {}) => (await load()).retryEvents(connection, path, options),
+    async claim(options = {}) {
+      const { claimNext } = await import("./worker.ts");
+      const { wakeOf } = await import("./wake.ts");
+      const claim = await claimNext(connection, path, options);
+      return claim && wakeOf(connection, `${path}/ack`, claim);
+    },
+    async work(handler, options = {}) {
+      const { workOn } = await import("./worker.ts");
+      await workOn(connection, path, handler, options);
+    },
+  };
+}

@@ -1,0 +1,52 @@
+import type { Connection } from "../transport/connection.ts";
+import { toBytes } from "../encoding/content.ts";
+import { UrsulaError } from "../errors.ts";
+import { type Claim, type Wake, wakeOf } from "./wake.ts";
+
+const ROOT = "/v1/stream/__ds/";
+const SIGNATURE = /^t=(\d+),kid=([^,]+),ed25519=([\w-]{86})$/;
+/** Maximum age of a request. Older ones may be repeated by somebody who has recorded them. */
+const AGE_SECONDS_MAX = 300;
+
+/** The public keys of a server, and when they were loaded. */
+export interface KnownKeys {
+  all?: readonly (JsonWebKey & { readonly kid: string })[];
+  loadedMs?: number;
+}
+
+/**
+ * Checks a webhook and returns its events.
+ *
+ * @throws {UrsulaError} `invalid_signature`
+ */
+export async function readWebhook(
+  connection: Connection,
+  keys: KnownKeys,
+  request: Request,
+): Promise<Wake> {
+  const body = await request.text();
+  const header = request.headers.get("webhook-signature") ?? "";
+  const [, seconds, kid = "", ed25519 = ""] = SIGNATURE.exec(header) ?? [];
+  if (Math.abs(Date.now() / 1000 - Number(seconds)) < AGE_SECONDS_MAX) {
+    const find = () => keys.all?.find((key) => key.kid === kid);
+    // Known keys are loaded again, too, so that one that was replaced stops working.
+    if (!find() || Math.abs(Date.now() - (keys.loadedMs ?? 0)) > AGE_SECONDS_MAX * 1000) {
+      keys.all = (await (await connection.send(`${ROOT}jwks.json`)).json()).keys;
+      keys.loadedMs = Date.now();
+    }
+    const jwk = find();
+    const key = jwk && await crypto.subtle.importKey("jwk", jwk, "Ed25519", false, ["verify"]);
+    const base64 = ed25519.replaceAll("-", "+").replaceAll("_", "/");
+    const signature = Uint8Array.from(atob(base64), (letter) => letter.charCodeAt(0));
+    const signed = toBytes(`${seconds}.${body}`);
+    if (key && await crypto.subtle.verify("Ed25519", key, signature, signed)) {
+      const { callback_url, callback_token, ...claim } = JSON.parse(body);
+      if (!callback_url.includes(ROOT)) {
+        throw new TypeError("this subscription belongs to a bucket: create it with subscription()");
+      }
+      const path = callback_url.slice(callback_url.indexOf(ROOT));
+      return wakeOf(connection, path, { ...claim as Claim, token: callback_token });
+    }
+  }
+  throw new UrsulaError("invalid_signature", "the server didn't sign this");
+}

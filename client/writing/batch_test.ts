@@ -1,0 +1,42 @@
+import assert from "node:assert/strict";
+import { clientOf, failure, JSON_STREAM } from "../../tests/client/answers.ts";
+import { type Appended, UrsulaError } from "../mod.ts";
+
+/** The results of appending these messages, with `ok` for each that is stored. */
+async function resultsOf(responses: Response[], messages: readonly number[]) {
+  const { requests, ursula } = clientOf([
+    new Response(null, { headers: JSON_STREAM }),
+    ...responses,
+  ]);
+  const error = await ursula.stream("a").appendBatch(messages).then(() => assert.fail(), (e) => e);
+  assert.ok(error instanceof UrsulaError, `${error}`);
+  const results = error.results?.map((one: Appended | UrsulaError) =>
+    one instanceof UrsulaError ? one.code : "ok"
+  );
+  return { results, requests: requests.length - 1, maybeApplied: error.maybeApplied };
+}
+
+const STORED = { status: 204, stream_next_offset: "2" };
+
+Deno.test("appendBatch() has a result for each message of a request that was refused", async () => {
+  const responses = [failure(409, "stream_closed")];
+  assert.deepEqual(await resultsOf(responses, [1, 2, 3]), {
+    results: ["stream_closed", "stream_closed", "stream_closed"],
+    requests: 1,
+    maybeApplied: false,
+  });
+});
+
+Deno.test("appendBatch() sends fewer messages at a time if a request is too large", async () => {
+  const refused = { status: 409, stream_next_offset: "2", error_code: "stream_closed" };
+  const responses = [
+    failure(413, "payload_too_large"),
+    Response.json([STORED, STORED]),
+    Response.json([STORED, refused]),
+  ];
+  assert.deepEqual(await resultsOf(responses, [1, 2, 3, 4]), {
+    results: ["ok", "ok", "ok", "stream_closed"],
+    requests: 3,
+    maybeApplied: true,
+  });
+});
