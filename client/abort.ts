@@ -6,11 +6,13 @@
 
 /** Events after which the page or its network is available again. Its connections may be dead. */
 const RETURNS = ["online", "pageshow", "resume", "visibilitychange"];
+/** Longer timers fire at once. */
+const TIMER_MS_MAX = 2 ** 31 - 1;
 
 /** Functions to call after an event. */
 class Calls extends Set<() => void> {
   handleEvent(): void {
-    // Those that begin to wait now are not meant.
+    // A function that is added during the event isn't called for it.
     for (const call of [...this]) if (this.has(call)) call();
   }
 }
@@ -44,6 +46,33 @@ export function onAbort(signal: AbortSignal | undefined, call: () => void): () =
   return listen(signal, ["abort"], call);
 }
 
+/** Calls a function when the page or its network is back. Returns how to forget it. */
+export function onPageReturn(call: () => void): () => void {
+  // Some of these events don't bubble, so they have to be captured.
+  return listen(globalThis, RETURNS, call, true);
+}
+
+/**
+ * Aborts a controller when a signal is aborted, or now if it already is. Returns how to unlink them.
+ * In Node 20, each `AbortSignal.any()` would keep memory for as long as the signal exists.
+ */
+export function linkAbort(signal: AbortSignal | undefined, control: AbortController): () => void {
+  const abort = () => control.abort(signal?.reason);
+  if (signal?.aborted) abort();
+  return onAbort(signal, abort);
+}
+
+/** Calls a function later, unless the returned function is called before. */
+export function after(ms: number, call: () => void): () => void {
+  const timer = ms > TIMER_MS_MAX ? undefined : setTimeout(call, ms);
+  return () => clearTimeout(timer);
+}
+
+/** Waits for a time, or rejects as soon as the signal is aborted. */
+export function sleep(ms: number, signal: AbortSignal | undefined): Promise<void> {
+  return raceWithTimeout<void>(ms, [], signal);
+}
+
 /** Returns the result of `start`, or rejects as soon as the signal is aborted. */
 export async function abortable<T>(
   signal: AbortSignal | undefined,
@@ -72,15 +101,14 @@ export function raceWithTimeout<T>(
     const end = () => resolve(undefined);
     const timer = setTimeout(end, ms);
     const forgetAbort = onAbort(signal, () => reject(signal?.reason));
-    // Not in Node. Some of these events can only be captured here.
-    const forgetReturn = listen(onReturn && globalThis, RETURNS, () => {
-      onReturn?.();
+    const forgetReturn = onReturn && onPageReturn(() => {
+      onReturn();
       end();
-    }, true);
+    });
     stop = () => {
       clearTimeout(timer);
       forgetAbort();
-      forgetReturn();
+      forgetReturn?.();
     };
     for (const result of results) result.then(resolve, reject);
   }).finally(() => stop());

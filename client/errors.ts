@@ -1,4 +1,5 @@
 import type { ServerErrorCode } from "./codes.ts";
+import { causeOf } from "./runtime.ts";
 
 /** Error codes of the client itself. */
 export type ClientErrorCode =
@@ -111,6 +112,33 @@ export function hasStatus(error: unknown, ...statuses: readonly number[]): boole
   return isUrsulaError(error) && statuses.includes(error.status);
 }
 
+/** Whether this is an {@linkcode UrsulaError} with a status from 400 to 499. */
+export function isRefusal(error: unknown): boolean {
+  return isUrsulaError(error) && error.status >= 400 && error.status < 500;
+}
+
+/** Whether a failed request may have taken effect. After an abort, it always may. */
+export function mayBeApplied(error: unknown): boolean {
+  return !isUrsulaError(error) || error.maybeApplied;
+}
+
+/** The stream was deleted. Another one may have its name by now. */
+export const STREAM_DELETED = ["stream_not_found", "stream_gone", "incarnation_mismatch"] as const;
+
+/** Returns the result, or undefined after an error with one of these codes or HTTP statuses. */
+export async function ignoreErrors<T>(
+  expected: readonly (ServerErrorCode | number)[],
+  result: Promise<T>,
+): Promise<T | undefined> {
+  try {
+    return await result;
+  } catch (error) {
+    const matches = (one: ServerErrorCode | number) =>
+      typeof one === "number" ? hasStatus(error, one) : hasCode(error, one);
+    if (!expected.some(matches)) throw error;
+  }
+}
+
 /**
  * Creates the error for a response that a proxy has changed, or that belongs to another request.
  * Another attempt can't help.
@@ -127,13 +155,19 @@ export function alteredResponseError(missing?: string, maybeApplied = false): Ur
 }
 
 /** Creates the error after a recovery. @param offset where the stream was cut off */
-export function truncated(offset: string): UrsulaError {
+export function truncationError(offset: string): UrsulaError {
   const message = `messages after offset ${offset} are lost: the cluster was recovered from a ` +
     "backup, or its disk was put back to an earlier state";
   return new UrsulaError("stream_truncated", message, { offset });
 }
 
-/** How `fetch` says that the network has failed. In Jest, its errors have other classes than ours. */
-export function isTypeError(reason: unknown): boolean {
-  return (reason as Error | undefined)?.name === "TypeError";
+/** Creates the error for a response whose body can't be parsed. */
+export function malformedResponseError(cause: unknown, maybeApplied = false): UrsulaError {
+  const message = `the response is incomplete or malformed: ${causeOf(cause)}`;
+  return new UrsulaError("unexpected_response", message, { status: 200, maybeApplied, cause });
+}
+
+/** Corrects what an error says about the outcome. Errors of the program stay as they are. */
+export function withMaybeApplied(error: unknown, maybeApplied: boolean): unknown {
+  return isUrsulaError(error) ? Object.assign(error, { maybeApplied }) : error;
 }

@@ -114,3 +114,10 @@ Deno.test("createDurableFetch() asks each node of an older server only once afte
   const { ask } = askerOf({ status: 504 }, { status: 405 }, { status: 504 }, { status: 405 });
   assert.equal((await ask()).status, 504);
 });
+
+Deno.test("createDurableFetch() doesn't ask again because a gateway can't reach the stored response", async () => {
+  const outage = { status: 502, headers: { "retry-after": "60" } };
+  const { ask } = askerOf(BEGUN, outage, outage, BEGUN);
+  await assert.rejects((await ask()).text(), { status: 502 });
+  await assert.rejects(ask(), { status: 502 });
+});

@@ -16,13 +16,14 @@
  * @module
  */
 
+import { createPatternReader, type FollowOptions, type PatternReader } from "./reading/pattern.ts";
 import { type Bucket, bucketOf, type ListOptions } from "./resources/bucket.ts";
-import { connect, type Connection, type ConnectOptions } from "./transport/connection.ts";
-import type { FollowOptions, PatternReader } from "./reading/pattern.ts";
+import { bucketsOf } from "./resources/listing.ts";
 import { Stream, type StreamOptions } from "./resources/stream.ts";
+import { connect, type Connection, type ConnectOptions } from "./transport/connection.ts";
 import { type Subscription, subscriptionOf } from "./workers/subscription.ts";
 import type { Wake } from "./workers/wake.ts";
-import type { KnownKeys } from "./workers/webhook.ts";
+import { type KnownKeys, readWebhook } from "./workers/webhook.ts";
 
 export type {
   Bucket,
@@ -46,13 +47,8 @@ export type {
   PatternReader,
   Position,
 } from "./reading/pattern.ts";
-export type {
-  FailedEvent,
-  FailedOptions,
-  MessageCounts,
-  Retried,
-  SubscriptionInfo,
-} from "./workers/dead_letters.ts";
+export type { FailedEvent, FailedOptions, Retried } from "./workers/dead_letters.ts";
+export type { MessageCounts, SubscriptionInfo } from "./workers/info.ts";
 export type {
   DeliveryOptions,
   LaterOptions,
@@ -62,25 +58,19 @@ export type {
 } from "./writing/scheduled.ts";
 export type { Part } from "./encoding/multipart.ts";
 export { readMultipart } from "./encoding/multipart.ts";
-export type { OpenOptions, Reader, WaitOptions } from "./reading/reader.ts";
+export type { OpenOptions, Reader } from "./reading/reader.ts";
+export type { WaitOptions } from "./reading/session.ts";
 export type { Retention } from "./resources/retention.ts";
 export { backoffMs, isRetryable } from "./retry.ts";
-export type { Batch } from "./reading/session.ts";
+export type { Batch } from "./reading/batch.ts";
 export type { Misspelled } from "./encoding/offsets.ts";
-export type {
-  AppendOptions,
-  Chunk,
-  CreateOptions,
-  LastOptions,
-  Message,
-  Page,
-  RequestOptions,
-  Signals,
-  State,
-  Stream,
-  StreamInfo,
-  StreamOptions,
-} from "./resources/stream.ts";
+export type { LastOptions, Page } from "./reading/page.ts";
+export type { State } from "./reading/snapshots.ts";
+export type { Chunk, Message, Stream, StreamOptions } from "./resources/stream.ts";
+export type { CreateOptions, StreamInfo } from "./resources/stream_settings.ts";
+export type { Signals } from "./signals/channel.ts";
+export type { RequestOptions } from "./transport/request.ts";
+export type { AppendOptions } from "./writing/transfer.ts";
 export type {
   SubscribeOptions,
   Subscription,
@@ -94,10 +84,9 @@ export type {
   NoMessage,
   OptionsFor,
   Output,
-  PendingStream,
   ProcessOptions,
-  Wake,
-} from "./workers/wake.ts";
+} from "./workers/handler.ts";
+export type { PendingStream, Wake } from "./workers/wake.ts";
 
 /** A server or a cluster. */
 export class Ursula {
@@ -143,16 +132,7 @@ export class Ursula {
     pattern: string,
     options: FollowOptions<S> = {},
   ): PatternReader<T, S> {
-    const connection = this.#connection;
-    const load = () => import("./reading/pattern.ts");
-    return {
-      async *batches() {
-        yield* (await load()).batchesOf<T, S>(connection, pattern, options);
-      },
-      async *[Symbol.asyncIterator]() {
-        yield* (await load()).messagesOf<T, S>(connection, pattern, options);
-      },
-    };
+    return createPatternReader<T, S>(this.#connection, pattern, options);
   }
 
   /** Returns a bucket without sending a request. It doesn't have to exist. */
@@ -178,16 +158,12 @@ export class Ursula {
    *
    * @throws {UrsulaError} `invalid_signature` if it isn't
    */
-  async webhook(request: Request): Promise<Wake> {
-    const { readWebhook } = await import("./workers/webhook.ts");
+  webhook(request: Request): Promise<Wake> {
     return readWebhook(this.#connection, this.#keys, request);
   }
 
   /** Lists the names of all buckets in alphabetical order. */
-  async *buckets(options: ListOptions = {}): AsyncGenerator<string, void, void> {
-    const { pagesOf } = await import("./resources/listing.ts");
-    for await (const { buckets = [] } of pagesOf(this.#connection, "/", options)) {
-      for (const { bucket_id } of buckets) yield bucket_id;
-    }
+  buckets(options: ListOptions = {}): AsyncGenerator<string, void, void> {
+    return bucketsOf(this.#connection, options);
   }
 }

@@ -5,10 +5,12 @@
  * @module
  */
 
-import { hasCode, hasStatus, isUrsulaError } from "./errors.ts";
+import { hasCode, isUrsulaError } from "./errors.ts";
 
 const BACKOFF_MS = 200;
 const BACKOFF_MS_MAX = 5_000;
+/** If a proxy asks for a longer delay, readers retry anyway. */
+const RETRY_AFTER_MS_MAX = 60_000;
 
 /**
  * Whether the same request can succeed later, as after an outage or a rate limit. The client has
@@ -16,8 +18,13 @@ const BACKOFF_MS_MAX = 5_000;
  */
 export function isRetryable(error: unknown): boolean {
   if (hasCode(error, "cold_damaged", "bucket_full")) return false;
-  return hasCode(error, "unreachable", "bucket_busy", "path_reserved", "outcome_unknown") ||
-    hasStatus(error, 408, 429) || (isUrsulaError(error) && error.status >= 500);
+  if (isUrsulaError(error) && isRetryableStatus(error.status)) return true;
+  return hasCode(error, "unreachable", "bucket_busy", "path_reserved", "outcome_unknown");
+}
+
+/** Whether an HTTP status reports a timeout, a rate limit or an outage. */
+export function isRetryableStatus(status: number): boolean {
+  return status === 408 || status === 429 || status >= 500;
 }
 
 /**
@@ -28,4 +35,11 @@ export function isRetryable(error: unknown): boolean {
  */
 export function backoffMs(retries: number, maxMs: number = BACKOFF_MS_MAX): number {
   return Math.random() * Math.min(BACKOFF_MS * 2 ** retries, maxMs);
+}
+
+/** Returns the delay that a `Retry-After` header asks for, in seconds or as a date. */
+export function retryAfterMs(value: string | null | undefined): number {
+  if (!value) return 0;
+  const ms = Number(value) * 1000 || Date.parse(value) - Date.now() || 0;
+  return Math.min(ms, RETRY_AFTER_MS_MAX);
 }

@@ -4,6 +4,8 @@
  * @module
  */
 
+import { splitJson } from "./json_array.ts";
+
 export const CONTENT_TYPE = "content-type";
 /** Content type of streams with JSON messages. */
 export const JSON_TYPE = "application/json";
@@ -91,6 +93,11 @@ export function isSource(message: unknown): message is Source<unknown> | StartSo
     Symbol.asyncIterator in Object(message);
 }
 
+/** Whether a message is neither a source nor a file. */
+export function isInMemory(message: unknown): boolean {
+  return !isSource(message) && !(message instanceof Blob);
+}
+
 /** Whether this is a stream, including streams of other libraries. */
 export function isStream(source: unknown): source is ReadableStream {
   return "getReader" in Object(source);
@@ -144,6 +151,46 @@ export function toBytes(message: unknown): Uint8Array<ArrayBuffer> {
   if (message instanceof Uint8Array) return message as Uint8Array<ArrayBuffer>;
   if (typeof message !== "string") throw new TypeError("expected text or bytes");
   return encoder.encode(message);
+}
+
+/** Decodes UTF-8. */
+export function toText(bytes: Uint8Array): string {
+  return decoder.decode(bytes);
+}
+
+/** Decodes Base64. */
+export function fromBase64(text: string): Uint8Array<ArrayBuffer> {
+  return Uint8Array.from(atob(text), (character) => character.charCodeAt(0));
+}
+
+/** Parses a JSON object, without checking its fields. @throws {SyntaxError} for anything else */
+export function parseObject<T extends object>(text: string): T {
+  const value = JSON.parse(text);
+  if (typeof value === "object" && value !== null && !Array.isArray(value)) return value;
+  throw new SyntaxError("expected a JSON object");
+}
+
+/** Parses a JSON array. @throws {SyntaxError} for anything else */
+export function parseArray(text: string): unknown[] {
+  const value = JSON.parse(text);
+  if (Array.isArray(value)) return value;
+  throw new SyntaxError("expected a JSON array");
+}
+
+/** Consecutive messages as the server sends them: a JSON array, or bytes. */
+export interface Payload {
+  readonly isJson: boolean;
+  /** Empty if there are no messages. */
+  readonly data: Body;
+}
+
+/** Returns the messages of a payload. @throws {SyntaxError} if its JSON is malformed */
+export function messagesIn({ isJson, data }: Payload, mode?: JsonMode): unknown[] {
+  if (data.length === 0) return [];
+  if (!isJson) return [toBytes(data)];
+  // For exact texts, this only checks the syntax.
+  const values = parseArray(typeof data === "string" ? data : toText(data));
+  return mode ? splitJson(toBytes(data)).map(toText) : values;
 }
 
 /** Parses JSON, and returns other types as bytes. Returns `undefined` for an empty state. */

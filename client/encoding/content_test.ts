@@ -71,3 +71,10 @@ Deno.test("toJson() takes text as it is, without the mark of its encoding", () =
   assert.equal(toJson('\uFEFF{"n": 1.0}', "text"), '{"n": 1.0}');
   assert.throws(() => toJson("1,2", "text"), SyntaxError);
 });
+
+Deno.test("splitJson() throws wherever an array is cut", () => {
+  const array = toBytes(JSON.stringify(["a]", 'b\\"]', [1], { c: [] }]));
+  for (let length = 1; length < array.length; length++) {
+    assert.throws(() => splitJson(array.subarray(0, length)), SyntaxError, `${length}`);
+  }
+});

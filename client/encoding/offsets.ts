@@ -1,5 +1,5 @@
 /**
- * Where readers start.
+ * Offsets, and the names of other places where readers can start.
  *
  * @module
  */
@@ -10,7 +10,15 @@ export type Misspelled<F extends string> = F extends
   : Record<never, never> extends Record<F, F> ? never
   : F;
 
-/** Returns what the protocol calls this place: `-1` for the beginning. */
+/** The offset that stands for the first message that a stream still has. */
+export const BEGINNING = "-1";
+
+/** Returns what the protocol calls this place. */
 export function offsetFor(from: string): string {
-  return /^(beginning|start)$/.test(from) ? "-1" : from;
+  return from === "beginning" || from === "start" ? BEGINNING : from;
+}
+
+/** Converts an offset from listings and batches, which have numbers. */
+export function toOffset(position: number): string {
+  return String(position).padStart(20, "0");
 }

@@ -5,7 +5,8 @@
  * @module
  */
 
-import { discard, typeOf } from "../transport/response.ts";
+import { discard } from "../transport/body.ts";
+import { contentTypeOf } from "../transport/reply.ts";
 
 /** The chat that a `GET` continues, if it looks like such a request. */
 export function chatOf({ url, headers }: Request): string | undefined {
@@ -44,7 +45,7 @@ export async function askBackend(
     if (!page || page === new URL(request.url).origin || request.signal.aborted) throw reason;
     return undefined;
   });
-  const isOther = response?.ok && /html|javascript/.test(typeOf(response));
+  const isOther = response?.ok && /html|javascript/.test(contentTypeOf(response));
   if (response && !isOther && response.status !== 404 && response.status !== 405) return response;
   discard(response);
   return new Response(null, { status: 204 });

@@ -4,20 +4,32 @@
  * @module
  */
 
-import { raceWithTimeout } from "../abort.ts";
+import { sleep } from "../abort.ts";
+import { toBytes } from "../encoding/content.ts";
+import { alteredResponseError, hasStatus, isUrsulaError, UrsulaError } from "../errors.ts";
+import { StreamCursor } from "../reading/cursor.ts";
+import { follow } from "../reading/loop.ts";
+import { Session } from "../reading/session.ts";
+import { isRetryable } from "../retry.ts";
+import { wasNotSent } from "../runtime.ts";
+import type { Addresses } from "../transport/address.ts";
+import { discard } from "../transport/body.ts";
 import { connect, type Connection, type ConnectOptions } from "../transport/connection.ts";
-import type { UrsulaError } from "../errors.ts";
+import { contentTypeOf, isSuccess, Reply } from "../transport/reply.ts";
 import type { Known } from "./storage.ts";
-import { discard, offsetOf, typeOf, wasNotSent } from "../transport/response.ts";
 
 /** The header with the name of an attempt. */
 export const ATTEMPT = "stream-attempt";
 /** The path of the proxy. */
 export const PROXY = "/v1/proxy";
-/** How long one request waits for new data. */
-const POLL_MS = 20_000;
 /** How often to look whether an attempt has its response. */
 const FIND_MS = 500;
+
+/** Where the response of an attempt is, or why it won't have one. */
+export type Found = Reply | UrsulaError;
+
+/** What became of a stored response. A `readable` one is complete, or still being written. */
+export type ResponseState = "readable" | "interrupted" | "gone";
 
 /** The proxy of a server. */
 export class ProxyClient {
@@ -25,13 +37,14 @@ export class ProxyClient {
   readonly #signed: Connection;
   readonly #withToken: Connection;
 
-  constructor(url: Parameters<typeof connect>[0], { token, fetch }: ConnectOptions) {
-    this.#signed = connect(url, { fetch });
+  constructor(url: Addresses, { token, fetch }: ConnectOptions) {
     this.#withToken = connect(url, { token, fetch });
+    this.#signed = this.#withToken.withToken(undefined);
   }
 
   /**
-   * Sends a request to one node after the other. Returns the response of the proxy.
+   * Sends a request to each node at most once, since the program's SDK has its own retries. Returns
+   * the response of the proxy.
    *
    * @param replaced an interrupted response that begins anew
    */
@@ -40,41 +53,44 @@ export class ProxyClient {
     body: ArrayBuffer,
     attempt: string | undefined,
     replaced?: Known,
-  ): Promise<Response> {
-    const { urls, options: { fetch = globalThis.fetch } } = this.#withToken, { signal } = request;
+  ): Promise<Response | Found> {
+    const { urls } = this.#withToken.nodes;
+    const { signal } = request;
     const headers = await this.#headersFor(request, attempt, replaced);
     for (let node = 0;; node++) {
-      const isLast = node === urls.length - 1;
-      let response: Response | undefined, failure: unknown;
-      try {
-        response = await fetch(urls[node] + PROXY, { method: "POST", headers, body, signal });
-      } catch (reason) {
-        if (signal.aborted) throw reason;
-        failure = reason;
-      }
-      // Load balancers and runtimes don't wait as long as a model can think.
-      const isCut = response ? isFromGateway(response) : !wasNotSent(failure);
-      const found = isCut && attempt && await this.find(attempt, signal).catch(() => {});
-      if (response && !found && (isLast || !(isCut || response.status === 503))) return response;
-      discard(response);
+      const sent = this.#withToken.fetch(urls[node] + PROXY, {
+        method: "POST",
+        headers,
+        body,
+        signal,
+      });
+      const outcome = await sent.then(
+        sendOutcomeOf,
+        (reason) => wasNotSent(reason) ? "refused" : "unknown",
+      );
+      const found = outcome === "unknown" && attempt &&
+        await this.find(attempt, signal).catch(() => {});
+      const isFinal = outcome === "answered" || (!found && node === urls.length - 1);
+      if (isFinal && !signal.aborted) return await sent;
+      await sent.then(discard, () => {});
       signal.throwIfAborted();
       if (found) return found;
-      if (isLast) throw failure;
     }
   }
 
-  /** Waits until the response of an attempt begins. Returns undefined if there won't be one. */
-  async find(attempt: string, signal: AbortSignal): Promise<Response | undefined> {
-    for (let retryMs: number | undefined;; retryMs = Infinity) {
-      const request = { headers: { [ATTEMPT]: attempt }, signal, retryMs };
-      const response = await this.#withToken.send(PROXY, request).catch((reason) => {
-        const { status, code, message } = reason as UrsulaError;
-        if (status === 410) return Response.json({ error: { code, message } }, { status });
-        // Older servers have no such route.
-        if (status !== 404 && status !== 405) throw reason;
-      });
-      if (response?.status !== 202) return response;
-      await raceWithTimeout(FIND_MS, [], signal);
+  /** Waits until the response of an attempt begins. Returns undefined if the attempt is unknown. */
+  async find(attempt: string, signal: AbortSignal): Promise<Found | undefined> {
+    const session = new Session(this.#withToken, { signal });
+    try {
+      for (;;) {
+        const reply = await session.send(PROXY, { headers: { [ATTEMPT]: attempt } });
+        if (reply.status !== 202) return reply;
+        await sleep(FIND_MS, signal);
+      }
+    } catch (error) {
+      if (isUrsulaError(error) && error.status === 410) return error;
+      // Older servers have no such route.
+      if (!hasStatus(error, 404, 405)) throw error;
     }
   }
 
@@ -87,39 +103,38 @@ export class ProxyClient {
     sent.catch(() => {});
   }
 
-  /** How a response has ended, or `gone` if it can't be read any more. */
-  async outcomeOf({ path, signed }: Known, signal: AbortSignal): Promise<string | null> {
+  /** Returns whether a response can be continued. */
+  async stateOf({ path, signed }: Known, signal: AbortSignal): Promise<ResponseState> {
     try {
-      const { headers } = await this.#signed.send(path, {
-        query: { ...signed, offset: "now" },
-        signal,
-      });
-      return headers.get("upstream-end");
-    } catch (reason) {
-      if ((reason as UrsulaError).status) return "gone";
-      throw reason;
+      const reply = await this.#signed.send(path, { query: { ...signed, offset: "now" }, signal });
+      return reply.header("upstream-end") === "interrupted" ? "interrupted" : "readable";
+    } catch (error) {
+      // After an outage, the response is still there, and must not be requested a second time.
+      if (isUrsulaError(error) && !isRetryable(error)) return "gone";
+      throw error;
     }
   }
 
-  /** Yields the body of a response from its start. Returns how it has ended. */
-  async *read({ path, signed }: Known, signal: AbortSignal): AsyncGenerator<Uint8Array, string> {
-    let query: Record<string, string | null> = { offset: "-1", live: "long-poll" };
-    for (let retryMs: number | undefined;; retryMs = Infinity) {
-      const waitMs = query.live ? POLL_MS : 0;
-      const request = { query: { ...signed, ...query }, signal, waitMs, retryMs };
-      const response = await this.#signed.send(path, request), { headers } = response;
-      query = {
-        offset: offsetOf(response),
-        incarnation: headers.get("stream-incarnation"),
-        ...!headers.has("stream-closed") &&
-          { live: "long-poll", cursor: headers.get("stream-cursor") },
-      };
-      const bytes = new Uint8Array(await response.arrayBuffer());
-      // Only a request after the end says how it was.
-      const outcome = headers.get("upstream-end");
-      if (bytes.length) yield bytes;
-      else if (outcome) return outcome;
-    }
+  /** Yields the body of a response from its start. @throws {TypeError} if it was interrupted */
+  read({ path, signed }: Known, signal: AbortSignal): AsyncGenerator<Uint8Array, void, void> {
+    const cursor = new StreamCursor(new Session(this.#signed, { signal }), path, { query: signed });
+    let isClosed = false;
+    return follow({
+      async *read() {
+        const wasClosed = isClosed;
+        const { payload: { data }, reply } = await cursor.next(!isClosed);
+        isClosed = reply?.has("stream-closed") ?? false;
+        if (data.length > 0) {
+          yield toBytes(data);
+          return "continue";
+        }
+        // Only a request after the end says how it was.
+        const end = reply?.header("upstream-end");
+        if (end === "interrupted") throw new TypeError("the response was interrupted");
+        if (!end && wasClosed) throw alteredResponseError("Upstream-End");
+        return end ? "done" : "continue";
+      },
+    }, signal);
   }
 
   async #headersFor(
@@ -138,24 +153,28 @@ export class ProxyClient {
     headers.delete("authorization");
     if (authorization) headers.set("upstream-authorization", authorization);
     if (token) {
-      headers.set("authorization", `Bearer ${typeof token === "string" ? token : await token()}`);
+      headers.set("authorization", `Bearer ${await this.#withToken.token()}`);
     }
     return headers;
   }
 }
 
-/** Whether something between us and the proxy has given up. The proxy's own errors are JSON. */
-function isFromGateway(response: Response): boolean {
+/** Load balancers don't wait as long as a model can think. The proxy's own errors are JSON. */
+function sendOutcomeOf(response: Response): "answered" | "refused" | "unknown" {
   const { status, headers } = response;
-  return /^(408|50[24]|52.)/.test(`${status}`) && !headers.has("upstream-status") &&
-    !/json/.test(typeOf(response));
+  if (status === 503) return "refused";
+  const isTimeout = [408, 502, 504].includes(status) || (status >= 520 && status < 530);
+  const isFromProxy = headers.has("upstream-status") || contentTypeOf(response).includes("json");
+  return isTimeout && !isFromProxy ? "unknown" : "answered";
 }
 
 /** Where the response is, if the proxy says that it has begun. */
-export function begunIn({ ok, headers }: Response, known: Known): Known | undefined {
+export function begunIn(response: Response | Found, known: Known): Known | undefined {
+  if (response instanceof UrsulaError || !isSuccess(response)) return undefined;
+  const { headers } = response;
   // The server's URL can have a prefix.
   const [, path, query] = /(\/v1\/proxy\/[^?]+)\?(.+)/.exec(headers.get("location") ?? "") ?? [];
-  if (!ok || !path) return;
+  if (!path) return;
   const signed = Object.fromEntries(new URLSearchParams(query));
   const type = headers.get("upstream-content-type") ?? "";
   return { ...known, path, signed, type, head: headers.get("upstream-response") ?? undefined };
@@ -166,8 +185,13 @@ export function initOf({ type, head }: Pick<Known, "type" | "head">): ResponseIn
   return head ? JSON.parse(head) : { headers: { "content-type": type } };
 }
 
-/** The error of the other server that a response of the proxy contains, or else that response. */
-export function errorIn(response: Response): Response {
+/** Returns what the program gets if no response has begun: the other server's error, or the proxy's. */
+export function errorIn(response: Response | Found): Response {
+  if (response instanceof Reply) throw alteredResponseError("Location");
+  if (response instanceof UrsulaError) {
+    const { code, message, status } = response;
+    return Response.json({ error: { code, message } }, { status });
+  }
   const { body, headers } = response, head = headers.get("upstream-response");
   const status = Number(headers.get("upstream-status"));
   // A `Response` can't have other statuses.

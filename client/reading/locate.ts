@@ -1,64 +1,70 @@
 /**
- * Finds out where messages are in a stream, and when they were appended. Programs only load this
- * module if they ask for that.
+ * Finds out where messages are in a stream, and when they were appended.
  *
  * @module
  */
 
-import { ignoreError, toOffset } from "../transport/connection.ts";
-import { fromBytes, isJson, type JsonMode } from "../encoding/content.ts";
+import { BYTES_TYPE, fromBytes, JSON_TYPE, toBytes } from "../encoding/content.ts";
 import { splitJson } from "../encoding/json_array.ts";
-import { type Part, readMultipart } from "../encoding/multipart.ts";
-import { typeOf } from "../transport/response.ts";
-import type { Batch, Session } from "./session.ts";
+import { allPartsOf, type Part } from "../encoding/multipart.ts";
+import { toOffset } from "../encoding/offsets.ts";
+import { ignoreErrors, STREAM_DELETED } from "../errors.ts";
+import type { StreamRef } from "../resources/stream_ref.ts";
+import type { Batch } from "./batch.ts";
+import type { Segment, StreamCursor } from "./cursor.ts";
 
-/** These messages were deleted meanwhile. The next read tells why. */
-const GONE = /offset_trimmed|stream_not_found|stream_gone|incarnation_mismatch/;
+/** A message with its position. */
+type Located = Pick<Part, "time" | "offset"> & { readonly body: Uint8Array };
 
-/** The data of a response, from one offset to another. */
-interface Stretch {
-  readonly response: Response;
-  readonly body: Uint8Array<ArrayBuffer>;
-  readonly from: string;
-  readonly to: string;
+/** Returns the messages of a segment with their positions, and with their times if asked. */
+export async function locate(
+  cursor: StreamCursor,
+  { paths, mode }: StreamRef,
+  { payload: { isJson, data }, from, to }: Segment,
+  withTimes: boolean,
+): Promise<Pick<Batch, "messages" | "offsets" | "times">> {
+  const bytes = toBytes(data);
+  const bodies = isJson ? splitJson(bytes) : [bytes];
+  // The server stores a comma after each JSON message.
+  const comma = isJson ? 1 : 0;
+  const stored = bodies.reduce((sum, { length }) => sum + length + comma, 0);
+  // After a recovery from a backup, there is a gap in the offsets.
+  const hasGap = Math.max(0, Number(from) || 0) + stored !== Number(to);
+  const newest = stored > 0 && (withTimes || hasGap)
+    ? await readAgain(cursor, paths.flat, to, stored)
+    : [];
+  // The oldest messages may have been deleted since the first read.
+  const newestBytes = newest.reduce((sum, { body }) => sum + body.length, 0);
+  const oldest = isJson
+    ? bodies.slice(0, bodies.length - newest.length)
+    : [bytes.subarray(0, bytes.length - newestBytes)].filter(({ length }) => length > 0);
+  const all = [...countBack(oldest, Number(newest[0]?.offset ?? to), comma), ...newest];
+  const contentType = isJson ? JSON_TYPE : BYTES_TYPE;
+  return {
+    messages: all.map(({ body }) => fromBytes({ contentType, body }, mode)),
+    offsets: all.map(({ offset }) => offset ?? ""),
+    ...(withTimes && { times: all.map(({ time }) => time) }),
+  };
 }
 
-/** Returns the messages of a response with their positions. @param path the stream */
-export async function locate(
-  { get, times }: Session,
+/** Reads messages as parts with headers. If they were deleted meanwhile, the next read says why. */
+async function readAgain(
+  cursor: StreamCursor,
   path: string,
-  { response, body, from, to }: Stretch,
-  mode: JsonMode,
-): Promise<Pick<Batch, "messages" | "offsets" | "times">> {
-  const contentType = typeOf(response);
-  const isArray = isJson(contentType);
-  // The server stores a comma after each JSON message.
-  const comma = Number(isArray);
-  const bodies =
-    (isArray ? splitJson(body) : [body].filter(({ length }) => length)) as Part["body"][];
-  const parts: Pick<Part, "body" | "time" | "offset">[] = [];
-  const stored = bodies.reduce((sum, { length }) => sum + length + comma, 0);
-  // Otherwise, there is a gap in the offsets, because the cluster was recovered from a backup.
-  const isSimple = !times && Math.max(0, Number(from) || 0) + stored === Number(to);
-  if (stored && !isSimple) {
-    const query = { last: Number.MAX_SAFE_INTEGER, until: to, max_bytes: stored };
-    const headers = { accept: "multipart/mixed" };
-    const found = await ignoreError(GONE, get(path, query, { headers }));
-    for await (const part of found ? readMultipart(found) : []) parts.push(part);
-  }
-  // The oldest ones may be missing now.
-  const length = parts.reduce((sum, part) => sum + part.body.length, 0);
-  const rest = isArray
-    ? bodies.slice(0, bodies.length - parts.length)
-    : [body.subarray(0, body.length - length)].filter(({ length }) => length);
-  let end = Number(parts[0]?.offset ?? to);
-  for (const body of rest.reverse()) {
-    end -= body.length + comma;
-    parts.unshift({ body, time: undefined, offset: toOffset(end) });
-  }
-  return {
-    messages: parts.map(({ body }) => fromBytes({ contentType, body }, mode)),
-    offsets: parts.map(({ offset }) => offset ?? ""),
-    ...(times && { times: parts.map(({ time }) => time) }),
-  };
+  until: string,
+  bytes: number,
+): Promise<Located[]> {
+  const query = { last: Number.MAX_SAFE_INTEGER, until, max_bytes: bytes };
+  const parts = cursor.get(path, { query, headers: { accept: "multipart/mixed" } }, allPartsOf);
+  return await ignoreErrors(["offset_trimmed", ...STREAM_DELETED], parts) ?? [];
+}
+
+/** Calculates the positions of consecutive messages from the end of the last one. */
+function countBack(bodies: Uint8Array[], end: number, comma: number): Located[] {
+  let position = bodies.reduce((at, { length }) => at - length - comma, end);
+  return bodies.map((body) => {
+    const offset = toOffset(position);
+    position += body.length + comma;
+    return { body, offset, time: undefined };
+  });
 }

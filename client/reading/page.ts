@@ -1,44 +1,71 @@
 /**
- * Reads the response of `Stream.last()`. Programs load this module while they wait for the first one.
+ * Reads the newest messages of a stream, and pages of earlier ones.
  *
  * @module
  */
 
-import { fromBytes, type JsonMode } from "../encoding/content.ts";
+import { fromBytes } from "../encoding/content.ts";
+import { allPartsOf } from "../encoding/multipart.ts";
 import { alteredResponseError } from "../errors.ts";
-import { readMultipart } from "../encoding/multipart.ts";
-import { offsetOf, typeOf } from "../transport/response.ts";
-import type { Page } from "../resources/stream.ts";
+import type { StreamRef } from "../resources/stream_ref.ts";
+import type { RequestOptions } from "../transport/request.ts";
+import { StreamCursor } from "./cursor.ts";
+import { Session } from "./session.ts";
 
-/** @param before the offset before which messages were requested, if any */
-export async function pageOf<T>(
-  response: Response,
-  before: string | undefined,
-  incarnation: string | undefined,
-  mode: JsonMode,
+/** Options of `Stream.last()`. */
+export interface LastOptions extends RequestOptions {
+  /** Only messages before this offset, such as the `start` of the next page. */
+  readonly before?: string | undefined;
+  /** The incarnation of the page with this offset. Prevents mixing it with a new stream. */
+  readonly incarnation?: string | undefined;
+  /** Return fewer messages if their size is larger than this, but at least one. @default 4 MiB */
+  readonly maxBytes?: number | undefined;
+}
+
+/** Some consecutive messages of a stream. */
+export interface Page<T = unknown> {
+  /** JSON messages, or a `Uint8Array` for each append. */
+  readonly messages: readonly T[];
+  /** The position of each message. */
+  readonly offsets: readonly string[];
+  /** When each message was appended. Undefined if an older release has stored it. */
+  readonly times: readonly (Date | undefined)[];
+  /** The position of the first message. */
+  readonly start: string;
+  /** The position after the last message. */
+  readonly offset: string;
+  /** Whether there are earlier messages. */
+  readonly hasEarlier: boolean;
+  /** Changes if the stream is deleted and created again. */
+  readonly incarnation: string | undefined;
+}
+
+/** See `Stream.last()`. */
+export function readLast<T>(
+  stream: StreamRef,
+  count: number,
+  options: LastOptions,
 ): Promise<Page<T>> {
-  const { headers } = response;
-  const start = headers.get("stream-first-offset");
-  const offset = offsetOf(response);
-  if (!start) throw alteredResponseError("Stream-First-Offset");
-  if (offset > (before ?? offset) || !/^multipart/.test(typeOf(response))) {
-    throw alteredResponseError();
-  }
-  const messages: unknown[] = [];
-  const offsets: string[] = [];
-  const times: (Date | undefined)[] = [];
-  for await (const part of readMultipart(response)) {
-    messages.push(fromBytes(part, mode));
-    offsets.push(part.offset ?? "");
-    times.push(part.time);
-  }
-  return {
-    messages: messages as T[],
-    offsets,
-    times,
-    start,
-    offset,
-    hasEarlier: /rel="prev"/.test(headers.get("link") ?? ""),
-    incarnation,
-  };
+  const { connection, paths: { flat }, mode } = stream;
+  const { before, incarnation, maxBytes, signal } = options;
+  const cursor = new StreamCursor(new Session(connection, { signal }), flat, { incarnation });
+  const query = { last: count, until: before, max_bytes: maxBytes };
+  return cursor.get(flat, { query, headers: { accept: "multipart/mixed" } }, async (reply) => {
+    const { offset, contentType } = reply;
+    const start = reply.header("stream-first-offset");
+    if (!start) throw alteredResponseError("Stream-First-Offset");
+    if (offset > (before ?? offset) || !contentType.startsWith("multipart/")) {
+      throw alteredResponseError();
+    }
+    const parts = await allPartsOf(reply);
+    return {
+      messages: parts.map((part) => fromBytes(part, mode) as T),
+      offsets: parts.map(({ offset }) => offset ?? ""),
+      times: parts.map(({ time }) => time),
+      start,
+      offset,
+      hasEarlier: reply.header("link")?.includes('rel="prev"') ?? false,
+      incarnation: cursor.incarnation,
+    };
+  });
 }

@@ -1,21 +1,17 @@
 /**
- * Follows all streams that a pattern matches. Programs only load this module when they do so, since
- * few web pages need it.
+ * The API of `Ursula.follow()`, which reads all streams that a pattern matches.
  *
  * @module
  */
 
-import { raceWithTimeout } from "../abort.ts";
-import { type Connection, TRANSIENT_ERRORS } from "../transport/connection.ts";
-import { fromBytes, JSON_TYPE, toBytes } from "../encoding/content.ts";
-import { alteredResponseError, truncated, UrsulaError } from "../errors.ts";
-import { bytesOf, eventsOf, type LiveEvent } from "../encoding/events.ts";
-import { splitJson } from "../encoding/json_array.ts";
-import { changesFor, RECONNECT_MS, type WaitOptions } from "./reader.ts";
-import { typeOf } from "../transport/response.ts";
-import type { Batch } from "./session.ts";
-import { offsetFor } from "../encoding/offsets.ts";
-import { type RequestOptions, Stream, type StreamOptions } from "../resources/stream.ts";
+import { truncationError, UrsulaError } from "../errors.ts";
+import type { StreamOptions } from "../resources/stream.ts";
+import type { Connection } from "../transport/connection.ts";
+import type { RequestOptions } from "../transport/request.ts";
+import type { Batch } from "./batch.ts";
+import { type Feed, follow } from "./loop.ts";
+import { PatternFeed } from "./pattern_feed.ts";
+import { Session, type WaitOptions } from "./session.ts";
 
 /** Where to continue in a stream. Each {@linkcode FollowedBatch} has these fields. */
 export interface Position {
@@ -120,203 +116,33 @@ export interface PatternReader<T = unknown, S = unknown> {
   batches(): AsyncGenerator<FollowedBatch<T, S>, void, void>;
 }
 
-/** Maximum pause after responses without an event, for example of a server with too many readers. */
-const PAUSE_MS_MAX = 4_000;
-/** In an `id`, this is before the places of the streams that patterns match. */
-const MATCHED = "~";
-const NO_STREAM = {
-  messages: [],
-  offset: "-1",
-  incarnation: undefined,
-  closed: false,
-  deleted: true,
-  skipped: false,
-};
-
-/** Yields the batches of all matching streams, for {@linkcode PatternReader.batches}. */
-export async function* batchesOf<T, S>(
+/** Creates a {@linkcode PatternReader} without sending a request. */
+export function createPatternReader<T, S>(
   connection: Connection,
   pattern: string,
   options: FollowOptions<S>,
-): AsyncGenerator<FollowedBatch<T, S>, void, void> {
-  const { positions, live = true, json, signal } = options;
-  const from = offsetFor(options.from ?? (positions || !live ? "beginning" : "now"));
-  if (!/^(-1|now)$/.test(from)) {
-    throw new TypeError(`follow() can't start at ${from}: use beginning, now, or positions`);
+): PatternReader<T, S> {
+  const { onSnapshot, signal } = options;
+  async function* batches(): AsyncGenerator<FollowedBatch<T, S>, void, void> {
+    const feed = new PatternFeed(new Session(connection, options), pattern, options);
+    // Messages aren't checked against the program's types.
+    yield* follow(feed as Feed<FollowedBatch<T, S>>, signal);
   }
-  const onWait = changesFor(options);
-  // This is the `id` of somebody who knows no stream, so that all are new.
-  let id = from === "-1" ? MATCHED : undefined;
-  /** Where the program is in each stream that it has heard of. At the end of a closed one, with `!`. */
-  const places = placesOf(pattern, positions);
-
-  /** Returns what is new for the program. */
-  function batchOf({ fields, data }: LiveEvent): FollowedBatch<T, S> | undefined {
-    const { stream, offset: place, encoding, closed = false, truncatedOffset } = fields;
-    if (!stream) return;
-    if (!place) {
-      places.delete(stream);
-      return { ...NO_STREAM, stream };
-    }
-    places.set(stream, closed ? `${place}!` : place);
-    const [offset = "", incarnation] = place.split("~");
-    const messages = encoding !== "json"
-      ? [bytesOf(encoding, data)].filter(({ length }) => length).map(toBytes)
-      : json
-      ? splitJson(toBytes(data)).map((body) => fromBytes({ contentType: JSON_TYPE, body }, json))
-      : JSON.parse(data);
-    const news = { deleted: false, skipped: false };
-    return { stream, messages, offset, incarnation, truncatedOffset, closed, ...news };
-  }
-
-  /** Reads a stream from its snapshot, or its first message, to its end. */
-  async function* readAgain(name: string): AsyncGenerator<FollowedBatch<T, S>, void, void> {
-    const stream = new Stream<T, S>(connection, name, { json });
-    // Without this function, the snapshot would only come after a request for the first message.
-    const reader = stream.open({ live: false, signal, onSnapshot: () => {} });
-    let isFirst = true;
-    try {
-      for await (const batch of reader.batches()) {
-        const { offset, incarnation, closed, snapshot } = batch;
-        places.set(name, `${offset}~${incarnation}${closed ? "!" : ""}`);
-        yield { ...batch, stream: name, deleted: false, skipped: isFirst && !snapshot };
-        isFirst = false;
-      }
-    } catch (reason) {
-      if (!/stream_(not_found|gone)|incarnation_mismatch/.test((reason as UrsulaError).code)) {
-        throw reason;
-      }
-      // If there is another one, the pattern finds it.
-      places.delete(name);
-      yield { ...NO_STREAM, stream: name };
-    }
-  }
-
-  let isConnected = false, wasUpToDate = false;
-  /** Whether a response with many streams may last longer, so that they are rarely named again. */
-  let isLasting = true;
-  for (let pauseMs = RECONNECT_MS;; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
-    const fields = [["pattern", pattern], ["ids", "first"]];
-    // Older servers name streams in its first part, which continue at `from`.
-    if (id) fields.push(["id", id.slice(id.indexOf(MATCHED))]);
-    if (isLasting) fields.push(["lasting", "true"]);
-    const response = await connection.send("/__ursula/live", {
-      method: "POST",
-      body: `${formatPlaces(places)}${new URLSearchParams(fields)}`,
-      streams: true,
-      signal,
-      retryMs: isConnected ? Infinity : undefined,
-      onWait,
-    }).catch((reason) => {
-      // The request was sent, and has neither failed nor got a response.
-      if (reason?.code === "unreachable" && reason.url && !reason.cause) {
-        // A shorter one may be complete in time.
-        if (isLasting) return;
-        reason.message += "; maybe a proxy holds it back until it is complete";
-      }
-      throw reason;
-    });
-    if (!response) {
-      isLasting = false;
-      continue;
-    }
-    if (!/^text\/event-stream/.test(typeOf(response))) {
-      await response.body?.cancel();
-      throw alteredResponseError();
-    }
-    isConnected = true;
-    let isUpToDate = false;
-    /** Whether the next request has to name another stream. */
-    let isStale = false;
-    reading: for await (const events of eventsOf(response)) {
-      for (const event of events) {
-        const { stream, error, more, upToDate } = event.fields;
-        if (more) {
-          const message = `more than 10,000 streams match ${pattern} or begin like it`;
-          throw new UrsulaError("too_many_streams", message);
+  return {
+    batches,
+    async *[Symbol.asyncIterator]() {
+      for await (const { stream, snapshot, messages, truncatedOffset, incarnation } of batches()) {
+        if (truncatedOffset) {
+          const error = truncationError(truncatedOffset);
+          error.message = `${stream}: ${error.message}`;
+          throw error;
         }
-        pauseMs = RECONNECT_MS;
-        // From the beginning, a stream that the program hasn't heard of needs no place.
-        if (from === "now") id = event.id ?? id;
-        isUpToDate ||= !!upToDate;
-        if (stream && error?.code === "offset_trimmed") {
-          isStale = true;
-          yield* readAgain(stream);
-        } else if (!error || error.code === "stream_not_found") {
-          const batch = batchOf(event);
-          if (batch) yield batch;
-        } else if (!TRANSIENT_ERRORS.test(`${error.status} ${error.code}`)) {
-          const { status, code, message } = error;
-          throw new UrsulaError(code, `${stream}: ${message}`, { status });
-        } else if (!wasUpToDate && (!live || options.onUpToDate)) {
-          // This response won't say when the stream has caught up.
-          isStale = true;
+        if (snapshot && !onSnapshot) {
+          throw new UrsulaError("snapshot_ignored", `${stream} needs onSnapshot`);
         }
-        if (isStale && isUpToDate) break reading;
-        if (isUpToDate && !wasUpToDate) {
-          wasUpToDate = true;
-          await options.onUpToDate?.();
-          if (!live) return;
-        }
+        if (snapshot) await onSnapshot?.(snapshot.state, stream);
+        for (const message of messages) yield { stream, message, incarnation };
       }
-    }
-    // The response was old, or the connection broke.
-    await raceWithTimeout(Math.random() * pauseMs, [], signal);
-  }
-}
-
-/** Returns the saved positions that belong to a pattern, as the server writes them. */
-function placesOf(
-  pattern: string,
-  positions: FollowOptions["positions"] = {},
-): Map<string, string> {
-  const places = new Map<string, string>();
-  const entries: Iterable<[string, Position]> = positions instanceof Map
-    ? positions
-    : Object.entries(positions);
-  for (const [name, { offset, incarnation }] of entries) {
-    if (!matches(pattern.split("/"), name.split("/"))) continue;
-    if (typeof offset !== "string") throw new TypeError(`the position of ${name} has no offset`);
-    places.set(name, offsetFor(offset) + (incarnation ? `~${incarnation}` : ""));
-  }
-  return places;
-}
-
-/** Whether the segments of a name match those of a pattern. */
-function matches([first, ...rest]: readonly string[], name: readonly string[]): boolean {
-  if (first === "**") return [...name, ""].some((_, at) => matches(rest, name.slice(at)));
-  if (first === undefined || !name.length) return first === name[0];
-  return (first === "*" || first === name[0]) && matches(rest, name.slice(1));
-}
-
-/** Returns parameters that end with `&`. There can be thousands, so they are as short as possible. */
-function formatPlaces(places: ReadonlyMap<string, string>): string {
-  let text = "";
-  for (const [name, place] of places) {
-    const stream = encodeURIComponent(name).replaceAll("%2F", "/");
-    text += `stream=${stream}&from=${encodeURIComponent(place.replace(/^0+(?=\d)/, ""))}&`;
-  }
-  return text;
-}
-
-/** Yields the messages of all matching streams one by one, for {@linkcode PatternReader}. */
-export async function* messagesOf<T, S>(
-  connection: Connection,
-  pattern: string,
-  options: FollowOptions<S>,
-): AsyncGenerator<FollowedMessage<T>, void, void> {
-  const { onSnapshot } = options;
-  for await (const batch of batchesOf<T, S>(connection, pattern, options)) {
-    const { stream, snapshot, messages, truncatedOffset, incarnation } = batch;
-    if (truncatedOffset) {
-      const error = truncated(truncatedOffset);
-      error.message = `${stream}: ${error.message}`;
-      throw error;
-    }
-    if (snapshot && !onSnapshot) {
-      throw new UrsulaError("snapshot_ignored", `${stream} needs onSnapshot`);
-    }
-    if (snapshot) await onSnapshot?.(snapshot.state, stream);
-    for (const message of messages) yield { stream, message, incarnation };
-  }
+    },
+  };
 }

@@ -1,25 +1,20 @@
 /**
- * Reads a stream from any position. If that position doesn't exist any more, starts again with the
- * snapshot.
+ * Reads a stream from any position. If that position doesn't exist any more, continues with the
+ * snapshot or the oldest message.
  *
  * @module
  */
 
-import { abortable, onAbort, raceWithTimeout } from "../abort.ts";
-import type { OnWait } from "../transport/connection.ts";
-import { alteredResponseError, isTypeError, truncated, UrsulaError } from "../errors.ts";
-import type { Batch, Session } from "./session.ts";
-import { offsetFor } from "../encoding/offsets.ts";
-
-/** Options of all readers that wait for new messages. */
-export interface WaitOptions {
-  /**
-   * Called with the reason when the reader has to wait, and with undefined when it goes on. The `status`
-   * is 429 for a limit of the user, and the `code` is `unreachable` without a server or a token. The
-   * reader keeps trying by itself.
-   */
-  readonly onWait?: ((reason: UrsulaError | undefined) => unknown) | undefined;
-}
+import { BEGINNING, offsetFor } from "../encoding/offsets.ts";
+import { alteredResponseError, hasCode, truncationError, UrsulaError } from "../errors.ts";
+import type { StreamRef } from "../resources/stream_ref.ts";
+import { type Follower, followerOf } from "../sharing/pools.ts";
+import type { Batch } from "./batch.ts";
+import { StreamCursor } from "./cursor.ts";
+import { locate } from "./locate.ts";
+import { type Feed, follow, type NextStep } from "./loop.ts";
+import { Session, type WaitOptions } from "./session.ts";
+import { readBootstrap, readState, type State } from "./snapshots.ts";
 
 /** Where to start and end. */
 export interface OpenOptions<S = unknown> extends WaitOptions {
@@ -64,9 +59,6 @@ export interface OpenOptions<S = unknown> extends WaitOptions {
   readonly onSnapshot?: ((state: S) => unknown) | undefined;
 }
 
-/** Maximum pause after a broken connection. */
-export const RECONNECT_MS = 500;
-
 /** The messages of a stream. Use it with `for await`. Each loop reads from the start. */
 export interface Reader<T = unknown, S = unknown> {
   /**
@@ -82,69 +74,15 @@ export interface Reader<T = unknown, S = unknown> {
 }
 
 /** Creates a {@linkcode Reader} without sending a request. */
-export function createReader<T, S>(
-  start: () => Session,
-  options: OpenOptions<S>,
-): Reader<T, S> {
-  const { incarnation, live = true, maxBytes, signal, onSnapshot } = options;
+export function createReader<T, S>(stream: StreamRef, options: OpenOptions<S>): Reader<T, S> {
   if (options.since && options.from) throw new TypeError("use either `from` or `since`");
-  const from = offsetFor(options.from ?? "-1");
-  // Subscriptions have the beginning as `since`.
-  const since = options.since === "beginning" ? undefined : options.since;
-
-  async function* batches(): AsyncGenerator<Batch<T, S>, void, void> {
-    const session = start();
-    session.incarnation = incarnation;
-    session.since = since instanceof Date ? since.toISOString() : since;
-    session.times = options.times;
-    session.onWait = changesFor(options);
-    const startOver = from === "state" ? session.state : session.bootstrap;
-    // Readers that expect a snapshot get it with the first request.
-    let isGone = from === "state" || (from === "-1" && !since && onSnapshot !== undefined);
-    let offset = from;
-    let wasUpToDate = false;
-    // The program may never ask for the next batch.
-    const forget = onAbort(signal, session.end);
-    try {
-      for (;;) {
-        try {
-          const read = (): Promise<Batch> =>
-            isGone ? startOver(offset, maxBytes) : session.read(offset, wasUpToDate, maxBytes);
-          const batch = await abortable(signal, read);
-          const { messages, snapshot, truncatedOffset, upToDate, closed } = batch;
-          const isNews = messages.length > 0 || snapshot || truncatedOffset ||
-            upToDate && !wasUpToDate;
-          if (isGone && parseInt(batch.offset) <= parseInt(offset) && batch.offset > "0") {
-            throw alteredResponseError();
-          }
-          isGone = false;
-          ({ offset } = batch);
-          wasUpToDate = upToDate;
-          if (isNews) yield batch as Batch<T, S>;
-          if (closed || (upToDate && !live)) return;
-        } catch (reason) {
-          signal?.throwIfAborted();
-          if ((reason as UrsulaError).code === "offset_trimmed") {
-            isGone = true;
-            // The offset belongs to this stream, so the snapshot must not come from a newer one.
-            if (offset !== "-1") session.incarnation ??= (reason as UrsulaError).incarnation;
-          } else if (isTypeError(reason)) {
-            // The connection broke during the response.
-            await raceWithTimeout(Math.random() * RECONNECT_MS, [], signal);
-          } else throw reason;
-        }
-      }
-    } finally {
-      forget();
-      session.end();
-    }
-  }
-
+  const { onSnapshot } = options;
+  const batches = () => readBatches<T, S>(new Session(stream.connection, options), stream, options);
   return {
     batches,
     async *[Symbol.asyncIterator]() {
       for await (const { snapshot, messages, truncatedOffset } of batches()) {
-        if (truncatedOffset) throw truncated(truncatedOffset);
+        if (truncatedOffset) throw truncationError(truncatedOffset);
         if (snapshot && !onSnapshot) {
           throw new UrsulaError("snapshot_ignored", "this stream needs onSnapshot");
         }
@@ -155,10 +93,110 @@ export function createReader<T, S>(
   };
 }
 
-/** Only tells the program what is new. Its errors must not reach a response that others share. */
-export function changesFor({ onWait }: WaitOptions): OnWait | undefined {
-  let code: string | undefined;
-  return onWait && ((reason) => {
-    if (code !== (code = reason?.code)) queueMicrotask(() => onWait(reason));
-  });
+/** Yields the batches of a stream. The session decides about `signal` and `onWait`. */
+export function readBatches<T, S>(
+  session: Session,
+  stream: StreamRef,
+  options: OpenOptions<S>,
+): AsyncGenerator<Batch<T, S>, void, void> {
+  // Messages aren't checked against the program's types.
+  return follow(new StreamFeed(session, stream, options) as Feed<Batch<T, S>>, session.signal);
+}
+
+/** The batches of one stream. */
+class StreamFeed<S> implements Feed<Batch> {
+  readonly #stream: StreamRef;
+  readonly #options: OpenOptions<S>;
+  readonly #follower: Follower;
+  readonly #cursor: StreamCursor;
+  /** A reader `needs-snapshot` at its start if it expects one, and whenever its offset is gone. */
+  #phase: "needs-snapshot" | "catching-up" | "up-to-date";
+  /** Whether the next batch has to report a gap. */
+  #hasSkipped = false;
+
+  constructor(session: Session, stream: StreamRef, options: OpenOptions<S>) {
+    const { from = BEGINNING, incarnation, onSnapshot } = options;
+    const offset = offsetFor(from);
+    const since = sinceOf(options.since);
+    this.#stream = stream;
+    this.#options = options;
+    this.#follower = followerOf(stream.connection, stream.name);
+    const start = { offset, since, incarnation, follower: this.#follower };
+    this.#cursor = new StreamCursor(session, stream.paths.flat, start);
+    const expectsSnapshot = from === "state" || (offset === BEGINNING && !since && onSnapshot);
+    this.#phase = expectsSnapshot ? "needs-snapshot" : "catching-up";
+  }
+
+  async *read(): AsyncGenerator<Batch, NextStep, void> {
+    const phase = this.#phase;
+    let batch: Batch;
+    try {
+      batch = await (phase === "needs-snapshot" ? this.#readSnapshot() : this.#readMessages());
+    } catch (error) {
+      if (!hasCode(error, "offset_trimmed")) throw error;
+      this.#phase = "needs-snapshot";
+      // The offset belongs to this incarnation, so the snapshot must not come from a newer one.
+      if (this.#cursor.offset !== BEGINNING) this.#cursor.incarnation ??= error.incarnation;
+      return phase === "needs-snapshot" ? "retry" : "continue";
+    }
+    const { upToDate, closed } = batch;
+    this.#phase = upToDate ? "up-to-date" : "catching-up";
+    if (hasContent(batch) || (upToDate && phase !== "up-to-date")) {
+      yield this.#hasSkipped ? { ...batch, skipped: true } : batch;
+      this.#hasSkipped = false;
+    }
+    return closed || (upToDate && this.#options.live === false) ? "done" : "continue";
+  }
+
+  close(): void {
+    this.#follower.leave();
+  }
+
+  get #needsPositions(): boolean {
+    return !!(this.#stream.mode || this.#options.times);
+  }
+
+  async #readMessages(): Promise<Batch> {
+    const { maxBytes, times = false } = this.#options;
+    const cursor = this.#cursor;
+    const segment = await cursor.next(this.#phase === "up-to-date", maxBytes);
+    const { messages, to: offset, upToDate, closed, reply } = segment;
+    return {
+      messages,
+      ...this.#needsPositions && await locate(cursor, this.#stream, segment, times),
+      offset,
+      incarnation: cursor.incarnation,
+      truncatedOffset: reply?.header("stream-truncated-offset"),
+      upToDate,
+      closed,
+    };
+  }
+
+  async #readSnapshot(): Promise<Batch> {
+    const { from, maxBytes } = this.#options;
+    const cursor = this.#cursor;
+    const batch = from === "state"
+      ? batchWith(await readState(cursor, this.#stream))
+      // The messages in a bootstrap have no positions.
+      : await readBootstrap(cursor, this.#stream, this.#needsPositions ? 0 : maxBytes);
+    const isStale = batch.offset !== BEGINNING && parseInt(batch.offset) <= parseInt(cursor.offset);
+    if (isStale) throw alteredResponseError();
+    this.#hasSkipped = !batch.snapshot && (this.#hasSkipped || cursor.offset !== BEGINNING);
+    cursor.offset = batch.offset;
+    return batch;
+  }
+}
+
+function hasContent({ messages, snapshot, truncatedOffset }: Batch): boolean {
+  return messages.length > 0 || snapshot !== undefined || truncatedOffset !== undefined;
+}
+
+function batchWith({ state, ...position }: State): Batch {
+  return { ...position, snapshot: { state }, messages: [], upToDate: false, closed: false };
+}
+
+function sinceOf(since: Date | string | undefined): string | undefined {
+  // Subscriptions have the beginning as `since`, so programs try that here, too.
+  if (since === "beginning") return undefined;
+  return since instanceof Date ? since.toISOString() : since;
 }

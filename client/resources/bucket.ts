@@ -1,7 +1,8 @@
 import type { Connection } from "../transport/connection.ts";
+import type { RequestOptions } from "../transport/request.ts";
 import { type Fold, foldOf } from "./fold.ts";
-import { headersFor, type Retention } from "./retention.ts";
-import type { RequestOptions } from "./stream.ts";
+import { deleteStreams, streamsOf } from "./listing.ts";
+import { type Retention, retentionHeaders } from "./retention.ts";
 
 /** Which names to list. */
 export interface ListOptions extends RequestOptions {
@@ -93,12 +94,9 @@ export function bucketOf(connection: Connection, name: string): Bucket {
     name,
     fold: foldOf(connection, listing),
     create: ({ signal, ...limits } = {}) =>
-      connection.put(path, { headers: headersFor(limits), signal }),
+      connection.put(path, { headers: retentionHeaders(limits), signal }),
     delete: (options) => connection.remove(path, options),
-    deleteStreams: async (options) =>
-      (await import("./listing.ts")).deleteStreams(connection, name, options),
-    async *streams(options = {}) {
-      yield* (await import("./listing.ts")).streamsOf(connection, name, options);
-    },
+    deleteStreams: (options) => deleteStreams(connection, name, options),
+    streams: (options = {}) => streamsOf(connection, name, options),
   };
 }

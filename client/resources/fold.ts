@@ -1,5 +1,7 @@
+import { CONTENT_TYPE, JSON_TYPE, toJson } from "../encoding/content.ts";
+import { ignoreErrors } from "../errors.ts";
 import type { Connection } from "../transport/connection.ts";
-import type { RequestOptions } from "./stream.ts";
+import type { RequestOptions } from "../transport/request.ts";
 
 /** The built-in folds of the server. */
 export type BuiltinFold =
@@ -49,13 +51,39 @@ export interface Fold {
   delete(options?: RequestOptions): Promise<boolean>;
 }
 
+/** A fold as the server describes it. */
+interface FoldJson {
+  readonly builtin?: string;
+  readonly module?: string;
+  readonly offset?: string;
+  readonly lag_bytes?: number;
+  readonly compact?: boolean;
+  readonly error?: { readonly message: string } | null;
+}
+
 /** @param target path of a stream, or of all streams of a bucket */
 export function foldOf(connection: Connection, target: string): Fold {
   const path = `${target}/fold`;
-  const load = () => import("./fold_requests.ts");
   return {
-    set: async (...given) => (await load()).setFold(connection, path, ...given),
-    info: async (options) => (await load()).foldInfo(connection, path, options),
+    async set(fold, { snapshotEvery, trim, compact, signal } = {}) {
+      const isModule = typeof fold !== "string";
+      return await connection.put(path, {
+        query: { snapshot_every: snapshotEvery, trim },
+        headers: { [CONTENT_TYPE]: isModule ? "application/wasm" : JSON_TYPE },
+        body: isModule ? new Uint8Array(fold) : toJson({ builtin: fold, compact }),
+        signal,
+      });
+    },
+    async info({ signal } = {}) {
+      const found = await ignoreErrors([404], connection.json<FoldJson>(path, { signal }));
+      return found && {
+        fold: found.builtin ?? found.module ?? "",
+        offset: found.offset,
+        lagBytes: found.lag_bytes,
+        error: found.error?.message,
+        ...found.compact && { compact: true },
+      };
+    },
     delete: (options) => connection.remove(path, options),
   };
 }

@@ -1,16 +1,17 @@
 /**
- * Lists buckets and streams, and deletes many streams. Programs only load this module when they do so, since few web pages need
- * it.
+ * Lists buckets and streams, and deletes many streams.
  *
  * @module
  */
 
-import type { DeleteStreamsOptions, Deletion, ListedStream, ListOptions } from "./bucket.ts";
-import { type Connection, toOffset } from "../transport/connection.ts";
 import { toBytes } from "../encoding/content.ts";
-import { alteredResponseError, UrsulaError } from "../errors.ts";
-import { inParallel } from "../parallel.ts";
+import { toOffset } from "../encoding/offsets.ts";
 import { pathsOf } from "../encoding/path.ts";
+import { alteredResponseError, hasCode, isRefusal } from "../errors.ts";
+import { inParallel } from "../parallel.ts";
+import type { Connection } from "../transport/connection.ts";
+import type { ServerRequest } from "../transport/request.ts";
+import type { DeleteStreamsOptions, Deletion, ListedStream, ListOptions } from "./bucket.ts";
 
 /** How many streams to delete at the same time. More would delay the requests of others. */
 const DELETIONS_MAX = 16;
@@ -40,21 +41,33 @@ function sortable(name: string): string {
 }
 
 /** Returns all pages of a listing. */
-export async function* pagesOf(
+async function* pagesOf(
   connection: Connection,
   path: string,
+  items: "buckets" | "streams",
   { prefix, after, signal }: ListOptions,
 ): AsyncGenerator<ListPage, void, void> {
   for (let cursor: string | null | undefined = after; cursor !== null;) {
-    const response = await connection.send(path, { query: { prefix, after: cursor }, signal });
-    const page: ListPage = await response.json();
-    for (const item of page.streams ?? page.buckets ?? []) {
+    const request: ServerRequest = { query: { prefix, after: cursor }, signal };
+    const page = await connection.json<ListPage>(path, request, items, "next_cursor");
+    if (page.next_cursor === cursor) throw alteredResponseError();
+    for (const item of page[items] ?? []) {
       const name = "stream_id" in item ? item.stream_id : item.bucket_id;
       const isAfter = sortable(name) > sortable(cursor ?? "");
       if (!isAfter || !name.startsWith(prefix ?? "")) throw alteredResponseError();
     }
     yield page;
     cursor = page.next_cursor;
+  }
+}
+
+/** Lists the names of buckets. */
+export async function* bucketsOf(
+  connection: Connection,
+  options: ListOptions,
+): AsyncGenerator<string, void, void> {
+  for await (const { buckets = [] } of pagesOf(connection, "/", "buckets", options)) {
+    for (const { bucket_id } of buckets) yield bucket_id;
   }
 }
 
@@ -65,7 +78,7 @@ export async function* streamsOf(
   options: ListOptions,
 ): AsyncGenerator<ListedStream, void, void> {
   const path = `/${encodeURIComponent(bucket)}/streams`;
-  for await (const { streams = [] } of pagesOf(connection, path, options)) {
+  for await (const { streams = [] } of pagesOf(connection, path, "streams", options)) {
     for (const stream of streams) {
       yield {
         name: `${bucket}/${stream.stream_id}`,
@@ -93,7 +106,8 @@ export async function deleteStreams(
   async function find(): Promise<ListedStream[]> {
     const found: ListedStream[] = [];
     for await (const stream of streamsOf(connection, bucket, { prefix, signal })) {
-      if (exact) return stream.name === `${bucket}/${prefix}` ? [stream] : []; // it would be first
+      // An exact name sorts first under its prefix.
+      if (exact) return stream.name === `${bucket}/${prefix}` ? [stream] : [];
       found.push(stream);
     }
     return found;
@@ -108,10 +122,9 @@ export async function deleteStreams(
       try {
         if (await connection.remove(pathsOf(name).flat, { signal })) deleted++;
       } catch (error) {
-        const { status = 0, code } = error instanceof UrsulaError ? error : {};
-        // A repeated request gets this if there are forks.
-        if (code === "stream_gone") deleted++;
-        else if (status >= 400 && status < 500) errors.set(name, error as Error);
+        // A retry gets this error if the stream has forks.
+        if (hasCode(error, "stream_gone")) deleted++;
+        else if (isRefusal(error)) errors.set(name, error as Error);
         else throw error;
       } finally {
         onProgress?.(deleted);
@@ -121,10 +134,7 @@ export async function deleteStreams(
   }
   // A token for some of the streams may not read the bucket.
   const about: { erased_within_ms?: number; old_data?: string[] } = await connection
-    .send(`/${encodeURIComponent(bucket)}`, { signal }).then(
-      (response) => response.json(),
-      () => ({}),
-    );
+    .json(`/${encodeURIComponent(bucket)}`, { signal }).catch(() => ({}));
   const { erased_within_ms: ms, old_data: oldData } = about;
   return {
     deleted,

@@ -1,4 +1,4 @@
-import type { RequestFields } from "../transport/connection.ts";
+import type { RequestFields } from "../transport/request.ts";
 
 /** How much is kept of a stream. 0 removes a limit. */
 export interface Retention {
@@ -9,7 +9,7 @@ export interface Retention {
 }
 
 /** Returns the headers for these limits. */
-export function headersFor({ maxAgeSeconds, maxBytes }: Retention): RequestFields {
+export function retentionHeaders({ maxAgeSeconds, maxBytes }: Retention): RequestFields {
   const text = (limit: number | undefined) => limit === 0 ? "none" : limit;
   return { "stream-max-age": text(maxAgeSeconds), "stream-max-bytes": text(maxBytes) };
 }

@@ -1,71 +1,84 @@
 /**
- * Lets the loops of a client, or of all tabs of a page, share open responses. That saves a request for
- * each message, and browsers have only six connections to a server without HTTPS.
+ * Lets the readers of a client, or of all tabs of a page, share open responses. That saves a request
+ * for each message, and browsers have only six connections to a server without HTTPS.
+ *
+ * Sharing is only a shortcut. Whenever a shared response can't serve a reader, that reader sends a
+ * request of its own, which finds the messages or the error.
  *
  * @module
  */
 
-import type { Connection, OnWait } from "../transport/connection.ts";
+import type { Payload } from "../encoding/content.ts";
+import { isCloudflare, isPage } from "../runtime.ts";
+import type { Connection } from "../transport/connection.ts";
+import type { OnWait } from "../transport/request.ts";
+import { PoolByToken } from "./by_token.ts";
+import { Multiplexer } from "./multiplexer.ts";
+import { hasWebLocks } from "./tab_group.ts";
+import { PoolAcrossTabs } from "./tabs.ts";
 
-/** A loop that reads a stream. */
+/** New messages of a stream, or its end. */
+export interface Update {
+  readonly payload: Payload;
+  /** The position after the messages. */
+  readonly offset: string;
+  readonly closed: boolean;
+}
+
+/** A reader's place in shared responses. */
 export interface Follower {
   /**
-   * Waits for the messages after this offset, which is the end of the stream.
+   * Waits for what follows this offset, which is the end of the stream. Signals have an empty one.
    *
-   * @param onWait hears how the request for its shared response gets on
-   * @returns what a long-poll would, or undefined if the loop has to send one
+   * @param onWait hears why the shared response doesn't begin, and when it has
+   * @returns undefined if the reader has to send a request of its own
    */
   next(
     offset: string,
     incarnation: string | undefined,
     onWait?: OnWait,
-  ): Promise<Response | undefined>;
-  /** Ends the loop. */
+  ): Promise<Update | undefined>;
+  /** Ends reading. May be called more than once. */
   leave(): void;
+}
+
+/** Readers that can share responses. */
+export interface Pool {
+  /** Adds a reader of a stream, without sending a request. */
+  join(name: string): Follower;
 }
 
 /** Servers to which a browser opens few connections, for all tabs together. */
 const LOCAL = /^http:..(([\w.-]+\.)?localhost|127[\d.]+|\[::1])(:|\/|$)/;
 
-/** Creates a loop over a stream. Sends nothing yet. */
-export type CreateFollower = (name: string) => Follower;
+const pools = new WeakMap<Connection, Pool>();
 
-const followersOf = new WeakMap<Connection, Promise<CreateFollower>>();
-
-/** Sends and loads nothing yet. Loops with the same connection and user can share responses. */
+/** Returns a follower that joins the connection's pool when it first waits. Many readers never do. */
 export function followerOf(connection: Connection, name: string): Follower {
-  let follower: Promise<Follower> | undefined;
+  let follower: Follower | undefined;
   return {
-    async next(...place) {
-      if (!follower) {
-        const loading = followersOf.get(connection) ?? load(connection);
-        followersOf.set(connection, loading);
-        follower = loading.then((create) => create(name));
-      }
-      return (await follower).next(...place);
+    next(offset, incarnation, onWait) {
+      follower ??= poolOf(connection).join(name);
+      return follower.next(offset, incarnation, onWait);
     },
-    leave() {
-      follower?.then(({ leave }) => leave());
-    },
+    leave: () => follower?.leave(),
   };
 }
 
-/** A page can fail to load more code, for example after its next version was deployed. */
-async function load(connection: Connection): Promise<CreateFollower> {
-  const { urls: [url = ""], options } = connection;
-  // In a page, all callers are the same user.
-  const isPage = globalThis.location && !Object(globalThis).process?.versions?.node;
-  const isForTabs = isPage && !options.fetch && LOCAL.test(url);
-  const [own, tabs] = await Promise.all([
-    import("./callers.ts").catch(() => {}),
-    isForTabs && import("./tabs.ts").catch(() => {}),
-  ]);
-  if (own && !isPage) return own.byCaller(connection);
-  if (own) {
-    return tabs
-      ? tabs.acrossTabs(connection, own.createFollowers)
-      : own.createFollowers(connection);
+function poolOf(connection: Connection): Pool {
+  const pool = pools.get(connection) ?? createPool(connection);
+  pools.set(connection, pool);
+  return pool;
+}
+
+function createPool(connection: Connection): Pool {
+  const { nodes, collector, options: { token, fetch } } = connection;
+  if (isPage()) {
+    const isForTabs = !fetch && LOCAL.test(nodes.current) && hasWebLocks();
+    return isForTabs ? new PoolAcrossTabs(connection) : new Multiplexer(connection);
   }
-  followersOf.delete(connection);
-  return () => ({ next: () => Promise.resolve(undefined), leave() {} });
+  // A program's `fetch` can depend on its caller, and on Cloudflare, a response belongs to one.
+  const isPrivate = !collector && (fetch || isCloudflare());
+  if (isPrivate) return { join: (name) => new Multiplexer(connection).join(name) };
+  return typeof token === "function" ? new PoolByToken(connection) : new Multiplexer(connection);
 }

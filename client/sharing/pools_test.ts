@@ -1,13 +1,14 @@
 import assert from "node:assert/strict";
-import type { Connection } from "../transport/connection.ts";
-import { type Follower, followerOf } from "./pools.ts";
+import { messagesIn } from "../encoding/content.ts";
+import { connect } from "../transport/connection.ts";
+import { type Follower, followerOf, type Update } from "./pools.ts";
 
 /** Loops that share a response, whose events the test sends. */
 function given() {
   const asked: string[] = [];
   let events: ReadableStreamDefaultController<Uint8Array> | undefined;
-  const send: Connection["send"] = (path, { body, signal } = {}) => {
-    asked.push(`${path} ${body}`);
+  const fetch: typeof globalThis.fetch = (url, { body, signal } = {}) => {
+    asked.push(`${new URL(`${url}`).pathname} ${body}`);
     const stream = new ReadableStream<Uint8Array>({
       start(control) {
         events = control;
@@ -16,13 +17,7 @@ function given() {
     });
     return Promise.resolve(new Response(stream));
   };
-  // The only parts that are used.
-  const connection = {
-    urls: ["http://one"],
-    options: {},
-    collects: true,
-    send,
-  } as unknown as Connection;
+  const connection = connect("http://one", { fetch, collect: true });
   const followers: Follower[] = [];
   const follow = (name: string, offset: string, incarnation = "i") => {
     const follower = followerOf(connection, name);
@@ -48,6 +43,10 @@ function given() {
   };
 }
 
+function messagesOf(update: Update | undefined): unknown[] | undefined {
+  return update && messagesIn(update.payload);
+}
+
 /** An event with a JSON message. */
 function message(stream: string, offset: string, data: unknown) {
   return { stream, offset, encoding: "json", data: [data] };
@@ -59,10 +58,10 @@ Deno.test("many loops get the messages of their streams from one response", asyn
   const [a, b] = [follow("a", "0"), follow("b", "4")];
   await tell(message("b", "6~i", "for b"));
   await tell(message("a", "2~i", "for a"));
-  assert.deepEqual(await (await a.next)?.json(), ["for a"]);
+  assert.deepEqual(messagesOf(await a.next), ["for a"]);
   const response = await b.next;
-  assert.equal(response?.headers.get("stream-next-offset"), "6");
-  assert.deepEqual(await response?.json(), ["for b"]);
+  assert.equal(response?.offset, "6");
+  assert.deepEqual(messagesOf(response), ["for b"]);
   assert.deepEqual(asked, ["/__ursula/live stream=a&from=0%7Ei&stream=b&from=4%7Ei"]);
   await leave();
 });
@@ -72,7 +71,7 @@ Deno.test("a loop gets no message of a new stream at the same path", async () =>
   await fill();
   const [old, present] = [follow("a", "2", "old"), follow("a", "2", "new")];
   await tell(message("a", "4~new", "news"));
-  assert.deepEqual(await (await present.next)?.json(), ["news"]);
+  assert.deepEqual(messagesOf(await present.next), ["news"]);
   assert.equal(await old.next, undefined, "it finds out by itself");
   await leave();
 });
@@ -82,7 +81,7 @@ Deno.test("a loop that has missed a message reads it by itself", async () => {
   await fill();
   const { follower, next } = follow("a", "0");
   await tell(message("a", "2~i", 1));
-  assert.deepEqual(await (await next)?.json(), [1]);
+  assert.deepEqual(messagesOf(await next), [1]);
   const later = follower.next("2", "i");
   // The server hasn't sent this one's data.
   await tell({ stream: "a", offset: "4~i" });
@@ -102,6 +101,6 @@ Deno.test("a loop that asks for the same offset again doesn't get the messages a
   while (asked.length < 2) await new Promise((resolve) => setTimeout(resolve, 5));
   assert.equal(asked[1], "/__ursula/live stream=a&from=0%7Ei");
   await tell(message("a", "2~i", 1));
-  assert.equal((await again)?.headers.get("stream-next-offset"), "2");
+  assert.equal((await again)?.offset, "2");
   await leave();
 });

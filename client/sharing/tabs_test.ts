@@ -1,32 +1,32 @@
 import assert from "node:assert/strict";
-import type { Connection } from "../transport/connection.ts";
-import type { CreateFollower } from "./pools.ts";
-import { acrossTabs } from "./tabs.ts";
+import { connect } from "../transport/connection.ts";
+import type { Update } from "./pools.ts";
+import { PoolAcrossTabs } from "./tabs.ts";
 
-/** Follows a stream for three responses, and returns the `authorization` of each. */
+function updateWith(data: string, offset: string): Promise<Update> {
+  return Promise.resolve({ payload: { isJson: false, data }, offset, closed: false });
+}
+
+/** Follows a stream for three updates, and returns the token that tabs have shared for each. */
 async function follow(token: () => string): Promise<(string | undefined)[]> {
-  const connection = { urls: ["http://localhost:1"], options: { token } } as unknown as Connection; // the used parts
-  const valid = () => `Bearer ${token()}`;
   const used: (string | undefined)[] = [];
-  const create = acrossTabs(connection, (_, { headers } = {}): CreateFollower => () => ({
-    next: (offset) => {
-      const authorization = headers?.["authorization"];
-      // The server ends responses whose token has expired.
-      if (authorization !== undefined && authorization !== valid()) {
-        return Promise.resolve(undefined);
-      }
-      used.push(authorization as string | undefined);
-      return Promise.resolve(
-        new Response(offset, { headers: { "stream-next-offset": `${offset}1` } }),
-      );
-    },
-    leave: () => {},
+  const pool = new PoolAcrossTabs(connect("http://localhost:1", { token }), ({ options }) => ({
+    join: () => ({
+      next(offset) {
+        const shared = typeof options.token === "string" ? options.token : undefined;
+        // The server ends responses whose token has expired.
+        if (shared !== undefined && shared !== token()) return Promise.resolve(undefined);
+        used.push(shared);
+        return updateWith(offset, `${offset}1`);
+      },
+      leave() {},
+    }),
   }));
-  const follower = create("demo/a");
+  const follower = pool.join("demo/a");
   try {
     for (let offset = "1"; offset.length < 4; offset += "1") {
       const response = await follower.next(offset, "a");
-      assert.equal(await response?.text(), offset);
+      assert.equal(response?.payload.data, offset);
     }
     return used;
   } finally {
@@ -34,25 +34,23 @@ async function follow(token: () => string): Promise<(string | undefined)[]> {
   }
 }
 
-Deno.test("acrossTabs() uses the next token as soon as one has expired", async () => {
+Deno.test("PoolAcrossTabs uses the next token as soon as one has expired", async () => {
   let calls = 0;
   const used = await follow(() => ++calls < 6 ? "one" : "two");
-  assert.deepEqual([...new Set(used)], ["Bearer one", "Bearer two"]);
+  assert.deepEqual([...new Set(used)], ["one", "two"]);
 });
 
-Deno.test("acrossTabs() leaves tabs alone whose token is new for each request", async () => {
+Deno.test("PoolAcrossTabs leaves tabs alone whose token is new for each request", async () => {
   let calls = 0;
   assert.deepEqual(await follow(() => `${++calls}`), [undefined, undefined, undefined]);
 });
 
-Deno.test("a loop of acrossTabs() can leave again after its tab has left the others", async () => {
-  const connection = { urls: ["http://localhost:1"], options: {} } as unknown as Connection; // the used parts
-  const create = acrossTabs(connection, (): CreateFollower => () => ({
-    next: () => Promise.resolve(new Response("news")),
-    leave: () => {},
+Deno.test("a loop of PoolAcrossTabs can leave again after its tab has left the others", async () => {
+  const pool = new PoolAcrossTabs(connect("http://localhost:1", {}), () => ({
+    join: () => ({ next: () => updateWith("news", "2"), leave() {} }),
   }));
-  const follower = create("demo/a");
-  assert.equal(await (await follower.next("1", "a"))?.text(), "news");
+  const follower = pool.join("demo/a");
+  assert.equal((await follower.next("1", "a"))?.payload.data, "news");
   follower.leave();
   assert.doesNotThrow(follower.leave);
 });

@@ -1,85 +1,117 @@
 /**
- * Listens to signals, and tells who is there. Pages load this when they need it.
+ * Sends and receives signals: messages that are never stored.
  *
  * @module
  */
 
-import { abortable, raceWithTimeout } from "../abort.ts";
-import { type Connection, ignoreError, type OnWait } from "../transport/connection.ts";
-import { BYTES_TYPE, CONTENT_TYPE, isJson, JSON_TYPE, toJson } from "../encoding/content.ts";
-import { typeOf } from "../transport/response.ts";
+import { abortable } from "../abort.ts";
+import {
+  BYTES_TYPE,
+  CONTENT_TYPE,
+  JSON_TYPE,
+  messagesIn,
+  type Payload,
+  toBytes,
+  toJson,
+} from "../encoding/content.ts";
+import { hasStatus } from "../errors.ts";
+import { type Feed, follow } from "../reading/loop.ts";
+import { Session } from "../reading/session.ts";
+import type { StreamRef } from "../resources/stream_ref.ts";
+import { isRetryable } from "../retry.ts";
 import { followerOf } from "../sharing/pools.ts";
+import type { RequestOptions } from "../transport/request.ts";
 import { type Heartbeat, presence } from "./presence.ts";
-import type { RequestOptions, Signals } from "../resources/stream.ts";
 
-/** Pause before listening again, if the stream exists but there was no response with events. */
-const PAUSE_MS = 1_000;
+/** A channel of a stream, for messages `T` that are never stored. */
+export interface Signals<T = unknown> {
+  /**
+   * Sends a message to everybody who listens now. If the server can't be reached, it is lost.
+   *
+   * @param message a JSON value, or bytes
+   */
+  send(message: T, options?: RequestOptions): Promise<void>;
+  /** Returns what is sent from now on. Messages are lost while there is no connection. */
+  open(options?: RequestOptions): AsyncGenerator<T, void, void>;
+  /**
+   * Shows others that somebody is there, and returns the states of all others whenever one comes,
+   * changes or goes. Who loses the connection, or whose device sleeps, disappears after 12 seconds.
+   *
+   * ```ts
+   * const me = { name: "Kim", isTyping: false }; // change it whenever you like
+   * for await (const others of chat.signals("people").presence(me)) console.log(others);
+   * ```
+   */
+  presence<P>(own: P, options?: RequestOptions): AsyncGenerator<P[], void, void>;
+}
 
 /** After this time, nobody needs a signal any more. */
 const LATE_MS = 1_000;
 /** Browsers send at most 64 KiB of a closed page. */
 const SHORT_LENGTH = 1_024;
-/** Matches errors if the server can't answer now. */
-const LOST = /^(408|5..) |unreachable/;
 
-/** Creates {@linkcode Signals} without sending a request. For the paths, see `StreamPaths`. */
-export function signalsOf<T>(
-  connection: Connection,
-  name: string,
-  flat: string,
-  bucketed: string,
-  channel: string,
-): Signals<T> {
-  const path = `${bucketed}/signals/${encodeURIComponent(channel)}`;
+/** Creates {@linkcode Signals} without sending a request. */
+export function signalsOf<T>(stream: StreamRef, channel: string): Signals<T> {
   const signals: Signals<T> = {
-    async send(message, { signal } = {}) {
-      const isBytes = message instanceof Uint8Array;
-      const body = isBytes ? new Uint8Array(message) : toJson(message);
-      const request = connection.send(path, {
-        method: "POST",
-        headers: { [CONTENT_TYPE]: isBytes ? BYTES_TYPE : JSON_TYPE },
-        body,
-        keepalive: body.length < SHORT_LENGTH,
-        signal,
-        retryMs: LATE_MS,
-      });
-      await ignoreError(LOST, request);
-    },
-    open: (options) => listen<T>(connection, `${name}//${channel}`, flat, options),
+    send: (message, { signal } = {}) => sendSignal(stream, channel, message, signal),
+    open: ({ signal } = {}) => follow(signalFeed<T>(stream, channel, signal), signal),
     presence: (own, options) => presence(signals as Signals<Heartbeat<typeof own>>, own, options),
   };
   return signals;
 }
 
-/** Yields what others send on a channel. @param flat path of the stream */
-async function* listen<T>(
-  connection: Connection,
-  name: string,
-  flat: string,
-  { signal }: RequestOptions = {},
-): AsyncGenerator<T, void, void> {
-  const follower = followerOf(connection, name);
-  /** Once it has been connected, it tries for ever, like other readers. */
-  let retryMs: number | undefined;
-  const onWait: OnWait = (reason) => {
-    if (!reason) retryMs = Infinity;
-  };
+async function sendSignal(
+  { connection, paths }: StreamRef,
+  channel: string,
+  message: unknown,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const isBytes = message instanceof Uint8Array;
+  const body = isBytes ? new Uint8Array(message) : toJson(message);
   try {
-    for (;;) {
-      // Signals have no offsets.
-      const response = await abortable(signal, () => follower.next("", undefined, onWait));
-      if (response) {
-        const body = await response.arrayBuffer();
-        if (!isJson(typeOf(response))) yield new Uint8Array(body) as T;
-        else yield valueOf(JSON.parse(new TextDecoder().decode(body))[0]) as T;
-        continue;
+    await connection.send(`${paths.bucketed}/signals/${encodeURIComponent(channel)}`, {
+      method: "POST",
+      headers: { [CONTENT_TYPE]: isBytes ? BYTES_TYPE : JSON_TYPE },
+      body,
+      keepalive: body.length < SHORT_LENGTH,
+      signal,
+      retryMs: LATE_MS,
+    });
+  } catch (error) {
+    // An outage loses the signal. A rate limit is reported, so that the program can slow down.
+    if (!isRetryable(error) || hasStatus(error, 429)) throw error;
+  }
+}
+
+function signalFeed<T>(
+  { connection, name, paths }: StreamRef,
+  channel: string,
+  signal: AbortSignal | undefined,
+): Feed<T> {
+  const session = new Session(connection, { signal });
+  const follower = followerOf(connection, `${name}//${channel}`);
+  return {
+    async *read() {
+      const update = await abortable(signal, () => follower.next("", undefined, session.report));
+      if (update) {
+        yield* valuesIn(update.payload) as T[];
+        return "continue";
       }
-      // This finds out what is wrong.
-      await connection.send(flat, { query: { offset: "now" }, signal, retryMs, onWait });
-      await raceWithTimeout(PAUSE_MS, [], signal);
-    }
-  } finally {
-    follower.leave();
+      // This request fails if the stream is gone, and lasts as long as an outage.
+      await session.send(paths.flat, { query: { offset: "now" } });
+      return "retry";
+    },
+    close: () => follower.leave(),
+  };
+}
+
+/** Returns the signal in an event, or none if the event is malformed. */
+function valuesIn(payload: Payload): unknown[] {
+  if (!payload.isJson) return [toBytes(payload.data)];
+  try {
+    return messagesIn(payload).map((text) => valueOf(`${text}`));
+  } catch {
+    return [];
   }
 }
 

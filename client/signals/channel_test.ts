@@ -1,8 +1,7 @@
 import assert from "node:assert/strict";
 import { VirtualTime } from "../../tests/client/virtual_time.ts";
-import type { Connection, ServerRequest } from "../transport/connection.ts";
-import { UrsulaError } from "../errors.ts";
-import { signalsOf } from "./channel.ts";
+import { failure, found } from "../../tests/client/answers.ts";
+import { Ursula, UrsulaError } from "../mod.ts";
 
 const NAME = "chats/1";
 const MISSING = {
@@ -19,10 +18,9 @@ class Hub {
 
   /** A client of its own, such as a page. */
   signals<T>(channel = "people") {
-    const send = (path: string, request: ServerRequest = {}) => this.#respond(path, request);
-    // The only parts that are used.
-    const connection = { urls: ["http://one"], options: { fetch }, send } as unknown as Connection;
-    return signalsOf<T>(connection, NAME, "/v1/stream/chats/1", "/chats/1", channel);
+    const fetch: typeof globalThis.fetch = (url, init = {}) =>
+      this.#respond(new URL(`${url}`).pathname, init);
+    return new Ursula("http://one", { fetch }).stream(NAME).signals<T>(channel);
   }
 
   tell(event: object): void {
@@ -30,12 +28,13 @@ class Hub {
     for (const response of this.#responses) response.enqueue(bytes);
   }
 
-  #respond(path: string, { body, signal }: ServerRequest): Promise<Response> {
-    if (this.failure) return Promise.reject(this.failure);
+  #respond(path: string, { body, signal }: RequestInit): Promise<Response> {
+    if (this.failure?.status) {
+      return Promise.resolve(failure(this.failure.status, this.failure.code));
+    }
+    if (this.failure) return Promise.reject(new TypeError("refused"));
     if (path.startsWith("/v1/stream/")) {
-      return this.exists
-        ? Promise.resolve(new Response())
-        : Promise.reject(new UrsulaError("stream_not_found", "no", { status: 404 }));
+      return Promise.resolve(this.exists ? found() : failure(404, "stream_not_found"));
     }
     if (path.startsWith("/chats/1/signals/")) {
       this.sent.push(`${body}`);
@@ -95,15 +94,16 @@ Deno.test("signals are values, texts of other programs, or bytes", async () => {
 });
 
 Deno.test("a signal is lost if the server can't answer, and other errors are thrown", async () => {
+  using time = new VirtualTime();
   const hub = new Hub();
   const { send } = hub.signals();
   for (const status of [0, 503]) {
     hub.failure = new UrsulaError(status ? "no_leader" : "unreachable", "", { status });
-    await send(1);
+    await time.until(send(1));
   }
   for (const [status, code] of [[429, "signal_limit"], [403, "forbidden"]] as const) {
     hub.failure = new UrsulaError(code, "", { status });
-    await assert.rejects(send(1), { code });
+    await assert.rejects(time.until(send(1)), { code });
   }
   hub.failure = undefined;
   await assert.rejects(send(new Map()), TypeError);
@@ -161,4 +161,20 @@ Deno.test("presence() shows who comes, changes, leaves and sleeps", async () => 
   for (const { ended } of [kim, ada, bob]) await assert.rejects(ended, { name: "AbortError" });
   await pass(time, 100);
   assert.equal(time.pending, 0);
+});
+
+Deno.test("signals arrive again within seconds after an outage", async () => {
+  using time = new VirtualTime();
+  const hub = new Hub();
+  const stop = new AbortController();
+  hub.failure = new UrsulaError("unreachable", "");
+  const { got, ended } = collect(hub.signals().open({ signal: stop.signal }));
+  await pass(time, 10_000);
+  hub.failure = undefined;
+  await pass(time, 7_000);
+  await hub.signals().send("back");
+  await pass(time, 100);
+  stop.abort();
+  await assert.rejects(ended, { name: "AbortError" });
+  assert.deepEqual(got, ["back"]);
 });

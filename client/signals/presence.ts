@@ -5,7 +5,8 @@
  */
 
 import { abortable } from "../abort.ts";
-import type { RequestOptions, Signals } from "../mod.ts";
+import type { RequestOptions } from "../transport/request.ts";
+import type { Signals } from "./channel.ts";
 
 /** How often everybody says that they are there. */
 const HEARTBEAT_MS = 5_000;

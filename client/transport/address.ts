@@ -4,12 +4,15 @@
  * @module
  */
 
+/** The URL of a server, or those of several nodes. */
+export type Addresses = string | URL | readonly (string | URL)[];
+
 /**
  * Returns the URLs of the servers without a slash at the end. Pages can use relative URLs.
  *
  * @throws {TypeError} if an address can't be that of a server
  */
-export function baseUrls(addresses: string | URL | readonly (string | URL)[]): string[] {
+export function baseUrls(addresses: Addresses): string[] {
   const page = (globalThis as { location?: { href: string } }).location?.href.replace(/[?#].*/, "");
   const urls = [addresses].flat().map((address) => {
     // The message doesn't contain the address, which may include secrets.

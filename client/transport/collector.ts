@@ -1,238 +1,120 @@
 /**
- * Collects the writes of many streams, and sends them in multi-writes. A request takes much longer
- * than the appends in it. Programs only load this module when two writes overlap.
+ * Collects the writes of many streams into multi-writes, because a request costs much more than the
+ * appends in it.
  *
- * It takes the place of `fetch` for one attempt of a request. Retries, timeouts and the choice of the
- * node remain with `connection.ts`.
+ * The collector takes the place of `fetch` for one attempt. Retries, timeouts and failover remain
+ * with `call.ts`.
  *
  * @module
  */
 
-import type { ServerRequest } from "./connection.ts";
-import { BYTES_TYPE, CONTENT_TYPE } from "../encoding/content.ts";
 import {
   type EncodedItem,
   encodeItem,
   joinItems,
   MULTI_WRITE_PATH,
-  readResults,
-  responseOf,
-  RESULTS_TYPE,
-} from "./multi_write.ts";
+} from "../encoding/multi_write.ts";
+import type { Attempt } from "./attempt.ts";
+import type { Connection } from "./connection.ts";
+import { type CollectedWrite, MultiWrite, MultiWriteRoute } from "./multi_write.ts";
 import { Pace } from "./pace.ts";
-import { type Attempt, BROKEN, typeOf, wasNotSent } from "./response.ts";
-
-/** An attempt that can share a request with others. */
-export interface Write {
-  readonly attempt: Attempt;
-  /** URL of the node. */
-  readonly base: string;
-  /** Path and query after it. */
-  readonly target: string;
-  readonly request: ServerRequest;
-  readonly authorization: string | undefined;
-  /** Sends it as a plain request. */
-  readonly alone: () => Promise<Response>;
-}
-
-/** Sends a write, with others or alone. */
-export type Collect = (write: Write) => Promise<Response>;
-
-interface Item {
-  readonly write: Write;
-  readonly resolve: (response: Response | Promise<Response>) => void;
-  readonly reject: (reason: unknown) => void;
-}
-
-/** What is known about the way to a node. */
-interface Way {
-  /** Whether a multi-write has ever had results. */
-  isProven: boolean;
-  bytesMax: number;
-  /** Until then, all writes go alone. */
-  pausedUntilMs: number;
-  /** Length of the next pause. */
-  pauseMs: number;
-}
+import type { Reply } from "./reply.ts";
 
 /** Longer bodies gain little, and would delay the others. In characters or bytes. */
 const ITEM_LENGTH_MAX = 16 * 1024;
 /** The limit of the server. */
 const ITEMS_MAX = 1_000;
-/** Even at 50 kB/s, this arrives before its items are repeated. nginx accepts 1 MiB by default. */
-const BYTES_MAX = 128 * 1024;
-/** How long to do without multi-writes where they don't work. It doubles each time. */
-const PAUSE_MS = 5_000;
-const PAUSE_MS_MAX = 300_000;
-/** Some proxies never respond for an unknown path. This is just before the items are repeated. */
-const UNPROVEN_MS = 2_500;
-/** Statuses for which a single write is repeated, too. */
-const TEMPORARY = /^(408|429|50[0234])$/;
 
-/** Other errors that each item would have got by itself. */
-const FOR_ALL = /^(unauthorized|forbidden|origin_forbidden|outcome_unknown)$/;
+/** Sends the writes of one client, together where that helps. */
+export class Collector {
+  readonly #connection: Connection;
+  /** By node. */
+  readonly #routes = new Map<string, MultiWriteRoute>();
+  /** By node and token. */
+  readonly #paces = new Map<string, Pace<CollectedWrite>>();
+  /** Of the idle paces, only the last one is kept, since each user may have a token. */
+  #idleKey = "";
+  /** Collecting begins when two writes overlap for the first time. */
+  #state: "idle" | "one-write" | "collecting" = "idle";
 
-/** Returns a function that collects the writes of one client. */
-export function createCollector(ownFetch: typeof fetch | undefined): Collect {
-  const ways = new Map<string, Way>();
-  /** For each node and token. */
-  const paces = new Map<string, Pace<Item>>();
-  /** Of those without writes, only the last one is kept, since each user may have a token. */
-  let idleKey = "";
+  constructor(connection: Connection) {
+    this.#connection = connection;
+  }
 
-  function createPace(key: string, way: Way): Pace<Item> {
-    const pace = new Pace<Item>((items) => sendAll(items, way, pace, ownFetch), () => {
-      if (idleKey !== key && paces.get(idleKey)?.isIdle) paces.delete(idleKey);
-      idleKey = key;
+  /** Sends an attempt, with others or alone. */
+  send(attempt: Attempt): Promise<Response | Reply> {
+    if (this.#state === "idle") {
+      this.#state = "one-write";
+      return attempt.sendAlone().finally(() => {
+        if (this.#state === "one-write") this.#state = "idle";
+      });
+    }
+    this.#state = "collecting";
+    const { node, authorization, request: { body = "" } } = attempt;
+    const route = this.#routes.get(node) ?? this.#addRoute(node);
+    if (body.length > ITEM_LENGTH_MAX || route.isBlocked) return attempt.sendAlone();
+    const key = authorization ? `${node} ${authorization}` : node;
+    const pace = this.#paces.get(key) ?? this.#addPace(key, route);
+    return new Promise((resolve, reject) => pace.add({ attempt, resolve, reject }));
+  }
+
+  #addRoute(node: string): MultiWriteRoute {
+    const route = new MultiWriteRoute(node + MULTI_WRITE_PATH);
+    this.#routes.set(node, route);
+    return route;
+  }
+
+  #addPace(key: string, route: MultiWriteRoute): Pace<CollectedWrite> {
+    const pace = new Pace<CollectedWrite>((writes) => this.#flush(writes, route, pace), () => {
+      const previous = this.#idleKey;
+      if (previous !== key && this.#paces.get(previous)?.isIdle) this.#paces.delete(previous);
+      this.#idleKey = key;
     });
-    paces.set(key, pace);
+    this.#paces.set(key, pace);
     return pace;
   }
 
-  return (write) => {
-    const { base, authorization, request: { body = "" } } = write;
-    let way = ways.get(base);
-    if (!way) {
-      way = { isProven: false, bytesMax: BYTES_MAX, pausedUntilMs: 0, pauseMs: PAUSE_MS };
-      ways.set(base, way);
+  #flush(all: CollectedWrite[], route: MultiWriteRoute, pace: Pace<CollectedWrite>): void {
+    const wanted = all.filter(({ attempt }) => !attempt.isDropped);
+    for (const { writes, items } of partition(wanted, route)) {
+      const onArrival = pace.begin(writes.length);
+      if (writes.length > 1) {
+        const onTooLarge = (left: CollectedWrite[]) => this.#flush(left, route, pace);
+        new MultiWrite({ connection: this.#connection, route, writes, onArrival, onTooLarge })
+          .send(joinItems(items));
+      } else {
+        for (const { attempt, resolve } of writes) resolve(attempt.sendAlone().finally(onArrival));
+      }
     }
-    if (body.length > ITEM_LENGTH_MAX || isPaused(way)) return write.alone();
-    const key = authorization ? `${base} ${authorization}` : base;
-    const pace = paces.get(key) ?? createPace(key, way);
-    return new Promise((resolve, reject) => pace.add({ write, resolve, reject }));
-  };
+  }
 }
 
-function isPaused({ pausedUntilMs }: Way): boolean {
-  return pausedUntilMs > 0 && Date.now() < pausedUntilMs;
+/** The writes for one request. */
+interface Partition {
+  readonly writes: CollectedWrite[];
+  readonly items: EncodedItem[];
 }
 
-function pause(way: Way): void {
-  if (isPaused(way)) return;
-  way.pausedUntilMs = Date.now() + way.pauseMs;
-  way.pauseMs = Math.min(2 * way.pauseMs, PAUSE_MS_MAX);
-}
-
-/** Sends items in as few requests as the limits allow. */
-function sendAll(
-  all: Item[],
-  way: Way,
-  pace: Pace<Item>,
-  ownFetch: typeof fetch | undefined,
-): void {
-  const wanted = all.filter(({ write }) => !write.attempt.isDropped);
-  let items: Item[] = [];
-  let encoded: EncodedItem[] = [];
+/** Divides writes into as few requests as the limits allow. */
+function* partition(all: CollectedWrite[], route: MultiWriteRoute): Generator<Partition> {
+  const canShare = all.length > 1 && !route.isBlocked;
+  let part: Partition = { writes: [], items: [] };
   let bytes = 0;
-
-  function sendAlone({ write, resolve }: Item): void {
-    resolve(write.alone().finally(pace.begin(1)));
-  }
-
-  function sendPart(): void {
-    if (items.length < 2) items.forEach(sendAlone);
-    else {
-      sendTogether(items, joinItems(encoded), way, pace.begin(items.length), ownFetch ?? fetch)
-        .then((again) => again && sendAll(again, way, pace, ownFetch));
-    }
-    [items, encoded, bytes] = [[], [], 0];
-  }
-
-  if (wanted.length < 2 || isPaused(way)) return wanted.forEach(sendAlone);
-  for (const item of wanted) {
-    const one = encodeItem(item.write.target, item.write.request);
-    if (!one) {
-      sendAlone(item);
+  for (const write of all) {
+    const item = canShare && encodeItem(write.attempt.target, write.attempt.request);
+    if (!item) {
+      yield { writes: [write], items: [] };
       continue;
     }
-    const length = one.head.length + one.body.length;
-    if (items.length === ITEMS_MAX || bytes + length > way.bytesMax) sendPart();
-    items.push(item);
-    encoded.push(one);
+    const length = item.head.length + item.body.length;
+    if (part.items.length === ITEMS_MAX || (bytes > 0 && bytes + length > route.bytesMax)) {
+      yield part;
+      part = { writes: [], items: [] };
+      bytes = 0;
+    }
+    part.writes.push(write);
+    part.items.push(item);
     bytes += length;
   }
-  sendPart();
-}
-
-/**
- * Sends a multi-write, and settles its items. Never rejects.
- *
- * @param onArrival to call when the request no longer counts as under way
- * @returns the items if they have to be sent again, because the request itself was the problem
- */
-async function sendTogether(
-  items: Item[],
-  body: Uint8Array<ArrayBuffer>,
-  way: Way,
-  onArrival: () => void,
-  send: typeof fetch,
-): Promise<Item[] | undefined> {
-  const { base, authorization } = (items[0] as Item).write;
-  const control = new AbortController();
-  const open = new Set(items);
-  for (const item of items) {
-    item.write.attempt.isSent = true;
-    item.write.attempt.onDrop = () => open.delete(item) && !open.size && control.abort();
-  }
-  const timer = way.isProven
-    ? undefined
-    : setTimeout(() => way.isProven || pause(way), UNPROVEN_MS);
-  /** Sends the items alone from now on. They may have reached the server, though. */
-  const fallBack = (maybeApplied: boolean) => {
-    pause(way);
-    for (const { write: { attempt, request } } of items) {
-      attempt.maybeApplied ||= maybeApplied && request.method !== "HEAD";
-    }
-    return items;
-  };
-  try {
-    const response = await send(base + MULTI_WRITE_PATH, {
-      method: "POST",
-      headers: { [CONTENT_TYPE]: BYTES_TYPE, ...(authorization && { authorization }) },
-      body,
-      signal: control.signal,
-    }).finally(onArrival);
-    const { status, headers } = response;
-    if (status === 200 && typeOf(response).startsWith(RESULTS_TYPE)) {
-      await readResults(response, (results) => {
-        way.isProven = true;
-        way.pauseMs = PAUSE_MS;
-        for (const result of results) {
-          const item = items[result.item] as Item;
-          item.resolve(responseOf(result));
-          open.delete(item);
-        }
-      });
-      if (open.size) throw new TypeError(BROKEN);
-      return;
-    }
-    const text = await response.text();
-    if (status === 413) {
-      way.bytesMax = Math.min(way.bytesMax, body.length >> 1);
-      return items;
-    }
-    const code = codeOf(text);
-    const concernsAll = TEMPORARY.test(`${status}`)
-      ? code || way.isProven || status === 429
-      : FOR_ALL.test(code ?? "");
-    // An older server, or a proxy that doesn't know the path or has changed the response.
-    if (!concernsAll) return fallBack(status < 300 || status >= 500);
-    for (const { resolve } of open) resolve(new Response(text, { status, headers }));
-  } catch (reason) {
-    // In a browser, a response without headers for CORS looks like a broken connection.
-    if (open.size && !way.isProven && !wasNotSent(reason)) return fallBack(true);
-    for (const { reject } of open) reject(reason);
-  } finally {
-    clearTimeout(timer);
-    onArrival();
-  }
-}
-
-/** Returns the code of an error of the server; undefined if something else has responded. */
-function codeOf(text: string): string | undefined {
-  try {
-    return JSON.parse(text).error.code;
-  } catch {
-    return undefined;
-  }
+  if (part.writes.length > 0) yield part;
 }

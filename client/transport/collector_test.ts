@@ -26,7 +26,7 @@ function test(name: string, body: () => Promise<unknown>): void {
   });
 }
 
-/** Returns a client that has loaded the collector, and has sent nothing but plain requests. */
+/** Returns a client that has begun to collect, but has sent nothing but plain requests. */
 async function given(...args: Parameters<typeof collectingClient>) {
   const [behavior = {}, options] = args;
   const own: Behavior = {};
@@ -231,7 +231,7 @@ test("a token that is refused fails its own writes, and doesn't end collecting",
   await after(1);
   behavior.intercept = undefined;
   await appendAll(ursula, 3);
-  assert.deepEqual(shapeOf(seen), [3, 3]);
+  assert.deepEqual(shapeOf(seen), [3, "plain", "plain", "plain", 3]);
 });
 
 test("requests stay short, get shorter after 413, and long messages go alone", async () => {

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { JSON_STREAM } from "../../tests/client/answers.ts";
-import { connect, type ServerRequest } from "./connection.ts";
+import { connect } from "./connection.ts";
+import type { ServerRequest } from "./request.ts";
 
 /** More steps than a response takes from `fetch()` to the caller. */
 const MICROTASKS = 40;

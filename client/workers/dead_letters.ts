@@ -1,44 +1,16 @@
 /**
- * How a subscription is, and the events that it has given up. Only programs that ask for it load this.
+ * Reads and retries dead letters: the events that a subscription has given up.
  *
  * @module
  */
 
-import { type Connection, ignoreError } from "../transport/connection.ts";
 import { toJson } from "../encoding/content.ts";
 import { offsetFor } from "../encoding/offsets.ts";
-import { type RequestOptions, Stream } from "../resources/stream.ts";
-
-/** How the workers of a subscription get on. */
-export interface SubscriptionInfo {
-  /** Number of streams with new events, including those that workers process now. */
-  readonly waiting: number;
-  /** Number of streams that workers process now. Without `concurrency`, 1 if there is a worker. */
-  readonly running: number;
-  /** Number of streams whose next event has failed and is tried again. Only with `concurrency`. */
-  readonly failing: number;
-  /** Number of events that are given up now. Those that are retried don't count. */
-  readonly givenUp: number;
-  /**
-   * Counts of messages: how many wait for a worker, are processed now, and are given up. Very old ones
-   * are estimated. Undefined while some nodes have an older release.
-   */
-  readonly messages: MessageCounts | undefined;
-  /** Why an event, or waking the workers, has failed. Undefined if nothing fails now. */
-  readonly lastError: string | undefined;
-  /** Since when something fails, if that is known. */
-  readonly failingSince: Date | undefined;
-}
-
-/** Numbers of messages. */
-export interface MessageCounts {
-  /** Those that no worker has yet. */
-  readonly waiting: number;
-  /** Those that workers process now. */
-  readonly running: number;
-  /** Those that are given up now. */
-  readonly failed: number;
-}
+import { ignoreErrors, STREAM_DELETED } from "../errors.ts";
+import { Stream } from "../resources/stream.ts";
+import type { Connection } from "../transport/connection.ts";
+import type { RequestOptions } from "../transport/request.ts";
+import type { SubscriptionJson } from "./info.ts";
 
 /** An event that was given up. */
 export interface FailedEvent<T = unknown> {
@@ -80,27 +52,19 @@ interface Letter {
 }
 
 /** Errors of messages that don't exist any more. */
-const GONE = /stream_(not_found|gone)|incarnation_mismatch|offset_/;
+const GONE = [
+  ...STREAM_DELETED,
+  "offset_trimmed",
+  "offset_beyond_tail",
+  "offset_not_boundary",
+] as const;
 
-/** @param path path of the subscription */
-export async function infoOf(
-  connection: Connection,
-  path: string,
-  { signal }: RequestOptions,
-): Promise<SubscriptionInfo | undefined> {
-  const response = await ignoreError(/^404/, connection.send(path, { signal }));
-  if (!response) return undefined;
-  const found = await response.json();
-  const { messages_waiting: waiting, messages_running: running, failing_since: since } = found;
-  return {
-    waiting: found.streams_pending,
-    running: found.workers,
-    failing: found.streams_failing,
-    givenUp: found.given_up,
-    messages: waiting === undefined ? undefined : { waiting, running, failed: found.given_up },
-    lastError: found.last_error ?? undefined,
-    failingSince: since ? new Date(since) : undefined,
-  };
+/** The response to one request of `retry()`. */
+interface RetryJson {
+  readonly events: number;
+  readonly gone: number;
+  readonly next_offset: string;
+  readonly more: boolean;
 }
 
 /** @param path path of the subscription */
@@ -109,8 +73,9 @@ export async function* failedEvents<T>(
   path: string,
   { from, signal }: FailedOptions,
 ): AsyncGenerator<FailedEvent<T>, void, void> {
-  const response = await connection.send(path, { signal });
-  const { id, dead_letter_stream: name } = await response.json();
+  const { id, dead_letter_stream: name } = await connection.json<SubscriptionJson>(path, {
+    signal,
+  });
   if (!name) return;
   const letters = new Stream<Letter>(connection, name).open({
     from,
@@ -123,7 +88,7 @@ export async function* failedEvents<T>(
     // Several subscriptions can have the same stream for this.
     if (letter.subscription !== id) continue;
     const { stream, incarnation, offset, end_offset: before, attempts, error } = letter;
-    const page = await ignoreError(
+    const page = await ignoreErrors(
       GONE,
       new Stream<T>(connection, stream).last(1, { before, incarnation, signal }),
     );
@@ -141,10 +106,10 @@ export async function retryEvents(
   let events = 0, gone = 0, offset = from && offsetFor(from);
   while (true) {
     const request = { method: "POST", body: toJson({ from: offset }), signal };
-    const part = await (await connection.send(`${path}/retry`, request)).json();
+    const part = await connection.json<RetryJson>(`${path}/retry`, request, "next_offset");
     events += part.events;
     gone += part.gone;
-    offset = part.next_offset as string;
+    offset = part.next_offset;
     if (!part.more) return { events, gone, offset };
   }
 }

@@ -4,22 +4,17 @@
  * @module
  */
 
+import type { Failure } from "./claim.ts";
 import type { RetryLater } from "./decisions.ts";
-import { UrsulaError } from "../errors.ts";
-import type { Failure } from "./wake.ts";
 
 /** How much the server stores of the reason why an event has failed. */
 const REASON_LENGTH_MAX = 1_024;
 /** The pause if a handler doesn't know how long it should be. */
 const PAUSE_MS = 1_000;
 
-/** Returns the status and code of an error of the client. Others can have any properties. */
-export function codeOf(reason: unknown): string {
-  try {
-    return reason instanceof UrsulaError ? `${reason.status} ${reason.code}` : "";
-  } catch {
-    return "";
-  }
+/** Holds a thrown value, which can be undefined. */
+export interface Thrown {
+  readonly reason: unknown;
 }
 
 /** Returns what a handler wants to happen to its event, if it has said so. */

@@ -4,8 +4,6 @@
  * @module
  */
 
-import type { Cancellation } from "./cancellation.ts";
-import { type Connection, ignoreError, toOffset } from "../transport/connection.ts";
 import {
   arrayOf,
   CONTENT_TYPE,
@@ -15,15 +13,21 @@ import {
   toBytes,
   toJson,
 } from "../encoding/content.ts";
-import { UrsulaError } from "../errors.ts";
+import { toOffset } from "../encoding/offsets.ts";
 import { pathsOf } from "../encoding/path.ts";
-import { offsetOf } from "../transport/response.ts";
+import { ignoreErrors, UrsulaError } from "../errors.ts";
 import { Stream } from "../resources/stream.ts";
-import type { Output } from "./wake.ts";
+import type { StreamRef } from "../resources/stream_ref.ts";
+import type { Connection } from "../transport/connection.ts";
+import type { Cancellation } from "./cancellation.ts";
+import type { Output } from "./handler.ts";
 
 /** The stream with the answers to the events of another one. */
 export interface Target {
+  readonly connection: Connection;
   readonly path: string;
+  /** The path under which it remembers the position in the input. */
+  readonly key: string;
   readonly json: Stream["json"];
   readonly contentType: string;
   /** The position after the last event with an answer: `OFFSET~INCARNATION`, or `-1`. */
@@ -33,7 +37,7 @@ export interface Target {
 }
 
 /** Waits for what a handler returns, and for the promises in it. Returns the messages. */
-export async function messagesOf(answer: unknown): Promise<unknown[]> {
+export async function resultsOf(answer: unknown): Promise<unknown[]> {
   const found = await answer;
   return found === undefined ? [] : await Promise.all([found].flat());
 }
@@ -41,61 +45,62 @@ export async function messagesOf(answer: unknown): Promise<unknown[]> {
 /**
  * Finds the output for the events of a stream, and its position. Creates it if necessary.
  *
- * @param answers under which path the output remembers the position
+ * @param key see {@linkcode Target.key}
  * @throws {UrsulaError} `job_cancelled` instead of creating it
  */
 export async function targetOf(
-  connection: Connection,
+  { connection, name: input }: StreamRef,
   output: Output,
-  input: string,
-  answers: string,
+  key: string,
   job: Cancellation,
   signal: AbortSignal,
 ): Promise<Target> {
   const found = typeof output === "function" ? output(input) : output;
   const stream = typeof found === "string" ? new Stream(connection, found) : found;
   const path = pathsOf(stream.name).flat;
-  const head = () => connection.send(path, { method: "HEAD", query: { input: answers }, signal });
-  let response = await ignoreError(/^404/, head());
+  const head = () => connection.send(path, { method: "HEAD", query: { input: key }, signal });
+  let response = await ignoreErrors([404], head());
   let created: string | undefined;
   if (!response) {
     await job.check(signal);
     const isNew = await stream.create({ signal });
     response = await head();
-    if (isNew && Number(offsetOf(response)) === 0) {
-      created = response.headers.get("stream-incarnation") ?? undefined;
-    }
+    if (isNew && Number(response.offset) === 0) created = response.incarnation;
   }
-  const position = response.headers.get("stream-input");
+  const position = response.header("stream-input");
   if (!position) {
     throw new UrsulaError(
       "upgrade_unfinished",
       "an older server can't remember what has an answer",
     );
   }
-  const contentType = response.headers.get(CONTENT_TYPE) ?? "";
-  return { path, json: stream.json, contentType, position, created };
+  const { contentType } = response;
+  return { connection, path, key, json: stream.json, contentType, position, created };
 }
 
 /**
  * Deletes an output that was created for a job that is cancelled now, unless it has the answer to
  * another one. Only closing a stream can depend on its end, so that comes first.
  */
-export async function removeIfUnused(
-  { send }: Connection,
-  { path, created }: Target,
-): Promise<void> {
+export async function removeIfUnused({ connection, path, created }: Target): Promise<void> {
   if (created === undefined) return;
-  const remove = (incarnation: string) =>
-    ignoreError(
-      /^404|incarnation_mismatch/,
-      send(path, { method: "DELETE", query: { incarnation } }),
-    );
   // This deletes nothing, but fails without the right to. The output must not stay closed then.
-  await remove("none");
+  await deleteIncarnation(connection, path, "none");
   const headers = { "stream-closed": true, "if-match": toOffset(0), "stream-incarnation": created };
-  const closed = send(path, { method: "POST", headers });
-  if (await ignoreError(/^404|_mismatch|stream_closed/, closed)) await remove(created);
+  const closing = connection.send(path, { method: "POST", headers });
+  const inUse = [404, "offset_mismatch", "incarnation_mismatch", "stream_closed"] as const;
+  const closed = await ignoreErrors(inUse, closing);
+  if (closed) await deleteIncarnation(connection, path, created);
+}
+
+/** Deletes a stream, unless it is gone or another one has replaced it. */
+export async function deleteIncarnation(
+  connection: Connection,
+  path: string,
+  incarnation: string,
+): Promise<void> {
+  const deleting = connection.send(path, { method: "DELETE", query: { incarnation } });
+  await ignoreErrors([404, "incarnation_mismatch"], deleting);
 }
 
 /** Whether this is a generator, or the result of a method such as `values()`. */
@@ -109,14 +114,12 @@ function isIterator(message: unknown): boolean {
  *
  * @throws {TypeError} if the output can't store these messages
  */
-export async function store(
-  connection: Connection,
+export async function storeResults(
   target: Target,
-  answers: string,
   position: string,
   messages: readonly unknown[],
 ): Promise<Target> {
-  const { path, contentType, json } = target;
+  const { connection, path, key, contentType, json } = target;
   if (messages.some((message) => isSource(message) || isIterator(message))) {
     const what = "an output can't store a stream, generator or function";
     throw new TypeError(`${what}: return an array of its values, or pass it to write()`);
@@ -128,7 +131,7 @@ export async function store(
     method: "POST",
     headers: {
       [CONTENT_TYPE]: contentType,
-      "stream-input": `${answers} ${target.position} ${position}`,
+      "stream-input": `${key} ${target.position} ${position}`,
     },
     body: messages.length ? body : undefined,
   });

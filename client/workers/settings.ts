@@ -1,14 +1,15 @@
 /**
- * Creates subscriptions, and changes their settings. Few web pages need this.
+ * Creates subscriptions, and changes their settings.
  *
  * @module
  */
 
-import { type Connection, ignoreError } from "../transport/connection.ts";
 import { toJson } from "../encoding/content.ts";
-import { UrsulaError } from "../errors.ts";
-import { offsetFor } from "../encoding/offsets.ts";
+import { BEGINNING, offsetFor } from "../encoding/offsets.ts";
+import { hasCode, ignoreErrors, UrsulaError } from "../errors.ts";
 import { Stream } from "../resources/stream.ts";
+import type { Connection } from "../transport/connection.ts";
+import type { SubscriptionJson } from "./info.ts";
 import type { SubscribeOptions, UpdateOptions } from "./subscription.ts";
 
 /** How many webhooks or workers there can be at a time by default. */
@@ -39,7 +40,7 @@ function put(connection: Connection, path: string, options: SubscribeOptions): P
     pattern,
     streams,
     wake_stream: webhook ? undefined : wakeStream,
-    since: since && offsetFor(since) === "-1" ? "beginning" : since,
+    since: since && offsetFor(since) === BEGINNING ? "beginning" : since,
     ...settingsOf(options),
   });
   return connection.put(path, { body, signal });
@@ -57,7 +58,9 @@ async function createStreams(connection: Connection, options: SubscribeOptions):
   const { wakeStream, deadLetterStream, signal } = options;
   for (const name of [wakeStream, deadLetterStream]) {
     // It may exist with other settings.
-    if (name) await ignoreError(/stream_exists/, new Stream(connection, name).create({ signal }));
+    if (name) {
+      await ignoreErrors(["stream_exists"], new Stream(connection, name).create({ signal }));
+    }
   }
 }
 
@@ -72,13 +75,15 @@ export async function createAt(
   try {
     return await putWith(concurrencyOf(options));
   } catch (reason) {
-    const { code } = Object(reason);
-    if (options.concurrency || !/ALREADY_EXISTS|upgrade_unfinished/.test(code)) throw reason;
+    const mayBeConcurrency = hasCode(reason, "SUBSCRIPTION_ALREADY_EXISTS", "upgrade_unfinished");
+    if (options.concurrency || !mayBeConcurrency) throw reason;
     // Any concurrency will do: an operator may have changed it, an older client may have created the
     // subscription without one, or the cluster still has an older server.
     if (!options.deadLetterStream) return await putWith();
-    if (code === "upgrade_unfinished") throw reason;
-    const { concurrency } = await (await connection.send(path, { signal: options.signal })).json();
+    if (hasCode(reason, "upgrade_unfinished")) throw reason;
+    const { concurrency } = await connection.json<SubscriptionJson>(path, {
+      signal: options.signal,
+    });
     if (!concurrency) throw reason;
     return await putWith(concurrency);
   }
@@ -93,18 +98,10 @@ export async function createOrUpdateAt(
   const { streams = [], leaseMs = LEASE_MS, signal } = options;
   const whole = { ...options, concurrency: concurrencyOf(options) };
   await createStreams(connection, options);
-  const isNew = await ignoreError(/ALREADY_EXISTS/, put(connection, path, whole));
+  const isNew = await ignoreErrors(["SUBSCRIPTION_ALREADY_EXISTS"], put(connection, path, whole));
   if (isNew !== undefined) return isNew;
-  const known = await (await connection.send(path, { signal })).json();
-  // The server drops slashes at the ends of a path.
-  const differs = (name: string, given = "") =>
-    given.split("/").filter(Boolean).join("/") !== (known[name] ?? "");
-  const fixed = differs("type", typeOf(options))
-    ? "between a webhook and a wakeStream"
-    : differs("pattern", options.pattern)
-    ? `its pattern, which is ${known.pattern}`
-    : !options.webhook && differs("wake_stream", options.wakeStream?.replace(IN_DEFAULT, "")) &&
-      `its wakeStream, which is ${known.wake_stream}`;
+  const known = await connection.json<SubscriptionJson>(path, { signal });
+  const fixed = fixedSettingThatDiffers(known, options);
   if (fixed) {
     const message = `the subscription ${known.id} can't change ${fixed}: ` +
       "use another id, or delete the subscription and create it again";
@@ -118,12 +115,27 @@ export async function createOrUpdateAt(
   return false;
 }
 
+/** Names a setting that would have to change, but can't. */
+function fixedSettingThatDiffers(
+  known: SubscriptionJson,
+  options: SubscribeOptions,
+): string | undefined {
+  const { pattern = "", wakeStream = "", webhook } = options;
+  // The server drops slashes at the ends of a path.
+  const isSame = (given: string, stored: string | null | undefined) =>
+    given.split("/").filter(Boolean).join("/") === (stored ?? "");
+  if (typeOf(options) !== known.type) return "between a webhook and a wakeStream";
+  if (!isSame(pattern, known.pattern)) return `its pattern, which is ${known.pattern}`;
+  if (webhook || isSame(wakeStream.replace(IN_DEFAULT, ""), known.wake_stream)) return undefined;
+  return `its wakeStream, which is ${known.wake_stream}`;
+}
+
 /** Changes the settings of a subscription. */
 export async function updateAt(
-  { send }: Connection,
+  connection: Connection,
   path: string,
   options: UpdateOptions,
 ): Promise<void> {
   const { signal } = options;
-  await send(path, { method: "PATCH", body: toJson(settingsOf(options)), signal });
+  await connection.send(path, { method: "PATCH", body: toJson(settingsOf(options)), signal });
 }

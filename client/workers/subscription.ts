@@ -1,7 +1,18 @@
 import type { Connection } from "../transport/connection.ts";
-import type { FailedEvent, FailedOptions, Retried, SubscriptionInfo } from "./dead_letters.ts";
-import type { RequestOptions } from "../resources/stream.ts";
-import type { Handler, OptionsFor, ProcessOptions, Wake } from "./wake.ts";
+import type { RequestOptions } from "../transport/request.ts";
+import { claimNext } from "./claim.ts";
+import {
+  type FailedEvent,
+  failedEvents,
+  type FailedOptions,
+  type Retried,
+  retryEvents,
+} from "./dead_letters.ts";
+import type { Handler, OptionsFor, ProcessOptions } from "./handler.ts";
+import { infoOf, type SubscriptionInfo } from "./info.ts";
+import { createAt, createOrUpdateAt, updateAt } from "./settings.ts";
+import { type Wake, wakeOf } from "./wake.ts";
+import { PullWorker } from "./worker.ts";
 
 /** Options of `Subscription.create()`. */
 export interface SubscribeOptions extends RequestOptions {
@@ -56,8 +67,11 @@ export interface WorkOptions extends ProcessOptions {
   readonly graceMs?: number | undefined;
   /**
    * Called with the error of a handler if the subscription has `concurrency`. The event comes again
-   * later, or is given up. A cancelled job and a `RetryLater` that doesn't count aren't errors. Also called, once, if the server answers so slowly that workers can lose
-   * their leases. Errors of this function are printed. @default console.error
+   * later, or is given up. A cancelled job and a `RetryLater` that doesn't count aren't errors.
+   * Also called when the server begins to refuse the tokens of a token function, and once if it
+   * answers so slowly that workers can lose their leases. Errors of this function are printed.
+   *
+   * @default console.error
    */
   readonly onError?: ((error: unknown) => void) | undefined;
 }
@@ -114,28 +128,19 @@ export interface Subscription {
 /** Creates a {@linkcode Subscription} without sending a request. */
 export function subscriptionOf(connection: Connection, id: string): Subscription {
   const path = `/v1/stream/__ds/subscriptions/${encodeURIComponent(id)}`;
-  const load = () => import("./dead_letters.ts");
-  const change = () => import("./settings.ts");
-
   return {
-    create: async (options) => (await change()).createAt(connection, path, options),
-    createOrUpdate: async (options) => (await change()).createOrUpdateAt(connection, path, options),
-    update: async (options) => (await change()).updateAt(connection, path, options),
+    create: (options) => createAt(connection, path, options),
+    createOrUpdate: (options) => createOrUpdateAt(connection, path, options),
+    update: (options) => updateAt(connection, path, options),
     delete: (options) => connection.remove(path, options),
-    info: async (options = {}) => (await load()).infoOf(connection, path, options),
-    async *failed<T>(options: FailedOptions = {}) {
-      yield* (await load()).failedEvents<T>(connection, path, options);
-    },
-    retry: async (options = {}) => (await load()).retryEvents(connection, path, options),
+    info: (options = {}) => infoOf(connection, path, options),
+    failed: (options = {}) => failedEvents(connection, path, options),
+    retry: (options = {}) => retryEvents(connection, path, options),
     async claim(options = {}) {
-      const { claimNext } = await import("./worker.ts");
-      const { wakeOf } = await import("./wake.ts");
       const claim = await claimNext(connection, path, options);
-      return claim && wakeOf(connection, `${path}/ack`, claim);
+      return claim && wakeOf({ connection, path: `${path}/ack`, claim });
     },
-    async work(handler, options = {}) {
-      const { workOn } = await import("./worker.ts");
-      await workOn(connection, path, handler, options);
-    },
+    work: (handler, options = {}) =>
+      new PullWorker(connection, path, handler as Handler, options).run(),
   };
 }

@@ -1,7 +1,8 @@
-import type { Connection } from "../transport/connection.ts";
-import { toBytes } from "../encoding/content.ts";
+import { fromBase64, toBytes } from "../encoding/content.ts";
 import { UrsulaError } from "../errors.ts";
-import { type Claim, type Wake, wakeOf } from "./wake.ts";
+import type { Connection } from "../transport/connection.ts";
+import type { Claim } from "./claim.ts";
+import { type Wake, wakeOf } from "./wake.ts";
 
 const ROOT = "/v1/stream/__ds/";
 const SIGNATURE = /^t=(\d+),kid=([^,]+),ed25519=([\w-]{86})$/;
@@ -26,27 +27,43 @@ export async function readWebhook(
 ): Promise<Wake> {
   const body = await request.text();
   const header = request.headers.get("webhook-signature") ?? "";
-  const [, seconds, kid = "", ed25519 = ""] = SIGNATURE.exec(header) ?? [];
-  if (Math.abs(Date.now() / 1000 - Number(seconds)) < AGE_SECONDS_MAX) {
-    const find = () => keys.all?.find((key) => key.kid === kid);
-    // Known keys are loaded again, too, so that one that was replaced stops working.
-    if (!find() || Math.abs(Date.now() - (keys.loadedMs ?? 0)) > AGE_SECONDS_MAX * 1000) {
-      keys.all = (await (await connection.send(`${ROOT}jwks.json`)).json()).keys;
-      keys.loadedMs = Date.now();
-    }
-    const jwk = find();
-    const key = jwk && await crypto.subtle.importKey("jwk", jwk, "Ed25519", false, ["verify"]);
-    const base64 = ed25519.replaceAll("-", "+").replaceAll("_", "/");
-    const signature = Uint8Array.from(atob(base64), (letter) => letter.charCodeAt(0));
-    const signed = toBytes(`${seconds}.${body}`);
-    if (key && await crypto.subtle.verify("Ed25519", key, signature, signed)) {
-      const { callback_url, callback_token, ...claim } = JSON.parse(body);
-      if (!callback_url.includes(ROOT)) {
-        throw new TypeError("this subscription belongs to a bucket: create it with subscription()");
-      }
-      const path = callback_url.slice(callback_url.indexOf(ROOT));
-      return wakeOf(connection, path, { ...claim as Claim, token: callback_token });
-    }
+  if (!await isSigned(connection, keys, header, body)) {
+    throw new UrsulaError("invalid_signature", "the server didn't sign this");
   }
-  throw new UrsulaError("invalid_signature", "the server didn't sign this");
+  const { callback_url, callback_token, ...claim } = JSON.parse(body);
+  if (!callback_url.includes(ROOT)) {
+    throw new TypeError("this subscription belongs to a bucket: create it with subscription()");
+  }
+  const path = callback_url.slice(callback_url.indexOf(ROOT));
+  return wakeOf({ connection, path, claim: { ...claim as Claim, token: callback_token } });
+}
+
+async function isSigned(
+  connection: Connection,
+  keys: KnownKeys,
+  header: string,
+  body: string,
+): Promise<boolean> {
+  const [, seconds, kid = "", ed25519 = ""] = SIGNATURE.exec(header) ?? [];
+  const isRecent = Math.abs(Date.now() / 1000 - Number(seconds)) < AGE_SECONDS_MAX;
+  const jwk = isRecent && await findKey(connection, keys, kid);
+  if (!jwk) return false;
+  const key = await crypto.subtle.importKey("jwk", jwk, "Ed25519", false, ["verify"]);
+  const signature = fromBase64(ed25519.replaceAll("-", "+").replaceAll("_", "/"));
+  return await crypto.subtle.verify("Ed25519", key, signature, toBytes(`${seconds}.${body}`));
+}
+
+async function findKey(
+  connection: Connection,
+  keys: KnownKeys,
+  kid: string,
+): Promise<JsonWebKey | undefined> {
+  const find = () => keys.all?.find((key) => key.kid === kid);
+  // Known keys are loaded again, too, so that one that was replaced stops working.
+  if (!find() || Math.abs(Date.now() - (keys.loadedMs ?? 0)) > AGE_SECONDS_MAX * 1000) {
+    keys.all =
+      (await connection.json<{ keys: KnownKeys["all"] }>(`${ROOT}jwks.json`, {}, "keys")).keys;
+    keys.loadedMs = Date.now();
+  }
+  return find();
 }

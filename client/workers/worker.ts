@@ -1,425 +1,106 @@
 /**
- * Processes the events of subscriptions. Programs only load this module when they do so, since web
- * pages don't need it.
+ * Runs `Subscription.work()`: listens to the wake stream, and claims events in as many _slots_ as the
+ * concurrency allows.
  *
  * @module
  */
 
-import { abortable, onAbort, raceWithTimeout } from "../abort.ts";
-import { Answers } from "./answer.ts";
-import { Cancellation } from "./cancellation.ts";
-import { type Connection, ignoreError, TRANSIENT_ERRORS } from "../transport/connection.ts";
-import { toJson } from "../encoding/content.ts";
-import type { UrsulaError } from "../errors.ts";
-import { codeOf, decisionOf, describe } from "./failures.ts";
-import { messagesOf, removeIfUnused, store, type Target, targetOf } from "./output.ts";
-import { pathsOf } from "../encoding/path.ts";
-import type { Batch } from "../reading/session.ts";
-import { Stream } from "../resources/stream.ts";
+import { after, linkAbort, onAbort, sleep } from "../abort.ts";
+import { hasCode, hasStatus } from "../errors.ts";
+import { readBatches } from "../reading/reader.ts";
+import { Session } from "../reading/session.ts";
+import { streamRef } from "../resources/stream_ref.ts";
+import { backoffMs, isRetryable } from "../retry.ts";
+import type { Connection } from "../transport/connection.ts";
+import type { Reply } from "../transport/reply.ts";
+import { type Claim, claimNext } from "./claim.ts";
+import { type ClaimOutcome, ClaimRun, type WorkerContext } from "./claim_run.ts";
+import type { Handler } from "./handler.ts";
+import type { SubscriptionJson } from "./info.ts";
+import { heartbeatMsOf } from "./lease.ts";
 import type { WorkOptions } from "./subscription.ts";
-import { after, callHandler, keepLease, partOf } from "./time_limits.ts";
-import {
-  acknowledge,
-  type Claim,
-  type ClaimedStream,
-  type Events,
-  type Failure,
-  type Handler,
-  type ProcessOptions,
-} from "./wake.ts";
 
-/** The stream, or these events, don't exist any more. */
-const DELETED = /stream_(not_found|gone)|incarnation_mismatch|offset_beyond_tail/;
-/** The server's disk was put back to an earlier state, without some wakes. */
-const FORGOTTEN = /offset_(beyond_tail|not_boundary)/;
-/** Somebody else has stored an answer, or deleted the output. */
-const OUTRUN = /input_mismatch|stream_not_found/;
-/** There is nothing to do, or another worker is doing it. */
-const IDLE = /ALREADY_CLAIMED|NO_PENDING_WORK/;
-/** Maximum pause before a worker continues after an outage. */
-const PAUSE_MS_MAX = 2_000;
+/** The longest backoff of a slot after an outage. */
+const BACKOFF_MS_MAX = 2_000;
+
 /**
  * How long a worker lets others be faster if it asks in vain more often than it gets events. Doubles each
  * time. Otherwise, each event would have all idle workers ask for it.
  */
 const REST_MS = 12;
 const MISSES_MAX = 5;
-/**
- * How many events come one by one in a later attempt. The failure may have concerned any of them, and
- * each further try of several would begin with another pause.
- */
-const SINGLES = 100;
-/**
- * How long to wait for an answer that can have events. Another request could get others, and those in
- * the late answer would wait until their lease ends.
- */
-const CLAIM_MS_MAX = 15_000;
-/** After this time without an answer, events are acknowledged once more, on another connection. */
-const ACK_MS_MAX = 3_000;
+
 /** Docker ends a process 10 s after it has told it to stop. */
 const GRACE_MS = 8_000;
 /** How many streams a worker remembers that the offset of a claim didn't fit. */
 const MISFITS_MAX = 1_000;
 
-/** What became of a claim. */
-interface Outcome {
-  /** More events, with the next claim. */
-  readonly next?: Claim | undefined;
-  readonly failure?: { readonly reason: unknown } | undefined;
-  /** Whether the failure only concerns an event. The others go on. */
-  readonly isFault: boolean;
-  /** Why the server doesn't know what became of the claim. */
-  readonly refusal?: { readonly reason: unknown } | undefined;
-  /** Whether the server has said that there are no more events. */
-  readonly isLast?: boolean | undefined;
-}
-
-/** What a worker adds to the options of its program. */
-interface WorkerContext {
-  /** Aborted when running handlers must end. By default, the program's signal also tells them. */
-  readonly over?: AbortSignal | undefined;
-  /** Gets the next events together with the last acknowledgement. Called before that is sent. */
-  readonly requestNext?: () => void;
-  /** Called if the server takes a third of the lease to answer. */
-  readonly onSlow?: (claim: Claim) => void;
-  /** Whether an offset that is within a message can belong to an earlier stream at this path. */
-  readonly mayBeReplaced?: (stream: string, reason: UrsulaError) => boolean;
-}
-
-/** What a worker has made for the events of a stream. */
-interface Made {
-  /** Their output. */
-  target?: Target | undefined;
-  /** What the last call of the handler has written. */
-  answers?: Answers;
-}
-
-/** Calls the handler with the events of a claim, and acknowledges them. See `Wake.process()`. */
-export async function processClaim<T, S>(
-  connection: Connection,
-  path: string,
-  claim: Claim,
-  handler: Handler<T, S>,
-  { signal, concurrency = 1, output, timeoutMs, cancelOnDelete = true }: ProcessOptions = {},
-  { over, requestNext, onSlow = () => {}, mayBeReplaced }: WorkerContext = {},
-): Promise<Outcome> {
-  const offsets = new Map<string, string>();
-  let failure: Outcome["failure"];
-  /** Whether a failed event only holds up its own stream. */
-  let isApart = false;
-  /** What the last call of the handler has written. */
-  let answers: Answers | undefined;
-  let failed: Failure | undefined;
-  /** Whether the handler has said what should follow. */
-  let isDecided = false;
-  /** Why something of a cancelled job is left. */
-  let leftover: Outcome["failure"];
-  // Not `AbortSignal.any()`: in Node 20, each call needs memory as long as the user's signal
-  // exists.
-  const stop = new AbortController();
-  const lost = new AbortController();
-  const abort = () => {
-    stop.abort(signal?.reason);
-    if (!over) lost.abort(signal?.reason);
-  };
-  const fail = (reason: unknown) => {
-    failure ??= { reason };
-    stop.abort(reason);
-    lost.abort(reason);
-  };
-  const forget = onAbort(signal, abort);
-  if (signal?.aborted) abort();
-  let isLost = false;
-  const lease = keepLease({
-    ...{ connection, path, claim, offsets },
-    onSlow: () => onSlow(claim),
-    onLost(reason) {
-      isLost = codeOf(reason).endsWith("FENCED");
-      fail(reason);
-    },
-  });
-
-  /** Whether an error only concerns the event, and not the server or this program. */
-  function isFault(reason: unknown, isOfHandler = false): boolean {
-    const code = codeOf(reason);
-    return isApart && !stop.signal.aborted && !TRANSIENT_ERRORS.test(code) &&
-      // With an invalid token or a broken proxy, this program can't get the next events, either.
-      (isOfHandler || !/^40[13]|unexpected|unfinished/.test(code));
-  }
-
-  async function processStream(pending: ClaimedStream): Promise<void> {
-    const job = new Cancellation(connection, pending.path, cancelOnDelete);
-    const made: Made = {};
-    await processEvents(pending, job, made).catch((reason) => {
-      if (!job.signal.aborted) throw reason;
-    });
-    if (!job.signal.aborted) return;
-    const { target } = made;
-    await Promise.all([made.answers?.discard(), target && removeIfUnused(connection, target)])
-      .catch((cause) => {
-        const what = `the answer to the cancelled job in ${pending.path} can't be deleted`;
-        leftover ??= { reason: new Error(`${what}: ${cause}`, { cause }) };
-      });
-  }
-
-  async function processEvents(
-    pending: ClaimedStream,
-    job: Cancellation,
-    made: Made,
-  ): Promise<void> {
-    const { path: stream, tail_offset, attempt, retry } = pending;
-    let { acked_offset: from, incarnation } = pending;
-    // Events that are processed once more have a position of their own.
-    const inputPath = pathsOf(retry ? `${stream}/${from}` : stream).flat;
-    const input = new Stream<T, S>(connection, stream);
-    /** Whether to pass on events one by one, to find the one that fails. */
-    let isSingle = retry || (attempt !== undefined && attempt > 1);
-    let singleTo = retry ? tail_offset : "";
-    let singles = isSingle ? SINGLES : 0;
-    let isBegun = !isSingle;
-    isApart = attempt !== undefined;
-
-    const goTo = (offset: string) => offsets.set(stream, from = offset);
-
-    async function next(): Promise<Batch<T, S> | undefined> {
-      const maxBytes = isSingle ? 1 : undefined;
-      const options = { from, incarnation, live: false, signal: stop.signal, maxBytes };
-      try {
-        for await (const batch of input.open(options).batches()) return batch;
-      } catch (reason) {
-        // Older servers only send the incarnation if the subscription has `concurrency`.
-        const isUnsure = !incarnation && codeOf(reason).endsWith("offset_not_boundary");
-        if (!isUnsure || !mayBeReplaced?.(stream, reason as UrsulaError)) throw reason;
-      }
-    }
-
-    if (output) incarnation ??= (await input.info({ signal: stop.signal }))?.incarnation;
-    job.incarnation = incarnation;
-    while (from < tail_offset) {
-      /** Why this event can't have an answer. */
-      let problem: Outcome["failure"];
-      if (output && !made.target) {
-        try {
-          made.target = await targetOf(connection, output, stream, inputPath, job, stop.signal);
-        } catch (reason) {
-          if (job.signal.aborted || !isFault(reason)) throw reason;
-          problem = { reason };
-          isSingle = true;
-        }
-        const [answered = "", of] = made.target?.position.split("~") ?? [];
-        // The acknowledged offset can be higher, because an event that was given up has no answer.
-        if (of === incarnation && answered > from) {
-          goTo(answered);
-          continue;
-        }
-      }
-      const batch = await ignoreError(DELETED, next());
-      if (!batch) return await job.noteEnd();
-      job.incarnation = incarnation ??= batch.incarnation;
-      const { messages, snapshot, offset } = batch;
-      // A recovery has cut off the other events.
-      if (!messages.length && offset <= from) return;
-      // The event doesn't exist any more, and the handler may have got later ones already.
-      if (retry && snapshot) return void goTo(tail_offset);
-      if (!isBegun) {
-        // An event that ends its process at once would otherwise be tried for ever.
-        await acknowledge(connection, path, claim, offsets, { done: false, begun: true }, {
-          signal: stop.signal,
-        });
-        isBegun = true;
-      }
-      let isOfHandler = false;
-      try {
-        if (problem) throw problem.reason;
-        if (messages.length || snapshot) {
-          stop.signal.throwIfAborted();
-          isOfHandler = true;
-          const count = from === pending.acked_offset ? attempt ?? 1 : 1;
-          const call = (signal: AbortSignal) => {
-            const written = answers = made.answers = new Answers(connection, path, claim, job);
-            const write: Events["write"] = (to, source, options) =>
-              written.write(to, source, { signal, ...options });
-            return messagesOf(handler({ ...batch, stream, attempt: count, signal, write }));
-          };
-          const limits = { timeoutMs, lost: lost.signal, cancelled: job.signal, over };
-          const answer = await job.watch(() => callHandler(call, limits));
-          isOfHandler = false;
-          // After the end of the lease, the handler may have stopped in the middle.
-          if (failure || job.signal.aborted) return;
-          if (made.target) {
-            await job.check(lost.signal);
-            const position = `${offset}~${incarnation}`;
-            const stored = store(connection, made.target, inputPath, position, answer);
-            made.target = await ignoreError(OUTRUN, stored);
-            if (!made.target) continue;
-          }
-        }
-      } catch (reason) {
-        if (job.signal.aborted) return;
-        const isOne = messages.length < (snapshot ? 1 : 2) && !(messages[0] instanceof Uint8Array);
-        const isAlone = isSingle || isOne;
-        // A handler that was told to stop may take that for a failure of its event.
-        const mayDecide = isOfHandler && !lost.signal.aborted && !over?.aborted;
-        const decision = mayDecide ? decisionOf(reason) : undefined;
-        if (decision && !isApart) {
-          const message = "RetryLater and GiveUp need a subscription with concurrency";
-          throw new Error(message, { cause: reason });
-        }
-        // Answers that are too long together can fit one by one.
-        const canHelp = !isAlone && !isOfHandler && codeOf(reason).startsWith("413");
-        if (!canHelp && !decision && !isFault(reason, isOfHandler)) throw reason;
-        // A handler that wants a pause must not be called again at once.
-        if (isAlone || decision?.retry_after_ms !== undefined) {
-          failed = {
-            error: describe(reason),
-            end_offset: isAlone ? offset : undefined,
-            ...decision,
-          };
-          isDecided = !!decision;
-          throw reason;
-        }
-        isSingle = true;
-        singleTo = offset;
-        continue;
-      }
-      goTo(offset);
-      if (--singles <= 0 && offset >= singleTo) isSingle = false;
-    }
-  }
-
-  const rest = claim.streams.filter(({ has_pending }) => has_pending).values();
-  const work = async () => {
-    const { sure } = lease;
-    if (sure) await abortable(stop.signal, () => sure);
-    for (const pending of rest) await processStream(pending);
-  };
-  await Promise.all(Array.from({ length: concurrency }, () => work().catch(fail)));
-  lease.end();
-  forget();
-  if (signal?.aborted && !isDecided) failed = undefined;
-  const isWell = !failure || !!failed || !!signal?.aborted;
-  if (isLost) return { failure, isFault: !!failed, refusal: failure };
-  let refusal: Outcome["refusal"];
-  // After other errors, the events wait until the lease ends or the webhook is sent again.
-  const end = { done: isWell || isApart, failed };
-  const mayHaveNext = !!requestNext && isApart && isWell && !signal?.aborted || undefined;
-  if (mayHaveNext) requestNext?.();
-  let again: AbortController | undefined;
-  const cancel = after(mayHaveNext ? ACK_MS_MAX : Infinity, () => {
-    const { signal } = again = new AbortController();
-    acknowledge(connection, path, claim, offsets, end, { signal }).catch(() => {});
-  });
-  const sentMs = Date.now();
-  const answer = await acknowledge(
-    connection,
-    path,
-    claim,
-    offsets,
-    { ...end, next: mayHaveNext },
-    { silenceMs: mayHaveNext && CLAIM_MS_MAX },
-  ).catch((reason) => {
-    refusal = { reason };
-    fail(reason);
-  });
-  cancel();
-  again?.abort();
-  // Nobody finishes them any more.
-  if (answer?.given_up) await answers?.discard().catch(() => {});
-  const next = answer?.next && { ...answer.next, sentMs };
-  const isLast = mayHaveNext && !!answer && !next;
-  // Waiting isn't an error.
-  if (failed?.counts === false) return { next, failure: refusal, isFault: false, isLast };
-  return {
-    next,
-    failure: failure ?? leftover,
-    isFault: !!(failure ? failed : leftover),
-    refusal,
-    isLast,
-  };
-}
-
-/** Gets the next events of a subscription, unless there are none. */
-export async function claimNext(
-  connection: Connection,
-  path: string,
-  { worker = "client", signal }: WorkOptions,
-): Promise<Claim | undefined> {
-  const sentMs = Date.now();
-  const request = { method: "POST", body: toJson({ worker }), signal, silenceMs: CLAIM_MS_MAX };
-  const response = await ignoreError(IDLE, connection.send(`${path}/claim`, request));
-  return response && { ...await response.json(), sentMs };
-}
-
-/** Claims and processes the events of a subscription, for `Subscription.work()`. */
-export async function workOn<T, S>(
-  connection: Connection,
-  path: string,
-  handler: Handler<T, S>,
-  options: WorkOptions,
-): Promise<void> {
-  const { concurrency = 1, onError = console.error, graceMs = GRACE_MS } = options;
-  /** Lets workers begin nothing new. */
-  const stop = new AbortController();
-  const { signal } = stop;
-  /** Ends what they have begun. */
-  const over = new AbortController();
-  const abort = () => stop.abort(options.signal?.reason);
-  let cancelOver = () => {};
-  onAbort(signal, () => {
-    cancelOver = after(graceMs, () => over.abort(signal.reason));
-  });
-  const workers = new Set<Promise<void>>();
-  let workersMax = 1;
-  let running = 0;
-  let wakes = 0;
-  /** The last wake after which a worker has asked for events. */
-  let asked = 0;
-  /** How much more often there was nothing than something, and until when others can be faster. */
-  let misses = 0;
-  let restsUntilMs = 0;
-  let isAsking = false;
-  let isConnected = false;
-  let isSlow = false;
+/** One call of `work()`. */
+export class PullWorker implements WorkerContext {
+  /** For claims and their events. The session has shown by then that the token function works. */
+  readonly #connection: Connection;
+  readonly #session: Session;
+  readonly #path: string;
+  readonly #handler: Handler;
+  readonly #options: WorkOptions;
+  /** Aborted when slots may begin nothing new. */
+  readonly #stop = new AbortController();
+  readonly #deadline = new AbortController();
+  readonly #slots = new Set<Promise<void>>();
+  #freeSlots = 0;
+  /** Whether a wake has come since a slot last asked for a claim. */
+  #hasNewWake = false;
+  #isClaiming = false;
+  /** How much more often there was no claim than one, and until when others can be faster. */
+  #misses = 0;
+  #restsUntilMs = 0;
+  #hasReportedSlowness = false;
   /** Streams, with their incarnations, that a claim's offset didn't fit. */
-  const misfits = new Set<string>();
+  readonly #misfits = new Set<string>();
 
-  /** The next claim has an offset in the new stream. If that doesn't fit either, it is wrong. */
-  function mayBeReplaced(stream: string, { incarnation }: UrsulaError): boolean {
-    const name = `${stream} ${incarnation}`;
-    if (misfits.has(name)) return false;
-    if (misfits.size === MISFITS_MAX) misfits.clear();
-    misfits.add(name);
-    return true;
+  /** @param path the path of the subscription */
+  constructor(connection: Connection, path: string, handler: Handler, options: WorkOptions) {
+    this.#connection = connection.waitingForToken();
+    this.#path = path;
+    this.#handler = handler;
+    this.#options = options;
+    this.#session = new Session(connection, {
+      signal: this.#stop.signal,
+      // Otherwise, nobody would learn why a worker with a revoked token does nothing.
+      onWait: (reason) => hasStatus(reason, 401) && this.#report(reason),
+    });
   }
 
-  /** Repeats an action that fails because of an outage. */
-  async function persist(action: () => Promise<void>): Promise<void> {
-    for (let pauseMs = 0;; pauseMs = Math.random() * PAUSE_MS_MAX) {
-      try {
-        await raceWithTimeout(pauseMs, [], signal);
-        return await action();
-      } catch (reason) {
-        const { status, code } = Object(reason);
-        if (signal.aborted || !isConnected || !TRANSIENT_ERRORS.test(`${status} ${code}`)) {
-          throw reason;
-        }
-      }
-    }
+  get deadline(): AbortSignal {
+    return this.#deadline.signal;
   }
 
-  /** Tells the program why an event has failed. */
-  function report(reason: unknown): void {
-    const reported = (async () => await onError(reason))();
-    // Some values can't even be printed.
-    reported.catch(console.error).catch(() => {});
+  /** Resolves after the program's signal is aborted, and all slots have ended. */
+  async run(): Promise<void> {
+    const { signal: shutdown, graceMs = GRACE_MS } = this.#options;
+    const { signal } = this.#stop;
+    let cancelDeadline = () => {};
+    onAbort(signal, () => {
+      cancelDeadline = after(graceMs, () => this.#deadline.abort(signal.reason));
+    });
+    const unlink = linkAbort(shutdown, this.#stop);
+    await this.#listen().catch((reason) => this.#stop.abort(reason));
+    while (this.#slots.size > 0) await Promise.all(this.#slots);
+    unlink();
+    cancelDeadline();
+    if (signal.aborted && !shutdown?.aborted) throw signal.reason;
+  }
+
+  onRequestNext(): void {
+    this.#hasNewWake = false;
   }
 
   /** Tells the program, once, why events may be processed again and again. */
-  function onSlow(claim: Claim): void {
-    if (isSlow) return;
-    isSlow = true;
-    const ms = partOf(claim);
-    report(
+  onSlow(claim: Claim): void {
+    if (this.#hasReportedSlowness) return;
+    this.#hasReportedSlowness = true;
+    const ms = heartbeatMsOf(claim);
+    this.#report(
       new Error(
         `an answer of the server took ${Math.round(ms)} ms or more, a third of the lease: ` +
           "leases can end early, and events are then processed again. Set a longer leaseMs, or " +
@@ -428,91 +109,116 @@ export async function workOn<T, S>(
     );
   }
 
-  const ask = () => {
-    asked = wakes;
-  };
+  /** The next claim has an offset in the new stream. If that doesn't fit either, it is wrong. */
+  mayBeReplaced(stream: string, incarnation: string | undefined): boolean {
+    const name = `${stream} ${incarnation}`;
+    if (this.#misfits.has(name)) return false;
+    if (this.#misfits.size === MISFITS_MAX) this.#misfits.clear();
+    this.#misfits.add(name);
+    return true;
+  }
 
-  async function claimOne(): Promise<Claim | undefined> {
-    isAsking = true;
+  async #listen(): Promise<void> {
+    const session = this.#session;
+    const parse = (reply: Reply) => reply.json<SubscriptionJson>();
+    const { concurrency, wake_stream } = await session.call(this.#path, {}, parse);
+    // Without this setting, the server grants one claim at a time.
+    this.#freeSlots = concurrency ? this.#options.concurrency ?? 1 : 1;
+    const wakes = streamRef(session.connection, wake_stream ?? "");
+    while (!this.#stop.signal.aborted) {
+      try {
+        for await (const _ of readBatches(session, wakes, { from: "now" })) {
+          this.#hasNewWake = true;
+          // A slot that is claiming starts another one if there is more.
+          if (!this.#isClaiming) this.#startSlot();
+        }
+        return;
+      } catch (error) {
+        // With these, the server's disk was put back to an earlier state, without some wakes.
+        if (!hasCode(error, "offset_beyond_tail", "offset_not_boundary")) throw error;
+      }
+    }
+  }
+
+  #startSlot(): void {
+    if (this.#freeSlots <= 0 || this.#stop.signal.aborted) return;
+    const slot = this.#runSlot().catch((reason) => this.#stop.abort(reason)).finally(() => {
+      this.#slots.delete(slot);
+    });
+    this.#slots.add(slot);
+  }
+
+  async #runSlot(): Promise<void> {
+    this.#freeSlots--;
+    do await this.#drainThroughOutages(); while (this.#hasNewWake && !this.#stop.signal.aborted);
+    // This must follow the last check at once, or a wake in between would find no free slot.
+    this.#freeSlots++;
+  }
+
+  async #drainThroughOutages(): Promise<void> {
+    const { signal } = this.#stop;
+    // A request that has failed has been through the shorter backoffs already.
+    for (let delayMs = 0;; delayMs = backoffMs(Infinity, BACKOFF_MS_MAX)) {
+      try {
+        await sleep(delayMs, signal);
+        return await this.#drain();
+      } catch (reason) {
+        if (signal.aborted || !isRetryable(reason)) throw reason;
+      }
+    }
+  }
+
+  /** Processes claims until there are none. */
+  async #drain(): Promise<void> {
+    const { signal } = this.#stop;
+    let claim = await this.#claim();
+    while (claim) {
+      const { next, eventError, workerError } = await this.#process(claim);
+      if (eventError) this.#report(eventError.reason);
+      // After `FENCED`, another worker has the remaining events.
+      if (workerError && !hasCode(workerError.reason, "FENCED")) throw workerError.reason;
+      if (next === "none" || (!next && signal.aborted)) return;
+      claim = next ?? await this.#claim();
+    }
+  }
+
+  #process(claim: Claim): Promise<ClaimOutcome> {
+    if (Date.now() - (claim.sentMs ?? 0) > heartbeatMsOf(claim)) this.onSlow(claim);
+    if (claim.more_streams || this.#hasNewWake) this.#startSlot();
+    this.#misses = Math.max(0, this.#misses - 1);
+    this.#restsUntilMs = 0;
+    const held = { connection: this.#connection, path: `${this.#path}/ack`, claim };
+    const options = { ...this.#options, signal: this.#stop.signal };
+    return new ClaimRun(held, this.#handler, options, this).run();
+  }
+
+  async #claim(): Promise<Claim | undefined> {
+    this.#isClaiming = true;
     try {
-      const restMs = restsUntilMs - Date.now();
+      const restMs = this.#restsUntilMs - Date.now();
       // The clock can jump.
-      if (restMs > 0 && restMs <= REST_MS * 2 ** MISSES_MAX) {
-        await raceWithTimeout(restMs, [], signal);
-      }
-      ask();
-      // After the signal is aborted, the answer can still have events, which are then given back.
-      const claim = await claimNext(connection, path, { ...options, signal: over.signal });
-      if (!claim) {
-        const ms = misses && REST_MS * 2 ** misses * (1 + Math.random()) / 2;
-        restsUntilMs = Date.now() + ms;
-        misses = Math.min(misses + 1, MISSES_MAX);
-      }
+      if (restMs > 0 && restMs <= REST_MS * 2 ** MISSES_MAX) await sleep(restMs, this.#stop.signal);
+      this.#hasNewWake = false;
+      // During a shutdown, the response can still have a claim, which is then given back.
+      const options = { worker: this.#options.worker, signal: this.deadline };
+      const claim = await claimNext(this.#connection, this.#path, options);
+      if (!claim) this.#rest();
       return claim;
     } finally {
-      isAsking = false;
+      this.#isClaiming = false;
     }
   }
 
-  /** Processes events until there are none. */
-  async function drain(): Promise<void> {
-    let claim = await claimOne();
-    while (claim) {
-      if (Date.now() - (claim.sentMs ?? 0) > partOf(claim)) onSlow(claim);
-      if (claim.more_streams || asked !== wakes) start();
-      misses = Math.max(0, misses - 1);
-      restsUntilMs = 0;
-      const { next, failure, isFault, refusal, isLast } = await processClaim(
-        connection,
-        `${path}/ack`,
-        claim,
-        handler,
-        { ...options, signal },
-        { over: over.signal, requestNext: ask, onSlow, mayBeReplaced },
-      );
-      if (isFault) report(failure?.reason);
-      const problem = isFault ? refusal : failure;
-      // Otherwise, another worker may have got the remaining events.
-      if (problem && Object(problem.reason).code !== "FENCED") throw problem.reason;
-      claim = next ?? (signal.aborted || isLast ? undefined : await claimOne());
-    }
+  #rest(): void {
+    const longestMs = this.#misses > 0 ? REST_MS * 2 ** this.#misses : 0;
+    this.#restsUntilMs = Date.now() + longestMs * (1 + Math.random()) / 2;
+    this.#misses = Math.min(this.#misses + 1, MISSES_MAX);
   }
 
-  async function run(): Promise<void> {
-    running++;
-    do await persist(drain); while (asked !== wakes && !signal.aborted);
-    running--;
+  #report(reason: unknown): void {
+    const { onError = console.error } = this.#options;
+    const reported = (async () => await onError(reason))();
+    // Some values can't even be printed.
+    reported.catch(console.error).catch(() => {});
   }
-
-  function start(): void {
-    if (running >= workersMax || signal.aborted) return;
-    const worker = run().catch((reason) => stop.abort(reason)).finally(() => {
-      workers.delete(worker);
-    });
-    workers.add(worker);
-  }
-
-  const forget = onAbort(options.signal, abort);
-  if (options.signal?.aborted) abort();
-  await persist(async () => {
-    const subscription = await (await connection.send(path, { signal })).json();
-    isConnected = true;
-    // Without this setting, only one worker at a time gets events.
-    if (subscription.concurrency) workersMax = concurrency;
-    const stream = new Stream(connection, subscription.wake_stream ?? "");
-    const listen = async () => {
-      for await (const _ of stream.open({ from: "now", signal }).batches()) {
-        wakes++;
-        // One that asks starts others if there is more.
-        if (!isAsking) start();
-      }
-      return true;
-    };
-    // The reason for stopping can have the same code.
-    while (!await ignoreError(FORGOTTEN, listen()) && !signal.aborted);
-  }).catch((reason) => stop.abort(reason));
-  await Promise.all(workers);
-  forget();
-  cancelOver();
-  if (signal.aborted && !options.signal?.aborted) throw signal.reason;
 }

@@ -301,3 +301,25 @@ Deno.test("a worker fails if the offset of a subscription stays within a message
   const { subscription } = serverOf(["a", "a"], { read });
   await assert.rejects(time.until(subscription.work(() => {})), { code: "offset_not_boundary" });
 });
+
+Deno.test("a worker doesn't get the events after a retried one that retention has deleted", async () => {
+  const parts = ["", "7"].map((body) => `--x\r\ncontent-type: application/json\r\n\r\n${body}\r\n`);
+  const bootstrap = new Response(`${parts.join("")}--x--\r\n`, {
+    headers: {
+      "content-type": "multipart/mixed; boundary=x",
+      "stream-snapshot-offset": "-1",
+      "stream-earliest-offset": "6",
+      "stream-next-offset": "8",
+    },
+  });
+  const reads = [failure(410, "offset_trimmed"), bootstrap, page(7, "8")];
+  const { requests, ursula } = clientOf([
+    claim(1, { retry: true }),
+    ...reads,
+    Response.json({}),
+    Response.json({}),
+  ]);
+  const wake = await ursula.subscription("orders").claim();
+  await wake?.process(() => assert.fail("it has had this event already"));
+  assert.deepEqual((await requests.at(-1)?.json()).acks, [{ stream: "a", offset: "4" }]);
+});

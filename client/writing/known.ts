@@ -5,49 +5,30 @@
  * @module
  */
 
+import type { StreamRef } from "../resources/stream_ref.ts";
 import type { Connection } from "../transport/connection.ts";
-
-/** Numbers the appends to one stream. Only one `Stream` object uses it at a time. */
-export interface Producer {
-  readonly id: string;
-  epoch: number;
-  sequence: number;
-  /** Where it is while nobody uses it. */
-  readonly idle: Set<Producer>;
-}
+import type { ProducerIdentity } from "./producer.ts";
 
 /** What is remembered about a stream. */
 export interface KnownStream {
-  /** Somebody may have created the stream again with another one. */
+  /** Only a guess: somebody may have created the stream again with another one. */
   contentType?: string | undefined;
-  readonly idle: Set<Producer>;
+  /** The identities that no `Stream` object uses at the moment. */
+  readonly idle: Set<ProducerIdentity>;
 }
 
 /** Each takes about 500 bytes. */
 const STREAMS_MAX = 10_000;
-/** With 36 different characters, this is 113 bits. Each log entry has the id. */
-const ID_LENGTH = 22;
+
+const caches = new WeakMap<Connection, Map<string, KnownStream>>();
 
 /** Returns what is remembered. The streams that were used least recently are forgotten. */
-export function knownOf({ known }: Connection, path: string): KnownStream {
-  const stream = known.get(path) ?? { idle: new Set() };
-  known.delete(path);
-  known.set(path, stream);
-  if (known.size > STREAMS_MAX) known.delete(known.keys().next().value as string);
+export function knownOf({ connection, name }: StreamRef): KnownStream {
+  const cache = caches.get(connection) ?? new Map<string, KnownStream>();
+  caches.set(connection, cache);
+  const stream = cache.get(name) ?? { idle: new Set() };
+  cache.delete(name);
+  cache.set(name, stream);
+  if (cache.size > STREAMS_MAX) cache.delete(cache.keys().next().value as string);
   return stream;
-}
-
-/** Takes a producer that nobody uses, or a new one. Add it to its `idle` to give it back. */
-export function takeProducer({ idle }: KnownStream): Producer {
-  const [producer = { id: newId(), epoch: 0, sequence: 0, idle }] = idle;
-  idle.delete(producer);
-  return producer;
-}
-
-/** Returns an id that nobody else has. */
-export function newId(): string {
-  const bytes = new Uint8Array(ID_LENGTH);
-  // `crypto.randomUUID()` only exists on pages with HTTPS, and React Native has no `crypto` at all.
-  const random = globalThis.crypto?.getRandomValues(bytes) ?? bytes.map(() => Math.random() * 256);
-  return Array.from(random, (byte) => (byte % 36).toString(36)).join("");
 }

@@ -1,22 +1,29 @@
 /**
- * Messages for later. Programs only load this module when they use them.
+ * Scheduled messages: stored now, and delivered to their stream later.
  *
  * @module
  */
 
-import { type Connection, ignoreError } from "../transport/connection.ts";
 import {
   arrayOf,
   type Body,
-  fromBytes,
+  fromBase64,
   isJson,
   type JsonMode,
-  toBytes,
+  messagesIn,
 } from "../encoding/content.ts";
-import { type Appended, UrsulaError } from "../errors.ts";
-import { splitJson } from "../encoding/json_array.ts";
-import type { Post, Requests } from "./producer.ts";
-import type { AppendOptions, RequestOptions } from "../resources/stream.ts";
+import {
+  alteredResponseError,
+  type Appended,
+  hasCode,
+  ignoreErrors,
+  UrsulaError,
+} from "../errors.ts";
+import type { StreamRef } from "../resources/stream_ref.ts";
+import type { Reply } from "../transport/reply.ts";
+import type { RequestFields, RequestOptions } from "../transport/request.ts";
+import { DUPLICATE } from "./producer.ts";
+import type { AppendOptions, Transfer } from "./transfer.ts";
 
 /** Options of an append for later. */
 export interface DeliveryOptions extends AppendOptions {
@@ -82,23 +89,85 @@ export interface WaitingPage {
   }[];
 }
 
-/** Headers would lose spaces at the ends, and can't hold most other characters. */
-const KEY = /^(?! )[ -~]{1,256}(?<! )$/;
+/** Headers can't hold most other characters, and would lose spaces at the ends. */
+const KEY = /^[!-~]([ -~]{0,254}[!-~])?$/;
 
-/**
- * Sends a message for later. Its path is one that other servers refuse. At that of the stream, they
- * would ignore the time.
- *
- * @param body undefined if the message is a source or a file
- */
+/** Whether an append is meant for later. */
+export function isScheduled({ deliverAt, delayMs, key }: DeliveryOptions): boolean {
+  return (deliverAt ?? delayMs ?? key) !== undefined;
+}
+
+/** Sends a scheduled message. @param body undefined if the message is a source or a file */
 export async function schedule(
-  path: string,
-  { deliverAt, delayMs, key }: DeliveryOptions,
-  post: Post,
-  requests: Requests,
-  body?: Body,
-): Promise<Omit<Scheduled, "offset">> {
+  transfer: Transfer,
+  body: Body | undefined,
+  options: DeliveryOptions,
+): Promise<Scheduled> {
   if (body === undefined) throw new TypeError("a source or a Blob can't be appended for later");
+  const data = typeof body === "string" ? arrayOf([body]) : body;
+  const reply = await transfer.post(data, pathOf(transfer.target), headersOf(options)).catch(
+    explain,
+  );
+  const { status, offset } = reply;
+  const id = reply.header("stream-message-id");
+  const time = reply.header("stream-deliver-at");
+  if (id && time) return { offset, id, deliverAt: new Date(time) };
+  if (status === DUPLICATE) return { offset };
+  const message = "the server hasn't confirmed the message's time";
+  throw new UrsulaError("unexpected_response", message, { status, maybeApplied: true });
+}
+
+/** See `Stream.cancel()`. */
+export async function cancelScheduled(
+  stream: StreamRef,
+  which: string | { readonly id: string },
+  signal: AbortSignal | undefined,
+): Promise<boolean> {
+  const query = typeof which === "string" ? { key: which } : { id: which.id };
+  const sent = stream.connection.send(pathOf(stream), { method: "DELETE", query, signal });
+  const missing = ["message_not_found", "stream_not_found", "stream_gone"] as const;
+  return await ignoreErrors(missing, sent.catch(explain)) !== undefined;
+}
+
+/** See `Stream.waiting()`. */
+export async function* listScheduled<T>(
+  stream: StreamRef,
+  { key, signal }: WaitingOptions,
+): AsyncGenerator<Waiting<T>, void, void> {
+  const parse = (reply: Reply) => parsePage<T>(reply, stream.mode);
+  for (let query: RequestFields = { key };;) {
+    const page = await stream.connection.call(pathOf(stream), { query, signal }, parse).catch(
+      explain,
+    );
+    if (page.next && page.next === query["after"]) throw alteredResponseError();
+    yield* page.waiting;
+    if (!page.next) return;
+    query = { key, after: page.next, incarnation: page.incarnation };
+  }
+}
+
+interface ParsedPage<T> {
+  readonly waiting: Waiting<T>[];
+  readonly next: string | null;
+  readonly incarnation: string | undefined;
+}
+
+function parsePage<T>(reply: Reply, mode: JsonMode): ParsedPage<T> {
+  const page = reply.json<WaitingPage>("messages", "next");
+  const waiting = page.messages.map(({ id, key, deliver_at, held, body, body_base64 = "" }) => {
+    const payload = { isJson: isJson(page.content_type), data: body ?? fromBase64(body_base64) };
+    const messages = messagesIn(payload, mode) as T[];
+    return { id, key: key ?? undefined, deliverAt: new Date(deliver_at), held, messages };
+  });
+  return { waiting, next: page.next, incarnation: reply.incarnation };
+}
+
+/** Other servers refuse this path. At that of the stream, they would ignore the time. */
+function pathOf({ paths }: StreamRef): string {
+  return `${paths.bucketed}/later`;
+}
+
+function headersOf({ deliverAt, delayMs, key }: DeliveryOptions): RequestFields {
   if ((deliverAt === undefined) === (delayMs === undefined)) {
     throw new TypeError("a message for later needs either deliverAt or delayMs");
   }
@@ -110,60 +179,12 @@ export async function schedule(
   const time = delayMs === undefined
     ? { "stream-deliver-at": new Date(ms).toISOString() }
     : { "stream-delay": Math.max(0, Math.ceil(ms)) / 1_000 };
-  const data = typeof body === "string" ? arrayOf([body]) : body;
-  const sending = post(requests, data, path, { ...time, "stream-message-key": key });
-  const { status, headers } = await sending.catch(explain);
-  const id = headers.get("stream-message-id"), at = headers.get("stream-deliver-at");
-  if (id && at) return { id, deliverAt: new Date(at) };
-  // The server has had the message already.
-  if (status === 204) return {};
-  throw new UrsulaError("unexpected_response", "the server hasn't confirmed the message's time", {
-    status,
-    maybeApplied: true,
-  });
-}
-
-/** See `Stream.cancel()`. */
-export async function cancel(
-  { send }: Connection,
-  path: string,
-  which: string | { readonly id: string },
-  signal: AbortSignal | undefined,
-): Promise<boolean> {
-  const query = typeof which === "string" ? { key: which } : { id: which.id };
-  const request = send(path, { method: "DELETE", query, signal }).catch(explain);
-  return !!await ignoreError(/(message|stream)_not_found|stream_gone/, request);
-}
-
-/** See `Stream.waiting()`. */
-export async function* waitingAt<T>(
-  { send }: Connection,
-  path: string,
-  mode: JsonMode,
-  { key, signal }: WaitingOptions = {},
-): AsyncGenerator<Waiting<T>, void, void> {
-  let after: string | null | undefined, incarnation: string | null | undefined;
-  do {
-    const response = await send(path, { query: { key, after, incarnation }, signal }).catch(
-      explain,
-    );
-    incarnation = response.headers.get("stream-incarnation");
-    const { content_type: contentType, next, messages }: WaitingPage = await response.json();
-    for (const { id, key, deliver_at, held, body, body_base64 = "" } of messages) {
-      const bytes = body === undefined
-        ? Uint8Array.from(atob(body_base64), (character) => character.charCodeAt(0))
-        : toBytes(body);
-      const parts = isJson(contentType) ? splitJson(bytes) : [bytes];
-      const messages = parts.map((body) => fromBytes({ contentType, body }, mode) as T);
-      yield { id, key: key ?? undefined, deliverAt: new Date(deliver_at), held, messages };
-    }
-    after = next;
-  } while (after);
+  return { ...time, "stream-message-key": key };
 }
 
 /** Throws the same error, with its cause if the server doesn't know the path. */
 function explain(reason: unknown): never {
-  if (reason instanceof UrsulaError && reason.code === "not_found") {
+  if (hasCode(reason, "not_found")) {
     reason.message = "this server has no messages for later: upgrade it";
   }
   throw reason;

@@ -1,12 +1,10 @@
 /**
- * Sends messages and bytes that come one after another, such as the answer of a language model.
- * Programs only load this module when they do so.
+ * Sends files, and messages that come one after another, such as the answer of a language model.
  *
  * @module
  */
 
 import { abortable } from "../abort.ts";
-import type { Connection } from "../transport/connection.ts";
 import {
   type Body,
   endOfCharacters,
@@ -20,50 +18,38 @@ import {
   toBytes,
   toJson,
 } from "../encoding/content.ts";
-import { pathsOf } from "../encoding/path.ts";
-import type { Outcome, Requests } from "./producer.ts";
-import { offsetOf } from "../transport/response.ts";
-import { type Activity, watchForStop } from "./stop.ts";
-
-/** Where a source is stored. */
-export interface SourceTarget {
-  readonly connection: Connection;
-  /** Name of the stream. */
-  readonly name: string;
-  readonly mode: JsonMode;
-  readonly postAll: (requests: Requests, bodies: readonly Body[]) => Promise<Outcome[]>;
-}
-
-const ENDED = /stream_(closed|gone|not_found)/;
+import type { Appended } from "../errors.ts";
+import { StopWatcher } from "./stop.ts";
+import type { Transfer } from "./transfer.ts";
 
 /**
- * Stores a source or a file, and sets `requests.offset`. Aborts `requests.stop` if that fails, or if
- * somebody ends the stream.
+ * Stores a source or a file.
  *
- * @throws the error of the source, or the reason of `requests.stop`
+ * @param stop aborts the transfer. This aborts it if a request fails, or somebody ends the stream.
+ * @throws the error of the source, or the reason of `stop`
  */
 export async function sendSource(
+  transfer: Transfer,
   message: unknown,
-  { connection, name, mode, postAll }: SourceTarget,
-  requests: Requests,
-): Promise<void> {
-  const { contentType, stop } = requests;
+  stop: AbortController,
+): Promise<Appended> {
+  if (message instanceof Blob && (message.size <= PIECE_LENGTH_MAX || !transfer.canSplitBytes)) {
+    return transfer.sendBytes(new Uint8Array(await message.arrayBuffer()));
+  }
+  const { target, contentType } = transfer;
   const source = message instanceof Blob ? message.stream() : message as Source<unknown>;
-  const activity: Activity = { isActive: false };
-  const end = new AbortController();
-  watchForStop(connection, name, activity, end.signal).catch((reason) => {
-    if (ENDED.test(reason?.code)) stop.abort(reason);
-  });
-  await copy(source, stop, createEncoder(contentType, mode), async (bodies) => {
-    activity.isActive = true;
-    activity.onActive?.();
+  const watch = new StopWatcher(target, stop);
+  await copy(source, stop, createEncoder(contentType, target.mode), async (bodies) => {
+    watch.noteData();
     const messages = typeof bodies[0] === "string" ? bodies : [joinBytes(bodies as Uint8Array[])];
-    const failed = (await postAll(requests, messages)).find(([offset]) => !offset);
-    if (failed) throw failed[1];
-  }).finally(() => end.abort());
+    for (const outcome of await transfer.sendMessages(messages)) {
+      if ("error" in outcome) throw outcome.error;
+    }
+  }).finally(() => watch.end());
+  if (transfer.offset) return { offset: transfer.offset };
   // The source was empty.
   const head = { method: "HEAD", signal: stop.signal, collect: true };
-  requests.offset ||= offsetOf(await connection.send(pathsOf(name).flat, head));
+  return { offset: (await target.connection.send(target.paths.flat, head)).offset };
 }
 
 /**
@@ -102,11 +88,11 @@ async function copy(
     sending ??= sendAll().catch((reason) => stop.abort(reason));
   }
 
-  const { read, cancel } = readerOf(
-    typeof source === "function" ? await source({ signal }) : source,
-  );
+  const { read, cancel } = await start(source, signal);
   try {
-    for (let next; !(next = await abortable(signal, read)).done;) {
+    for (;;) {
+      const next = await abortable(signal, read);
+      if (next.done) break;
       add(next.value);
       // The source is faster than the connection.
       if (length >= PIECE_LENGTH_MAX) await request;
@@ -123,6 +109,21 @@ interface SourceReader {
   readonly read: () => Promise<{ readonly done?: boolean | undefined; readonly value?: unknown }>;
   /** Tells the source that no more data is needed. */
   readonly cancel: (reason: unknown) => Promise<unknown>;
+}
+
+/** A function that ignores its signal must not hold up the appends of other callers. */
+async function start(
+  source: Source<unknown> | StartSource<unknown>,
+  signal: AbortSignal,
+): Promise<SourceReader> {
+  if (typeof source !== "function") return readerOf(source);
+  const starting = Promise.resolve(source({ signal })).then(readerOf);
+  try {
+    return await abortable(signal, () => starting);
+  } catch (reason) {
+    starting.then(({ cancel }) => cancel(reason)).catch(() => {});
+    throw reason;
+  }
 }
 
 function readerOf(source: Source<unknown>): SourceReader {

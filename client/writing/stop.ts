@@ -5,96 +5,88 @@
  * @module
  */
 
-import { abortable, raceWithTimeout } from "../abort.ts";
-import type { Connection } from "../transport/connection.ts";
-import { UrsulaError } from "../errors.ts";
-import { pathsOf } from "../encoding/path.ts";
-import { offsetOf } from "../transport/response.ts";
+import { abortable, sleep } from "../abort.ts";
+import { hasCode, UrsulaError } from "../errors.ts";
+import { POLL_MS } from "../reading/cursor.ts";
+import { type Feed, follow, type NextStep } from "../reading/loop.ts";
+import { Session } from "../reading/session.ts";
 import { followerOf } from "../sharing/pools.ts";
-
-/** What the watch needs to know of a source. */
-export interface Activity {
-  /** Set when the source has data, and cleared by the watch. */
-  isActive: boolean;
-  /** Called then. */
-  onActive?: (() => void) | undefined;
-}
+import type { Reply } from "../transport/reply.ts";
+import type { ServerRequest } from "../transport/request.ts";
+import type { WriteTarget } from "./transfer.ts";
 
 /** After this time without data, a source counts as silent. Slow sources get more and more time. */
 const SILENT_MS = 200;
 const SILENT_MS_MAX = 800;
-const POLL_MS = 20_000;
 
-/**
- * Fails when somebody closes or deletes the stream. Silent sources share one live response, like
- * readers.
- */
-export async function watchForStop(
-  connection: Connection,
-  name: string,
-  activity: Activity,
-  signal: AbortSignal,
-): Promise<void> {
-  const { send, collects } = connection;
-  const { flat } = pathsOf(name);
-  for (let silentMs = SILENT_MS;;) {
-    do {
-      activity.isActive = false;
-      await raceWithTimeout(silentMs, [], signal);
-    } while (activity.isActive);
-    if (collects) {
-      const head = await send(flat, { method: "HEAD", signal, retryMs: Infinity, collect: true })
-        // Only the long-poll can tell the reason.
-        .catch(() => undefined);
-      if (head) failIfClosed(head);
-      const news = head && await nextNews(connection.root, name, head, activity, signal);
-      if (news) failIfClosed(news);
-      if (activity.isActive) {
-        silentMs = Math.min(2 * silentMs, SILENT_MS_MAX);
-        continue;
-      }
-    }
-    const response = await send(flat, {
-      // With this offset, the request doesn't return new messages.
-      query: { offset: Number.MAX_SAFE_INTEGER, live: "long-poll" },
-      signal,
-      waitMs: POLL_MS,
-      retryMs: Infinity,
+/** A feed without values that fails when its stream ends. Silent sources share responses like readers. */
+export class StopWatcher implements Feed<never> {
+  readonly #target: WriteTarget;
+  readonly #end = new AbortController();
+  readonly #session: Session;
+  #silentMs = SILENT_MS;
+  /** Whether the source has had data since it was last found silent. */
+  #hasData = false;
+  /** Called when the source has data. */
+  #onData: (() => void) | undefined;
+
+  /** Starts to watch. @param stop aborted when the stream is closed or deleted */
+  constructor(target: WriteTarget, stop: AbortController) {
+    const { signal } = this.#end;
+    this.#target = target;
+    this.#session = new Session(target.connection, { signal });
+    follow(this, signal).next().catch((error) => {
+      // After other errors, as with a token that can't read, the next append finds out.
+      if (hasCode(error, "stream_closed", "stream_gone", "stream_not_found")) stop.abort(error);
     });
-    failIfClosed(response);
-    // A proxy has dropped the query, and the server doesn't wait.
-    if (!response.headers.has("stream-cursor")) return;
+  }
+
+  noteData(): void {
+    this.#hasData = true;
+    this.#onData?.();
+  }
+
+  end(): void {
+    this.#end.abort();
+  }
+
+  async read(): Promise<NextStep> {
+    this.#hasData = false;
+    await sleep(this.#silentMs, this.#end.signal);
+    if (this.#hasData) return "continue";
+    if (this.#target.connection.collector) await this.#waitShared();
+    if (this.#hasData) {
+      this.#silentMs = Math.min(2 * this.#silentMs, SILENT_MS_MAX);
+      return "continue";
+    }
+    // With this offset, the long-poll doesn't return new messages.
+    const query = { offset: Number.MAX_SAFE_INTEGER, live: "long-poll" };
+    const reply = await this.#send({ query, waitMs: POLL_MS });
+    if (reply.has("stream-closed")) throw closedError();
+    // Without a cursor, a proxy has dropped the query, and the server doesn't wait.
+    return reply.has("stream-cursor") ? "continue" : "done";
+  }
+
+  /** Waits in a shared response, until the source has data again, which would come back in it. */
+  async #waitShared(): Promise<void> {
+    // Only the long-poll can tell the reason of an error.
+    const head = await this.#send({ method: "HEAD", collect: true }).catch(() => undefined);
+    if (head?.has("stream-closed")) throw closedError();
+    if (!head || this.#hasData) return;
+    const follower = followerOf(this.#target.connection, this.#target.name);
+    const data = new Promise<undefined>((resolve) => this.#onData = () => resolve(undefined));
+    const next = () => Promise.race([data, follower.next(head.offset, head.incarnation)]);
+    const update = await abortable(this.#end.signal, next).finally(() => follower.leave());
+    if (update?.closed) throw closedError();
+  }
+
+  #send(request: ServerRequest): Promise<Reply> {
+    const { paths, incarnation } = this.#target;
+    const headers = { "stream-incarnation": incarnation };
+    return this.#session.send(paths.flat, { ...request, headers, persistent: true });
   }
 }
 
-function failIfClosed({ headers }: Response): void {
-  if (headers.has("stream-closed")) {
-    throw new UrsulaError("stream_closed", "somebody has closed the stream");
-  }
-}
-
-/**
- * Waits in a shared response for what follows after `head`. Returns undefined if the source has data
- * again, which would come back otherwise, or if there is no such response.
- */
-async function nextNews(
-  root: Connection,
-  name: string,
-  head: Response,
-  activity: Activity,
-  signal: AbortSignal,
-): Promise<Response | undefined> {
-  const follower = followerOf(root, name);
-  try {
-    if (activity.isActive) return;
-    return await abortable(signal, () =>
-      new Promise<Response | undefined>((resolve, reject) => {
-        activity.onActive = () => resolve(undefined);
-        const incarnation = head.headers.get("stream-incarnation") ?? undefined;
-        follower.next(offsetOf(head), incarnation).then(resolve, reject);
-      }));
-  } finally {
-    activity.onActive = undefined;
-    follower.leave();
-  }
+function closedError(): UrsulaError {
+  return new UrsulaError("stream_closed", "somebody has closed the stream");
 }

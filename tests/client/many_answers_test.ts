@@ -2,7 +2,6 @@
 
 import assert from "node:assert/strict";
 import { AsyncLocalStorage } from "node:async_hooks";
-import "../../client/transport/collector.ts";
 import { type ConnectOptions, Ursula } from "../../client/mod.ts";
 import type { HttpSettings } from "../../http/settings.ts";
 import { WRITES } from "../fixtures/multi_write.ts";

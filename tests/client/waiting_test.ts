@@ -9,11 +9,13 @@ const PLACE = { ...JSON_STREAM, "stream-incarnation": "i", "stream-up-to-date": 
 const UP_TO_DATE = 'event:control\ndata:{"upToDate":true}\n\n';
 
 /** A server whose streams never have messages, and whose open responses last two seconds. */
-function given() {
-  const state = { token: (): string => "good", isLimited: false, requests: 0 };
+function given(fixedToken?: string) {
+  const state = { token: (): string => "good", valid: "good", isLimited: false, requests: 0 };
   const fetch: typeof globalThis.fetch = async (input, init) => {
     const { url, headers } = new Request(input, init);
-    if (headers.get("authorization") !== "Bearer good") return failure(401, "unauthorized");
+    if (headers.get("authorization") !== `Bearer ${state.valid}`) {
+      return failure(401, "unauthorized");
+    }
     if (state.isLimited) return failure(429, "too_many_connections");
     state.requests++;
     if (url.includes("/signals/")) return new Response(null, { status: 204 });
@@ -30,7 +32,7 @@ function given() {
     return new Response("[]", { headers: { ...PLACE, "stream-cursor": `${state.requests}` } });
   };
   const ursula = new Ursula("http://one", {
-    token: () => state.token(),
+    token: fixedToken ?? (() => state.token()),
     fetch,
     collect: true,
     retryMs: 1_000,
@@ -53,16 +55,14 @@ const SIGNALS: Record<string, Open> = {
 };
 
 /** Runs readers through trouble that outlasts `retryMs`. Returns why they have ended, and why they waited. */
-async function outcomeOf(open: Open, trouble: Partial<ReturnType<typeof given>["state"]>) {
-  // Loading a module takes real time.
-  await Promise.all([
-    import("../../client/sharing/callers.ts"),
-    import("../../client/reading/pattern.ts"),
-    import("../../client/signals/channel.ts"),
-  ]);
+async function outcomeOf(
+  open: Open,
+  trouble: Partial<ReturnType<typeof given>["state"]>,
+  fixedToken?: string,
+) {
   using time = new VirtualTime();
   const pass = (ms: number) => time.until(new Promise((resolve) => setTimeout(resolve, ms)));
-  const { ursula, state } = given();
+  const { ursula, state } = given(fixedToken);
   const stop = new AbortController();
   const errors: string[] = [], waits: (string | undefined)[] = [];
   const onWait = (reason: UrsulaError | undefined) => waits.push(reason?.code);
@@ -86,14 +86,14 @@ const broken = () => assert.fail("the backend is being deployed");
 
 for (const [name, open] of Object.entries({ ...STREAMS, ...SIGNALS })) {
   Deno.test(`${name}: reading outlasts an outage of the function for tokens`, async () => {
-    for (const token of [broken, () => "Bad Gateway"]) {
+    for (const token of [broken, () => "Bad Gateway", () => "expired"]) {
       const { errors, goesOn } = await outcomeOf(open, { token });
       assert.deepEqual({ errors, goesOn }, { errors: [], goesOn: true });
     }
   });
 
-  Deno.test(`${name}: reading ends if the server refuses a token`, async () => {
-    const { errors, count } = await outcomeOf(open, { token: () => "expired" });
+  Deno.test(`${name}: reading ends if the server refuses a fixed token`, async () => {
+    const { errors, count } = await outcomeOf(open, { valid: "other" }, "good");
     assert.deepEqual(errors, Array(count).fill("unauthorized"));
   });
 }

@@ -15,24 +15,6 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { createHash, createPublicKey, type KeyObject, verify } from "node:crypto";
 import type { Clock, Timer } from "../../io/mod.ts";
 import type { SimRandom } from "./random.ts";
-// The client imports these on demand. Loading them during a run would take real time.
-import "../../client/writing/batch.ts";
-import "../../client/sharing/callers.ts";
-import "../../client/transport/collector.ts";
-import "../../client/resources/fold_requests.ts";
-import "../../client/reading/pattern.ts";
-import "../../client/workers/dead_letters.ts";
-import "../../client/writing/scheduled.ts";
-import "../../client/resources/listing.ts";
-import "../../client/reading/locate.ts";
-import "../../client/reading/page.ts";
-import "../../client/signals/channel.ts";
-import "../../client/writing/source.ts";
-import "../../client/workers/settings.ts";
-import "../../client/sharing/tabs.ts";
-import "../../client/workers/wake.ts";
-import "../../client/workers/webhook.ts";
-import "../../client/workers/worker.ts";
 
 /** The real `performance.now()`, also during a run. */
 export const realNowMs: () => number = performance.now.bind(performance);

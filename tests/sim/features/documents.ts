@@ -125,7 +125,7 @@ export class Editors implements FeatureUsers {
   #open(kept?: Uint8Array): Page {
     const doc = Object.assign(new Y.Doc({ gc: this.#trims }), { clientID: ++this.#opened });
     if (kept !== undefined) Y.applyUpdate(doc, kept);
-    const { urls, options } = new Caller(this.#world, "owner").connect();
+    const { nodes: { urls }, options } = new Caller(this.#world, "owner").connect();
     const network = { isAway: false };
     const ursula = new Ursula(urls, {
       token: options.token,

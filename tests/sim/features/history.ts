@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { toOffset } from "../../../client/transport/connection.ts";
+import { toOffset } from "../../../client/encoding/offsets.ts";
 import type { Retention, State, Stream } from "../../../client/mod.ts";
 import { Violation } from "../violation.ts";
 import type { Caller } from "./caller.ts";

@@ -4,6 +4,7 @@
  * @module
  */
 
+import { Reply } from "../../../client/transport/reply.ts";
 import { Violation } from "../violation.ts";
 import type { Scene, Trait } from "./scene.ts";
 
@@ -29,7 +30,7 @@ export function fullMemory(scene: Scene): Trait {
     for (;; await scene.pause(500)) {
       const request = { method: "PUT", headers: HEAVY, retryMs: 0 };
       const result = await scene.clerk.connect().send(pathOf(n), request).catch((error) => error);
-      if (result instanceof Response) return true;
+      if (result instanceof Reply) return true;
       if (result.code === "memory_full") return false;
       if (result.status === 400) throw result;
     }

@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { ServerRequest } from "../../../client/transport/connection.ts";
+import type { ServerRequest } from "../../../client/transport/request.ts";
 import { UrsulaError } from "../../../client/mod.ts";
 import { oneOf } from "../plan.ts";
 import { Caller } from "./caller.ts";

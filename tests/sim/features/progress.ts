@@ -19,6 +19,8 @@ export class Progress {
   readonly #counts = new Map<History, number>();
   /** The end of the last messages that were left out. They must have been deleted. */
   readonly #skipped = new Map<History, number>();
+  /** The streams for which a gap was reported since their last messages. */
+  readonly #reportedGaps = new Set<History>();
 
   /** @param isWorker workers can get messages again, and don't get what a fork has inherited */
   constructor(scene: Scene, who: string, isWorker = false) {
@@ -27,7 +29,7 @@ export class Progress {
     this.#isWorker = isWorker;
   }
 
-  got(name: string, batch: Omit<Batch, "upToDate"> & { readonly skipped?: boolean }): void {
+  got(name: string, batch: Omit<Batch, "upToDate">): void {
     const { messages, snapshot, offset, incarnation, skipped = false } = batch;
     const history = this.#historyOf(name, incarnation);
     if (history === undefined || offset === "-1") return;
@@ -36,12 +38,14 @@ export class Progress {
     const from = to - messages.length;
     // After a gap, `follow()` reads from the beginning again.
     const mayBeRows = this.#scene.compacts && !this.#isWorker && (before === 0 || skipped);
+    if (skipped) this.#reportedGaps.add(history);
     if (messages.length === 0 && snapshot === undefined) {
       const hasNoRows = mayBeRows && history.mayHaveState(ROWS.stateOf([]), to);
       if (hasNoRows) this.#counts.set(history, Math.max(before, to));
       return;
     }
     this.#counts.set(history, Math.max(before, to));
+    const isGapReported = this.#reportedGaps.delete(history);
     if (!isDeepStrictEqual(messages, history.messages.slice(from, to))) {
       if (mayBeRows) return history.checkState(ROWS.stateOf(messages), to);
       throw wrong(`gets ${JSON.stringify(messages)} as the messages before number ${to}`);
@@ -53,6 +57,9 @@ export class Progress {
     if (mayBeRows && isDeepStrictEqual(ROWS.stateOf(messages), history.stateAfter(to))) return;
     if (snapshot === undefined && !history.wasLimited) {
       throw wrong(`misses the messages from ${before} to ${from}`);
+    }
+    if (snapshot === undefined && before > 0 && !this.#isWorker && !isGapReported) {
+      throw wrong(`isn't told that it misses the messages from ${before} to ${from}`);
     }
     // A fold with `trim` waits for workers.
     if (this.#isWorker && !history.wasLimited && from > history.published) {

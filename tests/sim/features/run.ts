@@ -134,7 +134,7 @@ export class FeatureRun implements FeatureWorld {
   async endCalm(): Promise<void> {
     for (const url of this.#isCalm ? this.urls : []) {
       const response = await new Caller(this, "operator").connect([url]).send("/__ursula/health");
-      const health = await response.text();
+      const health = response.text();
       if (!health.includes("Everything works")) throw new Violation("calm", `${url}: ${health}`);
     }
     this.#isCalm = false;

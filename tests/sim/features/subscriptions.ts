@@ -4,8 +4,7 @@
  * @module
  */
 
-import { TRANSIENT_ERRORS } from "../../../client/transport/connection.ts";
-import { codeOf } from "../../../client/workers/failures.ts";
+import { isRetryable } from "../../../client/retry.ts";
 import { type Events, GiveUp, RetryLater, type SubscribeOptions } from "../../../client/mod.ts";
 import { pause } from "../../../io/mod.ts";
 import { ADMIN_PATHS } from "../../../protocol/mod.ts";
@@ -73,7 +72,7 @@ export function webhooks(scene: Scene): Trait {
       await unless(/FENCED|TOKEN_/, wake.process(subscriber.handle));
     } catch (error) {
       // In a long outage, the client gives up extending the lease. The nodes call again.
-      if (!TRANSIENT_ERRORS.test(codeOf(error))) throw error;
+      if (!isRetryable(error)) throw error;
       return new Response(null, { status: 503 });
     }
     return new Response();
@@ -165,7 +164,7 @@ class Subscriber {
       throw new Violation("features", `the subscription ${this.#id} is gone`);
     }
     const urls = world.urls.map((url) => url.replace(`:${CLIENT_PORT}`, `:${ADMIN_PORT}`));
-    const list = await (await this.#operator.connect(urls).send(ADMIN_PATHS.subscriptions)).text();
+    const list = (await this.#operator.connect(urls).send(ADMIN_PATHS.subscriptions)).text();
     if (list.includes(`"${this.#id}"`)) return;
     throw new Violation("features", `the subscription ${this.#id} isn't in the list: ${list}`);
   }

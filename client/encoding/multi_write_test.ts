@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { toBytes } from "../encoding/content.ts";
+import { toBytes } from "./content.ts";
 import { encodeItem, joinItems } from "./multi_write.ts";
 
 Deno.test("a multi-write has the length and bytes of each body, whether it is ASCII, other text or bytes", () => {

@@ -1,0 +1,111 @@
+/**
+ * Decides whether a request of the durable `fetch` continues a stored response, or gets a new one.
+ *
+ * @module
+ */
+
+import { toText } from "../encoding/content.ts";
+import { UrsulaError } from "../errors.ts";
+import { newId, wasNotSent } from "../runtime.ts";
+import { discard } from "../transport/body.ts";
+import { idIn } from "./chats.ts";
+import { Exchange, type Exchanges } from "./exchange.ts";
+import { ATTEMPT, begunIn, errorIn, type Found, PROXY, type ProxyClient } from "./proxy.ts";
+import type { Known, Unfinished } from "./storage.ts";
+
+const PROXY_OFF = "the server has no proxy: start it with --proxy-allow";
+const NOT_BEGUN = { path: PROXY, signed: {}, type: "" };
+
+/** The requests of one durable `fetch`. */
+export class DurableRequests {
+  readonly #all: Exchanges;
+
+  constructor(proxy: ProxyClient, unfinished: Unfinished) {
+    this.#all = { proxy, unfinished, active: new Map() };
+  }
+
+  /** Returns the unfinished response of a chat, if it has one. */
+  async join(name: string, { signal }: Request): Promise<Response | undefined> {
+    const known = await this.#all.unfinished.get(name);
+    signal.throwIfAborted();
+    if (!known) return undefined;
+    this.#all.active.get(name)?.handOver();
+    const exchange = new Exchange(this.#all, { name, known, signal, isJoining: true });
+    if (await exchange.locate() !== "gone") return exchange.read();
+    exchange.leave();
+  }
+
+  /** Returns the unfinished response to the same request, or else a new one. */
+  async send(request: Request): Promise<Response> {
+    const { unfinished, active } = this.#all;
+    const { method, url, headers, signal } = request;
+    const body = await request.arrayBuffer();
+    const text = toText(new Uint8Array(body));
+    const hash = hashOf(`${method} ${url} ${text}`);
+    const name = idIn(text) ?? hash;
+    const givenAttempt = headers.get(ATTEMPT);
+    const stored = await unfinished.get(name);
+    signal.throwIfAborted();
+    let replaced: Known | undefined;
+    // The same request twice at a time is for two responses.
+    if (stored?.request === hash && !givenAttempt && !active.has(name)) {
+      const earlier = new Exchange(this.#all, { name, known: stored, signal });
+      const state = await earlier.locate();
+      if (state === "readable") return earlier.read();
+      if (state === "interrupted") replaced = earlier.known;
+      earlier.leave();
+      signal.throwIfAborted();
+    }
+    const attempt = givenAttempt ?? replaced?.attempt ?? newId();
+    const known = { ...NOT_BEGUN, request: hash, attempt };
+    const exchange = new Exchange(this.#all, { name, known, signal });
+    // From now on, a reload finds this response, and no earlier one.
+    await unfinished.set(name, known);
+    return await this.#ask(exchange, request, body, replaced).catch((reason) => {
+      if (wasNotSent(reason)) exchange.end();
+      return exchange.fail(reason);
+    });
+  }
+
+  /** @param replaced the interrupted response that the request had before */
+  async #ask(
+    exchange: Exchange,
+    request: Request,
+    body: ArrayBuffer,
+    replaced?: Known,
+  ): Promise<Response> {
+    const { proxy } = this.#all;
+    const { attempt } = exchange.known;
+    let response = await proxy.ask(request, body, attempt, replaced);
+    // The token may not replace anything.
+    if (replaced && response.status === 403) {
+      release(response);
+      response = await proxy.ask(request, body, attempt);
+    }
+    // 409 or 412: another device has already restarted this response.
+    const begun = [409, 412].includes(response.status)
+      ? replaced
+      : begunIn(response, exchange.known);
+    if (!begun) exchange.end();
+    if (!begun && response.status !== 404) return errorIn(response);
+    release(response);
+    if (!begun) throw new TypeError(PROXY_OFF);
+    exchange.begin({ ...begun, attempt });
+    return exchange.read();
+  }
+}
+
+function release(response: Response | Found): void {
+  if (!(response instanceof UrsulaError)) discard(response);
+}
+
+/** Only tells the requests of a page apart. `crypto.subtle` isn't available to all pages. */
+function hashOf(text: string): string {
+  let [one, other] = [0x811c9dc5, 0x9747b28c];
+  for (let at = 0; at < text.length; at++) {
+    const unit = text.charCodeAt(at);
+    one = Math.imul(one ^ unit, 0x01000193);
+    other = Math.imul(other ^ unit, 0x85ebca6b);
+  }
+  return [one, other, text.length].map((part) => (part >>> 0).toString(36)).join("-");
+}

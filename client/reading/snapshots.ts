@@ -1,0 +1,105 @@
+/**
+ * Reads what can replace the first messages of a stream: its snapshot, or the state of its fold.
+ *
+ * @module
+ */
+
+import { fromBytes, type JsonMode } from "../encoding/content.ts";
+import { type Part, partsOf } from "../encoding/multipart.ts";
+import { BEGINNING } from "../encoding/offsets.ts";
+import { alteredResponseError, malformedResponseError } from "../errors.ts";
+import type { StreamRef } from "../resources/stream_ref.ts";
+import type { Reply } from "../transport/reply.ts";
+import type { Batch } from "./batch.ts";
+import type { StreamCursor } from "./cursor.ts";
+
+/** The state that results from all messages before an offset. */
+export interface State<S = unknown> {
+  /** JSON, or a `Uint8Array`. */
+  readonly state: S;
+  /** The position after the last message in the state. */
+  readonly offset: string;
+  /** Why the next message can't be folded. */
+  readonly error: string | undefined;
+  /** Changes if the stream is deleted and created again. */
+  readonly incarnation: string | undefined;
+}
+
+/** Maximum size of the messages from a bootstrap. All others come from normal reads. */
+const BOOTSTRAP_BYTES_MAX = 4 * 1024 * 1024;
+
+/** Reads the state of the server's fold. */
+export function readState(cursor: StreamCursor, { paths, mode }: StreamRef): Promise<State> {
+  return cursor.get(`${paths.bucketed}/state`, {}, (reply) => {
+    // Parsing also shows whether an exact text is complete.
+    const value = fromBytes(reply);
+    return {
+      state: mode ? fromBytes(reply, mode) : value,
+      offset: reply.offset,
+      error: reply.header("stream-fold-error"),
+      incarnation: cursor.incarnation,
+    };
+  });
+}
+
+/** Reads the snapshot, if there is one, and the messages after it if they fit into `maxBytes`. */
+export async function readBootstrap(
+  cursor: StreamCursor,
+  { paths, mode }: StreamRef,
+  maxBytes: number = BOOTSTRAP_BYTES_MAX,
+): Promise<Batch> {
+  const parse = (reply: Reply) => parseBootstrap(reply, Math.min(maxBytes, BOOTSTRAP_BYTES_MAX));
+  const path = `${paths.bucketed}/bootstrap`;
+  const { reply, first, messages } = await cursor.get(path, { streams: true }, parse);
+  const { incarnation } = cursor;
+  let offset = reply.header("stream-snapshot-offset");
+  if (!offset) throw alteredResponseError("Stream-Snapshot-Offset");
+  const snapshot = offset === BEGINNING ? undefined : { state: stateIn(first, mode) };
+  if (messages) {
+    const closed = reply.has("stream-closed");
+    return { snapshot, messages, offset: reply.offset, incarnation, upToDate: true, closed };
+  }
+  // From the beginning, a reader would get the rows of a compacted stream instead of its messages.
+  if (!snapshot && cursor.offset !== BEGINNING) {
+    offset = reply.header("stream-earliest-offset") ?? offset;
+  }
+  return { snapshot, messages: [], offset, incarnation, upToDate: false, closed: false };
+}
+
+/** A bootstrap whose first part, the place of the snapshot, is complete. */
+interface Bootstrap {
+  readonly reply: Reply;
+  readonly first: Part;
+  /** Undefined if they are too many or broke off. Normal reads get them then. */
+  readonly messages: unknown[] | undefined;
+}
+
+async function parseBootstrap(reply: Reply, maxBytes: number): Promise<Bootstrap> {
+  const parts = partsOf(reply);
+  const { value: first } = await parts.next();
+  if (!first) throw new SyntaxError("the bootstrap has no parts");
+  return { reply, first, messages: await messagesWithin(parts, maxBytes).catch(() => undefined) };
+}
+
+async function messagesWithin(
+  parts: AsyncIterable<Part>,
+  maxBytes: number,
+): Promise<unknown[] | undefined> {
+  const messages: unknown[] = [];
+  let bytes = 0;
+  for await (const part of parts) {
+    bytes += part.body.length + 1;
+    if (bytes > maxBytes) return undefined;
+    messages.push(fromBytes(part));
+  }
+  return messages;
+}
+
+/** The part is complete, so a retry wouldn't repair its JSON. */
+function stateIn(part: Part, mode: JsonMode): unknown {
+  try {
+    return fromBytes(part, mode);
+  } catch (cause) {
+    throw malformedResponseError(cause);
+  }
+}

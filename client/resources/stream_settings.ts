@@ -1,0 +1,107 @@
+/**
+ * Creates streams, and reads their settings.
+ *
+ * @module
+ */
+
+import { BYTES_TYPE, CONTENT_TYPE, JSON_TYPE } from "../encoding/content.ts";
+import { pathsOf } from "../encoding/path.ts";
+import { ignoreErrors, isRefusal } from "../errors.ts";
+import type { Reply } from "../transport/reply.ts";
+import type { RequestOptions, ServerRequest } from "../transport/request.ts";
+import { type Retention, retentionHeaders } from "./retention.ts";
+import type { StreamRef } from "./stream_ref.ts";
+
+/** Options of `Stream.create()`. */
+export interface CreateOptions extends RequestOptions, Retention {
+  /** The content type of all messages. @default "application/json" */
+  readonly contentType?: string | undefined;
+  /** Delete the stream after this many seconds without a read or an append. */
+  readonly ttlSeconds?: number | undefined;
+  /** Delete the stream at this time. */
+  readonly expiresAt?: Date | undefined;
+  /** Start with the data of another stream, such as `demo/events`, without copying it. */
+  readonly forkOf?: string | undefined;
+  /** Fork at this offset. @default the end of the other stream */
+  readonly forkOffset?: string | undefined;
+  /** Create a Yjs document. It gets the fold `yjs`, without the right to manage folds. */
+  readonly yjs?: boolean | undefined;
+}
+
+/** Information about a stream. */
+export interface StreamInfo extends Retention {
+  /** `application/json` for a stream of JSON messages. */
+  readonly contentType: string;
+  /** The end of the stream. */
+  readonly offset: string;
+  /** Whether the stream accepts no more appends. */
+  readonly closed: boolean;
+  /** Changes if the stream is deleted and created again. */
+  readonly incarnation: string;
+  /** The `seq` of the last append with one. */
+  readonly seq: string | undefined;
+  /** The offset of the snapshot that replaces the first messages, if any. */
+  readonly snapshotOffset: string | undefined;
+  /** The stream is deleted after this many seconds without a read or an append. */
+  readonly ttlSeconds: number | undefined;
+  /** The stream is deleted at this time. */
+  readonly expiresAt: Date | undefined;
+}
+
+/** The PUT that creates a stream. */
+export interface Creation {
+  readonly path: string;
+  readonly request: ServerRequest;
+  /** Undefined if a fork inherits it. */
+  readonly contentType: string | undefined;
+}
+
+/** Returns the request for `Stream.create()`. */
+export function creationOf({ paths: { flat } }: StreamRef, options: CreateOptions): Creation {
+  const { ttlSeconds, expiresAt, forkOf, forkOffset, yjs, signal } = options;
+  const usualType = yjs ? BYTES_TYPE : JSON_TYPE;
+  const contentType = options.contentType ?? (forkOf ? undefined : usualType);
+  const headers = {
+    [CONTENT_TYPE]: contentType,
+    "stream-ttl": ttlSeconds,
+    "stream-expires-at": expiresAt?.toISOString(),
+    "stream-forked-from": forkOf && pathsOf(forkOf).flat,
+    "stream-fork-offset": forkOffset,
+    ...retentionHeaders(options),
+  };
+  // `/v1/stream/notes/a` becomes `/v1/yjs/notes/docs/a`.
+  const path = yjs ? flat.replace(/stream(.[^/]+)/, "yjs$1/docs") : flat;
+  return { path, request: { method: "PUT", headers, signal, collect: !yjs }, contentType };
+}
+
+/** Returns the headers of a stream, or undefined if it doesn't exist. */
+export async function headOf(
+  { connection, paths: { flat } }: StreamRef,
+  { signal, collect }: Pick<ServerRequest, "signal" | "collect">,
+): Promise<Reply | undefined> {
+  try {
+    return await ignoreErrors([404], connection.send(flat, { method: "HEAD", signal, collect }));
+  } catch (error) {
+    if (!isRefusal(error)) throw error;
+    // Only the response to a GET has a body with the reason.
+    return await ignoreErrors([404], connection.send(flat, { query: { offset: "now" }, signal }));
+  }
+}
+
+/** Returns what the headers of a stream say. */
+export function streamInfoOf(head: Reply): StreamInfo {
+  const expiresAt = head.header("stream-expires-at");
+  return {
+    contentType: head.contentType,
+    // Every stream has one.
+    incarnation: head.incarnation as string,
+    offset: head.offset,
+    closed: head.has("stream-closed"),
+    seq: head.header("stream-seq"),
+    snapshotOffset: head.header("stream-snapshot-offset"),
+    ttlSeconds: Number(head.header("stream-ttl")) || undefined,
+    maxAgeSeconds: Number(head.header("stream-max-age")) || undefined,
+    maxBytes: Number(head.header("stream-max-bytes")) || undefined,
+    expiresAt: expiresAt ? new Date(expiresAt) : undefined,
+  };
+}

@@ -1,0 +1,92 @@
+/**
+ * Sends a request once, to one node.
+ *
+ * @module
+ */
+
+import { revalidation } from "../runtime.ts";
+import { discard } from "./body.ts";
+import type { Connection } from "./connection.ts";
+import type { Reply } from "./reply.ts";
+import { entriesOf, isWrite, type ServerRequest } from "./request.ts";
+
+/** How far an attempt has got. Only a `sent` one can have reached the server. */
+export type AttemptStage = "needs-token" | "queued" | "sent";
+
+/** One try of a request. It starts when it is created. */
+export class Attempt {
+  readonly request: ServerRequest;
+  /** The URL of the node. */
+  readonly node: string;
+  /** The path and query. */
+  readonly target: string;
+  /** Aborts its own HTTP request. */
+  readonly control: AbortController = new AbortController();
+  /** Resolves when `response` or `failure` is set. */
+  readonly settled: Promise<Attempt>;
+  stage: AttemptStage = "needs-token";
+  authorization: string | undefined;
+  response: Response | Reply | undefined;
+  /** The error of the token function or of `fetch`. */
+  failure: unknown;
+  /** Whether it was in a multi-write with an unknown outcome, before it was sent alone. */
+  wasInLostWrite = false;
+  /** Whether nobody needs its response any more. */
+  isDropped = false;
+  /** Tells its multi-write that it was dropped. */
+  onDrop: (() => void) | undefined;
+  readonly #connection: Connection;
+
+  constructor(connection: Connection, target: string, request: ServerRequest) {
+    this.#connection = connection;
+    this.node = connection.nodes.current;
+    this.target = target;
+    this.request = request;
+    this.settled = this.#run();
+  }
+
+  get url(): string {
+    return this.node + this.target;
+  }
+
+  /** Sends it as an HTTP request of its own. */
+  async sendAlone(): Promise<Response> {
+    const { request, authorization, target } = this;
+    const { method = "GET", body, headers, keepalive } = request;
+    // Without the incarnation in the URL, a cache can have data of an earlier stream.
+    const mustRevalidate = !isWrite(request) && !/[?&]incarnation=/.test(target);
+    this.stage = "sent";
+    return await this.#connection.fetch(this.url, {
+      method,
+      body,
+      keepalive,
+      headers: entriesOf({ authorization, ...headers }),
+      ...mustRevalidate && revalidation(),
+      signal: this.control.signal,
+    });
+  }
+
+  /** Aborts it, even if its response has just arrived. */
+  drop(): void {
+    this.isDropped = true;
+    this.onDrop?.();
+    this.control.abort();
+    this.settled.then(() => discard(this.response));
+  }
+
+  async #run(): Promise<Attempt> {
+    const { collector, options } = this.#connection;
+    try {
+      // A worker's acknowledgement has its own token, and must not depend on the program's.
+      const needsToken = options.token && !this.request.headers?.["authorization"];
+      const token = await (needsToken ? this.#connection.token() : undefined);
+      if (needsToken) this.authorization = `Bearer ${token}`;
+      this.stage = "queued";
+      const isCollected = collector && this.request.collect;
+      this.response = await (isCollected ? collector.send(this) : this.sendAlone());
+    } catch (reason) {
+      this.failure = reason;
+    }
+    return this;
+  }
+}

@@ -1,0 +1,193 @@
+/**
+ * Retries a request until it has a definite response.
+ *
+ * An attempt that fails is retried on the next node, with backoff once all nodes have had a turn. An
+ * attempt that stays silent is hedged: another one starts, and the first response wins.
+ *
+ * @module
+ */
+
+import { type UrsulaError, withMaybeApplied } from "../errors.ts";
+import { backoffMs, isRetryable, retryAfterMs } from "../retry.ts";
+import { isNetworkError } from "../runtime.ts";
+import { Attempt } from "./attempt.ts";
+import { type NoResult, RETRY_MS, RetryBudget } from "./budget.ts";
+import type { Connection } from "./connection.ts";
+import { isSuccess } from "./reply.ts";
+import {
+  checkHeaders,
+  entriesOf,
+  isWrite,
+  type Parse,
+  type RequestFields,
+  type ServerRequest,
+} from "./request.ts";
+import { type AttemptFailure, type AttemptResult, resultOf, unreachableError } from "./response.ts";
+
+/** Browsers only have six connections to a server. */
+const OPEN_ATTEMPTS_MAX = 2;
+
+/** A request with all its attempts. */
+export class Call<T> {
+  readonly #connection: Connection;
+  readonly #path: string;
+  readonly #request: ServerRequest;
+  readonly #parse: Parse<T>;
+  readonly #budget: RetryBudget;
+  #query: RequestFields | undefined;
+  /** The attempts that can still get a response, oldest first. */
+  #open: Attempt[] = [];
+  #attemptCount = 0;
+  #lastStatus = 0;
+  /** Whether an attempt may have been applied, or may still be. */
+  #maybeApplied = false;
+
+  constructor(connection: Connection, path: string, request: ServerRequest, parse: Parse<T>) {
+    const retryMs = request.retryMs ?? connection.options.retryMs ?? RETRY_MS;
+    this.#connection = connection;
+    this.#path = path;
+    this.#request = request;
+    this.#parse = parse;
+    this.#query = request.query;
+    this.#budget = new RetryBudget(request, request.persistent ? Infinity : retryMs);
+  }
+
+  /** Returns the parsed response. */
+  async run(): Promise<T> {
+    checkHeaders(this.#request);
+    try {
+      for (;;) {
+        let answered = await this.#tryAgain();
+        // During a backoff, an earlier attempt can still be answered.
+        while (answered instanceof Attempt) {
+          const result = await this.#receive(answered);
+          if (result.kind === "success") return this.#succeed(answered, result.value);
+          answered = await this.#budget.wait(this.#results(), this.#planRetry(answered, result));
+        }
+      }
+    } finally {
+      this.#dropAllBut(0);
+    }
+  }
+
+  /** Starts an attempt, and waits until any attempt is answered. */
+  async #tryAgain(): Promise<Attempt | NoResult> {
+    const { signal, waitMs = 0, silenceMs, onWait } = this.#request;
+    signal?.throwIfAborted();
+    // A retried long-poll asks for an immediate response, which shows that the connection works.
+    const pollMs = this.#attemptCount === 0 ? waitMs : 0;
+    const query = entriesOf(waitMs ? { ...this.#query, timeout_ms: pollMs } : this.#query);
+    const target = query.length ? `${this.#path}?${new URLSearchParams(query)}` : this.#path;
+    const attempt = new Attempt(this.#connection, target, this.#request);
+    this.#attemptCount++;
+    this.#open.push(attempt);
+    this.#dropAllBut(silenceMs ? 1 : OPEN_ATTEMPTS_MAX);
+
+    const { isLastAttempt } = this.#budget;
+    const answered = await this.#budget.waitForAttempt(this.#results(), pollMs);
+    if (answered instanceof Attempt) return answered;
+    const error = unreachableError(attempt);
+    this.#note(attempt, error);
+    this.#connection.nodes.failOver(attempt.node);
+    if (isLastAttempt && answered === "timeout") throw this.#giveUp(error);
+    onWait?.(error);
+    return answered;
+  }
+
+  async #receive(attempt: Attempt): Promise<AttemptResult<T>> {
+    const { nodes } = this.#connection;
+    this.#open = this.#open.filter((other) => other !== attempt);
+    if (attempt.response && isSuccess(attempt.response)) this.#dropAllBut(0);
+    const startMs = Date.now();
+    const experience = { isSlow: nodes.isSlow, lastStatus: this.#lastStatus };
+    const result = await resultOf(attempt, this.#parse, experience);
+    if (result.kind !== "success") this.#budget.chargeBody(startMs);
+    if (result.kind === "body") {
+      nodes.isSlow = true;
+      this.#query = { ...this.#query, ...this.#request.shorterQuery };
+    }
+    return result;
+  }
+
+  #succeed(attempt: Attempt, value: T): T {
+    const { nodes } = this.#connection;
+    nodes.hasResponded = true;
+    // The client may have left this node only because it was busy.
+    if (this.#attemptCount > 1) nodes.current = attempt.node;
+    this.#request.onWait?.();
+    return value;
+  }
+
+  /** Returns the delay before the next attempt, or throws if there is to be none. */
+  #planRetry(attempt: Attempt, failure: AttemptFailure): number {
+    const { nodes } = this.#connection;
+    const { once, onWait, method } = this.#request;
+    const { kind, error } = failure;
+    this.#note(attempt, error);
+    if (!this.#canRetry(failure)) {
+      if (kind === "token") throw error.cause;
+      // A node that refuses a request because of its stream is healthy, and the next may be down.
+      const isHealthy = error.status >= 404 && (kind === "server" || method === "HEAD");
+      if (!isHealthy) nodes.failOver(attempt.node);
+      throw this.#giveUp(error);
+    }
+    nodes.failOver(attempt.node);
+    const askedMs = retryAfterMs(attempt.response?.headers.get("retry-after"));
+    const delayMs = Math.max(backoffMs(this.#attemptCount - 1), askedMs);
+    if (!this.#budget.allows(delayMs) || (once && this.#maybeApplied)) {
+      // To its caller, a token that stays expired is an outage like any other.
+      const lacksToken = kind === "server" && error.status === 401;
+      throw this.#giveUp(lacksToken ? unreachableError(attempt, error) : error);
+    }
+    if (this.#attemptCount < nodes.urls.length) return 0;
+    onWait?.(error);
+    return delayMs;
+  }
+
+  #canRetry({ kind, error }: AttemptFailure): boolean {
+    switch (kind) {
+      case "network":
+      case "body":
+        return true;
+      case "token":
+        // The program's own error couldn't say that the write may have been applied.
+        return this.#waitsForToken() || isNetworkError(error.cause) || this.#maybeApplied;
+      case "foreign":
+      case "server":
+        if (error.status === 401) return this.#waitsForToken();
+        // The login page of a network goes away, but a wrong address doesn't.
+        return error.status < 400 ? this.#connection.nodes.hasResponded : isRetryable(error);
+    }
+  }
+
+  /** Whether to keep asking the token function while it has no valid token. */
+  #waitsForToken(): boolean {
+    const { options, waitsForToken } = this.#connection;
+    const { persistent, headers } = this.#request;
+    const usesFunction = typeof options.token === "function" && !headers?.["authorization"];
+    return usesFunction && (persistent || waitsForToken);
+  }
+
+  #note(attempt: Attempt, error: UrsulaError): void {
+    this.#lastStatus = error.status;
+    this.#maybeApplied ||= error.maybeApplied || attempt.wasInLostWrite;
+  }
+
+  /** Returns the error for the caller, whose `maybeApplied` covers all attempts. */
+  #giveUp(error: UrsulaError): unknown {
+    this.#dropAllBut(0);
+    return withMaybeApplied(error, this.#maybeApplied);
+  }
+
+  /** Aborts the open attempts, except for the newest ones. */
+  #dropAllBut(count: number): void {
+    for (const attempt of this.#open.splice(0, this.#open.length - count)) {
+      this.#maybeApplied ||= attempt.stage === "sent" && isWrite(this.#request);
+      attempt.drop();
+    }
+  }
+
+  #results(): Promise<Attempt>[] {
+    return this.#open.map(({ settled }) => settled);
+  }
+}

@@ -1,0 +1,190 @@
+/**
+ * Processes one claim: keeps its lease, runs its streams, and acknowledges what became of them.
+ *
+ * @module
+ */
+
+import { abortable, after, linkAbort } from "../abort.ts";
+import { hasCode } from "../errors.ts";
+import {
+  type Ack,
+  acknowledge,
+  type AckResult,
+  type Claim,
+  CLAIM_MS_MAX,
+  type ClaimedStream,
+  type HeldClaim,
+} from "./claim.ts";
+import type { Thrown } from "./failures.ts";
+import type { Handler, ProcessOptions } from "./handler.ts";
+import { Lease } from "./lease.ts";
+import { type EventFailure, StreamRun } from "./stream_run.ts";
+
+/** After this time without a response, events are acknowledged once more, on another connection. */
+const ACK_MS_MAX = 3_000;
+
+/** What became of a claim. */
+export interface ClaimOutcome {
+  /** The first error, for `Wake.process()` to throw. */
+  readonly failure: Thrown | undefined;
+  /** An error that only concerns one event. A worker reports it, and continues. */
+  readonly eventError: Thrown | undefined;
+  /** An error of the server or of this program. A worker retries or ends. */
+  readonly workerError: Thrown | undefined;
+  /** The next claim, or `none` if there are no more events. Undefined if the server wasn't asked. */
+  readonly next?: Claim | "none" | undefined;
+}
+
+/** What a worker adds to the options of its program. */
+export interface WorkerContext {
+  /** Aborted when running handlers must end. Without a worker, the program's signal says that. */
+  readonly deadline: AbortSignal;
+  /** Called before the last acknowledgement asks for the next claim. */
+  onRequestNext(): void;
+  /** Called if the server takes a third of the lease to answer. */
+  onSlow(claim: Claim): void;
+  /** Whether an offset that is within a message can belong to an earlier stream at this path. */
+  mayBeReplaced(stream: string, incarnation: string | undefined): boolean;
+}
+
+/** One call of `Wake.process()`, or one claim of a worker. */
+export class ClaimRun {
+  readonly held: HeldClaim;
+  readonly handler: Handler;
+  readonly options: ProcessOptions;
+  readonly worker: WorkerContext | undefined;
+  /** By stream: the end of the processed events. */
+  readonly offsets: Map<string, string> = new Map();
+  /** Whether a failed event only holds up its own stream. The subscription has `concurrency` then. */
+  readonly isPerStream: boolean;
+  readonly #stop = new AbortController();
+  readonly #lost = new AbortController();
+  #failure: Thrown | undefined;
+  #failedEvent: EventFailure | undefined;
+  /** Why something of a cancelled job is left. */
+  #leftover: Thrown | undefined;
+  /** Set if another worker has taken over. */
+  #fenced: Thrown | undefined;
+
+  constructor(held: HeldClaim, handler: Handler, options: ProcessOptions, worker?: WorkerContext) {
+    this.held = held;
+    this.handler = handler;
+    this.options = options;
+    this.worker = worker;
+    this.isPerStream = held.claim.streams.some(({ has_pending, attempt }) =>
+      has_pending && attempt !== undefined
+    );
+  }
+
+  /** Aborted when no more events may begin. */
+  get stopping(): AbortSignal {
+    return this.#stop.signal;
+  }
+
+  /** Aborted when running handlers should end, because another worker may get their events. */
+  get lost(): AbortSignal {
+    return this.#lost.signal;
+  }
+
+  get hasFailed(): boolean {
+    return this.#failure !== undefined;
+  }
+
+  /** Never rejects. */
+  async run(): Promise<ClaimOutcome> {
+    const { signal, concurrency = 1 } = this.options;
+    const { claim } = this.held;
+    const unlinkStop = linkAbort(signal, this.#stop);
+    const unlinkLost = linkAbort(this.worker ? undefined : signal, this.#lost);
+    const lease = new Lease(this.held, {
+      offsets: this.offsets,
+      onSlow: () => this.worker?.onSlow(claim),
+      onLost: (reason) => {
+        if (hasCode(reason, "FENCED")) this.#fenced = { reason };
+        this.#fail(reason);
+      },
+    });
+    const streams = claim.streams.filter(({ has_pending }) => has_pending);
+    const length = Math.min(concurrency, streams.length);
+    const queue = streams.values();
+    await Promise.all(Array.from({ length }, () => this.#runStreams(queue, lease)));
+    lease.end();
+    unlinkStop();
+    unlinkLost();
+    // A handler that fails during a shutdown says nothing about its event.
+    if (signal?.aborted && !this.#failedEvent?.isDecided) this.#failedEvent = undefined;
+    return this.#fenced ? this.#outcome(this.#fenced) : await this.#finish();
+  }
+
+  async #runStreams(queue: Iterable<ClaimedStream>, { confirmed }: Lease): Promise<void> {
+    try {
+      if (confirmed) await abortable(this.stopping, () => confirmed);
+      for (const stream of queue) {
+        const outcome = await new StreamRun(this, stream).run();
+        if (outcome.kind === "cancelled") this.#leftover ??= outcome.leftover;
+        if (outcome.kind !== "failed") continue;
+        this.#failedEvent = outcome;
+        return this.#fail(outcome.reason);
+      }
+    } catch (reason) {
+      this.#fail(reason);
+    }
+  }
+
+  #fail(reason: unknown): void {
+    this.#failure ??= { reason };
+    this.#stop.abort(reason);
+    this.#lost.abort(reason);
+  }
+
+  /** Sends the last acknowledgement. */
+  async #finish(): Promise<ClaimOutcome> {
+    const isShutdown = this.options.signal?.aborted ?? false;
+    const isHealthy = !this.#failure || this.#failedEvent !== undefined;
+    // Without `done`, the events wait until the lease ends or the webhook is sent again.
+    const done = isHealthy || isShutdown || this.isPerStream;
+    const ack = { done, failed: this.#failedEvent?.report };
+    const wantsNext = this.worker && this.isPerStream && isHealthy && !isShutdown;
+    const sentMs = Date.now();
+    let result: AckResult;
+    try {
+      result =
+        await (wantsNext ? this.#ackAndClaim(ack) : acknowledge(this.held, this.offsets, ack));
+    } catch (reason) {
+      return this.#outcome({ reason });
+    }
+    // Nobody will finish the answers to an event that was given up.
+    if (result.given_up) await this.#failedEvent?.answers?.discard().catch(() => {});
+    if (!wantsNext) return this.#outcome();
+    return { ...this.#outcome(), next: result.next ? { ...result.next, sentMs } : "none" };
+  }
+
+  /** A request for a claim can't be hedged, so a plain acknowledgement follows if it is slow. */
+  async #ackAndClaim(ack: Ack): Promise<AckResult> {
+    const { held, offsets } = this;
+    let hedge: AbortController | undefined;
+    const cancelHedge = after(ACK_MS_MAX, () => {
+      hedge = new AbortController();
+      acknowledge(held, offsets, ack, { signal: hedge.signal }).catch(() => {});
+    });
+    this.worker?.onRequestNext();
+    try {
+      return await acknowledge(held, offsets, { ...ack, next: true }, { silenceMs: CLAIM_MS_MAX });
+    } finally {
+      cancelHedge();
+      hedge?.abort();
+    }
+  }
+
+  /** @param ackError why the server doesn't know what became of the claim */
+  #outcome(ackError?: Thrown): ClaimOutcome {
+    const failed = this.#failedEvent;
+    if (!failed) {
+      const workerError = this.#failure ?? ackError;
+      return { failure: workerError ?? this.#leftover, eventError: this.#leftover, workerError };
+    }
+    // A handler that only asks for a delay hasn't failed.
+    const eventError = failed.report.counts === false ? undefined : failed;
+    return { failure: eventError ?? ackError, eventError, workerError: ackError };
+  }
+}

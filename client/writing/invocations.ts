@@ -1,0 +1,81 @@
+/**
+ * Gives each invocation of a Cloudflare Worker a write queue of its own.
+ *
+ * A `Stream` object at the top of a module serves many invocations. When one of them ends, the runtime
+ * drops its requests and timers without an error, so nobody else may wait for them. A Durable Object
+ * counts as one invocation.
+ *
+ * @module
+ */
+
+import { isCloudflare } from "../runtime.ts";
+import type { WriteQueue } from "./queue.ts";
+
+const HEARTBEAT_MS = 1_000;
+/** After this time without a heartbeat, an invocation has ended. */
+const ENDED_MS = 60_000;
+
+/** Returns a function that returns the queue of its caller. Other runtimes have one for all. */
+export function queueOfCaller(create: () => WriteQueue): () => WriteQueue {
+  if (!isCloudflare()) {
+    let queue: WriteQueue | undefined;
+    return () => queue ??= create();
+  }
+  const lanes = new Set<Lane>();
+  return () => {
+    const lane = [...lanes].findLast((lane) => lane.isCallers()) ?? addLane(lanes, create);
+    lane.keepAlive();
+    return lane.queue;
+  };
+}
+
+/** Prefers an idle queue to a new one, since it knows the size limits and its last append. */
+function addLane(lanes: Set<Lane>, create: () => WriteQueue): Lane {
+  let idle: WriteQueue | undefined;
+  for (const lane of lanes) {
+    const isIdle = lane.queue.state === "idle";
+    if (isIdle) idle = lane.queue;
+    if (isIdle || lane.hasEnded) lanes.delete(lane);
+  }
+  const lane = new Lane(idle ?? create());
+  lanes.add(lane);
+  return lane;
+}
+
+/** A queue, while it belongs to the invocation that has created this object. */
+class Lane {
+  readonly queue: WriteQueue;
+  /** Invocations have no id, but only its creator can touch an I/O object. This one never connects. */
+  readonly #socket: WebSocket | undefined;
+  #aliveMs = 0;
+  #heartbeat: ReturnType<typeof setInterval> | undefined;
+
+  constructor(queue: WriteQueue) {
+    const { WebSocketPair } = globalThis as { WebSocketPair?: new () => [WebSocket] };
+    this.queue = queue;
+    this.#socket = WebSocketPair && new WebSocketPair()[0];
+  }
+
+  get hasEnded(): boolean {
+    return Date.now() - this.#aliveMs > ENDED_MS;
+  }
+
+  isCallers(): boolean {
+    try {
+      return !this.#socket || this.#socket.readyState >= 0;
+    } catch {
+      return false;
+    }
+  }
+
+  /** Shows that the invocation lives, for as long as its queue is busy. */
+  keepAlive(): void {
+    this.#aliveMs = Date.now();
+    this.#heartbeat ??= setInterval(() => {
+      this.#aliveMs = Date.now();
+      if (this.queue.state === "busy") return;
+      clearInterval(this.#heartbeat);
+      this.#heartbeat = undefined;
+    }, HEARTBEAT_MS);
+  }
+}

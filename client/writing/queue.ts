@@ -1,0 +1,264 @@
+/**
+ * Sends the writes of one `Stream` object in the order of the calls, and combines the appends that
+ * wait.
+ *
+ * @module
+ */
+
+import { abortable, onAbort } from "../abort.ts";
+import {
+  type Body,
+  copyIfMutable,
+  encode,
+  isInMemory,
+  isJson,
+  isStream,
+} from "../encoding/content.ts";
+import { type Appended, withMaybeApplied } from "../errors.ts";
+import { captureContext, type InContext } from "../runtime.ts";
+import { BATCH_ITEMS_MAX } from "./batch.ts";
+import { type ContentType, mayBeWrongType } from "./content_type.ts";
+import { knownOf } from "./known.ts";
+import { Producer } from "./producer.ts";
+import { type DeliveryOptions, isScheduled, schedule } from "./scheduled.ts";
+import { sendSource } from "./source.ts";
+import { type AppendOutcome, type SizeLimits, Transfer, type WriteTarget } from "./transfer.ts";
+
+/** Maximum length of messages that are combined in one request, in characters or bytes. */
+const COMBINED_LENGTH_MAX = 1024 * 1024;
+
+interface Queued {
+  readonly signal: AbortSignal | undefined;
+  readonly reject: (reason: unknown) => void;
+  /** The context of its caller, on which the program's `token` or `fetch` may depend. */
+  readonly inContext: InContext | undefined;
+}
+
+interface QueuedAppend extends Queued {
+  readonly kind: "append";
+  /** The result of `copyIfMutable()`. */
+  readonly message: unknown;
+  readonly options: DeliveryOptions;
+  readonly resolve: (appended: Appended) => void;
+}
+
+/** A request without data that has to follow the earlier appends. */
+interface QueuedAction extends Queued {
+  readonly kind: "action";
+  readonly run: () => Promise<void>;
+}
+
+/** Appends for one transfer. A source or a file is alone, and has no body. */
+interface Group {
+  readonly appends: QueuedAppend[];
+  readonly bodies: Body[];
+}
+
+/** The writes to one stream. Only one transfer or action is in flight at a time. */
+export class WriteQueue {
+  readonly #target: WriteTarget;
+  readonly #type: ContentType;
+  readonly #producer: Producer;
+  readonly #limits: SizeLimits = { itemsMax: BATCH_ITEMS_MAX, bytesMax: Infinity };
+  #waiting: (QueuedAppend | QueuedAction)[] = [];
+  #isDraining = false;
+
+  constructor(target: WriteTarget, type: ContentType) {
+    this.#target = target;
+    this.#type = type;
+    this.#producer = new Producer(target);
+  }
+
+  /** While it is `in-doubt`, nothing is in flight, but its next append has to fence an earlier one. */
+  get state(): "busy" | "in-doubt" | "idle" {
+    if (this.#isDraining) return "busy";
+    return this.#producer.needsFence ? "in-doubt" : "idle";
+  }
+
+  /** See `Stream.append()`. */
+  async append(
+    given: unknown,
+    { signal, ifMatch, seq, deliverAt, delayMs, key }: DeliveryOptions,
+  ): Promise<Appended> {
+    const message = copyIfMutable(given);
+    const options = { ifMatch, seq, deliverAt, delayMs, key };
+    const inContext = this.#captureCaller();
+    try {
+      return await abortable(signal, () =>
+        new Promise((resolve, reject) => {
+          this.#push({ kind: "append", message, options, signal, resolve, reject, inContext });
+        }));
+    } catch (reason) {
+      // A source that was never read would keep its own connection open.
+      if (isStream(message) && !message.locked) message.cancel(reason).catch(() => {});
+      throw reason;
+    }
+  }
+
+  /** See `Stream.close()`. */
+  close(signal: AbortSignal | undefined): Promise<Appended> {
+    const { connection, paths, incarnation } = this.#target;
+    // Without a producer, because the stream may already be closed.
+    const headers = { "stream-closed": true, "stream-incarnation": incarnation };
+    const request = { method: "POST", headers, signal, collect: true };
+    return this.run(
+      signal,
+      () => connection.call(paths.flat, request, ({ offset }) => ({ offset })),
+    );
+  }
+
+  /** Runs an action after the earlier writes, and before later ones. */
+  run<T>(signal: AbortSignal | undefined, action: () => Promise<T>): Promise<T> {
+    const inContext = this.#captureCaller();
+    return abortable(signal, () =>
+      new Promise((resolve, reject) => {
+        const run = () => action().then(resolve, reject);
+        this.#push({ kind: "action", run, signal, reject, inContext });
+      }));
+  }
+
+  /** The first caller needs none, since the queue is drained in its context. */
+  #captureCaller(): InContext | undefined {
+    const { token, fetch } = this.#target.connection.options;
+    const dependsOnCaller = typeof token === "function" || fetch !== undefined;
+    return this.#isDraining && dependsOnCaller ? captureContext() : undefined;
+  }
+
+  #push(write: QueuedAppend | QueuedAction): void {
+    this.#waiting.push(write);
+    if (!this.#isDraining) this.#drain();
+  }
+
+  async #drain(): Promise<void> {
+    this.#isDraining = true;
+    // Other calls at the same moment can then be combined with the first.
+    await undefined;
+    while (this.#waiting[0]) {
+      const first = this.#waiting[0];
+      await (first.inContext
+        ? first.inContext(() => this.#sendNext(first))
+        : this.#sendNext(first));
+    }
+    this.#isDraining = false;
+  }
+
+  /** Sends the first write of the queue, and those that can go with it. Never rejects. */
+  async #sendNext(first: QueuedAppend | QueuedAction): Promise<void> {
+    if (first.signal?.aborted) return void this.#waiting.shift();
+    if (first.kind === "action") {
+      this.#waiting.shift();
+      return await first.run();
+    }
+    const guess = this.#type.guess(first.message);
+    if (guess && await this.#tryGuess(guess) === "settled") return;
+    let contentType: string;
+    try {
+      contentType = await this.#type.find();
+    } catch (reason) {
+      for (const { reject } of this.#waiting.splice(0)) reject(reason);
+      return;
+    }
+    const group = this.#takeGroup(contentType, "reject");
+    settle(group, await this.#transfer(group, contentType));
+  }
+
+  async #tryGuess(contentType: string): Promise<"settled" | "requeued"> {
+    const group = this.#takeGroup(contentType, "stop");
+    const outcomes = await this.#transfer(group, contentType);
+    if (outcomes.every(mayBeWrongType)) {
+      knownOf(this.#target).contentType = undefined;
+      this.#waiting = [...group.appends, ...this.#waiting];
+      return "requeued";
+    }
+    settle(group, outcomes);
+    return "settled";
+  }
+
+  /**
+   * Takes the next appends that fit into one request.
+   *
+   * @param onMisfit what to do at a message that a stream of this type can't store
+   */
+  #takeGroup(contentType: string, onMisfit: "reject" | "stop"): Group {
+    const forJson = isJson(contentType);
+    const itemsMax = forJson ? Infinity : this.#limits.itemsMax;
+    const appends: QueuedAppend[] = [];
+    const bodies: Body[] = [];
+    let length = 0;
+    let taken = 0;
+    for (const write of this.#waiting) {
+      if (write.kind === "action" || appends.length === itemsMax) break;
+      try {
+        write.signal?.throwIfAborted();
+        const { message } = write;
+        const body = isInMemory(message) ? encode(message, forJson, this.#target.mode) : undefined;
+        length += body && canCombine(write, body, forJson) ? body.length : Infinity;
+        if (appends.length > 0 && length > COMBINED_LENGTH_MAX) break;
+        appends.push(write);
+        if (body) bodies.push(body);
+      } catch (reason) {
+        if (onMisfit === "stop" && !write.signal?.aborted) break;
+        write.reject(reason);
+      }
+      taken++;
+    }
+    this.#waiting.splice(0, taken);
+    return { appends, bodies };
+  }
+
+  /** Returns an outcome for each append. Never rejects. */
+  async #transfer({ appends, bodies }: Group, contentType: string): Promise<AppendOutcome[]> {
+    const [first] = appends;
+    if (!first) return [];
+    const { options, message } = first;
+    const stop = new AbortController();
+    const unlink = abortWithLast(appends, stop);
+    const transfer = new Transfer({
+      target: this.#target,
+      producer: this.#producer,
+      limits: this.#limits,
+      contentType,
+      ifMatch: options.ifMatch,
+      seq: options.seq,
+      // Listening to a signal takes time, so there is none if nothing can abort it.
+      signal: unlink || bodies.length === 0 ? stop.signal : undefined,
+    });
+    try {
+      if (isScheduled(options)) return [await schedule(transfer, bodies[0], options)];
+      if (bodies.length === 0) return [await sendSource(transfer, message, stop)];
+      return await transfer.sendMessages(bodies);
+    } catch (error) {
+      return [{ error: transfer.offset ? withMaybeApplied(error, true) : error }];
+    } finally {
+      unlink?.();
+      this.#producer.finish();
+      if (transfer.offset) knownOf(this.#target).contentType = contentType;
+    }
+  }
+}
+
+function canCombine({ options }: QueuedAppend, body: Body, forJson: boolean): boolean {
+  const hasOwnHeaders = (options.ifMatch ?? options.seq) !== undefined || isScheduled(options);
+  // In a JSON stream, bytes are a whole body that nobody has checked.
+  return !hasOwnHeaders && forJson === (typeof body === "string");
+}
+
+/** Aborts a transfer once all its callers have left. Returns how to unlink them, if they all can. */
+function abortWithLast(appends: QueuedAppend[], stop: AbortController): (() => void) | undefined {
+  if (!appends.every(({ signal }) => signal)) return undefined;
+  let callers = appends.length;
+  const links = appends.map(({ signal }) =>
+    onAbort(signal, () => {
+      callers--;
+      if (callers === 0) stop.abort(signal?.reason);
+    })
+  );
+  return () => links.forEach((unlink) => unlink());
+}
+
+function settle({ appends }: Group, outcomes: readonly AppendOutcome[]): void {
+  outcomes.forEach((outcome, at) => {
+    if ("error" in outcome) appends[at]?.reject(outcome.error);
+    else appends[at]?.resolve(outcome);
+  });
+}

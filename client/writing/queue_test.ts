@@ -1,0 +1,83 @@
+import assert from "node:assert/strict";
+import { AsyncLocalStorage } from "node:async_hooks";
+import { clientOf, failure, found, stored } from "../../tests/client/answers.ts";
+import { VirtualTime } from "../../tests/client/virtual_time.ts";
+
+const reset = () => new TypeError("reset");
+const duplicate = () => new Response(null, { status: 204, headers: { "stream-next-offset": "4" } });
+
+function numbersOf(requests: readonly Request[]): string[] {
+  return requests.map(({ headers }) =>
+    `${headers.get("producer-epoch")}.${headers.get("producer-seq")}`
+  );
+}
+
+Deno.test("the halves of a request in doubt aren't stored if the whole was", async () => {
+  const tooLarge = failure(413, "payload_too_large");
+  const { ursula, requests } = clientOf([reset(), tooLarge, duplicate(), duplicate(), stored()]);
+  const stream = ursula.stream("a/b");
+  await Promise.all([1, 2].map((n) => assert.rejects(stream.append(n), { maybeApplied: true })));
+  await stream.append(3);
+  assert.deepEqual(numbersOf(requests), ["0.0", "0.0", "0.0", "0.0", "1.0"]);
+});
+
+Deno.test("the halves of a request in doubt are stored if the whole wasn't", async () => {
+  const { ursula, requests } = clientOf([
+    reset(),
+    failure(413, "payload_too_large"),
+    stored(),
+    stored(),
+  ]);
+  const stream = ursula.stream("a/b");
+  await Promise.all([stream.append(1), stream.append(2)]);
+  assert.deepEqual(numbersOf(requests), ["0.0", "0.0", "0.0", "0.1"]);
+});
+
+Deno.test("an append in doubt says so, even if the token function fails for its retry", async () => {
+  using time = new VirtualTime();
+  const tokens = ["one"];
+  const { ursula } = clientOf([reset()], {
+    token: () => tokens.pop() ?? assert.fail("logged out"),
+  });
+  const appended = time.until(ursula.stream("a/b").append(1));
+  await assert.rejects(appended, {
+    code: "unreachable",
+    message: /logged out/,
+    maybeApplied: true,
+  });
+});
+
+Deno.test("a gateway's timeout leaves an append in doubt, even in the server's format", async () => {
+  const { ursula, requests } = clientOf([failure(504, "timeout"), stored()], { retryMs: 0 });
+  const stream = ursula.stream("a/b");
+  await assert.rejects(stream.append(1), { maybeApplied: true });
+  await stream.append(2);
+  assert.deepEqual(numbersOf(requests), ["0.0", "1.0"]);
+});
+
+Deno.test("an aborted source that is slow to start holds up no other append", async () => {
+  using time = new VirtualTime();
+  const { ursula } = clientOf([found(), stored()]);
+  const stream = ursula.stream("a/b");
+  const stop = new AbortController();
+  const started = Promise.withResolvers<ReadableStream>();
+  const cancelled = Promise.withResolvers<void>();
+  setTimeout(() => stop.abort(), 10);
+  const source = assert.rejects(stream.append(() => started.promise, stop), { name: "AbortError" });
+  assert.deepEqual(await time.until(stream.append(1)), { offset: "2" });
+  started.resolve(new ReadableStream({ cancel: cancelled.resolve }));
+  await time.until(Promise.all([source, cancelled.promise]));
+});
+
+Deno.test("a write that has waited is sent with the token of its own caller", async () => {
+  const user = new AsyncLocalStorage<string>();
+  const { ursula, requests } = clientOf([stored(), stored()], {
+    token: () => `${user.getStore()}`,
+  });
+  const stream = ursula.stream("a/b");
+  await Promise.all([user.run("a", () => stream.append(1)), user.run("b", () => stream.close())]);
+  assert.deepEqual(requests.map(({ headers }) => headers.get("authorization")), [
+    "Bearer a",
+    "Bearer b",
+  ]);
+});

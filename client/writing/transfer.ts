@@ -1,0 +1,164 @@
+/**
+ * Sends one append, or several combined ones, in as many requests as the size limits need.
+ *
+ * @module
+ */
+
+import {
+  arrayOf,
+  type Body,
+  CONTENT_TYPE,
+  endOfCharacters,
+  isJson,
+  storedLength,
+} from "../encoding/content.ts";
+import { toOffset } from "../encoding/offsets.ts";
+import { type Appended, hasCode, hasStatus, withMaybeApplied } from "../errors.ts";
+import type { StreamRef } from "../resources/stream_ref.ts";
+import type { Reply } from "../transport/reply.ts";
+import type { RequestFields, RequestOptions } from "../transport/request.ts";
+import { batchBody, batchPath } from "./batch.ts";
+import { DUPLICATE, FORGOTTEN, type Producer } from "./producer.ts";
+
+/** Options of `Stream.append()`. */
+export interface AppendOptions extends RequestOptions {
+  /** Only append if the stream ends at this offset. Otherwise, the error is `offset_mismatch`. */
+  readonly ifMatch?: string | undefined;
+  /** Only append if this text sorts after the previous `seq` of the stream. */
+  readonly seq?: string | undefined;
+}
+
+/** Where a queue appends. */
+export interface WriteTarget extends StreamRef {
+  /** See `StreamOptions.whole`. */
+  readonly isWhole?: boolean | undefined;
+  /** Makes all writes fail if the stream has another incarnation. */
+  readonly incarnation?: string | undefined;
+}
+
+/** The limits of the server or a proxy, as far as refusals have shown them. */
+export interface SizeLimits {
+  itemsMax: number;
+  bytesMax: number;
+}
+
+/** What became of one message. */
+export type AppendOutcome = Appended | { readonly error: unknown };
+
+/** What a {@linkcode Transfer} needs. */
+export interface TransferOptions extends AppendOptions {
+  readonly target: WriteTarget;
+  readonly producer: Producer;
+  readonly limits: SizeLimits;
+  readonly contentType: string;
+}
+
+/** Consecutive requests that belong together. */
+export class Transfer {
+  readonly target: WriteTarget;
+  readonly contentType: string;
+  readonly #options: TransferOptions;
+  /** The response to the last request that was stored. */
+  #last: Reply | undefined;
+
+  constructor(options: TransferOptions) {
+    this.target = options.target;
+    this.contentType = options.contentType;
+    this.#options = options;
+  }
+
+  /** The end of the data that was stored so far, if any. */
+  get offset(): string | undefined {
+    return this.#last?.offset;
+  }
+
+  /** Whether bytes may be divided into several messages. */
+  get canSplitBytes(): boolean {
+    return !this.target.isWhole && !isJson(this.contentType);
+  }
+
+  /** Sends the next request. */
+  async post(
+    body: Body,
+    path: string = this.target.paths.flat,
+    more?: RequestFields,
+  ): Promise<Reply> {
+    const { producer, ifMatch, seq, signal } = this.#options;
+    const last = this.#last;
+    const headers = {
+      [CONTENT_TYPE]: this.contentType,
+      // The rest must not go to a new stream, if this one is deleted and created again.
+      "stream-incarnation": last?.incarnation ?? this.target.incarnation,
+      // A conditional append allows no data of others between its requests.
+      "if-match": ifMatch && (last?.offset ?? ifMatch),
+      "stream-seq": last ? undefined : seq,
+      ...more,
+    };
+    this.#last = await producer.post(path, { headers, body, signal });
+    return this.#last;
+  }
+
+  /** Sends bytes, as several messages if they are too large for one request. */
+  async sendBytes(bytes: Uint8Array<ArrayBuffer>): Promise<Appended> {
+    const { limits } = this.#options;
+    for (let at = 0;;) {
+      let part = bytes.subarray(at, at + limits.bytesMax);
+      if (at + part.length < bytes.length) part = part.subarray(0, endOfCharacters(part) || 1);
+      try {
+        const { offset } = await this.post(part);
+        at += part.length;
+        if (at === bytes.length) return { offset };
+      } catch (error) {
+        const canHalve = hasStatus(error, 413) && part.length > 1 && this.canSplitBytes;
+        if (!canHalve) throw at > 0 ? withMaybeApplied(error, true) : error;
+        limits.bytesMax = Math.floor(part.length / 2);
+      }
+    }
+  }
+
+  /**
+   * Sends messages that are all JSON texts or all bytes. If they are refused together, each half is
+   * sent by itself, so that one message can't fail the others. Never rejects.
+   */
+  async sendMessages(bodies: readonly Body[]): Promise<AppendOutcome[]> {
+    try {
+      return await this.#sendTogether(bodies);
+    } catch (error) {
+      const canHalve = bodies.length > 1 && hasStatus(error, 400, 413) &&
+        !hasCode(error, ...FORGOTTEN);
+      if (!canHalve) return bodies.map(() => ({ error }));
+      const { limits } = this.#options;
+      const half = Math.floor(bodies.length / 2);
+      if (hasCode(error, "batch_too_large")) limits.itemsMax = half;
+      // An older server has no batches with a producer.
+      if (hasCode(error, "batch_header_not_allowed")) limits.itemsMax = 1;
+      const first = await this.sendMessages(bodies.slice(0, half));
+      return first.concat(await this.sendMessages(bodies.slice(half)));
+    }
+  }
+
+  async #sendTogether(bodies: readonly Body[]): Promise<Appended[]> {
+    const [first = ""] = bodies;
+    if (typeof first === "string") {
+      return endsOf(bodies, await this.post(arrayOf(bodies as string[])));
+    }
+    if (bodies.length === 1) return [await this.sendBytes(first)];
+    return endsOf(
+      bodies,
+      await this.post(batchBody(bodies as Uint8Array[]), batchPath(this.target)),
+    );
+  }
+}
+
+/** Returns the offset after each message of a request. */
+function endsOf(bodies: readonly Body[], { status, offset }: Reply): Appended[] {
+  const ends = bodies.map(() => ({ offset }));
+  // After a duplicate, others may have appended since, and only the end of the stream is known.
+  if (status === DUPLICATE) return ends;
+  let end = Number(offset);
+  for (let at = bodies.length - 1; at > 0; at--) {
+    end -= storedLength(bodies[at] as Body);
+    ends[at - 1] = { offset: toOffset(end) };
+  }
+  return ends;
+}
