@@ -6,14 +6,7 @@
  */
 
 import { Buffer } from "node:buffer";
-import {
-  createServer,
-  type IncomingMessage,
-  request,
-  type Server,
-  type ServerResponse,
-} from "node:http";
-import type { AddressInfo } from "node:net";
+import { bodyOf, HttpProxy, type ProxyResponse, withBody } from "../proxy.ts";
 
 /** What to do with the next requests for a path. */
 interface Fault {
@@ -36,99 +29,60 @@ const CONTROL_PATH = "/_test/inject-error";
 /** The suite uses paths such as `/test`, and a server's own streams begin like this. */
 const PREFIX = "/v1/stream";
 
-/** The proxy. Faults of a path end after `count` requests. */
-export class FaultyProxy implements AsyncDisposable {
-  readonly #target: URL;
-  readonly #server: Server;
-  readonly #faults = new Map<string, Fault & { left: number }>();
+/** Starts a proxy for the server at `target`. Faults of a path end after `count` requests. */
+export function startFaultyProxy(target: string): Promise<HttpProxy> {
+  const faults = new Map<string, Fault & { left: number }>();
 
-  private constructor(target: string) {
-    this.#target = new URL(target);
-    this.#server = createServer((asked, answer) => {
-      this.#handle(asked, answer).catch(() => answer.destroy());
-    });
+  function next(path: string, method: string): Partial<Fault> {
+    const fault = faults.get(path);
+    if (fault === undefined || (fault.method ?? method) !== method) return {};
+    if (Math.random() > (fault.probability ?? 1)) return {};
+    if (--fault.left === 0) faults.delete(path);
+    return fault;
   }
 
-  /** Starts a proxy for the server at `target`. */
-  static async start(target: string): Promise<FaultyProxy> {
-    const proxy = new FaultyProxy(target);
-    await new Promise<void>((resolve) => proxy.#server.listen(0, "127.0.0.1", resolve));
-    return proxy;
-  }
-
-  get url(): string {
-    return `http://127.0.0.1:${(this.#server.address() as AddressInfo).port}`;
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    this.#server.closeAllConnections();
-    await new Promise((resolve) => this.#server.close(resolve));
-  }
-
-  async #handle(asked: IncomingMessage, answer: ServerResponse): Promise<void> {
-    const { pathname, search } = new URL(asked.url ?? "", this.url);
-    if (pathname === CONTROL_PATH) {
-      if (asked.method === "DELETE") this.#faults.clear();
+  return HttpProxy.start(target, async (request, forward) => {
+    if (request.path === CONTROL_PATH) {
+      if (request.method === "DELETE") faults.clear();
       else {
-        const fault = JSON.parse(Buffer.concat(await Array.fromAsync(asked)).toString()) as Fault;
-        this.#faults.set(fault.path, { ...fault, left: fault.count });
+        const fault = JSON.parse(request.body.toString()) as Fault;
+        faults.set(fault.path, { ...fault, left: fault.count });
       }
-      answer.writeHead(200).end();
-      return;
+      return { status: 200, headers: {}, body: [] };
     }
-    const fault = this.#next(pathname, asked.method);
-    const { delayMs = 0, jitterMs = 0 } = fault ?? {};
+    const fault = next(request.path, request.method);
+    const { delayMs = 0, jitterMs = 0, status, retryAfter } = fault;
     if (delayMs > 0) {
       const ms = delayMs + jitterMs * Math.random();
       await new Promise((resolve) => setTimeout(resolve, ms));
     }
-    if (fault?.dropConnection) return void asked.socket.destroy();
-    if (fault?.status !== undefined) {
-      const { status, retryAfter } = fault;
-      answer.writeHead(status, {
+    if (fault.dropConnection) throw new Error("dropped");
+    if (status !== undefined) {
+      const headers = {
         "content-type": "text/plain",
         ...retryAfter !== undefined && { "retry-after": `${retryAfter}` },
-      });
-      answer.end("Injected error for testing");
-      return;
+      };
+      return { status, headers, body: [Buffer.from("Injected error for testing")] };
     }
-    const path = pathname.startsWith(PREFIX) ? pathname : PREFIX + pathname;
-    const { method, rawHeaders: headers } = asked;
-    const passed = request(new URL(path + search, this.#target), { method, headers }, (given) => {
-      respond(given, answer, fault);
-    });
-    passed.on("error", () => answer.destroy());
-    answer.on("close", () => passed.destroy());
-    asked.pipe(passed);
-  }
-
-  #next(path: string, method: string | undefined): Fault | undefined {
-    const fault = this.#faults.get(path);
-    if (fault === undefined || (fault.method ?? method) !== method) return undefined;
-    if (Math.random() > (fault.probability ?? 1)) return undefined;
-    if (--fault.left === 0) this.#faults.delete(path);
-    return fault;
-  }
+    const path = request.path.startsWith(PREFIX) ? request.path : PREFIX + request.path;
+    return spoil(await forward({ ...request, path }), fault);
+  });
 }
 
-function respond(given: IncomingMessage, answer: ServerResponse, fault: Fault | undefined): void {
-  const { truncateBodyBytes, corruptBody, injectSseEvent } = fault ?? {};
-  const { statusCode = 502, rawHeaders } = given;
-  if (truncateBodyBytes === undefined && !corruptBody) {
-    answer.writeHead(statusCode, rawHeaders);
-    const isEvents = /^text\/event-stream/.test(given.headers["content-type"] ?? "");
-    if (injectSseEvent !== undefined && isEvents) {
-      answer.write(`event: ${injectSseEvent.eventType}\ndata: ${injectSseEvent.data}\n\n`);
-    }
-    given.on("error", () => answer.destroy());
-    given.pipe(answer);
-    return;
-  }
-  Array.fromAsync(given).then((parts) => {
-    const body = Buffer.concat(parts).subarray(0, truncateBodyBytes);
+async function spoil(response: ProxyResponse, fault: Partial<Fault>): Promise<ProxyResponse> {
+  const { truncateBodyBytes, corruptBody, injectSseEvent } = fault;
+  if (truncateBodyBytes !== undefined || corruptBody) {
+    const body = (await bodyOf(response)).subarray(0, truncateBodyBytes);
     // JSON never begins like this.
     if (corruptBody) body.write("XY");
-    const { "content-length": _, ...headers } = given.headers;
-    answer.writeHead(statusCode, headers).end(body);
-  }, () => answer.destroy());
+    return withBody(response, [body]);
+  }
+  const isEvents = /^text\/event-stream/.test(response.headers["content-type"] ?? "");
+  if (injectSseEvent === undefined || !isEvents) return response;
+  const { eventType, data } = injectSseEvent;
+  async function* events() {
+    yield Buffer.from(`event: ${eventType}\ndata: ${data}\n\n`);
+    yield* response.body;
+  }
+  return withBody(response, events());
 }

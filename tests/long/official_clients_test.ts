@@ -5,7 +5,7 @@
  */
 
 import assert from "node:assert/strict";
-import { FaultyProxy } from "../conformance/faults.ts";
+import { startFaultyProxy } from "../conformance/faults.ts";
 import { startServer } from "../server.ts";
 
 const OFFICIAL = Deno.env.get("URSULA_TEST_OFFICIAL");
@@ -84,7 +84,7 @@ for (const [name, client] of Object.entries(CLIENTS)) {
     async fn() {
       const args = ["--core-count", "1", "--long-poll-timeout", "500"];
       await using server = await startServer({ memory: true, args });
-      await using proxy = await FaultyProxy.start(server.url);
+      await using proxy = await startFaultyProxy(server.url);
       const folder = await installSuite();
       try {
         let adapter = name;
