@@ -64,6 +64,8 @@ const MANUAL = ["tests/docs", "tests/deploy", "tests/examples", "tests/console"]
 const CLIENT = ["tests/client"];
 /** These have nodes in the test process, whose timers would fail the leak checks of the others. */
 const CLIENT_APART = /\/(browser|crash|fetch|follow|shared|signals|tabs|times)_test\.ts$/;
+/** The scenarios that all clients have to pass. */
+const CONTRACT = ["tests/contract"];
 /** Tests of single nodes, most of which run in the test process. */
 const HTTP = ["tests/http"];
 /** Most of these run in the simulator, and in the long run also with processes. */
@@ -112,6 +114,7 @@ export function stages(isLong: boolean): Stage[] {
     // Without leak checks, because the nodes of one file keep running during the tests of others.
     shared({ ...tests("http", 2, HTTP), args: TEST }),
     { ...tests("client", 2, CLIENT), ...!isLong && { modules: 1, apart: CLIENT_APART } },
+    tests("contract", 2, CONTRACT),
     // It only uses one core, so the other one would be idle if this were the last stage to end.
     { ...tests("simulated", isLong ? 2 : 1, SIMULATED), modules: isLong ? 4 : 1 },
     shared(tests("manual", 2, MANUAL)),

@@ -1,0 +1,225 @@
+/**
+ * The driver of the TypeScript client, for any runtime.
+ *
+ * @module
+ */
+
+import {
+  type Batch,
+  type FollowedBatch,
+  type Stream,
+  Ursula,
+  UrsulaError,
+} from "../../../client/mod.ts";
+import type {
+  CallEvent,
+  ClientSettings,
+  Command,
+  Failure,
+  Feature,
+  Input,
+  Outcome,
+  ReadSettings,
+  Target,
+} from "../protocol.ts";
+
+/** The features outside of Cloudflare Workers. */
+const FEATURES: readonly Feature[] = [
+  "append batch",
+  "call control",
+  "follow",
+  "json text",
+  "listings",
+  "multi-writes",
+  "shared reads",
+  "workers",
+];
+
+/** A command that is running. */
+interface Running {
+  readonly control: AbortController;
+  readonly emit: (event: CallEvent) => void;
+  resume?: () => void;
+}
+
+/** Runs commands with one client at a time. */
+export class TypeScriptDriver {
+  readonly #features: readonly Feature[];
+  readonly #calls = new Map<number, Running>();
+  readonly #streams = new Map<string, Stream>();
+  #connected: Ursula | undefined;
+  #token = { value: "", calls: 0 };
+
+  constructor(features = FEATURES) {
+    this.#features = features;
+  }
+
+  /** Runs the command in a line, and writes its events and its outcome as lines. */
+  async handle(line: string, write: (line: string) => void): Promise<void> {
+    const input: Input = JSON.parse(line);
+    const { id } = input;
+    const call: Running = {
+      control: new AbortController(),
+      emit: (event) => write(JSON.stringify({ id, event })),
+    };
+    if (this.#features.includes("call control")) this.#calls.set(id, call);
+    const outcome = await this.#outcomeOf(input, call);
+    this.#calls.delete(id);
+    write(JSON.stringify({ id, outcome }));
+  }
+
+  get #client(): Ursula {
+    if (!this.#connected) throw new Error("there is no client before `connect`");
+    return this.#connected;
+  }
+
+  async #outcomeOf(command: Command, call: Running): Promise<Outcome> {
+    try {
+      const running = "stream" in command
+        ? runOnStream(this.#stream(command), command, call)
+        : this.#run(command, call);
+      return { value: await running ?? null };
+    } catch (error) {
+      return { error: failureOf(error, call.control.signal) };
+    }
+  }
+
+  async #run(command: Exclude<Command, Target>, call: Running): Promise<unknown> {
+    const { signal } = call.control;
+    switch (command.op) {
+      case "features":
+        return this.#features;
+      case "connect":
+        return this.#connect(command);
+      case "reset":
+        for (const { control } of this.#calls.values()) control.abort();
+        this.#connected = undefined;
+        return this.#streams.clear();
+      case "setToken":
+        return void Object.assign(this.#token, { value: command.token, calls: 0 });
+      case "tokenCalls":
+        return this.#token.calls;
+      case "cancel":
+        return this.#calls.get(command.call)?.control.abort();
+      case "resume":
+        return this.#calls.get(command.call)?.resume?.();
+      case "together":
+        return Promise.all(command.commands.map((one) => this.#outcomeOf(one, call)));
+      case "abandon":
+        this.#outcomeOf(command.command, call);
+        return void await (await fetch(command.until)).text();
+      case "follow": {
+        const { pattern, live, positions, jsonText } = command;
+        const json = jsonText ? "text" : undefined;
+        const options = { from: "beginning", live, positions, json, ...waitOptions(call) } as const;
+        return emitBatches(this.#client.follow(pattern, options).batches(), call);
+      }
+      case "list": {
+        const names = [];
+        const bucket = this.#client.bucket(command.bucket);
+        for await (const { name } of bucket.streams({ signal })) names.push(name);
+        return names;
+      }
+      case "work":
+        return this.#client.subscription(command.subscription)
+          .work(({ messages }) => messages, { output: command.output, signal });
+    }
+  }
+
+  #connect({ urls, token, tokenFunction, retryMs, collect }: ClientSettings): void {
+    const current = this.#token = { value: token, calls: 0 };
+    const getToken = () => {
+      current.calls++;
+      if (current.value === "throw") throw new Error("the login is down");
+      return current.value === "hang" ? new Promise<string>(() => {}) : current.value;
+    };
+    this.#connected = new Ursula(urls, {
+      token: tokenFunction ? getToken : token,
+      retryMs,
+      collect,
+    });
+  }
+
+  #stream({ stream: name, jsonText }: Target): Stream {
+    const stream = this.#streams.get(name) ??
+      this.#client.stream(name, { json: jsonText ? "text" : undefined });
+    this.#streams.set(name, stream);
+    return stream;
+  }
+}
+
+async function runOnStream(
+  stream: Stream,
+  command: Extract<Command, Target>,
+  call: Running,
+): Promise<unknown> {
+  const { signal } = call.control;
+  switch (command.op) {
+    case "create":
+    case "close":
+    case "delete":
+      return void await stream[command.op]({ signal });
+    case "append": {
+      const { message, ifMatch, seq } = command;
+      return (await stream.append(message, { ifMatch, seq, signal })).offset;
+    }
+    case "appendSource":
+      return void await stream.append(sourceOf(command.messages, command.fails), { signal });
+    case "appendBatch":
+      return (await stream.appendBatch(command.messages, { signal })).map(({ offset }) => offset);
+    case "read": {
+      const { from, live, maxBytes, snapshots } = command;
+      const onSnapshot = snapshots ? () => {} : undefined;
+      const reader = stream.open({ from, live, maxBytes, onSnapshot, ...waitOptions(call) });
+      return emitBatches(reader.batches(), call, command);
+    }
+    case "last":
+      return (await stream.last(command.count, { signal })).messages.map(toPlain);
+    case "state":
+      return toPlain((await stream.state({ signal })).state);
+  }
+}
+
+function waitOptions({ control: { signal }, emit }: Running) {
+  return { signal, onWait: (reason?: UrsulaError) => emit({ wait: reason?.code ?? null }) };
+}
+
+async function emitBatches(
+  batches: AsyncIterable<Batch | FollowedBatch>,
+  call: Running,
+  { stopAfter, pauseAfter }: ReadSettings = {},
+): Promise<void> {
+  let count = 0;
+  for await (const batch of batches) {
+    call.emit({
+      batch: {
+        messages: batch.messages.map(toPlain),
+        offset: batch.offset,
+        skipped: "skipped" in batch && batch.skipped === true,
+        snapshot: toPlain(batch.snapshot?.state ?? null),
+      },
+    });
+    if (++count === stopAfter) return;
+    if (count === pauseAfter) await new Promise<void>((resolve) => call.resume = resolve);
+  }
+}
+
+async function* sourceOf(messages: readonly unknown[], fails = false): AsyncGenerator<unknown> {
+  for (const message of messages) {
+    yield message;
+    await new Promise((resolve) => setTimeout(resolve, 5));
+  }
+  if (fails) throw new Error("the source has failed");
+}
+
+function toPlain(message: unknown): unknown {
+  return message instanceof Uint8Array ? new TextDecoder().decode(message) : message;
+}
+
+function failureOf(error: unknown, signal: AbortSignal): Failure {
+  const message = String(error);
+  if (error instanceof UrsulaError) {
+    return { kind: "client", message, code: error.code, maybeApplied: error.maybeApplied };
+  }
+  return { kind: signal.aborted && error === signal.reason ? "cancelled" : "other", message };
+}

@@ -1,0 +1,111 @@
+/**
+ * The proxy of one scenario, with the faults that the scenario has injected.
+ *
+ * @module
+ */
+
+import assert from "node:assert/strict";
+import { bodyOf, type Handler, HttpProxy, type ProxyRequest } from "../proxy.ts";
+import { until } from "./until.ts";
+
+/** Chooses the requests that a fault applies to. */
+export type Match = (request: ProxyRequest) => boolean;
+
+export const anyRequest: Match = () => true;
+export const multiWrites: Match = ({ path }) => path === "/__ursula/writes";
+export const sharedReads: Match = ({ path }) => path === "/__ursula/live";
+export const reads: Match = (request) => request.method === "GET" || sharedReads(request);
+export const writes: Match = (request) => request.method !== "HEAD" && !reads(request);
+
+/** Matches the requests whose body contains a text. */
+export function containing(text: string): Match {
+  return ({ body }) => body.includes(text);
+}
+
+/** A fault in a network. */
+export class Injection {
+  /** The requests that the fault has applied to. */
+  readonly requests: ProxyRequest[] = [];
+  readonly fault: Handler;
+  readonly #match: Match;
+  #times: number;
+
+  constructor(match: Match, fault: Handler, times: number) {
+    this.fault = fault;
+    this.#match = match;
+    this.#times = times;
+  }
+
+  get count(): number {
+    return this.requests.length;
+  }
+
+  appliesTo(request: ProxyRequest): boolean {
+    return this.count < this.#times && this.#match(request);
+  }
+
+  /** Waits for the first request that the fault applies to. */
+  fired(): Promise<ProxyRequest> {
+    return until("the fault fires", () => this.requests[0]);
+  }
+
+  end(): void {
+    this.#times = 0;
+  }
+}
+
+/** The way from a client to the server. */
+export class Network implements AsyncDisposable {
+  readonly #proxy: HttpProxy;
+  readonly #injections: Injection[];
+
+  private constructor(proxy: HttpProxy, injections: Injection[]) {
+    this.#proxy = proxy;
+    this.#injections = injections;
+  }
+
+  static async open(serverUrl: string): Promise<Network> {
+    const injections: Injection[] = [];
+    const proxy = await HttpProxy.start(serverUrl, (request, forward) => {
+      // A browser's preflight must not use up the fault of the request after it.
+      if (request.method === "OPTIONS") return forward(request);
+      const injection = injections.find((one) => one.appliesTo(request));
+      if (!injection) return forward(request);
+      injection.requests.push(request);
+      // Faults edit bodies as text.
+      const headers = { ...request.headers, "accept-encoding": "identity" };
+      return injection.fault({ ...request, headers }, forward);
+    });
+    return new Network(proxy, injections);
+  }
+
+  get url(): string {
+    return this.#proxy.url;
+  }
+
+  /** Applies a fault to the next `times` matching requests. Earlier injections go first. */
+  inject(match: Match, fault: Handler, times = Infinity): Injection {
+    const injection = new Injection(match, fault, times);
+    this.#injections.push(injection);
+    return injection;
+  }
+
+  /** Breaks all open connections. */
+  disconnect(): void {
+    this.#proxy.disconnect();
+  }
+
+  /** Delivers a request that its client has given up on. */
+  async deliverLate(request: ProxyRequest): Promise<void> {
+    await bodyOf(await this.#proxy.forward({ ...request, signal: new AbortController().signal }));
+  }
+
+  /** A scenario whose fault never fires would pass without testing anything. */
+  assertAllFired(): void {
+    this.#injections.forEach(({ count }, at) => assert.ok(count, `fault ${at + 1} never fired`));
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#proxy[Symbol.asyncDispose]();
+  }
+}

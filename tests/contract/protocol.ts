@@ -1,0 +1,132 @@
+/**
+ * The JSON lines between the scenarios and a driver. `README.md` has an example.
+ *
+ * @module
+ */
+
+/** What not every client, or not every runtime, can do. */
+export type Feature =
+  | "append batch"
+  /** The commands `cancel` and `resume`, which act on another call. */
+  | "call control"
+  | "follow"
+  /** Each command runs in an invocation, whose requests and timers end with it. */
+  | "invocations"
+  | "json text"
+  | "listings"
+  | "multi-writes"
+  /** Readers share a response of `/__ursula/live`. */
+  | "shared reads"
+  /** A program can cancel one wait for a batch, and keep its reader. */
+  | "timed waits"
+  | "workers";
+
+/** The settings of a client. */
+export interface ClientSettings {
+  readonly urls: readonly string[];
+  readonly token: string;
+  /** Whether the client gets its token from a function, which `setToken` controls. */
+  readonly tokenFunction?: boolean;
+  /** How long the client repeats a request. */
+  readonly retryMs?: number;
+  /** False turns off multi-writes. */
+  readonly collect?: boolean;
+}
+
+/** Names a stream object. A driver creates it on first use, and keeps it until `reset`. */
+export interface Target {
+  readonly stream: string;
+  /** Whether messages are strings with their exact JSON. */
+  readonly jsonText?: boolean;
+}
+
+/** How to read. A reader emits a `batch` for each batch, and a `wait` for each reason to wait. */
+export interface ReadSettings {
+  /** An offset, or `state`. By default, the beginning. */
+  readonly from?: string;
+  /** @default true */
+  readonly live?: boolean;
+  readonly maxBytes?: number;
+  /** Tells the client that the program expects a snapshot. */
+  readonly snapshots?: boolean;
+  /** The program leaves its loop after this many batches. */
+  readonly stopAfter?: number;
+  /** The program waits for `resume` after this many batches. */
+  readonly pauseAfter?: number;
+  /** The program cancels each wait after this time, emits `timeout`, and waits again. */
+  readonly timeoutMs?: number;
+}
+
+/** What a driver is asked to do. Bytes are written as UTF-8 text. Without a note, the value is null. */
+export type Command =
+  /** Returns the driver's features. */
+  | { op: "features" }
+  /** Creates the client that all later commands use. */
+  | { op: "connect" } & ClientSettings
+  /** Cancels all calls, and forgets the client. */
+  | { op: "reset" }
+  /** Sets what the token function returns. It throws for `throw`, and never returns for `hang`. */
+  | { op: "setToken"; token: string }
+  /** Returns how often the token function was called since `setToken`. */
+  | { op: "tokenCalls" }
+  | { op: "cancel" | "resume"; call: number }
+  /** Starts commands in order without waiting between them. Returns an `Outcome` for each. */
+  | { op: "together"; commands: readonly Command[] }
+  /** Starts a command, and ends the invocation as soon as a GET of the URL `until` is answered. */
+  | { op: "abandon"; command: Command; until: string }
+  | { op: "create" | "close" | "delete" } & Target
+  /** Returns the offset after the message. */
+  | { op: "append"; message: unknown; ifMatch?: string; seq?: string } & Target
+  /** Appends a source that yields a message every few milliseconds. With `fails`, it then throws. */
+  | { op: "appendSource"; messages: readonly unknown[]; fails?: boolean } & Target
+  /** Returns the offset after each message. */
+  | { op: "appendBatch"; messages: readonly unknown[] } & Target
+  | { op: "read" } & Target & ReadSettings
+  /** Reads from the beginning, or from the offsets in `positions`. */
+  | {
+    op: "follow";
+    pattern: string;
+    live?: boolean;
+    jsonText?: boolean;
+    positions?: Record<string, { offset: string }>;
+  }
+  /** Returns the messages. */
+  | { op: "last"; count: number } & Target
+  /** Returns the state of the fold. */
+  | { op: "state" } & Target
+  /** Returns the names of the streams. */
+  | { op: "list"; bucket: string }
+  /** Runs a worker whose handler returns its messages, for the stream `output`. */
+  | { op: "work"; subscription: string; output: string };
+
+/** A batch of a reader. */
+export interface Batch {
+  readonly messages: readonly unknown[];
+  readonly offset: string;
+  readonly skipped: boolean;
+  /** The state, or null. */
+  readonly snapshot: unknown;
+}
+
+/** What a call emits while it runs. `wait` has the code of the reason, or null when reading resumes. */
+export type CallEvent = { batch: Batch } | { wait: string | null } | { timeout: true };
+
+/** Why a call has failed. Only the kind `client`, the client's own error type, has all fields. */
+export interface Failure {
+  readonly kind: "client" | "cancelled" | "other";
+  readonly message: string;
+  readonly code?: string;
+  readonly maybeApplied?: boolean;
+}
+
+/** How a call has ended. */
+export interface Outcome {
+  readonly value?: unknown;
+  readonly error?: Failure;
+}
+
+/** A line to a driver. */
+export type Input = { readonly id: number } & Command;
+
+/** A line from a driver. */
+export type Output = { readonly id: number } & ({ event: CallEvent } | { outcome: Outcome });

@@ -1,0 +1,108 @@
+/** The first batch after messages that retention has removed has `skipped`, and no other one. */
+
+import assert from "node:assert/strict";
+import type { Call } from "../call.ts";
+import { dropRequest } from "../faults.ts";
+import { anyRequest } from "../network.ts";
+import { READER_KINDS } from "../readers.ts";
+import { forEach, type Scenario } from "../scenario.ts";
+import { JSON_TYPE, OFFSET_ZERO, TEXT_TYPE } from "../server.ts";
+
+/** Returns the messages of a reader, with `GAP` before those of each batch that has `skipped`. */
+function history({ batches }: Call): unknown[] {
+  return batches.flatMap(({ skipped, messages }) => skipped ? ["GAP", ...messages] : messages);
+}
+
+/** Where a reader starts, given the offsets after two removed messages. */
+const STARTS = {
+  "a removed offset": { from: (offsets: string[]) => offsets[0], hasGap: true },
+  "the saved offset 0": { from: () => OFFSET_ZERO, hasGap: true },
+  "the oldest offset that is left": { from: (offsets: string[]) => offsets[1], hasGap: false },
+  "the beginning": { from: () => undefined, hasGap: false },
+};
+
+export const GAPS: Scenario[] = [
+  ...forEach(
+    STARTS,
+    (where, { from, hasGap }) =>
+      forEach({ JSON: JSON_TYPE, bytes: TEXT_TYPE }, (what, type) => ({
+        name: `a reader of ${what} from ${where} has ${hasGap ? "a" : "no"} gap`,
+        async run({ client, server, stream }) {
+          const offsets = await server.create(stream, ["a", "b"], type);
+          await server.expire(stream);
+          const read = { op: "read", stream, from: from(offsets), live: false } as const;
+          async function assertHistory(messages: string[]) {
+            for (const settings of [{}, { snapshots: true }, { maxBytes: 1 }]) {
+              const reader = client.start({ ...read, ...settings });
+              await reader.succeeds();
+              assert.deepEqual(history(reader), hasGap ? ["GAP", ...messages] : messages);
+            }
+          }
+          await assertHistory([]);
+          await server.append(stream, "c", type);
+          await assertHistory(["c"]);
+        },
+      })),
+  ),
+  {
+    name: "a slow reader that retention overtakes has a gap, and continues",
+    needs: ["call control"],
+    async run({ client, server, stream }) {
+      await server.create(stream, ["a", "b", "c"]);
+      const reader = client.start({ op: "read", stream, maxBytes: 1, pauseAfter: 1 });
+      await reader.receives(["a"]);
+      await server.expire(stream);
+      for (const message of ["d", "e"]) await server.append(stream, message);
+      await server.close(stream);
+      await client.run({ op: "resume", call: reader.id });
+      await reader.succeeds();
+      assert.deepEqual(history(reader), ["a", "GAP", "d", "e"]);
+    },
+  },
+  ...forEach(READER_KINDS, (who, { needs, start }) => ({
+    name: `${who} reports a gap from an outage before the next message exists`,
+    needs,
+    async run(context) {
+      const { network, server } = context;
+      const readers = await start(context);
+      const outage = network.inject(anyRequest, dropRequest);
+      network.disconnect();
+      await outage.fired();
+      for (const { stream } of readers) await server.append(stream, "removed");
+      await Promise.all(readers.map(({ stream }) => server.expire(stream)));
+      outage.end();
+      for (const { stream, call } of readers) {
+        await call.runsUntil("it reports the gap", () => history(call).includes("GAP"));
+        await server.append(stream, "next");
+        await call.receives(["first", "next"]);
+        assert.deepEqual(history(call), ["first", "GAP", "next"]);
+      }
+    },
+  })),
+  {
+    name: "follow() has a gap from a removed position, but none from the beginning",
+    needs: ["follow"],
+    async run({ client, server, bucket, stream }) {
+      await server.create(stream, ["a"]);
+      await server.expire(stream);
+      await server.append(stream, "b");
+      const follow = { op: "follow", pattern: `${bucket}/*`, live: false } as const;
+      const resumed = client.start({ ...follow, positions: { [stream]: { offset: OFFSET_ZERO } } });
+      const fresh = client.start(follow);
+      await Promise.all([resumed.succeeds(), fresh.succeeds()]);
+      assert.deepEqual([history(resumed), history(fresh)], [["GAP", "b"], ["b"]]);
+    },
+  },
+  {
+    name: "a snapshot that replaces messages is no gap",
+    async run({ client, server, stream }) {
+      const offsets = await server.create(stream, ["a", "b", "c"]);
+      await server.put(`${stream}/snapshot/${offsets[1]}`, { count: 2 });
+      for (const from of [undefined, OFFSET_ZERO, offsets[0]]) {
+        const reader = client.start({ op: "read", stream, from, live: false });
+        await reader.succeeds();
+        assert.deepEqual([reader.batches[0]?.snapshot, ...history(reader)], [{ count: 2 }, "c"]);
+      }
+    },
+  },
+];

@@ -1,0 +1,34 @@
+/**
+ * The scenarios of the contract, with one file for each rule.
+ *
+ * @module
+ */
+
+import type { Scenario } from "../scenario.ts";
+import { CALLERS } from "./callers.ts";
+import { GAPS } from "./gaps.ts";
+import { MALFORMED } from "./malformed.ts";
+import { MALFORMED_EVENTS } from "./malformed_events.ts";
+import { MULTI_WRITES } from "./multi_writes.ts";
+import { OUTAGES } from "./outages.ts";
+import { READS } from "./reads.ts";
+import { WORKERS } from "./workers.ts";
+import { WRITES } from "./writes.ts";
+
+/** The slowest groups come first, so that no driver is idle at the end. */
+const GROUPS = {
+  outages: OUTAGES,
+  workers: WORKERS,
+  "multi-writes": MULTI_WRITES,
+  writes: WRITES,
+  gaps: GAPS,
+  reads: READS,
+  callers: CALLERS,
+  "malformed events": MALFORMED_EVENTS,
+  malformed: MALFORMED,
+};
+
+/** Each name begins with its group, such as `gaps: `. */
+export const SCENARIOS: readonly Scenario[] = Object.entries(GROUPS).flatMap(([group, scenarios]) =>
+  scenarios.map((scenario) => ({ ...scenario, name: `${group}: ${scenario.name}` }))
+);

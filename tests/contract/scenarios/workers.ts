@@ -1,0 +1,121 @@
+/** A worker stores the output for each event exactly once, and outlasts what a reader outlasts. */
+
+import assert from "node:assert/strict";
+import { dropResponse, editBody, halfBody, withToken } from "../faults.ts";
+import { anyRequest, containing, type Match } from "../network.ts";
+import { assertKeepsTrying, OUTAGE_KINDS, withFirstToken } from "../outage.ts";
+import { type Context, forEach, type Scenario, SHORT_RETRY_MS } from "../scenario.ts";
+import { TOKENS } from "../server.ts";
+import { until } from "../until.ts";
+
+const claims: Match = ({ path }) => path.endsWith("/claim");
+const acknowledgements: Match = ({ path }) => path.endsWith("/ack");
+
+/** Starts a worker that copies the scenario's stream, whose only event is `first`. */
+async function startWorker({ client, server, bucket, stream }: Context) {
+  const [output, wakes] = [`${bucket}/output`, `${bucket}/wakes`];
+  for (const name of [stream, output, wakes]) await server.create(name);
+  await server.put(`v1/stream/__ds/subscriptions/${bucket}`, {
+    type: "pull-wake",
+    pattern: stream,
+    wake_stream: wakes,
+    concurrency: 10,
+    // The events of a lost claim come again after this time.
+    lease_ttl_ms: 2_000,
+  });
+  await server.append(stream, "first");
+  const call = client.start({ op: "work", subscription: bucket, output });
+
+  async function stores(expected: readonly string[]): Promise<void> {
+    const isDone = async () => (await server.messages(output)).length >= expected.length;
+    await call.runsUntil(`it has stored ${expected}`, isDone);
+    assert.deepEqual(await server.messages(output), expected);
+  }
+
+  return { call, output, stores };
+}
+
+const LOST = {
+  "a claim": claims,
+  "its output": containing('"first"'),
+  "an acknowledgement": acknowledgements,
+};
+const DAMAGED_CLAIMS = { "is cut": halfBody, "has another shape": editBody(() => "{}") };
+
+export const WORKERS: Scenario[] = [
+  ...forEach(OUTAGE_KINDS, (what, { tokenFunction, begin }) => ({
+    name: `a worker outlasts ${what}`,
+    needs: ["workers"],
+    settings: { tokenFunction, retryMs: SHORT_RETRY_MS },
+    async run(context) {
+      const { call, stores } = await startWorker(context);
+      await stores(["first"]);
+      const outage = await begin(context);
+      await context.server.append(context.stream, "second");
+      await assertKeepsTrying(call, outage);
+      await outage.end();
+      await stores(["first", "second"]);
+    },
+  })),
+  ...forEach(LOST, (what, match) => ({
+    name: `a worker stores each output once if the response to ${what} is lost`,
+    needs: ["workers"],
+    everyRuntime: what === "its output",
+    async run(context) {
+      const loss = context.network.inject(match, dropResponse, 1);
+      const { stores } = await startWorker(context);
+      await loss.fired();
+      await context.server.append(context.stream, "second");
+      await stores(["first", "second"]);
+    },
+  })),
+  ...forEach({ "a claim": claims, "its output": containing('"second"') }, (what, match) => ({
+    name: `a worker outlasts 401 for ${what}, with a token from a function`,
+    needs: ["workers"],
+    settings: { tokenFunction: true, retryMs: SHORT_RETRY_MS },
+    async run(context) {
+      const { call, stores } = await startWorker(context);
+      await stores(["first"]);
+      const expiry = context.network.inject(match, withToken(TOKENS.expired), 1);
+      // An event can come with the response to an acknowledgement, and then needs no claim.
+      const events = ["first"];
+      await call.runsUntil("the token expires", async () => {
+        events.push("second");
+        await context.server.append(context.stream, "second");
+        await stores(events);
+        return expiry.count;
+      });
+    },
+  })),
+  {
+    name: "a worker ends after 401 for a fixed token",
+    needs: ["workers"],
+    async run(context) {
+      const { call, stores } = await startWorker(context);
+      await stores(["first"]);
+      context.network.inject(withFirstToken, withToken(TOKENS.expired));
+      context.network.disconnect();
+      await call.fails({ code: "unauthorized" });
+    },
+  },
+  {
+    name: "a worker that was never connected fails after 401",
+    needs: ["workers"],
+    settings: { tokenFunction: true },
+    async run(context) {
+      context.network.inject(anyRequest, withToken(TOKENS.expired));
+      await (await startWorker(context)).call.fails({ code: "unauthorized" });
+    },
+  },
+  ...forEach(DAMAGED_CLAIMS, (what, fault) => ({
+    name: `a worker continues, or fails with the client's error, if a claim ${what}`,
+    needs: ["workers"],
+    async run(context) {
+      context.network.inject(claims, fault, 1);
+      const { call, output, stores } = await startWorker(context);
+      const hasOutput = async () => (await context.server.messages(output)).length > 0;
+      await until("the worker ends or continues", async () => call.outcome ?? await hasOutput());
+      await (call.outcome ? call.fails() : stores(["first"]));
+    },
+  })),
+];

@@ -1,0 +1,108 @@
+/**
+ * The server of the scenarios, and direct access to it: without a client, and without faults.
+ *
+ * @module
+ */
+
+import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
+import { SMALL, startServer } from "../server.ts";
+import { until } from "./until.ts";
+
+/** The server knows all but `expired`. `foreign` has no rights to the streams of the scenarios. */
+export const TOKENS = { valid: "valid", fresh: "fresh", foreign: "foreign", expired: "expired" };
+export const JSON_TYPE = "application/json";
+export const TEXT_TYPE = "text/plain";
+/** The offset of the first message of a stream. */
+export const OFFSET_ZERO: string = "0".repeat(20);
+
+/** Starts a server that ends with `resources`. */
+export async function openServer(resources: AsyncDisposableStack): Promise<Server> {
+  const tokens = [TOKENS.valid, TOKENS.fresh, TOKENS.foreign].map((name) => ({
+    name,
+    sha256: createHash("sha256").update(name).digest("hex"),
+    scopes: ["read", "write"],
+    buckets: [name === TOKENS.foreign ? "foreign" : "*"],
+  }));
+  const file = resources.adopt(await Deno.makeTempFile(), (path) => Deno.remove(path));
+  await Deno.writeTextFile(file, JSON.stringify({ tokens }));
+  const options = { memory: true, env: SMALL, args: ["--auth-file", file] };
+  return new Server(resources.use(await startServer(options)).url);
+}
+
+/** Prepares streams, and shows what is really stored. Streams have names such as `bucket/a`. */
+export class Server {
+  readonly url: string;
+
+  constructor(url: string) {
+    this.url = url;
+  }
+
+  async createBucket(bucket: string): Promise<void> {
+    await this.#send("PUT", bucket);
+  }
+
+  /** Creates a stream with one append for each message. Returns the offset after each. */
+  async create(
+    stream: string,
+    messages: readonly unknown[] = [],
+    type = JSON_TYPE,
+  ): Promise<string[]> {
+    await this.#send("PUT", stream, { "content-type": type });
+    const offsets = [];
+    for (const message of messages) offsets.push(await this.append(stream, message, type));
+    return offsets;
+  }
+
+  /** Returns the offset after the message. */
+  async append(stream: string, message: unknown, type = JSON_TYPE): Promise<string> {
+    const body = type === JSON_TYPE ? JSON.stringify([message]) : String(message);
+    const { headers } = await this.#send("POST", stream, { "content-type": type }, body);
+    return headers.get("stream-next-offset") ?? "";
+  }
+
+  async close(stream: string): Promise<void> {
+    await this.#send("POST", stream, { "stream-closed": "true" });
+  }
+
+  async delete(stream: string): Promise<void> {
+    await this.#send("DELETE", stream);
+  }
+
+  /** Sends JSON to a path such as `bucket/a/fold`. */
+  async put(path: string, value: unknown): Promise<void> {
+    await this.#send("PUT", path, { "content-type": JSON_TYPE }, JSON.stringify(value));
+  }
+
+  /** Has retention remove all messages of a stream. Later ones are kept. */
+  async expire(stream: string): Promise<void> {
+    await this.#send("PATCH", stream, { "stream-max-age": "1" });
+    await until("retention has removed the messages", async () => {
+      const { headers } = await this.#send("HEAD", stream);
+      return headers.get("stream-earliest-offset") === headers.get("stream-next-offset");
+    });
+    await this.#send("PATCH", stream, { "stream-max-age": "none" });
+  }
+
+  /** Returns the stored data. For a JSON stream, this is the text of an array. */
+  async text(stream: string): Promise<string> {
+    return (await this.#send("GET", `${stream}?offset=-1`)).text;
+  }
+
+  /** Returns the messages of a JSON stream. */
+  async messages(stream: string): Promise<unknown[]> {
+    return JSON.parse(await this.text(stream));
+  }
+
+  async isClosed(stream: string): Promise<boolean> {
+    return (await this.#send("HEAD", stream)).headers.has("stream-closed");
+  }
+
+  async #send(method: string, path: string, own: Record<string, string> = {}, body?: string) {
+    const headers = { authorization: `Bearer ${TOKENS.valid}`, ...own };
+    const response = await fetch(`${this.url}/${path}`, { method, headers, body });
+    const text = await response.text();
+    assert.ok(response.ok, `${method} ${path}: ${response.status} ${text}`);
+    return { headers: response.headers, text };
+  }
+}
