@@ -22,12 +22,21 @@ const MISSING = missing("Python 3.11 with venv");
 export const ENV: Readonly<Record<string, string>> = {
   PYTHONPATH: `${PACKAGE}/src`,
   PYTHONPYCACHEPREFIX: await cached("python-compiled", () => {}),
+  // If the machine sets this, each program takes seconds to compile the standard library again.
+  PYTHONDONTWRITEBYTECODE: "",
   PYTHONUNBUFFERED: "1",
 };
 
 /** Adds a test that gets the path of `python`, or is skipped if the machine has none. */
-export function pythonTest(name: string, body: (python: string) => Promise<void>): void {
-  Deno.test({ name: name + MISSING, ignore: MISSING !== "", fn: async () => body(await find()) });
+export function pythonTest(
+  name: string,
+  body: (python: string, test: Deno.TestContext) => Promise<void>,
+): void {
+  Deno.test({
+    name: name + MISSING,
+    ignore: MISSING !== "",
+    fn: async (test) => body(await find(), test),
+  });
 }
 
 /** Like {@linkcode pythonTest}, but only in `deno task test:long`. */
