@@ -27,6 +27,8 @@ export class Injection {
   /** The requests that the fault has applied to. */
   readonly requests: ProxyRequest[] = [];
   readonly fault: Handler;
+  /** Whether a correct client may never run into the fault. */
+  isOptional = false;
   readonly #match: Match;
   #times: number;
 
@@ -102,7 +104,8 @@ export class Network implements AsyncDisposable {
 
   /** A scenario whose fault never fires would pass without testing anything. */
   assertAllFired(): void {
-    this.#injections.forEach(({ count }, at) => assert.ok(count, `fault ${at + 1} never fired`));
+    const unused = this.#injections.findIndex(({ count, isOptional }) => !count && !isOptional);
+    assert.ok(unused < 0, `fault ${unused + 1} never fired`);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

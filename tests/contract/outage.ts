@@ -54,12 +54,10 @@ function ofTokenFunction(token: "throw" | "hang"): OutageKind {
     tokenFunction: true,
     async begin({ client, network }) {
       await client.run({ op: "setToken", token });
-      const attempts = async () => {
-        const calls = await client.run({ op: "tokenCalls" }) as number;
-        // A request that got its token just before the change would wait for messages undisturbed.
-        network.disconnect();
-        return calls;
-      };
+      // A client that still has the first token could otherwise do without the function.
+      network.inject(withFirstToken, withToken(TOKENS.expired)).isOptional = true;
+      network.disconnect();
+      const attempts = () => client.run({ op: "tokenCalls" }) as Promise<number>;
       return { attempts, end: () => client.run({ op: "setToken", token: TOKENS.fresh }) };
     },
   };
@@ -97,7 +95,11 @@ export function assertNoBusyLoop(attempts: number, startMs: number): void {
  *
  * @param callers how many calls, including this one, run into the outage
  */
-export async function assertKeepsTrying(call: Call, outage: Outage, callers = 1): Promise<void> {
+export async function assertKeepsTrying(
+  call: Call,
+  outage: Pick<Outage, "attempts">,
+  callers = 1,
+): Promise<void> {
   const startMs = performance.now();
   await call.runsUntil("the outage has an effect", () => outage.attempts());
   await sleep(2 * SHORT_RETRY_MS);

@@ -9,8 +9,8 @@ import { createHash } from "node:crypto";
 import { SMALL, startServer } from "../server.ts";
 import { until } from "./until.ts";
 
-/** The server knows all but `expired`. `foreign` has no rights to the streams of the scenarios. */
-export const TOKENS = { valid: "valid", fresh: "fresh", foreign: "foreign", expired: "expired" };
+/** The server knows all but `expired`. */
+export const TOKENS = { valid: "valid", fresh: "fresh", expired: "expired" };
 export const JSON_TYPE = "application/json";
 export const TEXT_TYPE = "text/plain";
 /** The offset of the first message of a stream. */
@@ -18,11 +18,11 @@ export const OFFSET_ZERO: string = "0".repeat(20);
 
 /** Starts a server that ends with `resources`. */
 export async function openServer(resources: AsyncDisposableStack): Promise<Server> {
-  const tokens = [TOKENS.valid, TOKENS.fresh, TOKENS.foreign].map((name) => ({
+  const tokens = [TOKENS.valid, TOKENS.fresh].map((name) => ({
     name,
     sha256: createHash("sha256").update(name).digest("hex"),
     scopes: ["read", "write"],
-    buckets: [name === TOKENS.foreign ? "foreign" : "*"],
+    buckets: ["*"],
   }));
   const file = resources.adopt(await Deno.makeTempFile(), (path) => Deno.remove(path));
   await Deno.writeTextFile(file, JSON.stringify({ tokens }));

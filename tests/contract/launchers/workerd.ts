@@ -31,12 +31,17 @@ export function inWorkerd(program: string, code: string): Launch {
     const invocations: Promise<void>[] = [];
     starting.defer(async () => void await Promise.all(invocations));
 
+    let hasAborted = false;
     const port = Promise.withResolvers<number>();
     const launch = inProcess([program, "serve", "--control-fd=1", `${folder}/config.capnp`]);
     starting.use(
       await launch({
         onLine: (line) => port.resolve(JSON.parse(line).port),
-        onCrash: (reason) => port.reject(new Error(reason)),
+        onCrash(log) {
+          port.reject(new Error(log));
+          // Only the log says why workerd has aborted an invocation.
+          if (hasAborted) console.error(log);
+        },
       }),
     );
     const url = `http://127.0.0.1:${await port.promise}`;
@@ -54,8 +59,12 @@ export function inWorkerd(program: string, code: string): Launch {
     const resources = starting.move();
     return {
       send(line) {
-        const fail = (error: unknown) => onCrash(`workerd has aborted ${line}: ${error}`);
-        invocations.push(invoke(line).catch(fail));
+        invocations.push(
+          invoke(line).catch((error) => {
+            hasAborted ||= !resources.disposed;
+            onCrash(`workerd has aborted ${line}: ${error}`);
+          }),
+        );
       },
       [Symbol.asyncDispose]: () => resources.disposeAsync(),
     };

@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import type { Call } from "../call.ts";
-import { dropRequest } from "../faults.ts";
+import { delay, dropRequest } from "../faults.ts";
 import { anyRequest } from "../network.ts";
-import { READER_KINDS } from "../readers.ts";
+import { MANY, READER_KINDS } from "../readers.ts";
 import { forEach, type Scenario } from "../scenario.ts";
 import { JSON_TYPE, OFFSET_ZERO, TEXT_TYPE } from "../server.ts";
 
@@ -80,7 +80,28 @@ export const GAPS: Scenario[] = [
     },
   })),
   {
-    name: "follow() has a gap from a removed position, but none from the beginning",
+    // For `/__ursula/live`, the offset 0 means the beginning, so the server reports no error.
+    name: "readers that wait at offset 0 of an empty stream report a gap from an outage",
+    async run({ client, network, server, stream }) {
+      await server.create(stream);
+      const readers = Array.from({ length: MANY }, () => client.start({ op: "read", stream }));
+      for (const call of readers) await call.runsUntil("it connects", () => call.batches.length);
+      const release = Promise.withResolvers<void>();
+      const outage = network.inject(anyRequest, delay(release.promise));
+      network.disconnect();
+      await outage.fired();
+      await server.append(stream, "removed");
+      await server.expire(stream);
+      await server.append(stream, "next");
+      release.resolve();
+      for (const call of readers) {
+        await call.receives(["next"]);
+        assert.deepEqual(history(call), ["GAP", "next"]);
+      }
+    },
+  },
+  {
+    name: "follow() has a gap from the saved offset 0, but none from the beginning",
     needs: ["follow"],
     async run({ client, server, bucket, stream }) {
       await server.create(stream, ["a"]);

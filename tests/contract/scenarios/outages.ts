@@ -1,7 +1,7 @@
 /** A connected reader outlasts outages and says why it waits. A refusal that will last ends it. */
 
 import assert from "node:assert/strict";
-import { dropRequest, pass, withToken } from "../faults.ts";
+import { dropRequest, pass, refuse, withToken } from "../faults.ts";
 import { anyRequest } from "../network.ts";
 import { assertKeepsTrying, OUTAGE_KINDS } from "../outage.ts";
 import { assertStillReading, READER_KINDS } from "../readers.ts";
@@ -9,10 +9,14 @@ import { forEach, type Scenario, SHORT_RETRY_MS } from "../scenario.ts";
 import { TOKENS } from "../server.ts";
 
 const REFUSALS = {
-  "401 for a fixed token": { tokenFunction: false, token: TOKENS.expired, code: "unauthorized" },
+  "401 for a fixed token": {
+    tokenFunction: false,
+    fault: withToken(TOKENS.expired),
+    code: "unauthorized",
+  },
   "403 for a token from a function": {
     tokenFunction: true,
-    token: TOKENS.foreign,
+    fault: refuse(403, "forbidden"),
     code: "forbidden",
   },
 };
@@ -43,14 +47,14 @@ export const OUTAGES: Scenario[] = [
   ),
   ...forEach(
     REFUSALS,
-    (what, { tokenFunction, token, code }) =>
+    (what, { tokenFunction, fault, code }) =>
       forEach(READER_KINDS, (who, { needs, start }) => ({
         name: `${who} ends after ${what}`,
         needs,
         settings: { tokenFunction },
         async run(context) {
           const readers = await start(context);
-          context.network.inject(anyRequest, withToken(token));
+          context.network.inject(anyRequest, fault);
           context.network.disconnect();
           for (const { call } of readers) await call.fails({ code });
         },

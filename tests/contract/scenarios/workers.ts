@@ -1,7 +1,7 @@
 /** A worker stores the output for each event exactly once, and outlasts what a reader outlasts. */
 
 import assert from "node:assert/strict";
-import { dropResponse, editBody, halfBody, withToken } from "../faults.ts";
+import { dropRequest, dropResponse, editBody, halfBody, loginPage, withToken } from "../faults.ts";
 import { anyRequest, containing, type Match } from "../network.ts";
 import { assertKeepsTrying, OUTAGE_KINDS, withFirstToken } from "../outage.ts";
 import { type Context, forEach, type Scenario, SHORT_RETRY_MS } from "../scenario.ts";
@@ -35,7 +35,7 @@ async function startWorker({ client, server, bucket, stream }: Context) {
   return { call, output, stores };
 }
 
-const LOST = {
+const STEPS = {
   "a claim": claims,
   "its output": containing('"first"'),
   "an acknowledgement": acknowledgements,
@@ -57,7 +57,24 @@ export const WORKERS: Scenario[] = [
       await stores(["first", "second"]);
     },
   })),
-  ...forEach(LOST, (what, match) => ({
+  ...forEach(
+    STEPS,
+    (step, match) =>
+      forEach({ "broken connections": dropRequest, "a login page": loginPage }, (what, fault) => ({
+        name: `a worker outlasts ${what} for ${step}`,
+        needs: ["workers"],
+        settings: { retryMs: SHORT_RETRY_MS },
+        async run(context) {
+          const outage = context.network.inject(match, fault);
+          const { call, stores } = await startWorker(context);
+          await assertKeepsTrying(call, { attempts: () => outage.count });
+          outage.end();
+          await context.server.append(context.stream, "second");
+          await stores(["first", "second"]);
+        },
+      })),
+  ),
+  ...forEach(STEPS, (what, match) => ({
     name: `a worker stores each output once if the response to ${what} is lost`,
     needs: ["workers"],
     everyRuntime: what === "its output",
