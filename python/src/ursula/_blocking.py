@@ -10,12 +10,13 @@ from dataclasses import dataclass, field, fields
 from datetime import datetime, timedelta
 from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeAlias, TypeVar, Unpack
 
-from ._bridge import TICK, Caller, Threads, enter, iterate, wait_for
+from ._bridge import TICK, Caller, Threads, enter, in_thread, iterate, wait_for
 from ._client import AsyncUrsula, ConnectOptions
 from ._events import AsyncEvents, Named, NewEvents
+from ._iterators import ReadIterator
 from ._job import AsyncHandler, check_result
 from ._later import Scheduled, Waiting
-from ._reader import Batch, Page, check_complete
+from ._reader import Batch, Page
 from ._stream import AsyncStream, ReadOptions, StreamSettings
 from ._subscription import GRACE, AsyncSubscription, FailedEvent, ProcessOptions
 from ._tasks import race
@@ -140,17 +141,15 @@ class Stream(_Wrapper[AsyncStream[T]]):
         self, *, on_snapshot: Callable[[Any], object] | None = None, **options: Unpack[ReadOptions]
     ) -> Iterator[T]:
         """Yields each message once, and waits for new ones. See `AsyncStream`."""
-        for batch in self.batches(**options):
-            check_complete(batch, takes_snapshots=on_snapshot is not None)
-            if batch.snapshot and on_snapshot:
-                on_snapshot(batch.snapshot.state)
-            yield from batch.messages
+        caller = Caller()
+        options["on_wait"] = caller.bind(options.get("on_wait"))
+        return ReadIterator(self._inner._message_buffer(options, caller.bind(on_snapshot)), caller)
 
     def batches(self, **options: Unpack[ReadOptions]) -> Iterator[Batch[T]]:
         """Like `read()`, but yields what arrives together, with the position to continue from."""
-        reader = self._inner._reader(options)
-        while batch := wait_for(reader.next()):
-            yield batch
+        caller = Caller()
+        options["on_wait"] = caller.bind(options.get("on_wait"))
+        return ReadIterator(self._inner._batch_buffer(options), caller)
 
     def last(
         self,
@@ -318,7 +317,7 @@ class Ursula(_Wrapper[AsyncUrsula]):
         **options: Unpack[ConnectOptions],
     ) -> None:
         # A slow function must not keep leases from being extended.
-        inner = functools.partial(asyncio.to_thread, token) if callable(token) else token
+        inner = functools.partial(in_thread, token) if callable(token) else token
         super().__init__(AsyncUrsula(url, token=inner, **options))
 
     def stream(self, name: str, *, content_type: str | None = None) -> Stream[Any]:

@@ -11,6 +11,8 @@ from contextlib import AbstractAsyncContextManager, contextmanager, suppress
 from queue import Empty, SimpleQueue
 from typing import Any, TypeVar
 
+from ._tasks import PerLoop
+
 T = TypeVar("T")
 
 THREAD = "ursula event loop"
@@ -95,6 +97,12 @@ class Caller:
         found: T = result
         return found
 
+    def bind(self, callback: Callable[[T], object] | None) -> Callable[[T], object] | None:
+        """Returns an async function that runs a callback in the waiting thread."""
+        if callback is None:
+            return None
+        return lambda value: self.call(functools.partial(callback, value))
+
     def _next(self) -> Callable[[], None]:
         while True:
             with suppress(Empty):
@@ -121,6 +129,14 @@ class Threads:
             call()
             self._idle.release()
         self._calls.put(None)
+
+
+_threads = PerLoop(Threads)
+
+
+async def in_thread(function: Callable[[], T]) -> T:
+    """Like `asyncio.to_thread()`, but calls that hang don't hold up later ones."""
+    return await Caller().call(function, _threads.get())
 
 
 def wait_for(coroutine: Coroutine[Any, Any, T]) -> T:

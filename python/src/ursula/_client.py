@@ -7,13 +7,14 @@ from typing import Any, Self, TypedDict, Unpack
 
 import httpx
 
-from ._connection import AsyncToken, Connection
+from ._connection import Connection
 from ._content import to_seconds
 from ._events import Named
 from ._producer import Producers
 from ._stream import AsyncStream, check_names
 from ._subscription import AsyncSubscription
 from ._tasks import PerLoop
+from ._token import AsyncToken
 from ._webhook import AsyncWake, Headers, Keys
 
 

@@ -1,27 +1,28 @@
 """Sends requests, and repeats them on other nodes after failures."""
 
 import asyncio
-import inspect
 import itertools
+import math
 import random
 import re
 import ssl
 import time
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import suppress
+from contextvars import ContextVar
 from email.utils import parsedate_to_datetime
 from typing import Any, TypeAlias
 from urllib.parse import urlencode, urlsplit
 
 import httpx
 
-from ._errors import CLASSES, UnreachableError, UrsulaError, altered
+from ._errors import CLASSES, UnreachableError, UrsulaError, altered, malformed
 from ._pool import Pool
 from ._tasks import PerLoop
+from ._token import AsyncToken, TokenCalls
 
 Fields: TypeAlias = Mapping[str, str | int | None]
 """Headers or parameters. Those that are None are left out."""
-AsyncToken: TypeAlias = str | Callable[[], str | Awaitable[str]]
 
 # All times are in seconds.
 PAUSE = 0.1
@@ -43,6 +44,9 @@ CODES_OF_HEAD = {
     412: "incarnation_mismatch",
 }
 """A response to HEAD has no body with a code."""
+
+in_worker: ContextVar[bool] = ContextVar("ursula_in_worker", default=False)
+"""Whether requests are those of a connected worker, for which a missing token is an outage."""
 
 
 class Connection:
@@ -85,12 +89,17 @@ class Connection:
         wait: float = 0,
         silence: float = SILENCE,
         retry_for: float | None = None,
+        on_wait: Callable[[UrsulaError], Awaitable[None]] | None = None,
     ) -> httpx.Response:
         """Sends a request until there is a definite response, so repeating it must do no harm.
 
         Args:
             wait: How long the server may wait for new messages.
+            retry_for: Infinity also outlasts a token function that fails or has an expired token.
+            on_wait: Called with the reason before each pause.
         """
+        awaits_token = callable(self.token) and (retry_for == math.inf or in_worker.get())
+        tokens = TokenCalls(self.token or "")
         deadline = time.monotonic() + (self._retry_for if retry_for is None else retry_for)
         fields = {name: value for name, value in (query or {}).items() if value is not None}
         upload = len(body or b"") / BYTES_PER_SECOND_MIN
@@ -112,25 +121,34 @@ class Connection:
                 extensions={"timeout": limit.as_dict()},
             )
             pause = random.random() * min(PAUSE * 2 ** min(count, 10), PAUSE_MAX)
+            needs_token = bool(self.token) and "authorization" not in request.headers
             is_sent = False
             try:
-                # The function for the token can need the network, too.
-                await self._authorize(request)
+                if needs_token:
+                    token = _checked("the token", (await tokens.get(silence)).strip())
+                    request.headers["authorization"] = f"Bearer {token}"
                 is_sent = True
                 response = await self._exchange(request)
-            except (httpx.RequestError, OSError) as cause:
+            except Exception as cause:
+                # The function for the token can need the network, too.
+                is_of_network = isinstance(cause, httpx.RequestError | OSError)
+                if not is_of_network and (is_sent or not awaits_token):
+                    raise
                 error = _unreachable(request, cause, is_sent)
-                if isinstance(cause, httpx.TimeoutException):
+                if is_sent and isinstance(cause, httpx.TimeoutException):
                     silence, pause = min(2 * silence, SILENCE_MAX), 0
             else:
                 if _is_from_server(response, method, path):
                     self._has_responded = True
                     return response
                 error = _refusal(request, response)
+                # The login page of a network goes away again, but a wrong address doesn't.
+                is_login_page = self._has_responded and error.status < 400
+                is_expired = error.status == 401 and needs_token and awaits_token
+                error._is_outage = is_login_page or is_expired
                 pause = max(pause, _retry_after(response))
             maybe_applied = error.maybe_applied = maybe_applied or error.maybe_applied
-            # The login page of a network goes away again, but a wrong address doesn't.
-            if not (error.is_transient or (self._has_responded and error.status < 400)):
+            if not error.is_transient:
                 raise error
             # Another request may have changed the node meanwhile.
             if self._current == node:
@@ -139,6 +157,8 @@ class Connection:
                 continue
             if time.monotonic() + pause > deadline:
                 raise error
+            if on_wait:
+                await on_wait(error)
             await asyncio.sleep(pause)
         raise AssertionError
 
@@ -148,18 +168,13 @@ class Connection:
         cancellations = task.cancelling()
         try:
             response = await self._transports.get().handle_async_request(request)
+            response.request = request
             await response.aread()
             return response
         finally:
             # httpx can swallow a cancellation that comes together with one of its own.
             if task.cancelling() > cancellations:
                 raise asyncio.CancelledError
-
-    async def _authorize(self, request: httpx.Request) -> None:
-        if self.token and "authorization" not in request.headers:
-            token = self.token() if callable(self.token) else self.token
-            token = await token if inspect.isawaitable(token) else token
-            request.headers["authorization"] = f"Bearer {_checked('the token', token.strip())}"
 
     def _headers_for(self, method: str, query: Fields, own: Fields) -> dict[str, str]:
         headers = self._headers | {k: str(v) for k, v in own.items() if v is not None}
@@ -169,18 +184,20 @@ class Connection:
         return {name: _checked(name, value) for name, value in headers.items()}
 
 
-def json_of(response: httpx.Response) -> Any:
-    try:
-        return response.json()
-    except ValueError as cause:
-        raise altered("valid JSON") from cause
+def json_of(response: httpx.Response, *required: str) -> Any:
+    """Returns the JSON object in a response, which has to have these fields."""
+    with suppress(ValueError):
+        found = response.json()
+        if isinstance(found, dict) and all(name in found for name in required):
+            return found
+    raise malformed(maybe_applied=response.request.method not in READS)
 
 
 def offset_of(response: httpx.Response) -> str:
     """Returns the end of the stream, or of the messages in the response."""
     offset: str = response.headers.get("stream-next-offset", "")
-    if not offset:
-        raise altered("Stream-Next-Offset")
+    if not offset.isdecimal():
+        raise altered("Stream-Next-Offset", maybe_applied=response.request.method not in READS)
     return offset
 
 
@@ -209,7 +226,7 @@ def _is_from_server(response: httpx.Response, method: str, path: str) -> bool:
     """Whether this is a success, and not the page of a proxy or of a network."""
     if not response.is_success:
         return False
-    if "stream-next-offset" in response.headers:
+    if response.headers.get("stream-next-offset", "").isdecimal():
         return True
     if "html" in response.headers.get("content-type", ""):
         return False
@@ -239,7 +256,8 @@ def _refusal(request: httpx.Request, response: httpx.Response) -> UrsulaError:
     except (ValueError, LookupError, TypeError):
         code = (request.method == "HEAD" and CODES_OF_HEAD.get(status)) or "unexpected_response"
         message = f"{request.method} {request.url}: status {status}"
-        is_unknown = status >= 500
+        # A proxy may have replaced the response of the server with a page of its own.
+        is_unknown = status >= 500 or response.is_success
     return CLASSES.get(code, UrsulaError)(
         code,
         message,

@@ -32,6 +32,8 @@ class UrsulaError(Exception):
         self.maybe_applied = maybe_applied
         self.offset = offset
         self.incarnation = incarnation
+        self._is_outage = False
+        """Set if the circumstances make the error transient, whatever its code is."""
 
     def __str__(self) -> str:
         return f"{self.code}: {self.message}"
@@ -39,6 +41,8 @@ class UrsulaError(Exception):
     @property
     def is_transient(self) -> bool:
         """Whether the same request can succeed later."""
+        if self._is_outage:
+            return True
         if self.code in ("unreachable", "bucket_busy", "path_reserved", "outcome_unknown"):
             return True
         is_busy = self.status in (408, 429) or self.status >= 500
@@ -94,6 +98,12 @@ def altered(missing: str | None = None, *, maybe_applied: bool = False) -> Ursul
     problem = f"has no {missing}" if missing else "belongs to another request"
     advice = "check that proxies and caches respect the query and all headers"
     message = f"the response {problem}: {advice}"
+    return UrsulaError("unexpected_response", message, status=200, maybe_applied=maybe_applied)
+
+
+def malformed(*, maybe_applied: bool = False) -> UrsulaError:
+    """The error for a body that has arrived completely, but isn't what the server has sent."""
+    message = "the response is cut or malformed: check that proxies pass on bodies unchanged"
     return UrsulaError("unexpected_response", message, status=200, maybe_applied=maybe_applied)
 
 

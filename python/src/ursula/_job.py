@@ -3,12 +3,13 @@
 import asyncio
 import inspect
 import logging
-from collections.abc import Awaitable, Callable, Iterator
+from collections.abc import AsyncGenerator, Awaitable, Callable, Generator, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from typing import Any, TypeAlias, TypeVar
 
 from ._cancellation import Cancellation, current
+from ._connection import in_worker
 from ._content import Paths
 from ._decisions import GiveUp, RetryLater, report_on
 from ._errors import GONE, UrsulaError, ignoring
@@ -296,13 +297,15 @@ class _Job:
 
     async def _result_of(self, events: AsyncEvents[Any]) -> object:
         current.set(self._cancellation)
+        # A handler can use other tokens, whose refusal has to count as a failure of its event.
+        in_worker.set(False)
         result = self._routine.handler(events)
         return check_result(await result if inspect.isawaitable(result) else result)
 
 
 def check_result(result: object) -> object:
     """Refuses work that hasn't happened yet, because its events would count as processed."""
-    if inspect.isgenerator(result) or inspect.isasyncgen(result):
+    if isinstance(result, Generator | AsyncGenerator):
         raise TypeError("a handler can't yield: return a list, or pass the generator to write()")
     if inspect.iscoroutine(result):
         result.close()

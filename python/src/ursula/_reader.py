@@ -2,6 +2,7 @@
 
 import math
 import time
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any, Generic, TypeVar
@@ -10,11 +11,16 @@ import httpx
 
 from ._connection import Connection, Fields, offset_of
 from ._content import Paths, from_bytes, is_json, to_segment
-from ._errors import UrsulaError, altered, ignoring, replaced, truncated
+from ._errors import UrsulaError, altered, ignoring, malformed, replaced, truncated
+from ._tasks import notify
 
 T = TypeVar("T")
 
 POLL = 20.0
+PROBE = 0.001
+"""A long-poll this short lets a reader report a gap, or the end of an outage, at once."""
+RECOVERY_STEP = 2**40
+"""Each recovery from a backup raises the offsets of later messages by this much."""
 IDLE_MAX = 3
 """So many responses in a row, without news and without waiting, are not from the server."""
 
@@ -83,6 +89,7 @@ class Reader(Generic[T]):
         incarnation: str | None = None,
         live: bool = False,
         max_bytes: int | None = None,
+        on_wait: Callable[[UrsulaError | None], object] | None = None,
     ) -> None:
         self._connection = connection
         self._paths = paths
@@ -91,6 +98,8 @@ class Reader(Generic[T]):
         self._incarnation = incarnation
         self._live = live
         self._max_bytes = max_bytes
+        self._on_wait = on_wait
+        self._wait_code: str | None = None
         self._cursor: str | None = None
         self._idle = 0
         self._is_connected = False
@@ -98,7 +107,7 @@ class Reader(Generic[T]):
         self._is_over = False
 
     async def next(self) -> Batch[T] | None:
-        """Returns the next news, or None at the end."""
+        """Returns the next news, or None at the end. A call that is cancelled loses nothing."""
         while not self._is_over:
             batch = await self._fetch()
             is_news = batch.messages or batch.snapshot or batch.truncated_offset or batch.closed
@@ -106,7 +115,7 @@ class Reader(Generic[T]):
             self._offset = batch.offset
             self._is_up_to_date = batch.up_to_date
             self._is_over = batch.closed or (batch.up_to_date and not self._live)
-            if is_news or has_caught_up:
+            if is_news or batch.skipped or has_caught_up:
                 return batch
         return None
 
@@ -123,6 +132,8 @@ class Reader(Generic[T]):
         if before and int(offset) > int(before):
             raise altered()
         parts = _parts_of(response)
+        if any({"content-type", "stream-first-offset"} - headers.keys() for headers, _ in parts):
+            raise malformed()
         times = [headers.get("stream-appended-at") for headers, _ in parts]
         return Page(
             messages=[from_bytes(headers["content-type"], body) for headers, body in parts],
@@ -140,7 +151,7 @@ class Reader(Generic[T]):
         offset = self._offset
         for _ in range(IDLE_MAX):
             try:
-                return await self._read(offset, skipped=offset != self._offset)
+                return await self._read(offset, skipped=self._offset not in (offset, "-1"))
             except UrsulaError as error:
                 if error.code != "offset_trimmed":
                     raise
@@ -179,17 +190,12 @@ class Reader(Generic[T]):
         if self._is_up_to_date:
             query = {**query, "live": "long-poll", "cursor": self._cursor}
         began = time.monotonic()
-        response = await self._get(self._paths.flat, query, wait=POLL * self._is_up_to_date)
-        headers, body, end = response.headers, response.content, offset_of(response)
+        wait = PROBE if self._wait_code or skipped else POLL
+        response = await self._get(self._paths.flat, query, wait=wait * self._is_up_to_date)
+        headers, end = response.headers, offset_of(response)
         if self._since and "stream-first-offset" not in headers:
             raise altered("Stream-First-Offset")
-        has_array = is_json(content_type := headers.get("content-type", ""))
-        start = end if offset == "now" else offset
-        # There are messages from before the offset.
-        if start.isdigit() and body and len(body) - 2 * has_array > int(end) - int(start) >= 0:
-            raise altered()
-        if start.isdigit() and int(end) < int(start) and "stream-truncated-offset" not in headers:
-            raise altered()
+        messages = _messages_in(response, end if offset == "now" else offset)
         up_to_date = "stream-up-to-date" in headers
         closed = up_to_date and "stream-closed" in headers
         cursor = headers.get("stream-cursor")
@@ -198,9 +204,8 @@ class Reader(Generic[T]):
         if self._idle >= IDLE_MAX:
             raise altered("Stream-Cursor or Stream-Closed" if up_to_date else "Stream-Up-To-Date")
         self._since, self._cursor = None, cursor
-        content = from_bytes(content_type, body, end)
         return Batch(
-            messages=[] if not body else content if has_array else [content],
+            messages=messages,
             offset=end,
             incarnation=self._incarnation,
             skipped=skipped,
@@ -225,7 +230,9 @@ class Reader(Generic[T]):
             headers=headers,
             wait=wait,
             retry_for=math.inf if self._is_connected else None,
+            on_wait=self._report_wait,
         )
+        await self._report_wait(None)
         incarnation = response.headers.get("stream-incarnation", self._incarnation)
         if self._incarnation not in (None, incarnation):
             raise replaced()
@@ -233,10 +240,19 @@ class Reader(Generic[T]):
         self._is_connected = True
         return response
 
+    async def _report_wait(self, reason: UrsulaError | None) -> None:
+        previous, self._wait_code = self._wait_code, reason.code if reason else None
+        if self._on_wait and self._wait_code != previous:
+            await notify(self._on_wait, reason)
+
     def _snapshot_in(self, response: httpx.Response) -> Snapshot:
         offset = offset_of(response)
+        # A state can be empty, but then the server says so.
+        is_empty = response.status_code == 204 or response.headers.get("content-length") == "0"
+        if not response.content and is_json(_type_of(response)) and not is_empty:
+            raise malformed()
         return Snapshot(
-            state=from_bytes(response.headers.get("content-type", ""), response.content, offset),
+            state=from_bytes(_type_of(response), response.content, offset),
             offset=offset,
             incarnation=self._incarnation,
             error=response.headers.get("stream-fold-error"),
@@ -255,12 +271,48 @@ def check_complete(batch: Batch[Any], *, takes_snapshots: bool) -> None:
         raise UrsulaError("snapshot_ignored", message)
 
 
+def _type_of(response: httpx.Response) -> str:
+    content_type: str = response.headers.get("content-type", "")
+    if response.content and not content_type:
+        raise altered("Content-Type")
+    return content_type
+
+
+def _messages_in(response: httpx.Response, start: str) -> list[Any]:
+    """Returns the messages of a read from `start`, if they are all that its offsets promise."""
+    content_type, body = _type_of(response), response.content
+    if not is_json(content_type) or response.status_code == 204:
+        _check_size(response, start, len(body))
+        return [body] if body else []
+    if not (body.startswith(b"[") and body.endswith(b"]")):
+        raise malformed()
+    # From -1, a compacted stream returns its rows, whose size has nothing to do with offsets.
+    if start != "-1" or "stream-first-offset" in response.headers:
+        # The server stores a comma after each message, and no brackets.
+        _check_size(response, start, 0 if body == b"[]" else len(body) - 1)
+    messages: list[Any] = from_bytes(content_type, body, offset_of(response))
+    return messages
+
+
+def _check_size(response: httpx.Response, start: str, size: int) -> None:
+    if start == "-1":
+        start = response.headers.get("stream-first-offset", "0")
+    # After a recovery has lost `start`, the messages begin somewhere else.
+    if not start.isdecimal() or "stream-truncated-offset" in response.headers:
+        return
+    distance = int(offset_of(response)) - int(start)
+    if size > distance:
+        raise altered()
+    if (distance - size) % RECOVERY_STEP:
+        raise malformed()
+
+
 def _parts_of(response: httpx.Response) -> list[tuple[dict[str, str], bytes]]:
     """Splits `multipart/mixed`. The parser of `email` would change line breaks in the data."""
     boundary = response.headers.get("content-type", "").partition("boundary=")[2].strip('"')
     _, *parts = (b"\r\n" + response.content).split(f"\r\n--{boundary}".encode())
     if not boundary or not parts or not parts.pop().startswith(b"--"):
-        raise altered()
+        raise malformed()
     found = []
     for part in parts:
         head, _, body = part.partition(b"\r\n\r\n")

@@ -1,6 +1,5 @@
 """A stream, for asyncio."""
 
-import inspect
 from collections.abc import AsyncIterable, AsyncIterator, Callable, Iterable
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from dataclasses import dataclass
@@ -22,11 +21,12 @@ from ._content import (
     to_time,
     whole_seconds,
 )
-from ._errors import altered, closed, ignoring
+from ._errors import UrsulaError, altered, closed, ignoring
+from ._iterators import AsyncReadIterator, ReadBuffer
 from ._later import Scheduled, Waiting, explained, headers_for, scheduled_in, waiting_in
 from ._producer import Append, Producer, Producers, Series
 from ._reader import Batch, Page, Reader, Snapshot, check_complete
-from ._tasks import PerLoop
+from ._tasks import PerLoop, notify
 from ._writer import AsyncWriter, running
 
 T = TypeVar("T")
@@ -58,6 +58,8 @@ class ReadOptions(TypedDict, total=False):
     """Whether to wait for new messages until the stream is closed, which is the default."""
     max_bytes: int | None
     """The size of a batch with more than one message, by default 4 MiB."""
+    on_wait: Callable[[UrsulaError | None], object] | None
+    """Called with the reason when the reader has to wait, and with None when it continues."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -200,7 +202,7 @@ class AsyncStream(Generic[T]):
         while True:
             with explained():
                 response = await self._connection.send("GET", self._later, query=query)
-            page = json_of(response)
+            page = json_of(response, "messages", "next")
             for one in waiting_in(page):
                 yield one
             if not page["next"]:
@@ -224,10 +226,12 @@ class AsyncStream(Generic[T]):
             return True
         return False
 
-    async def read(
+    def read(
         self, *, on_snapshot: Callable[[Any], object] | None = None, **options: Unpack[ReadOptions]
     ) -> AsyncIterator[T]:
         """Yields each message once, and waits for new ones. It outlasts any outage once connected.
+
+        After a cancelled wait, as by `asyncio.timeout()`, the iterator continues where it was.
 
         Args:
             on_snapshot: Called with the state if a snapshot has replaced the next messages.
@@ -237,21 +241,11 @@ class AsyncStream(Generic[T]):
             StreamTruncatedError: A recovery has lost messages that you have read.
             UrsulaError: `snapshot_ignored` if there is a snapshot, but no `on_snapshot`.
         """
-        reader = self._reader(options)
-        while batch := await reader.next():
-            check_complete(batch, takes_snapshots=on_snapshot is not None)
-            if batch.snapshot and on_snapshot:
-                result = on_snapshot(batch.snapshot.state)
-                if inspect.isawaitable(result):
-                    await result
-            for message in batch.messages:
-                yield message
+        return AsyncReadIterator(self._message_buffer(options, on_snapshot))
 
-    async def batches(self, **options: Unpack[ReadOptions]) -> AsyncIterator[Batch[T]]:
+    def batches(self, **options: Unpack[ReadOptions]) -> AsyncIterator[Batch[T]]:
         """Like `read()`, but yields what arrives together, with the position to continue from."""
-        reader = self._reader(options)
-        while batch := await reader.next():
-            yield batch
+        return AsyncReadIterator(self._batch_buffer(options))
 
     async def last(
         self,
@@ -318,6 +312,23 @@ class AsyncStream(Generic[T]):
     def _producer(self) -> Producer:
         return self._producers.get().of(self._paths)
 
+    def _message_buffer(
+        self, options: ReadOptions, on_snapshot: Callable[[Any], object] | None
+    ) -> ReadBuffer[T]:
+        async def unpack(batch: Batch[T]) -> list[T]:
+            check_complete(batch, takes_snapshots=on_snapshot is not None)
+            if batch.snapshot and on_snapshot:
+                await notify(on_snapshot, batch.snapshot.state)
+            return batch.messages
+
+        return ReadBuffer(self._reader(options), unpack)
+
+    def _batch_buffer(self, options: ReadOptions) -> ReadBuffer[Batch[T]]:
+        async def whole(batch: Batch[T]) -> list[Batch[T]]:
+            return [batch]
+
+        return ReadBuffer(self._reader(options), whole)
+
     def _reader(self, options: ReadOptions) -> Reader[T]:
         check_names(options, ReadOptions)
         start, since = options.get("start"), options.get("since")
@@ -331,6 +342,7 @@ class AsyncStream(Generic[T]):
             incarnation=options.get("incarnation"),
             live=options.get("live", True),
             max_bytes=options.get("max_bytes"),
+            on_wait=options.get("on_wait"),
         )
 
     async def _put(self, settings: StreamSettings, own: Fields) -> httpx.Response:

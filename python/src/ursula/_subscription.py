@@ -209,7 +209,8 @@ class AsyncSubscription:
         """Gives the events that were given up one more attempt."""
         events = gone = 0
         while True:
-            part = json_of(await self._send("POST", {"from": start} if start else {}, "/retry"))
+            response = await self._send("POST", {"from": start} if start else {}, "/retry")
+            part = json_of(response, "events", "gone", "next_offset", "more")
             events, gone, start = events + part["events"], gone + part["gone"], part["next_offset"]
             if not part["more"]:
                 return Retried(events=events, gone=gone, offset=part["next_offset"])
@@ -254,7 +255,7 @@ class AsyncSubscription:
         return {"type": "pull-wake", "concurrency": WORKERS_DEFAULT} | fields
 
     async def _get(self) -> Any:
-        return json_of(await self._connection.send("GET", self._path))
+        return json_of(await self._connection.send("GET", self._path), "type")
 
     async def _put(self, fields: dict[str, object]) -> bool:
         given = {name: value for name, value in fields.items() if value is not None}

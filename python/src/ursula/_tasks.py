@@ -1,6 +1,7 @@
 """What asyncio lacks."""
 
 import asyncio
+import inspect
 from collections.abc import Callable, Coroutine
 from typing import Any, Generic, TypeVar
 
@@ -26,6 +27,12 @@ class PerLoop(Generic[T]):
                     self._values.pop(other, None)
             self._values[loop] = self._create()
         return self._values[loop]
+
+
+async def notify(callback: Callable[[T], object], value: T) -> None:
+    """Calls a function of the program, which may be async."""
+    if inspect.isawaitable(result := callback(value)):
+        await result
 
 
 async def together(*coroutines: Coroutine[Any, Any, object]) -> None:

@@ -6,7 +6,7 @@ import math
 import random
 import time
 
-from ._connection import Connection, json_of
+from ._connection import Connection, in_worker, json_of
 from ._content import JSON_HEADERS, to_json
 from ._errors import UrsulaError, ignoring
 from ._job import EventFailedError, Routine, log, process
@@ -45,7 +45,8 @@ class Worker:
         await asyncio.sleep(grace)
 
     async def _work(self) -> None:
-        settings = json_of(await self._connection.send("GET", self._path))
+        settings = json_of(await self._connection.send("GET", self._path), "type")
+        in_worker.set(True)
         if not settings.get("wake_stream"):
             raise ValueError("this subscription has a webhook: use webhook() instead of work()")
         # Without this setting, only one worker at a time gets events.
@@ -102,7 +103,7 @@ class Worker:
                 silence=CLAIM_SILENCE,
                 retry_for=math.inf,
             )
-            claim = json_of(response)
+            claim = json_of(response, "token", "generation", "wake_id", "streams")
             if claim.get("more_streams"):
                 self._wake.set()
             return Lease(self._connection, f"{self._path}/ack", claim["token"], claim, began)
