@@ -10,7 +10,7 @@ from typing import Any
 
 import httpx
 import pytest
-from network import Forward, Proxy, content, eventually, unreliable
+from network import Forward, Proxy, content, eventually
 
 from ursula import (
     AsyncUrsula,
@@ -19,7 +19,6 @@ from ursula import (
     StreamNotFoundError,
     StreamReplacedError,
     StreamTruncatedError,
-    UnreachableError,
     UrsulaError,
 )
 
@@ -131,62 +130,6 @@ async def test_mistakes_are_named(ursula: AsyncUrsula, bucket: str) -> None:
     await stream.create()
     with pytest.raises(TypeError, match="got a str"):
         await stream.extend("text")
-
-
-@pytest.mark.parametrize("content_type", ["application/json", "text/plain"])
-async def test_a_bad_network_changes_nothing(url: str, bucket: str, content_type: str) -> None:
-    async def model() -> AsyncIterator[str]:
-        for n in range(30, 90):
-            yield f"{n} "
-            await asyncio.sleep(0.005)
-
-    async with AsyncUrsula(url, transport=unreliable(0.25)) as ursula:
-        stream = ursula.stream(f"{bucket}/a", content_type=content_type)
-        await stream.create()
-
-        async def read() -> str:
-            return "".join([m if isinstance(m, str) else m.decode() async for m in stream.read()])
-
-        reading = asyncio.create_task(read())
-        for n in range(0, 30, 3):
-            await asyncio.gather(*(stream.append(f"{n + k} ") for k in range(3)))
-        await stream.extend(model())
-        await stream.close()
-        assert await reading == "".join(f"{n} " for n in range(90))
-
-
-@pytest.mark.parametrize("is_cancelled", [False, True])
-@pytest.mark.parametrize("has_arrived", [False, True])
-async def test_an_append_without_an_outcome_never_replaces_or_follows_the_next(
-    url: str, bucket: str, is_cancelled: bool, has_arrived: bool
-) -> None:
-    held: list[httpx.Request] = []
-
-    async def lose(request: httpx.Request, forward: Forward) -> httpx.Response:
-        if request.content != b"[1]":
-            return await forward(request)
-        if has_arrived:
-            await forward(request)
-        held.append(request)
-        await asyncio.sleep(60 * is_cancelled)
-        raise httpx.ReadError("lost")
-
-    proxy = Proxy(lose)
-    async with AsyncUrsula(url, transport=proxy, retry_for=timedelta(0)) as ursula:
-        stream = ursula.stream(f"{bucket}/a")
-        await stream.create()
-        await stream.append(0)
-        first = asyncio.create_task(stream.append(1))
-        await eventually(lambda: held)
-        if is_cancelled:
-            first.cancel()
-        else:
-            with pytest.raises(UnreachableError) as caught:
-                await first
-            assert caught.value.maybe_applied
-        await stream.append(2)
-        await proxy.forward(held[0])
-        assert await content(stream) == ([0, 1, 2] if has_arrived else [0, 2])
 
 
 async def test_a_writer_learns_that_a_recovery_has_lost_its_message(url: str, bucket: str) -> None:

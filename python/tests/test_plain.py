@@ -93,6 +93,33 @@ def test_the_token_function_sees_the_context_of_its_caller(bucket: str) -> None:
         plain.stream(f"{bucket}/a").info()
 
 
+def test_a_reader_reports_waits_in_its_thread_and_outlasts_ctrl_c(url: str, bucket: str) -> None:
+    failures: list[Exception] = []
+    waits: list[tuple[str | None, int]] = []
+
+    def token() -> str:
+        if failures:
+            raise failures.pop()
+        return "token"
+
+    def on_wait(reason: ursula.UrsulaError | None) -> None:
+        waits.append((reason.code if reason else None, threading.get_ident()))
+        if reason:
+            raise KeyboardInterrupt
+
+    with Ursula(url, token=token) as client:
+        stream = client.stream(f"{bucket}/a")
+        stream.create()
+        stream.extend([1, 2])
+        reader = stream.read(max_bytes=1, live=False, on_wait=on_wait)
+        assert next(reader) == 1
+        failures += [RuntimeError("the login is down")] * 2
+        with pytest.raises(KeyboardInterrupt):
+            next(reader)
+        assert list(reader) == [2]
+    assert waits == [("unreachable", threading.get_ident()), (None, threading.get_ident())]
+
+
 def test_one_handler_runs_in_the_thread_of_work(plain: Ursula, bucket: str) -> None:
     stop = threading.Event()
     with closing(sqlite3.connect(":memory:")) as database:

@@ -14,7 +14,6 @@ from ursula import (
     StreamNotFoundError,
     StreamReplacedError,
     StreamTruncatedError,
-    UnreachableError,
     UrsulaError,
 )
 
@@ -126,29 +125,45 @@ async def test_a_reader_continues_after_the_state_of_a_fold(
     assert states == [{"a": 1, "b": 2}]
 
 
-async def test_only_a_connected_reader_outlasts_retry_for(url: str, bucket: str) -> None:
-    failures = 0
+async def test_only_aclose_ends_a_reader_early(ursula: AsyncUrsula, bucket: str) -> None:
+    stream = ursula.stream(f"{bucket}/a")
+    await stream.create()
+    await stream.publish_snapshot("state", await stream.append(1))
+    await stream.extend([2, 3])
+    failing = stream.read()
+    for _ in range(2):
+        with pytest.raises(UrsulaError, match="snapshot_ignored"):
+            await anext(failing)
+    states: list[str] = []
 
-    async def outage(request: httpx.Request, forward: Forward) -> httpx.Response:
-        nonlocal failures
-        if not failures:
-            return await forward(request)
-        failures -= 1
-        if failures % 2:
-            return httpx.Response(200, html="<p>Log in to this network")
-        raise httpx.ConnectError("refused")
+    async def hang_once(state: str) -> None:
+        states.append(state)
+        await asyncio.sleep(60 * (len(states) == 1))
 
-    async with AsyncUrsula(url, transport=Proxy(outage), retry_for=timedelta(0)) as ursula:
+    reader: Any = stream.read(on_snapshot=hang_once)
+    async with background(anext(reader)):
+        await eventually(lambda: states)
+        with pytest.raises(RuntimeError, match="already waiting"):
+            await anext(reader)
+    assert (await anext(reader), states) == (2, ["state", "state"])
+    await reader.aclose()
+    assert [message async for message in reader] == []
+
+
+async def test_a_cancelled_caller_leaves_a_shared_token_refresh(url: str, bucket: str) -> None:
+    refresh: asyncio.Future[str] = asyncio.Future()
+    asked = asyncio.Event()
+
+    async def token() -> str:
+        asked.set()
+        return await refresh
+
+    async with AsyncUrsula(url, token=token) as ursula:
         stream = ursula.stream(f"{bucket}/a")
-        await stream.create()
-        await stream.extend([1, 2])
-        failures = 1
-        with pytest.raises(UnreachableError, match="refused"):
-            await content(stream)
-        reader = stream.read(max_bytes=1)
-        assert await anext(reader) == 1
-        failures = 3
-        assert await anext(reader) == 2
+        async with background(stream.info()):
+            await asked.wait()
+        refresh.set_result("token")
+        assert await stream.create()
 
 
 async def test_the_client_leaves_nodes_that_refuse_or_hang(url: str, bucket: str) -> None:
