@@ -20,7 +20,12 @@ import { createPatternReader, type FollowOptions, type PatternReader } from "./r
 import { type Bucket, bucketOf, type ListOptions } from "./resources/bucket.ts";
 import { bucketsOf } from "./resources/listing.ts";
 import { Stream, type StreamOptions } from "./resources/stream.ts";
-import { connect, type Connection, type ConnectOptions } from "./transport/connection.ts";
+import {
+  type Access,
+  connect,
+  type Connection,
+  type ConnectOptions,
+} from "./transport/connection.ts";
 import { type Subscription, subscriptionOf } from "./workers/subscription.ts";
 import type { Wake } from "./workers/wake.ts";
 import { type KnownKeys, readWebhook } from "./workers/webhook.ts";
@@ -33,7 +38,7 @@ export type {
   ListOptions,
 } from "./resources/bucket.ts";
 export type { ServerErrorCode } from "./codes.ts";
-export type { ConnectOptions } from "./transport/connection.ts";
+export type { Access, ConnectOptions } from "./transport/connection.ts";
 export type { Bytes, Source, StartSource } from "./encoding/content.ts";
 export type { RetryLaterOptions } from "./workers/decisions.ts";
 export { GiveUp, RetryLater } from "./workers/decisions.ts";
@@ -102,6 +107,11 @@ export class Ursula {
    */
   constructor(url: string | URL | readonly (string | URL)[], options: ConnectOptions = {}) {
     this.#connection = connect(url, options);
+  }
+
+  /** The server and the token of this client. */
+  get access(): Access {
+    return this.#connection.access;
   }
 
   /**

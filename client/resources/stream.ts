@@ -16,7 +16,7 @@ import { createReader, type OpenOptions, type Reader } from "../reading/reader.t
 import { Session } from "../reading/session.ts";
 import { readState, type State } from "../reading/snapshots.ts";
 import { type Signals, signalsOf } from "../signals/channel.ts";
-import type { Connection } from "../transport/connection.ts";
+import type { Access, Connection } from "../transport/connection.ts";
 import type { RequestOptions } from "../transport/request.ts";
 import { sendBatch } from "../writing/batch.ts";
 import { ContentType } from "../writing/content_type.ts";
@@ -88,6 +88,11 @@ export class Stream<T = unknown, S = unknown> {
     this.#ref = streamRef(connection, name, json);
     this.#contentType = new ContentType(this.#ref, contentType);
     this.#queue = queueOfCaller(() => new WriteQueue({ ...this.#ref, isWhole }, this.#contentType));
+  }
+
+  /** The server and the token of this stream's client. */
+  get access(): Access {
+    return this.#ref.connection.access;
   }
 
   /** The fold of this stream. */

@@ -42,6 +42,14 @@ export interface ConnectOptions {
   readonly collect?: boolean | undefined;
 }
 
+/** The server of a client and its token. Adapters compare them to notice another server or user. */
+export interface Access {
+  /** The URLs of the nodes. */
+  readonly urls: readonly string[];
+  /** The client's option `token`, unchanged. */
+  readonly token: ConnectOptions["token"];
+}
+
 /** Sends requests with the program's options. */
 export class Connection {
   readonly nodes: Nodes;
@@ -57,6 +65,11 @@ export class Connection {
     this.options = options;
     this.collector = collect ? new Collector(this) : undefined;
     this.waitsForToken = waitsForToken;
+  }
+
+  /** A new object each time, by which hooks tell one render from the next. */
+  get access(): Access {
+    return { urls: this.nodes.urls, token: this.options.token };
   }
 
   /** Returns a connection to the same nodes with a fixed token. */
