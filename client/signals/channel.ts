@@ -16,7 +16,7 @@ import {
 } from "../encoding/content.ts";
 import { hasStatus } from "../errors.ts";
 import { type Feed, follow } from "../reading/loop.ts";
-import { Session } from "../reading/session.ts";
+import { Session, type WaitOptions } from "../reading/session.ts";
 import type { StreamRef } from "../resources/stream_ref.ts";
 import { isRetryable } from "../retry.ts";
 import { followerOf } from "../sharing/pools.ts";
@@ -32,7 +32,7 @@ export interface Signals<T = unknown> {
    */
   send(message: T, options?: RequestOptions): Promise<void>;
   /** Returns what is sent from now on. Messages are lost while there is no connection. */
-  open(options?: RequestOptions): AsyncGenerator<T, void, void>;
+  open(options?: RequestOptions & WaitOptions): AsyncGenerator<T, void, void>;
   /**
    * Shows others that somebody is there, and returns the states of all others whenever one comes,
    * changes or goes. Who loses the connection, or whose device sleeps, disappears after 12 seconds.
@@ -42,7 +42,7 @@ export interface Signals<T = unknown> {
    * for await (const others of chat.signals("people").presence(me)) console.log(others);
    * ```
    */
-  presence<P>(own: P, options?: RequestOptions): AsyncGenerator<P[], void, void>;
+  presence<P>(own: P, options?: RequestOptions & WaitOptions): AsyncGenerator<P[], void, void>;
 }
 
 /** After this time, nobody needs a signal any more. */
@@ -52,10 +52,12 @@ const SHORT_LENGTH = 1_024;
 
 /** Creates {@linkcode Signals} without sending a request. */
 export function signalsOf<T>(stream: StreamRef, channel: string): Signals<T> {
+  const canRenewToken = typeof stream.connection.options.token === "function";
   const signals: Signals<T> = {
     send: (message, { signal } = {}) => sendSignal(stream, channel, message, signal),
-    open: ({ signal } = {}) => follow(signalFeed<T>(stream, channel, signal), signal),
-    presence: (own, options) => presence(signals as Signals<Heartbeat<typeof own>>, own, options),
+    open: (options = {}) => follow(signalFeed<T>(stream, channel, options), options.signal),
+    presence: (own, { signal, onWait } = {}) =>
+      presence(signals as Signals<Heartbeat<typeof own>>, own, { signal, onWait, canRenewToken }),
   };
   return signals;
 }
@@ -86,9 +88,9 @@ async function sendSignal(
 function signalFeed<T>(
   { connection, name, paths }: StreamRef,
   channel: string,
-  signal: AbortSignal | undefined,
+  { signal, onWait }: RequestOptions & WaitOptions,
 ): Feed<T> {
-  const session = new Session(connection, { signal });
+  const session = new Session(connection, { signal, onWait });
   const follower = followerOf(connection, `${name}//${channel}`);
   return {
     async *read() {

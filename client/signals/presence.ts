@@ -1,115 +1,229 @@
 /**
- * Tells who is there, with heartbeats on a channel of signals.
+ * Tells who is there, with heartbeats on a channel of signals. Heartbeats are driven by received
+ * signals as well as by timers, because browsers throttle the timers of hidden tabs.
  *
  * @module
  */
 
-import { abortable } from "../abort.ts";
+import { abortable, onAbort, sleep } from "../abort.ts";
+import { hasCode, isUrsulaError, UrsulaError } from "../errors.ts";
+import type { WaitOptions } from "../reading/session.ts";
+import { backoffMs, isRetryable } from "../retry.ts";
+import { newId } from "../runtime.ts";
 import type { RequestOptions } from "../transport/request.ts";
 import type { Signals } from "./channel.ts";
+import { HEARTBEAT_MS, Roster } from "./roster.ts";
 
-/** How often everybody says that they are there. */
-const HEARTBEAT_MS = 5_000;
-/** How often they say so at first, until they hear themselves and so can hear others. */
-const FIRST_MS = 500;
-/** Who says nothing for this long has gone. */
-const GONE_MS = 12_000;
-/** How often changes are sent. */
+/** The shortest time between two heartbeats, and how often the own state is checked for changes. */
 const TICK_MS = 250;
-/** New ones hear at once from so many. With more, everybody's next heartbeat is enough. */
-const GREETINGS_MAX = 20;
+/** Up to this many people answer a greeting at once. With more, their next heartbeat is enough. */
+const ANSWERS_MAX = 20;
+/** The connection counts as lost if a heartbeat hasn't come back after this time. */
+const ECHO_MS = 7_000;
 
 /** What people tell each other. */
 export interface Heartbeat<T> {
-  /** Of a call of `presence()`. */
+  /** Identifies a call of `presence()`. */
   readonly id: string;
-  /** Undefined if it has ended. */
+  /** Undefined if the sender leaves. */
   readonly state?: T;
-  /** Whether others should say at once that they are there. */
+  /** Makes the heartbeat a greeting, which the others answer at once. */
   readonly isNew?: boolean;
 }
 
+/** Options of {@linkcode presence}. */
+export interface PresenceOptions extends RequestOptions, WaitOptions {
+  /** Whether the client's token is a function, so that `unauthorized` can be temporary. */
+  readonly canRenewToken?: boolean;
+}
+
+/**
+ * A participant is `joining` until it hears its own heartbeat, which proves that it can hear answers.
+ * After a failure, it is `rejoining` in the same way. In both phases, its heartbeats are greetings.
+ */
+type Phase = "joining" | "present" | "rejoining";
+
 /** Yields the states of all others whenever somebody comes, changes or goes. */
 export async function* presence<T>(
-  { send, open }: Signals<Heartbeat<T>>,
+  channel: Signals<Heartbeat<T>>,
   own: T,
-  { signal }: RequestOptions = {},
+  options: PresenceOptions = {},
 ): AsyncGenerator<T[], void, void> {
-  const id = crypto.randomUUID();
-  const others = new Map<string, { readonly json: string; seenMs: number }>();
-  const stop = new AbortController();
-  let isNews = true;
-  let wake = () => {};
-  let sentMs = 0, tickedMs = Date.now();
-  let isNew = true, hasSent = false;
-  let sent: string | undefined;
-  let failure: unknown;
-
-  const notify = () => {
-    isNews = true;
-    wake();
-  };
-  const fail = (reason: unknown) => {
-    failure ??= reason;
-    notify();
-  };
-
-  function tick(): void {
-    const nowMs = Date.now();
-    // Browsers wake hidden pages once per minute. Others would see them come and go.
-    const hasSlept = nowMs - tickedMs > GONE_MS;
-    tickedMs = nowMs;
-    for (const [other, { seenMs }] of others) {
-      if (nowMs - seenMs > GONE_MS && others.delete(other)) notify();
-    }
-    const json = JSON.stringify(own);
-    const everyMs = isNew ? FIRST_MS : HEARTBEAT_MS;
-    if (hasSlept || (json === sent && nowMs - sentMs < everyMs)) return;
-    sent = json;
-    sentMs = nowMs;
-    send({ id, state: own, isNew }).then(() => hasSent = true, (reason) => {
-      // After a limit or a failure of `token()`, the next heartbeat can succeed.
-      if (!hasSent || /^4(?!01|29)/.test(reason?.status)) fail(reason);
-    });
-  }
-
-  async function hear(): Promise<void> {
-    for await (const heartbeat of open({ signal: stop.signal })) {
-      // Other programs can send anything.
-      const { id: other, state, isNew: isOtherNew } = Object(heartbeat);
-      if (other === id) isNew = false;
-      if (other === id || !other) continue;
-      const known = others.get(other);
-      const json = JSON.stringify(state);
-      if (json === undefined) others.delete(other);
-      else others.set(other, { json, seenMs: Date.now() });
-      if (known?.json !== json) notify();
-      if (isOtherNew && others.size <= GREETINGS_MAX) sent = undefined;
-    }
-  }
-
-  const leave = () => void send({ id }).catch(() => {});
-  const timer = setInterval(tick, TICK_MS);
-  globalThis.addEventListener?.("pagehide", leave);
-  hear().catch(fail);
+  options.signal?.throwIfAborted();
+  const participant = new Participant(channel, own, options);
+  // The program may never ask for the next list.
+  const forget = onAbort(options.signal, () => participant.leave());
   try {
-    tick();
-    for (;;) {
-      if (!isNews) {
-        await abortable(signal, () =>
-          new Promise<void>((resolve) => {
-            wake = resolve;
-          }));
-      }
-      signal?.throwIfAborted();
-      if (failure) throw failure;
-      isNews = false;
-      yield Array.from(others.values(), ({ json }) => JSON.parse(json));
-    }
+    participant.join();
+    for (;;) yield await abortable(options.signal, () => participant.nextList());
   } finally {
-    clearInterval(timer);
-    globalThis.removeEventListener?.("pagehide", leave);
-    stop.abort();
-    leave();
+    forget();
+    participant.leave();
+  }
+}
+
+/** This page's part in a channel. */
+class Participant<T> {
+  readonly #id = newId();
+  readonly #channel: Signals<Heartbeat<T>>;
+  readonly #own: T;
+  readonly #options: PresenceOptions;
+  readonly #roster = new Roster<T>();
+  readonly #left = new AbortController();
+  #phase: Phase = "joining";
+  /** The last heartbeat, and the longest time until the next one. */
+  #sent = { json: "", atMs: 0, intervalMs: 0 };
+  /** How many heartbeats in a row haven't come back, and when the first of them was sent. */
+  #unheard: { count: number; readonly sinceMs: number } | undefined;
+  #owesAnswer = false;
+  #waiting: UrsulaError | undefined;
+  #failure: { readonly error: unknown } | undefined;
+  #hasNews = true;
+  #wake = (): void => {};
+  #ticker: ReturnType<typeof setInterval> | undefined;
+  #echoTimer: ReturnType<typeof setTimeout> | undefined;
+
+  constructor(channel: Signals<Heartbeat<T>>, own: T, options: PresenceOptions) {
+    this.#channel = channel;
+    this.#own = own;
+    this.#options = options;
+  }
+
+  join(): void {
+    this.#ticker = setInterval(this.#tick, TICK_MS);
+    globalThis.addEventListener?.("pagehide", this.#sayGoodbye);
+    this.#listen().catch((error) => this.#fail(error));
+    this.#tick();
+  }
+
+  leave(): void {
+    if (this.#left.signal.aborted) return;
+    this.#left.abort();
+    clearInterval(this.#ticker);
+    clearTimeout(this.#echoTimer);
+    globalThis.removeEventListener?.("pagehide", this.#sayGoodbye);
+    this.#sayGoodbye();
+  }
+
+  /** Returns the states of the others once they have changed. Throws after a permanent failure. */
+  async nextList(): Promise<T[]> {
+    if (!this.#hasNews) await new Promise<void>((resolve) => this.#wake = resolve);
+    if (this.#failure) throw this.#failure.error;
+    this.#hasNews = false;
+    return this.#roster.states();
+  }
+
+  readonly #sayGoodbye = (): void => {
+    this.#channel.send({ id: this.#id }).catch(() => {});
+  };
+
+  readonly #tick = (): void => {
+    const nowMs = Date.now();
+    if (this.#roster.expire(nowMs)) this.#notify();
+    // `send()` and `open()` don't throw for a lost connection.
+    if (!this.#waiting && this.#unheard && nowMs - this.#unheard.sinceMs > ECHO_MS) {
+      this.#onError(new UrsulaError("unreachable", "heartbeats don't come back from the server"));
+    }
+    try {
+      if (this.#isDue(nowMs)) this.#sendHeartbeat(nowMs);
+    } catch (error) {
+      this.#fail(error);
+    }
+  };
+
+  #isDue(nowMs: number): boolean {
+    // The clock can be set back.
+    const elapsedMs = Math.abs(nowMs - this.#sent.atMs);
+    if (elapsedMs >= this.#sent.intervalMs) return true;
+    if (elapsedMs < TICK_MS || this.#waiting) return false;
+    return this.#owesAnswer || JSON.stringify(this.#own) !== this.#sent.json;
+  }
+
+  #sendHeartbeat(nowMs: number): void {
+    const isNew = this.#phase !== "present";
+    this.#unheard ??= { count: 0, sinceMs: nowMs };
+    const intervalMs = isNew ? TICK_MS + backoffMs(this.#unheard.count) : HEARTBEAT_MS;
+    this.#unheard.count++;
+    this.#sent = { json: JSON.stringify(this.#own), atMs: nowMs, intervalMs };
+    this.#owesAnswer = false;
+    this.#roster.probe(nowMs);
+    this.#channel.send({ id: this.#id, state: this.#own, isNew })
+      .catch((error) => this.#onSendError(error));
+  }
+
+  #onSendError(error: unknown): void {
+    // A TypeError means that JSON can't hold the state.
+    if (error instanceof TypeError) this.#fail(error);
+    // The listener has the same token, and decides whether its refusal is permanent.
+    else if (hasCode(error, "unauthorized")) this.#report(error);
+    else this.#onError(error);
+  }
+
+  async #listen(): Promise<void> {
+    const { signal } = this.#left;
+    for (let retries = 0; !signal.aborted; retries++) {
+      try {
+        for await (const message of this.#channel.open({ signal })) {
+          retries = 0;
+          // Other programs can send anything.
+          if (message?.id && !signal.aborted) this.#receive(message);
+        }
+      } catch (error) {
+        this.#onError(error);
+      }
+      await sleep(backoffMs(retries), signal);
+    }
+  }
+
+  #receive({ id, state, isNew }: Heartbeat<T>): void {
+    if (id === this.#id) return this.#onEcho();
+    if (this.#roster.update(id, state, Date.now())) this.#notify();
+    if (isNew && this.#roster.size <= ANSWERS_MAX) this.#owesAnswer = true;
+    this.#tick();
+  }
+
+  #onEcho(): void {
+    this.#phase = "present";
+    this.#unheard = undefined;
+    this.#sent.intervalMs = HEARTBEAT_MS;
+    this.#report(undefined);
+    // Chromium delays a timer that a network event has set by a second at most.
+    clearTimeout(this.#echoTimer);
+    this.#echoTimer = setTimeout(this.#tick, HEARTBEAT_MS);
+  }
+
+  #onError(error: unknown): void {
+    if (this.#left.signal.aborted) return;
+    const reason = isUrsulaError(error)
+      ? error
+      : new UrsulaError("unreachable", `no token: ${error}`, { cause: error });
+    if (!this.#isTemporary(reason)) return this.#fail(reason);
+    // Greetings and their answers would only add to a channel that is at its rate limit.
+    if (this.#phase === "present" && !hasCode(reason, "signal_limit")) this.#phase = "rejoining";
+    this.#report(reason);
+  }
+
+  #isTemporary(error: unknown): boolean {
+    if (hasCode(error, "unauthorized")) return this.#options.canRenewToken ?? false;
+    // In a later phase, the stream has been deleted.
+    if (hasCode(error, "stream_not_found", "bucket_not_found")) return this.#phase === "joining";
+    return isRetryable(error) || hasCode(error, "unexpected_response");
+  }
+
+  #report(reason: UrsulaError | undefined): void {
+    if (this.#left.signal.aborted) return;
+    if (reason?.code !== this.#waiting?.code) queueMicrotask(() => this.#options.onWait?.(reason));
+    this.#waiting = reason;
+  }
+
+  #fail(error: unknown): void {
+    this.#failure ??= { error };
+    this.leave();
+    this.#notify();
+  }
+
+  #notify(): void {
+    this.#hasNews = true;
+    this.#wake();
   }
 }
