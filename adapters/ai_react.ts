@@ -6,10 +6,13 @@
 
 import type { UIMessage } from "ai";
 // @ts-types="@types/react"
-import { useEffect, useMemo, useState } from "react";
+import { useEffect, useMemo, useRef, useState } from "react";
+import { forgetAll } from "./ai/outbox.ts";
 import { idOf } from "./ai/requests.ts";
 import { ChatSession, type ChatSessionOptions } from "./ai/session.ts";
 import type { ChatView } from "./ai/view.ts";
+import { useCommitEffect } from "./react/commit.ts";
+import { useScope } from "./react/scope.ts";
 
 export type { Ending } from "./ai/log.ts";
 
@@ -38,10 +41,15 @@ export function useDurableChat<M extends UIMessage = UIMessage>(
   options: UseDurableChatOptions<M>,
 ): DurableChat<M> {
   const { stream, throttle = 0 } = options;
-  const session = useMemo(() => new ChatSession(options), [stream]);
+  const scope = useScope(options.ursula.access);
+  const session = useMemo(() => new ChatSession(options), [stream, scope]);
+  const previous = useRef({ stream, scope });
   const [shown, setShown] = useState({ session, view: session.view });
-  useEffect(() => {
+  useCommitEffect(() => {
     session.options = options;
+    // The next user must neither see nor send the questions that the previous one has left.
+    if (scope !== previous.current.scope) forgetAll(previous.current.stream);
+    previous.current = { stream, scope };
   });
   useEffect(() => {
     let status = session.view.status;

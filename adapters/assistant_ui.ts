@@ -12,7 +12,9 @@ import type {
   MessageStorageEntry,
   ThreadHistoryAdapter,
 } from "@assistant-ui/react";
-import type { Stream } from "@ursula/client";
+import type { Stream, WaitOptions } from "@ursula/client";
+import { ThreadLog } from "./assistant_ui_log.ts";
+import { identityOf } from "./identity.ts";
 
 /** A message of the stream. The last one with an id counts. */
 export type ThreadEntry =
@@ -32,44 +34,38 @@ const OWN_FORMAT = "assistant-ui";
  * const history = createThreadHistory(ursula.stream(`threads/${threadId}`));
  * const runtime = useLocalRuntime(model, { adapters: { history } });
  * ```
+ *
+ * Loads and writes wait for an outage or a failing token function to pass, and tell `onWait` why.
+ *
+ * The runtime loads the thread anew for another name, server, or user of a fixed token. If users with
+ * token functions share a name, give the component the user's ID as its `key`.
  */
-export function createThreadHistory(stream: Stream<ThreadEntry>): ThreadHistoryAdapter {
-  async function add(entry: ThreadEntry): Promise<void> {
-    // Without what JSON can't hold, such as the files of attachments, whose content is separate.
-    const kept = JSON.parse(JSON.stringify(entry));
-    try {
-      await stream.append(kept);
-    } catch (error) {
-      if ((error as { readonly code?: string }).code !== "stream_not_found") throw error;
-      await stream.create();
-      await stream.append(kept);
-    }
-  }
+export function createThreadHistory(
+  stream: Stream<ThreadEntry>,
+  options: WaitOptions = {},
+): ThreadHistoryAdapter {
+  const log = new ThreadLog(stream, options);
 
   /** Returns the messages that are left, and the id of the one that ends the visible branch. */
   async function load(format: string) {
     const tree = new Tree();
-    try {
-      for await (const entry of stream.open({ live: false })) {
-        if ("deleted" in entry) tree.delete(entry.id);
-        else if (entry.format === format) tree.put(entry);
-      }
-    } catch (error) {
-      if ((error as { readonly code?: string }).code !== "stream_not_found") throw error;
+    for (const entry of await log.read()) {
+      if ("deleted" in entry) tree.delete(entry.id);
+      else if (entry.format === format) tree.put(entry);
     }
     return tree.result();
   }
 
   const remove = async (ids: readonly string[]) => {
-    for (const id of ids) await add({ id, deleted: true });
+    for (const id of ids) await log.append({ id, deleted: true });
   };
   const put = ({ message, parentId, runConfig }: ExportedMessageRepositoryItem) => {
     const content: Stored = { message, ...runConfig !== undefined && { runConfig } };
-    return add({ id: message.id, parent_id: parentId, format: OWN_FORMAT, content });
+    return log.append({ id: message.id, parent_id: parentId, format: OWN_FORMAT, content });
   };
   return {
     // The runtime loads another thread when this changes.
-    scopeId: stream.name,
+    scopeId: `${stream.name} ${identityOf(stream.access)}`,
     async load() {
       const { headId, entries } = await load(OWN_FORMAT);
       const messages = entries.map(({ parent_id: parentId, content }) => {
@@ -87,7 +83,7 @@ export function createThreadHistory(stream: Stream<ThreadEntry>): ThreadHistoryA
     ): GenericThreadHistoryAdapter<M> {
       const { format } = adapter;
       const put = (item: MessageFormatItem<M>, id = adapter.getId(item.message)) =>
-        add({ id, parent_id: item.parentId, format, content: adapter.encode(item) });
+        log.append({ id, parent_id: item.parentId, format, content: adapter.encode(item) });
       return {
         async load() {
           const { headId, entries } = await load(format);

@@ -1,17 +1,42 @@
 /**
- * Recognizes errors of the client, also those from another copy of it.
+ * Classifies errors of the client, also those from another copy of it.
  *
  * @module
  */
 
-const GONE = /^(stream_not_found|stream_gone|bucket_not_found|incarnation_mismatch)$/;
+import { type Access, hasCode, isRetryable, UrsulaError } from "@ursula/client";
 
-/** Returns the code of an `UrsulaError`. */
-export function codeOf(error: unknown): string | undefined {
-  return Object(error).code;
+/** Whether a request has failed because its stream doesn't exist. */
+export function isMissing(error: unknown): boolean {
+  return hasCode(error, "stream_not_found", "bucket_not_found");
 }
 
 /** Whether a request has failed because its stream doesn't exist, or is another one now. */
 export function isGone(error: unknown): boolean {
-  return GONE.test(codeOf(error) ?? "");
+  return isMissing(error) || hasCode(error, "stream_gone", "incarnation_mismatch");
+}
+
+/** Wraps other errors of a request, such as that of a token function, as `unreachable`. */
+export function asUrsulaError(error: unknown): UrsulaError {
+  if (Object(error).name === "UrsulaError") return error as UrsulaError;
+  return new UrsulaError("unreachable", String(error), { cause: error });
+}
+
+/**
+ * Whether a page should wait for a failure to pass. Besides the errors that the client retries, these
+ * are a proxy's own responses, such as a login page, and all trouble with a token function.
+ */
+export function isTemporary(error: unknown, { token }: Access): boolean {
+  if (hasCode(error, "unauthorized")) return typeof token === "function";
+  // A proxy will always refuse a request that is too large for it.
+  if (hasCode(error, "unexpected_response")) return error.status !== 413;
+  return isRetryable(asUrsulaError(error));
+}
+
+/** Creates the error of a reader that needs every message, and has found a gap. */
+export function gapError(stream: string): UrsulaError {
+  return new UrsulaError(
+    "offset_trimmed",
+    `messages of ${stream} were deleted before they were read`,
+  );
 }

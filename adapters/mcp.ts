@@ -5,6 +5,7 @@
  */
 
 import type { Stream, Ursula } from "@ursula/client";
+import { gapError } from "./errors.ts";
 
 /** A message of the protocol, in the types of the SDK. */
 interface McpMessage {
@@ -137,6 +138,7 @@ async function sendEvents(
 ): Promise<void> {
   const { events, streamId, send, offset: from } = replay;
   for await (const batch of events.open({ ...options, from }).batches()) {
+    if (batch.skipped) throw gapError(events.name);
     for (const [index, text] of batch.messages.entries()) {
       const message = JSON.parse(text);
       replay.offset = batch.offsets?.[index + 1] ?? batch.offset;

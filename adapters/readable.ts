@@ -1,4 +1,5 @@
-import type { Stream } from "@ursula/client";
+import { hasCode, type Stream, UrsulaError } from "@ursula/client";
+import { gapError } from "./errors.ts";
 
 /** The last `seq` of a stream whose source has failed. */
 const FAILED = "failed";
@@ -12,7 +13,7 @@ export async function storeTexts(
     await stream.append(texts);
   } catch (error) {
     // Somebody has stopped the answer.
-    if ((error as { readonly code?: string }).code === "stream_closed") return;
+    if (hasCode(error, "stream_closed")) return;
     await stream.append("", { seq: FAILED }).then(() => stream.close()).catch(() => {});
     throw error;
   }
@@ -30,7 +31,7 @@ export function readableOf(
   stored?: Promise<void>,
 ): ReadableStream<string> {
   const stop = new AbortController();
-  const texts = stream.open({ signal: stop.signal })[Symbol.asyncIterator]();
+  const texts = allTexts(stream, stop.signal);
   let skip = skipCharacters;
   return new ReadableStream({
     async pull(controller) {
@@ -45,4 +46,19 @@ export function readableOf(
     },
     cancel: () => stop.abort(),
   });
+}
+
+/** Yields the texts of a stream, and throws where some are missing. */
+async function* allTexts(
+  stream: Stream<string>,
+  signal: AbortSignal,
+): AsyncGenerator<string, void> {
+  for await (const batch of stream.open({ signal }).batches()) {
+    const { messages, skipped, snapshot, truncatedOffset: offset } = batch;
+    if (skipped || snapshot) throw gapError(stream.name);
+    if (offset !== undefined) {
+      throw new UrsulaError("stream_truncated", "a recovery has cut off the answer", { offset });
+    }
+    yield* messages;
+  }
 }

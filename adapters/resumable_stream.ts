@@ -4,7 +4,8 @@
  * @module
  */
 
-import type { Stream, Ursula } from "@ursula/client";
+import { hasCode, type Stream, type Ursula } from "@ursula/client";
+import { isMissing } from "./errors.ts";
 import { readableOf, storeTexts } from "./readable.ts";
 
 /** Options of {@linkcode createResumableStreamContext}. */
@@ -60,7 +61,7 @@ export function createResumableStreamContext(
   async function newestOf(id: string): Promise<string> {
     if (!replace) return id;
     const page = await laterOf(id).last(1).catch((error) => {
-      if (!/^(stream|bucket)_not_found$/.test(error.code)) throw error;
+      if (!isMissing(error)) throw error;
     });
     return page?.messages[0] ?? id;
   }
@@ -68,7 +69,7 @@ export function createResumableStreamContext(
   /** Returns false if it exists. */
   function create(answer: Stream<string>): Promise<boolean> {
     return answer.create({ ttlSeconds }).catch((error) => {
-      if (error.code !== "stream_exists") throw error; // it is closed
+      if (!hasCode(error, "stream_exists")) throw error; // it is closed
       return false;
     });
   }

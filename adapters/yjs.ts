@@ -9,11 +9,12 @@
  * @module
  */
 
-import type { Batch, Stream, Ursula, UrsulaError } from "@ursula/client";
+import { type Batch, hasCode, type Stream, type Ursula, type UrsulaError } from "@ursula/client";
 import type { Awareness } from "y-protocols/awareness";
 import * as Y from "yjs";
-import { isGone } from "./errors.ts";
-import { backOff } from "./pause.ts";
+import { asUrsulaError, isGone, isMissing } from "./errors.ts";
+import { pause, untilAborted } from "./pause.ts";
+import { retryDelayMs } from "./retry.ts";
 import { shareCursors } from "./yjs_cursors.ts";
 import { framed, updatesIn } from "./yjs_frames.ts";
 
@@ -141,14 +142,14 @@ export class UrsulaProvider {
 
   /** Starts again after each error, with the server's state. */
   async #run(signal: AbortSignal): Promise<void> {
-    for (let failures = 0; !signal.aborted; await backOff(failures++, signal)) {
+    for (let failures = 0; !signal.aborted;) {
       const session = new AbortController(), end = () => session.abort();
       signal.addEventListener("abort", end);
       try {
         await this.#follow(session, () => {
           failures = 0;
           if (this.synced) return;
-          if (this.awareness) shareCursors(this.awareness, this.#stream.signals(), signal);
+          if (this.awareness) shareCursors(this.awareness, this.#stream, signal);
           this.#set("synced", true);
         });
       } catch (error) {
@@ -156,6 +157,8 @@ export class UrsulaProvider {
         this.#send = undefined;
         if (this.#incarnation !== undefined && isGone(error)) this.disconnect();
         this.#emit("error", error as Error);
+        end();
+        await this.#backOff(error, failures++, signal);
       } finally {
         signal.removeEventListener("abort", end);
         end();
@@ -173,6 +176,9 @@ export class UrsulaProvider {
       session.signal.throwIfAborted();
       if (batch.truncatedOffset !== undefined) {
         throw new Error("the server has lost edits in a recovery, so they are sent again");
+      }
+      if (batch.skipped && !batch.snapshot && !isFirst) {
+        throw new Error("retention has deleted unread edits, so the document is loaded again");
       }
       this.#incarnation = batch.incarnation;
       if (isFirst || batch.snapshot !== undefined) {
@@ -197,28 +203,31 @@ export class UrsulaProvider {
       onSynced();
     }
     // The stream is closed. Edits are still tried, so that their errors are reported.
-    await new Promise((_, reject) => {
-      session.signal.throwIfAborted();
-      session.signal.addEventListener("abort", () => reject(session.signal.reason));
-    });
+    await untilAborted(session.signal);
+    throw session.signal.reason;
   }
 
   /** Returns the state and all later messages. Creates the document if there never was one. */
   async *#batches(signal: AbortSignal): AsyncGenerator<Batch<Uint8Array, Uint8Array>, void, void> {
+    const onWait = (reason: UrsulaError | undefined): void => {
+      if (reason && !signal.aborted) this.#emit("error", reason);
+    };
     const open = (from: string) =>
-      this.#stream.open({ from, incarnation: this.#incarnation, signal }).batches();
+      this.#stream.open({ from, incarnation: this.#incarnation, signal, onWait }).batches();
     for (let isCreated = false;; isCreated = true) {
       try {
         return yield* open("state");
       } catch (error) {
-        const { status, code } = error as UrsulaError;
-        const isNew = status === 404 && this.#incarnation === undefined && !isCreated;
-        if (!isNew && code === "fold_not_found") return yield* open("-1");
+        const hasNoFold = hasCode(error, "fold_not_found");
+        const isNew = (hasNoFold || isMissing(error)) && this.#incarnation === undefined &&
+          !isCreated;
+        if (!isNew && hasNoFold) return yield* open("-1");
         if (!isNew) throw error;
       }
-      // With 409, the stream exists with other settings.
-      await this.#stream.create({ yjs: true, signal })
-        .catch((error: UrsulaError) => error.status === 409 || Promise.reject(error));
+      await this.#stream.create({ yjs: true, signal }).catch((error) => {
+        // After any conflict, such as other settings or another fold, the stream may be readable.
+        if (asUrsulaError(error).status !== 409) throw error;
+      });
     }
   }
 
@@ -237,20 +246,24 @@ export class UrsulaProvider {
           failures = 0;
         } catch (error) {
           if (signal.aborted) return;
-          const { status, code } = error as UrsulaError;
-          if (code === "stream_truncated") return session.abort(error);
-          if (status === 413 && part.length > 1) {
+          if (hasCode(error, "stream_truncated")) return session.abort(error);
+          // The 413 of a proxy has no code.
+          if (asUrsulaError(error).status === 413 && part.length > 1) {
             bytesMax >>= 1;
             continue;
           }
           this.#emit("error", error as Error);
-          await backOff(failures++, signal);
+          await this.#backOff(error, failures++, signal);
         }
       }
       if (!signal.aborted && this.#send === add) this.#set("saved", true);
     };
     const add = (update: Uint8Array) => void (updates.push(update) === 1 && sendAll());
     return { add, isEmpty: () => updates.length === 0 };
+  }
+
+  #backOff(error: unknown, retries: number, signal: AbortSignal): Promise<void> {
+    return pause(retryDelayMs(error, this.#stream.access, retries), signal);
   }
 
   #set(name: "synced" | "saved", value: boolean): void {

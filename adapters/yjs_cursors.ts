@@ -7,15 +7,17 @@
  * @module
  */
 
-import type { Signals } from "@ursula/client";
+import { backoffMs, type Stream } from "@ursula/client";
 import {
   applyAwarenessUpdate,
   type Awareness,
   encodeAwarenessUpdate,
   removeAwarenessStates,
 } from "y-protocols/awareness";
-import { backOff } from "./pause.ts";
+import { pause } from "./pause.ts";
+import { retryDelayMs } from "./retry.ts";
 import { framed, updatesIn } from "./yjs_frames.ts";
+import { Heartbeat } from "./yjs_heartbeat.ts";
 
 const NO_STATES = Uint8Array.of(0);
 
@@ -24,37 +26,48 @@ type Change = Readonly<Record<"added" | "updated" | "removed", readonly number[]
 /** Shares an awareness until the signal is aborted. Cursors that can't be sent are no error. */
 export function shareCursors(
   awareness: Awareness,
-  channel: Signals<Uint8Array>,
+  stream: Pick<Stream, "signals" | "access">,
   signal: AbortSignal,
 ): void {
   const { clientID } = awareness;
-  const send = (...updates: Uint8Array[]) => channel.send(framed(updates)).catch(() => {});
-  /** Others ignore a state whose clock they know, even if they have removed it since. */
-  const renew = () => awareness.setLocalState(awareness.getLocalState());
-  const leave = () => void send(encodeAwarenessUpdate(awareness, [clientID], new Map()));
+  const channel = stream.signals<Uint8Array>();
+  const heartbeat = new Heartbeat(awareness);
   /** The states in its own greetings. */
   const greetings = new Set<string>();
   let isDue = false, isSending = false, isGreeting = false, isHeard = false;
+
+  function leave(): void {
+    channel.send(framed([encodeAwarenessUpdate(awareness, [clientID], new Map())])).catch(() => {});
+  }
 
   /** Sends one request at a time, with the newest state. */
   async function show(): Promise<void> {
     isDue = true;
     if (isSending) return;
     isSending = true;
-    while (isDue && !signal.aborted) {
+    for (let retries = 0; isDue && !signal.aborted;) {
       const own = encodeAwarenessUpdate(awareness, [clientID]);
       const updates = isGreeting ? [own, NO_STATES] : [own];
       if (isGreeting) greetings.add(`${own}`);
       isDue = isGreeting = false;
-      await send(...updates);
+      try {
+        await channel.send(framed(updates));
+        retries = 0;
+      } catch (error) {
+        isDue = true;
+        await pause(retryDelayMs(error, stream.access, retries++), signal);
+      }
     }
     isSending = false;
   }
 
   function onUpdate({ added, updated, removed }: Change, origin: unknown): void {
     // The official provider doesn't greet.
-    if (origin === channel && added.length > 0) renew();
-    else if ([...added, ...updated, ...removed].includes(clientID)) void show();
+    if (origin === channel && added.length > 0) heartbeat.renew();
+    else if ([...added, ...updated, ...removed].includes(clientID)) {
+      heartbeat.onOwnUpdate();
+      void show();
+    }
   }
 
   function hear(message: Uint8Array): void {
@@ -63,7 +76,7 @@ export function shareCursors(
       for (const update of updates) applyAwarenessUpdate(awareness, update, channel);
       if (`${updates[1]}` !== `${NO_STATES}`) return;
       if (greetings.has(`${updates[0]}`)) isHeard = true;
-      else renew();
+      else heartbeat.renew();
     } catch {
       // Other programs can send anything.
     }
@@ -71,26 +84,30 @@ export function shareCursors(
 
   async function greet(until: AbortSignal): Promise<void> {
     isHeard = false;
-    for (let count = 0; !isHeard && !until.aborted; await backOff(count++, until)) {
+    for (let count = 0; !isHeard && !until.aborted; await pause(backoffMs(count++), until)) {
       isGreeting = true;
-      renew();
+      heartbeat.renew();
     }
   }
 
   async function listen(): Promise<void> {
-    for (let failures = 0; !signal.aborted; await backOff(failures++, signal)) {
+    for (let retries = 0; !signal.aborted;) {
       const ended = new AbortController();
+      let failure: unknown;
       greetings.clear();
       void greet(ended.signal);
       try {
         for await (const message of channel.open({ signal })) {
-          failures = 0;
+          retries = 0;
           hear(message);
+          if (!signal.aborted) heartbeat.onSignal();
         }
-      } catch {
+      } catch (error) {
         // The reader of the document has the same problem, and reports it.
+        failure = error;
       }
       ended.abort();
+      await pause(retryDelayMs(failure, stream.access, retries++), signal);
     }
   }
 
@@ -99,6 +116,7 @@ export function shareCursors(
   signal.addEventListener("abort", () => {
     awareness.off("update", onUpdate);
     globalThis.removeEventListener?.("pagehide", leave);
+    heartbeat.stop();
     leave();
     const others = [...awareness.getStates().keys()].filter((id) => id !== clientID);
     removeAwarenessStates(awareness, others, channel);

@@ -5,7 +5,7 @@
  * @module
  */
 
-import type { Stream, Ursula } from "@ursula/client";
+import { hasCode, type Stream, type Ursula } from "@ursula/client";
 import type { UIMessage, UIMessageChunk } from "ai";
 import {
   chunksOf,
@@ -16,7 +16,7 @@ import {
   messagesOf,
   streamOfAttempt,
 } from "./chunks.ts";
-import { codeOf, isGone } from "../errors.ts";
+import { isGone } from "../errors.ts";
 import { appendAt, type Attempt, type Ended, type Ending, readChat } from "./log.ts";
 import { pause } from "../pause.ts";
 import { settle } from "./tools.ts";
@@ -91,7 +91,7 @@ export class AttemptStream {
       if (stop.signal.aborted) ending = INTERRUPTED;
     } catch (error) {
       if (!stop.signal.aborted && !isOver(error)) console.error(error);
-      ending = codeOf(error) === "payload_too_large" ? TOO_LARGE : INTERRUPTED;
+      ending = hasCode(error, "payload_too_large") ? TOO_LARGE : INTERRUPTED;
     }
     if (ending) stop.abort();
     written.abort();
@@ -136,7 +136,11 @@ export class AttemptStream {
   async #items(): Promise<Item[]> {
     const items: Item[] = [];
     try {
-      for await (const item of this.#stream.open({ live: false })) items.push(item);
+      for await (const batch of this.#stream.open({ live: false }).batches()) {
+        // Without its end, the answer counts as interrupted.
+        if (batch.skipped || batch.snapshot || batch.truncatedOffset !== undefined) break;
+        for (const item of batch.messages) items.push(item);
+      }
     } catch (error) {
       if (!isGone(error)) throw error;
     }
@@ -156,7 +160,7 @@ export class AttemptStream {
           return ended;
         }
       } catch (error) {
-        if (codeOf(error) !== "payload_too_large" || isTooLarge) throw error;
+        if (!hasCode(error, "payload_too_large") || isTooLarge) throw error;
         isTooLarge = true;
       }
     }
@@ -178,7 +182,7 @@ export class AttemptStream {
 }
 
 function isOver(error: unknown): boolean {
-  return codeOf(error) === "stream_closed" || isGone(error);
+  return hasCode(error, "stream_closed") || isGone(error);
 }
 
 /** The SDK reports a failure as a chunk, and then ends its stream normally. */

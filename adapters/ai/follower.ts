@@ -4,10 +4,11 @@
  * @module
  */
 
-import type { Ursula } from "@ursula/client";
+import { hasCode, type Ursula, type UrsulaError } from "@ursula/client";
 import type { UIMessage, UIMessageChunk } from "ai";
 import { chunksOf, isData, type Item, messagesOf, streamOfAttempt } from "./chunks.ts";
-import { codeOf, isGone } from "../errors.ts";
+import { batchesUntilRefused } from "../batches.ts";
+import { asUrsulaError, isGone, isTemporary } from "../errors.ts";
 import {
   apply,
   type Attempt,
@@ -16,7 +17,8 @@ import {
   EMPTY,
   type Ended,
 } from "./log.ts";
-import { lookMs, pause, retryMs } from "../pause.ts";
+import { pause, untilAborted } from "../pause.ts";
+import { retryDelayMs } from "../retry.ts";
 
 /** What a {@linkcode Follower} reports. */
 export interface FollowerListener {
@@ -45,19 +47,21 @@ export class Follower {
   isLoaded = false;
   /** Why the log can't be read at the moment. */
   error: unknown;
-  /** Whether the reader of the log waits for a connection or a limit. */
-  isWaiting = false;
+  /** The temporary failure for whose end the reader of the log waits. */
+  waiting: UrsulaError | undefined;
   /** Counts how often the log was deleted, replaced or cut off. */
   losses = 0;
 
   readonly #ursula: () => Ursula;
   readonly #name: string;
   readonly #listener: FollowerListener;
+  /** Ends all readers of the current server and user. */
+  #scope = new AbortController();
   #hurry = new AbortController();
   /** Ends the current reader of the log. */
   #restart = new AbortController();
   /** Called when the next reader has reached the end of the log. */
-  #waiting: (() => void)[] = [];
+  #onRead: (() => void)[] = [];
   /** The attempt whose stream is being read. */
   #key: string | undefined;
   /** Resolves when that stream has been read. */
@@ -77,7 +81,7 @@ export class Follower {
     this.#listener = listener;
   }
 
-  /** The backend has stored something. If the log was missing, this looks for it now. */
+  /** Tries a missing or refused log again now, because it was written or the token is new. */
   expect(): void {
     this.#hurry.abort();
   }
@@ -85,47 +89,71 @@ export class Follower {
   /** Reads the log from its beginning. Resolves when `chat` has all that was stored before. */
   readAgain(): Promise<void> {
     this.#restart.abort();
-    return new Promise((resolve) => this.#waiting.push(resolve));
+    return new Promise((resolve) => this.#onRead.push(resolve));
+  }
+
+  /** Drops all that was read, and starts anew with the newest client. */
+  reset(): void {
+    this.#scope.abort();
+    this.chat = EMPTY;
+    this.answer = this.error = this.waiting = undefined;
+    this.isLoaded = false;
+    this.losses++;
+    this.#listener.onChange();
   }
 
   /** Reads until the signal is aborted, whatever fails. */
   async run(signal: AbortSignal): Promise<void> {
+    signal.addEventListener("abort", () => this.#scope.abort());
+    while (!signal.aborted) {
+      this.#scope = new AbortController();
+      await this.#follow(this.#scope.signal);
+    }
+  }
+
+  async #follow(signal: AbortSignal): Promise<void> {
     this.#key = undefined;
     signal.addEventListener("abort", () => this.#restart.abort());
-    for (let failures = 0, looks = 0; !signal.aborted;) {
+    for (let retries = 0; !signal.aborted;) {
       const hurry = (this.#hurry = new AbortController()).signal;
       const restart = (this.#restart = new AbortController()).signal;
-      const waiting = [...this.#waiting];
+      const waiting = [...this.#onRead];
       const onRead = () => {
-        this.#waiting = this.#waiting.filter((resolve) => !waiting.includes(resolve));
+        this.#onRead = this.#onRead.filter((resolve) => !waiting.includes(resolve));
         for (const resolve of waiting.splice(0)) resolve();
       };
       const ursula = this.#ursula();
       try {
-        await this.#readLog(ursula, signal, restart, onRead);
-      } catch (error) {
-        if (signal.aborted) return;
-        const hadProblem = this.isWaiting || this.error;
-        this.isWaiting = false;
-        if (restart.aborted) continue;
-        if (codeOf(error) === "incarnation_mismatch") this.losses++;
-        else if (isGone(error)) {
-          // A chat also has no stream before its first question.
-          const isLost = this.chat.changes.length > 0;
-          if (isLost) {
-            this.losses++;
-            looks = 0;
-          }
-          if (isLost || hadProblem || !this.isLoaded) this.#show(EMPTY, signal);
+        await this.#readLog(ursula, signal, restart, () => {
+          retries = 0;
           onRead();
-          await pause(lookMs(looks++), signal, hurry, restart);
-        } else if (ursula === this.#ursula()) {
-          this.error = error;
-          this.#listener.onChange();
-          await pause(retryMs(failures++), signal, hurry, restart);
-        }
+        });
+      } catch (error) {
+        if (restart.aborted) continue;
+        // A client from each render is always outdated, so this only excuses the first failure.
+        const hasNewerClient = retries === 0 && ursula !== this.#ursula();
+        if (hasCode(error, "incarnation_mismatch")) this.losses++;
+        else if (isGone(error)) {
+          this.#showMissing(signal);
+          onRead();
+        } else if (!hasNewerClient) this.#showFailure(error, ursula);
+        const delayMs = retryDelayMs(error, ursula.access, retries++);
+        if (!hasNewerClient) await pause(delayMs, hurry, restart);
       }
     }
+  }
+
+  /** A chat has no stream before its first question, and after it was deleted. */
+  #showMissing(signal: AbortSignal): void {
+    const isLost = this.chat.changes.length > 0;
+    if (isLost) this.losses++;
+    if (isLost || this.waiting || this.error || !this.isLoaded) this.#show(EMPTY, signal);
+  }
+
+  #showFailure(error: unknown, { access }: Ursula): void {
+    this.error = error;
+    this.waiting = isTemporary(error, access) ? asUrsulaError(error) : undefined;
+    this.#listener.onChange();
   }
 
   /**
@@ -143,14 +171,18 @@ export class Follower {
     let chat = EMPTY;
     const ends: [Ended, Conversation][] = [];
     let isLive = false;
-    const onWait = (reason: unknown) => {
-      this.isWaiting = reason !== undefined;
+    const onWait = (reason: UrsulaError | undefined) => {
+      if (restart.aborted) return;
+      this.waiting = reason;
       this.#listener.onChange();
     };
-    const batches = ursula.stream<ChatEvent>(this.#name).open({ signal: restart, onWait })
-      .batches();
-    for await (const { messages, upToDate, truncatedOffset } of batches) {
+    const log = ursula.stream<ChatEvent>(this.#name);
+    for await (const batch of batchesUntilRefused(log, { signal: restart, onWait })) {
+      restart.throwIfAborted();
+      const { messages, upToDate, truncatedOffset, skipped } = batch;
       if (truncatedOffset !== undefined) return void this.losses++;
+      // The events before a gap are deleted, too, so the backend and new pages don't have them.
+      if (skipped) chat = EMPTY;
       for (const event of messages) {
         chat = apply(chat, event);
         if (event?.type === "end") ends.push([event, chat]);
@@ -162,7 +194,7 @@ export class Follower {
       onRead();
     }
     // Somebody has closed the stream, so the chat stays as it is.
-    while (!restart.aborted) await pause(lookMs(Infinity), restart);
+    await untilAborted(restart);
   }
 
   /** Reports a new end. An answer can have begun and ended between two batches of the log. */
@@ -186,7 +218,7 @@ export class Follower {
     const start = chat.messages.at(-1);
     this.chat = chat;
     this.isLoaded = true;
-    this.error = undefined;
+    this.error = this.waiting = undefined;
     if (attempt?.key !== this.#key) {
       this.#key = attempt?.key;
       this.answer = undefined;
@@ -226,10 +258,15 @@ export class Follower {
     onBatch: () => void,
   ): AsyncGenerator<UIMessageChunk> {
     let from: string | undefined;
-    for (let failures = 0;; await pause(retryMs(failures++), signal)) {
+    for (let retries = 0;;) {
       const stream = this.#ursula().stream<Item>(streamOfAttempt(this.#name, attempt));
       try {
-        for await (const { messages, offset } of stream.open({ from, signal }).batches()) {
+        for await (
+          const { messages, offset, skipped } of batchesUntilRefused(stream, { from, signal })
+        ) {
+          // The answer stays as it is until the log has its end.
+          if (skipped) return;
+          retries = 0;
           from = offset;
           onBatch();
           for (const chunk of chunksOf(messages)) {
@@ -242,6 +279,7 @@ export class Follower {
       } catch (error) {
         // The log gets the whole message in any case.
         if (isGone(error) || !isCurrent()) return;
+        await pause(retryDelayMs(error, stream.access, retries++), signal);
       }
     }
   }

@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { Ursula } from "@ursula/client";
+import { hasCode, isRetryable, type Ursula } from "@ursula/client";
 import { generateId, type UIMessage } from "ai";
 import { type Answer, chunksIn } from "./answers.ts";
 import { AttemptStream, BEATS_MISSED_MAX } from "./attempts.ts";
@@ -265,11 +265,11 @@ export function createChatHandler<M extends UIMessage = UIMessage>(
 
 /** Pages send a change again after 503. Errors of the app itself are left to its framework. */
 function responseFor(error: unknown): Response {
-  const { name, code, status } = Object(error);
-  if (name !== "UrsulaError") throw error;
-  if (code === "bucket_full") return refusal(507, "There is no space left. Delete some chats.");
-  if (code === "payload_too_large") return refusal(413, "This message is too large.");
-  if (code !== "unreachable" && status !== 408 && status !== 429 && status < 500) throw error;
+  if (hasCode(error, "bucket_full")) {
+    return refusal(507, "There is no space left. Delete some chats.");
+  }
+  if (hasCode(error, "payload_too_large")) return refusal(413, "This message is too large.");
+  if (!isRetryable(error)) throw error;
   console.error(error);
   return refusal(503, "The chat can't be stored at the moment.");
 }

@@ -8,9 +8,9 @@
  * @module
  */
 
-import type { Stream, Ursula } from "@ursula/client";
+import { hasCode, type Stream, type Ursula } from "@ursula/client";
 import type { FinishReason, UIMessage } from "ai";
-import { codeOf, isGone } from "../errors.ts";
+import { isGone } from "../errors.ts";
 
 /** Why an answer is incomplete. */
 export interface Ending {
@@ -118,7 +118,9 @@ export async function readChat<M extends UIMessage = UIMessage>(
   let chat: StoredConversation = EMPTY;
   try {
     for await (const batch of ursula.stream<ChatEvent>(name).open({ live: false }).batches()) {
-      const { messages, offset, incarnation } = batch;
+      const { messages, offset, incarnation, skipped } = batch;
+      // The events before a gap are deleted, too, and no later reader has them.
+      if (skipped) chat = EMPTY;
       chat = { ...messages.reduce(apply, chat), offset, incarnation };
     }
   } catch (error) {
@@ -138,7 +140,7 @@ export async function appendAt(
     await log.append(event, { ifMatch: offset });
     return true;
   } catch (error) {
-    if (codeOf(error) === "offset_mismatch" || isGone(error)) return false;
+    if (hasCode(error, "offset_mismatch") || isGone(error)) return false;
     throw error;
   }
 }

@@ -115,6 +115,11 @@ export function forget(stream: string, { change }: Entry): void {
   replace(stream, change.id, []);
 }
 
+/** Removes all saved entries of a chat. */
+export function forgetAll(stream: string): void {
+  for (const entry of savedEntries(stream)) forget(stream, entry);
+}
+
 /** Changes one entry only, because a view that was left can still be sending others. */
 function replace(stream: string, id: string, added: readonly Entry[]): void {
   const entries = [...savedEntries(stream).filter(({ change }) => change.id !== id), ...added];

@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { Ursula } from "@ursula/client";
+import { backoffMs, isRetryable, type Ursula } from "@ursula/client";
 import {
   type AbstractChat,
   type ChatInit,
@@ -16,11 +16,11 @@ import {
 } from "ai";
 import { hasToWait, type Intent } from "./changes.ts";
 import { hasContent } from "./chunks.ts";
-import { codeOf } from "../errors.ts";
+import { identityOf } from "../identity.ts";
 import { Follower } from "./follower.ts";
 import type { Attempt, Conversation, Ended } from "./log.ts";
 import { type BackendOptions, type Entry, forget, post, save, savedEntries } from "./outbox.ts";
-import { pause, retryMs } from "../pause.ts";
+import { pause } from "../pause.ts";
 import { needsOutput } from "./tools.ts";
 import { type ChatView, predict, type Prediction, shownMessages } from "./view.ts";
 
@@ -51,8 +51,7 @@ const OUTDATED = "The chat has changed in the meantime, so your edit was not sav
 
 /** Shows a chat and changes it. The functions that `useChat()` also has take the same arguments. */
 export class ChatSession<M extends UIMessage = UIMessage> {
-  /** Can be replaced, except for `stream`. Another `ursula` is used from the next request on. */
-  options: ChatSessionOptions<M>;
+  #options: ChatSessionOptions<M>;
   #view: ChatView<M>;
   readonly #stream: string;
   readonly #follower: Follower;
@@ -75,7 +74,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
 
   /** Sends no request before the first listener or change. */
   constructor(options: ChatSessionOptions<M>) {
-    this.options = options;
+    this.#options = options;
     this.#stream = options.stream;
     this.#follower = new Follower(() => this.options.ursula, options.stream, {
       onChange: () => this.#update(),
@@ -84,6 +83,24 @@ export class ChatSession<M extends UIMessage = UIMessage> {
       onSilence: (attempt) => this.#check(attempt),
     });
     this.#view = this.#viewOf(this.#predict());
+  }
+
+  /**
+   * Can be replaced, except for `stream`. With another server or another user's fixed token, the chat
+   * is loaded anew. Any other `ursula` is used from the next request on. Unsent changes are kept, so
+   * give each user a session of their own.
+   */
+  get options(): ChatSessionOptions<M> {
+    return this.#options;
+  }
+
+  set options(options: ChatSessionOptions<M>) {
+    const before = this.#options.ursula.access, after = options.ursula.access;
+    this.#options = options;
+    if (identityOf(before) !== identityOf(after)) this.#follower.reset();
+    else if (typeof after.token === "string" && after.token !== before.token) {
+      this.#follower.expect();
+    }
   }
 
   /** What to show. It is another object after each change. */
@@ -271,7 +288,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
       if (entry.isStored) this.#expect(entry, signal);
       this.#update();
       failures = isDone ? 0 : failures + 1;
-      if (!isDone) await pause(retryMs(failures - 1), signal);
+      if (!isDone) await pause(backoffMs(failures - 1), signal);
     }
   }
 
@@ -344,10 +361,9 @@ export class ChatSession<M extends UIMessage = UIMessage> {
   }
 
   #viewOf({ chat, active }: Prediction): ChatView<M> {
-    const { answer, chat: stored, error: readError, isLoaded, isWaiting } = this.#follower;
-    const isOffline = codeOf(readError) === "unreachable";
+    const { answer, chat: stored, error: readError, isLoaded, waiting } = this.#follower;
     const error = this.#entries.find(({ error }) => error)?.error ?? this.#checkError ??
-      (readError && !isOffline ? errorOf(readError) : this.#failureOf(chat));
+      (readError && !isRetryable(readError) ? errorOf(readError) : this.#failureOf(chat));
     const isStreaming = active[0] === stored.attempt?.id && answer && hasContent(answer);
     const idle = error ? "error" : "ready";
     return {
@@ -356,7 +372,8 @@ export class ChatSession<M extends UIMessage = UIMessage> {
       error,
       endings: chat.endings,
       isLoading: !isLoaded && !readError,
-      isReconnecting: isOffline || isWaiting ||
+      waiting,
+      isReconnecting: waiting !== undefined ||
         (this.#isUnreachable && this.#nextEntry() !== undefined),
     };
   }

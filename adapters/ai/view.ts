@@ -4,6 +4,7 @@
  * @module
  */
 
+import type { UrsulaError } from "@ursula/client";
 import type { ChatStatus, UIMessage } from "ai";
 import { effectOf, waitsForAnswer } from "./changes.ts";
 import { hasContent, STOPPED } from "./chunks.ts";
@@ -25,6 +26,8 @@ export interface ChatView<M extends UIMessage = UIMessage> {
   readonly isLoading: boolean;
   /** Whether something can't be sent or loaded at the moment. It is tried again by itself. */
   readonly isReconnecting: boolean;
+  /** Why the chat can't be read at the moment, such as an outage or a limit (`status` 429). */
+  readonly waiting?: UrsulaError | undefined;
 }
 
 /** A conversation as it will be if the backend stores all changes of this page. */

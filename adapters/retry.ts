@@ -1,0 +1,23 @@
+/**
+ * Applies the client's retry policy to work that lasts as long as its page.
+ *
+ * @module
+ */
+
+import { type Access, backoffMs, hasCode } from "@ursula/client";
+import { isGone, isTemporary } from "./errors.ts";
+
+/** A refusal lasts until somebody changes a right or a limit, so its backoff skips the first steps. */
+const REFUSAL_STEPS_SKIPPED = 4;
+const REFUSAL_MS_MAX = 30_000;
+
+/**
+ * Returns the delay before a failed request is repeated.
+ *
+ * @param retries how many retries have failed in a row
+ */
+export function retryDelayMs(error: unknown, access: Access, retries: number): number {
+  const hasStreamChanged = isGone(error) || hasCode(error, "stream_truncated");
+  if (hasStreamChanged || isTemporary(error, access)) return backoffMs(retries);
+  return backoffMs(retries + REFUSAL_STEPS_SKIPPED, REFUSAL_MS_MAX);
+}
