@@ -124,7 +124,7 @@ export class Feed<T> {
 
   /** Shows a failure, and waits until the next attempt is due. */
   async #recover(error: unknown, { access }: Stream<T>, signal: AbortSignal): Promise<void> {
-    const isFixedToken = typeof access.token !== "function";
+    const isFixedToken = typeof access.token === "string";
     if (hasCode(error, "incarnation_mismatch")) this.#forgetPosition();
     else if (isGone(error)) {
       this.#forgetPosition();
