@@ -132,7 +132,8 @@ class Connection:
             except Exception as cause:
                 # The function for the token can need the network, too.
                 is_of_network = isinstance(cause, httpx.RequestError | OSError)
-                if not is_of_network and (is_sent or not awaits_token):
+                # The function's own error couldn't say that a write may have been applied.
+                if not is_of_network and (is_sent or not (awaits_token or maybe_applied)):
                     raise
                 error = _unreachable(request, cause, is_sent)
                 if is_sent and isinstance(cause, httpx.TimeoutException):
@@ -252,7 +253,8 @@ def _refusal(request: httpx.Request, response: httpx.Response) -> UrsulaError:
     try:
         found = response.json()["error"]
         code, message = str(found["code"]), str(found["message"])
-        is_unknown = code in ("internal", "outcome_unknown")
+        # The server refuses with 503 and 507. A gateway can use the same JSON for its own errors.
+        is_unknown = code == "outcome_unknown" or (status >= 500 and status not in (503, 507))
     except (ValueError, LookupError, TypeError):
         code = (request.method == "HEAD" and CODES_OF_HEAD.get(status)) or "unexpected_response"
         message = f"{request.method} {request.url}: status {status}"

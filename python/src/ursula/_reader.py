@@ -287,14 +287,16 @@ def _messages_in(response: httpx.Response, start: str) -> list[Any]:
     if not (body.startswith(b"[") and body.endswith(b"]")):
         raise malformed()
     # From -1, a compacted stream returns its rows, whose size has nothing to do with offsets.
-    if start != "-1" or "stream-first-offset" in response.headers:
-        # The server stores a comma after each message, and no brackets.
-        _check_size(response, start, 0 if body == b"[]" else len(body) - 1)
+    if start != "-1":
+        # The server stores a comma after each message, and no brackets. An app's own proxy may
+        # rewrite JSON, so a complete array can be shorter.
+        size = 0 if body == b"[]" else len(body) - 1
+        _check_size(response, start, size, is_exact=size == 0)
     messages: list[Any] = from_bytes(content_type, body, offset_of(response))
     return messages
 
 
-def _check_size(response: httpx.Response, start: str, size: int) -> None:
+def _check_size(response: httpx.Response, start: str, size: int, *, is_exact: bool = True) -> None:
     if start == "-1":
         start = response.headers.get("stream-first-offset", "0")
     # After a recovery has lost `start`, the messages begin somewhere else.
@@ -303,7 +305,7 @@ def _check_size(response: httpx.Response, start: str, size: int) -> None:
     distance = int(offset_of(response)) - int(start)
     if size > distance:
         raise altered()
-    if (distance - size) % RECOVERY_STEP:
+    if is_exact and (distance - size) % RECOVERY_STEP:
         raise malformed()
 
 
