@@ -4,6 +4,8 @@
  * @module
  */
 
+import { isCloudflare } from "./runtime.ts";
+
 /** Events after which the page or its network is available again. Its connections may be dead. */
 const RETURNS = ["online", "pageshow", "resume", "visibilitychange"];
 /** Longer timers fire at once. */
@@ -29,15 +31,15 @@ function listen(
   target: EventTarget | undefined,
   types: readonly string[],
   call: () => void,
-  capture?: boolean,
+  options: EventListenerOptions = {},
 ): () => void {
   if (!target?.addEventListener) return () => {};
   const calls = known.get(target) ?? new Calls();
-  if (!calls.size) { for (const type of types) target.addEventListener(type, calls, capture); }
+  if (!calls.size) { for (const type of types) target.addEventListener(type, calls, options); }
   known.set(target, calls.add(call));
   return () => {
     if (!calls.delete(call) || calls.size) return;
-    for (const type of types) target.removeEventListener(type, calls, capture);
+    for (const type of types) target.removeEventListener(type, calls, options);
   };
 }
 
@@ -48,8 +50,8 @@ export function onAbort(signal: AbortSignal | undefined, call: () => void): () =
 
 /** Calls a function when the page or its network is back. Returns how to forget it. */
 export function onPageReturn(call: () => void): () => void {
-  // Some of these events don't bubble, so they have to be captured.
-  return listen(globalThis, RETURNS, call, true);
+  // Some of these events don't bubble, so they have to be captured. Cloudflare throws for that.
+  return listen(isCloudflare() ? undefined : globalThis, RETURNS, call, { capture: true });
 }
 
 /**

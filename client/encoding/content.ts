@@ -184,6 +184,9 @@ export interface Payload {
   readonly data: Body;
 }
 
+/** The payload of an event without messages. */
+export const NO_PAYLOAD: Payload = { isJson: false, data: "" };
+
 /** Returns the messages of a payload. @throws {SyntaxError} if its JSON is malformed */
 export function messagesIn({ isJson, data }: Payload, mode?: JsonMode): unknown[] {
   if (data.length === 0) return [];

@@ -6,7 +6,7 @@
  */
 
 import type { Chunks } from "../transport/reply.ts";
-import { fromBase64, parseObject, type Payload } from "./content.ts";
+import { fromBase64, parseObject, type Payload, toBytes } from "./content.ts";
 
 /** The path of responses with the events of many streams. */
 export const LIVE_PATH = "/__ursula/live";
@@ -102,4 +102,13 @@ function payloadOf(encoding: string, json: string): Payload {
   const text = JSON.parse(json);
   if (typeof text !== "string") throw new SyntaxError("expected a JSON string");
   return { isJson: false, data: encoding === "base64" ? fromBase64(text) : text };
+}
+
+/**
+ * Whether retention may have deleted messages right before those of an event. The server reports that
+ * for all offsets but 0, which it takes for the oldest message that is left.
+ */
+export function mayHideGap({ isJson, data }: Payload, from: string, to: string): boolean {
+  // The server stores a comma after each JSON message, and no brackets.
+  return parseInt(from) === 0 && toBytes(data).length - (isJson ? 1 : 0) < parseInt(to);
 }

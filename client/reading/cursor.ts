@@ -6,6 +6,7 @@
 
 import { abortable } from "../abort.ts";
 import { isJson, messagesIn, type Payload } from "../encoding/content.ts";
+import { mayHideGap } from "../encoding/events.ts";
 import { BEGINNING } from "../encoding/offsets.ts";
 import { alteredResponseError, UrsulaError } from "../errors.ts";
 import type { Follower } from "../sharing/pools.ts";
@@ -77,6 +78,8 @@ export class StreamCursor {
     // As a parameter, because a header would need a preflight for each request to another origin.
     const query = { ...request.query, incarnation: this.incarnation };
     return this.#session.call(path, { ...request, query }, (reply) => {
+      // Without its type, JSON would pass for bytes.
+      if (reply.body.length > 0 && !reply.contentType) throw alteredResponseError("Content-Type");
       const { incarnation = this.incarnation } = reply;
       this.incarnation ??= incarnation;
       if (incarnation === this.incarnation) return parse(reply);
@@ -101,6 +104,7 @@ export class StreamCursor {
     const update = await abortable(signal, () => follower.next(from, this.incarnation, report));
     if (!update) return undefined;
     const { payload, offset: to, closed } = update;
+    if (mayHideGap(payload, from, to)) return undefined;
     let messages: unknown[];
     try {
       messages = completeMessagesIn(payload, from, to);
@@ -132,8 +136,6 @@ export class StreamCursor {
   #parse(reply: Reply): Segment {
     const { offset: to, body } = reply;
     if (!to) throw new SyntaxError("the header Stream-Next-Offset is missing");
-    // Without its type, an array of messages would pass for bytes.
-    if (body.length > 0 && !reply.contentType) throw alteredResponseError("Content-Type");
     const payload = { isJson: isJson(reply.contentType), data: body };
     // The header is there after a search for a time, or if the oldest messages were deleted.
     const from = reply.header("stream-first-offset") ?? this.offset;
@@ -168,7 +170,8 @@ export class StreamCursor {
 
 /**
  * Returns the messages between two offsets. A proxy can pass a cut body on as a complete one. JSON
- * shows that by its syntax, unless it is empty, and other data by its length.
+ * shows that by its syntax, unless it is empty, and other data by its length. The length of JSON
+ * proves nothing, because an app's own proxy may parse it and write it again.
  *
  * @throws {SyntaxError} if the payload is incomplete
  */

@@ -4,12 +4,14 @@
  * @module
  */
 
-import { type JsonMode, messagesIn } from "../encoding/content.ts";
-import { eventsOf, LIVE_PATH, type LiveEvent } from "../encoding/events.ts";
+import { type JsonMode, messagesIn, NO_PAYLOAD } from "../encoding/content.ts";
+import { eventsOf, LIVE_PATH, type LiveEvent, mayHideGap } from "../encoding/events.ts";
 import { BEGINNING, offsetFor } from "../encoding/offsets.ts";
+import { pathsOf } from "../encoding/path.ts";
 import {
   alteredResponseError,
   hasCode,
+  ignoreErrors,
   malformedResponseError,
   STREAM_DELETED,
   UrsulaError,
@@ -33,6 +35,8 @@ export class PatternFeed implements Feed<FollowedBatch> {
   readonly #startsNow: boolean;
   /** By stream, as the server writes them: `OFFSET~INCARNATION`, and `!` at the end of a closed one. */
   readonly #places: Map<string, string>;
+  /** The saved positions from which no batch has come yet. */
+  readonly #saved: Map<string, string>;
   /** Tells the server where to start in all other streams. */
   #id: string | undefined;
   /** Whether a response with many streams may last longer, so that they are rarely named again. */
@@ -55,6 +59,7 @@ export class PatternFeed implements Feed<FollowedBatch> {
     // With this `id`, the reader knows no stream, so all are new.
     this.#id = this.#startsNow ? undefined : MATCHED;
     this.#places = placesOf(pattern, positions);
+    this.#saved = new Map(this.#places);
   }
 
   async *read(): AsyncGenerator<FollowedBatch, NextStep, void> {
@@ -87,7 +92,8 @@ export class PatternFeed implements Feed<FollowedBatch> {
     // Older servers name streams in the first part of an `id`. Those continue at `from`.
     if (this.#id) fields.set("id", this.#id.slice(this.#id.indexOf(MATCHED)));
     if (this.#isLasting) fields.set("lasting", "true");
-    const request = { method: "POST", body: formatPlaces(this.#places) + fields, streams: true };
+    const body = formatPlaces(this.#places) + fields;
+    const request = { method: "POST", body, streams: true, readOnly: true };
     try {
       return await this.#session.call(LIVE_PATH, request, ({ contentType, chunks }) => {
         if (!contentType.startsWith("text/event-stream")) throw alteredResponseError();
@@ -104,7 +110,7 @@ export class PatternFeed implements Feed<FollowedBatch> {
 
   /** Yields what an event means for the program. */
   async *#handle(event: DecodedEvent): AsyncGenerator<FollowedBatch, void, void> {
-    const { id, offset, incarnation, messages } = event;
+    const { id, offset, incarnation, messages, payload = NO_PAYLOAD } = event;
     const { stream, error, more, closed = false, truncatedOffset } = event.fields;
     if (more) {
       const message = `more than 10,000 streams match ${this.#pattern} or begin like it`;
@@ -117,7 +123,21 @@ export class PatternFeed implements Feed<FollowedBatch> {
       yield* this.#handleError(stream, new UrsulaError(code, `${stream}: ${message}`, { status }));
     } else if (stream && offset) {
       const batch = { messages, offset, incarnation, truncatedOffset, closed };
-      yield this.#advance({ stream, ...batch, deleted: false, skipped: false });
+      const from = this.#saved.get(stream) ?? BEGINNING;
+      const skipped = !truncatedOffset && mayHideGap(payload, from, offset) &&
+        await this.#isTrimmed(stream, from);
+      yield this.#advance({ stream, ...batch, deleted: false, skipped });
+    }
+  }
+
+  async #isTrimmed(stream: string, offset: string): Promise<boolean> {
+    const read = this.#session.send(pathsOf(stream).flat, { query: { offset, max_bytes: 1 } });
+    try {
+      await ignoreErrors(STREAM_DELETED, read);
+      return false;
+    } catch (error) {
+      if (hasCode(error, "offset_trimmed")) return true;
+      throw error;
     }
   }
 
@@ -158,11 +178,13 @@ export class PatternFeed implements Feed<FollowedBatch> {
 
   #advance(batch: FollowedBatch): FollowedBatch {
     const { stream, offset, incarnation, closed } = batch;
+    this.#saved.delete(stream);
     this.#places.set(stream, placeOf(offset, incarnation) + (closed ? "!" : ""));
     return batch;
   }
 
   #forget(stream: string): FollowedBatch {
+    this.#saved.delete(stream);
     this.#places.delete(stream);
     const position = { offset: BEGINNING, incarnation: undefined };
     return { stream, messages: [], ...position, closed: false, deleted: true, skipped: false };
@@ -179,7 +201,12 @@ async function* decodedEvents(
   try {
     for await (const events of eventsOf(chunks)) {
       for (const event of events) {
-        yield { ...event, messages: event.payload ? messagesIn(event.payload, mode) : [] };
+        const { payload, offset } = event;
+        const messages = payload ? messagesIn(payload, mode) : [];
+        if (payload && (!offset || messages.length === 0)) {
+          throw new SyntaxError("incomplete event");
+        }
+        yield { ...event, messages };
       }
     }
   } catch (cause) {

@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { Payload } from "../encoding/content.ts";
+import { NO_PAYLOAD, type Payload } from "../encoding/content.ts";
 import type { LiveEvent } from "../encoding/events.ts";
 import type { OnWait } from "../transport/request.ts";
 import type { Multiplexer } from "./multiplexer.ts";
@@ -115,6 +115,6 @@ export class Member implements Follower, Place {
 }
 
 /** Each reader gets its own bytes, which it may change or transfer. */
-function copyOf({ isJson, data }: Payload = { isJson: false, data: "" }): Payload {
+function copyOf({ isJson, data }: Payload = NO_PAYLOAD): Payload {
   return { isJson, data: data.slice() };
 }

@@ -202,7 +202,7 @@ export class Multiplexer implements Pool {
       for (const member of [...members, ...reason ? this.#joining : []]) member.onWait?.(reason);
     };
     const request = { method: "POST", body, streams: true, signal, persistent, onWait };
-    return this.#connection.send(LIVE_PATH, { ...request, retryMs: TRY_MS });
+    return this.#connection.send(LIVE_PATH, { ...request, readOnly: true, retryMs: TRY_MS });
   }
 
   /** Whether a response was refused for a limit that long-polls would exceed even more. */

@@ -8,7 +8,7 @@ import { revalidation } from "../runtime.ts";
 import { discard } from "./body.ts";
 import type { Connection } from "./connection.ts";
 import type { Reply } from "./reply.ts";
-import { entriesOf, isWrite, type ServerRequest } from "./request.ts";
+import { entriesOf, type ServerRequest } from "./request.ts";
 
 /** How far an attempt has got. Only a `sent` one can have reached the server. */
 export type AttemptStage = "needs-token" | "queued" | "sent";
@@ -54,7 +54,8 @@ export class Attempt {
     const { request, authorization, target } = this;
     const { method = "GET", body, headers, keepalive } = request;
     // Without the incarnation in the URL, a cache can have data of an earlier stream.
-    const mustRevalidate = !isWrite(request) && !/[?&]incarnation=/.test(target);
+    const mustRevalidate = (method === "GET" || method === "HEAD") &&
+      !/[?&]incarnation=/.test(target);
     this.stage = "sent";
     return await this.#connection.fetch(this.url, {
       method,

@@ -135,9 +135,8 @@ export class Call<T> {
     const askedMs = retryAfterMs(attempt.response?.headers.get("retry-after"));
     const delayMs = Math.max(backoffMs(this.#attemptCount - 1), askedMs);
     if (!this.#budget.allows(delayMs) || (once && this.#maybeApplied)) {
-      // To its caller, a token that stays expired is an outage like any other.
-      const lacksToken = kind === "server" && error.status === 401;
-      throw this.#giveUp(lacksToken ? unreachableError(attempt, error) : error);
+      const isOutage = this.#connection.isEstablished && !isRetryable(error);
+      throw this.#giveUp(isOutage ? unreachableError(attempt, error) : error);
     }
     if (this.#attemptCount < nodes.urls.length) return 0;
     onWait?.(error);
@@ -162,10 +161,10 @@ export class Call<T> {
 
   /** Whether to keep asking the token function while it has no valid token. */
   #waitsForToken(): boolean {
-    const { options, waitsForToken } = this.#connection;
+    const { options, isEstablished } = this.#connection;
     const { persistent, headers } = this.#request;
     const usesFunction = typeof options.token === "function" && !headers?.["authorization"];
-    return usesFunction && (persistent || waitsForToken);
+    return usesFunction && (persistent || isEstablished);
   }
 
   #note(attempt: Attempt, error: UrsulaError): void {

@@ -56,15 +56,18 @@ export class Connection {
   readonly options: ConnectOptions;
   /** Undefined if writes may not share a request. */
   readonly collector: Collector | undefined;
-  /** Whether all requests treat a token function without a valid token as an outage. */
-  readonly waitsForToken: boolean;
+  /**
+   * Whether its user was connected before. Requests then wait for a valid token from a function, and
+   * whatever they have retried in vain, such as a login page, becomes a retryable error.
+   */
+  readonly isEstablished: boolean;
 
-  constructor(nodes: Nodes, options: ConnectOptions, waitsForToken = false) {
+  constructor(nodes: Nodes, options: ConnectOptions, isEstablished = false) {
     const { collect = !options.fetch && !isCloudflare() } = options;
     this.nodes = nodes;
     this.options = options;
     this.collector = collect ? new Collector(this) : undefined;
-    this.waitsForToken = waitsForToken;
+    this.isEstablished = isEstablished;
   }
 
   /** A new object each time, by which hooks tell one render from the next. */
@@ -77,10 +80,9 @@ export class Connection {
     return new Connection(this.nodes, { ...this.options, token });
   }
 
-  /** Returns a connection to the same nodes that {@linkcode waitsForToken}. */
-  waitingForToken(): Connection {
-    const hasFunction = typeof this.options.token === "function";
-    return hasFunction ? new Connection(this.nodes, this.options, true) : this;
+  /** Returns a connection to the same nodes that {@linkcode isEstablished}. */
+  established(): Connection {
+    return new Connection(this.nodes, this.options, true);
   }
 
   /** Returns the caller's current token. */

@@ -43,9 +43,9 @@ export class Reply implements ReplyHead {
     return this.#chunks ??= { read: () => Promise.resolve(rest.pop()), cancel() {} };
   }
 
-  /** The end of the stream, or of the data in the body. Empty if the header is missing. */
+  /** The end of the stream, or of the data in the body. Empty if the header is missing or garbled. */
   get offset(): string {
-    return this.header("stream-next-offset") ?? "";
+    return offsetOf(this);
   }
 
   get incarnation(): string | undefined {
@@ -99,4 +99,10 @@ export function isSuccess({ status }: ReplyHead): boolean {
 /** Returns the content type, or an empty string without one. */
 export function contentTypeOf({ headers }: ReplyHead): string {
   return headers.get(CONTENT_TYPE) ?? "";
+}
+
+/** See {@linkcode Reply.offset}. */
+export function offsetOf({ headers }: ReplyHead): string {
+  const offset = headers.get("stream-next-offset") ?? "";
+  return parseInt(offset) >= 0 ? offset : "";
 }

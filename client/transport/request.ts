@@ -28,6 +28,10 @@ export interface ServerRequest {
   readonly keepalive?: boolean;
   /** Whether it may be an item of a multi-write. Sending it twice must be safe. */
   readonly collect?: boolean;
+  /** Whether it changes nothing, although it is a POST. */
+  readonly readOnly?: boolean;
+  /** Whether a response without the end of the stream is incomplete. */
+  readonly needsOffset?: boolean;
   /** Whether to fail, instead of retrying, once it may have been applied. */
   readonly once?: boolean;
   /** Whether to read the body while it arrives, from `Reply.chunks`. */
@@ -53,8 +57,8 @@ export interface ServerRequest {
 export type Parse<T> = (reply: Reply) => T | Promise<T>;
 
 /** Whether a request can change something. */
-export function isWrite({ method = "GET" }: ServerRequest): boolean {
-  return method !== "GET" && method !== "HEAD";
+export function isWrite({ method = "GET", readOnly }: ServerRequest): boolean {
+  return !readOnly && method !== "GET" && method !== "HEAD";
 }
 
 /** Returns the fields that have a value. `Headers` and `URLSearchParams` convert them to text. */

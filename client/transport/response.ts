@@ -13,7 +13,7 @@ import {
 import { causeOf, wasNotSent } from "../runtime.ts";
 import type { Attempt } from "./attempt.ts";
 import { BrokenBody, MonitoredBody, readBody } from "./body.ts";
-import { contentTypeOf, isSuccess, NO_BYTES, Reply } from "./reply.ts";
+import { contentTypeOf, isSuccess, NO_BYTES, offsetOf, Reply } from "./reply.ts";
 import { isWrite, type Parse, type ServerRequest } from "./request.ts";
 
 /** Why an attempt has failed. */
@@ -163,7 +163,7 @@ function hasLostOffset(reply: Reply): boolean {
 /** Chromium accepts a response that ends within its headers. An empty error is real if it repeats. */
 function mayEndInHeaders(request: ServerRequest, reply: Reply, lastStatus: number): boolean {
   if (reply.body.length > 0) return false;
-  if (isSuccess(reply)) return needsOffset(request) && !reply.offset;
+  if (isSuccess(reply)) return !!request.needsOffset && !reply.offset;
   return reply.status >= 400 && reply.status !== lastStatus && request.method !== "HEAD";
 }
 
@@ -174,15 +174,10 @@ function isFromServer(attempt: Attempt, response: Response | Reply): boolean {
   // After some redirects, fetch() sends a GET instead of a POST.
   const isRedirected = "redirected" in response && response.redirected;
   if (isRedirected && method === "POST" && headers.get("etag")) return false;
-  if (headers.get("stream-next-offset")) return true;
-  if (needsOffset(attempt.request)) return false;
+  if (offsetOf(response)) return true;
+  if (attempt.request.needsOffset) return false;
   if (status === 204 && method !== "GET") return true;
   return !STREAM_URL.test(finalUrlOf(attempt)) && !contentTypeOf(response).includes("html");
-}
-
-/** Whether this is an append or a close, whose caller gets the new end of the stream. */
-function needsOffset({ headers = {} }: ServerRequest): boolean {
-  return "producer-id" in headers || "stream-closed" in headers;
 }
 
 /** Returns the URL after all redirects. */

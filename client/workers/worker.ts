@@ -60,7 +60,7 @@ export class PullWorker implements WorkerContext {
 
   /** @param path the path of the subscription */
   constructor(connection: Connection, path: string, handler: Handler, options: WorkOptions) {
-    this.#connection = connection.waitingForToken();
+    this.#connection = connection.established();
     this.#path = path;
     this.#handler = handler;
     this.#options = options;

@@ -1,6 +1,9 @@
 /**
  * Sends many messages in few requests, with a result for each.
  *
+ * A request with an unknown outcome isn't retried, because the offsets of its messages would be lost.
+ * It still has a producer: Chromium and Deno repeat a request by themselves if its connection breaks.
+ *
  * @module
  */
 
@@ -10,12 +13,22 @@ import {
   isJson,
   joinBytes,
   parseArray,
+  storedLength,
   toBytes,
+  toText,
 } from "../encoding/content.ts";
 import { toOffset } from "../encoding/offsets.ts";
-import { type Appended, hasStatus, isUrsulaError, UrsulaError } from "../errors.ts";
+import {
+  type Appended,
+  hasCode,
+  ignoreErrors,
+  isUrsulaError,
+  malformedResponseError,
+  UrsulaError,
+} from "../errors.ts";
 import type { StreamRef } from "../resources/stream_ref.ts";
 import type { Reply } from "../transport/reply.ts";
+import { endsOf, Producer } from "./producer.ts";
 
 /** An item of the response. */
 interface Item {
@@ -31,6 +44,16 @@ const LENGTH_BYTES = 4;
 
 /** How many messages a batch can have, by default. */
 export const BATCH_ITEMS_MAX = 512;
+
+/** Errors that concern one message of a batch. With a producer, the server refuses all for it. */
+const ITEM_ERRORS = [
+  "empty_json_array",
+  "invalid_json",
+  "payload_too_large",
+  "too_many_messages",
+] as const;
+
+type BatchResult = Appended | UrsulaError;
 
 /** Returns where batches are sent. */
 export function batchPath({ paths }: StreamRef): string {
@@ -62,38 +85,89 @@ export async function sendBatch(
     // The server removes one level of arrays.
     return typeof body === "string" ? toBytes(`[${body}]`) : body;
   });
-  const headers = { [CONTENT_TYPE]: contentType };
-  const results: (Appended | UrsulaError)[] = [];
-  let itemsMax = BATCH_ITEMS_MAX;
-  while (results.length < messages.length) {
-    const part = withinBytesMax(messages.slice(results.length, results.length + itemsMax));
-    const request = { method: "POST", headers, body: batchBody(part), signal, once: true };
-    try {
-      const parse = (reply: Reply) => parseResults(reply, part.length);
-      results.push(...await stream.connection.call(batchPath(stream), request, parse));
-    } catch (cause) {
-      signal?.throwIfAborted();
-      if (hasStatus(cause, 413) && part.length > 1) {
-        // The server, or a proxy, has a lower limit.
-        itemsMax = Math.floor(part.length / 2);
-        continue;
-      }
-      // Any other error is that of the token function.
-      const error = isUrsulaError(cause)
-        ? cause
-        : new UrsulaError("unreachable", `${cause}`, { cause });
-      results.push(...part.map(() => error));
-      break;
-    }
-  }
+  const results = await new BatchSender(stream, contentType, signal).sendAll(messages);
   const failed = results.find(isUrsulaError);
   if (!failed) return results as Appended[];
   const maybeApplied = results.some((result) => !isUrsulaError(result) || result.maybeApplied);
   throw new UrsulaError(failed.code, failed.message, { ...failed, maybeApplied, results });
 }
 
+/** The requests of one call of `appendBatch()`. */
+class BatchSender {
+  readonly #stream: StreamRef;
+  readonly #contentType: string;
+  readonly #signal: AbortSignal | undefined;
+  /** Undefined for an older server, which has no batches with a producer. */
+  #producer: Producer | undefined;
+
+  constructor(stream: StreamRef, contentType: string, signal: AbortSignal | undefined) {
+    this.#stream = stream;
+    this.#contentType = contentType;
+    this.#signal = signal;
+    this.#producer = new Producer(stream);
+  }
+
+  /** Returns the results up to the first request that fails as a whole. */
+  async sendAll(messages: Uint8Array<ArrayBuffer>[]): Promise<BatchResult[]> {
+    const results: BatchResult[] = [];
+    let itemsMax = BATCH_ITEMS_MAX;
+    while (results.length < messages.length) {
+      const part = withinBytesMax(messages.slice(results.length, results.length + itemsMax));
+      try {
+        results.push(...this.#resultsOf(part, await this.#post(part)));
+      } catch (cause) {
+        this.#signal?.throwIfAborted();
+        // Any other error is that of the token function.
+        const error = isUrsulaError(cause)
+          ? cause
+          : new UrsulaError("unreachable", `${cause}`, { cause });
+        const isOfItem: boolean = hasCode(error, ...ITEM_ERRORS);
+        if (part.length > 1 && (isOfItem || error.status === 413)) {
+          // Halving finds the invalid message, or the limit of the server or a proxy.
+          itemsMax = Math.floor(part.length / 2);
+          continue;
+        }
+        results.push(...part.map(() => error));
+        if (!isOfItem) break;
+        itemsMax = BATCH_ITEMS_MAX;
+      }
+    }
+    return results;
+  }
+
+  async #post(part: Uint8Array[]): Promise<Reply> {
+    const path = batchPath(this.#stream);
+    const headers = { [CONTENT_TYPE]: this.#contentType };
+    const request = {
+      method: "POST",
+      headers,
+      body: batchBody(part),
+      signal: this.#signal,
+      once: true,
+    };
+    const producer = this.#producer;
+    const posted = producer?.post(path, request).finally(() => producer.finish());
+    const reply = posted && await ignoreErrors(["batch_header_not_allowed"], posted);
+    if (reply) return reply;
+    this.#producer = undefined;
+    return await this.#stream.connection.send(path, request);
+  }
+
+  #resultsOf(part: Uint8Array<ArrayBuffer>[], reply: Reply): BatchResult[] {
+    const isStoredWhole = this.#producer && reply.offset && reply.body.length === 0;
+    if (isStoredWhole) {
+      return endsOf(part, reply, isJson(this.#contentType) ? storedJsonLength : storedLength);
+    }
+    try {
+      return parseResults(reply, part.length);
+    } catch (cause) {
+      throw malformedResponseError(cause, true);
+    }
+  }
+}
+
 /** Returns the first messages that fit into a request, but at least one. */
-function withinBytesMax(messages: Uint8Array[]): Uint8Array[] {
+function withinBytesMax<M extends Uint8Array>(messages: M[]): M[] {
   let bytes = 0;
   for (const [at, { length }] of messages.entries()) {
     bytes += LENGTH_BYTES + length;
@@ -102,9 +176,16 @@ function withinBytesMax(messages: Uint8Array[]): Uint8Array[] {
   return messages;
 }
 
-/** With a result missing, its message would be sent twice. */
-function parseResults(reply: Reply, count: number): (Appended | UrsulaError)[] {
+/** The server stores the messages of an array, without its brackets. */
+function storedJsonLength(message: Uint8Array): number {
+  const text = toText(message).trimStart();
+  return storedLength(text) - (text.startsWith("[") ? "[]".length : 0);
+}
+
+/** Parses the response to a batch without a producer. */
+function parseResults(reply: Reply, count: number): BatchResult[] {
   const items = parseArray(reply.text()) as Item[];
+  // With a result missing, its message would be sent twice.
   if (items.length !== count || !items.every(({ status }) => status)) {
     throw new SyntaxError(`expected ${count} results`);
   }

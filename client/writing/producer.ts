@@ -10,7 +10,10 @@
  * @module
  */
 
+import { type Body, storedLength } from "../encoding/content.ts";
+import { toOffset } from "../encoding/offsets.ts";
 import {
+  type Appended,
   hasCode,
   ignoreErrors,
   mayBeApplied,
@@ -67,23 +70,22 @@ export class Producer {
   }
 
   /** Sends a request with the next sequence number. Call {@linkcode finish} after an append's last. */
-  async post(path: string, { headers, body, signal }: ServerRequest): Promise<Reply> {
+  async post(path: string, request: ServerRequest): Promise<Reply> {
     this.#identity ??= this.#takeIdentity();
     const identity = this.#identity;
     const last = this.#acknowledged;
     const isUnchecked = last && (last.identity !== identity || last.epoch !== identity.epoch);
-    if (isUnchecked) await this.#checkSurvived(last, identity, signal);
+    if (isUnchecked) await this.#checkSurvived(last, identity, request.signal);
     let reply: Reply;
     try {
-      const all = { ...headers, ...producerHeaders(identity) };
-      const request = { method: "POST", headers: all, body, signal, collect: true };
-      reply = await this.#stream.connection.send(path, request);
+      const headers = { ...request.headers, ...producerHeaders(identity) };
+      reply = await this.#stream.connection.send(path, { ...request, method: "POST", headers });
     } catch (error) {
       this.#noteFailure(error);
       const canRestart = hasCode(error, ...FORGOTTEN) && !this.#isInDoubt && identity.sequence > 0;
       if (!canRestart) throw withMaybeApplied(error, this.#isInDoubt);
       startEpoch(identity);
-      return this.post(path, { headers, body, signal });
+      return this.post(path, request);
     }
     // A part of a request in doubt has the same number, so at most one of the two is stored.
     if (this.#isInDoubt && reply.status === DUPLICATE) {
@@ -153,4 +155,21 @@ export function producerHeaders({ id, epoch, sequence }: ProducerIdentity): Requ
 function startEpoch(identity: ProducerIdentity): void {
   identity.epoch++;
   identity.sequence = 0;
+}
+
+/** Returns the offset after each message of a request. @param lengthOf how many bytes are stored */
+export function endsOf<M extends Body>(
+  messages: readonly M[],
+  { status, offset }: Reply,
+  lengthOf: (message: M) => number = storedLength,
+): Appended[] {
+  const ends = messages.map(() => ({ offset }));
+  // After a duplicate, others may have appended since, and only the end of the stream is known.
+  if (status === DUPLICATE) return ends;
+  let end = Number(offset);
+  for (let at = messages.length - 1; at > 0; at--) {
+    end -= lengthOf(messages[at] as M);
+    ends[at - 1] = { offset: toOffset(end) };
+  }
+  return ends;
 }

@@ -100,7 +100,7 @@ export class WriteQueue {
     const { connection, paths, incarnation } = this.#target;
     // Without a producer, because the stream may already be closed.
     const headers = { "stream-closed": true, "stream-incarnation": incarnation };
-    const request = { method: "POST", headers, signal, collect: true };
+    const request = { method: "POST", headers, signal, collect: true, needsOffset: true };
     return this.run(
       signal,
       () => connection.call(paths.flat, request, ({ offset }) => ({ offset })),

@@ -4,21 +4,13 @@
  * @module
  */
 
-import {
-  arrayOf,
-  type Body,
-  CONTENT_TYPE,
-  endOfCharacters,
-  isJson,
-  storedLength,
-} from "../encoding/content.ts";
-import { toOffset } from "../encoding/offsets.ts";
+import { arrayOf, type Body, CONTENT_TYPE, endOfCharacters, isJson } from "../encoding/content.ts";
 import { type Appended, hasCode, hasStatus, withMaybeApplied } from "../errors.ts";
 import type { StreamRef } from "../resources/stream_ref.ts";
 import type { Reply } from "../transport/reply.ts";
 import type { RequestFields, RequestOptions } from "../transport/request.ts";
 import { batchBody, batchPath } from "./batch.ts";
-import { DUPLICATE, FORGOTTEN, type Producer } from "./producer.ts";
+import { endsOf, FORGOTTEN, type Producer } from "./producer.ts";
 
 /** Options of `Stream.append()`. */
 export interface AppendOptions extends RequestOptions {
@@ -94,7 +86,13 @@ export class Transfer {
       "stream-seq": last ? undefined : seq,
       ...more,
     };
-    this.#last = await producer.post(path, { headers, body, signal });
+    this.#last = await producer.post(path, {
+      headers,
+      body,
+      signal,
+      collect: true,
+      needsOffset: true,
+    });
     return this.#last;
   }
 
@@ -148,17 +146,4 @@ export class Transfer {
       await this.post(batchBody(bodies as Uint8Array[]), batchPath(this.target)),
     );
   }
-}
-
-/** Returns the offset after each message of a request. */
-function endsOf(bodies: readonly Body[], { status, offset }: Reply): Appended[] {
-  const ends = bodies.map(() => ({ offset }));
-  // After a duplicate, others may have appended since, and only the end of the stream is known.
-  if (status === DUPLICATE) return ends;
-  let end = Number(offset);
-  for (let at = bodies.length - 1; at > 0; at--) {
-    end -= storedLength(bodies[at] as Body);
-    ends[at - 1] = { offset: toOffset(end) };
-  }
-  return ends;
 }

@@ -240,3 +240,18 @@ Deno.test("open() starts with the oldest message that a limit has left", async (
   const { maxAgeSeconds, maxBytes } = await stream.info() ?? {};
   assert.deepEqual([maxAgeSeconds, maxBytes], [undefined, 8]);
 });
+
+Deno.test("appendBatch() stores the valid messages around invalid ones, each with its offset", async () => {
+  const stream = ursula.stream("shop/mixed-batch");
+  await stream.create();
+  const raw = ["{", ' [ 2, "ä" ]\r\n', "[]", '\uFEFF{ "a": 1 }', "[[]]"].map((text) =>
+    new TextEncoder().encode(text)
+  );
+  const { results = [] }: UrsulaError = await stream.appendBatch([1, ...raw, [3]]).catch((error) =>
+    error
+  );
+  assert.deepEqual(
+    results.map((result) => "code" in result ? result.code : Number(result.offset)),
+    [2, "invalid_json", 9, "empty_json_array", 17, 20, 24],
+  );
+});

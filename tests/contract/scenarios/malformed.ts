@@ -6,7 +6,16 @@
 import assert from "node:assert/strict";
 import type { Handler } from "../../proxy.ts";
 import type { Call } from "../call.ts";
-import { cutConnection, editBody, editHeader, halfBody, loginPage, respond } from "../faults.ts";
+import {
+  cutConnection,
+  editBody,
+  editHeader,
+  halfBody,
+  inTurn,
+  loginPage,
+  refuse,
+  respond,
+} from "../faults.ts";
 import { type Injection, reads, writes } from "../network.ts";
 import { assertNoBusyLoop } from "../outage.ts";
 import type { Command, Feature } from "../protocol.ts";
@@ -35,7 +44,7 @@ const OFFSETS = {
   "a garbled Stream-Next-Offset": editHeader("stream-next-offset", "garbled"),
 };
 const HEADERS = { ...OFFSETS, "no Content-Type": editHeader("content-type") };
-const MISSING_MESSAGE = { "a missing message": editBody((text) => text.replace(',"gamma"', "")) };
+const EMPTY_ARRAY = { "an empty array": editBody(() => "[]") };
 const PARTS = {
   ...CUT,
   ...NO_BODY,
@@ -86,8 +95,7 @@ const QUERIES: Record<string, Query> = {
   "a read from an offset": {
     faults: {
       ...NO_BODY,
-      ...MISSING_MESSAGE,
-      "an empty array": editBody(() => "[]"),
+      ...EMPTY_ARRAY,
       "an earlier message": editBody((text) => text.replace("[", '["alpha",')),
     },
     prepare: reading(1),
@@ -99,7 +107,7 @@ const QUERIES: Record<string, Query> = {
   },
   "a read of JSON text from an offset": {
     needs: ["json text"],
-    faults: MISSING_MESSAGE,
+    faults: EMPTY_ARRAY,
     prepare: reading(1, true),
   },
   "a read of bytes": { faults: { ...CUT, ...NO_BODY }, prepare: readingBytes(0) },
@@ -187,6 +195,14 @@ export const MALFORMED: Scenario[] = [
         }
       },
     }))),
+  {
+    name: "JSON that an app's proxy has parsed and written again is not malformed",
+    async run({ client, network, server, stream }) {
+      const [from] = await server.create(stream, [0, { text: "a", internal: true }]);
+      network.inject(reads, editBody((text) => JSON.stringify(JSON.parse(text), ["text"])));
+      await client.start({ op: "read", stream, from, live: false }).completes([{ text: "a" }]);
+    },
+  },
   ...forEach(OFFSETS, (what, fault) => [{
     name: `an append gets ${what}`,
     async run({ client, network, server, stream }) {
@@ -213,7 +229,8 @@ export const MALFORMED: Scenario[] = [
     needs: ["append batch"],
     async run({ client, network, server, stream }) {
       await server.create(stream);
-      network.inject(writes, fault, 1);
+      // Only a batch without a producer has a body with results, as on an older server.
+      network.inject(writes, inTurn(refuse(400, "batch_header_not_allowed"), fault), 2);
       const call = client.start({ op: "appendBatch", stream, messages: MESSAGES });
       await call.ended();
       assert.deepEqual(await server.messages(stream), MESSAGES);

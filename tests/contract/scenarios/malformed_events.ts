@@ -12,7 +12,7 @@ const EDITS: Record<string, (event: string) => string> = {
   "a cut string": (event) => event.replace(/get".*/, ""),
   "cut fields": (event) => event.replace(/"offset".*/, ""),
   "data that is no array": (event) => event.replace(/\["target.*\]/, '{"a":1234}'),
-  "a missing message": (event) => event.replace(/"target",?/, ""),
+  "an empty array": (event) => event.replace(/\["target.*\]/, "[]"),
   "no offset": (event) => event.replace(/"offset":"[^"]*",/, ""),
 };
 

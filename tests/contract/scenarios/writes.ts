@@ -29,6 +29,10 @@ const TRANSIENT = {
 const FAILURES = {
   "lost responses": { fault: () => dropResponse, isStored: true },
   "a gateway's 504": { fault: () => afterApplying(respond(504)), isStored: true },
+  "a gateway's 504 in the server's format": {
+    fault: () => afterApplying(refuse(504, "timeout")),
+    isStored: true,
+  },
   "a login page in place of the response": {
     fault: () => afterApplying(loginPage),
     isStored: true,
@@ -84,6 +88,22 @@ export const WRITES: Scenario[] = [
       assert.deepEqual(await server.messages(stream), isStored ? ["failed", "next"] : ["next"]);
     },
   })),
+  {
+    name: "maybeApplied is true if the token function fails for a retry",
+    settings: { tokenFunction: true, retryMs: 2_000 },
+    async run({ client, network, server, stream }) {
+      await client.run({ op: "create", stream });
+      network.inject(
+        writes,
+        afterApplying(async (request, forward) => {
+          await client.run({ op: "setToken", token: "throw" });
+          return respond(502)(request, forward);
+        }),
+      );
+      await client.start({ op: "append", stream, message: 1 }).fails({ maybeApplied: true });
+      assert.deepEqual(await server.messages(stream), [1]);
+    },
+  },
   {
     name: "a failed append that arrives late is never stored after the next one",
     settings: { retryMs: SHORT_RETRY_MS },
