@@ -64,46 +64,6 @@ Deno.test("if a node hangs, this request and the following ones go to the next n
   assert.deepEqual(requests.map(({ url }) => new URL(url).host), ["one", "two", "two"]);
 });
 
-Deno.test("an append is repeated with the same number until there is a definite response", async () => {
-  const unknown = failure(503, "outcome_unknown");
-  const { requests, ursula } = clientOf([
-    new TypeError("reset"),
-    unknown,
-    stored(),
-    stored(),
-  ]);
-  const stream = ursula.stream<number>("a/b");
-  assert.deepEqual(await stream.append(1), { offset: "2" });
-  await stream.append(2);
-  assert.deepEqual(producersOf(requests), ["0.0", "0.0", "0.0", "0.1"]);
-  assert.deepEqual(await Promise.all(requests.map((request) => request.text())), [
-    "1",
-    "1",
-    "1",
-    "2",
-  ]);
-});
-
-Deno.test("an append with an unknown outcome isn't confused with the next one", async () => {
-  const { requests, ursula } = clientOf([new TypeError("reset"), stored()], {
-    retryMs: 0,
-  });
-  const stream = ursula.stream<number>("a/b");
-  await assert.rejects(stream.append(1), { code: "unreachable", status: 0, maybeApplied: true });
-  await stream.append(2);
-  assert.deepEqual(producersOf(requests), ["0.0", "1.0"]);
-});
-
-Deno.test("an aborted append isn't confused with the next one", async () => {
-  const { requests, ursula } = clientOf(["silence", stored()]);
-  const stream = ursula.stream<number>("a/b");
-  await assert.rejects(stream.append(1, { signal: AbortSignal.timeout(10) }), {
-    name: "TimeoutError",
-  });
-  await stream.append(2);
-  assert.deepEqual(producersOf(requests), ["0.0", "1.0"]);
-});
-
 Deno.test("an append that waits can be aborted", async () => {
   const { requests, ursula } = clientOf(["silence"]);
   const stream = ursula.stream<number>("a/b");

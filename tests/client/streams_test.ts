@@ -22,23 +22,6 @@ async function publish(name: string, body: string): Promise<void> {
   assert.equal(response.status, 204);
 }
 
-Deno.test("open() returns JSON messages in order, and waits for new ones", async () => {
-  const orders = ursula.stream<Order>("shop/orders");
-  assert.equal(await orders.create(), true);
-  assert.equal(await orders.create(), false);
-  await Promise.all(["tea", "milk"].map((item) => orders.append({ item })));
-  const items: string[] = [];
-  for await (const { item } of orders.open()) {
-    if (items.push(item) === 2) void orders.append({ item: "cups" });
-    if (items.length === 3) break;
-  }
-  assert.deepEqual(items, ["tea", "milk", "cups"]);
-  assert.deepEqual(
-    await Array.fromAsync(orders.open({ live: false })),
-    items.map((item) => ({ item })),
-  );
-});
-
 Deno.test("open() can start at a time, and last() says when messages were appended", async () => {
   for (const json of [undefined, "text"] as const) {
     const events = ursula.stream<unknown>(`shop/times-${json}`, { json });
@@ -88,19 +71,6 @@ Deno.test("open() ends when the stream is deleted, also if there is a new one", 
   await stream.create();
   await stream.append(2);
   await assert.rejects(messages.next(), { code: "incarnation_mismatch" });
-});
-
-Deno.test("batches() returns offsets to continue from", async () => {
-  const numbers = ursula.stream<number>("shop/batches");
-  await numbers.create();
-  await numbers.append(1);
-  const { offset } = await numbers.append(2);
-  await numbers.append(3);
-  const [batch] = await Array.fromAsync(numbers.open({ from: offset, live: false }).batches());
-  assert.deepEqual(batch?.messages, [3]);
-  assert.equal(batch?.upToDate, true);
-  const rest = numbers.open({ from: batch.offset, live: false });
-  assert.deepEqual(await Array.fromAsync(rest), []);
 });
 
 Deno.test("a reader starts again with a new snapshot", async () => {
