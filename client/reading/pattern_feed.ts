@@ -6,7 +6,7 @@
 
 import { type JsonMode, messagesIn, NO_PAYLOAD } from "../encoding/content.ts";
 import { eventsOf, LIVE_PATH, type LiveEvent, mayHideGap } from "../encoding/events.ts";
-import { BEGINNING, offsetFor } from "../encoding/offsets.ts";
+import { BEGINNING, offsetFor, toOffset } from "../encoding/offsets.ts";
 import { pathsOf } from "../encoding/path.ts";
 import {
   alteredResponseError,
@@ -18,6 +18,7 @@ import {
 } from "../errors.ts";
 import { streamRef } from "../resources/stream_ref.ts";
 import { isRetryable } from "../retry.ts";
+import { RETRY_MS } from "../transport/budget.ts";
 import type { Chunks } from "../transport/reply.ts";
 import type { Feed, NextStep } from "./loop.ts";
 import type { FollowedBatch, FollowOptions, Position } from "./pattern.ts";
@@ -42,6 +43,8 @@ export class PatternFeed implements Feed<FollowedBatch> {
   /** Whether a response with many streams may last longer, so that they are rarely named again. */
   #isLasting = true;
   #hasCaughtUp = false;
+  /** When the first malformed event since the last batch came. */
+  #malformedSinceMs: number | undefined;
   /** Whether the current response has dropped a stream, which only a new request brings back. */
   #isIncomplete = false;
 
@@ -69,10 +72,7 @@ export class PatternFeed implements Feed<FollowedBatch> {
     let isUpToDate = false;
     this.#isIncomplete = false;
     for await (const event of decodedEvents(chunks, this.#options.json)) {
-      if (event instanceof UrsulaError) {
-        this.#session.report(event);
-        return "retry";
-      }
+      if (event instanceof UrsulaError) return this.#onMalformed(event);
       step = "reconnect";
       yield* this.#handle(event);
       isUpToDate ||= !!event.fields.upToDate;
@@ -108,6 +108,21 @@ export class PatternFeed implements Feed<FollowedBatch> {
     }
   }
 
+  /** Like the first request of a reader, catching up is only retried for `retryMs`. */
+  #onMalformed(error: UrsulaError): NextStep {
+    const { retryMs = RETRY_MS } = this.#session.connection.options;
+    this.#malformedSinceMs ??= Date.now();
+    if (!this.#hasCaughtUp && Date.now() - this.#malformedSinceMs >= retryMs) throw error;
+    this.#session.report(error);
+    return "retry";
+  }
+
+  /** Returns where the first batch of a stream has to begin, if that is known. */
+  #expectedStart(stream: string): string | undefined {
+    const wasEmpty = this.#hasCaughtUp && !this.#startsNow && !this.#places.has(stream);
+    return wasEmpty ? toOffset(0) : this.#saved.get(stream);
+  }
+
   /** Yields what an event means for the program. */
   async *#handle(event: DecodedEvent): AsyncGenerator<FollowedBatch, void, void> {
     const { id, offset, incarnation, messages, payload = NO_PAYLOAD } = event;
@@ -123,7 +138,7 @@ export class PatternFeed implements Feed<FollowedBatch> {
       yield* this.#handleError(stream, new UrsulaError(code, `${stream}: ${message}`, { status }));
     } else if (stream && offset) {
       const batch = { messages, offset, incarnation, truncatedOffset, closed };
-      const from = this.#saved.get(stream) ?? BEGINNING;
+      const from = this.#expectedStart(stream) ?? BEGINNING;
       const skipped = !truncatedOffset && mayHideGap(payload, from, offset) &&
         await this.#isTrimmed(stream, from);
       yield this.#advance({ stream, ...batch, deleted: false, skipped });
@@ -179,6 +194,7 @@ export class PatternFeed implements Feed<FollowedBatch> {
   #advance(batch: FollowedBatch): FollowedBatch {
     const { stream, offset, incarnation, closed } = batch;
     this.#saved.delete(stream);
+    this.#malformedSinceMs = undefined;
     this.#places.set(stream, placeOf(offset, incarnation) + (closed ? "!" : ""));
     return batch;
   }

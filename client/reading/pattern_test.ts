@@ -258,3 +258,25 @@ Deno.test("follow() goes on if a stream ends before its snapshot is read", async
     assert.deepEqual(found, [["a/1", true], ["a/2", false]], code);
   }
 });
+
+Deno.test("follow() gives up if malformed events keep it from catching up", async () => {
+  using time = new VirtualTime();
+  const { ursula } = given(() => new Response("event:data\ndata:{\n\n", { headers: TYPE }));
+  const stop = new AbortController();
+  setTimeout(() => stop.abort(), 60_000);
+  const all = Array.fromAsync(ursula.follow("a/*", { live: false, signal: stop.signal }));
+  await assert.rejects(time.until(all), { code: "unexpected_response" });
+});
+
+Deno.test("follow() from the beginning reports a gap in a stream that was empty", async () => {
+  const events = [{ upToDate: true }, news("a/1", "90~i", 1)];
+  const { ursula } = given((_, path) =>
+    path.endsWith("/live")
+      ? new Response(eventsAfter(null, events), { headers: TYPE })
+      : failure(410, "offset_trimmed")
+  );
+  const batches = ursula.follow("a/*", { from: "beginning" }).batches();
+  const { value } = await batches.next();
+  await batches.return();
+  assert.deepEqual([value?.messages, value?.skipped], [[1], true]);
+});

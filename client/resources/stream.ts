@@ -214,7 +214,9 @@ export class Stream<T = unknown, S = unknown> {
     { signal }: RequestOptions = {},
   ): Promise<Appended[]> {
     const copies = messages.map(copyIfMutable);
-    return sendBatch(this.#ref, await this.#contentType.find(signal), copies, signal);
+    return await this.#queue().run(signal, async () => {
+      return sendBatch(this.#ref, await this.#contentType.find(signal), copies, signal);
+    });
   }
 
   /**

@@ -46,6 +46,9 @@ export interface Experience {
   readonly lastStatus: number;
 }
 
+/** The response to a HEAD has no body with a code. */
+const UNAUTHORIZED = { code: "unauthorized", message: "the token is missing, invalid or expired" };
+
 /** URLs whose responses always have the end of the stream. */
 const STREAM_URL = /\/v1\/stream\/(?!__ds\/)|\/(bootstrap|state)(\?|$)/;
 
@@ -127,7 +130,7 @@ async function readFailure(
   const { status, offset, incarnation } = reply;
   if (hasLostOffset(reply)) throw alteredResponseError("Stream-Next-Offset", isWrite(request));
   const details = { status, offset: offset || undefined, incarnation };
-  const found = reply.serverError();
+  const found = request.method === "HEAD" && status === 401 ? UNAUTHORIZED : reply.serverError();
   if (found) {
     const maybeApplied = isWrite(request) && hasUnknownOutcome(reply);
     const error = new UrsulaError(found.code, found.message, { ...details, maybeApplied });

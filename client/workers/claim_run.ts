@@ -39,6 +39,8 @@ export interface ClaimOutcome {
 export interface WorkerContext {
   /** Aborted when running handlers must end. Without a worker, the program's signal says that. */
   readonly deadline: AbortSignal;
+  /** Aborted a moment after the deadline, when results can't be stored any more. */
+  readonly cutoff: AbortSignal;
   /** Called before the last acknowledgement asks for the next claim. */
   onRequestNext(): void;
   /** Called if the server takes a third of the lease to answer. */

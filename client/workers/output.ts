@@ -118,6 +118,7 @@ export async function storeResults(
   target: Target,
   position: string,
   messages: readonly unknown[],
+  signal: AbortSignal | undefined,
 ): Promise<Target> {
   const { connection, path, key, contentType, json } = target;
   if (messages.some((message) => isSource(message) || isIterator(message))) {
@@ -134,6 +135,7 @@ export async function storeResults(
       "stream-input": `${key} ${target.position} ${position}`,
     },
     body: messages.length ? body : undefined,
+    signal,
   });
   return { ...target, position, created: undefined };
 }

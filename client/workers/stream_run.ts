@@ -180,12 +180,10 @@ export class StreamRun {
     if (this.#claim.hasFailed || this.#job.signal.aborted) return ENDED;
     if (!this.#target) return this.#complete(batch);
     try {
-      await this.#job.check(this.#claim.lost);
-      const stored = storeResults(
-        this.#target,
-        `${batch.offset}~${this.#job.incarnation}`,
-        results,
-      );
+      const cutoff = this.#claim.worker?.cutoff;
+      await this.#job.check(cutoff ?? this.#claim.lost);
+      const position = `${batch.offset}~${this.#job.incarnation}`;
+      const stored = storeResults(this.#target, position, results, cutoff);
       // If another worker was faster, or the output was deleted, it is opened again.
       this.#target = await ignoreErrors(["input_mismatch", "stream_not_found"], stored);
       return this.#target ? this.#complete(batch) : "continue";

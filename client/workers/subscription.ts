@@ -68,7 +68,7 @@ export interface WorkOptions extends ProcessOptions {
   /**
    * Called with the error of a handler if the subscription has `concurrency`. The event comes again
    * later, or is given up. A cancelled job and a `RetryLater` that doesn't count aren't errors.
-   * Also called when the server begins to refuse the tokens of a token function, and once if it
+   * Also called when a token function stops returning valid tokens, and once if it
    * answers so slowly that workers can lose their leases. Errors of this function are printed.
    *
    * @default console.error

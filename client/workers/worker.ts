@@ -32,6 +32,8 @@ const MISSES_MAX = 5;
 
 /** Docker ends a process 10 s after it has told it to stop. */
 const GRACE_MS = 8_000;
+/** How long after `graceMs` the result of a handler can still be stored. */
+const STORE_MS = 1_500;
 /** How many streams a worker remembers that the offset of a claim didn't fit. */
 const MISFITS_MAX = 1_000;
 
@@ -46,6 +48,7 @@ export class PullWorker implements WorkerContext {
   /** Aborted when slots may begin nothing new. */
   readonly #stop = new AbortController();
   readonly #deadline = new AbortController();
+  readonly #cutoff = new AbortController();
   readonly #slots = new Set<Promise<void>>();
   #freeSlots = 0;
   /** Whether a wake has come since a slot last asked for a claim. */
@@ -66,13 +69,17 @@ export class PullWorker implements WorkerContext {
     this.#options = options;
     this.#session = new Session(connection, {
       signal: this.#stop.signal,
-      // Otherwise, nobody would learn why a worker with a revoked token does nothing.
-      onWait: (reason) => hasStatus(reason, 401) && this.#report(reason),
+      // Otherwise, nobody would learn why a worker without a valid token does nothing.
+      onWait: (reason) => lacksToken(reason) && this.#report(reason),
     });
   }
 
   get deadline(): AbortSignal {
     return this.#deadline.signal;
+  }
+
+  get cutoff(): AbortSignal {
+    return this.#cutoff.signal;
   }
 
   /** Resolves after the program's signal is aborted, and all slots have ended. */
@@ -81,7 +88,10 @@ export class PullWorker implements WorkerContext {
     const { signal } = this.#stop;
     let cancelDeadline = () => {};
     onAbort(signal, () => {
-      cancelDeadline = after(graceMs, () => this.#deadline.abort(signal.reason));
+      cancelDeadline = after(graceMs, () => {
+        this.#deadline.abort(signal.reason);
+        cancelDeadline = after(STORE_MS, () => this.#cutoff.abort(signal.reason));
+      });
     });
     const unlink = linkAbort(shutdown, this.#stop);
     await this.#listen().catch((reason) => this.#stop.abort(reason));
@@ -221,4 +231,8 @@ export class PullWorker implements WorkerContext {
     // Some values can't even be printed.
     reported.catch(console.error).catch(() => {});
   }
+}
+
+function lacksToken(reason: unknown): boolean {
+  return hasStatus(reason, 401) || (hasCode(reason, "unreachable") && !reason.url);
 }

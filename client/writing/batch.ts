@@ -111,10 +111,12 @@ class BatchSender {
   async sendAll(messages: Uint8Array<ArrayBuffer>[]): Promise<BatchResult[]> {
     const results: BatchResult[] = [];
     let itemsMax = BATCH_ITEMS_MAX;
+    let count = itemsMax;
     while (results.length < messages.length) {
-      const part = withinBytesMax(messages.slice(results.length, results.length + itemsMax));
+      const part = withinBytesMax(messages.slice(results.length, results.length + count));
       try {
         results.push(...this.#resultsOf(part, await this.#post(part)));
+        count = Math.min(2 * count, itemsMax);
       } catch (cause) {
         this.#signal?.throwIfAborted();
         // Any other error is that of the token function.
@@ -124,12 +126,12 @@ class BatchSender {
         const isOfItem: boolean = hasCode(error, ...ITEM_ERRORS);
         if (part.length > 1 && (isOfItem || error.status === 413)) {
           // Halving finds the invalid message, or the limit of the server or a proxy.
-          itemsMax = Math.floor(part.length / 2);
+          count = Math.floor(part.length / 2);
+          if (!isOfItem) itemsMax = count;
           continue;
         }
         results.push(...part.map(() => error));
         if (!isOfItem) break;
-        itemsMax = BATCH_ITEMS_MAX;
       }
     }
     return results;

@@ -40,3 +40,9 @@ Deno.test("appendBatch() sends fewer messages at a time if a request is too larg
     maybeApplied: true,
   });
 });
+
+Deno.test("appendBatch() needs about one request for each of many invalid messages", async () => {
+  const responses = Array.from({ length: 500 }, () => failure(400, "invalid_json"));
+  const { results, requests } = await resultsOf(responses, Array(64).fill(1));
+  assert.deepEqual([results, requests], [Array(64).fill("invalid_json"), 64 + Math.log2(64)]);
+});

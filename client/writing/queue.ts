@@ -15,7 +15,8 @@ import {
   isStream,
 } from "../encoding/content.ts";
 import { type Appended, withMaybeApplied } from "../errors.ts";
-import { captureContext, type InContext } from "../runtime.ts";
+import { captureContext, type InContext, isPage } from "../runtime.ts";
+import { tryToken } from "../sharing/by_token.ts";
 import { BATCH_ITEMS_MAX } from "./batch.ts";
 import { type ContentType, mayBeWrongType } from "./content_type.ts";
 import { knownOf } from "./known.ts";
@@ -32,6 +33,8 @@ interface Queued {
   readonly reject: (reason: unknown) => void;
   /** The context of its caller, on which the program's `token` or `fetch` may depend. */
   readonly inContext: InContext | undefined;
+  /** The token of its caller, once that was needed. */
+  token?: string | undefined;
 }
 
 interface QueuedAppend extends Queued {
@@ -42,11 +45,14 @@ interface QueuedAppend extends Queued {
   readonly resolve: (appended: Appended) => void;
 }
 
-/** A request without data that has to follow the earlier appends. */
+/** A write that sends its own requests, such as a close. */
 interface QueuedAction extends Queued {
   readonly kind: "action";
   readonly run: () => Promise<void>;
 }
+
+/** The writes that may use the token of the first one. Undefined if all may. */
+type Eligible = ReadonlySet<Queued> | undefined;
 
 /** Appends for one transfer. A source or a file is alone, and has no body. */
 interface Group {
@@ -149,21 +155,41 @@ export class WriteQueue {
       this.#waiting.shift();
       return await first.run();
     }
+    const eligible = this.#mayHaveSeveralUsers ? await this.#withSameToken(first) : undefined;
     const guess = this.#type.guess(first.message);
-    if (guess && await this.#tryGuess(guess) === "settled") return;
+    if (guess && await this.#tryGuess(guess, eligible) === "settled") return;
     let contentType: string;
     try {
       contentType = await this.#type.find();
     } catch (reason) {
-      for (const { reject } of this.#waiting.splice(0)) reject(reason);
+      const failed = this.#waiting.filter((write) => eligible?.has(write) ?? true);
+      for (const { reject } of this.#waiting.splice(0, failed.length)) reject(reason);
       return;
     }
-    const group = this.#takeGroup(contentType, "reject");
+    const group = this.#takeGroup(contentType, eligible, "reject");
     settle(group, await this.#transfer(group, contentType));
   }
 
-  async #tryGuess(contentType: string): Promise<"settled" | "requeued"> {
-    const group = this.#takeGroup(contentType, "stop");
+  /** On a server, a token function can return the token of whoever calls it. */
+  get #mayHaveSeveralUsers(): boolean {
+    return typeof this.#target.connection.options.token === "function" && !isPage();
+  }
+
+  /** Returns the first write, and those right after it whose callers have the same token. */
+  async #withSameToken(first: Queued): Promise<Set<Queued>> {
+    const ask = () => tryToken(this.#target.connection);
+    const same = new Set([first]);
+    for (const write of this.#waiting.slice(1, BATCH_ITEMS_MAX)) {
+      first.token ??= await ask();
+      write.token ??= await write.inContext?.(ask);
+      if (first.token === undefined || write.token !== first.token) break;
+      same.add(write);
+    }
+    return same;
+  }
+
+  async #tryGuess(contentType: string, eligible: Eligible): Promise<"settled" | "requeued"> {
+    const group = this.#takeGroup(contentType, eligible, "stop");
     const outcomes = await this.#transfer(group, contentType);
     if (outcomes.every(mayBeWrongType)) {
       knownOf(this.#target).contentType = undefined;
@@ -179,7 +205,7 @@ export class WriteQueue {
    *
    * @param onMisfit what to do at a message that a stream of this type can't store
    */
-  #takeGroup(contentType: string, onMisfit: "reject" | "stop"): Group {
+  #takeGroup(contentType: string, eligible: Eligible, onMisfit: "reject" | "stop"): Group {
     const forJson = isJson(contentType);
     const itemsMax = forJson ? Infinity : this.#limits.itemsMax;
     const appends: QueuedAppend[] = [];
@@ -188,6 +214,7 @@ export class WriteQueue {
     let taken = 0;
     for (const write of this.#waiting) {
       if (write.kind === "action" || appends.length === itemsMax) break;
+      if (eligible && !eligible.has(write)) break;
       try {
         write.signal?.throwIfAborted();
         const { message } = write;

@@ -81,3 +81,36 @@ Deno.test("a write that has waited is sent with the token of its own caller", as
     "Bearer b",
   ]);
 });
+
+Deno.test("only appends whose callers have the same token are combined", async () => {
+  const user = new AsyncLocalStorage<string>();
+  const token = () => Promise.resolve(`${user.getStore()}`);
+  const { ursula, requests } = clientOf([stored(), failure(403, "forbidden"), stored()], { token });
+  const stream = ursula.stream("a/b");
+  const results = await Promise.allSettled(
+    [..."aaba"].map((name, n) => user.run(name, () => stream.append(n))),
+  );
+  const sent = requests.map(async (one) =>
+    `${one.headers.get("authorization")} ${await one.text()}`
+  );
+  assert.deepEqual(await Promise.all(sent), ["Bearer a [0,1]", "Bearer b 2", "Bearer a 3"]);
+  assert.deepEqual(results.map(({ status }) => status === "fulfilled"), [true, true, false, true]);
+});
+
+Deno.test("a batch keeps its place among the other writes", async () => {
+  const { ursula, requests } = clientOf([stored(), stored(), stored()]);
+  const stream = ursula.stream("a/b", { contentType: "application/json" });
+  await Promise.all([stream.append(1), stream.close(), stream.appendBatch([2])]);
+  assert.deepEqual(requests.map(({ url }) => url.endsWith("batch")), [false, false, true]);
+});
+
+Deno.test("an expired token is `unauthorized`, even for the check before an append", async () => {
+  const { ursula } = clientOf([
+    stored(),
+    failure(409, "producer_gap"),
+    new Response(null, { status: 401 }),
+  ]);
+  const stream = ursula.stream("a/b");
+  await stream.append(1);
+  await assert.rejects(stream.append(2), { code: "unauthorized", maybeApplied: false });
+});
