@@ -77,13 +77,13 @@ export class Collector {
   #flush(all: CollectedWrite[], route: MultiWriteRoute, pace: Pace<CollectedWrite>): void {
     const wanted = all.filter(({ attempt }) => !attempt.isDropped);
     for (const { writes, items } of partition(wanted, route)) {
-      const onArrival = pace.begin(writes.length);
+      const onResponse = pace.begin(writes.length);
       if (writes.length > 1) {
         const onTooLarge = (left: CollectedWrite[]) => this.#flush(left, route, pace);
-        new MultiWrite({ connection: this.#connection, route, writes, onArrival, onTooLarge })
+        new MultiWrite({ connection: this.#connection, route, writes, onResponse, onTooLarge })
           .send(joinItems(items));
       } else {
-        for (const { attempt, resolve } of writes) resolve(attempt.sendAlone().finally(onArrival));
+        for (const { attempt, resolve } of writes) resolve(attempt.sendAlone().finally(onResponse));
       }
     }
   }

@@ -72,7 +72,7 @@ export interface MultiWriteOptions {
   /** All have the same node and token. */
   readonly writes: readonly CollectedWrite[];
   /** Called when the request no longer counts as in flight. */
-  readonly onArrival: () => void;
+  readonly onResponse: () => void;
   /** Called with the writes that have to be sent again in smaller requests. */
   readonly onTooLarge: (writes: CollectedWrite[]) => void;
 }
@@ -113,20 +113,20 @@ export class MultiWrite {
       if (!wasNotSent(reason)) await this.#onSilence();
       for (const { reject } of this.#open) reject(reason);
     } finally {
-      this.#options.onArrival();
+      this.#options.onResponse();
     }
   }
 
   /** Passes the results on to the writes. Returns the response if it has no results. */
   async #exchange(body: Uint8Array<ArrayBuffer>): Promise<Reply | undefined> {
-    const { connection, writes, onArrival } = this.#options;
+    const { connection, writes, onResponse } = this.#options;
     const authorization = writes[0]?.attempt.authorization;
     const response = await connection.fetch(this.#route.url, {
       method: "POST",
       headers: { [CONTENT_TYPE]: BYTES_TYPE, ...(authorization && { authorization }) },
       body,
       signal: this.#control.signal,
-    }).finally(onArrival);
+    }).finally(onResponse);
     if (response.status !== 200 || !contentTypeOf(response).startsWith(RESULTS_TYPE)) {
       return new Reply(response, await readBody(response, this.#control.signal));
     }
