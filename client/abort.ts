@@ -76,17 +76,14 @@ export function sleep(ms: number, signal: AbortSignal | undefined): Promise<void
 }
 
 /** Returns the result of `start`, or rejects as soon as the signal is aborted. */
-export async function abortable<T>(
-  signal: AbortSignal | undefined,
-  start: () => Promise<T>,
-): Promise<T> {
+export function abortable<T>(signal: AbortSignal | undefined, start: () => Promise<T>): Promise<T> {
   if (!signal) return start();
-  signal.throwIfAborted();
+  if (signal.aborted) return Promise.reject(signal.reason);
   let forget = () => {};
   const aborted = new Promise<never>((_, reject) => {
     forget = onAbort(signal, () => reject(signal.reason));
   });
-  return await Promise.race([aborted, start()]).finally(forget);
+  return Promise.race([aborted, start()]).finally(forget);
 }
 
 /** Returns the first result. Returns undefined after a timeout or an event of `RETURNS`. */
@@ -96,22 +93,28 @@ export function raceWithTimeout<T>(
   signal: AbortSignal | undefined,
   onReturn?: () => void,
 ): Promise<T | undefined> {
-  let stop = () => {};
   // Each append waits here, so this makes as few promises as it can.
   return new Promise<T | undefined>((resolve, reject) => {
     signal?.throwIfAborted();
-    const end = () => resolve(undefined);
-    const timer = setTimeout(end, ms);
-    const forgetAbort = onAbort(signal, () => reject(signal?.reason));
-    const forgetReturn = onReturn && onPageReturn(() => {
-      onReturn();
-      end();
-    });
-    stop = () => {
+    const stop = () => {
       clearTimeout(timer);
-      forgetAbort();
+      forgetAbort?.();
       forgetReturn?.();
     };
-    for (const result of results) result.then(resolve, reject);
-  }).finally(() => stop());
+    const succeed = (value?: T) => {
+      stop();
+      resolve(value);
+    };
+    const fail = (reason: unknown) => {
+      stop();
+      reject(reason);
+    };
+    const timer = setTimeout(() => succeed(), ms);
+    const forgetAbort = signal && onAbort(signal, () => fail(signal.reason));
+    const forgetReturn = onReturn && onPageReturn(() => {
+      onReturn();
+      succeed();
+    });
+    for (const result of results) result.then(succeed, fail);
+  });
 }

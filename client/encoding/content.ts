@@ -40,7 +40,7 @@ export type StartSource<M> = (
 
 /** Whether a `Content-Type` is JSON. */
 export function isJson(contentType = ""): boolean {
-  return /^application\/json\s*(;|$)/i.test(contentType);
+  return contentType === JSON_TYPE || /^application\/json\s*(;|$)/i.test(contentType);
 }
 
 /**

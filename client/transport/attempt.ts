@@ -20,8 +20,6 @@ export class Attempt {
   readonly node: string;
   /** The path and query. */
   readonly target: string;
-  /** Aborts its own HTTP request. */
-  readonly control: AbortController = new AbortController();
   /** Resolves when `response` or `failure` is set. */
   readonly settled: Promise<Attempt>;
   stage: AttemptStage = "needs-token";
@@ -36,6 +34,7 @@ export class Attempt {
   /** Tells its multi-write that it was dropped. */
   onDrop: (() => void) | undefined;
   readonly #connection: Connection;
+  #control: AbortController | undefined;
 
   constructor(connection: Connection, target: string, request: ServerRequest) {
     this.#connection = connection;
@@ -43,6 +42,12 @@ export class Attempt {
     this.target = target;
     this.request = request;
     this.settled = this.#run();
+  }
+
+  /** Aborts its own HTTP request. Created on demand, since an item of a multi-write has none. */
+  get control(): AbortController {
+    this.#control ??= new AbortController();
+    return this.#control;
   }
 
   get url(): string {

@@ -61,15 +61,17 @@ export class RetryBudget {
    *
    * @param pollMs how long the server may hold that attempt back
    */
-  async waitForAttempt<T extends object>(
+  waitForAttempt<T extends object>(
     results: readonly Promise<T>[],
     pollMs: number,
   ): Promise<T | NoResult> {
     const freeMs = pollMs + this.#uploadMs * Math.max(this.#scale, 1);
-    const result = await this.wait(results, this.#timeoutMs(), freeMs);
-    if (result === "timeout") this.#scale *= BUSY_SCALE;
-    if (result === "woken") this.#scale = AWAKE_SCALE;
-    return result;
+    return this.wait(results, this.#timeoutMs(), freeMs);
+  }
+
+  /** Adapts the next timeout to why an attempt has had no response. */
+  noteSilence(why: NoResult): void {
+    this.#scale = why === "woken" ? AWAKE_SCALE : this.#scale * BUSY_SCALE;
   }
 
   /** Waits for the first result, for `freeMs` that don't count and then `ms` that do. */

@@ -86,6 +86,7 @@ export class Call<T> {
     const { isLastAttempt } = this.#budget;
     const answered = await this.#budget.waitForAttempt(this.#results(), pollMs);
     if (answered instanceof Attempt) return answered;
+    this.#budget.noteSilence(answered);
     const error = unreachableError(attempt);
     this.#note(attempt, error);
     this.#connection.nodes.failOver(attempt.node);
@@ -180,6 +181,7 @@ export class Call<T> {
 
   /** Aborts the open attempts, except for the newest ones. */
   #dropAllBut(count: number): void {
+    if (this.#open.length <= count) return;
     for (const attempt of this.#open.splice(0, this.#open.length - count)) {
       this.#maybeApplied ||= attempt.stage === "sent" && isWrite(this.#request);
       attempt.drop();

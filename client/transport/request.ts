@@ -69,7 +69,8 @@ export function entriesOf(fields: RequestFields = {}): [string, string][] {
 /** @throws {TypeError} for an invalid header. From `fetch()`, that would look like an outage. */
 export function checkHeaders({ headers = {} }: ServerRequest): void {
   for (const name in headers) {
-    if (/[^ -~]/.test(`${headers[name]}`)) new Headers(entriesOf(headers));
+    const value = headers[name];
+    if (typeof value === "string" && /[^ -~]/.test(value)) new Headers(entriesOf(headers));
   }
 }
 

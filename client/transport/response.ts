@@ -89,7 +89,7 @@ async function readSuccess<T>(
   parse: Parse<T>,
   isSlow: boolean,
 ): Promise<AttemptResult<T>> {
-  const { request, control } = attempt;
+  const { request } = attempt;
   let reply: Reply | undefined;
   try {
     // An abort just after the arrival of the response has no event any more.
@@ -98,7 +98,7 @@ async function readSuccess<T>(
     return { kind: "success", value: await parse(reply) };
   } catch (cause) {
     reply?.chunks.cancel();
-    control.abort();
+    attempt.control.abort();
     request.signal?.throwIfAborted();
     if (isUrsulaError(cause)) throw cause;
     const error = cause instanceof BrokenBody

@@ -24,9 +24,15 @@ const caches = new WeakMap<Connection, Map<string, KnownStream>>();
 
 /** Returns what is remembered. The streams that were used least recently are forgotten. */
 export function knownOf({ connection, name }: StreamRef): KnownStream {
-  const cache = caches.get(connection) ?? new Map<string, KnownStream>();
-  caches.set(connection, cache);
-  const stream = cache.get(name) ?? { idle: new Set() };
+  let cache = caches.get(connection);
+  if (!cache) {
+    cache = new Map();
+    caches.set(connection, cache);
+  }
+  const found = cache.get(name);
+  // Keeping the order costs time, and only matters once the cache is full.
+  if (found && cache.size < STREAMS_MAX) return found;
+  const stream = found ?? { idle: new Set() };
   cache.delete(name);
   cache.set(name, stream);
   if (cache.size > STREAMS_MAX) cache.delete(cache.keys().next().value as string);

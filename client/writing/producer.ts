@@ -79,7 +79,7 @@ export class Producer {
     let reply: Reply;
     try {
       const headers = { ...request.headers, ...producerHeaders(identity) };
-      reply = await this.#stream.connection.send(path, { ...request, method: "POST", headers });
+      reply = await this.#stream.connection.send(path, { method: "POST", ...request, headers });
     } catch (error) {
       this.#noteFailure(error);
       const canRestart = hasCode(error, ...FORGOTTEN) && !this.#isInDoubt && identity.sequence > 0;
@@ -111,7 +111,7 @@ export class Producer {
   #takeIdentity(): ProducerIdentity {
     const { idle } = knownOf(this.#stream);
     const own = this.#acknowledged?.identity;
-    const [found] = own && idle.has(own) ? [own] : idle;
+    const found = own && idle.has(own) ? own : idle.values().next().value;
     if (!found) return { id: newId(), epoch: 0, sequence: 0 };
     idle.delete(found);
     return found;

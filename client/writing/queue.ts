@@ -238,8 +238,10 @@ export class WriteQueue {
     const [first] = appends;
     if (!first) return [];
     const { options, message } = first;
-    const stop = new AbortController();
-    const unlink = abortWithLast(appends, stop);
+    // A signal costs time, so there is none if nothing can abort the transfer.
+    const hasSource = bodies.length === 0;
+    const stop = hasSource || first.signal ? new AbortController() : undefined;
+    const unlink = stop && abortWithLast(appends, stop);
     const transfer = new Transfer({
       target: this.#target,
       producer: this.#producer,
@@ -247,12 +249,11 @@ export class WriteQueue {
       contentType,
       ifMatch: options.ifMatch,
       seq: options.seq,
-      // Listening to a signal takes time, so there is none if nothing can abort it.
-      signal: unlink || bodies.length === 0 ? stop.signal : undefined,
+      signal: stop?.signal,
     });
     try {
       if (isScheduled(options)) return [await schedule(transfer, bodies[0], options)];
-      if (bodies.length === 0) return [await sendSource(transfer, message, stop)];
+      if (hasSource && stop) return [await sendSource(transfer, message, stop)];
       return await transfer.sendMessages(bodies);
     } catch (error) {
       return [{ error: transfer.offset ? withMaybeApplied(error, true) : error }];
