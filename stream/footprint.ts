@@ -52,6 +52,7 @@ const QUEUE_BYTES = 1_300;
 const LINK_BYTES = 200;
 const LEASE_BYTES = 400;
 const TROUBLE_BYTES = 700;
+const FOLDER_BYTES = 300;
 const OBJECT_BYTES = 180;
 const RANGE_BYTES = 72;
 const BUCKET_FOLD_BYTES = 400;
@@ -157,7 +158,8 @@ export function weighCursorSet({ id, pattern, wakeStream, links, queue }: Cursor
 export function weighPositions({ cursors, deleted, queue }: CursorSet): number {
   const bytes = cursors.size * POSITION_BYTES + (deleted?.size ?? 0) * ENTRY_BYTES;
   if (queue === undefined) return bytes;
-  return bytes + cursors.size * ENTRY_BYTES + queue.troubles.size * TROUBLE_BYTES +
+  return bytes + 2 * cursors.size * ENTRY_BYTES + queue.free.folderCount * FOLDER_BYTES +
+    queue.troubles.size * TROUBLE_BYTES +
     (queue.retries.size + queue.failed.size) * MAP_BYTES +
     (queue.givenUp - queue.givenUpElse) * ENTRY_BYTES;
 }

@@ -5,6 +5,7 @@ import type { LastLease, OfferedStream, StreamReturn, SubscriptionView } from ".
 import { isUnavailable } from "../routing/cluster.ts";
 import { submitUntilKnown } from "../routing/retry.ts";
 import { refusalOf, type SubscriptionRefusal } from "./changes.ts";
+import { FolderTurns } from "./folder_turns.ts";
 import type { Acknowledged, Wake, Work } from "./subscriptions.ts";
 import type { LeaseTurn } from "./tokens.ts";
 
@@ -16,6 +17,8 @@ const STAYS = 0.1;
 const TURNS_MAX = 10;
 /** Most groups that are asked for a stream before a worker gets none. */
 const ASKS_MAX = 200;
+/** For how many subscriptions with a backlog a shard remembers whose turn it is. */
+const BACKLOGS_MAX = 256;
 
 /** A lease of a subscription with `concurrency`. */
 export interface LeaseReference extends Wake {
@@ -53,6 +56,8 @@ export class StreamLeases {
   readonly #access: GroupAccess;
   readonly #clock: Clock;
   readonly #newWakeId: () => string;
+  /** By subscription, least recently used first. */
+  readonly #folderTurns = new Map<string, FolderTurns>();
 
   constructor(access: GroupAccess, clock: Clock, newWakeId: () => string) {
     this.#access = access;
@@ -61,7 +66,7 @@ export class StreamLeases {
   }
 
   /**
-   * Gives a worker the stream that has waited longest in one of the groups with new events.
+   * Gives a worker a stream of the folder whose turn it is.
    *
    * @param last the worker's lease that ends with this
    */
@@ -70,7 +75,10 @@ export class StreamLeases {
     for (let asks = 0; asks < ASKS_MAX; asks++) {
       const wakeId = this.#newWakeId();
       const claim = { type: "lease", id, action: "claim", generation: 0, wakeId, worker } as const;
-      const result = await this.#submit(this.#homeOf(id), { ...claim, last });
+      const folderTurns = this.#folderTurns.get(id);
+      // A preferred group may have no leader, so it only gets the first try.
+      const groups = asks === 0 ? folderTurns?.dueGroups() : undefined;
+      const result = await this.#submit(this.#homeOf(id), { ...claim, last, groups });
       if (!("ok" in result) || result.ok !== "subscribed") return refusalOf(result);
       const { subscription } = result;
       const { version, generation, group, work, workers = 0, settings } = subscription;
@@ -81,14 +89,16 @@ export class StreamLeases {
           : { refused: "subscription_idle" };
       }
       const offer = { type: "offer_streams", id, version, generation, limit: 1 } as const;
-      const offered = await this.#submit(group, offer);
+      const offered = await this.#submit(group, { ...offer, folder: folderTurns?.take(group) });
       if ("ok" in offered && offered.ok === "offered") {
         const { streams, more, over, turn: number } = offered;
         if (streams.length > 0) {
           if (over > 0) this.#reportDrained(id, version, group, over);
           const untilMs = this.#clock.wallMs() + STAYS * settings.leaseMs;
           const turn = number === undefined ? undefined : { number, untilMs };
-          return { subscription, streams, more: more || work.length > 1, turn };
+          const hasMore = more || work.length > 1;
+          this.#trackBacklog(subscription, hasMore);
+          return { subscription, streams, more: hasMore, turn };
         }
         last = { generation, group, over, unused: true };
         continue;
@@ -131,12 +141,14 @@ export class StreamLeases {
         return "created" in extended ? { hasMore: false } : extended;
       }
     }
+    const folderTurns = this.#folderTurns.get(id);
     const stays = wantsNext && end?.as === "done" && turn !== undefined &&
-      turn.number < TURNS_MAX && turn.untilMs > this.#clock.wallMs();
+      turn.number < TURNS_MAX && turn.untilMs > this.#clock.wallMs() &&
+      (folderTurns?.dueGroups()?.includes(group) ?? true);
     const ack = { type: "ack", id, version, generation, end, acks, turn: turn?.number } as const;
     const send = (next: boolean) =>
       Promise.all([
-        this.#submit(group, next ? { ...ack, next } : ack),
+        this.#submit(group, next ? { ...ack, next, folder: folderTurns?.take(group) } : ack),
         next ? this.#access.ask(this.#homeOf(id), "subscription", { id, brief: true }) : undefined,
       ]);
     const sent = await send(stays);
@@ -179,8 +191,8 @@ export class StreamLeases {
     { version, generation, wakeId, group, turn }: LeaseReference,
     found: ResultOf<"subscription"> | Unavailable,
     stream: OfferedStream,
-    { backlog, over }: {
-      readonly backlog?: number | undefined;
+    { run: backlog, over }: {
+      readonly run?: number | undefined;
       readonly over?: number | undefined;
     },
   ): Acknowledgement | SubscriptionRefusal {
@@ -190,9 +202,22 @@ export class StreamLeases {
     if (home?.version !== version) return { refused: "subscription_not_found" };
     if (over !== undefined) this.#reportDrained(home.id, version, group, over);
     const more = backlog !== undefined || home.work.some((other) => other !== group);
+    this.#trackBacklog(home, more);
     const subscription = { ...home, generation, wakeId, group };
     const next = turn && { ...turn, number: turn.number + 1 };
     return { hasMore: more, next: { subscription, streams: [stream], more, turn: next } };
+  }
+
+  /** Folders only have to take turns while streams wait. */
+  #trackBacklog({ id, work }: SubscriptionView, hasBacklog: boolean): void {
+    const known = this.#folderTurns.get(id);
+    this.#folderTurns.delete(id);
+    if (!hasBacklog) return;
+    const [oldest = ""] = this.#folderTurns.keys();
+    if (this.#folderTurns.size === BACKLOGS_MAX) this.#folderTurns.delete(oldest);
+    const folderTurns = known ?? new FolderTurns(this.#access, this.#clock, id);
+    this.#folderTurns.set(id, folderTurns);
+    folderTurns.refresh(work);
   }
 
   /** Tells the home that a group has no more streams. Without that, a later claim finds nothing there. */

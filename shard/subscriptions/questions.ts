@@ -109,17 +109,21 @@ export const SUBSCRIPTION_QUESTIONS = {
       watches: pendingIn(state, nowMs).map((one) => failingSince(time, one)),
     }),
   ),
-  /** What a group knows of the streams of a subscription. */
+  /** What a group knows of the streams of a subscription, and of so many `folders` that wait. */
   linked: toLeader(
-    { id: key, limit: uint, prefix: optional(text) },
+    { id: key, limit: uint, prefix: optional(text), folders: optional(uint) },
     record({
       open: uint,
       streams: list(offeredStream),
       run: optional(uint),
+      folders: optional(list(record({ folder: text, streams: uint }))),
       ...progress,
     }),
-    ({ state, time }, { id, limit, prefix }) =>
-      failingSince(time, linkedStreams(state, id, limit, prefix)),
+    ({ state, time }, { id, limit, prefix, folders }) => ({
+      ...failingSince(time, linkedStreams(state, id, limit, prefix)),
+      ...(folders !== undefined &&
+        { folders: state.cursorSets.get(id)?.queue?.free.sample(folders) }),
+    }),
   ),
   /** Subscriptions that name a path, as far as this group knows. */
   naming: toLeader(

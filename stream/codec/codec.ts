@@ -30,6 +30,7 @@
  * | 11 | A group knows how many voters and copies it should have. New objects can be compressed. A group has a reserve of places for subscriptions. A fold that has failed can be tried again. |
  * | 12 | A worker can choose the pause after a failure, keep it from counting as an attempt, or give the event up. An append can wait for a time, and `resume` also lets go of those that are held. A copy can begin at any position, with a snapshot or a stored state, and subscriptions can take its messages as processed. |
  * | 13 | The failure of an event that a limit has deleted meanwhile doesn't count for the next event. |
+ * | 14 | A claim can prefer groups and a folder. A lease doesn't go on in its group after a stream that it hasn't finished. |
  *
  * @module
  */
@@ -42,7 +43,7 @@ import { CborWriter } from "./cbor.ts";
 import { HeaderReader, malformed } from "./fields.ts";
 
 /** Newest command version that this release supports. */
-export const COMMAND_VERSION = 13;
+export const COMMAND_VERSION = 14;
 
 /** Oldest supported command version. All commands except `use_version` are encoded with it. */
 export const COMMAND_VERSION_FIRST = 1;
@@ -74,6 +75,7 @@ export const SINCE = {
   waitingMessages: 12,
   copies: 12,
   ignoringDeletedFailures: 13,
+  folderTurns: 14,
 } as const;
 
 /** Commands that do something else since command version 6. */
@@ -98,7 +100,7 @@ function isNewIn9(command: Command): boolean {
 
 /** Commands about streams that workers get, and events that fail. They do something else since then. */
 function changedIn8(command: Command): boolean {
-  return ["offer_streams", "give_up", "retry"].includes(command.type) || isNewIn8(command) ||
+  return ["give_up", "retry"].includes(command.type) || isNewIn8(command) ||
     (command.type === "lease" && command.action === "fail") ||
     (command.type === "ack" && command.end !== undefined && command.end.as !== "done");
 }
@@ -118,6 +120,9 @@ const CHANGED_IN_10 = new Set<Command["type"]>([
 /** Returns the lowest command version whose rules support everything in a command. */
 export function versionFor(command: Command): number {
   if (command.type === "subscribe") return SINCE.subscriptionReserve;
+  if (command.type === "offer_streams" || (command.type === "lease" && command.groups)) {
+    return SINCE.folderTurns;
+  }
   if (command.type === "ack" && command.end?.until !== undefined) {
     return SINCE.ignoringDeletedFailures;
   }

@@ -135,6 +135,8 @@ export const SUBSCRIPTION_COMMANDS = {
     problem: optional(text),
     /** For `claim` with several leases: the worker's last one, which this one replaces. */
     last: optional(record(lastLease)),
+    /** For such a `claim`: the groups to prefer. Ignored before command version 14. */
+    groups: optional(list(uint)),
   }),
 
   /** In the streams' groups: applies a revision of a subscription. */
@@ -160,7 +162,14 @@ export const SUBSCRIPTION_COMMANDS = {
   mark_reported: command(29, {}, { backlogs: rest(record(backlog)) }),
 
   /** In the streams' groups: returns the streams with new events for a generation. */
-  offer_streams: command(30, { id: subscription, version: uint, generation: uint, limit: uint }),
+  offer_streams: command(30, {
+    id: subscription,
+    version: uint,
+    generation: uint,
+    limit: uint,
+    /** With several leases: the folder to prefer. Ignored before command version 14. */
+    folder: optional(text),
+  }),
 
   /** In the streams' groups: a generation has processed events. Offsets are the client's. */
   ack: command(
@@ -177,6 +186,8 @@ export const SUBSCRIPTION_COMMANDS = {
       turn: optional(uint),
       /** The generation gets the next stream of this group. Needs command version 8. */
       next: optional(flag),
+      /** The folder to prefer for that. Ignored before command version 14. */
+      folder: optional(text),
     },
     { acks: rest(record({ key, offset: uint })) },
   ),

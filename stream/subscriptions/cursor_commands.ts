@@ -159,7 +159,7 @@ export function applyOfferStreams(state: GroupData, command: CommandOf<"offer_st
     return { ok: "offered", streams: [], more: false, over: 0 };
   }
   if (cursorSet.queue !== undefined) {
-    const outcome = offerOne(state, cursorSet, cursorSet.queue, generation);
+    const outcome = offerOne(state, cursorSet, cursorSet.queue, command);
     if (cursorSet.isOver) cursorSets.unreported.delete(cursorSet);
     return outcome;
   }

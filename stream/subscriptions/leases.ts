@@ -35,8 +35,9 @@ export function wakeAgain(subscription: Subscription): void {
 export function applyToLeases(
   { stampMs, commandVersion }: GroupData,
   subscription: Subscription,
-  { action, generation, wakeId, worker = "", delayMs = 0, problem = "", last }: CommandOf<"lease">,
+  command: CommandOf<"lease">,
 ): Outcome {
+  const { action, generation, wakeId, worker = "", delayMs = 0, problem = "", last } = command;
   const { leases, settings } = subscription;
   const untilMs = stampMs + settings.leaseMs;
   const lease = leases.get(generation);
@@ -56,7 +57,8 @@ export function applyToLeases(
       const after = last === undefined ? 0 : replace(subscription, last);
       // A receiver that asked to be left alone gets no webhook.
       const isLate = DELIVERIES[settings.delivery].pushesWork && subscription.retryMs > stampMs;
-      const next = isLate ? undefined : lend(subscription, wakeId, name, after, stampMs);
+      const groups = new Set(commandVersion >= SINCE.folderTurns ? command.groups : []);
+      const next = isLate ? undefined : lend(subscription, wakeId, name, after, stampMs, groups);
       return found(subscription, next);
     }
     case "extend":
@@ -112,8 +114,10 @@ function lend(
   worker: string,
   after: number,
   stampMs: number,
+  preferred: ReadonlySet<number>,
 ): Lease | undefined {
-  const [next] = subscription.work;
+  const [first] = subscription.work;
+  const next = subscription.work.entries().find(([group]) => preferred.has(group)) ?? first;
   if (next === undefined || !canLend(subscription)) return undefined;
   const [group, backlog] = next;
   // The other groups come first next time.

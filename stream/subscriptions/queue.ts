@@ -19,6 +19,7 @@
 
 import type { ParallelSettings } from "../commands.ts";
 import type { Stream } from "../stream.ts";
+import { FreeStreams } from "./free_streams.ts";
 import { Pauses } from "./pauses.ts";
 
 /** Pause after the first failure of an event. Doubles with each further one. */
@@ -69,8 +70,8 @@ export interface Retry {
 /** The streams with new events, by what they wait for. */
 export class Queue {
   public settings: ParallelSettings;
-  /** In the order in which workers get them, which is also that of their cursors. */
-  readonly free = new Set<Stream>();
+  /** In the order of their cursors. */
+  readonly free = new FreeStreams();
   /** By generation. */
   readonly claims = new Map<number, Stream>();
   /** How many streams a generation has had before, if any. */

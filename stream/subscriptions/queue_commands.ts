@@ -17,15 +17,16 @@ import { ackRetry, retryOf } from "./retries.ts";
 
 /** Gives the next free stream to a generation, see `applyOfferStreams()`. Generation 0 only peeks. */
 export function offerOne(
-  { commandVersion, stampMs }: GroupData,
+  state: GroupData,
   cursorSet: CursorSet,
   queue: Queue,
-  generation: number,
+  { generation, folder }: CommandOf<"offer_streams">,
 ): Outcome {
+  const { commandVersion } = state;
   let stream = queue.claims.get(generation);
   if (stream === undefined && generation > cursorSet.generation) {
     cursorSet.generation = generation;
-    stream = give(cursorSet, queue, generation, stampMs);
+    stream = give(state, cursorSet, queue, generation, folder);
   } else if (generation === 0) [stream] = queue.free;
   const streams = stream === undefined ? [] : [offeredOne(cursorSet, queue, stream, generation)];
   const more = queue.free.size > 0;
@@ -36,12 +37,13 @@ export function offerOne(
 
 /** Gives the next free stream to a generation that has none. */
 function give(
+  { commandVersion, stampMs }: GroupData,
   cursorSet: CursorSet,
   queue: Queue,
   generation: number,
-  stampMs: number,
+  folder: string | undefined,
 ): Stream | undefined {
-  const [stream] = queue.free;
+  const stream = queue.free.oldest(commandVersion >= SINCE.folderTurns ? folder : undefined);
   const cursor = stream && cursorSet.cursors.get(stream);
   if (stream === undefined || cursor === undefined) return undefined;
   queue.free.delete(stream);
@@ -68,7 +70,10 @@ function offeredOne(
     const attempt = retry.expiries + 1;
     return { key, explicit, acked, tail: end, incarnation, attempt, retry: true };
   }
+  // After a pause that doesn't count, only this tells the worker to try the events singly.
+  const error = queue.troubles.get(stream)?.error;
   return {
+    ...(error && { error }),
     key,
     explicit,
     acked: offsetAt(gaps, cursorSet.cursors.get(stream)?.position ?? tail),
@@ -93,7 +98,7 @@ export function ackOne(
   state: GroupData,
   cursorSet: CursorSet,
   queue: Queue,
-  { generation, acks, end: sent, begun, turn, next }: CommandOf<"ack">,
+  { generation, acks, end: sent, begun, turn, next, folder }: CommandOf<"ack">,
 ): Outcome {
   const end: StreamReturn | undefined = state.commandVersion >= SINCE.workerDecisions
     ? sent
@@ -145,7 +150,9 @@ export function ackOne(
   enqueue(cursorSet, queue, stream, cursor);
   isLost ||= queue.lost.has(stream);
   const acked = { ok: "acked", missing: [], ...(isLost && { isLost }) } as const;
-  const following = next ? give(cursorSet, queue, generation, state.stampMs) : undefined;
+  // A worker gives an unfinished stream back so that others, in any group, get a turn.
+  const yields = state.commandVersion >= SINCE.folderTurns && cursor.position < cursor.offered;
+  const following = next && !yields ? give(state, cursorSet, queue, generation, folder) : undefined;
   if (following !== undefined) queue.turns.set(generation, present + 1);
   const rest = following && { next: offeredOne(cursorSet, queue, following, generation) };
   if (queue.free.size > 0) {

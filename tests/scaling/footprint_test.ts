@@ -188,6 +188,16 @@ const KINDS: Record<string, Kind> = {
     add: (n) => [create(n)],
     remove: (n) => n < 50 ? [close(n)] : [],
   },
+  "positions in folders": {
+    isVariant: true,
+    count: 1_500,
+    before: Array.from(
+      { length: 20 },
+      (_, n) => cursors(n, { pattern: "demo/**", parallel: PARALLEL }),
+    ),
+    add: (n) => [create(n, { key: `${keyOf(n)}/job` })],
+    remove: (n) => n < 20 ? [close(n)] : [],
+  },
   "folds": {
     add: (n) => [create(n), { type: "fold", key: keyOf(n), settings: { ...FOLD, fold: "count" } }],
     remove: (n) => [remove(n)],
