@@ -6,6 +6,7 @@ export type ClientErrorCode =
   /** The webhook has no valid signature of the server, or it is too old. */
   | "invalid_signature"
   /** Somebody has deleted the stream whose events a handler processes. */
+  | "events_lost"
   | "job_cancelled"
   /** The stream starts with a snapshot, and `open()` has no `onSnapshot`. */
   | "snapshot_ignored"

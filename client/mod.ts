@@ -77,19 +77,25 @@ export type { Signals } from "./signals/channel.ts";
 export type { RequestOptions } from "./transport/request.ts";
 export type { AppendOptions } from "./writing/transfer.ts";
 export type {
+  ConsumeOptions,
   SubscribeOptions,
   Subscription,
   UpdateOptions,
   WorkOptions,
 } from "./workers/subscription.ts";
 export type {
+  EventHandler,
   Events,
   Handler,
+  HandlerContext,
+  HandlerOptions,
   MessagesIn,
   NoMessage,
   OptionsFor,
   Output,
   ProcessOptions,
+  SnapshotHandling,
+  StreamEvent,
 } from "./workers/handler.ts";
 export type { PendingStream, Wake } from "./workers/wake.ts";
 

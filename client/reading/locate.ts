@@ -31,7 +31,7 @@ export async function locate(
   // After a recovery from a backup, there is a gap in the offsets.
   const hasGap = Math.max(0, Number(from) || 0) + stored !== Number(to);
   const newest = stored > 0 && (withTimes || hasGap)
-    ? await readAgain(cursor, paths.flat, to, stored)
+    ? await readParts(cursor, paths.flat, to, { max_bytes: stored })
     : [];
   // The oldest messages may have been deleted since the first read.
   const newestBytes = newest.reduce((sum, { body }) => sum + body.length, 0);
@@ -48,13 +48,13 @@ export async function locate(
 }
 
 /** Reads messages as parts with headers. If they were deleted meanwhile, the next read says why. */
-async function readAgain(
+export async function readParts(
   cursor: StreamCursor,
   path: string,
   until: string,
-  bytes: number,
-): Promise<Located[]> {
-  const query = { last: Number.MAX_SAFE_INTEGER, until, max_bytes: bytes };
+  limit: { readonly last: number } | { readonly max_bytes: number },
+): Promise<Part[]> {
+  const query = { last: Number.MAX_SAFE_INTEGER, until, ...limit };
   const parts = cursor.get(path, { query, headers: { accept: "multipart/mixed" } }, allPartsOf);
   return await ignoreErrors(["offset_trimmed", ...STREAM_DELETED], parts) ?? [];
 }

@@ -22,6 +22,10 @@ export interface ClaimedStream {
   readonly attempt?: number;
   /** Whether these are events that were given up before. */
   readonly retry?: boolean;
+  /** Why the last attempt has failed, even if it didn't count. */
+  readonly last_error?: string;
+  /** How much retention has deleted since the last acknowledgement. */
+  readonly lost_bytes?: number;
 }
 
 /** The body of a claim or webhook. */
@@ -72,6 +76,8 @@ export interface HeldClaim {
   /** Where to acknowledge its events. */
   readonly path: string;
   readonly claim: Claim;
+  /** Whether another claim follows by itself, so that this one can leave events for it. */
+  readonly takesTurns?: boolean;
 }
 
 /**

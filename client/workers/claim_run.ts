@@ -16,8 +16,9 @@ import {
   type HeldClaim,
 } from "./claim.ts";
 import type { Thrown } from "./failures.ts";
-import type { Handler, ProcessOptions } from "./handler.ts";
+import type { HandlerOptions } from "./handler.ts";
 import { Lease } from "./lease.ts";
+import type { Processor } from "./processor.ts";
 import { type EventFailure, StreamRun } from "./stream_run.ts";
 
 /** After this time without a response, events are acknowledged once more, on another connection. */
@@ -52,8 +53,9 @@ export interface WorkerContext {
 /** One call of `Wake.process()`, or one claim of a worker. */
 export class ClaimRun {
   readonly held: HeldClaim;
-  readonly handler: Handler;
-  readonly options: ProcessOptions;
+  readonly processor: Processor;
+  readonly lease: Lease;
+  readonly options: HandlerOptions;
   readonly worker: WorkerContext | undefined;
   /** By stream: the end of the processed events. */
   readonly offsets: Map<string, string> = new Map();
@@ -62,20 +64,34 @@ export class ClaimRun {
   readonly #stop = new AbortController();
   readonly #lost = new AbortController();
   #failure: Thrown | undefined;
+  #isInterrupted = false;
   #failedEvent: EventFailure | undefined;
   /** Why something of a cancelled job is left. */
   #leftover: Thrown | undefined;
   /** Set if another worker has taken over. */
   #fenced: Thrown | undefined;
 
-  constructor(held: HeldClaim, handler: Handler, options: ProcessOptions, worker?: WorkerContext) {
+  constructor(
+    held: HeldClaim,
+    processor: Processor,
+    options: HandlerOptions,
+    worker?: WorkerContext,
+  ) {
     this.held = held;
-    this.handler = handler;
+    this.processor = processor;
     this.options = options;
     this.worker = worker;
     this.isPerStream = held.claim.streams.some(({ has_pending, attempt }) =>
       has_pending && attempt !== undefined
     );
+    this.lease = new Lease(held, {
+      offsets: this.offsets,
+      onSlow: () => this.worker?.onSlow(held.claim),
+      onLost: (reason) => {
+        if (hasCode(reason, "FENCED")) this.#fenced = { reason };
+        this.#fail(reason, true);
+      },
+    });
   }
 
   /** Aborted when no more events may begin. */
@@ -88,8 +104,9 @@ export class ClaimRun {
     return this.#lost.signal;
   }
 
-  get hasFailed(): boolean {
-    return this.#failure !== undefined;
+  /** Whether running handlers were told to end, so that their results don't count. */
+  get isInterrupted(): boolean {
+    return this.#isInterrupted;
   }
 
   /** Never rejects. */
@@ -98,19 +115,11 @@ export class ClaimRun {
     const { claim } = this.held;
     const unlinkStop = linkAbort(signal, this.#stop);
     const unlinkLost = linkAbort(this.worker ? undefined : signal, this.#lost);
-    const lease = new Lease(this.held, {
-      offsets: this.offsets,
-      onSlow: () => this.worker?.onSlow(claim),
-      onLost: (reason) => {
-        if (hasCode(reason, "FENCED")) this.#fenced = { reason };
-        this.#fail(reason);
-      },
-    });
     const streams = claim.streams.filter(({ has_pending }) => has_pending);
     const length = Math.min(concurrency, streams.length);
     const queue = streams.values();
-    await Promise.all(Array.from({ length }, () => this.#runStreams(queue, lease)));
-    lease.end();
+    await Promise.all(Array.from({ length }, () => this.#runStreams(queue)));
+    this.lease.end();
     unlinkStop();
     unlinkLost();
     // A handler that fails during a shutdown says nothing about its event.
@@ -118,7 +127,8 @@ export class ClaimRun {
     return this.#fenced ? this.#outcome(this.#fenced) : await this.#finish();
   }
 
-  async #runStreams(queue: Iterable<ClaimedStream>, { confirmed }: Lease): Promise<void> {
+  async #runStreams(queue: Iterable<ClaimedStream>): Promise<void> {
+    const { confirmed } = this.lease;
     try {
       if (confirmed) await abortable(this.stopping, () => confirmed);
       for (const stream of queue) {
@@ -126,16 +136,19 @@ export class ClaimRun {
         if (outcome.kind === "cancelled") this.#leftover ??= outcome.leftover;
         if (outcome.kind !== "failed") continue;
         this.#failedEvent = outcome;
-        return this.#fail(outcome.reason);
+        return this.#fail(outcome.reason, false);
       }
     } catch (reason) {
-      this.#fail(reason);
+      // During a shutdown, the handlers of other streams can still finish.
+      this.#fail(reason, !this.processor.isolatesFailures && !this.stopping.aborted);
     }
   }
 
-  #fail(reason: unknown): void {
+  #fail(reason: unknown, interrupts: boolean): void {
     this.#failure ??= { reason };
     this.#stop.abort(reason);
+    if (!interrupts) return;
+    this.#isInterrupted = true;
     this.#lost.abort(reason);
   }
 

@@ -6,6 +6,7 @@
 
 import type { Failure } from "./claim.ts";
 import type { RetryLater } from "./decisions.ts";
+import type { HandlerOptions } from "./handler.ts";
 
 /** How much the server stores of the reason why an event has failed. */
 const REASON_LENGTH_MAX = 1_024;
@@ -44,4 +45,11 @@ export function describe(reason: unknown): string {
   }
   // The server refuses half a character.
   return (text ?? "an error without a text").slice(0, REASON_LENGTH_MAX).toWellFormed();
+}
+
+/** Passes a problem to the program. Never throws. */
+export function reportTo({ onError = console.error }: HandlerOptions, reason: unknown): void {
+  const reported = (async () => await onError(reason))();
+  // Some values can't even be printed.
+  reported.catch(console.error).catch(() => {});
 }

@@ -10,13 +10,13 @@ import type { Stream } from "../resources/stream.ts";
 import type { CreateOptions } from "../resources/stream_settings.ts";
 import type { RequestOptions } from "../transport/request.ts";
 
-/** New events of a stream. */
-export interface Events<T = unknown, S = unknown> extends Batch<T, S> {
+/** What a handler gets with its event, or with its batch. */
+export interface HandlerContext {
   /** The name of the stream, such as `shop/orders`. */
   readonly stream: string;
   /**
-   * Which attempt this is for the first event: 1, then 2 after it has failed once. Always 1 if the
-   * subscription has no `concurrency`.
+   * Which attempt this is for the event, or the first of a batch: 1, then 2 after it has failed once.
+   * Always 1 if the subscription has no `concurrency`.
    */
   readonly attempt: number;
   /**
@@ -42,6 +42,23 @@ export interface Events<T = unknown, S = unknown> extends Batch<T, S> {
   ): Promise<void>;
 }
 
+/** One event of a stream. */
+export interface StreamEvent<T = unknown> extends HandlerContext {
+  /** Unique in the cluster and the same on every attempt, so use it as the idempotency key. */
+  readonly id: string;
+  /** A JSON message, or a `Uint8Array` with the bytes of one append. */
+  readonly message: T;
+}
+
+/** A batch of events of one stream. It can have other events on the next attempt. */
+export interface Events<T = unknown, S = unknown> extends Batch<T, S>, HandlerContext {
+  /** The {@linkcode StreamEvent.id} of each message. */
+  readonly ids: readonly string[];
+}
+
+/** Processes one event. It returns and throws the same as a {@linkcode Handler}. */
+export type EventHandler<T = unknown, R = unknown> = (event: StreamEvent<T>) => R;
+
 /**
  * Processes events. They are processed when it returns, and when the promises that it returns have
  * settled. With an `output`, it returns the answer: a message, an array of messages, or `undefined`
@@ -52,8 +69,8 @@ export type Handler<T = unknown, S = unknown, R = unknown> = (events: Events<T, 
 /** A stream for answers or its name, or a function that returns it for the name of each input. */
 export type Output = Stream | string | ((stream: string) => Stream | string);
 
-/** Options for processing events. */
-export interface ProcessOptions extends RequestOptions {
+/** Options of all handlers. */
+export interface HandlerOptions extends RequestOptions {
   /** How many streams to process at the same time. @default 1 */
   readonly concurrency?: number | undefined;
   /**
@@ -72,6 +89,32 @@ export interface ProcessOptions extends RequestOptions {
    * @default true
    */
   readonly cancelOnDelete?: boolean | undefined;
+  /**
+   * Called with each problem that isn't thrown, such as `events_lost` if events were deleted before
+   * anybody had processed them. Errors of this function are printed.
+   *
+   * A worker also reports the errors of its handler if the subscription has `concurrency`, but not a
+   * cancelled job or a `RetryLater` that doesn't count. And it reports a deleted subscription, a token
+   * function without valid tokens, and a server that is too slow for the lease.
+   *
+   * @default console.error
+   */
+  readonly onError?: ((error: unknown) => void) | undefined;
+}
+
+/** Options for processing batches. */
+export interface ProcessOptions extends HandlerOptions {
+  /** The most events in one call. By default, up to 4 MiB of JSON, or one append of a byte stream. */
+  readonly batchSize?: number | undefined;
+}
+
+/** What `consume()` does with a snapshot. */
+export interface SnapshotHandling<S = unknown> {
+  /**
+   * Called if a snapshot has replaced events that nobody has processed. Without this function,
+   * `onError` gets `events_lost`.
+   */
+  readonly onSnapshot?: ((state: S, stream: string) => unknown) | undefined;
 }
 
 /** What an output can't store. */
@@ -89,6 +132,6 @@ export type NoMessage =
 export type MessagesIn<R> = Awaited<R> extends readonly (infer M)[] ? Awaited<M> : Awaited<R>;
 
 /** Options for a handler that returns `R`. They have no `output` if it can't store that. */
-export type OptionsFor<R, O extends ProcessOptions> = unknown extends MessagesIn<R> ? O
+export type OptionsFor<R, O extends HandlerOptions> = unknown extends MessagesIn<R> ? O
   : [Extract<MessagesIn<R>, NoMessage>] extends [never] ? O
   : O & { readonly output?: "the handler must return a message or an array of messages" };

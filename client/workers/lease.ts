@@ -1,5 +1,5 @@
 /**
- * Keeps the lease of a claim alive while its events are processed.
+ * Keeps the lease of a claim alive, and checkpoints the events that are finished.
  *
  * @module
  */
@@ -11,6 +11,12 @@ import { acknowledge, type Claim, type HeldClaim } from "./claim.ts";
 const LEASE_MS_MIN = 1_000;
 /** Even a short lease may still exist while the server doesn't answer, because it's busy. */
 const RETRY_MS_MIN = 30_000;
+/**
+ * Finished events are acknowledged after this time or this many calls. One checkpoint can be in flight,
+ * so a crash repeats twice as much at most.
+ */
+const CHECKPOINT_MS = 500;
+const CHECKPOINT_CALLS = 100;
 
 /** Returns the time between two heartbeats. A lease survives the loss of two. */
 export function heartbeatMsOf({ lease_ttl_ms = LEASE_MS_MIN }: Claim): number {
@@ -37,26 +43,55 @@ export class Lease {
   /** Only created for the first heartbeat, since most claims end before it. */
   #control: AbortController | undefined;
   #confirm: (() => void) | undefined;
-  #cancelTimer: () => void;
+  #cancelTimer: (() => void) | undefined;
+  /** The heartbeat in flight. Never rejects. */
+  #heartbeat: Promise<void> | undefined;
+  /** When the claim or the last heartbeat was sent, and how many calls have finished since. */
+  #sentMs: number;
+  #finishedCalls = 0;
 
   constructor(held: HeldClaim, options: LeaseOptions) {
-    const { sentMs = Date.now() } = held.claim;
     this.#held = held;
     this.#options = options;
     this.#everyMs = heartbeatMsOf(held.claim);
-    const mayBeOver = Date.now() - sentMs >= 3 * this.#everyMs;
+    this.#sentMs = held.claim.sentMs ?? Date.now();
+    const mayBeOver = Date.now() - this.#sentMs >= 3 * this.#everyMs;
     this.confirmed = mayBeOver ? new Promise((resolve) => this.#confirm = resolve) : undefined;
-    this.#cancelTimer = this.#planAfter(sentMs);
+    this.#schedule();
+  }
+
+  /** Whether the next call has to wait for a checkpoint. Busy handlers keep timers from firing. */
+  get needsCheckpoint(): boolean {
+    return this.#finishedCalls >= CHECKPOINT_CALLS ||
+      (this.#finishedCalls > 0 && Date.now() - this.#sentMs >= CHECKPOINT_MS);
+  }
+
+  /** A call of the handler has finished, and `offsets` has its end. */
+  noteProgress(): void {
+    if (++this.#finishedCalls === 1 && !this.#heartbeat) this.#schedule();
+  }
+
+  /** Resolves when the server knows of all finished calls, or the lease is lost. */
+  async checkpoint(): Promise<void> {
+    await this.#heartbeat;
+    await (this.#finishedCalls > 0 ? this.#beat() : this.#heartbeat);
   }
 
   end(): void {
-    this.#cancelTimer();
+    this.#cancelTimer?.();
     this.#control?.abort();
   }
 
-  #planAfter(sentMs: number): () => void {
-    const passedMs = Math.max(0, Date.now() - sentMs);
-    return after(Math.max(0, this.#everyMs - passedMs), () => this.#extend());
+  #schedule(): void {
+    const everyMs = Math.min(this.#everyMs, this.#finishedCalls > 0 ? CHECKPOINT_MS : Infinity);
+    const passedMs = Math.max(0, Date.now() - this.#sentMs);
+    this.#cancelTimer?.();
+    this.#cancelTimer = after(Math.max(0, everyMs - passedMs), () => this.#beat());
+  }
+
+  #beat(): Promise<void> {
+    this.#cancelTimer?.();
+    return this.#heartbeat ??= this.#extend();
   }
 
   async #extend(): Promise<void> {
@@ -65,12 +100,14 @@ export class Lease {
     const { signal } = this.#control;
     const silenceMs = this.#everyMs;
     const retryMs = Math.max(3 * silenceMs, RETRY_MS_MIN);
-    const sentMs = Date.now();
     const cancelSlow = after(silenceMs, onSlow);
+    this.#sentMs = Date.now();
+    this.#finishedCalls = 0;
     try {
       await acknowledge(this.#held, offsets, { done: false }, { signal, silenceMs, retryMs });
+      this.#heartbeat = undefined;
       this.#confirm?.();
-      if (!signal.aborted) this.#cancelTimer = this.#planAfter(sentMs);
+      if (!signal.aborted) this.#schedule();
     } catch (reason) {
       if (!signal.aborted) onLost(reason);
     } finally {

@@ -9,8 +9,10 @@ import { BEGINNING, offsetFor } from "../encoding/offsets.ts";
 import { hasCode, ignoreErrors, UrsulaError } from "../errors.ts";
 import { Stream } from "../resources/stream.ts";
 import type { Connection } from "../transport/connection.ts";
+import type { RequestOptions } from "../transport/request.ts";
 import type { SubscriptionJson } from "./info.ts";
 import type { SubscribeOptions, UpdateOptions } from "./subscription.ts";
+import { createWakeStream, hasPickedWakeStream, pickWakeStream } from "./wake_stream.ts";
 
 /** How many webhooks or workers there can be at a time by default. */
 const WEBHOOKS_MAX = 10;
@@ -54,24 +56,45 @@ function concurrencyOf({ concurrency, webhook }: SubscribeOptions): number {
   return concurrency || (webhook ? WEBHOOKS_MAX : WORKERS_MAX);
 }
 
-async function createStreams(connection: Connection, options: SubscribeOptions): Promise<void> {
-  const { wakeStream, deadLetterStream, signal } = options;
+/** Returns undefined if the subscription doesn't exist, or the token can't see it. */
+function findSubscription(
+  connection: Connection,
+  path: string,
+  { signal }: RequestOptions,
+): Promise<SubscriptionJson | undefined> {
+  const found = connection.json<SubscriptionJson>(path, { query: { limit: 0 }, signal });
+  return ignoreErrors([403, 404], found);
+}
+
+/** Creates the streams that a subscription needs. Returns its options with the wake stream. */
+async function createStreams(
+  connection: Connection,
+  path: string,
+  options: SubscribeOptions,
+): Promise<SubscribeOptions> {
+  const { webhook, pattern, streams, wakeStream, deadLetterStream, signal } = options;
   for (const name of [wakeStream, deadLetterStream]) {
     // It may exist with other settings.
     if (name) {
       await ignoreErrors(["stream_exists"], new Stream(connection, name).create({ signal }));
     }
   }
+  // Without any streams, the server refuses the subscription.
+  if (wakeStream || webhook || !(pattern || streams)) return options;
+  const known = (await findSubscription(connection, path, options))?.wake_stream;
+  if (known) await createWakeStream(connection, known, signal);
+  const id = decodeURIComponent(path.slice(path.lastIndexOf("/") + 1));
+  return { ...options, wakeStream: known ?? await pickWakeStream(connection, id, options) };
 }
 
 /** Creates a subscription, or confirms that it exists with these settings. */
 export async function createAt(
   connection: Connection,
   path: string,
-  options: SubscribeOptions,
+  given: SubscribeOptions,
 ): Promise<boolean> {
+  const options = await createStreams(connection, path, given);
   const putWith = (concurrency?: number) => put(connection, path, { ...options, concurrency });
-  await createStreams(connection, options);
   try {
     return await putWith(concurrencyOf(options));
   } catch (reason) {
@@ -93,11 +116,11 @@ export async function createAt(
 export async function createOrUpdateAt(
   connection: Connection,
   path: string,
-  options: SubscribeOptions,
+  given: SubscribeOptions,
 ): Promise<boolean> {
+  const options = await createStreams(connection, path, given);
   const { streams = [], leaseMs = LEASE_MS, signal } = options;
   const whole = { ...options, concurrency: concurrencyOf(options) };
-  await createStreams(connection, options);
   const isNew = await ignoreErrors(["SUBSCRIPTION_ALREADY_EXISTS"], put(connection, path, whole));
   if (isNew !== undefined) return isNew;
   const known = await connection.json<SubscriptionJson>(path, { signal });
@@ -138,4 +161,18 @@ export async function updateAt(
 ): Promise<void> {
   const { signal } = options;
   await connection.send(path, { method: "PATCH", body: toJson(settingsOf(options)), signal });
+}
+
+/** Deletes a subscription, and its wake stream if the client has picked that. */
+export async function deleteAt(
+  connection: Connection,
+  path: string,
+  options: RequestOptions,
+): Promise<boolean> {
+  const known = await findSubscription(connection, path, options);
+  const isDeleted = await connection.remove(path, options);
+  if (known?.wake_stream && hasPickedWakeStream(known)) {
+    await ignoreErrors([403], new Stream(connection, known.wake_stream).delete(options));
+  }
+  return isDeleted;
 }

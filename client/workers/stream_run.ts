@@ -1,15 +1,12 @@
 /**
  * Passes the claimed events of one stream to the handler, in order, and stores its results.
  *
- * Events come in batches. After a batch has failed, they come singly, to find the event at fault.
- *
  * @module
  */
 
+import { abortable } from "../abort.ts";
 import { pathsOf } from "../encoding/path.ts";
-import { hasCode, hasStatus, ignoreErrors, STREAM_DELETED } from "../errors.ts";
-import type { Batch } from "../reading/batch.ts";
-import { createReader } from "../reading/reader.ts";
+import { hasCode, hasStatus, ignoreErrors, STREAM_DELETED, UrsulaError } from "../errors.ts";
 import { type StreamRef, streamRef } from "../resources/stream_ref.ts";
 import { headOf } from "../resources/stream_settings.ts";
 import { isRetryable } from "../retry.ts";
@@ -17,16 +14,13 @@ import { Answers } from "./answer.ts";
 import { Cancellation } from "./cancellation.ts";
 import { acknowledge, type ClaimedStream, type Failure } from "./claim.ts";
 import type { ClaimRun } from "./claim_run.ts";
-import { decisionOf, describe, type Thrown } from "./failures.ts";
-import type { Events, Output } from "./handler.ts";
+import { type EventPage, readEventPage } from "./event_page.ts";
+import { decisionOf, describe, reportTo, type Thrown } from "./failures.ts";
+import type { HandlerContext, Output } from "./handler.ts";
 import { removeIfUnused, resultsOf, storeResults, type Target, targetOf } from "./output.ts";
-import { callHandler } from "./time_limits.ts";
-
-/**
- * How many events come singly in a later attempt. The failure may have concerned any of them, and each
- * further try of a batch would begin with another backoff.
- */
-const SINGLES = 100;
+import { Pacing } from "./pacing.ts";
+import type { PageSlice } from "./processor.ts";
+import { type HandlerCall, TimeLimits } from "./time_limits.ts";
 
 /** An event has failed, and the server decides about its next attempt. */
 export interface EventFailure extends Thrown {
@@ -47,8 +41,8 @@ export type StreamOutcome =
   | { readonly kind: "cancelled"; readonly leftover?: Thrown }
   | EventFailure;
 
-/** The result of one batch. */
-type Step = "continue" | StreamOutcome;
+/** What follows a call: the next one, a new read, or the end. */
+type Step = "continue" | "read" | StreamOutcome;
 /** What has thrown an error. */
 type Origin = "handler" | "output";
 
@@ -60,10 +54,11 @@ export class StreamRun {
   readonly #pending: ClaimedStream;
   readonly #input: StreamRef;
   readonly #job: Cancellation;
+  readonly #pacing: Pacing;
   /** The end of the processed events. */
   #offset: string;
-  /** Events come singly until this many have succeeded, and up to this offset. */
-  #singles: { count: number; until: string } | undefined;
+  /** Whether retention has deleted events since the last call. */
+  #hasSkipped: boolean;
   /** Whether the server has yet to count this attempt. */
   #mustAnnounce: boolean;
   #target: Target | undefined;
@@ -71,16 +66,16 @@ export class StreamRun {
   #answers: Answers | undefined;
 
   constructor(claim: ClaimRun, pending: ClaimedStream) {
-    const { path, acked_offset, tail_offset, attempt = 1, retry = false } = pending;
-    const isRepeated = retry || attempt > 1;
+    const { path, acked_offset, attempt = 1, retry = false } = pending;
     this.#claim = claim;
     this.#pending = pending;
     this.#input = streamRef(claim.held.connection, path);
     this.#job = new Cancellation(this.#input, claim.options.cancelOnDelete ?? true);
     this.#job.incarnation = pending.incarnation;
     this.#offset = acked_offset;
-    this.#singles = isRepeated ? { count: SINGLES, until: retry ? tail_offset : "" } : undefined;
-    this.#mustAnnounce = isRepeated;
+    this.#pacing = new Pacing(claim.held, claim.processor, pending);
+    this.#hasSkipped = !!pending.lost_bytes;
+    this.#mustAnnounce = retry || attempt > 1;
   }
 
   /** @throws errors that aren't the fault of an event */
@@ -96,17 +91,19 @@ export class StreamRun {
 
   async #processAll(): Promise<StreamOutcome> {
     const { options: { output }, stopping: signal } = this.#claim;
+    if (this.#hasSkipped && !this.#pending.last_error) this.#reportLoss("retention");
     if (output) this.#job.incarnation ??= (await headOf(this.#input, { signal }))?.incarnation;
     while (this.#offset < this.#pending.tail_offset) {
       const outputError = output && !this.#target ? await this.#openOutput(output) : undefined;
       if (this.#offset >= this.#pending.tail_offset) break;
-      const batch = await this.#nextBatch();
-      if (!batch) break;
+      const page = await this.#nextPage();
+      if (!page) break;
+      if (this.#skip(page)) continue;
       if (this.#mustAnnounce) await this.#announce();
       const step = outputError
-        ? this.#onError(batch, outputError.reason, "output")
-        : await this.#process(batch);
-      if (step !== "continue") return step;
+        ? this.#onError(this.#pacing.slice(page, 0), outputError.reason, "output")
+        : await this.#job.watch(() => this.#processPage(page));
+      if (typeof step === "object") return step;
     }
     return ENDED;
   }
@@ -120,7 +117,6 @@ export class StreamRun {
       this.#target = await targetOf(this.#input, output, key, this.#job, this.#claim.stopping);
     } catch (reason) {
       if (this.#job.signal.aborted || !this.#isEventsFault(reason, "output")) throw reason;
-      this.#singles ??= { count: 0, until: "" };
       return { reason };
     }
     const [answered = "", incarnation] = this.#target.position.split("~");
@@ -129,35 +125,50 @@ export class StreamRun {
   }
 
   /** Returns undefined if the remaining events don't exist any more. */
-  async #nextBatch(): Promise<Batch | undefined> {
-    const batch = await ignoreErrors([...STREAM_DELETED, "offset_beyond_tail"], this.#read());
-    if (!batch) {
+  async #nextPage(): Promise<EventPage | undefined> {
+    const page = await ignoreErrors([...STREAM_DELETED, "offset_beyond_tail"], this.#read());
+    if (!page) {
       await this.#job.noteEnd();
       return undefined;
     }
-    this.#job.incarnation ??= batch.incarnation;
+    this.#job.incarnation ??= page.incarnation;
     // A recovery has cut them off.
-    if (batch.messages.length === 0 && batch.offset <= this.#offset) return undefined;
-    if (this.#pending.retry && (batch.snapshot || batch.skipped)) {
+    if (page.messages.length === 0 && page.offset <= this.#offset) return undefined;
+    if (this.#pending.retry && (page.snapshot || page.skipped)) {
       // The dead letter is gone, and the handler may have had the events after it already.
       this.#moveTo(this.#pending.tail_offset);
       return undefined;
     }
-    return batch;
+    return page;
   }
 
-  async #read(): Promise<Batch | undefined> {
+  async #read(): Promise<EventPage | undefined> {
     const { worker, stopping: signal } = this.#claim;
     const { incarnation } = this.#job;
-    const maxBytes = this.#singles ? 1 : undefined;
-    const options = { from: this.#offset, incarnation, live: false, signal, maxBytes };
+    const options = { offset: this.#offset, incarnation, signal, maxBytes: this.#pacing.maxBytes };
     try {
-      for await (const batch of createReader(this.#input, options).batches()) return batch;
+      return await readEventPage(this.#input, options);
     } catch (error) {
       // Older servers only send the incarnation if the subscription has `concurrency`.
       if (incarnation || !hasCode(error, "offset_not_boundary")) throw error;
       if (!worker?.mayBeReplaced(this.#input.name, error.incarnation)) throw error;
     }
+  }
+
+  /** Moves past a page that has nothing for the program. Returns false for any other. */
+  #skip({ messages, snapshot, skipped, offset }: EventPage): boolean {
+    if (snapshot ? this.#claim.processor.takesSnapshots : messages.length > 0) return false;
+    if (snapshot || skipped) {
+      this.#hasSkipped = true;
+      this.#reportLoss(snapshot ? "a snapshot (see onSnapshot)" : "retention");
+    }
+    this.#moveTo(offset);
+    return true;
+  }
+
+  #reportLoss(cause: string): void {
+    const message = `${cause} has deleted unprocessed events of ${this.#input.name}`;
+    reportTo(this.#claim.options, new UrsulaError("events_lost", message));
   }
 
   /** An event that crashes its process at once would otherwise be tried for ever. */
@@ -167,51 +178,81 @@ export class StreamRun {
     this.#mustAnnounce = false;
   }
 
-  async #process(batch: Batch): Promise<Step> {
-    if (batch.messages.length === 0 && !batch.snapshot) return this.#complete(batch);
-    this.#claim.stopping.throwIfAborted();
+  async #processPage(page: EventPage): Promise<Step> {
+    const { options: { timeoutMs }, lost, worker } = this.#claim;
+    const { retry, tail_offset } = this.#pending;
+    const limits = new TimeLimits({
+      timeoutMs,
+      lost,
+      cancelled: this.#job.signal,
+      over: worker?.deadline,
+    });
+    try {
+      for (let from = 0;;) {
+        const slice = this.#pacing.slice(page, from);
+        const step = await this.#process(slice, limits);
+        if (step !== "continue") return step;
+        // The events after a dead letter were processed long ago.
+        if ((retry && slice.offset >= tail_offset) || this.#pacing.endsTurn(slice)) return ENDED;
+        if (slice.to === page.messages.length) return "read";
+        from = slice.to;
+      }
+    } finally {
+      limits.close();
+    }
+  }
+
+  async #process(slice: PageSlice, limits: TimeLimits): Promise<Step> {
+    const { lease, stopping } = this.#claim;
+    if (this.#pacing.checkpointsEachCall || lease.needsCheckpoint) {
+      const beganMs = Date.now();
+      await abortable(stopping, () => lease.checkpoint());
+      this.#pacing.noteCheckpoint(Date.now() - beganMs);
+    }
+    stopping.throwIfAborted();
+    if (this.#job.signal.aborted) return ENDED;
     let results: unknown[];
     try {
-      results = await this.#callHandler(batch);
+      results = await limits.call((call) => resultsOf(this.#callHandler(slice, call)));
     } catch (reason) {
-      return this.#onError(batch, reason, "handler");
+      return this.#onError(slice, reason, "handler");
     }
     // After the end of the lease, the handler may have stopped in the middle.
-    if (this.#claim.hasFailed || this.#job.signal.aborted) return ENDED;
-    if (!this.#target) return this.#complete(batch);
+    if (this.#claim.isInterrupted || this.#job.signal.aborted) return ENDED;
+    return this.#target ? await this.#store(this.#target, slice, results) : this.#complete(slice);
+  }
+
+  #callHandler(slice: PageSlice, call: HandlerCall): unknown {
+    const { held, processor } = this.#claim;
+    const { path: stream, acked_offset, attempt: firstEventsAttempt = 1 } = this.#pending;
+    const attempt = this.#offset === acked_offset ? firstEventsAttempt : 1;
+    this.#answers = undefined;
+    const write: HandlerContext["write"] = (to, source, options) => {
+      this.#answers ??= new Answers(held, this.#job);
+      return this.#answers.write(to, source, { signal: call.signal, ...options });
+    };
+    return processor.call(slice, { stream, attempt, write, call, skipped: this.#hasSkipped });
+  }
+
+  async #store(target: Target, slice: PageSlice, results: unknown[]): Promise<Step> {
     try {
       const cutoff = this.#claim.worker?.cutoff;
-      await this.#job.check(cutoff ?? this.#claim.lost);
-      const position = `${batch.offset}~${this.#job.incarnation}`;
-      const stored = storeResults(this.#target, position, results, cutoff);
+      await this.#job.check(cutoff);
+      const position = `${slice.offset}~${this.#job.incarnation}`;
+      const stored = storeResults(target, position, results, cutoff);
       // If another worker was faster, or the output was deleted, it is opened again.
       this.#target = await ignoreErrors(["input_mismatch", "stream_not_found"], stored);
-      return this.#target ? this.#complete(batch) : "continue";
+      return this.#target ? this.#complete(slice) : "read";
     } catch (reason) {
-      return this.#onError(batch, reason, "output");
+      return this.#onError(slice, reason, "output");
     }
   }
 
-  #callHandler(batch: Batch): Promise<unknown[]> {
-    const { held, handler, options: { timeoutMs }, lost, worker } = this.#claim;
-    const { path: stream, acked_offset, attempt: firstEventsAttempt = 1 } = this.#pending;
-    const attempt = this.#offset === acked_offset ? firstEventsAttempt : 1;
-    const answers = new Answers(held, this.#job);
-    this.#answers = answers;
-    const call = (signal: AbortSignal) => {
-      const write: Events["write"] = (to, source, options) =>
-        answers.write(to, source, { signal, ...options });
-      return resultsOf(handler({ ...batch, stream, attempt, signal, write }));
-    };
-    const limits = { timeoutMs, lost, cancelled: this.#job.signal, over: worker?.deadline };
-    return this.#job.watch(() => callHandler(call, limits));
-  }
-
-  #complete({ offset }: Batch): Step {
-    const singles = this.#singles;
-    this.#moveTo(offset);
-    if (singles) singles.count--;
-    if (singles && singles.count <= 0 && offset >= singles.until) this.#singles = undefined;
+  #complete(slice: PageSlice): Step {
+    this.#hasSkipped = false;
+    this.#moveTo(slice.offset);
+    this.#pacing.noteSuccess(slice);
+    this.#claim.lease.noteProgress();
     return "continue";
   }
 
@@ -221,19 +262,21 @@ export class StreamRun {
   }
 
   /** Fails the event, or tries those of a batch singly. Throws an error that is no event's fault. */
-  #onError(batch: Batch, reason: unknown, origin: Origin): Step {
+  #onError(slice: PageSlice, reason: unknown, origin: Origin): Step {
     if (this.#job.signal.aborted) return ENDED;
-    const isSingle = this.#singles !== undefined || hasOneEvent(batch);
+    const isSingle = slice.to - slice.from <= 1;
     const decision = origin === "handler" ? this.#decisionIn(reason) : undefined;
-    // Results that are too large together can fit singly.
-    const isTooLarge = origin === "output" && !isSingle && hasStatus(reason, 413);
-    if (!isTooLarge && !decision && !this.#isEventsFault(reason, origin)) throw reason;
+    // What is too much for a size limit or a rate limit can pass singly.
+    const isTooMuch = !isSingle &&
+      (origin === "output" ? hasStatus(reason, 413) : isRetryable(reason));
+    if (!isTooMuch && !decision && !this.#isEventsFault(reason, origin)) throw reason;
     // A handler that asks for a delay must not be called again at once.
     if (!isSingle && decision?.retry_after_ms === undefined) {
-      this.#singles = { count: 0, until: batch.offset };
-      return "continue";
+      this.#pacing.noteFailure(slice);
+      // The handler may have changed the messages.
+      return "read";
     }
-    const end_offset = isSingle ? batch.offset : undefined;
+    const end_offset = isSingle ? slice.offset : undefined;
     const report = { error: describe(reason), end_offset, ...decision };
     return { kind: "failed", reason, report, isDecided: !!decision, answers: this.#answers };
   }
@@ -269,9 +312,4 @@ export class StreamRun {
       return { kind: "cancelled", leftover: { reason: new Error(`${what}: ${cause}`, { cause }) } };
     }
   }
-}
-
-/** A snapshot counts as an event, and one array of bytes can hold several. */
-function hasOneEvent({ messages, snapshot }: Batch): boolean {
-  return messages.length + (snapshot ? 1 : 0) <= 1 && !(messages[0] instanceof Uint8Array);
 }

@@ -8,9 +8,16 @@ import {
   type Retried,
   retryEvents,
 } from "./dead_letters.ts";
-import type { Handler, OptionsFor, ProcessOptions } from "./handler.ts";
+import type {
+  EventHandler,
+  Handler,
+  OptionsFor,
+  ProcessOptions,
+  SnapshotHandling,
+} from "./handler.ts";
 import { infoOf, type SubscriptionInfo } from "./info.ts";
-import { createAt, createOrUpdateAt, updateAt } from "./settings.ts";
+import { batchProcessor, eventProcessor } from "./processor.ts";
+import { createAt, createOrUpdateAt, deleteAt, updateAt } from "./settings.ts";
 import { type Wake, wakeOf } from "./wake.ts";
 import { PullWorker } from "./worker.ts";
 
@@ -22,7 +29,10 @@ export interface SubscribeOptions extends RequestOptions {
   readonly streams?: readonly string[] | undefined;
   /** Where to send a request when there are new events. */
   readonly webhook?: string | undefined;
-  /** Without a webhook: the stream that informs workers about new events. Created if necessary. */
+  /**
+   * Without a webhook: the stream that informs workers about new events. Created if necessary. By
+   * default, the one that the subscription has, or `_wakes/ID` with a limit on its size.
+   */
   readonly wakeStream?: string | undefined;
   /** How long a worker can be silent before another one gets its events. @default 30_000 */
   readonly leaseMs?: number | undefined;
@@ -56,25 +66,20 @@ export interface UpdateOptions extends RequestOptions {
   readonly deadLetterStream?: string | null | undefined;
 }
 
-/** Options for processing events. */
+/** Options of `Subscription.work()`. */
 export interface WorkOptions extends ProcessOptions {
   /** The worker's name for operators. */
   readonly worker?: string | undefined;
   /**
-   * How long running handlers can go on after the signal of `work()` was aborted. Then their own
+   * How long running handlers can go on after the worker's signal was aborted. Then their own
    * signals are aborted. Their events come again later. @default 8_000
    */
   readonly graceMs?: number | undefined;
-  /**
-   * Called with the error of a handler if the subscription has `concurrency`. The event comes again
-   * later, or is given up. A cancelled job and a `RetryLater` that doesn't count aren't errors.
-   * Also called when a token function stops returning valid tokens, and once if it
-   * answers so slowly that workers can lose their leases. Errors of this function are printed.
-   *
-   * @default console.error
-   */
-  readonly onError?: ((error: unknown) => void) | undefined;
 }
+
+/** Options of `Subscription.consume()`. */
+export interface ConsumeOptions<S = unknown>
+  extends Omit<WorkOptions, "batchSize">, SnapshotHandling<S> {}
 
 /** Wakes workers when streams have new events. */
 export interface Subscription {
@@ -112,12 +117,22 @@ export interface Subscription {
   /** Gets the new events, unless there are none or another worker has them. */
   claim(options?: WorkOptions): Promise<Wake | undefined>;
   /**
-   * Processes all new events. You can run many workers, and each event goes to one of them.
-   * Resolves after the signal is aborted and the handler has returned, or had `graceMs` to do so.
+   * Calls `handler` with each new event. You can run many workers: each event goes to one of them, and
+   * those of a stream come in order. Resolves after the signal is aborted and the handler has returned,
+   * or had `graceMs` to do so.
    *
-   * Outages don't end it, even if they let the handler fail. It gets these events again.
+   * A failure or a shutdown repeats no finished event, and a crash about a second of them. Outages don't
+   * end the worker, even if they let the handler fail. It gets that event again.
    *
    * @throws any other error of the handler, unless the subscription has `concurrency`
+   */
+  consume<T = unknown, S = unknown, R = unknown>(
+    handler: EventHandler<T, R>,
+    options?: OptionsFor<R, ConsumeOptions<S>>,
+  ): Promise<void>;
+  /**
+   * Like {@linkcode Subscription.consume}, with a batch of events in each call. If a call fails, all its
+   * events come again, singly.
    */
   work<T = unknown, S = unknown, R = unknown>(
     handler: Handler<T, S, R>,
@@ -132,7 +147,7 @@ export function subscriptionOf(connection: Connection, id: string): Subscription
     create: (options) => createAt(connection, path, options),
     createOrUpdate: (options) => createOrUpdateAt(connection, path, options),
     update: (options) => updateAt(connection, path, options),
-    delete: (options) => connection.remove(path, options),
+    delete: (options = {}) => deleteAt(connection, path, options),
     info: (options = {}) => infoOf(connection, path, options),
     failed: (options = {}) => failedEvents(connection, path, options),
     retry: (options = {}) => retryEvents(connection, path, options),
@@ -140,7 +155,11 @@ export function subscriptionOf(connection: Connection, id: string): Subscription
       const claim = await claimNext(connection, path, options);
       return claim && wakeOf({ connection, path: `${path}/ack`, claim });
     },
-    work: (handler, options = {}) =>
-      new PullWorker(connection, path, handler as Handler, options).run(),
+    async consume(handler, options = {}) {
+      await new PullWorker(connection, path, eventProcessor(handler, options), options).run();
+    },
+    async work(handler, options = {}) {
+      await new PullWorker(connection, path, batchProcessor(handler, options), options).run();
+    },
   };
 }

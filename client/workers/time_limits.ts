@@ -21,43 +21,74 @@ export interface HandlerLimits {
   readonly over?: AbortSignal | undefined;
 }
 
-/**
- * Calls a handler with a signal of its own, and waits for the result. If it has no more time, it can
- * use a last second to end.
- *
- * @throws the reason if it has no more time
- */
-export async function callHandler<R>(
-  handler: (signal: AbortSignal) => Promise<R>,
-  { timeoutMs = Infinity, lost, cancelled, over }: HandlerLimits,
-): Promise<R> {
-  const control = new AbortController();
-  const { signal } = control;
-  let timeout: Error | undefined;
-  let cancelEnd = () => {};
-  let end = (_reason: unknown) => {};
-  const ended = new Promise<never>((_, reject) => {
-    end = (reason) => {
-      control.abort(reason);
-      cancelEnd();
-      cancelEnd = after(END_MS, () => reject(reason));
-    };
-  });
-  const cancelTimeout = after(timeoutMs, () => {
-    const message = `the handler has not finished within ${timeoutMs} ms (timeoutMs)`;
-    timeout = new DOMException(message, "TimeoutError");
-    end(timeout);
-  });
-  const forgetLost = onAbort(lost, () => control.abort(lost.reason));
-  const forgetJob = onAbort(cancelled, () => control.abort(cancelled?.reason));
-  const forgetOver = onAbort(over, () => end(over?.reason));
-  try {
-    const result = await Promise.race([handler(signal), ended]);
-    if (timeout) throw timeout;
-    return result;
-  } catch (reason) {
-    throw timeout ?? reason;
-  } finally {
-    for (const cancel of [cancelTimeout, cancelEnd, forgetLost, forgetJob, forgetOver]) cancel();
+/** One call of a handler. */
+export class HandlerCall {
+  #control: AbortController | undefined;
+
+  /** Created on demand, because a signal costs more than all the rest of a call. */
+  get signal(): AbortSignal {
+    return (this.#control ??= new AbortController()).signal;
+  }
+
+  abort(reason: unknown): void {
+    (this.#control ??= new AbortController()).abort(reason);
+  }
+}
+
+/** Makes one call after another, each with its own signal and timeout. */
+export class TimeLimits {
+  readonly #timeoutMs: number;
+  readonly #listeners: (() => void)[];
+  #running: { readonly call: HandlerCall; fail(reason: unknown): void } | undefined;
+  #cancelEnd: (() => void) | undefined;
+
+  constructor({ timeoutMs = Infinity, lost, cancelled, over }: HandlerLimits) {
+    this.#timeoutMs = timeoutMs;
+    this.#listeners = [
+      onAbort(lost, () => this.#running?.call.abort(lost.reason)),
+      onAbort(cancelled, () => this.#running?.call.abort(cancelled?.reason)),
+      onAbort(over, () => this.#end(over?.reason)),
+    ];
+  }
+
+  /**
+   * Calls a handler, and waits for the result. If its time is up, it has a last second to end.
+   *
+   * @throws the reason if its time is up
+   */
+  async call<R>(handler: (call: HandlerCall) => Promise<R>): Promise<R> {
+    const call = new HandlerCall();
+    let timeout: Error | undefined;
+    const cancelTimeout = this.#timeoutMs === Infinity ? undefined : after(this.#timeoutMs, () => {
+      const message = `the handler has not finished within ${this.#timeoutMs} ms (timeoutMs)`;
+      timeout = new DOMException(message, "TimeoutError");
+      this.#end(timeout);
+    });
+    try {
+      const result = await new Promise<R>((resolve, fail) => {
+        this.#running = { call, fail };
+        handler(call).then(resolve, fail);
+      });
+      if (timeout) throw timeout;
+      return result;
+    } catch (reason) {
+      throw timeout ?? reason;
+    } finally {
+      this.#running = undefined;
+      cancelTimeout?.();
+      this.#cancelEnd?.();
+    }
+  }
+
+  close(): void {
+    for (const forget of this.#listeners) forget();
+  }
+
+  #end(reason: unknown): void {
+    const running = this.#running;
+    if (!running) return;
+    running.call.abort(reason);
+    this.#cancelEnd?.();
+    this.#cancelEnd = after(END_MS, () => running.fail(reason));
   }
 }

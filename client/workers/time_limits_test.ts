@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { VirtualTime } from "../../tests/client/virtual_time.ts";
-import { callHandler } from "./time_limits.ts";
+import { type HandlerCall, TimeLimits } from "./time_limits.ts";
 
-Deno.test("callHandler() fails after its timeout, however the handler then ends", async () => {
+Deno.test("TimeLimits.call() fails after its timeout, however the handler then ends", async () => {
   using time = new VirtualTime();
-  const limits = { timeoutMs: 100, lost: new AbortController().signal };
+  const limits = new TimeLimits({ timeoutMs: 100, lost: new AbortController().signal });
   const ends = {
     // It may have stopped in the middle of its work.
     returns: () => "half",
@@ -12,11 +12,11 @@ Deno.test("callHandler() fails after its timeout, however the handler then ends"
     hangs: () => new Promise<string>(() => {}),
   };
   for (const [name, end] of Object.entries(ends)) {
-    const handler = async (signal: AbortSignal) => {
+    const handler = async ({ signal }: HandlerCall) => {
       await new Promise((resolve) => signal.addEventListener("abort", resolve));
       return await end();
     };
-    await assert.rejects(time.until(callHandler(handler, limits)), { name: "TimeoutError" }, name);
+    await assert.rejects(time.until(limits.call(handler)), { name: "TimeoutError" }, name);
   }
-  assert.equal(await time.until(callHandler(() => Promise.resolve("all"), limits)), "all");
+  assert.equal(await time.until(limits.call(() => Promise.resolve("all"))), "all");
 });

@@ -6,7 +6,15 @@
 
 import { acknowledge, type HeldClaim } from "./claim.ts";
 import { ClaimRun } from "./claim_run.ts";
-import type { Handler, OptionsFor, ProcessOptions } from "./handler.ts";
+import type {
+  EventHandler,
+  Handler,
+  HandlerOptions,
+  OptionsFor,
+  ProcessOptions,
+  SnapshotHandling,
+} from "./handler.ts";
+import { batchProcessor, eventProcessor, type Processor } from "./processor.ts";
 
 /** A stream with new events. */
 export interface PendingStream {
@@ -25,8 +33,18 @@ export interface Wake {
   /** Streams with new events. */
   readonly streams: readonly PendingStream[];
   /**
-   * Reads the new events and calls `handler` with them. The events of a stream come in order.
-   * Extends the lease until everything is done, then acknowledges all processed events.
+   * Calls `handler` with each new event, in order, and acknowledges those that are finished. After about
+   * a second, a webhook leaves the remaining events for the next one, so that it can respond in time.
+   *
+   * @throws the same as {@linkcode Wake.process}
+   */
+  consume<T = unknown, S = unknown, R = unknown>(
+    handler: EventHandler<T, R>,
+    options?: OptionsFor<R, HandlerOptions & SnapshotHandling<S>>,
+  ): Promise<void>;
+  /**
+   * Calls `handler` with batches of the new events. The events of a stream come in order.
+   * Extends the lease until everything is done, and acknowledges all processed events.
    *
    * @throws the error of the handler, except a `RetryLater` that doesn't count;
    * {@linkcode UrsulaError} `FENCED` if another worker has taken over
@@ -53,12 +71,23 @@ export function wakeOf(held: HeldClaim): Wake {
     streams: claim.streams.flatMap(({ path, acked_offset, tail_offset, has_pending }) =>
       has_pending ? { stream: path, from: acked_offset, to: tail_offset } : []
     ),
+    async consume(handler, options = {}) {
+      await runClaim(held, eventProcessor(handler, options), options);
+    },
     async process(handler, options = {}) {
-      const { failure } = await new ClaimRun(held, handler as Handler, options).run();
-      if (failure) throw failure.reason;
+      await runClaim({ ...held, takesTurns: false }, batchProcessor(handler, options), options);
     },
     async ack(offsets, done) {
       await acknowledge(held, offsets, { done });
     },
   };
+}
+
+async function runClaim(
+  held: HeldClaim,
+  processor: Processor,
+  options: HandlerOptions,
+): Promise<void> {
+  const { failure } = await new ClaimRun(held, processor, options).run();
+  if (failure) throw failure.reason;
 }

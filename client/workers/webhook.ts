@@ -35,7 +35,12 @@ export async function readWebhook(
     throw new TypeError("this subscription belongs to a bucket: create it with subscription()");
   }
   const path = callback_url.slice(callback_url.indexOf(ROOT));
-  return wakeOf({ connection, path, claim: { ...claim as Claim, token: callback_token } });
+  return wakeOf({
+    connection,
+    path,
+    takesTurns: true,
+    claim: { ...claim as Claim, token: callback_token },
+  });
 }
 
 async function isSigned(

@@ -1,24 +1,22 @@
 /**
- * Runs `Subscription.work()`: listens to the wake stream, and claims events in as many _slots_ as the
- * concurrency allows.
+ * Runs `consume()` and `work()` of a subscription: after a wake, claims events in as many _slots_ as
+ * the concurrency allows.
  *
  * @module
  */
 
 import { after, linkAbort, onAbort, sleep } from "../abort.ts";
-import { hasCode, hasStatus } from "../errors.ts";
-import { readBatches } from "../reading/reader.ts";
-import { Session } from "../reading/session.ts";
-import { streamRef } from "../resources/stream_ref.ts";
+import { hasCode } from "../errors.ts";
 import { backoffMs, isRetryable } from "../retry.ts";
 import type { Connection } from "../transport/connection.ts";
-import type { Reply } from "../transport/reply.ts";
 import { type Claim, claimNext } from "./claim.ts";
 import { type ClaimOutcome, ClaimRun, type WorkerContext } from "./claim_run.ts";
-import type { Handler } from "./handler.ts";
+import { reportTo } from "./failures.ts";
 import type { SubscriptionJson } from "./info.ts";
 import { heartbeatMsOf } from "./lease.ts";
+import type { Processor } from "./processor.ts";
 import type { WorkOptions } from "./subscription.ts";
+import { SubscriptionWatch } from "./watch.ts";
 
 /** The longest backoff of a slot after an outage. */
 const BACKOFF_MS_MAX = 2_000;
@@ -37,20 +35,21 @@ const STORE_MS = 1_500;
 /** How many streams a worker remembers that the offset of a claim didn't fit. */
 const MISFITS_MAX = 1_000;
 
-/** One call of `work()`. */
+/** One call of `consume()` or `work()`. */
 export class PullWorker implements WorkerContext {
-  /** For claims and their events. The session has shown by then that the token function works. */
+  /** For claims and their events. The watch has shown by then that the token function works. */
   readonly #connection: Connection;
-  readonly #session: Session;
+  readonly #watch: SubscriptionWatch;
   readonly #path: string;
-  readonly #handler: Handler;
+  readonly #processor: Processor;
   readonly #options: WorkOptions;
   /** Aborted when slots may begin nothing new. */
   readonly #stop = new AbortController();
   readonly #deadline = new AbortController();
   readonly #cutoff = new AbortController();
   readonly #slots = new Set<Promise<void>>();
-  #freeSlots = 0;
+  #slotsMax = 0;
+  #busySlots = 0;
   /** Whether a wake has come since a slot last asked for a claim. */
   #hasNewWake = false;
   #isClaiming = false;
@@ -62,15 +61,15 @@ export class PullWorker implements WorkerContext {
   readonly #misfits = new Set<string>();
 
   /** @param path the path of the subscription */
-  constructor(connection: Connection, path: string, handler: Handler, options: WorkOptions) {
+  constructor(connection: Connection, path: string, processor: Processor, options: WorkOptions) {
     this.#connection = connection.established();
     this.#path = path;
-    this.#handler = handler;
+    this.#processor = processor;
     this.#options = options;
-    this.#session = new Session(connection, {
+    this.#watch = new SubscriptionWatch(connection, path, {
       signal: this.#stop.signal,
-      // Otherwise, nobody would learn why a worker without a valid token does nothing.
-      onWait: (reason) => lacksToken(reason) && this.#report(reason),
+      onWake: (subscription) => this.#onWake(subscription),
+      report: (reason) => reportTo(options, reason),
     });
   }
 
@@ -94,7 +93,7 @@ export class PullWorker implements WorkerContext {
       });
     });
     const unlink = linkAbort(shutdown, this.#stop);
-    await this.#listen().catch((reason) => this.#stop.abort(reason));
+    await this.#watch.run().catch((reason) => this.#stop.abort(reason));
     while (this.#slots.size > 0) await Promise.all(this.#slots);
     unlink();
     cancelDeadline();
@@ -110,7 +109,8 @@ export class PullWorker implements WorkerContext {
     if (this.#hasReportedSlowness) return;
     this.#hasReportedSlowness = true;
     const ms = heartbeatMsOf(claim);
-    this.#report(
+    reportTo(
+      this.#options,
       new Error(
         `an answer of the server took ${Math.round(ms)} ms or more, a third of the lease: ` +
           "leases can end early, and events are then processed again. Set a longer leaseMs, or " +
@@ -128,30 +128,16 @@ export class PullWorker implements WorkerContext {
     return true;
   }
 
-  async #listen(): Promise<void> {
-    const session = this.#session;
-    const parse = (reply: Reply) => reply.json<SubscriptionJson>();
-    const { concurrency, wake_stream } = await session.call(this.#path, {}, parse);
+  #onWake({ concurrency }: SubscriptionJson): void {
     // Without this setting, the server grants one claim at a time.
-    this.#freeSlots = concurrency ? this.#options.concurrency ?? 1 : 1;
-    const wakes = streamRef(session.connection, wake_stream ?? "");
-    while (!this.#stop.signal.aborted) {
-      try {
-        for await (const _ of readBatches(session, wakes, { from: "now" })) {
-          this.#hasNewWake = true;
-          // A slot that is claiming starts another one if there is more.
-          if (!this.#isClaiming) this.#startSlot();
-        }
-        return;
-      } catch (error) {
-        // With these, the server's disk was put back to an earlier state, without some wakes.
-        if (!hasCode(error, "offset_beyond_tail", "offset_not_boundary")) throw error;
-      }
-    }
+    this.#slotsMax = concurrency ? this.#options.concurrency ?? 1 : 1;
+    this.#hasNewWake = true;
+    // A slot that is claiming starts another one if there is more.
+    if (!this.#isClaiming) this.#startSlot();
   }
 
   #startSlot(): void {
-    if (this.#freeSlots <= 0 || this.#stop.signal.aborted) return;
+    if (this.#busySlots >= this.#slotsMax || this.#stop.signal.aborted) return;
     const slot = this.#runSlot().catch((reason) => this.#stop.abort(reason)).finally(() => {
       this.#slots.delete(slot);
     });
@@ -159,10 +145,10 @@ export class PullWorker implements WorkerContext {
   }
 
   async #runSlot(): Promise<void> {
-    this.#freeSlots--;
+    this.#busySlots++;
     do await this.#drainThroughOutages(); while (this.#hasNewWake && !this.#stop.signal.aborted);
     // This must follow the last check at once, or a wake in between would find no free slot.
-    this.#freeSlots++;
+    this.#busySlots--;
   }
 
   async #drainThroughOutages(): Promise<void> {
@@ -173,9 +159,15 @@ export class PullWorker implements WorkerContext {
         await sleep(delayMs, signal);
         return await this.#drain();
       } catch (reason) {
+        if (this.#isOwnDeletion(reason)) return this.#watch.noteDeletion();
         if (signal.aborted || !isRetryable(reason)) throw reason;
       }
     }
+  }
+
+  /** A handler can get the same error for another subscription. */
+  #isOwnDeletion(reason: unknown): boolean {
+    return hasCode(reason, "SUBSCRIPTION_NOT_FOUND") && !!reason.url?.includes(`${this.#path}/`);
   }
 
   /** Processes claims until there are none. */
@@ -184,7 +176,7 @@ export class PullWorker implements WorkerContext {
     let claim = await this.#claim();
     while (claim) {
       const { next, eventError, workerError } = await this.#process(claim);
-      if (eventError) this.#report(eventError.reason);
+      if (eventError) reportTo(this.#options, eventError.reason);
       // After `FENCED`, another worker has the remaining events.
       if (workerError && !hasCode(workerError.reason, "FENCED")) throw workerError.reason;
       if (next === "none" || (!next && signal.aborted)) return;
@@ -197,9 +189,14 @@ export class PullWorker implements WorkerContext {
     if (claim.more_streams || this.#hasNewWake) this.#startSlot();
     this.#misses = Math.max(0, this.#misses - 1);
     this.#restsUntilMs = 0;
-    const held = { connection: this.#connection, path: `${this.#path}/ack`, claim };
+    const held = {
+      connection: this.#connection,
+      path: `${this.#path}/ack`,
+      claim,
+      takesTurns: true,
+    };
     const options = { ...this.#options, signal: this.#stop.signal };
-    return new ClaimRun(held, this.#handler, options, this).run();
+    return new ClaimRun(held, this.#processor, options, this).run();
   }
 
   async #claim(): Promise<Claim | undefined> {
@@ -224,15 +221,4 @@ export class PullWorker implements WorkerContext {
     this.#restsUntilMs = Date.now() + longestMs * (1 + Math.random()) / 2;
     this.#misses = Math.min(this.#misses + 1, MISSES_MAX);
   }
-
-  #report(reason: unknown): void {
-    const { onError = console.error } = this.#options;
-    const reported = (async () => await onError(reason))();
-    // Some values can't even be printed.
-    reported.catch(console.error).catch(() => {});
-  }
-}
-
-function lacksToken(reason: unknown): boolean {
-  return hasStatus(reason, 401) || (hasCode(reason, "unreachable") && !reason.url);
 }

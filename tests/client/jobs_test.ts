@@ -64,7 +64,7 @@ Deno.test("a handler gets its events again when it says, and knows its attempt",
     }
     if (messages.includes("c")) stop.abort();
   }, { signal: stop.signal, onError: (error) => errors.push(`${error}`) });
-  assert.deepEqual(calls, [["abc", 1], ["abc", 1], ["a", 2], ["b", 1], ["c", 1]]);
+  assert.deepEqual(calls, [["abc", 1], ["a", 1], ["a", 2], ["b", 1], ["c", 1]]);
   assert.ok((times[1] ?? 0) - (times[0] ?? 0) >= 1_400);
   assert.deepEqual(errors, ["RetryLater: after 0 ms"]);
 });

@@ -1,0 +1,125 @@
+/**
+ * All that differs between `consume()` and `work()`: how many events a call gets, and in what shape.
+ *
+ * @module
+ */
+
+import type { Batch } from "../reading/batch.ts";
+import { eventId } from "./event_id.ts";
+import type { EventPage } from "./event_page.ts";
+import type {
+  EventHandler,
+  Handler,
+  HandlerContext,
+  ProcessOptions,
+  SnapshotHandling,
+} from "./handler.ts";
+import type { HandlerCall } from "./time_limits.ts";
+
+/** How much to read ahead for few events at a time. The rest is read again after each turn. */
+export const READ_AHEAD_BYTES: number = 64 * 1024;
+/** How much to read for each event of a `batchSize`, and at most. */
+const EVENT_BYTES = 8 * 1024;
+const BATCH_BYTES_MAX = 4 * 1024 * 1024;
+
+/** The events for one call of a handler. */
+export interface PageSlice {
+  readonly page: EventPage;
+  /** Indexes of the first message, and of the one after the last. */
+  readonly from: number;
+  readonly to: number;
+  /** The position after the last message. */
+  readonly offset: string;
+}
+
+/** What each call gets besides its events. */
+export interface CallContext extends Omit<HandlerContext, "signal"> {
+  readonly call: HandlerCall;
+  /** Whether retention has deleted events right before these. */
+  readonly skipped: boolean;
+}
+
+/** A program's handler, as the engine calls it. */
+export interface Processor {
+  /** Whether a failure must leave the calls for other streams running. */
+  readonly isolatesFailures: boolean;
+  /** The most events in a call. Undefined for a whole page. */
+  readonly batchSize: number | undefined;
+  /** The size of a page. Undefined for the server's default. */
+  readonly maxBytes: number | undefined;
+  /** Whether the program can use a snapshot instead of the events that it has replaced. */
+  readonly takesSnapshots: boolean;
+  call(slice: PageSlice, context: CallContext): unknown;
+}
+
+/** Passes one event to each call. */
+export function eventProcessor<T, S>(
+  handler: EventHandler<T>,
+  { onSnapshot }: SnapshotHandling<S>,
+): Processor {
+  checkHandler(handler);
+  return {
+    isolatesFailures: true,
+    batchSize: 1,
+    maxBytes: READ_AHEAD_BYTES,
+    takesSnapshots: onSnapshot !== undefined,
+    call({ page, from }, { stream, attempt, write, call }) {
+      const { snapshot, messages, starts, incarnation = "" } = page;
+      // An output only gets the results of events.
+      if (snapshot) {
+        return Promise.resolve(onSnapshot?.(snapshot.state as S, stream)).then(() => {});
+      }
+      return handler({
+        id: eventId(incarnation, starts[from] ?? 0),
+        message: messages[from] as T,
+        stream,
+        attempt,
+        write,
+        get signal() {
+          return call.signal;
+        },
+      });
+    },
+  };
+}
+
+/** Passes a batch to each call. @throws {RangeError} for an invalid `batchSize` */
+export function batchProcessor<T, S>(
+  handler: Handler<T, S>,
+  { batchSize }: ProcessOptions,
+): Processor {
+  checkHandler(handler);
+  if (batchSize !== undefined && !(batchSize >= 1 && Math.floor(batchSize) === batchSize)) {
+    throw new RangeError(`batchSize must be a whole number from 1, but is ${batchSize}`);
+  }
+  return {
+    isolatesFailures: false,
+    batchSize,
+    maxBytes: batchSize && Math.min(READ_AHEAD_BYTES + batchSize * EVENT_BYTES, BATCH_BYTES_MAX),
+    takesSnapshots: true,
+    call({ page, from, to, offset }, { stream, attempt, write, call: { signal }, skipped }) {
+      const { snapshot, messages, starts, incarnation } = page as EventPage & Batch<T, S>;
+      const isLast = to === messages.length;
+      return handler({
+        messages: messages.slice(from, to) as T[],
+        ids: starts.slice(from, to).map((start) => eventId(incarnation ?? "", start)),
+        offset,
+        incarnation,
+        truncatedOffset: from === 0 ? page.truncatedOffset : undefined,
+        upToDate: isLast && page.upToDate,
+        closed: isLast && page.closed,
+        stream,
+        attempt,
+        signal,
+        write,
+        ...snapshot && { snapshot },
+        ...skipped && { skipped },
+      });
+    },
+  };
+}
+
+/** Otherwise, each event would fail and become a dead letter. */
+function checkHandler(handler: unknown): void {
+  if (typeof handler !== "function") throw new TypeError("the handler must be a function");
+}
