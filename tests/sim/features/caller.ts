@@ -8,6 +8,8 @@ export class Caller {
   readonly ursula: Ursula;
   /** The stream that its requests are for. A late one must not reach the next of the same name. */
   incarnation: string | undefined;
+  /** Gets the body of each JSON response to a POST. */
+  onPosted: ((body: string) => void) | undefined;
   readonly #world: FeatureWorld;
   readonly #token: Token;
   #undecided = 0;
@@ -46,7 +48,12 @@ export class Caller {
       headers.set("stream-incarnation", this.incarnation);
     }
     const isSetting = /PUT|PATCH|DELETE/.test(init.method ?? "") && !/\/snapshot\//.test(url.href);
-    if (!isSetting) return await fetch(url, { ...init, headers });
+    if (!isSetting) {
+      const response = await fetch(url, { ...init, headers });
+      const isJson = response.headers.get("content-type")?.startsWith("application/json");
+      if (init.method === "POST" && isJson) this.onPosted?.(await response.clone().text());
+      return response;
+    }
     this.#undecided++;
     const response = await fetch(url, { ...init, headers }).catch((error) => {
       if (/\(Connect\)/.test(`${error?.cause}`)) this.#undecided--;

@@ -15,6 +15,7 @@ import { limits } from "./limits.ts";
 import { fullMemory, LITTLE_MEMORY_BYTES } from "./memory.ts";
 import { mistakes, trespasses } from "./mistakes.ts";
 import { oneShotProducers } from "./one_shot.ts";
+import { orders } from "./orders.ts";
 import { follower, readers, visitors } from "./readers.ts";
 import { Scene, type TraitOf } from "./scene.ts";
 import { snapshots } from "./snapshots.ts";
@@ -37,6 +38,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   parallel_workers: row(parallelWorkers),
   deciding_workers: row(decidingWorkers),
   cancelled_jobs: row(cancelledJobs),
+  orders: row(orders),
   webhooks: row(webhooks),
   later: row(messagesForLater),
   follow: row(follower),
