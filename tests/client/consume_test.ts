@@ -1,0 +1,186 @@
+/** `consume()`, beyond what the client contract says. */
+
+import assert from "node:assert/strict";
+import {
+  hasCode,
+  type StreamEvent,
+  type SubscribeOptions,
+  Ursula,
+  UrsulaError,
+} from "../../client/mod.ts";
+import { eventually } from "../http/expect.ts";
+import { sharedServer } from "./server.ts";
+
+const server = await sharedServer();
+const ursula = new Ursula(server.url);
+
+const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
+const numbers = (length: number) => Array.from({ length }, (_, n) => n);
+
+/** A subscription to the bucket `name`, whose stream `kim` has some numbers. */
+async function given(name: string, count: number, settings: SubscribeOptions = {}) {
+  const subscription = ursula.subscription(name);
+  await subscription.create({ pattern: `${name}/*`, ...settings });
+  const add = async (user: string, messages: readonly unknown[]) => {
+    const stream = ursula.stream(`${name}/${user}`);
+    await stream.create();
+    await Promise.all(messages.map((message) => stream.append(message)));
+    return stream;
+  };
+  return { subscription, add, stream: await add("kim", numbers(count)) };
+}
+
+Deno.test("timeouts, attempts and signals belong to one event", async () => {
+  const { subscription } = await given("timed", 3);
+  const stop = new AbortController();
+  const calls: StreamEvent<number>[] = [];
+  await subscription.consume<number>(async (event) => {
+    const { message, attempt, signal } = event;
+    calls.push({ ...event });
+    if (message === 1 && attempt === 1) await new Promise((resolve) => signal.onabort = resolve);
+    if (message === 2) stop.abort();
+  }, { signal: stop.signal, timeoutMs: 50, onError() {} });
+  assert.deepEqual(
+    calls.map(({ message, attempt, signal }) => [message, attempt, signal.aborted]),
+    [[0, 1, false], [1, 1, true], [1, 2, false], [2, 1, false]],
+  );
+  assert.equal(calls[1]?.id, calls[2]?.id);
+  assert.equal(new Set(calls.map(({ id }) => id)).size, 3);
+});
+
+Deno.test("ids are the same behind a proxy that rewrites JSON", async () => {
+  const { stream } = await given("rewritten", 3);
+  const behindProxy = new Ursula(server.url, {
+    async fetch(url, init) {
+      const response = await fetch(url, init);
+      if (!`${url}`.includes("offset=")) return response;
+      return new Response(`${JSON.stringify(await response.json(), null, 2)}\n`, response);
+    },
+  });
+  const ids: string[] = [];
+  await (await behindProxy.subscription("rewritten").claim())?.consume(({ id }) => ids.push(id));
+  const incarnation = (await stream.info())?.incarnation;
+  assert.deepEqual(ids, [0, 2, 4].map((offset) => `${incarnation}.${offset}`));
+});
+
+Deno.test("a stream with many events lets others have a turn", async () => {
+  const { subscription, add } = await given("turns", 500);
+  const stop = new AbortController();
+  const seen: unknown[] = [];
+  await subscription.consume(async ({ message }) => {
+    if (seen.push(message) === 1) await add("ann", ["ann"]);
+    if (message === "ann") stop.abort();
+    await pause(20);
+  }, stop);
+  assert.deepEqual(seen, [...numbers(seen.length - 1), "ann"]);
+  assert.ok(seen.length < 200, `${seen.length}`);
+});
+
+Deno.test("a handler that never yields to timers still gets checkpoints", async () => {
+  await given("busy", 350);
+  let calls = 0;
+  const checkpoints: number[] = [];
+  const client = new Ursula(server.url, {
+    fetch(url, init) {
+      if (`${url}`.endsWith("/ack")) checkpoints.push(calls);
+      return fetch(url, init);
+    },
+  });
+  await (await client.subscription("busy").claim())?.consume(() => void calls++);
+  assert.equal(checkpoints.at(-1), 350);
+  assert.ok(checkpoints.every((count, at) => count - (checkpoints[at - 1] ?? 0) <= 100));
+});
+
+Deno.test("a later attempt acknowledges each event, so that a crash counts for the right one", async () => {
+  const { subscription } = await given("blame", 4);
+  const stop = new AbortController();
+  const open: unknown[] = [];
+  await subscription.consume(async ({ message, attempt }) => {
+    if (message === 0 && attempt === 1) throw new Error("once");
+    open.push((await subscription.info())?.messages?.running);
+    if (message === 1) stop.abort();
+  }, { signal: stop.signal, onError() {} });
+  assert.deepEqual(open, [4, 3]);
+});
+
+for (const end of ["failure", "shutdown"]) {
+  Deno.test(`without concurrency, a ${end} repeats no finished event of another stream`, async () => {
+    const { subscription, add } = await given(`lone-${end}`, 2);
+    await add("ann", ["slow"]);
+    await subscription.update({ concurrency: null });
+    const stop = new AbortController();
+    const began = Promise.withResolvers<void>(), ended = Promise.withResolvers<void>();
+    const working = subscription.consume(async ({ message }) => {
+      if (message === "slow") {
+        began.resolve();
+        return await ended.promise.then(() => pause(20));
+      }
+      await began.promise;
+      ended.resolve();
+      if (end === "failure") throw new Error("broken");
+      stop.abort();
+    }, { signal: stop.signal, concurrency: 2 });
+    await (end === "failure" ? assert.rejects(working, /broken/) : working);
+    assert.equal((await subscription.info())?.waiting, 1);
+  });
+}
+
+Deno.test("work() makes progress if the handler's own requests hit a rate limit", async () => {
+  const { subscription } = await given("limited", 3);
+  const sent: unknown[] = [];
+  await (await subscription.claim())?.process(({ messages }) => {
+    if (messages.length > 1) throw new UrsulaError("rate_limited", "slow down", { status: 429 });
+    sent.push(...messages);
+  });
+  assert.deepEqual(sent, [0, 1, 2]);
+});
+
+Deno.test("batchSize limits each call, and must be a count", async () => {
+  const { subscription } = await given("sized", 5);
+  for (const batchSize of [0, -1, 1.5, NaN]) {
+    await assert.rejects(subscription.work(() => {}, { batchSize }), RangeError);
+  }
+  const calls: unknown[] = [];
+  await (await subscription.claim())?.process(({ messages, ids, offset, upToDate }) => {
+    calls.push([messages, ids.length, Number(offset), upToDate]);
+  }, { batchSize: 2 });
+  assert.deepEqual(calls, [[[0, 1], 2, 4, false], [[2, 3], 2, 8, false], [[4], 1, 10, true]]);
+});
+
+Deno.test("a snapshot goes to onSnapshot, or is reported as a loss", async () => {
+  for (const takes of [true, false]) {
+    const { subscription, stream } = await given(`replaced-${takes}`, 2);
+    await stream.publishSnapshot("state", (await stream.last(1)).start);
+    const seen: unknown[] = [];
+    await (await subscription.claim())?.consume(({ message }) => seen.push(message), {
+      onSnapshot: takes ? (state, name) => seen.push([state, name]) : undefined,
+      onError: (error) => seen.push(hasCode(error, "events_lost")),
+    });
+    assert.deepEqual(seen, [takes ? ["state", stream.name] : true, 1]);
+  }
+});
+
+Deno.test("the client's wake stream is bounded, comes back, and ends with its subscription", async () => {
+  const { subscription, stream } = await given("picked", 1);
+  const wakes = ursula.stream("_wakes/picked");
+  const stop = new AbortController();
+  const seen: unknown[] = [];
+  const working = subscription.consume(({ message }) => seen.push(message), stop);
+  await eventually(async () => (await subscription.info())?.waiting === 0, "the worker is idle");
+  await wakes.delete();
+  await stream.append(1);
+  await eventually(async () => seen.length === 2 && !!await wakes.info(), "it continues");
+  stop.abort();
+  await working;
+  assert.equal((await wakes.info())?.maxBytes, 65_536);
+  await subscription.delete();
+  assert.equal(await wakes.info(), undefined);
+});
+
+Deno.test("a program can drop its wakeStream option, and keeps that stream", async () => {
+  const { subscription } = await given("named", 0, { wakeStream: "wakes/named" });
+  assert.equal(await subscription.create({ pattern: "named/*" }), false);
+  assert.equal(await subscription.createOrUpdate({ pattern: "named/*", leaseMs: 5_000 }), false);
+  await subscription.delete();
+  assert.ok(await ursula.stream("wakes/named").info());
+});
