@@ -34,11 +34,15 @@ function jobsFrom(first: number, count: number): number[] {
   return Array.from({ length: count }, (_, at) => first + at);
 }
 
-/** Each batch is a stream of its own. */
-async function ursulaQueue(name: string, batchSize: number): Promise<Queue> {
+/** Each batch is a stream of its own. @param isPerEvent whether workers use `consume()` */
+async function ursulaQueue(
+  name: string,
+  batchSize: number,
+  isPerEvent = batchSize === 1,
+): Promise<Queue> {
   const url = `http://127.0.0.1:${port}`;
   const queue = new Ursula(url).subscription(name);
-  await queue.create({ pattern: `${name}/*`, wakeStream: `wakes/${name}` });
+  await queue.create({ pattern: `${name}/*` });
   const create = async (jobs: readonly number[]) => {
     const response = await fetch(`${url}/v1/stream/${name}/${jobs[0]}`, {
       method: "PUT",
@@ -59,10 +63,10 @@ async function ursulaQueue(name: string, batchSize: number): Promise<Queue> {
     },
     work(handler) {
       const stop = new AbortController();
-      const work = queue.work<number>(({ messages }) => handler(messages), {
-        concurrency: workers,
-        signal: stop.signal,
-      });
+      const options = { concurrency: workers, signal: stop.signal };
+      const work = isPerEvent
+        ? queue.consume<number>(({ message }) => handler([message]), options)
+        : queue.work<number>(({ messages }) => handler(messages), options);
       return () => {
         stop.abort();
         return work;
@@ -179,10 +183,14 @@ const openQueue = modules === undefined ? ursulaQueue : await startBoss(modules)
 const latencies = await probe(await openQueue("probes", 1));
 const single = await drain(await openQueue("jobs", 1), 1);
 const batched = await drain(await openQueue("batches", BATCH), BATCH);
+const consumed = modules === undefined
+  ? await drain(await ursulaQueue("backlogs", BATCH, true), BATCH)
+  : undefined;
 answer(
   {
     ...single,
     batchedPerSecond: batched.perSecond,
+    consumedPerSecond: consumed?.perSecond,
     p50Ms: latencies.percentileMs(0.5),
     p99Ms: latencies.percentileMs(0.99),
   } satisfies JobsResult,

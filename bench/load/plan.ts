@@ -253,6 +253,8 @@ export interface JobsResult {
   perSecond: number;
   /** Jobs that come in batches. */
   batchedPerSecond: number;
+  /** The same backlog with `consume()`. Only for Ursula. */
+  consumedPerSecond: number | undefined;
   /** CPU per single job of the server with its child processes, and of the workers. */
   serverCpuMicros: number;
   workerCpuMicros: number;

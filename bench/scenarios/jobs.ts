@@ -20,6 +20,7 @@ function jobs(peer: Peer, workers: number, { seconds }: Settings, modules?: stri
       return {
         "jobs/s": result.perSecond,
         "jobs/s in batches": result.batchedPerSecond,
+        ...result.consumedPerSecond && { "the same, singly": result.consumedPerSecond },
         "server CPU µs": result.serverCpuMicros,
         "worker CPU µs": result.workerCpuMicros,
         "p50 ms": result.p50Ms,
