@@ -83,6 +83,39 @@ Deno.exit();`;
   await check("recipes/mcp.md", ["mcp.ts"], program, "Your tea is ready");
 });
 
+Deno.test("the recipe for a repeated job survives changes of its interval", async () => {
+  const page = await readProjectFile("docs/later.md");
+  const [, recipe = ""] = /## Repeat a job[^`]*```ts\n([^]*?)```/.exec(page) ?? [];
+  const program = `
+import assert from "node:assert/strict";
+import { Ursula } from "@ursula/client";
+const runs = new Ursula("http://127.0.0.1:4437").stream<{ at: number }>("jobs/report");
+await runs.create();
+const times = async () => (await runs.last(1000)).messages.map(({ at }) => at);
+const waiting = () => Array.fromAsync(runs.waiting(), ({ deliverAt }) => +deliverAt);
+let copies = 0;
+async function deploy(intervalMs: number, isDone: () => Promise<boolean>) {
+  const stop = new AbortController();
+  Object.assign(globalThis, { stopJob: stop });
+  const source = ${JSON.stringify(recipe)}.replace("3_600_000", String(intervalMs))
+    .replace(/console.log[^]*/, "}, stopJob);");
+  const workers = [copies++, copies++].map(async (copy) => {
+    await Deno.writeTextFile("job" + copy + ".ts", source);
+    await import("./job" + copy + ".ts");
+  });
+  while (!await isDone()) await new Promise((resolve) => setTimeout(resolve, 20));
+  stop.abort();
+  await Promise.all(workers);
+}
+const RARELY = 4e12;
+await deploy(RARELY, async () => (await waiting()).includes(RARELY));
+await deploy(100, async () => (await times()).length >= 5);
+await deploy(RARELY, async () => (await waiting()).includes(RARELY));
+assert.deepEqual(await times(), [...new Set(await times())].sort());
+console.log((await waiting()).length);`;
+  await check("later.md", [], program, "1");
+});
+
 /** Sends itself a signal after a certain step of the outbox recipe. */
 const INTERRUPTED = `
 import pg from "pg";

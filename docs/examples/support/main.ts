@@ -12,7 +12,6 @@ for (const name of ["chats", "answers"]) await ursula.bucket(name).create();
 const agents = ursula.subscription("agents");
 await agents.create({
   pattern: "chats/*",
-  wakeStream: "support/wakes",
   // If this program dies, another one gets its chats after this time.
   leaseMs: 5_000,
   concurrency: 100,
@@ -20,11 +19,9 @@ await agents.create({
   deadLetterStream: "support/unanswered",
 });
 
-agents.work<Question>(async ({ stream, messages, write }) => {
-  for (const question of messages) {
-    // The page shows each word at once. After a crash, the answer begins again.
-    await write(answerTo(stream, question), ({ signal }) => answer(question.text, signal));
-  }
+agents.consume<Question>(async ({ stream, message: question, write }) => {
+  // The page shows each word at once. After a crash, the answer begins again.
+  await write(answerTo(stream, question), ({ signal }) => answer(question.text, signal));
 }, { concurrency: 100, onError: (error) => console.log(`${error}`) });
 
 await servePage("support", 8004, server);
