@@ -168,6 +168,7 @@ export { needsSpare, SPARE_VERSION } from "./folds/spare_states.ts";
 export { replacedBy } from "./later/apply.ts";
 export { messageId } from "./later/commands.ts";
 export { bytesOf, type WaitingMessage } from "./later/message.ts";
+export type { WaitingTable } from "./later/table.ts";
 export { coarseIntervalMs } from "./write/deadlines.ts";
 export type { StreamSeek } from "./write/retention_queue.ts";
 export { EXPORT_PIECE_BYTES } from "./export/export.ts";

@@ -3,6 +3,7 @@ import { BackgroundTask, type Clock, logFailure, type LogLine } from "../../io/m
 import type { LaterFacts, Shard } from "../../shard/mod.ts";
 import { bucketOf } from "../../protocol/mod.ts";
 import { isPaused, type MessageId, type WaitingMessage } from "../../stream/mod.ts";
+import { Rotation } from "./rotation.ts";
 
 /** How often to look at the first message of each group. */
 const CHECK_MS = 100;
@@ -29,6 +30,7 @@ const OFF_MS_MAX = 31 * 24 * 3_600_000;
 /** What the driver knows of a group. */
 interface Turn {
   readonly group: Group;
+  readonly rotation: Rotation;
   /** Whether a command is in progress. */
   isBusy: boolean;
   /** The last entry that it has applied while it trusted the clock. */
@@ -52,7 +54,13 @@ export class DeliveryDriver {
     this.#shard = shard;
     this.#clock = clock;
     this.#turns = Array.from(shard.groups, (id) => shard.group(id))
-      .map((group) => ({ group, isBusy: false, trustedIndex: group.state.index, punctualMs: 0 }));
+      .map((group) => ({
+        group,
+        rotation: new Rotation(),
+        isBusy: false,
+        trustedIndex: group.state.index,
+        punctualMs: 0,
+      }));
     this.#task = new BackgroundTask({
       step: () => this.#step(),
       onError: logFailure(log, "cannot deliver messages for later", "error"),
@@ -101,8 +109,10 @@ export class DeliveryDriver {
     for (const [at, turn] of turns.entries()) {
       const { time, state, leads, ready } = turn.group, wallMs = time.wallDate(nowMs);
       if (time.jumpedTo() === undefined) turn.trustedIndex = state.index;
-      if ((state.waiting.scheduled.first?.atMs ?? Infinity) > wallMs) turn.punctualMs = wallMs;
-      else if (leads && ready && !turn.isBusy && !this.#deliver(turn, nowMs)) {
+      if ((state.waiting.scheduled.first?.atMs ?? Infinity) > wallMs) {
+        turn.punctualMs = wallMs;
+        turn.rotation.reset();
+      } else if (leads && ready && !turn.isBusy && !this.#deliver(turn, nowMs)) {
         this.#turns = [...turns.slice(at + 1), ...turns.slice(0, at + 1)];
         break;
       }
@@ -113,15 +123,15 @@ export class DeliveryDriver {
   /**
    * Yields the messages whose time has come. After the clock has jumped far ahead, those whose time it
    * has skipped wait until it is trusted. The others don't, or every start after an idle hour would
-   * hold them up.
+   * hold them up. They come by time, since a search by folder would scan all the skipped ones.
    */
-  *#due({ group, trustedIndex }: Turn, nowMs: number): Generator<WaitingMessage, void, void> {
-    const { time, state: { waiting: { scheduled } } } = group;
+  *#due(
+    { group, rotation, trustedIndex }: Turn,
+    nowMs: number,
+  ): Generator<WaitingMessage, void, void> {
+    const { time, state: { waiting } } = group, { scheduled } = waiting;
     const dateMs = time.date(nowMs), jumpedMs = time.jumpedTo();
-    for (const message of scheduled.from(() => false)) {
-      if (message.atMs > dateMs) break;
-      yield message;
-    }
+    yield* rotation.due(waiting, dateMs);
     if (jumpedMs === undefined) return;
     const wallMs = time.wallDate(nowMs), fromMs = Math.max(dateMs, jumpedMs - RESTART_MS);
     const newerThan = wallMs - dateMs > OFF_MS_MAX ? trustedIndex : 0;

@@ -131,6 +131,7 @@ export const TABLE_FIELDS: Readonly<Record<string, Readonly<Record<string, Unsto
   WaitingTable: {
     scheduled: inRecords("waiting"),
     held: inRecords("waiting"),
+    byPath: INDEX,
     byStream: INDEX,
     byKey: INDEX,
     bytes: derived("counted while the messages are read"),

@@ -9,10 +9,15 @@ export class SortedList<T> {
   readonly #compare: (one: T, other: T) => number;
   /** None is empty. */
   #chunks: T[][] = [];
+  readonly #rankOf: (item: T) => number;
+  /** The lowest rank in each chunk. */
+  #lowest: number[] = [];
   size = 0;
 
-  constructor(compare: (one: T, other: T) => number) {
+  /** @param rankOf a number for {@linkcode SortedList.findRanked}, which never changes for an item */
+  constructor(compare: (one: T, other: T) => number, rankOf: (item: T) => number = () => 0) {
     this.#compare = compare;
+    this.#rankOf = rankOf;
   }
 
   get first(): T | undefined {
@@ -23,11 +28,14 @@ export class SortedList<T> {
     const chunks = this.#chunks, isBefore = this.#before(item);
     const at = Math.min(this.#chunkAt(isBefore), chunks.length - 1);
     const chunk = chunks[at];
+    if (chunk === undefined) return this.reset([item]);
     this.size++;
-    if (chunk === undefined) return void chunks.push([item]);
+    this.#lowest[at] = Math.min(this.#lowest[at] ?? Infinity, this.#rankOf(item));
     chunk.splice(countBefore(chunk, isBefore), 0, item);
     if (chunk.length <= CHUNK_ITEMS_MAX) return;
-    chunks.splice(at, 1, chunk.slice(0, CHUNK_ITEMS_MAX / 2), chunk.slice(CHUNK_ITEMS_MAX / 2));
+    const halves = [chunk.slice(0, CHUNK_ITEMS_MAX / 2), chunk.slice(CHUNK_ITEMS_MAX / 2)];
+    chunks.splice(at, 1, ...halves);
+    this.#lowest.splice(at, 1, ...halves.map((half) => this.#lowestIn(half)));
   }
 
   has(item: T): boolean {
@@ -40,7 +48,12 @@ export class SortedList<T> {
     const chunk = this.#chunks[at] ?? [], place = countBefore(chunk, isBefore);
     if (chunk[place] !== item) return false;
     chunk.splice(place, 1);
-    if (chunk.length === 0) this.#chunks.splice(at, 1);
+    if (chunk.length === 0) {
+      this.#chunks.splice(at, 1);
+      this.#lowest.splice(at, 1);
+    } else if (this.#rankOf(item) === this.#lowest[at]) {
+      this.#lowest[at] = this.#lowestIn(chunk, this.#lowest[at]);
+    }
     this.size--;
     return true;
   }
@@ -49,6 +62,20 @@ export class SortedList<T> {
   find(isBefore: IsBefore<T>): T | undefined {
     const chunk = this.#chunks[this.#chunkAt(isBefore)];
     return chunk?.[countBefore(chunk, isBefore)];
+  }
+
+  /** Returns the first item between two places with at most this rank. Scans up to two chunks. */
+  findRanked(from: IsBefore<T>, to: IsBefore<T>, rankMax: number): T | undefined {
+    const first = this.#chunkAt(from), last = this.#chunkAt(to);
+    for (let at = first; at <= last; at++) {
+      if ((this.#lowest[at] ?? Infinity) > rankMax) continue;
+      const chunk = this.#chunks[at] ?? [];
+      const end = at === last ? countBefore(chunk, to) : chunk.length;
+      for (let i = at === first ? countBefore(chunk, from) : 0; i < end; i++) {
+        if (this.#rankOf(chunk[i] as T) <= rankMax) return chunk[i]; // i < length
+      }
+    }
+    return undefined;
   }
 
   /** Yields the items from a place on. The list must not change meanwhile. */
@@ -84,7 +111,18 @@ export class SortedList<T> {
     for (let at = 0; at < items.length; at += CHUNK_ITEMS_MAX / 2) {
       this.#chunks.push(items.slice(at, at + CHUNK_ITEMS_MAX / 2));
     }
+    this.#lowest = this.#chunks.map((chunk) => this.#lowestIn(chunk));
     this.size = items.length;
+  }
+
+  /** @param floor no rank is lower, so the search can end at an item that has it */
+  #lowestIn(chunk: readonly T[], floor = -Infinity): number {
+    let lowest = Infinity;
+    for (const item of chunk) {
+      lowest = Math.min(lowest, this.#rankOf(item));
+      if (lowest === floor) break;
+    }
+    return lowest;
   }
 
   #before(item: T): IsBefore<T> {

@@ -23,3 +23,31 @@ Deno.test("SortedList agrees with a sorted array, across many chunks", () => {
   });
   fc.assert(property, { numRuns: 50 });
 });
+
+Deno.test("findRanked() finds what a scan finds, and looks at few items", () => {
+  const SIZE = 20_011, rankOf = (item: number): number => item * 7_919 % SIZE;
+  let looks = 0;
+  const list = new SortedList<number>((one, other) => one - other, (item) => {
+    looks++;
+    return rankOf(item);
+  });
+  function check(): void {
+    const items = list.all();
+    for (let from = 0; from < SIZE; from += 997) {
+      for (const [to, max] of [[SIZE, 2], [SIZE, 60], [from + 300, 90], [from, SIZE]] as const) {
+        looks = 0;
+        assert.equal(
+          list.findRanked((item) => item < from, (item) => item < to, max),
+          items.find((item) => item >= from && item < to && rankOf(item) <= max),
+        );
+        assert.ok(looks <= 1_024, `${looks} items`);
+      }
+    }
+  }
+  for (let at = 0; at < SIZE; at++) list.add(at * 101 % SIZE);
+  check();
+  for (const item of list.all()) if (rankOf(item) < 50 || item < 2_000) list.delete(item);
+  check();
+  list.reset(list.all());
+  check();
+});

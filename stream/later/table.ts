@@ -15,6 +15,8 @@ export class WaitingTable {
   readonly scheduled: SortedList<WaitingMessage> = new SortedList<WaitingMessage>(compareIds);
   /** The others, which also wait for an operator. */
   readonly held: SortedList<WaitingMessage> = new SortedList<WaitingMessage>(compareIds);
+  /** The scheduled ones by the key of their stream, so that those of a folder are together. */
+  readonly byPath: SortedList<WaitingMessage> = new SortedList(comparePaths, ({ atMs }) => atMs);
   /** All, by stream and then in the order of delivery. */
   readonly byStream: SortedList<WaitingMessage> = new SortedList(
     (one, other) => one.stream.index - other.stream.index || compareIds(one, other),
@@ -29,13 +31,15 @@ export class WaitingTable {
   /** Adds a message whose key is free. */
   add(message: WaitingMessage, isHeld: boolean): void {
     (isHeld ? this.held : this.scheduled).add(message);
+    if (!isHeld) this.byPath.add(message);
     this.byStream.add(message);
     if (message.key !== undefined) this.byKey.add(message);
     this.#count(message.stream, weighMessage(message));
   }
 
   remove(message: WaitingMessage): void {
-    if (!this.scheduled.delete(message)) this.held.delete(message);
+    if (this.scheduled.delete(message)) this.byPath.delete(message);
+    else this.held.delete(message);
     this.byStream.delete(message);
     if (message.key !== undefined) this.byKey.delete(message);
     this.#count(message.stream, -weighMessage(message));
@@ -48,7 +52,7 @@ export class WaitingTable {
       for (const message of [...this.of(stream)]) this.remove(message);
       return;
     }
-    for (const list of [this.scheduled, this.held, this.byStream, this.byKey]) {
+    for (const list of [this.scheduled, this.held, this.byPath, this.byStream, this.byKey]) {
       list.reset(list.all().filter((message) => message.stream !== stream));
     }
     this.#count(stream, -stream.waitingBytes);
@@ -59,6 +63,29 @@ export class WaitingTable {
     if (this.held.size === 0) return;
     this.scheduled.reset(this.scheduled.all().concat(this.held.all()).sort(compareIds));
     this.held.reset([]);
+    this.byPath.reset(this.byStream.all().sort(comparePaths));
+  }
+
+  /**
+   * Returns the first due message of the first stream that has one, in a range of stream keys.
+   *
+   * @param to the first key after the range; undefined if it has no end
+   */
+  firstDue(from: string, to: string | undefined, dateMs: number): WaitingMessage | undefined {
+    return this.byPath.findRanked(
+      ({ stream }) => stream.key < from,
+      ({ stream }) => to === undefined || stream.key < to,
+      dateMs,
+    );
+  }
+
+  /** Yields a due message, and then the due ones after it in its stream. */
+  *dueFrom(first: WaitingMessage, dateMs: number): Generator<WaitingMessage, void, void> {
+    yield first;
+    for (const message of this.byPath.from((one) => comparePaths(one, first) <= 0)) {
+      if (message.stream !== first.stream || message.atMs > dateMs) return;
+      yield message;
+    }
   }
 
   /** Returns a message of any stream, unless it is held. */
@@ -102,6 +129,11 @@ export class WaitingTable {
 function placeIn(stream: Stream, isBefore: IsBefore<WaitingMessage>): IsBefore<WaitingMessage> {
   return (message) =>
     message.stream === stream ? isBefore(message) : message.stream.index < stream.index;
+}
+
+function comparePaths(one: WaitingMessage, other: WaitingMessage): number {
+  if (one.stream === other.stream) return compareIds(one, other);
+  return compareKeys(one.stream.key, other.stream.key) || one.stream.index - other.stream.index;
 }
 
 function compareKeys(one = "", other = ""): number {

@@ -61,7 +61,7 @@ const PRIVATE: Readonly<Record<string, string>> = {
   Producers: "states byLastUse newest oldest",
   Queue: "paused failedCount",
   Recoveries: "prefixes",
-  SortedList: "compare chunks",
+  SortedList: "compare chunks rankOf lowest",
   StreamLog: "full row first messages below",
   SubscriptionTable: "byId footprint",
 };

@@ -1,0 +1,102 @@
+/**
+ * The order in which due messages are delivered, so that one user's burst doesn't delay others.
+ *
+ * A `FairQueue` would have to be filled with a whole burst before it knew of the message after it, and
+ * would take memory for each stream. This searches the table instead, where a folder is a range of keys.
+ *
+ * @module
+ */
+
+import { ownerOf } from "../../io/fair_queue.ts";
+import type { WaitingMessage, WaitingTable } from "../../stream/mod.ts";
+
+/** Most folders whose place is kept between commands. The others begin at their first key again. */
+const PLACES_MAX = 1_000;
+
+/** A bucket, a folder or a stream: the keys from `from` up to, but without, `to`. */
+interface Branch {
+  readonly from: string;
+  /** Undefined for the root, which has all keys. */
+  readonly to: string | undefined;
+  /** How many parts of an owner its keys have in common. */
+  readonly depth: number;
+  readonly isStream: boolean;
+}
+
+type Child = Branch & { readonly to: string };
+type Messages = Generator<WaitingMessage, void, void>;
+
+const ROOT: Branch = { from: "", to: undefined, depth: 0, isStream: false };
+
+/**
+ * Buckets take turns with one message each, and so do the folders of a bucket and the streams of a
+ * folder (hierarchical round robin).
+ */
+export class Rotation {
+  /** By folder, the least recently served first: the key at which its next turn begins. */
+  readonly #places = new Map<string, string>();
+
+  /**
+   * Yields the messages that are due at a date, those of each stream in order. Turns continue after the
+   * last message that was taken from the previous call. The table must not change meanwhile.
+   */
+  due(table: WaitingTable, dateMs: number): Messages {
+    for (const folder of this.#places.keys()) {
+      if (this.#places.size <= PLACES_MAX) break;
+      this.#places.delete(folder);
+    }
+    return this.#dueIn(ROOT, table, dateMs);
+  }
+
+  /** Frees the memory for the places. */
+  reset(): void {
+    if (this.#places.size > 0) this.#places.clear();
+  }
+
+  *#dueIn(folder: Branch, table: WaitingTable, dateMs: number): Messages {
+    // The first round is lazy, because a folder can have far more children than a command has room.
+    let round: Iterable<[Child, Messages]> = this.#children(folder, table, dateMs);
+    for (;;) {
+      const nextRound: [Child, Messages][] = [];
+      for (const [child, messages] of round) {
+        const { done, value } = messages.next();
+        if (done) continue;
+        nextRound.push([child, messages]);
+        this.#places.delete(folder.from);
+        this.#places.set(folder.from, child.to);
+        yield value;
+      }
+      if (nextRound.length === 0) return;
+      round = nextRound;
+    }
+  }
+
+  /** Yields each child with due messages once, beginning with the one whose turn it is. */
+  *#children(
+    folder: Branch,
+    table: WaitingTable,
+    dateMs: number,
+  ): Generator<[Child, Messages], void, void> {
+    const place = this.#places.get(folder.from) ?? folder.from;
+    for (const [from, to] of [[place, folder.to], [folder.from, place]] as const) {
+      let first = table.firstDue(from, to, dateMs);
+      while (first !== undefined) {
+        const child = childOf(folder, first.stream.key);
+        const messages = child.isStream
+          ? table.dueFrom(first, dateMs)
+          : this.#dueIn(child, table, dateMs);
+        yield [child, messages];
+        first = table.firstDue(child.to, to, dateMs);
+      }
+    }
+  }
+}
+
+/** Returns the child of a folder that has a key. */
+function childOf(folder: Branch, key: string): Child {
+  const owner = ownerOf(key), depth = folder.depth + 1;
+  if (depth === owner.length) return { from: key, to: `${key}\0`, depth, isStream: true };
+  const path = owner.slice(0, depth).join("/");
+  // `0` is the character after `/`.
+  return { from: `${path}/`, to: `${path}0`, depth, isStream: false };
+}
