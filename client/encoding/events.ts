@@ -20,6 +20,8 @@ export interface EventFields {
   readonly more?: boolean;
   readonly upToDate?: boolean;
   readonly truncatedOffset?: string;
+  /** Whether the stream is read from its start, but its first messages were deleted. */
+  readonly trimmed?: boolean;
   readonly error?: { readonly status: number; readonly code: string; readonly message: string };
 }
 
@@ -105,8 +107,8 @@ function payloadOf(encoding: string, json: string): Payload {
 }
 
 /**
- * Whether retention may have deleted messages right before those of an event. The server reports that
- * for all offsets but 0, which it takes for the oldest message that is left.
+ * Whether retention may have deleted messages right before those of an event. Without `trimmed`, the
+ * server reports that for all offsets but 0, which it takes for the oldest message that is left.
  */
 export function mayHideGap({ isJson, data }: Payload, from: string, to: string): boolean {
   // The server stores a comma after each JSON message, and no brackets.

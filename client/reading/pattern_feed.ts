@@ -4,14 +4,12 @@
  * @module
  */
 
-import { type JsonMode, messagesIn, NO_PAYLOAD } from "../encoding/content.ts";
-import { eventsOf, LIVE_PATH, type LiveEvent, mayHideGap } from "../encoding/events.ts";
-import { BEGINNING, offsetFor, toOffset } from "../encoding/offsets.ts";
-import { pathsOf } from "../encoding/path.ts";
+import { type JsonMode, messagesIn } from "../encoding/content.ts";
+import { eventsOf, LIVE_PATH, type LiveEvent } from "../encoding/events.ts";
+import { BEGINNING, offsetFor } from "../encoding/offsets.ts";
 import {
   alteredResponseError,
   hasCode,
-  ignoreErrors,
   malformedResponseError,
   STREAM_DELETED,
   UrsulaError,
@@ -36,8 +34,8 @@ export class PatternFeed implements Feed<FollowedBatch> {
   readonly #startsNow: boolean;
   /** By stream, as the server writes them: `OFFSET~INCARNATION`, and `!` at the end of a closed one. */
   readonly #places: Map<string, string>;
-  /** The saved positions from which no batch has come yet. */
-  readonly #saved: Map<string, string>;
+  /** Streams that failed while the others caught up, and from which no batch has come since. */
+  readonly #late = new Set<string>();
   /** Tells the server where to start in all other streams. */
   #id: string | undefined;
   /** Whether a response with many streams may last longer, so that they are rarely named again. */
@@ -62,7 +60,6 @@ export class PatternFeed implements Feed<FollowedBatch> {
     // With this `id`, the reader knows no stream, so all are new.
     this.#id = this.#startsNow ? undefined : MATCHED;
     this.#places = placesOf(pattern, positions);
-    this.#saved = new Map(this.#places);
   }
 
   async *read(): AsyncGenerator<FollowedBatch, NextStep, void> {
@@ -88,7 +85,7 @@ export class PatternFeed implements Feed<FollowedBatch> {
 
   /** Returns undefined if a proxy seems to buffer the response, so that a shorter one is worth a try. */
   async #open(): Promise<Chunks | undefined> {
-    const fields = new URLSearchParams({ pattern: this.#pattern, ids: "first" });
+    const fields = new URLSearchParams({ pattern: this.#pattern, ids: "first", trimmed: "true" });
     // Older servers name streams in the first part of an `id`. Those continue at `from`.
     if (this.#id) fields.set("id", this.#id.slice(this.#id.indexOf(MATCHED)));
     if (this.#isLasting) fields.set("lasting", "true");
@@ -117,16 +114,17 @@ export class PatternFeed implements Feed<FollowedBatch> {
     return "retry";
   }
 
-  /** Returns where the first batch of a stream has to begin, if that is known. */
-  #expectedStart(stream: string): string | undefined {
-    const wasEmpty = this.#hasCaughtUp && !this.#startsNow && !this.#places.has(stream);
-    return wasEmpty ? toOffset(0) : this.#saved.get(stream);
+  /** Whether the program has asked for what is left of a stream, so that a deleted start is no gap. */
+  #startsAtOldest(stream: string): boolean {
+    const place = this.#places.get(stream);
+    if (place) return place.startsWith(BEGINNING);
+    return !this.#startsNow && (!this.#hasCaughtUp || this.#late.has(stream));
   }
 
   /** Yields what an event means for the program. */
   async *#handle(event: DecodedEvent): AsyncGenerator<FollowedBatch, void, void> {
-    const { id, offset, incarnation, messages, payload = NO_PAYLOAD } = event;
-    const { stream, error, more, closed = false, truncatedOffset } = event.fields;
+    const { id, offset, incarnation, messages, payload } = event;
+    const { stream, error, more, closed = false, truncatedOffset, trimmed } = event.fields;
     if (more) {
       const message = `more than 10,000 streams match ${this.#pattern} or begin like it`;
       throw new UrsulaError("too_many_streams", message);
@@ -137,22 +135,11 @@ export class PatternFeed implements Feed<FollowedBatch> {
       const { status, code, message } = error;
       yield* this.#handleError(stream, new UrsulaError(code, `${stream}: ${message}`, { status }));
     } else if (stream && offset) {
-      const batch = { messages, offset, incarnation, truncatedOffset, closed };
-      const from = this.#expectedStart(stream) ?? BEGINNING;
-      const skipped = !truncatedOffset && mayHideGap(payload, from, offset) &&
-        await this.#isTrimmed(stream, from);
-      yield this.#advance({ stream, ...batch, deleted: false, skipped });
-    }
-  }
-
-  async #isTrimmed(stream: string, offset: string): Promise<boolean> {
-    const read = this.#session.send(pathsOf(stream).flat, { query: { offset, max_bytes: 1 } });
-    try {
-      await ignoreErrors(STREAM_DELETED, read);
-      return false;
-    } catch (error) {
-      if (hasCode(error, "offset_trimmed")) return true;
-      throw error;
+      const skipped = !!trimmed && !this.#startsAtOldest(stream);
+      const content = { messages, offset, incarnation, truncatedOffset, closed };
+      const batch = this.#advance({ stream, ...content, deleted: false, skipped });
+      const isOnlyPosition = trimmed && !skipped && !payload && !closed;
+      if (!isOnlyPosition) yield batch;
     }
   }
 
@@ -169,6 +156,7 @@ export class PatternFeed implements Feed<FollowedBatch> {
       // The server retries the stream, but this response won't say when it has caught up.
       const { live = true, onUpToDate } = this.#options;
       if (!this.#hasCaughtUp && (!live || onUpToDate)) this.#isIncomplete = true;
+      if (!this.#hasCaughtUp && stream) this.#late.add(stream);
     } else throw error;
   }
 
@@ -193,14 +181,14 @@ export class PatternFeed implements Feed<FollowedBatch> {
 
   #advance(batch: FollowedBatch): FollowedBatch {
     const { stream, offset, incarnation, closed } = batch;
-    this.#saved.delete(stream);
+    this.#late.delete(stream);
     this.#malformedSinceMs = undefined;
     this.#places.set(stream, placeOf(offset, incarnation) + (closed ? "!" : ""));
     return batch;
   }
 
   #forget(stream: string): FollowedBatch {
-    this.#saved.delete(stream);
+    this.#late.delete(stream);
     this.#places.delete(stream);
     const position = { offset: BEGINNING, incarnation: undefined };
     return { stream, messages: [], ...position, closed: false, deleted: true, skipped: false };

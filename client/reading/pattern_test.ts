@@ -205,7 +205,7 @@ Deno.test("follow() reads a snapshot that has replaced messages, and continues a
   assert.deepEqual(found, [["a/1", "state"], ["a/1", "after"], ["a/2", "other"], ["a/1", "new"]]);
   assert.equal(
     `${asked.at(-1)}`,
-    "stream=a%2F1&from=16%7Ei&stream=a%2F2&from=2%7Ei&pattern=a%2F*&ids=first&id=%7E3&lasting=true",
+    "stream=a%2F1&from=16%7Ei&stream=a%2F2&from=2%7Ei&pattern=a%2F*&ids=first&trimmed=true&id=%7E3&lasting=true",
   );
   await assert.rejects(time.until(reading()), { code: "snapshot_ignored" });
 });
@@ -269,14 +269,21 @@ Deno.test("follow() gives up if malformed events keep it from catching up", asyn
 });
 
 Deno.test("follow() from the beginning reports a gap in a stream that was empty", async () => {
-  const events = [{ upToDate: true }, news("a/1", "90~i", 1)];
-  const { ursula } = given((_, path) =>
-    path.endsWith("/live")
-      ? new Response(eventsAfter(null, events), { headers: TYPE })
-      : failure(410, "offset_trimmed")
-  );
+  const events = [{ upToDate: true }, { trimmed: true, ...news("a/1", "90~i", 1) }];
+  const { ursula } = given(() => new Response(eventsAfter(null, events), { headers: TYPE }));
   const batches = ursula.follow("a/*", { from: "beginning" }).batches();
   const { value } = await batches.next();
   await batches.return();
   assert.deepEqual([value?.messages, value?.skipped], [[1], true]);
+});
+
+Deno.test("follow() from the beginning has no gap in an old stream that is unavailable at first", async () => {
+  const events = [
+    { stream: "a/old", error: { status: 503, code: "no_leader", message: "no leader" } },
+    { upToDate: true },
+    { trimmed: true, ...news("a/old", "6~i", 1) },
+    { trimmed: true, ...news("a/new", "6~i", 1) },
+  ];
+  const batches = await take(events, 2, { from: "beginning" });
+  assert.deepEqual(batches.map(({ skipped }) => skipped), [false, true]);
 });

@@ -42,6 +42,7 @@ const FIELDS: Readonly<Record<string, Schema>> = {
     "Only the first event gets an `id`, so that patterns can match more streams.",
   ),
   lasting: flag("Keeps the response open longer if it has many streams."),
+  trimmed: flag("Reports streams whose first messages were deleted, even if none are left."),
   live: choice(
     ["sse", "long-poll"],
     "`long-poll` returns the events as JSON. The default is `sse`.",
@@ -63,6 +64,9 @@ const EVENT = named(
     more: optional(flag("The pattern can match more streams than the response has.")),
     truncatedOffset: optional(text("A recovery has lost what the stream had after this offset.")),
     earliestOffset: optional(text("The earliest offset that can still be read.")),
+    trimmed: optional(flag(
+      "The stream is read from its start, but its first messages were deleted. Needs `trimmed=true`.",
+    )),
     error: optional(object(
       { status: integer(), code: text(), message: text() },
       "Why this stream can't be read. The others go on.",

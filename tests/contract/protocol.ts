@@ -82,9 +82,10 @@ export type Command =
   /** Returns the offset after each message. */
   | { op: "appendBatch"; messages: readonly unknown[] } & Target
   | { op: "read" } & Target & ReadSettings
-  /** Reads from the beginning, or from the offsets in `positions`. */
+  /** Reads from the offsets in `positions`, and other streams from the beginning or from `now`. */
   | {
     op: "follow";
+    from?: "now";
     pattern: string;
     live?: boolean;
     jsonText?: boolean;

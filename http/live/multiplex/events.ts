@@ -30,6 +30,8 @@ export interface Stretch {
   readonly to: number;
   /** Whether the stream is closed after these messages. */
   readonly closed: boolean;
+  /** As in {@linkcode Control}. */
+  readonly trimmed?: boolean | undefined;
 }
 
 /** The content of a control event, for one stream or for all. */
@@ -49,6 +51,8 @@ export interface Control {
   readonly truncatedOffset?: string | undefined;
   /** The earliest offset, because a snapshot has replaced the data before it. */
   readonly earliestOffset?: string | undefined;
+  /** Whether the stream is read from its start, but its first messages were deleted. */
+  readonly trimmed?: boolean | undefined;
   readonly error?: {
     readonly status: number;
     readonly code: ErrorCode;
@@ -121,10 +125,11 @@ export function jsonOf(event: Uint8Array): Uint8Array {
 }
 
 /** Returns the event up to the value of `data`, which is the last field. */
-function headOf({ name, facts, to, closed }: Stretch, encoding: string): string {
+function headOf({ name, facts, to, closed, trimmed }: Stretch, encoding: string): string {
   const offset = placeText(facts, to);
   const end = closed ? ',"closed":true' : "";
-  return `${DATA}{"stream":${JSON.stringify(name)},"offset":"${offset}"${end},` +
+  const gap = trimmed ? ',"trimmed":true' : "";
+  return `${DATA}{"stream":${JSON.stringify(name)},"offset":"${offset}"${end}${gap},` +
     `"encoding":"${encoding}","data":`;
 }
 

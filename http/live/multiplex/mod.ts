@@ -51,11 +51,22 @@ export async function readLive(context: MultiplexContext, exchange: Exchange): P
   const streamsMax = isPost ? BODY_STREAMS_MAX : URL_STREAMS_MAX;
   const params = await parseLiveParams(text, headers, streamsMax, new TimeSlices(context.clock));
   if ("code" in params) return respondError(params.code, {}, { message: params.message });
-  const { streams, known, patterns, channels, places, hasOneId, isLasting } = params;
+  const { streams, known, patterns, channels, places, hasOneId, isLasting, reportsTrimmed } =
+    params;
   const count = streams.length + known.length;
   if (!context.liveReaders.admits(usage, undefined, count)) return respondError("overloaded");
   const limits = !isPost ? HEADER_LIMITS : hasOneId ? ONE_ID_LIMITS : BODY_LIMITS;
-  const wanted = { streams, known, patterns, channels, limits, places, credentials, usage };
+  const wanted = {
+    streams,
+    known,
+    patterns,
+    channels,
+    limits,
+    places,
+    credentials,
+    usage,
+    reportsTrimmed,
+  };
   // Browsers reconnect forever unless the status is 204 (HTML, 9.2.3).
   if (await hasAll(context, wanted)) return respond(204, { [CACHE_CONTROL]: "no-store" });
   const isPoll = params.live === "long-poll";

@@ -38,6 +38,7 @@ export interface Wanted extends Search {
   readonly known: readonly NamedStream[];
   readonly patterns: readonly Pattern[];
   readonly channels: readonly NamedChannel[];
+  readonly reportsTrimmed?: boolean;
   readonly usage?: Usage | undefined;
 }
 
@@ -73,11 +74,19 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
   #isOver = false;
 
   constructor(context: MultiplexContext, wanted: Wanted, outlet: Outlet) {
-    const { streams, known, patterns, channels, limits, places, credentials } = wanted;
+    const { streams, known, patterns, channels, limits, places, credentials, reportsTrimmed } =
+      wanted;
     this.#context = context;
     this.usage = wanted.usage;
     const patternPlaces = patterns.length > 0 ? places : undefined;
-    this.#wanted = { patterns, channels, limits, places: patternPlaces, credentials };
+    this.#wanted = {
+      patterns,
+      channels,
+      limits,
+      places: patternPlaces,
+      credentials,
+      reportsTrimmed,
+    };
     this.#writer = new EventWriter(outlet, context.liveReaders, this);
     const named = streams.map((stream, at) => new FollowedStream(this, stream, places?.named[at]));
     const matched = known.map((stream) => new FollowedStream(this, stream, undefined));
@@ -349,14 +358,27 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
     const { facts, next: to } = plan;
     const closed = plan.upToDate && facts.closed;
     const bytes = joinSlices(plan.slices);
+    const trimmed = this.#trimmed(stream, plan.from);
     if (bytes.length > 0) {
-      this.#send(stream, feed, dataEvent({ name, facts, to, closed }, bytes), to, closed);
-    } else if (closed) {
+      this.#send(
+        stream,
+        feed,
+        dataEvent({ name, facts, to, closed, trimmed }, bytes),
+        to,
+        closed,
+      );
+    } else if (closed || trimmed) {
       const offset = placeText(facts, to);
-      this.#send(stream, feed, controlEvent({ stream: name, offset, closed }), to, closed);
+      const event = controlEvent({ stream: name, offset, closed: closed || undefined, trimmed });
+      this.#send(stream, feed, event, to, closed);
     } else if (to > position) {
       stream.moveTo(feed, to);
     }
+  }
+
+  /** Returns the field `trimmed` for the next event of a stream, whose data begins at `from`. */
+  #trimmed({ position }: FollowedStream, from: number): true | undefined {
+    return this.#wanted.reportsTrimmed && from > position ? true : undefined;
   }
 
   /** Sends a message in parts, because it is too long to keep it in memory for a client. */
@@ -369,7 +391,8 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
   ): Promise<void> {
     const { facts } = plan;
     const closed = facts.closed && end === facts.tail;
-    const event = new LongEvent({ name: stream.name, facts, to: end, closed });
+    const trimmed = this.#trimmed(stream, plan.from);
+    const event = new LongEvent({ name: stream.name, facts, to: end, closed, trimmed });
     stream.moveTo(feed, end, closed);
     await this.#writer.writeLong(this.#partsOf(stream.key, plan, first, event, end));
     if (closed && !this.#isOver) this.#close(stream);

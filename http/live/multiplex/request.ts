@@ -49,6 +49,8 @@ export interface LiveParams {
   readonly hasOneId: boolean;
   /** Whether the response may last longer if it has many streams, and its `id` leaves out `known`. */
   readonly isLasting: boolean;
+  /** Whether events can have `trimmed`. That may take an extra event, which older clients pass on. */
+  readonly reportsTrimmed: boolean;
   /** Undefined if the client hasn't been here before. */
   readonly places: Places | undefined;
   readonly live: "sse" | "long-poll";
@@ -171,6 +173,7 @@ export async function parseLiveParams(
     channels,
     hasOneId,
     isLasting,
+    reportsTrimmed: parseSwitch(fields.get("trimmed") ?? "") === true,
     places,
     live,
     timeoutMs,

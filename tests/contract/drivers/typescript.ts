@@ -109,9 +109,9 @@ export class TypeScriptDriver {
         this.#outcomeOf(command.command, call);
         return void await (await fetch(command.until)).text();
       case "follow": {
-        const { pattern, live, positions, jsonText } = command;
+        const { pattern, from = "beginning", live, positions, jsonText } = command;
         const json = jsonText ? "text" : undefined;
-        const options = { from: "beginning", live, positions, json, ...waitOptions(call) } as const;
+        const options = { from, live, positions, json, ...waitOptions(call) } as const;
         return emitBatches(this.#client.follow(pattern, options).batches(), call);
       }
       case "list": {

@@ -5,13 +5,48 @@ import type { Call } from "../call.ts";
 import { delay, dropRequest } from "../faults.ts";
 import { anyRequest } from "../network.ts";
 import { MANY, READER_KINDS } from "../readers.ts";
-import { forEach, type Scenario } from "../scenario.ts";
+import { type Context, forEach, type Scenario } from "../scenario.ts";
 import { JSON_TYPE, OFFSET_ZERO, TEXT_TYPE } from "../server.ts";
 
 /** Returns the messages of a reader, with `GAP` before those of each batch that has `skipped`. */
 function history({ batches }: Call): unknown[] {
   return batches.flatMap(({ skipped, messages }) => skipped ? ["GAP", ...messages] : messages);
 }
+
+/** Follows the bucket, and returns once the follower has caught up. */
+async function startFollowing({ client, server, bucket }: Context, from?: "now"): Promise<Call> {
+  await server.create(`${bucket}/probe`);
+  const call = client.start({ op: "follow", pattern: `${bucket}/*`, from });
+  await call.runsUntil("it is live", async () => {
+    await server.append(`${bucket}/probe`, "probe");
+    return call.batches.length > 1;
+  });
+  return call;
+}
+
+/** Waits for the last expected entry, and compares the history without the probes. */
+async function assertFollowed(call: Call, expected: readonly unknown[]): Promise<void> {
+  await call.runsUntil("it has the last entry", () => history(call).includes(expected.at(-1)));
+  assert.deepEqual(history(call).filter((entry) => entry !== "probe"), expected);
+}
+
+/** Keeps the client disconnected while `work` runs. */
+async function duringOutage({ network }: Context, work: () => Promise<unknown>): Promise<void> {
+  const release = Promise.withResolvers<void>();
+  const outage = network.inject(anyRequest, delay(release.promise));
+  network.disconnect();
+  await outage.fired();
+  await work().finally(release.resolve);
+  outage.end();
+}
+
+/** Whether a stream exists when following begins, and its messages after the gap. */
+const UNREAD_STREAMS = {
+  "an empty stream": { exists: true, left: ["left"] },
+  "a new stream": { exists: false, left: ["left"] },
+  "a new stream with a long message": { exists: false, left: ["x".repeat(5_000_000)] },
+  "a new stream with nothing left": { exists: false, left: [] },
+};
 
 /** Where a reader starts, given the offsets after two removed messages. */
 const STARTS = {
@@ -114,6 +149,40 @@ export const GAPS: Scenario[] = [
       assert.deepEqual([history(resumed), history(fresh)], [["GAP", "b"], ["b"]]);
     },
   },
+  ...forEach(UNREAD_STREAMS, (what, { exists, left }) => ({
+    name: `follow() from now has one gap at the start of ${what}`,
+    needs: ["follow"],
+    async run(context) {
+      const { server, stream } = context;
+      if (exists) await server.create(stream);
+      const call = await startFollowing(context, "now");
+      await duringOutage(context, async () => {
+        await server.create(stream, ["removed"]);
+        await server.expire(stream);
+        for (const message of left) await server.append(stream, message);
+      });
+      await assertFollowed(call, ["GAP", ...left]);
+      await duringOutage(context, () => server.append(stream, "next"));
+      await assertFollowed(call, ["GAP", ...left, "next"]);
+    },
+  })),
+  ...forEach({ now: "now", "the beginning": undefined } as const, (where, from) => ({
+    name: `follow() from ${where} has no gap for earlier retention, or for a snapshot`,
+    needs: ["follow"],
+    async run(context) {
+      const { server, bucket, stream } = context;
+      await server.create(stream, ["removed"]);
+      await server.expire(stream);
+      const call = await startFollowing(context, from);
+      await duringOutage(context, () => server.append(stream, "next"));
+      await assertFollowed(call, ["next"]);
+      await duringOutage(context, async () => {
+        const [offset] = await server.create(`${bucket}/new`, ["replaced", "left"]);
+        await server.put(`${bucket}/new/snapshot/${offset}`, { count: 1 });
+      });
+      await assertFollowed(call, ["next", "left"]);
+    },
+  })),
   {
     name: "a snapshot that replaces messages is no gap",
     async run({ client, server, stream }) {
