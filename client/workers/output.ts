@@ -39,7 +39,8 @@ export interface Target {
 /** Waits for what a handler returns, and for the promises in it. Returns the messages. */
 export async function resultsOf(answer: unknown): Promise<unknown[]> {
   const found = await answer;
-  return found === undefined ? [] : await Promise.all([found].flat());
+  if (Array.isArray(found)) return await Promise.all([found].flat());
+  return found === undefined ? [] : [found];
 }
 
 /**

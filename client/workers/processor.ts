@@ -52,6 +52,35 @@ export interface Processor {
   call(slice: PageSlice, context: CallContext): unknown;
 }
 
+/** An object literal with a getter would take longer to create than all the rest of a call. */
+class SingleEvent<T> implements StreamEvent<T> {
+  /** An own property, so that `{ ...event }` has it. */
+  static readonly #SIGNAL: PropertyDescriptor = {
+    enumerable: true,
+    get(this: SingleEvent<unknown>) {
+      return this.#call.signal;
+    },
+  };
+
+  readonly id: string;
+  readonly message: T;
+  readonly stream: string;
+  readonly attempt: number;
+  readonly write: HandlerContext["write"];
+  declare readonly signal: AbortSignal;
+  readonly #call: HandlerCall;
+
+  constructor(id: string, message: T, { stream, attempt, write, call }: CallContext) {
+    this.id = id;
+    this.message = message;
+    this.stream = stream;
+    this.attempt = attempt;
+    this.write = write;
+    this.#call = call;
+    Object.defineProperty(this, "signal", SingleEvent.#SIGNAL);
+  }
+}
+
 /** Passes one event to each call. */
 export function eventProcessor<T, S>(
   handler: EventHandler<T>,
@@ -63,22 +92,15 @@ export function eventProcessor<T, S>(
     batchSize: 1,
     maxBytes: READ_AHEAD_BYTES,
     takesSnapshots: onSnapshot !== undefined,
-    call({ page, from }, { stream, attempt, write, call }) {
+    call({ page, from }, context) {
       const { snapshot, messages, starts, incarnation = "" } = page;
       // An output only gets the results of events.
       if (snapshot) {
-        return Promise.resolve(onSnapshot?.(snapshot.state as S, stream)).then(() => {});
+        return Promise.resolve(onSnapshot?.(snapshot.state as S, context.stream)).then(() => {});
       }
-      return handler({
-        id: eventId(incarnation, starts[from] ?? 0),
-        message: messages[from] as T,
-        stream,
-        attempt,
-        write,
-        get signal() {
-          return call.signal;
-        },
-      });
+      return handler(
+        new SingleEvent(eventId(incarnation, starts[from] ?? 0), messages[from] as T, context),
+      );
     },
   };
 }
