@@ -13,6 +13,7 @@ import type {
   HandlerContext,
   ProcessOptions,
   SnapshotHandling,
+  StreamEvent,
 } from "./handler.ts";
 import type { HandlerCall } from "./time_limits.ts";
 
