@@ -103,6 +103,7 @@ export type { PendingStream, Wake } from "./workers/wake.ts";
 export class Ursula {
   readonly #connection: Connection;
   /** Public keys of webhooks. */
+  readonly #reportedLosses = new Map<string, number>();
   readonly #keys: KnownKeys = {};
 
   /**
@@ -175,7 +176,7 @@ export class Ursula {
    * @throws {UrsulaError} `invalid_signature` if it isn't
    */
   webhook(request: Request): Promise<Wake> {
-    return readWebhook(this.#connection, this.#keys, request);
+    return readWebhook(this.#connection, this.#keys, this.#reportedLosses, request);
   }
 
   /** Lists the names of all buckets in alphabetical order. */

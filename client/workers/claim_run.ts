@@ -4,7 +4,7 @@
  * @module
  */
 
-import { abortable, after, linkAbort } from "../abort.ts";
+import { abortable, after, linkAbort, onAbort } from "../abort.ts";
 import { hasCode } from "../errors.ts";
 import {
   type Ack,
@@ -24,6 +24,9 @@ import { type EventFailure, StreamRun } from "./stream_run.ts";
 /** After this time without a response, events are acknowledged once more, on another connection. */
 const ACK_MS_MAX = 3_000;
 
+/** Docker ends a process 10 s after it has told it to stop. */
+export const GRACE_MS = 8_000;
+
 /** What became of a claim. */
 export interface ClaimOutcome {
   /** The first error, for `Wake.process()` to throw. */
@@ -32,6 +35,8 @@ export interface ClaimOutcome {
   readonly eventError: Thrown | undefined;
   /** An error of the server or of this program. A worker retries or ends. */
   readonly workerError: Thrown | undefined;
+  /** Whether the subscription was deleted meanwhile. */
+  readonly isOrphaned?: boolean;
   /** The next claim, or `none` if there are no more events. Undefined if the server wasn't asked. */
   readonly next?: Claim | "none" | undefined;
 }
@@ -114,7 +119,7 @@ export class ClaimRun {
     const { signal, concurrency = 1 } = this.options;
     const { claim } = this.held;
     const unlinkStop = linkAbort(signal, this.#stop);
-    const unlinkLost = linkAbort(this.worker ? undefined : signal, this.#lost);
+    const unlinkLost = this.#endHandlersAfter(this.worker ? undefined : signal);
     const streams = claim.streams.filter(({ has_pending }) => has_pending);
     const length = Math.min(concurrency, streams.length);
     const queue = streams.values();
@@ -125,6 +130,19 @@ export class ClaimRun {
     // A handler that fails during a shutdown says nothing about its event.
     if (signal?.aborted && !this.#failedEvent?.isDecided) this.#failedEvent = undefined;
     return this.#fenced ? this.#outcome(this.#fenced) : await this.#finish();
+  }
+
+  /** Without a worker, the program's signal also ends running handlers. Returns how to undo this. */
+  #endHandlersAfter(signal: AbortSignal | undefined): () => void {
+    if (!this.processor.isPerEvent) return linkAbort(signal, this.#lost);
+    let cancel = () => {};
+    const forget = onAbort(signal, () => {
+      cancel = after(GRACE_MS, () => this.#lost.abort(signal?.reason));
+    });
+    return () => {
+      forget();
+      cancel();
+    };
   }
 
   async #runStreams(queue: Iterable<ClaimedStream>): Promise<void> {
@@ -140,7 +158,7 @@ export class ClaimRun {
       }
     } catch (reason) {
       // During a shutdown, the handlers of other streams can still finish.
-      this.#fail(reason, !this.processor.isolatesFailures && !this.stopping.aborted);
+      this.#fail(reason, !this.processor.isPerEvent && !this.stopping.aborted);
     }
   }
 
@@ -166,7 +184,10 @@ export class ClaimRun {
       result =
         await (wantsNext ? this.#ackAndClaim(ack) : acknowledge(this.held, this.offsets, ack));
     } catch (reason) {
-      return this.#outcome({ reason });
+      return {
+        ...this.#outcome({ reason }),
+        isOrphaned: hasCode(reason, "SUBSCRIPTION_NOT_FOUND"),
+      };
     }
     // Nobody will finish the answers to an event that was given up.
     if (result.given_up) await this.#failedEvent?.answers?.discard().catch(() => {});

@@ -42,8 +42,8 @@ export interface CallContext extends Omit<HandlerContext, "signal"> {
 
 /** A program's handler, as the engine calls it. */
 export interface Processor {
-  /** Whether a failure must leave the calls for other streams running. */
-  readonly isolatesFailures: boolean;
+  /** Whether this is `consume()`, which lets running calls finish whenever it can. */
+  readonly isPerEvent: boolean;
   /** The most events in a call. Undefined for a whole page. */
   readonly batchSize: number | undefined;
   /** The size of a page. Undefined for the server's default. */
@@ -89,7 +89,7 @@ export function eventProcessor<T, S>(
 ): Processor {
   checkHandler(handler);
   return {
-    isolatesFailures: true,
+    isPerEvent: true,
     batchSize: 1,
     maxBytes: READ_AHEAD_BYTES,
     takesSnapshots: onSnapshot !== undefined,
@@ -116,7 +116,7 @@ export function batchProcessor<T, S>(
     throw new RangeError(`batchSize must be a whole number from 1, but is ${batchSize}`);
   }
   return {
-    isolatesFailures: false,
+    isPerEvent: false,
     batchSize,
     maxBytes: batchSize && Math.min(READ_AHEAD_BYTES + batchSize * EVENT_BYTES, BATCH_BYTES_MAX),
     takesSnapshots: true,

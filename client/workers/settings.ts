@@ -82,7 +82,7 @@ async function createStreams(
   // Without any streams, the server refuses the subscription.
   if (wakeStream || webhook || !(pattern || streams)) return options;
   const known = (await findSubscription(connection, path, options))?.wake_stream;
-  if (known) await createWakeStream(connection, known, signal);
+  if (known) await ignoreErrors([403], createWakeStream(connection, known, signal));
   const id = decodeURIComponent(path.slice(path.lastIndexOf("/") + 1));
   return { ...options, wakeStream: known ?? await pickWakeStream(connection, id, options) };
 }

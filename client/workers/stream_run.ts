@@ -186,6 +186,7 @@ export class StreamRun {
       lost,
       cancelled: this.#job.signal,
       over: worker?.deadline,
+      failsOnAbort: this.#claim.processor.isPerEvent,
     });
     try {
       for (let from = 0;;) {

@@ -19,15 +19,24 @@ export interface HandlerLimits {
   readonly cancelled?: AbortSignal | undefined;
   /** Aborted if the worker has no more time. */
   readonly over?: AbortSignal | undefined;
+  /** Whether a call is unfinished if it returns after its signal was aborted. */
+  readonly failsOnAbort?: boolean;
 }
 
 /** One call of a handler. */
 export class HandlerCall {
   #control: AbortController | undefined;
+  #isSignalUsed = false;
 
   /** Created on demand, because a signal costs more than all the rest of a call. */
   get signal(): AbortSignal {
+    this.#isSignalUsed = true;
     return (this.#control ??= new AbortController()).signal;
+  }
+
+  /** @throws the reason of the abort, if the handler may have returned because of it */
+  checkUndisturbed(): void {
+    if (this.#isSignalUsed) this.signal.throwIfAborted();
   }
 
   abort(reason: unknown): void {
@@ -37,12 +46,16 @@ export class HandlerCall {
 
 /** Makes one call after another, each with its own signal and timeout. */
 export class TimeLimits {
+  readonly #failsOnAbort: boolean;
   readonly #timeoutMs: number;
   readonly #listeners: (() => void)[];
   #running: { readonly call: HandlerCall; fail(reason: unknown): void } | undefined;
   #cancelEnd: (() => void) | undefined;
 
-  constructor({ timeoutMs = Infinity, lost, cancelled, over }: HandlerLimits) {
+  constructor(
+    { timeoutMs = Infinity, lost, cancelled, over, failsOnAbort = false }: HandlerLimits,
+  ) {
+    this.#failsOnAbort = failsOnAbort;
     this.#timeoutMs = timeoutMs;
     this.#listeners = [
       onAbort(lost, () => this.#running?.call.abort(lost.reason)),
@@ -70,6 +83,7 @@ export class TimeLimits {
         handler(call).then(resolve, fail);
       });
       if (timeout) throw timeout;
+      if (this.#failsOnAbort) call.checkUndisturbed();
       return result;
     } catch (reason) {
       throw timeout ?? reason;

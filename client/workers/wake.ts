@@ -4,8 +4,10 @@
  * @module
  */
 
+import type { UrsulaError } from "../errors.ts";
 import { acknowledge, type HeldClaim } from "./claim.ts";
 import { ClaimRun } from "./claim_run.ts";
+import { reportTo } from "./failures.ts";
 import type {
   EventHandler,
   Handler,
@@ -35,6 +37,7 @@ export interface Wake {
   /**
    * Calls `handler` with each new event, in order, and acknowledges those that are finished. After about
    * a second, a webhook leaves the remaining events for the next one, so that it can respond in time.
+   * After `signal` is aborted, the running event has 8 seconds to finish.
    *
    * @throws the same as {@linkcode Wake.process}
    */
@@ -63,31 +66,31 @@ export interface Wake {
   ack(offsets: Iterable<readonly [stream: string, offset: string]>, done: boolean): Promise<void>;
 }
 
-/** Creates a {@linkcode Wake} without sending a request. */
-export function wakeOf(held: HeldClaim): Wake {
+/** Creates a {@linkcode Wake} without sending a request. @param loss for `onError` */
+export function wakeOf(held: HeldClaim, loss?: UrsulaError): Wake {
   const { claim } = held;
+
+  async function run(processor: Processor, options: HandlerOptions): Promise<void> {
+    if (loss) reportTo(options, loss);
+    // `process()` promises all events of its claim.
+    const takesTurns = !!held.takesTurns && processor.isPerEvent;
+    const { failure } = await new ClaimRun({ ...held, takesTurns }, processor, options).run();
+    if (failure) throw failure.reason;
+  }
+
   return {
     generation: claim.generation,
     streams: claim.streams.flatMap(({ path, acked_offset, tail_offset, has_pending }) =>
       has_pending ? { stream: path, from: acked_offset, to: tail_offset } : []
     ),
     async consume(handler, options = {}) {
-      await runClaim(held, eventProcessor(handler, options), options);
+      await run(eventProcessor(handler, options), options);
     },
     async process(handler, options = {}) {
-      await runClaim({ ...held, takesTurns: false }, batchProcessor(handler, options), options);
+      await run(batchProcessor(handler, options), options);
     },
     async ack(offsets, done) {
       await acknowledge(held, offsets, { done });
     },
   };
-}
-
-async function runClaim(
-  held: HeldClaim,
-  processor: Processor,
-  options: HandlerOptions,
-): Promise<void> {
-  const { failure } = await new ClaimRun(held, processor, options).run();
-  if (failure) throw failure.reason;
 }

@@ -14,21 +14,15 @@ import { isRetryable } from "../retry.ts";
 import type { Connection } from "../transport/connection.ts";
 import type { Reply } from "../transport/reply.ts";
 import type { SubscriptionJson } from "./info.ts";
+import { type LossJson, lossSince } from "./losses.ts";
 import { createWakeStream, hasPickedWakeStream } from "./wake_stream.ts";
 
 const POLL_EVERY_MS = 5_000;
-/** A new worker reports a loss up to this age, because there may have been no worker at the time. */
-const LOSS_AGE_MS_MAX = 7 * 86_400_000;
 /** Leaves out the list of streams. */
 const BRIEF = { limit: 0 };
 
-/** The fields of a subscription that only a worker needs. */
-interface Watched extends SubscriptionJson {
-  readonly created_at?: string;
-  readonly messages_lost?: number;
-  readonly last_lost_at?: string | null;
-  readonly last_lost_stream?: string | null;
-}
+/** A subscription, with the fields that only a worker needs. */
+type Watched = SubscriptionJson & LossJson & { readonly created_at?: string };
 
 /** Whom a {@linkcode SubscriptionWatch} informs. */
 export interface WatchOptions {
@@ -134,13 +128,9 @@ export class SubscriptionWatch {
 
   #update(found: Watched | undefined): void {
     if (!found || found.created_at !== this.#known?.created_at) this.noteDeletion();
-    const count = (found?.messages_lost ?? 0) - (this.#known?.messages_lost ?? 0);
+    const loss = found && lossSince(this.#known?.messages_lost, found);
     this.#known = found;
-    if (!found?.last_lost_at || count <= 0) return;
-    if (Date.now() - Date.parse(found.last_lost_at) > LOSS_AGE_MS_MAX) return;
-    const message = `retention has deleted ${count} of the events of ${found.id} before a worker ` +
-      `got them, most recently in ${found.last_lost_stream} at ${found.last_lost_at}`;
-    this.#options.report(new UrsulaError("events_lost", message));
+    if (loss) this.#options.report(loss);
   }
 }
 

@@ -2,6 +2,7 @@ import { fromBase64, toBytes } from "../encoding/content.ts";
 import { UrsulaError } from "../errors.ts";
 import type { Connection } from "../transport/connection.ts";
 import type { Claim } from "./claim.ts";
+import { lossSince } from "./losses.ts";
 import { type Wake, wakeOf } from "./wake.ts";
 
 const ROOT = "/v1/stream/__ds/";
@@ -18,11 +19,13 @@ export interface KnownKeys {
 /**
  * Checks a webhook and returns its events.
  *
+ * @param reportedLosses by subscription, how many lost events the program has heard of
  * @throws {UrsulaError} `invalid_signature`
  */
 export async function readWebhook(
   connection: Connection,
   keys: KnownKeys,
+  reportedLosses: Map<string, number>,
   request: Request,
 ): Promise<Wake> {
   const body = await request.text();
@@ -35,12 +38,15 @@ export async function readWebhook(
     throw new TypeError("this subscription belongs to a bucket: create it with subscription()");
   }
   const path = callback_url.slice(callback_url.indexOf(ROOT));
-  return wakeOf({
+  const loss = lossSince(reportedLosses.get(path), claim);
+  if (claim.messages_lost) reportedLosses.set(path, claim.messages_lost);
+  const held = {
     connection,
     path,
     takesTurns: true,
     claim: { ...claim as Claim, token: callback_token },
-  });
+  };
+  return wakeOf(held, loss);
 }
 
 async function isSigned(

@@ -10,7 +10,7 @@ import { hasCode } from "../errors.ts";
 import { backoffMs, isRetryable } from "../retry.ts";
 import type { Connection } from "../transport/connection.ts";
 import { type Claim, claimNext } from "./claim.ts";
-import { type ClaimOutcome, ClaimRun, type WorkerContext } from "./claim_run.ts";
+import { type ClaimOutcome, ClaimRun, GRACE_MS, type WorkerContext } from "./claim_run.ts";
 import { reportTo } from "./failures.ts";
 import type { SubscriptionJson } from "./info.ts";
 import { heartbeatMsOf } from "./lease.ts";
@@ -28,8 +28,6 @@ const BACKOFF_MS_MAX = 2_000;
 const REST_MS = 12;
 const MISSES_MAX = 5;
 
-/** Docker ends a process 10 s after it has told it to stop. */
-const GRACE_MS = 8_000;
 /** How long after `graceMs` the result of a handler can still be stored. */
 const STORE_MS = 1_500;
 /** How many streams a worker remembers that the offset of a claim didn't fit. */
@@ -159,15 +157,9 @@ export class PullWorker implements WorkerContext {
         await sleep(delayMs, signal);
         return await this.#drain();
       } catch (reason) {
-        if (this.#isOwnDeletion(reason)) return this.#watch.noteDeletion();
         if (signal.aborted || !isRetryable(reason)) throw reason;
       }
     }
-  }
-
-  /** A handler can get the same error for another subscription. */
-  #isOwnDeletion(reason: unknown): boolean {
-    return hasCode(reason, "SUBSCRIPTION_NOT_FOUND") && !!reason.url?.includes(`${this.#path}/`);
   }
 
   /** Processes claims until there are none. */
@@ -175,10 +167,13 @@ export class PullWorker implements WorkerContext {
     const { signal } = this.#stop;
     let claim = await this.#claim();
     while (claim) {
-      const { next, eventError, workerError } = await this.#process(claim);
+      const { next, eventError, workerError, isOrphaned } = await this.#process(claim);
       if (eventError) reportTo(this.#options, eventError.reason);
-      // After `FENCED`, another worker has the remaining events.
-      if (workerError && !hasCode(workerError.reason, "FENCED")) throw workerError.reason;
+      // After `FENCED`, another worker has the remaining events. After a deletion, the next claim shows
+      // whether the subscription exists again.
+      if (workerError && !isOrphaned && !hasCode(workerError.reason, "FENCED")) {
+        throw workerError.reason;
+      }
       if (next === "none" || (!next && signal.aborted)) return;
       claim = next ?? await this.#claim();
     }
@@ -211,6 +206,9 @@ export class PullWorker implements WorkerContext {
       const claim = await claimNext(this.#connection, this.#path, options);
       if (!claim) this.#rest();
       return claim;
+    } catch (error) {
+      if (!hasCode(error, "SUBSCRIPTION_NOT_FOUND")) throw error;
+      this.#watch.noteDeletion();
     } finally {
       this.#isClaiming = false;
     }

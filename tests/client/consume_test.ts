@@ -184,3 +184,28 @@ Deno.test("a program can drop its wakeStream option, and keeps that stream", asy
   await subscription.delete();
   assert.ok(await ursula.stream("wakes/named").info());
 });
+
+Deno.test("an event comes again if its handler returns because the grace period is over", async () => {
+  const { subscription } = await given("cut-short", 1);
+  const stop = new AbortController();
+  await subscription.consume(({ signal }) => {
+    stop.abort();
+    return new Promise((resolve) => signal.onabort = resolve);
+  }, { signal: stop.signal, graceMs: 10 });
+  assert.equal((await subscription.info())?.messages?.waiting, 1);
+});
+
+Deno.test("a wake that is stopped lets its running event finish", async () => {
+  const { subscription } = await given("stopped", 2);
+  const stop = new AbortController();
+  const wake = await subscription.claim() ?? assert.fail("no events");
+  await assert.rejects(
+    wake.consume(async ({ signal }) => {
+      stop.abort();
+      await pause(10);
+      signal.throwIfAborted();
+    }, stop),
+    { name: "AbortError" },
+  );
+  assert.equal((await subscription.info())?.messages?.waiting, 1);
+});
