@@ -291,6 +291,13 @@ groups:
         annotations:
           summary: "A new event has waited {{ $value | humanizeDuration }} for a worker."
           runbook: docs/alerts.md#ursulaeventswait
+      - alert: UrsulaEventsLost
+        expr: sum by (job) (ursula_subscriptions_losing) > 0
+        for: 1m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $value }} subscriptions have lost events that no worker had processed."
+          runbook: docs/alerts.md#ursulaeventslost
       - alert: UrsulaMessagesLate
         expr: max by (job) (ursula_later_overdue_seconds) > 60 or sum by (job) (ursula_later_messages_held) > 0
         for: 15m

@@ -14,7 +14,7 @@ const CONTROL = "/__ds/";
 /** Longest id of a subscription, in characters. */
 const ID_LENGTH_MAX = 256;
 const SUBSCRIPTION =
-  /^subscriptions\/([^/]+)(?:\/(claim|ack|release|callback|retry|streams)(?:\/(.+))?)?$/;
+  /^subscriptions\/([^/]+)(?:\/(claim|ack|release|callback|failed|retry|discard|streams)(?:\/(.+))?)?$/;
 
 /** Returns undefined if the path isn't reserved. @param rawPath as in the request line */
 export function parseControlPath(rawPath: string): Route | ErrorCode | undefined {

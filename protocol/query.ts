@@ -58,6 +58,8 @@ export interface Query {
   /** Messages for later: the key or the id of one. */
   readonly key: string | undefined;
   readonly id: string | undefined;
+  /** Dead letters: the offset in their stream at which to begin. */
+  readonly from: string | undefined;
 }
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
@@ -160,6 +162,7 @@ function emptyQuery(): Mutable<Query> {
     awareness: undefined,
     key: undefined,
     id: undefined,
+    from: undefined,
   };
 }
 
@@ -190,6 +193,7 @@ function assign(query: Mutable<Query>, name: string, value: string): void {
     case "awareness":
     case "key":
     case "id":
+    case "from":
       query[name] ??= value;
       break;
     case "snapshot_every":

@@ -150,6 +150,10 @@ export interface SubscriptionFacts {
   readonly oldestMs: number;
   /** Since the start: events that were given up. */
   readonly givenUp: number;
+  /** Since the start: messages that were deleted before workers had processed them. */
+  readonly lost: number;
+  /** The subscriptions that have lost some within the last hour, as `bucket/id` or `id`. */
+  readonly losing: readonly string[];
   /** Since the start: wakes that were sent, and what came of it. */
   readonly wakes: number;
   readonly delivered: number;

@@ -25,7 +25,7 @@ export type * from "./later/commands.ts";
 export type * from "./subscriptions/commands.ts";
 export type * from "./write/commands.ts";
 export { foldSettings } from "./folds/commands.ts";
-export { linkChange } from "./subscriptions/commands.ts";
+export { letterEvent, linkChange, loss } from "./subscriptions/commands.ts";
 export { appendId, KEYS_PER_COMMAND_MAX, retention } from "./write/commands.ts";
 
 /** All commands with their numbers and fields. */

@@ -9,9 +9,11 @@
  * @module
  */
 
+import type { Loss } from "./commands.ts";
 import type { GroupData } from "./group_data.ts";
 import type { RareParts, Stream } from "./stream.ts";
 import type { CursorSet } from "./subscriptions/cursor_set.ts";
+import type { Letters } from "./subscriptions/letters.ts";
 import type { Subscription } from "./subscriptions/subscriptions.ts";
 
 /** Bytes of memory, by what they are used for. */
@@ -48,7 +50,10 @@ const BUCKET_BYTES = 300;
 const TOMBSTONE_BYTES = 180;
 const SUBSCRIPTION_BYTES = 1_300;
 const CURSOR_SET_BYTES = 1_600;
-const QUEUE_BYTES = 1_300;
+const QUEUE_BYTES = 1_750;
+const LETTER_BYTES = 230;
+const RETRY_BYTES = 70;
+const RISK_BYTES = 160;
 const LINK_BYTES = 200;
 const LEASE_BYTES = 400;
 const TROUBLE_BYTES = 700;
@@ -101,8 +106,9 @@ export function takesLessThan(state: GroupData, prefix: string, bytes: number): 
   for (const stream of bucket.inOrder(prefix)) {
     const { footprint, waitingBytes, rare } = stream;
     bytes -= footprint + waitingBytes + (rare?.producers?.bytes ?? 0) + (rare?.inputBytes ?? 0);
-    for (const { cursors } of state.cursorSets.of(stream)) {
+    for (const { cursors, queue } of state.cursorSets.of(stream)) {
       if (cursors.has(stream)) bytes -= POSITION_BYTES;
+      bytes -= (queue?.letters.open.get(stream)?.size ?? 0) * LETTER_BYTES;
     }
     if (bytes <= 0) return false;
   }
@@ -139,29 +145,41 @@ function weighRare(rare: RareParts): number {
 
 /** A subscription in its home group. */
 export function weighSubscription(subscription: Subscription): number {
-  const { id, settings, links, leases, work, over, groups } = subscription;
+  const { id, settings, links, leases, work, over, groups, loss, lostByGroup } = subscription;
   const { pattern, url, wakeStream, description, creator, origin } = settings;
   const texts = [id, pattern, url, wakeStream, description, creator, origin];
   return SUBSCRIPTION_BYTES + texts.reduce((sum, text) => sum + textBytes(text), 0) +
     linkBytes(links, ENTRY_BYTES) + leases.size * LEASE_BYTES +
-    (work.size + over.size + (groups?.size ?? 0)) * ENTRY_BYTES;
+    (work.size + over.size + (groups?.size ?? 0)) * ENTRY_BYTES + weighLoss(loss) +
+    (lostByGroup === undefined ? 0 : MAP_BYTES + lostByGroup.size * ENTRY_BYTES);
 }
 
 /** A subscription in a group of its streams, without its positions. */
-export function weighCursorSet({ id, pattern, wakeStream, links, queue }: CursorSet): number {
+export function weighCursorSet({ id, pattern, wakeStream, links, queue, loss }: CursorSet): number {
   const patternBytes = pattern === undefined ? 0 : 3 * textBytes(pattern.text);
   return CURSOR_SET_BYTES + textBytes(id) + textBytes(wakeStream) + patternBytes +
-    linkBytes(links, LINK_BYTES + ENTRY_BYTES) + (queue === undefined ? 0 : QUEUE_BYTES);
+    linkBytes(links, LINK_BYTES + ENTRY_BYTES) + (queue === undefined ? 0 : QUEUE_BYTES) +
+    weighLoss(loss);
 }
 
 /** The positions of a subscription in a group, with what it knows about failed events. */
-export function weighPositions({ cursors, deleted, queue }: CursorSet): number {
-  const bytes = cursors.size * POSITION_BYTES + (deleted?.size ?? 0) * ENTRY_BYTES;
+export function weighPositions({ cursors, deleted, atRisk, queue }: CursorSet): number {
+  let bytes = cursors.size * POSITION_BYTES + (deleted?.size ?? 0) * ENTRY_BYTES;
+  for (const risks of atRisk?.values() ?? []) bytes += MAP_BYTES + risks.size * RISK_BYTES;
   if (queue === undefined) return bytes;
   return bytes + 2 * cursors.size * ENTRY_BYTES + queue.free.folderCount * FOLDER_BYTES +
     queue.troubles.size * TROUBLE_BYTES +
     (queue.retries.size + queue.failed.size) * MAP_BYTES +
-    (queue.givenUp - queue.givenUpElse) * ENTRY_BYTES;
+    queue.failedCount * ENTRY_BYTES + weighLetters(queue.letters);
+}
+
+function weighLetters({ open, adopted, openCount, retriedCount, adoptedCount }: Letters): number {
+  return (open.size + adopted.size) * MAP_BYTES + openCount * LETTER_BYTES +
+    retriedCount * RETRY_BYTES + adoptedCount * ENTRY_BYTES;
+}
+
+function weighLoss(loss: Loss | undefined): number {
+  return loss === undefined ? 0 : PART_BYTES + textBytes(loss.key);
 }
 
 /** Number of links whose length stands for all, because there can be thousands. */

@@ -117,6 +117,14 @@ export {
   type PendingEvents,
   pendingIn,
 } from "./subscriptions/linked_streams.ts";
+export {
+  CHANGED_STATES,
+  LETTER_STATES,
+  type LetterAction,
+  type LetterState,
+  letterStates,
+} from "./subscriptions/letter_commands.ts";
+export { LETTER_HOLD_MS, type OpenLetter } from "./subscriptions/letters.ts";
 export type { Queue } from "./subscriptions/queue.ts";
 export { type CursorSet, pathIn } from "./subscriptions/cursor_set.ts";
 export { type FlushOptions, type FlushPlan, RANGE_BYTES_MAX } from "./cold/flush_plan.ts";
@@ -153,7 +161,9 @@ export {
   foldSettings,
   isCommand,
   KEYS_PER_COMMAND_MAX,
+  letterEvent,
   linkChange,
+  loss,
   retention,
 } from "./commands.ts";
 export {

@@ -4,8 +4,9 @@
  * @module
  */
 
-import type { BucketPhase, CommandOf, MessageId, ObjectName, Retention } from "./commands.ts";
+import type { BucketPhase, CommandOf, Loss, MessageId, ObjectName, Retention } from "./commands.ts";
 import type { Gaps } from "./gaps.ts";
+import type { LetterState } from "./subscriptions/letter_commands.ts";
 import type { Refusal, StreamKey } from "./types.ts";
 
 /** Facts about a stream for responses. `tail` and `earliest` are positions. */
@@ -123,6 +124,10 @@ export type Outcome =
     /** Whether the generation has another stream now. */
     readonly isLate?: boolean | undefined;
   }
+  /** The state that each dead letter had before the command. */
+  | { readonly ok: "letters"; readonly states: readonly LetterState[] }
+  /** How many lost messages the home didn't know of. */
+  | { readonly ok: "counted"; readonly messages: number }
   | {
     readonly ok: "folding";
     /** Whether there is a new fold. */
@@ -212,6 +217,8 @@ export interface SubscriptionView {
   readonly problem: string;
   /** Group time of the first of these failures, if known. */
   readonly failingMs?: number | undefined;
+  /** What all groups have lost, if anything. The time is a date. */
+  readonly loss?: Loss | undefined;
   /** Groups with new events. */
   readonly work: readonly number[];
   /** Groups that know of the subscription; undefined if all may. */

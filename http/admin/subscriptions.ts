@@ -1,14 +1,15 @@
+import { type LetterAccess, listLetters } from "../../node/subscriptions/letter_pages.ts";
 import { listSubscriptions, resumeWebhooks } from "../../node/subscriptions/overview.ts";
-import { retryEvents } from "../../node/subscriptions/retry.ts";
-import {
-  type EventsRetried,
-  parseEventId,
-  parseOffset,
-  type SubscriptionList,
-  type WebhookKeyRotated,
-  type WebhooksResumed,
+import { discardEvent, type LetterRefusal, retryEvents } from "../../node/subscriptions/retry.ts";
+import type {
+  DeadLetterList,
+  EventsRetried,
+  SubscriptionList,
+  WebhookKeyRotated,
+  WebhooksResumed,
 } from "../../protocol/mod.ts";
 import { type Reply, respondError, respondFailure, respondJson } from "../reply.ts";
+import { LETTER_MESSAGES, parseFrom } from "../subscriptions/letters.ts";
 import type { AdminRequest, AdminRoute, InContext, OnNode } from "./route.ts";
 
 /** Admin routes for subscriptions, and for the key that signs webhooks. */
@@ -29,7 +30,28 @@ export const SUBSCRIPTION_ROUTES: readonly AdminRoute[] = [
     methods: {
       POST: {
         purpose: "[Retry events](subscriptions.md#when-a-job-fails) that were given up",
-        handle: retry,
+        handle: forLetters((context, id, from, query) =>
+          retryEvents(context, id, from, query.get("replay") === "true")
+        ),
+      },
+    },
+  },
+  {
+    path: "/__ursula/subscriptions/failed",
+    query: "?id=bot",
+    methods: {
+      GET: { purpose: "List dead letters and their status", handle: forLetters(listLetters) },
+    },
+  },
+  {
+    path: "/__ursula/subscriptions/discard",
+    query: "?id=bot&event=ID",
+    methods: {
+      POST: {
+        purpose: "Discard a dead letter",
+        handle: forLetters((context, id, from, query) =>
+          discardEvent(context, id, from, query.get("event") ?? "")
+        ),
       },
     },
   },
@@ -59,21 +81,28 @@ async function resume(
   return respondJson(200, resumed satisfies WebhooksResumed);
 }
 
-async function retry(
-  { node: { access }, context: { clock, streams, subscriptions } }:
-    & OnNode<"access">
-    & InContext<"clock" | "streams" | "subscriptions">,
-  { search }: AdminRequest,
-): Promise<Reply> {
-  const query = new URLSearchParams(search);
-  const id = `${query.get("bucket") ?? ""}/${query.get("id") ?? ""}`;
-  const from = parseOffset(parseEventId(query.get("from") ?? "-1").offset);
-  if (from === undefined || from === "now") return respondError("invalid_offset");
-  const retrying = { access, clock, streams, subscriptions };
-  const retried = await retryEvents(retrying, id, from);
-  if ("unavailable" in retried) return respondFailure(retried);
-  if ("refused" in retried) return respondError(retried.refused);
-  return respondJson(200, retried satisfies EventsRetried);
+type PageHandler = (
+  context: LetterAccess,
+  id: string,
+  from: number | "start",
+  query: URLSearchParams,
+) => Promise<DeadLetterList | EventsRetried | LetterRefusal>;
+type WithLetters = OnNode<"access"> & InContext<"clock" | "streams" | "subscriptions">;
+
+/** Makes the handler of a route that is about one page of a dead-letter stream. */
+function forLetters(
+  handle: PageHandler,
+): (admin: WithLetters, request: AdminRequest) => Promise<Reply> {
+  return async ({ node: { access }, context: { clock, streams, subscriptions } }, { search }) => {
+    const query = new URLSearchParams(search);
+    const id = `${query.get("bucket") ?? ""}/${query.get("id") ?? ""}`;
+    const from = parseFrom(query.get("from") ?? undefined);
+    if (from === undefined) return respondError("invalid_offset");
+    const result = await handle({ access, clock, streams, subscriptions }, id, from, query);
+    if ("unavailable" in result) return respondFailure(result);
+    if (!("refused" in result)) return respondJson(200, result);
+    return respondError(result.refused, {}, { message: LETTER_MESSAGES[result.refused] });
+  };
 }
 
 async function rotateKey({ context: { keys } }: InContext<"keys">): Promise<Reply> {

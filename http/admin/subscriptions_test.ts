@@ -60,6 +60,9 @@ Deno.test("GET subscriptions shows the state of each one", async () => {
   assert.ok(Date.parse(next_attempt_at ?? "") > Date.parse(failing_since ?? ""));
   assert.ok(oldest_event_ms >= 900);
   assert.deepEqual(rest, {
+    messages_lost: 0,
+    last_lost_at: null,
+    last_lost_stream: null,
     bucket: null,
     id: "s",
     type: "webhook",

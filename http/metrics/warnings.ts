@@ -240,7 +240,22 @@ function subscriptionProblemsOf(shards: readonly ShardFacts[]): Warning[] {
       "to find out why, run: ursulactl subscriptions",
     ]);
   }
-  return warnings;
+  return [...warnings, ...lossesOf(facts.flatMap(({ losing }) => losing))];
+}
+
+/** Maximum number of subscriptions that a warning names. */
+const NAMES_MAX = 5;
+
+function lossesOf(subscriptions: readonly string[]): Warning[] {
+  const { length } = subscriptions;
+  if (length === 0) return [];
+  const names = subscriptions.toSorted().slice(0, NAMES_MAX).map((name) => JSON.stringify(name));
+  if (length > NAMES_MAX) names.push("...");
+  return [[
+    "subscription_losses",
+    `has ${countOf(length, "subscription")} (${names.join(", ")}) that lost unprocessed events ` +
+    "to a limit or an expiry within the last hour; to see where, run: ursulactl subscriptions",
+  ]];
 }
 
 function failedFoldsOf(shards: readonly ShardFacts[]): Warning[] {

@@ -133,6 +133,14 @@ Deno.test("warningsOf() reports events that workers can't process", () => {
   );
 });
 
+Deno.test("warningsOf() names subscriptions that have lost events", () => {
+  const subscriptions = { ...SUBSCRIPTION_FACTS, losing: ["shop/mail", "bot"] };
+  assert.match(
+    warningsWith({ subscriptions }).join(),
+    /subscription_losses: has 2 subscriptions \("bot", "shop\/mail"\) that lost/,
+  );
+});
+
 Deno.test("warningsOf() reports failed folds", () => {
   assert.deepEqual(warningsWith({ folds: { ...FOLD_FACTS, failed: 0 } }), []);
   assert.deepEqual(warningsWith({ folds: FOLD_FACTS }), [

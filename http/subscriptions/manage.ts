@@ -6,9 +6,16 @@
  */
 
 import { callbackRoot, describeStream } from "../../node/subscriptions/delivery.ts";
+import { describeLoss } from "../../node/subscriptions/losses.ts";
 import { STREAMS_PER_WAKE_MAX } from "../../node/subscriptions/subscriptions.ts";
 import { DEFAULT_BUCKET, type Query, type Route, streamKeyOf } from "../../protocol/mod.ts";
-import { DELIVERIES, isJson, LINKS_MAX, type StreamKey } from "../../stream/mod.ts";
+import {
+  DELIVERIES,
+  isJson,
+  LINKS_MAX,
+  type StreamKey,
+  type SubscriptionView,
+} from "../../stream/mod.ts";
 import { type Credentials, missingWritePermission, respondForbidden } from "../auth/mod.ts";
 import type { Exchange } from "../exchange.ts";
 import { refuseNewStream } from "../limits/new_streams.ts";
@@ -33,6 +40,7 @@ import {
   missingPermissionFor,
   missingPermissionToUse,
   refusalFor,
+  refusalToUse,
 } from "./rights.ts";
 import { describeConflict, ignoredIn, parseChange, parseSubscription } from "./settings.ts";
 
@@ -151,8 +159,9 @@ export async function getSubscription(
   context: SubscriptionsContext,
   { credentials }: Exchange,
   { bucket, key: id }: Route,
-  { prefix }: Query,
+  { prefix, limit }: Query,
 ): Promise<Reply> {
+  if (limit === "0") return await describeBriefly(context, credentials, bucket, id);
   const start = prefix &&
     (bucket !== "" ? `${bucket}/` : prefix.includes("/") ? "" : `${DEFAULT_BUCKET}/`) + prefix;
   return await describe(context, bucket, id, 200, { credentials, prefix: start });
@@ -262,6 +271,43 @@ async function describe(
     ...found.streams.map(({ key }) => key),
   ]);
   if (missing !== undefined) return respondForbidden(missing);
+  const progress = {
+    ...streamsOf(bucket, found),
+    streams_pending: found.open,
+    messages_waiting: found.messages?.waiting,
+    messages_running: found.messages?.running,
+    workers: subscription.workers ?? Number(subscription.phase === "held"),
+    streams_failing: found.failing,
+    given_up: found.givenUp,
+    last_error: found.error ?? null,
+    failing_since: found.failingMs === undefined ? null : new Date(found.failingMs).toISOString(),
+  };
+  return await respondSubscription(context, bucket, subscription, status, progress, sent);
+}
+
+/** All workers poll this, so it asks no group but the home. */
+async function describeBriefly(
+  context: SubscriptionsContext,
+  credentials: Credentials | undefined,
+  bucket: string,
+  id: string,
+): Promise<Reply> {
+  const found = await context.subscriptions.poll(id);
+  if ("unavailable" in found) return respondFailure(found);
+  if (found.subscription === undefined) return refuse("subscription_not_found");
+  return await refusalToUse(context, credentials, bucket, found.subscription) ??
+    await respondSubscription(context, bucket, found.subscription, 200, { streams: [] });
+}
+
+async function respondSubscription(
+  context: SubscriptionsContext,
+  bucket: string,
+  subscription: SubscriptionView,
+  status: number,
+  progress: Values,
+  sent: Values = {},
+): Promise<Reply> {
+  const { id, settings } = subscription;
   const { url, origin } = settings;
   const root = callbackRoot(origin, context.settings.publicUrl);
   const ring = DELIVERIES[settings.delivery].showsWebhook ? await context.keys.get() : undefined;
@@ -277,7 +323,7 @@ async function describe(
     subscription_id: name,
     type: settings.delivery,
     pattern: settings.pattern ?? null,
-    ...streamsOf(bucket, found),
+    ...progress,
     webhook: ring === undefined ? null : {
       url,
       signing: { alg: "ed25519", kid: ring.kid, jwks_url: `${root}/__ds/jwks.json` },
@@ -288,14 +334,7 @@ async function describe(
         .path,
     lease_ttl_ms: settings.leaseMs,
     ...parallelOf(bucket, settings),
-    streams_pending: found.open,
-    messages_waiting: found.messages?.waiting,
-    messages_running: found.messages?.running,
-    workers: subscription.workers ?? Number(subscription.phase === "held"),
-    streams_failing: found.failing,
-    given_up: found.givenUp,
-    last_error: found.error ?? null,
-    failing_since: found.failingMs === undefined ? null : new Date(found.failingMs).toISOString(),
+    ...describeLoss(subscription),
     created_at: new Date(subscription.createdAtMs).toISOString(),
     status: subscription.failures > 0 ? "failed" : "active",
     description: settings.description ?? null,

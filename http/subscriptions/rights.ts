@@ -122,3 +122,15 @@ export async function refusalFor(
 export const covered: WeakMap<Credentials, Map<string, number>> = new WeakMap();
 /** Maximum number of subscriptions in {@linkcode covered} for each token. */
 const COVERED_MAX = 1_000;
+
+/** Like {@linkcode refusalFor}, but asks nobody if the token is known to cover this revision. */
+export async function refusalToUse(
+  context: SubscriptionsContext,
+  credentials: Credentials | undefined,
+  bucket: string,
+  { id, revision }: SubscriptionView,
+): Promise<Reply | undefined> {
+  if (credentials === undefined || coversAll(credentials, bucket)) return undefined;
+  if (covered.get(credentials)?.get(id) === revision) return undefined;
+  return await refusalFor(context, credentials, bucket, id);
+}

@@ -6,6 +6,7 @@ import {
 } from "../action.ts";
 import { OPERATION } from "../exchange.ts";
 import type { SubscriptionsContext } from "./context.ts";
+import { discard, failed, retry } from "./letters.ts";
 import { listSubscriptions } from "./list.ts";
 import {
   changeSubscription,
@@ -16,7 +17,7 @@ import {
   unlinkStream,
   webhookKeys,
 } from "./manage.ts";
-import { acknowledge, claim, release, retry } from "./work.ts";
+import { acknowledge, claim, release } from "./work.ts";
 
 /** Routes of subscriptions, for those who manage them and for their workers. */
 export const SUBSCRIPTION_ROUTES: Routes<SubscriptionsContext> = {
@@ -116,6 +117,16 @@ export const SUBSCRIPTION_ROUTES: Routes<SubscriptionsContext> = {
       handle: release,
     },
   },
+  "/__ds/subscriptions/{id}/failed": {
+    GET: {
+      purpose: "[List dead letters and their status](#subscriptions)",
+      access: READ_CHECKED_BY_ROUTE,
+      stores: "nothing",
+      open: "briefly",
+      operation: OPERATION.subscription,
+      handle: failed,
+    },
+  },
   "/__ds/subscriptions/{id}/retry": {
     POST: {
       purpose: "[Retry events that were given up](#subscriptions)",
@@ -124,6 +135,16 @@ export const SUBSCRIPTION_ROUTES: Routes<SubscriptionsContext> = {
       open: "briefly",
       operation: OPERATION.subscription,
       handle: retry,
+    },
+  },
+  "/__ds/subscriptions/{id}/discard": {
+    POST: {
+      purpose: "[Discard a dead letter](#subscriptions)",
+      access: WRITE_CHECKED_BY_ROUTE,
+      stores: "nothing",
+      open: "briefly",
+      operation: OPERATION.subscription,
+      handle: discard,
     },
   },
   "/__ds/subscriptions/{id}/callback": {

@@ -5,7 +5,7 @@
  */
 
 import { STREAMS_PER_WAKE_MAX } from "../../node/subscriptions/subscriptions.ts";
-import type { ErrorCode, EventsRetried } from "../../protocol/mod.ts";
+import type { DeadLetter, DeadLetterList, ErrorCode, EventsRetried } from "../../protocol/mod.ts";
 import { DELIVERY_KINDS, PATTERN_LENGTH_MAX } from "../../stream/mod.ts";
 import {
   type Description,
@@ -44,6 +44,7 @@ function errors(...codes: ErrorCode[]): SentError[] {
 }
 
 const USUAL = errors("invalid_subscription", "subscription_not_found");
+const OF_PAGES = errors("stream_not_found", "offset_not_boundary", "offset_beyond_tail");
 const OF_SETTINGS = errors(
   ...["webhook_url_rejected", "subscription_exists", "subscription_limit"] as const,
   ...["subscription_busy", "bucket_not_found", "bucket_busy", "path_reserved"] as const,
@@ -138,6 +139,13 @@ const SUMMARY = {
   description: nullable(DESCRIPTION),
 };
 
+/** What a subscription has lost, also in webhooks and the admin API. */
+export const LOST = {
+  messages_lost: optional(integer("Messages that a limit or an expiry has deleted unprocessed.")),
+  last_lost_at: optional(nullable(time("When the last one was lost."))),
+  last_lost_stream: optional(nullable(text("The path of its stream."))),
+};
+
 const SUBSCRIPTION = named(
   "Subscription",
   object({
@@ -153,14 +161,15 @@ const SUBSCRIPTION = named(
       }),
     })),
     lease_ttl_ms: LEASE,
-    streams_pending: integer("Streams with new events."),
+    streams_pending: optional(integer("Streams with new events. Only absent with `limit=0`.")),
     messages_waiting: optional(integer("Messages that no worker has begun.")),
     messages_running: optional(integer("Messages that workers have now.")),
-    workers: integer("Workers with a lease."),
+    workers: optional(integer("Workers with a lease. Only absent with `limit=0`.")),
     streams_failing: optional(integer("Streams whose next event fails. They are listed first.")),
     given_up: optional(integer("Events that were given up.")),
-    last_error: nullable(text("Why the last wake or event has failed.")),
-    failing_since: nullable(time("Since when wakes or events have been failing.")),
+    last_error: optional(nullable(text("Why the last wake or event has failed."))),
+    failing_since: optional(nullable(time("Since when wakes or events have been failing."))),
+    ...LOST,
     ignored_settings: optional(list(text(), "Settings in the request that have no effect.")),
   }),
 );
@@ -228,20 +237,56 @@ const ACKNOWLEDGE: Omit<Description, "id"> = {
   errors: [...USUAL, ...errors("unauthorized", "subscription_fenced", "offset_beyond_tail")],
 };
 
-/** The result of a retry, also in the admin API. */
+const PAGE = {
+  next_offset: text("Send it as `from` while there are `more`."),
+  more: flag("Whether the `dead_letter_stream` has more events."),
+};
+
+/** The id of an event. */
+export const EVENT_ID: Schema = text("The id of the event.");
+
+/** A page of dead letters, also in the admin API. */
+export const LETTERS: Schema = named(
+  "DeadLetterList",
+  object<DeadLetterList>({
+    letters: list(named(
+      "DeadLetter",
+      object<DeadLetter>({
+        id: EVENT_ID,
+        status: choice(
+          ["open", "resolved"],
+          "Resolved by a retry that succeeds, a discard, or the deletion of the event.",
+        ),
+        retryable: flag("Whether a replay would run it now."),
+        stream: text("The path of the event's stream."),
+        incarnation: text("The incarnation of that stream."),
+        offset: about(OFFSET, "Where the event begins."),
+        end_offset: about(OFFSET, "Where it ends."),
+        attempts: integer("How often it was tried before it was given up."),
+        error: text("Why it was given up."),
+      }),
+    )),
+    ...PAGE,
+  }),
+);
+
+/** Whether a retry includes resolved letters. */
+export const REPLAY: Schema = flag("Also runs the events of resolved letters.");
+
+/** The result of a retry or a discard, also in the admin API. */
 export const RETRIED: Schema = named(
   "EventsRetried",
   object<EventsRetried>({
-    events: integer("Events that workers get again."),
-    gone: integer("Events that don't exist any more."),
-    next_offset: text("Send it as `from` while there are `more`."),
-    more: flag("Whether the `dead_letter_stream` has more events."),
+    events: integer("Events that workers get again, or that are discarded."),
+    gone: integer("Events that don't exist any more, or wait already."),
+    resolved: optional(integer("Letters that were resolved before. Absent during an upgrade.")),
+    ...PAGE,
   }),
 );
 
 /** Where a retry begins. */
 export const RETRY_FROM: Schema = position(
-  "Retries the events after this offset of the `dead_letter_stream`. The default is all.",
+  "Begins at this offset of the `dead_letter_stream`, instead of its start.",
   "-1",
 );
 
@@ -296,7 +341,14 @@ export const SUBSCRIPTION_SCHEMAS: Feature = {
     },
     "GET /__ds/subscriptions/{id}": {
       id: "getSubscription",
-      parameters: [ID, inQuery("prefix", text("Lists only streams whose paths start with this."))],
+      parameters: [
+        ID,
+        inQuery("prefix", text("Lists only streams whose paths start with this.")),
+        inQuery(
+          "limit",
+          text("With `0`, returns only settings and losses, which is cheap enough to poll."),
+        ),
+      ],
       responses: { 200: json("The subscription.", SUBSCRIPTION) },
       errors: USUAL,
     },
@@ -342,15 +394,32 @@ export const SUBSCRIPTION_SCHEMAS: Feature = {
       responses: { 204: { meaning: "The lease has ended." } },
       errors: ACKNOWLEDGE.errors,
     },
+    "GET /__ds/subscriptions/{id}/failed": {
+      id: "listDeadLetters",
+      parameters: [ID, inQuery("from", RETRY_FROM)],
+      responses: { 200: json("A page of letters, oldest first.", LETTERS) },
+      errors: [...USUAL, ...OF_PAGES],
+    },
     "POST /__ds/subscriptions/{id}/retry": {
       id: "retryEvents",
       parameters: [ID],
-      body: jsonBody(object({ from: optional(RETRY_FROM) })),
+      body: jsonBody(object({ from: optional(RETRY_FROM), replay: optional(REPLAY) })),
       responses: { 200: json("Workers get the events again.", RETRIED) },
       errors: [
         ...USUAL,
-        ...errors("stream_not_found", "offset_not_boundary", "offset_beyond_tail"),
+        ...OF_PAGES,
         ...errors("offset_trimmed"),
+      ],
+    },
+    "POST /__ds/subscriptions/{id}/discard": {
+      id: "discardDeadLetter",
+      parameters: [ID],
+      body: jsonBody(object({ id: EVENT_ID, from: optional(RETRY_FROM) })),
+      responses: { 200: json("The letter is resolved if it is in this page.", RETRIED) },
+      errors: [
+        ...USUAL,
+        ...OF_PAGES,
+        ...errors("subscription_claimed", "upgrade_unfinished"),
       ],
     },
     "POST /__ds/subscriptions/{id}/callback": { id: "acknowledgeWebhook", ...ACKNOWLEDGE },
@@ -397,6 +466,7 @@ export const SUBSCRIPTION_SCHEMAS: Feature = {
           ...WAKE,
           lease_ttl_ms: LEASE,
           ...STREAMS,
+          ...LOST,
           callback_url: text("Where to acknowledge events."),
           callback_token: text("The bearer token for that."),
         }),

@@ -141,7 +141,7 @@ Deno.test("a subscription says why events fail, and clients can retry those that
   const retry = async (from: string, status = 200) =>
     await given.ask("POST", `${SUBSCRIPTION}/retry`, { from }, status) as Record<string, unknown>;
   const { next_offset, ...retried } = await retry("-1");
-  assert.deepEqual(retried, { events: 2, gone: 0, more: false });
+  assert.deepEqual(retried, { events: 2, gone: 0, resolved: 0, more: false });
   await given.clock.run(2_000);
   assert.deepEqual(given.sent.map(({ stream }) => stream).sort(), ["chats/0", "chats/1"]);
   assert.equal((await retry(`${next_offset}`)).events, 0);

@@ -8,7 +8,6 @@
 import type { Unavailable } from "../../group/mod.ts";
 import type { KeyRing } from "../../node/subscriptions/keys.ts";
 import { leaseOf, type LeaseReference } from "../../node/subscriptions/leases.ts";
-import { retryEvents } from "../../node/subscriptions/retry.ts";
 import {
   type Acknowledged,
   STREAMS_PER_WAKE_MAX,
@@ -21,13 +20,7 @@ import {
   type TokenPurpose,
   writeToken,
 } from "../../node/subscriptions/tokens.ts";
-import {
-  type EventsRetried,
-  parseEventId,
-  parseOffset,
-  type Route,
-  streamKeyOf,
-} from "../../protocol/mod.ts";
+import { parseEventId, parseOffset, type Route, streamKeyOf } from "../../protocol/mod.ts";
 import type { StreamReturn } from "../../stream/mod.ts";
 import type { Exchange } from "../exchange.ts";
 import { type Reply, respond, respondFailure, respondJson } from "../reply.ts";
@@ -191,31 +184,6 @@ export async function release(
     ? await context.subscriptions.acknowledge(id, wake, [], true)
     : await context.subscriptions.leases.acknowledge(id, lease, [], { as: "done" });
   return "hasMore" in result ? respond(204, {}) : respondRefusal(result);
-}
-
-/** POST …/retry: lets workers have events again that were given up. */
-export async function retry(
-  context: SubscriptionsContext,
-  { request, credentials }: Exchange,
-  { bucket, key: id }: Route,
-): Promise<Reply> {
-  const body = await readJson(context, request);
-  if ("status" in body) return body;
-  const { from = "-1" } = body.values;
-  const start = typeof from === "string" ? parseOffset(parseEventId(from).offset) : undefined;
-  if (start === undefined || start === "now") {
-    return NOT_VALID("from must be an offset in the dead_letter_stream");
-  }
-  const refusal = await refusalFor(context, credentials, bucket, id);
-  if (refusal !== undefined) return refusal;
-  const retried = await retryEvents(context, id, start);
-  if ("unavailable" in retried) return respondFailure(retried);
-  if ("refused" in retried) {
-    return retried.refused === "invalid_subscription"
-      ? NOT_VALID("the subscription has no dead_letter_stream")
-      : refuse(retried.refused);
-  }
-  return respondJson(200, retried satisfies EventsRetried);
 }
 
 function parseAcks(bucket: string, value: unknown): Acknowledged[] | string {

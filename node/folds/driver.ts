@@ -13,7 +13,7 @@ import {
   type GroupAccess,
   groupOf,
 } from "../../shard/mod.ts";
-import { type GroupState, storeAfter, type Stream, type StreamKey } from "../../stream/mod.ts";
+import { storeAfter, type Stream, type StreamKey } from "../../stream/mod.ts";
 import { SnapshotGroup } from "../streams/stream_snapshots.ts";
 import {
   beginningOf,
@@ -84,11 +84,11 @@ export class FoldDriver {
     const { counts, stateBytes } = this.#streams;
     const found = { streams: 0, buckets: 0, failed: 0, due: 0, lagBytes: 0 };
     for (const id of shard.groups) {
-      const { state, state: { folds }, leads } = shard.group(id);
+      const group = shard.group(id), { state: { folds }, leads } = group;
       if (!leads || !folds.any) continue;
       found.streams += folds.own.size;
       found.failed += folds.failed.size;
-      for (const stream of dueIn(state)) {
+      for (const stream of dueIn(group)) {
         found.due++;
         found.lagBytes += stream.tail - beginningOf(stream).position;
       }
@@ -151,7 +151,7 @@ export class FoldDriver {
     this.#noteDue();
     for (const group of this.#folding()) {
       if (!group.ready) continue;
-      for (const { key } of [...group.state.folds.pressing.keys(), ...dueIn(group.state)]) {
+      for (const { key } of [...group.state.folds.pressing.keys(), ...dueIn(group)]) {
         if (!this.#queued.has(key)) this.#due.add(ownerOf(key), { group, key });
         this.#queued.add(key);
       }
@@ -169,7 +169,7 @@ export class FoldDriver {
   #noteDue(): void {
     const { clock } = this.#options;
     const due = new Set(
-      this.#folding().flatMap(({ state }) => dueIn(state)).map(({ key }) => key),
+      this.#folding().flatMap(dueIn).map(({ key }) => key),
     );
     for (const key of this.#dueSinceMs.keys()) if (!due.has(key)) this.#dueSinceMs.delete(key);
     for (const key of due) {
@@ -184,7 +184,7 @@ export class FoldDriver {
     const known = found && this.#streams.knownState(found);
     if (found === undefined || known === undefined) return;
     const { stream, fold } = found, { pressing } = group.state.folds;
-    const to = Math.min(known.position, storableTo(group.state, stream));
+    const to = Math.min(known.position, storableTo(group, stream));
     const lag = to - beginningOf(stream).position;
     if (lag <= 0) pressing.delete(stream);
     if (lag < storeAfter(stream, fold) && !pressing.has(stream)) return;
@@ -202,7 +202,7 @@ export class FoldDriver {
     const found = foldOf(group, key);
     const known = found && this.#streams.knownState(found);
     if (found === undefined || known === undefined) return;
-    if (known.position > storableTo(group.state, found.stream)) return;
+    if (known.position > storableTo(group, found.stream)) return;
     await this.#write(group, found, known);
   }
 
@@ -242,18 +242,19 @@ export class FoldDriver {
 
 /**
  * Up to where the state of a stream may be stored. With `trims`, that deletes the messages in it, so
- * it waits for workers. Only a limit takes events from them.
+ * it waits for workers and open dead letters. Only a limit takes events from them.
  */
-function storableTo({ folds, cursorSets }: GroupState, stream: Stream): number {
+function storableTo({ state: { folds, cursorSets }, nowMs }: Group, stream: Stream): number {
   if (!folds.of(stream)?.settings.trims) return Infinity;
-  return Math.max(cursorSets.neededFrom(stream), folds.pressing.get(stream) ?? 0);
+  return Math.max(cursorSets.neededFrom(stream, nowMs), folds.pressing.get(stream) ?? 0);
 }
 
 /** The streams with enough new messages for a state, without those that wait for workers. */
-function dueIn(state: GroupState): Stream[] {
+function dueIn(group: Group): Stream[] {
+  const { state } = group;
   return [...state.folds.due].filter((stream) => {
     const fold = state.folds.of(stream);
-    const lag = storableTo(state, stream) - beginningOf(stream).position;
+    const lag = storableTo(group, stream) - beginningOf(stream).position;
     return fold !== undefined && lag >= storeAfter(stream, fold);
   });
 }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { FoldRequest, FoldResult } from "../../folds/mod.ts";
 import { outOfMemory } from "../../folds/memory.ts";
-import { type Command, factsOf } from "../../stream/mod.ts";
+import { type Command, factsOf, LETTER_HOLD_MS } from "../../stream/mod.ts";
 import { LossyAccess } from "../../tests/fixtures/access.ts";
 import { appendOf, createOf, openBucketOf, textOf } from "../../tests/fixtures/commands.ts";
 import { givenShard } from "../../tests/fixtures/shard.ts";
@@ -9,6 +9,7 @@ import { RetentionDriver } from "../streams/retention.ts";
 import { FoldDriver } from "./driver.ts";
 
 const KEY = "demo/a";
+const PLACE = { incarnation: "f.0.1", offset: 200 };
 const SUBSCRIPTION = { id: "/jobs", version: 1 } as const;
 
 /** A stream with a subscription, and a fold with `trim` whose state is all its messages. */
@@ -23,7 +24,7 @@ async function givenTrimmed(stateBytesMax = Infinity) {
     }
   };
   const settings = { fold: "a", contentType: "text/plain", takes: "all", storeEvery: 4 } as const;
-  const parallel = { concurrency: 1, maxAttempts: 2 };
+  const parallel = { concurrency: 1, maxAttempts: 2, deadLetters: "dead/all" };
   await run(
     openBucketOf("demo"),
     createOf(KEY),
@@ -64,6 +65,15 @@ async function givenTrimmed(stateBytesMax = Infinity) {
         type: "ack",
         ...{ ...SUBSCRIPTION, generation, end: { as: "done" }, acks: [{ key: KEY, offset }] },
       }),
+    async giveUp(from: number, to: number) {
+      const claim = { ...SUBSCRIPTION, generation: ++generation }, { incarnation } = stream();
+      await run(
+        { type: "offer_streams", ...claim, limit: 1 },
+        { type: "ack", ...claim, end: { as: "failed", givesUp: true }, acks: [] },
+        { type: "give_up", ...SUBSCRIPTION, key: KEY, incarnation, from, to, place: PLACE },
+      );
+    },
+    cursorSet: () => group.state.cursorSets.get(SUBSCRIPTION.id) ?? assert.fail(),
     /** Waits, and returns the number of bytes that are deleted then. */
     async deleted() {
       await clock.run(3_000);
@@ -119,6 +129,35 @@ Deno.test("trim keeps an event that is to be processed once more", async () => {
   await given.append("cd", "ef");
   assert.equal(await given.deleted(), 0);
 });
+
+for (const end of ["it is resolved", "its time is over", "a limit deletes it"]) {
+  Deno.test(`trim keeps the event of an open dead letter until ${end}`, async () => {
+    using given = await givenTrimmed();
+    await given.append("ab", "cd", "ef");
+    await given.giveUp(0, 2);
+    await given.work(6);
+    assert.equal(await given.deleted(), 0);
+    if (end === "it is resolved") {
+      const { incarnation } = given.stream();
+      const events = [{ key: KEY, incarnation, from: 0, until: 2, isTracked: true }];
+      await given.run({
+        type: "change_letters",
+        ...SUBSCRIPTION,
+        action: "discard",
+        place: PLACE,
+        events,
+      });
+    } else if (end === "its time is over") {
+      // A week of simulated timers would take minutes.
+      const letter = given.cursorSet().queue?.letters.get(given.stream(), 2) ?? assert.fail();
+      Object.assign(letter, { sinceMs: letter.sinceMs - LETTER_HOLD_MS + 7_500 });
+      assert.equal(await given.deleted(), 0);
+    } else await given.run({ type: "retain", key: KEY, retention: { maxBytes: 4 } });
+    assert.equal(await given.deleted(), 6);
+    const { queue, loss } = given.cursorSet();
+    assert.deepEqual([queue?.givenUp, loss?.messages ?? 0], [0, Number(end !== "it is resolved")]);
+  });
+}
 
 Deno.test("trim goes on once the subscription is deleted", async () => {
   using given = await givenTrimmed();

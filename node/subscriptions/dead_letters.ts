@@ -1,20 +1,32 @@
 import type { Group } from "../../group/mod.ts";
 import { type Clock, type LogLine, pause } from "../../io/mod.ts";
 import { bucketOf, ERRORS, formatOffset } from "../../protocol/mod.ts";
-import type { GroupAccess } from "../../shard/mod.ts";
+import { type GroupAccess, TimeSlices } from "../../shard/mod.ts";
 import {
   type CursorSet,
+  cutBefore,
+  type LetterEvent,
+  type LetterPlace,
   offsetAt,
+  type OpenLetter,
   pathIn,
+  positionAt,
   type Queue,
+  SINCE,
   sliceOf,
   type Stream,
 } from "../../stream/mod.ts";
+import { isUnavailable } from "../routing/cluster.ts";
 import { submitUntilKnown } from "../routing/retry.ts";
 import type { Streams } from "../streams/streams.ts";
 
 /** How long to wait if the stream for failures can't accept an event. */
 const PAUSE_MS = 5_000;
+/** Pause between two checks whether open letters still exist. */
+const AUDIT_PAUSE_MS = 3_000;
+/** Maximum number of letters that one command forgets. */
+const FORGOTTEN_MAX = 500;
+const OVERLOADED = "their group is overloaded, or has no memory left";
 const UNREADABLE = "an event can't be read";
 
 /** An event that is given up, between two positions. */
@@ -23,6 +35,8 @@ interface LostEvent {
   readonly to: number;
   readonly attempts: number;
   readonly error: string;
+  /** Whether a recovery has lost its first letter. */
+  readonly isRewritten?: boolean;
 }
 
 /** Options of {@linkcode DeadLetters}. */
@@ -74,6 +88,53 @@ export class DeadLetters {
     }
   }
 
+  /** Starts to compare the open letters of a group with the dead-letter stream, if that is due. */
+  startAudit(group: Group, cursorSet: CursorSet): void {
+    const { once, clock, signal } = this.#options, { id, queue } = cursorSet;
+    if (queue === undefined || queue.letters.openCount === 0) return;
+    once(`${group.id} ${id} audit letters`, async () => {
+      await pause(clock, AUDIT_PAUSE_MS, signal);
+      if (!signal.aborted && group.leads) await this.#audit(group, cursorSet, queue);
+    });
+  }
+
+  /**
+   * Nobody can retry or discard an event without its letter, so it would count for ever. Forgets those
+   * whose letters were deleted, and writes the letters again that a recovery has lost.
+   */
+  async #audit(group: Group, cursorSet: CursorSet, queue: Queue): Promise<void> {
+    const { access, clock, streams } = this.#options, { id, version, deadLetters } = cursorSet;
+    // Later letters can be in a stream that is newer than what this reads.
+    const askedMs = group.nowMs;
+    const result = deadLetters === undefined
+      ? undefined
+      : await streams.read({ key: deadLetters, from: "now", maxBytes: 1, touch: false });
+    if (result !== undefined && isUnavailable(result)) return;
+    const facts = result !== undefined && "plan" in result ? result.plan.facts : undefined;
+    const { incarnation = "", gaps, earliest = 0 } = facts ?? {};
+    const slices = new TimeSlices(clock), deleted: LetterEvent[] = [];
+    const place = { incarnation, offset: 0 };
+    const command = { type: "change_letters", id, version, action: "forget", place } as const;
+    const forget = () => access.submit(group.id, { ...command, events: deleted.splice(0) });
+    for (const [stream, letters] of queue.letters.open) {
+      for (const letter of letters.values()) {
+        if (slices.isOver) await slices.rest();
+        if (letter.isRetried || letter.sinceMs >= askedMs) continue;
+        const isSame = letter.place.incarnation === incarnation, { offset } = letter.place;
+        if (isSame && cutBefore(gaps, offset) !== undefined) {
+          const error = "unknown: a recovery has lost the first dead letter";
+          const event = { ...letter, attempts: 1, error, isRewritten: true };
+          if (await this.#record(group, cursorSet, stream, event) !== undefined) return;
+        } else if (!isSame || positionAt(gaps, offset) <= earliest) {
+          // mark: an open dead letter was deleted
+          deleted.push(eventOf(stream, letter));
+        }
+        if (deleted.length === FORGOTTEN_MAX && !("ok" in await forget())) return;
+      }
+    }
+    if (deleted.length > 0) await forget();
+  }
+
   async #giveUpAll(group: Group, cursorSet: CursorSet, queue: Queue): Promise<void> {
     const { clock, signal, log } = this.#options;
     let isWaiting = false;
@@ -105,30 +166,47 @@ export class DeadLetters {
     queue: Queue,
     stream: Stream,
   ): Promise<string | undefined> {
-    const { access, clock } = this.#options;
     const trouble = queue.troubles.get(stream);
     if (trouble === undefined || !queue.lost.has(stream)) return;
-    const { key, incarnation } = stream;
     const { position: from, failures, expiries, error } = trouble;
     const to = trouble.end ?? await this.#endOf(stream, from);
     if (to === undefined) return UNREADABLE;
     const attempts = failures + expiries;
-    const problem = await this.#writeLetter(cursorSet, stream, { from, to, attempts, error });
-    if (problem !== undefined) return problem;
-    const { id, version } = cursorSet;
-    const giveUp = { type: "give_up", id, version, key, incarnation, from, to } as const;
-    await submitUntilKnown(access, clock, group.id, giveUp);
-    this.count++;
-    return undefined;
+    const problem = await this.#record(group, cursorSet, stream, { from, to, attempts, error });
+    if (problem === undefined) this.count++;
+    return problem;
   }
 
-  /** Notes an event in the stream for failures, if there is one. Returns why it's impossible now. */
+  /** Writes the letter of an event, and then tells its group. Returns why it's impossible now. */
+  async #record(
+    group: Group,
+    cursorSet: CursorSet,
+    stream: Stream,
+    event: LostEvent,
+  ): Promise<string | undefined> {
+    const { access, clock } = this.#options;
+    const isTracked = group.state.commandVersion >= SINCE.letterStatus;
+    const written = await this.#writeLetter(group, cursorSet, stream, event, isTracked);
+    if (typeof written === "string") return written;
+    const { id, version } = cursorSet, { key, incarnation } = stream, { from, to } = event;
+    const place = isTracked ? written : undefined;
+    const giveUp = { type: "give_up", id, version, key, incarnation, from, to, place } as const;
+    const result = await submitUntilKnown(access, clock, group.id, giveUp);
+    return isUnavailable(result) && result.unavailable === "overloaded" ? OVERLOADED : undefined;
+  }
+
+  /** Notes an event in the stream for failures, if there is one. Returns where, or why it can't. */
   async #writeLetter(
+    { state: { recoveries } }: Group,
     { id, version, deadLetters }: CursorSet,
     { key, incarnation, gaps }: Stream,
-    { from, to, attempts, error }: LostEvent,
-  ): Promise<string | undefined> {
+    { from, to, attempts, error, isRewritten }: LostEvent,
+    isTracked: boolean,
+  ): Promise<LetterPlace | string | undefined> {
     if (deadLetters === undefined) return undefined;
+    // A recovery can set the cursor back, and the epochs of earlier letters would then refuse new ones.
+    const recovery = isTracked && recoveries.number > 0 ? `~${recoveries.number}` : "";
+    const producerId = `${id}#${version} ${incarnation}${recovery}${isRewritten ? ` ${to}` : ""}`;
     const bucket = bucketOf(id);
     const letter = {
       stream: pathIn(bucket, key) ?? key,
@@ -138,6 +216,7 @@ export class DeadLetters {
       attempts,
       error,
       subscription: id.slice(bucket.length + 1),
+      ...(isTracked && { tracked: true }),
     };
     const result = await this.#options.streams.append({
       type: "append",
@@ -146,10 +225,11 @@ export class DeadLetters {
       closed: false,
       body: { data: sliceOf(new TextEncoder().encode(`${JSON.stringify(letter)},`)) },
       // The next event of this stream has a higher epoch.
-      producer: { id: `${id}#${version} ${incarnation}`, epoch: from, seq: 0 },
+      producer: { id: producerId, epoch: from, seq: 0 },
     });
     const isLate = "refused" in result && result.refused === "producer_epoch_stale";
-    if ("ok" in result || isLate) return undefined;
+    const facts = ("ok" in result || isLate) && "facts" in result ? result.facts : undefined;
+    if (facts) return { incarnation: facts.incarnation, offset: offsetAt(facts.gaps, facts.tail) };
     const reason = "refused" in result ? ERRORS[result.refused].message : "it has no leader";
     return `the stream for failures can't take them: ${reason}`;
   }
@@ -163,4 +243,14 @@ export class DeadLetters {
     const isTrimmed = "refused" in result && result.refused === "offset_trimmed";
     return isTrimmed ? result.facts?.earliest : undefined;
   }
+}
+
+function eventOf({ key, incarnation, gaps }: Stream, { from, to }: OpenLetter): LetterEvent {
+  return {
+    key,
+    incarnation,
+    from: offsetAt(gaps, from),
+    until: offsetAt(gaps, to),
+    isTracked: true,
+  };
 }

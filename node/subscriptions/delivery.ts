@@ -19,6 +19,7 @@ import { isUnavailable } from "../routing/cluster.ts";
 import type { Streams } from "../streams/streams.ts";
 import type { KeyStore } from "./key_store.ts";
 import { leaseOf } from "./leases.ts";
+import { describeLoss } from "./losses.ts";
 import type { Subscriptions, Work } from "./subscriptions.ts";
 import { writeToken } from "./tokens.ts";
 
@@ -109,6 +110,7 @@ export class Delivery {
       lease_ttl_ms: settings.leaseMs,
       streams: streams.map((stream) => describeStream(bucket, stream)),
       ...(more && { more_streams: true }),
+      ...(subscription.loss !== undefined && describeLoss(subscription)),
       callback_url: `${root}/__ds/subscriptions/${encodeURIComponent(name)}/callback`,
       callback_token: writeToken(ring, {
         purpose: "callback",

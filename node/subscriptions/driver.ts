@@ -8,6 +8,7 @@ import type { Streams } from "../streams/streams.ts";
 import { DeadLetters } from "./dead_letters.ts";
 import { Delivery, type DeliveryOptions } from "./delivery.ts";
 import { countSubscriptions } from "./facts.ts";
+import { LossReports } from "./losses.ts";
 import type { OtherLife } from "./other_life.ts";
 import { Wakes } from "./wakes.ts";
 
@@ -16,6 +17,8 @@ const POLL_MS = 5;
 const IDLE_POLL_MS = 250;
 /** How often to check all subscriptions, for those whose time has come. */
 const FULL_SCAN_MS = 100;
+/** How often to check all cursor sets for lost events and deleted letters. */
+const AUDIT_MS = 250;
 
 /** Options of {@linkcode SubscriptionDriver}. */
 export interface SubscriptionDriverOptions extends DeliveryOptions {
@@ -38,9 +41,11 @@ export class SubscriptionDriver {
   readonly #busy = new Set<string>();
   readonly #wakes: Wakes;
   readonly #deadLetters: DeadLetters;
+  readonly #losses: LossReports;
   readonly #task: BackgroundTask;
   /** When to check all subscriptions again. */
   #allMs = 0;
+  #auditMs = 0;
   /** When it last checked at once for news of each kind. */
   readonly #atOnceMs = { streams: -POLL_MS, subscriptions: -POLL_MS };
 
@@ -56,14 +61,15 @@ export class SubscriptionDriver {
     const delivery = new Delivery(options, signal);
     this.#wakes = new Wakes({ ...options, delivery, signal, once });
     this.#deadLetters = new DeadLetters({ ...options, signal, once });
+    this.#losses = new LossReports({ ...options, signal, once });
     for (const group of options.groups) group.watches.onNews = (of) => this.#pollSoon(of);
   }
 
   /** Status of the subscriptions in the groups that this node leads. */
   facts(): SubscriptionFacts {
     const { groups, otherLife } = this.#options;
-    const givenUp = this.#deadLetters.count;
-    return { ...countSubscriptions(groups, otherLife.id), ...this.#wakes.counts, givenUp };
+    const givenUp = this.#deadLetters.count, lost = this.#losses.count;
+    return { ...countSubscriptions(groups, otherLife.id), ...this.#wakes.counts, givenUp, lost };
   }
 
   /** Starts nothing new, and aborts deliveries. */
@@ -87,6 +93,8 @@ export class SubscriptionDriver {
     const nowMs = clock.monotonicMs();
     const all = nowMs >= this.#allMs;
     if (all) this.#allMs = nowMs + FULL_SCAN_MS;
+    const isAuditDue = nowMs >= this.#auditMs;
+    if (isAuditDue) this.#auditMs = nowMs + AUDIT_MS;
     for (const group of this.#options.groups) {
       const { cursorSets, subscriptions } = group.state;
       if (cursorSets.size === 0 && subscriptions.size === 0) continue;
@@ -94,6 +102,7 @@ export class SubscriptionDriver {
       if (!group.leads || !group.ready) continue;
       if (cursorSets.unreported.size > 0) this.#notifyHomes(group);
       if (all) this.#deadLetters.startDueWork(group);
+      if (isAuditDue) this.#audit(group);
       const found = [...(all ? subscriptions.all() : subscriptions.news)];
       subscriptions.news.clear();
       for (const subscription of found) {
@@ -105,6 +114,13 @@ export class SubscriptionDriver {
       }
     }
     return isIdle ? IDLE_POLL_MS : POLL_MS;
+  }
+
+  #audit(group: Group): void {
+    for (const cursorSet of group.state.cursorSets.all()) {
+      this.#losses.startDueWork(group, cursorSet);
+      this.#deadLetters.startAudit(group, cursorSet);
+    }
   }
 
   /** Runs something unless it is already running. */

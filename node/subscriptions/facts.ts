@@ -2,10 +2,13 @@ import type { Group } from "../../group/mod.ts";
 import type { SubscriptionFacts } from "../../shard/mod.ts";
 import { DELIVERIES, isPaused } from "../../stream/mod.ts";
 
+/** How long a node warns of a subscription after it has lost messages. */
+const LOSS_WARNING_MS = 3_600_000;
+
 /** What {@linkcode countSubscriptions} finds. */
 export type SubscriptionCounts = Omit<
   SubscriptionFacts,
-  "wakes" | "delivered" | "failed" | "givenUp"
+  "wakes" | "delivered" | "failed" | "givenUp" | "lost"
 >;
 
 /**
@@ -25,16 +28,20 @@ export function countSubscriptions(
     streamsPending: 0,
     streamsFailing: 0,
     oldestMs: 0,
+    losing: [] as string[],
   };
-  for (const { leads, state, nowMs } of groups) {
+  for (const { leads, state, nowMs, time } of groups) {
     if (!leads) continue;
     const isHeldBack = isPaused(state, otherLife);
-    for (const { isDeleted, failures, settings } of state.subscriptions.all()) {
+    for (const { id, isDeleted, failures, settings, loss } of state.subscriptions.all()) {
       if (isDeleted) continue;
       const kind = { "webhook": counts.webhooks, "pull-wake": counts.pullWakes }[settings.delivery];
       kind.total++;
       if (failures > 0) kind.failing++;
       if (DELIVERIES[settings.delivery].leavesCluster && isHeldBack) counts.paused++;
+      if (loss !== undefined && time.dateOf(nowMs) < loss.atMs + LOSS_WARNING_MS) {
+        counts.losing.push(id.replace(/^\//, ""));
+      }
     }
     for (const { open, waitsSinceMs, queue } of state.cursorSets.waiting()) {
       counts.streamsPending += open;

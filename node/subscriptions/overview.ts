@@ -17,6 +17,7 @@ import { DELIVERIES, type SubscriptionView } from "../../stream/mod.ts";
 import { askAll } from "../routing/cluster.ts";
 import { submitToGroups } from "../routing/retry.ts";
 import { creatorName } from "./creators.ts";
+import { describeLoss } from "./losses.ts";
 import { progressOf } from "./progress.ts";
 
 type Homed = ResultOf<"subscriptions">;
@@ -106,6 +107,7 @@ function statusOf(
     next_attempt_at: phase === "idle" && retryMs > 0 && !isHeldBack ? dateText(retryMs) : null,
     last_error: error ?? null,
     failing_since: failingMs === undefined ? null : dateText(failingMs),
+    ...describeLoss(view),
     url: settings.url ?? null,
     creator: creatorName(settings.creator),
     ...(parallel !== undefined && {

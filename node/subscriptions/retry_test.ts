@@ -2,6 +2,8 @@ import assert from "node:assert/strict";
 import { formatOffset, parseOffset } from "../../protocol/mod.ts";
 import { appendOf, createOf } from "../../tests/fixtures/commands.ts";
 import { DONE, givenSubscriptions } from "../../tests/fixtures/subscriptions.ts";
+import { countSubscriptions } from "./facts.ts";
+import { listLetters } from "./letter_pages.ts";
 import { retryEvents } from "./retry.ts";
 
 const ID = "demo/workers";
@@ -80,4 +82,49 @@ Deno.test("a message in the stream for failures can't give workers a stream of o
   await note({ subscription: "workers", stream: "private/a", ...event });
   assert.deepEqual(await retryAll(), { events: 0, gone: 1, got: [] });
   driver.stop();
+});
+
+Deno.test("a letter that a recovery has cut off is written again, once", async () => {
+  const all = await given(), { clock, groups, streams, driver, fail, retryAll } = all;
+  await fail("demo/a");
+  const letters = groups[streams.homeOf(FAILURES)]?.state.streams.get(FAILURES) ?? assert.fail();
+  // This puts the offset of the first letter into a gap, although its bytes stay.
+  letters.gaps = [0, 1];
+  await clock.run(15_000);
+  const list = await clock.until(listLetters(all, ID, "start"));
+  assert.deepEqual("letters" in list && list.letters.map(({ status }) => status), ["open", "open"]);
+  assert.deepEqual((await retryAll()).got, ["a"]);
+  driver.stop();
+});
+
+Deno.test("an event gets its letter if a recovery has set its cursor behind a later letter", async () => {
+  const { groups, streams, clock, write, driver, fail, retryAll } = await given();
+  await write("demo/a");
+  await clock.run(2_000);
+  await fail("demo/a");
+  const { state } = groups[streams.homeOf("demo/a")] ?? assert.fail();
+  const stream = state.streams.get("demo/a") ?? assert.fail();
+  state.recoveries.add({ formation: "earlier", index: 0, number: 1 });
+  state.cursorSets.beginAt(
+    state.cursorSets.get(ID) ?? assert.fail(),
+    stream,
+    0,
+    state.index + 1,
+    0,
+  );
+  await fail();
+  assert.equal((await retryAll()).events, 2);
+  driver.stop();
+});
+
+Deno.test("an open letter whose event expires is a loss, of which nodes warn for an hour", async () => {
+  const { groups, streams, clock, driver, fail } = await given();
+  await clock.until(streams.create(createOf("demo/a", { ttlSeconds: 5 }), "make"));
+  await fail("demo/a");
+  await clock.run(15_000);
+  const { lost, losing } = driver.facts();
+  assert.deepEqual([lost, losing], [1, [ID]]);
+  driver.stop();
+  await clock.run(3_600_000);
+  assert.deepEqual(countSubscriptions(groups, undefined).losing, []);
 });

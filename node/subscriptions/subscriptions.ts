@@ -55,6 +55,7 @@ export class Subscriptions {
   readonly #changes: SubscriptionChanges;
   /** All workers that find nothing at the same time share the results of the groups. */
   readonly #finds = new CoalescedCalls<Map<number, ResultOf<"linked">> | Unavailable | undefined>();
+  readonly #polls = new CoalescedCalls<ResultOf<"subscription"> | Unavailable>();
   /** For subscriptions with `concurrency`. */
   readonly leases: StreamLeases;
 
@@ -98,6 +99,11 @@ export class Subscriptions {
     | Unavailable
   > {
     return await this.#access.ask(this.homeOf(id), "subscription", { id, brief: isBrief });
+  }
+
+  /** A subscription without its streams. All who ask at the same time share one question to its home. */
+  poll(id: string): Promise<ResultOf<"subscription"> | Unavailable> {
+    return this.#polls.run(id, () => this.find(id, true));
   }
 
   /** All subscriptions that are limited to a bucket, or to none if that is empty. */

@@ -64,10 +64,14 @@ export const ADMIN_PATHS = {
   /** `POST`: {@linkcode WebhooksResumed}. */
   resumeWebhooks: `${ADMIN_PREFIX}/subscriptions/resume`,
   /** `POST`: {@linkcode EventsRetried}. */
-  retryEvents: (bucket: string | null, id: string, from: string): string => {
-    const query = new URLSearchParams({ id, from, ...(bucket !== null && { bucket }) });
-    return `${ADMIN_PREFIX}/subscriptions/retry?${query}`;
-  },
+  retryEvents: (bucket: string | null, id: string, from: string, isReplay = false): string =>
+    lettersPath("retry", bucket, { id, from, ...(isReplay && { replay: "true" }) }),
+  /** `POST`: {@linkcode EventsRetried}. */
+  discardEvent: (bucket: string | null, id: string, from: string, event: string): string =>
+    lettersPath("discard", bucket, { id, from, event }),
+  /** `GET`: {@linkcode DeadLetterList}. */
+  deadLetters: (bucket: string | null, id: string, from: string): string =>
+    lettersPath("failed", bucket, { id, from }),
   /** `POST`: {@linkcode WebhookKeyRotated}. */
   webhookKey: `${ADMIN_PREFIX}/webhook-key`,
   /** `GET`: {@linkcode FoldList}. */
@@ -284,6 +288,7 @@ export interface NodeMetrics {
   readonly subscriptions?: {
     readonly failing?: Readonly<Record<string, number>>;
     readonly streams_failing?: number;
+    readonly losing?: number;
   } | null;
   readonly folds?: { readonly failed: number } | null;
   /** `failing`: this node makes the automatic backups, and the latest one failed. */
@@ -465,8 +470,25 @@ export interface UpgradeFinished {
   readonly groups: number;
 }
 
-/** A subscription, and what its workers do. */
-export interface SubscriptionStatus {
+function lettersPath(
+  action: string,
+  bucket: string | null,
+  values: Record<string, string>,
+): string {
+  const query = new URLSearchParams({ ...values, ...(bucket !== null && { bucket }) });
+  return `${ADMIN_PREFIX}/subscriptions/${action}?${query}`;
+}
+
+/** What limits and expiries have deleted before the workers of a subscription had processed it. */
+export interface LostMessages {
+  /** All since its creation. Estimated if they were in objects. */
+  readonly messages_lost: number;
+  readonly last_lost_at: string | null;
+  readonly last_lost_stream: string | null;
+}
+
+/** A subscription, and what its workers do. Older releases leave out its losses. */
+export interface SubscriptionStatus extends Partial<LostMessages> {
   /** Its bucket; null if it can contain streams of all buckets. */
   readonly bucket: string | null;
   readonly id: string;
@@ -517,10 +539,32 @@ export interface SubscriptionList {
   readonly held_messages?: number;
 }
 
-/** Workers get `events` again that were given up. Those that are `gone` don't exist any more. */
+/** An event that was given up. */
+export interface DeadLetter {
+  /** The id of the event. */
+  readonly id: string;
+  readonly status: "open" | "resolved";
+  /** Whether a replay would run it now: it exists, and workers aren't getting it anyway. */
+  readonly retryable: boolean;
+  readonly stream: string;
+  readonly incarnation: string;
+  readonly offset: string;
+  readonly end_offset: string;
+  readonly attempts: number;
+  readonly error: string;
+}
+
+/** The letters of a subscription in one page of its dead-letter stream. */
+export interface DeadLetterList extends Pick<EventsRetried, "next_offset" | "more"> {
+  readonly letters: readonly DeadLetter[];
+}
+
+/** So many `events` are retried or discarded. Those that are `gone` are deleted, or wait already. */
 export interface EventsRetried {
   readonly events: number;
   readonly gone: number;
+  /** Skipped because they are resolved. Absent if the cluster can't record that yet. */
+  readonly resolved?: number;
   /** Where to continue in the stream for failures. */
   readonly next_offset: string;
   /** Whether it has more events. */

@@ -206,7 +206,17 @@ function spareDown(
 function working(cluster: ClusterState, groups: readonly GroupState[]): Health {
   const work = stateOfWork(cluster.nodes.flatMap(({ metrics }) => metrics ?? []));
   const fragile = work.failing === undefined ? fragility(cluster, groups) : undefined;
-  return fragile ?? { ...say("ok", ""), ...work };
+  const losses = work.failing === undefined ? recentLosses(cluster) : undefined;
+  return fragile ?? { ...say("ok", ""), ...losses ?? work };
+}
+
+/** Names no subscription, because tokens of any bucket can read this. The warnings of nodes do. */
+function recentLosses({ nodes }: ClusterState): Pick<Health, "sentence" | "failing"> | undefined {
+  if (!nodes.some(({ metrics }) => metrics?.subscriptions?.losing)) return undefined;
+  return {
+    sentence: "Streams work, but subscriptions have lost events.",
+    failing: ["subscriptions"],
+  };
 }
 
 /** Says what fails although all of these nodes work. */

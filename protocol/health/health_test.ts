@@ -91,6 +91,10 @@ Deno.test("healthOf() doesn't say that everything works while subscriptions or f
       { subscriptions: { failing: {}, streams_failing: 1 } },
       "Streams work, but subscriptions fail.",
     ],
+    [
+      { subscriptions: { failing: {}, losing: 1 } },
+      "Streams work, but subscriptions have lost events.",
+    ],
     [{ folds: { failed: 1 } }, "Streams work, but folds fail."],
     [
       { subscriptions: { failing: { "pull-wake": 1 } }, folds: { failed: 1 } },

@@ -47,6 +47,14 @@ export function refusedFrom(state: GroupState, command: Command): number {
       // With a version, the home group has already decided.
       return ifNew(version > 0 || settings === undefined || settings.fold === own?.fold);
     }
+    case "give_up":
+      return command.place === undefined ? Infinity : FULLNESS.fullest;
+    case "change_letters": {
+      // Retrying or discarding a tracked letter is the way to free its memory.
+      const adds = command.action === "replay" ||
+        command.events.some(({ isTracked }) => !isTracked);
+      return adds ? FULLNESS.fuller : Infinity;
+    }
     case "backfill":
     case "begin_copy":
       return FULLNESS.fuller;

@@ -33,7 +33,7 @@ import {
   type StreamFacts,
 } from "../../stream/mod.ts";
 import { streamFacts } from "../streams/fields.ts";
-import { offeredStream, subscription } from "../subscriptions/fields.ts";
+import { letterState, offeredStream, subscription } from "../subscriptions/fields.ts";
 import { type FieldsOf, type QuestionName, questionOf, type ResultOf } from "./questions.ts";
 import { encodeValue, MalformedCall, readValue } from "./sent_values.ts";
 
@@ -102,6 +102,8 @@ export const OUTCOMES: ReadonlyMap<unknown, Field<unknown>> = new Map(Object.ent
     over: optional(uint),
     isLate: optional(flag),
   }),
+  letters: record({ states: list(letterState) }),
+  counted: record({ messages: uint }),
   retained: record({ facts: streamFacts }),
   folding: record({ created: flag, version: uint, settled: flag }),
 }));

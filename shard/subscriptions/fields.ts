@@ -18,6 +18,9 @@ import {
 } from "../../stream/codec/fields.ts";
 import {
   DELIVERY_KINDS,
+  LETTER_STATES,
+  type LetterState,
+  loss,
   type OfferedStream,
   type PendingEvents,
   type SubscriptionView,
@@ -59,6 +62,7 @@ export const subscription: Field<SubscriptionView> = record({
   groups: optional(list(uint)),
   workers: optional(uint),
   group: optional(uint),
+  loss: optional(record(loss)),
   failingMs: optional(integer),
 });
 
@@ -92,3 +96,6 @@ export const pendingEvents: Field<PendingEvents> = record({
   waitedMs: uint,
   ...progress,
 });
+
+/** What a group says of a dead letter. */
+export const letterState: Field<LetterState> = oneOf(...LETTER_STATES);

@@ -9,10 +9,19 @@ import {
   text,
   uint,
 } from "../../stream/codec/fields.ts";
-import { isPaused, linkChange, linkedStreams, pendingIn, SINCE, viewOf } from "../../stream/mod.ts";
+import {
+  isPaused,
+  letterEvent,
+  letterStates,
+  linkChange,
+  linkedStreams,
+  pendingIn,
+  SINCE,
+  viewOf,
+} from "../../stream/mod.ts";
 import { toLeader } from "../rpc/question.ts";
 import { bucketView } from "../streams/fields.ts";
-import { offeredStream, pendingEvents, progress, subscription } from "./fields.ts";
+import { letterState, offeredStream, pendingEvents, progress, subscription } from "./fields.ts";
 
 /** Questions to a group's leader about subscriptions, their cursors and their keys. */
 export const SUBSCRIPTION_QUESTIONS = {
@@ -109,20 +118,31 @@ export const SUBSCRIPTION_QUESTIONS = {
       watches: pendingIn(state, nowMs).map((one) => failingSince(time, one)),
     }),
   ),
-  /** What a group knows of the streams of a subscription, and of so many `folders` that wait. */
+  /**
+   * What a group knows of the streams of a subscription, of so many `folders` that wait, and of these
+   * dead `letters`. Older releases ignore the last two.
+   */
   linked: toLeader(
-    { id: key, limit: uint, prefix: optional(text), folders: optional(uint) },
+    {
+      id: key,
+      limit: uint,
+      prefix: optional(text),
+      folders: optional(uint),
+      letters: optional(list(record(letterEvent))),
+    },
     record({
       open: uint,
       streams: list(offeredStream),
       run: optional(uint),
       folders: optional(list(record({ folder: text, streams: uint }))),
+      letters: optional(record({ states: list(letterState), isTracking: flag })),
       ...progress,
     }),
-    ({ state, time }, { id, limit, prefix, folders }) => ({
+    ({ state, time }, { id, limit, prefix, folders, letters }) => ({
       ...failingSince(time, linkedStreams(state, id, limit, prefix)),
       ...(folders !== undefined &&
         { folders: state.cursorSets.get(id)?.queue?.free.sample(folders) }),
+      ...(letters !== undefined && { letters: letterStates(state, id, letters) }),
     }),
   ),
   /** Subscriptions that name a path, as far as this group knows. */

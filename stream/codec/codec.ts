@@ -30,7 +30,7 @@
  * | 11 | A group knows how many voters and copies it should have. New objects can be compressed. A group has a reserve of places for subscriptions. A fold that has failed can be tried again. |
  * | 12 | A worker can choose the pause after a failure, keep it from counting as an attempt, or give the event up. An append can wait for a time, and `resume` also lets go of those that are held. A copy can begin at any position, with a snapshot or a stored state, and subscriptions can take its messages as processed. |
  * | 13 | The failure of an event that a limit has deleted meanwhile doesn't count for the next event. |
- * | 14 | A claim can prefer groups and a folder. A lease doesn't go on in its group after a stream that it hasn't finished. |
+ * | 14 | A claim can prefer groups and a folder. A lease doesn't go on in its group after a stream that it hasn't finished. A dead letter is open or resolved. Subscriptions count the events that are deleted unprocessed. |
  *
  * @module
  */
@@ -76,6 +76,8 @@ export const SINCE = {
   copies: 12,
   ignoringDeletedFailures: 13,
   folderTurns: 14,
+  letterStatus: 14,
+  countingLosses: 14,
 } as const;
 
 /** Commands that do something else since command version 6. */
@@ -112,14 +114,15 @@ const CHANGED_IN_10 = new Set<Command["type"]>([
   "store_state",
   "fail_fold",
   "retry",
-  "relink_cursors",
-  "open_cursors",
   "backfill",
 ]);
 
 /** Returns the lowest command version whose rules support everything in a command. */
 export function versionFor(command: Command): number {
   if (command.type === "subscribe") return SINCE.subscriptionReserve;
+  if (command.type === "open_cursors" || command.type === "relink_cursors") {
+    return SINCE.countingLosses;
+  }
   if (command.type === "offer_streams" || (command.type === "lease" && command.groups)) {
     return SINCE.folderTurns;
   }

@@ -20,6 +20,7 @@
 
 import type { BucketPhase } from "../commands.ts";
 import type { GroupData } from "../group_data.ts";
+import { loseAllAtRisk } from "../subscriptions/losses.ts";
 import type { StreamKey } from "../types.ts";
 import { applyDelete } from "../write/lifecycle.ts";
 import type { PathEntry } from "../write/paths.ts";
@@ -248,4 +249,5 @@ export function applyReconciliation(state: GroupData, change: Reconciliation): v
   for (const id of change.orphanedCursorSets) state.cursorSets.remove(id, 0, state.stampMs);
   state.subscriptions.restart(state.index);
   state.cursorSets.restart();
+  loseAllAtRisk(state);
 }

@@ -17,6 +17,7 @@
 import type {
   BucketPhase,
   FoldSettings,
+  Loss,
   ParallelSettings,
   ProducerStamp,
   Retention,
@@ -66,6 +67,8 @@ const parallel = {
   maxAttempts: optional(number),
   deadLetters: optional(text),
 } satisfies TypesOf<ParallelSettings>;
+
+const loss = { messages: number, atMs: number, key: text } satisfies TypesOf<Loss>;
 
 /** The limits of a stream or bucket. */
 export const retention: Type<Retention> = group(
@@ -193,6 +196,7 @@ export const RECORDS = {
     parallel: since(6, optional(group(parallel))),
     past: since(6, optional(number)),
     failingMs: since(8, optional(number)),
+    loss: since(14, optional(group(loss))),
   }),
   /** Streams that the last subscription names. */
   subscriptionLinks: record(16, { rows: values(1500, text) }),
@@ -214,6 +218,7 @@ export const RECORDS = {
     ),
     past: since(6, optional(group({ mark: number, end: number, sinceMs: number }))),
     begun: since(7, optional(list(number))),
+    loss: since(14, optional(group(loss))),
   }),
   /** Streams that the last cursor set names. */
   cursorSetLinks: record(18, { rows: values(1500, text) }),
@@ -327,6 +332,29 @@ export const RECORDS = {
       lengthsBytes: number,
     }),
   }),
+
+  // Since command version 14.
+  /** Open dead letters of the last cursor set. */
+  openLetters: record(41, {
+    rows: rows(300, {
+      key: text,
+      from: number,
+      to: number,
+      sinceMs: number,
+      isRetried: flag,
+      /** Its place. */
+      incarnation: text,
+      offset: number,
+    }),
+  }),
+  /** Where the events of older letters end that the last cursor set has adopted. */
+  adoptedLetters: record(42, { rows: rows(300, { key: text, to: number }) }),
+  /** Deleted events that workers of the last cursor set may still finish. */
+  risks: record(43, {
+    rows: rows(300, { generation: number, key: text, from: number, to: number, messages: number }),
+  }),
+  /** What each group has lost of the last subscription. */
+  groupLosses: record(44, { rows: rows(1000, { group: number, messages: number }) }),
 };
 
 type Records = typeof RECORDS;

@@ -108,7 +108,7 @@ function withFailures(parallel: ParallelSettings): Script {
 
 /** Returns the states of `testdata/` and one with lost events, each also after a recovery. */
 async function fixedStates(): Promise<GroupState[]> {
-  const states = [0, 1, 2, 3, 4, 5, 6].map((release) => {
+  const states = [0, 1, 2, 3, 4, 5, 6, 7].map((release) => {
     const state = new GroupState({ group: 3, formation: "f", pinsFlushed: true });
     applyHistory(state, release);
     return state;
@@ -166,7 +166,7 @@ Deno.test("GroupState.import() restores the live objects as they were when the e
     steps: fc.noBias(history()),
     extras: fc.noBias(fc.array(extras, { minLength: 64, maxLength: 64 })),
     feature: feature(),
-    version: fc.noBias(fc.constantFrom(1, 4, 6, 8, 10, 10, 10, 12, 12, 12)),
+    version: fc.noBias(fc.constantFrom(1, 4, 6, 8, 10, 10, 10, 12, 12, 12, 14, 14, 14)),
     recoverAt: fc.noBias(fc.nat(120)),
     /** Number of steps during each export. */
     overlap: fc.integer({ min: 2, max: 9 }),

@@ -18,8 +18,9 @@ import type { WaitingTable } from "../later/table.ts";
 import type { SubscriptionSettings } from "../outcomes.ts";
 import type { Placement } from "../placement.ts";
 import type { FoldProgress } from "../stream.ts";
-import type { Cursor, CursorSet, Past } from "../subscriptions/cursor_set.ts";
+import type { Cursor, CursorSet, Past, Risk } from "../subscriptions/cursor_set.ts";
 import type { CursorTable } from "../subscriptions/cursor_table.ts";
+import type { Letters, OpenLetter } from "../subscriptions/letters.ts";
 import type { Queue, Retry, Trouble } from "../subscriptions/queue.ts";
 import type { Lease, Subscription, SubscriptionTable } from "../subscriptions/subscriptions.ts";
 import type { Bucket, BucketIntent, BucketTable, Tombstone } from "../write/buckets.ts";
@@ -147,6 +148,7 @@ export const TABLE_FIELDS: Readonly<Record<string, Readonly<Record<string, Unsto
     settings: inRecords("subscription"),
     links: inRecords("subscriptionLinks"),
     leases: inRecords("leases"),
+    lostByGroup: inRecords("groupLosses"),
     change: notReplicated("without it, groups get the whole list of streams"),
   } satisfies Rest<Subscription, RecordOf<"subscription">>,
   SubscriptionSettings: {} satisfies Rest<SubscriptionSettings, RecordOf<"subscription">>,
@@ -157,6 +159,7 @@ export const TABLE_FIELDS: Readonly<Record<string, Readonly<Record<string, Unsto
     links: inRecords("cursorSetLinks"),
     cursors: inRecords("cursors"),
     deleted: inRecords("deletedEvents"),
+    atRisk: inRecords("risks"),
     open: derived("the cursors before the tail of their stream"),
     bucket: GETTER,
     waitsSinceMs: GETTER,
@@ -170,6 +173,8 @@ export const TABLE_FIELDS: Readonly<Record<string, Readonly<Record<string, Unsto
     troubles: inRecords("troubles"),
     retries: inRecords("retries"),
     failed: inRecords("failedEvents"),
+    failedCount: GETTER,
+    letters: inRecords("openLetters", "adoptedLetters"),
     free: derived("from the cursors, in their order"),
     claims: derived("from the cursors"),
     lost: derived("from the cursors and troubles"),
@@ -177,4 +182,13 @@ export const TABLE_FIELDS: Readonly<Record<string, Readonly<Record<string, Unsto
   } satisfies Rest<Queue, PartOfCursorSet<"queue">>,
   Trouble: { decision: inRecords("decisions") } satisfies Rest<Trouble, RowOf<"troubles">>,
   Retry: {} satisfies Rest<Retry, RowOf<"retries">>,
+  Letters: {
+    open: inRecords("openLetters"),
+    adopted: inRecords("adoptedLetters"),
+    openCount: COUNTED,
+    retriedCount: COUNTED,
+    adoptedCount: COUNTED,
+  } satisfies Rest<Letters>,
+  OpenLetter: { place: inRecords("openLetters") } satisfies Rest<OpenLetter, RowOf<"openLetters">>,
+  Risk: {} satisfies Rest<Risk, RowOf<"risks">>,
 };

@@ -99,6 +99,10 @@ const ROLES: { readonly [N in RecordName]: Role<RecordOf<N>> } = {
   failedEvents: UNNEEDED,
   turns: UNNEEDED,
   decisions: UNNEEDED,
+  openLetters: UNNEEDED,
+  adoptedLetters: UNNEEDED,
+  risks: UNNEEDED,
+  groupLosses: UNNEEDED,
 };
 
 /** A record in some bytes of an export. */

@@ -9,6 +9,7 @@ import type { CommandOf, FoldSettings, Handlers, StoreState } from "../commands.
 import type { GroupData } from "../group_data.ts";
 import type { Outcome } from "../outcomes.ts";
 import { earliestOf, factsOf, rareOf, refuse, Stream, type StreamFold } from "../stream.ts";
+import { countLosses } from "../subscriptions/losses.ts";
 import { copyText } from "../text.ts";
 import type { StreamKey } from "../types.ts";
 import type { Bucket } from "../write/buckets.ts";
@@ -152,6 +153,8 @@ function applyStoreState(state: GroupData, command: StoreState): Outcome {
   state.exportHook?.preserve(stream);
   if (settings.trims) {
     const { contentType } = settings;
+    // Only a limit, or the age of a dead letter, lets a state pass what workers still need.
+    countLosses(state, stream, position);
     publishSnapshot(state, stream, { ...object, offset: position, contentType, digest });
     // The fold may have begun with the state of one that doesn't trim.
     const { stored, failure } = stream.rare?.folded ?? {};

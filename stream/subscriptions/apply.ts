@@ -14,6 +14,8 @@ import {
   applyOpenCursors,
   applyRelinkCursors,
 } from "./cursor_commands.ts";
+import { applyChangeLetters } from "./letter_commands.ts";
+import { applyReportLoss } from "./losses.ts";
 import { applyBackfill } from "./past.ts";
 import { applyEndPauses, applyGiveUp } from "./queue_commands.ts";
 import { applyRetry } from "./retries.ts";
@@ -52,4 +54,6 @@ export const SUBSCRIPTION_HANDLERS: Handlers<typeof SUBSCRIPTION_COMMANDS> = {
   configure: applyConfigure,
   backfill: applyBackfill,
   retry: applyRetry,
+  change_letters: applyChangeLetters,
+  report_loss: applyReportLoss,
 };

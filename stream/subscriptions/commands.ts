@@ -67,6 +67,18 @@ const streamReturn = {
   givesUp: optional(flag),
 };
 
+/** A letter is in this dead-letter stream, and ends at this offset at the latest. */
+export type LetterPlace = ObjectOf<typeof letterPlace>;
+const letterPlace = { incarnation: text, offset: uint };
+
+/** The event that a dead letter names, between two offsets. See `letters.ts` for `isTracked`. */
+export type LetterEvent = ObjectOf<typeof letterEvent>;
+export const letterEvent = { key, incarnation: text, from: uint, until: uint, isTracked: flag };
+
+/** How many messages were deleted unprocessed, with the time and the stream of the last one. */
+export type Loss = ObjectOf<typeof loss>;
+export const loss = { messages: uint, atMs: uint, key };
+
 /** The rows of `COMMANDS` for subscriptions. */
 export const SUBSCRIPTION_COMMANDS = {
   /** In the home group: creates a subscription, or confirms that it exists as requested. */
@@ -230,6 +242,8 @@ export const SUBSCRIPTION_COMMANDS = {
     /** Positions where the event begins and ends. */
     from: uint,
     to: uint,
+    /** Where its letter is. Ignored before command version 14. */
+    place: optional(record(letterPlace)),
   }),
 
   /** In the home group: changes the settings of a subscription, if the revision is the current one. */
@@ -250,4 +264,15 @@ export const SUBSCRIPTION_COMMANDS = {
   retry: command(47, { id: subscription, version: uint }, {
     events: rest(record({ key, incarnation: text, from: uint, until: uint })),
   }),
+
+  /** In the streams' groups: replaces `retry`. `forget` is for letters that have been deleted. */
+  change_letters: command(53, {
+    id: subscription,
+    version: uint,
+    action: oneOf("retry", "replay", "discard", "forget"),
+    place: record(letterPlace),
+  }, { events: rest(record(letterEvent)) }),
+
+  /** In the home group: all that a group has lost so far. The time is a date. */
+  report_loss: command(54, { id: subscription, version: uint, group: uint, loss: record(loss) }),
 };

@@ -13,6 +13,7 @@ import type { Stream } from "../stream.ts";
 import { copyText } from "../text.ts";
 import type { StreamKey } from "../types.ts";
 import { configureQueue, type Cursor, CursorSet, isAhead, moveTo, offered } from "./cursor_set.ts";
+import { settleRisks } from "./losses.ts";
 import { Pattern } from "./pattern.ts";
 import { ackOne, offerOne } from "./queue_commands.ts";
 import { dropStrays, takeOver, unlessLinked } from "./strays.ts";
@@ -213,7 +214,12 @@ export function applyAck(state: GroupData, command: CommandOf<"ack">): Outcome {
   const cursorSet = state.cursorSets.get(id);
   const missing: StreamKey[] = [];
   if (cursorSet?.version !== version) return { refused: "subscription_not_found" };
-  if (cursorSet.queue !== undefined) return ackOne(state, cursorSet, cursorSet.queue, command);
+  if (cursorSet.queue !== undefined) {
+    const outcome = ackOne(state, cursorSet, cursorSet.queue, command);
+    if (!("isLate" in outcome)) settleRisks(state, cursorSet, command);
+    return outcome;
+  }
+  settleRisks(state, cursorSet, command);
   if (generation < cursorSet.generation) return { refused: "subscription_fenced" };
   for (const { key, offset } of acks) {
     const stream = state.streams.get(key);

@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { ParallelSettings } from "../commands.ts";
+import type { Loss, ParallelSettings } from "../commands.ts";
 import { offsetAt } from "../gaps.ts";
 import type { Stream } from "../stream.ts";
 import type { StreamKey } from "../types.ts";
@@ -40,6 +40,13 @@ export interface Past {
   readonly sinceMs: number;
 }
 
+/** Deleted events that a worker may still finish, between two offsets. See `losses.ts`. */
+export interface Risk {
+  readonly from: number;
+  readonly to: number;
+  readonly messages: number;
+}
+
 /** The cursors of one subscription in the streams of one group. */
 export class CursorSet {
   readonly id: string;
@@ -54,6 +61,10 @@ export class CursorSet {
   readonly cursors = new Map<Stream, Cursor>();
   /** How many bytes of events were deleted since the last acknowledgement, if any. */
   deleted: Map<Stream, number> | undefined = undefined;
+  /** What was deleted unprocessed, with a group time. Only since command version 14. */
+  loss: Loss | undefined = undefined;
+  /** By generation, and then by key, because the stream may have ended. */
+  atRisk: Map<number, Map<StreamKey, Risk>> | undefined = undefined;
   /** Number of streams with new events. */
   open = 0;
   /** Index of the entry that has started the last backlog, or 0. */
@@ -173,6 +184,19 @@ export function moveTo(
   // The remaining events came after the worker got the stream.
   if (position >= cursor.offered) cursor.sinceMs = cursorSet.offeredMs;
   if (position === stream.tail) cursorSet.open--;
+}
+
+/** Adds events behind those of the stream that are at risk already. */
+export function addRisk(
+  cursorSet: CursorSet,
+  generation: number,
+  key: StreamKey,
+  risk: Risk,
+): void {
+  const risks = cursorSet.atRisk?.get(generation) ?? new Map<StreamKey, Risk>();
+  const { from = risk.from, messages = 0 } = risks.get(key) ?? {};
+  risks.set(key, { from, to: risk.to, messages: messages + risk.messages });
+  (cursorSet.atRisk ??= new Map()).set(generation, risks);
 }
 
 /** Begins to give each worker one stream, or changes the limits. Without settings, stops that. */

@@ -54,7 +54,7 @@ export class CursorTable {
   get(id: string): CursorSet | undefined {
     const cursorSet = this.#byId.get(id);
     // Commands change what they get here.
-    if (cursorSet !== undefined) this.#touch(cursorSet);
+    if (cursorSet !== undefined) this.touch(cursorSet);
     return cursorSet;
   }
 
@@ -73,7 +73,8 @@ export class CursorTable {
     return this.#gone.size;
   }
 
-  #touch(cursorSet: CursorSet): void {
+  /** Notes that the memory of a cursor set may change. */
+  touch(cursorSet: CursorSet): void {
     this.#footprint.touch(cursorSet);
     this.#positionFootprint.touch(cursorSet);
   }
@@ -115,7 +116,7 @@ export class CursorTable {
     this.#gone.delete(cursorSet.id);
     if (cursorSet.past !== undefined) this.backfilling.add(cursorSet);
     this.#index.add(cursorSet);
-    this.#touch(cursorSet);
+    this.touch(cursorSet);
   }
 
   /** Changes the streams of a cursor set. */
@@ -133,7 +134,7 @@ export class CursorTable {
     if (linked) cursorSet.links.add(key);
     else cursorSet.links.delete(key);
     this.#index.link(cursorSet, key, linked);
-    this.#touch(cursorSet);
+    this.touch(cursorSet);
   }
 
   /** Removes a cursor set and stores its revision. */
@@ -159,6 +160,7 @@ export class CursorTable {
     // Streams refer to it until their next append, which may never come.
     cursorSet.cursors.clear();
     cursorSet.deleted = undefined;
+    cursorSet.atRisk = undefined;
     cursorSet.queue &&= new Queue(cursorSet.queue.settings);
   }
 
@@ -183,7 +185,7 @@ export class CursorTable {
   /** Called when all cursor sets were read from an export, or repaired. */
   restored(): void {
     for (const cursorSet of this.#byId.values()) {
-      this.#touch(cursorSet);
+      this.touch(cursorSet);
       if (isWaiting(cursorSet)) this.#withBacklog.add(cursorSet);
       if (cursorSet.isOver) continue;
       this.#withBacklog.add(cursorSet);
@@ -195,12 +197,15 @@ export class CursorTable {
     return this.#index.of(stream);
   }
 
-  /** Returns where the first message begins that a worker still has to process, or Infinity. */
-  neededFrom(stream: Stream): number {
+  /**
+   * Returns where the first message begins that a worker still has to process, or that is kept for a
+   * dead letter at this group time. Infinity without one.
+   */
+  neededFrom(stream: Stream, nowMs: number): number {
     let from = Infinity;
     for (const cursorSet of this.size === 0 ? [] : this.of(stream)) {
       const next = cursorSet.cursors.get(stream)?.position ?? beginningFor(cursorSet, stream);
-      from = Math.min(from, next ?? from);
+      from = Math.min(from, next ?? from, cursorSet.queue?.letters.heldFrom(stream, nowMs) ?? from);
       for (const retry of cursorSet.queue?.retries.get(stream) ?? []) {
         from = Math.min(from, retry.from);
       }
@@ -336,6 +341,7 @@ function isWaiting({ open, queue }: CursorSet): boolean {
 export function dropCursor(cursorSet: CursorSet, stream: Stream): void {
   cursorSet.deleted?.delete(stream);
   cursorSet.queue?.forget(stream);
+  cursorSet.queue?.letters.forget(stream, Infinity);
   const cursor = cursorSet.cursors.get(stream);
   if (cursor === undefined) return;
   if (cursor.position < stream.tail) cursorSet.open--;

@@ -15,7 +15,8 @@ import {
 } from "../export/records.ts";
 import type { GroupData } from "../group_data.ts";
 import type { StreamKey } from "../types.ts";
-import { type Cursor, CursorSet } from "./cursor_set.ts";
+import { addRisk, type Cursor, CursorSet } from "./cursor_set.ts";
+import type { OpenLetter } from "./letters.ts";
 import { Pattern } from "./pattern.ts";
 import { type Decision, Queue, type Retry, type Trouble } from "./queue.ts";
 import { Subscription } from "./subscriptions.ts";
@@ -32,6 +33,7 @@ export function* subscriptionItems(
     yield recordOf("subscription", fieldsOf(subscription));
     yield* recordsOf("subscriptionLinks", {}, subscription.links);
     yield* recordsOf("leases", {}, subscription.leases.values());
+    yield* recordsOf("groupLosses", {}, groupLossesOf(subscription));
   }
   for (const cursorSet of cursorSets.all()) {
     const queue = cursorSet.queue && { ...cursorSet.queue, ...stored(cursorSet.queue.settings) };
@@ -45,6 +47,9 @@ export function* subscriptionItems(
     yield* recordsOf("retries", {}, retriesOf(cursorSet));
     yield* recordsOf("failedEvents", {}, failedOf(cursorSet));
     yield* recordsOf("turns", {}, turnsOf(cursorSet));
+    yield* recordsOf("openLetters", {}, openLettersOf(cursorSet));
+    yield* recordsOf("adoptedLetters", {}, adoptedLettersOf(cursorSet));
+    yield* recordsOf("risks", {}, risksOf(cursorSet));
   }
   for (const [id, { revision, stampMs }] of cursorSets.gone()) {
     yield recordOf("closedCursorSet", { id, revision, stampMs });
@@ -103,7 +108,33 @@ function* turnsOf({ queue }: CursorSet) {
   for (const [generation, turn] of queue?.turns ?? []) yield { generation, turn };
 }
 
-type OfSubscription = "keys" | "subscription" | "subscriptionLinks" | "leases";
+function* openLettersOf({ queue }: CursorSet) {
+  for (const [{ key }, letters] of queue?.letters.open ?? []) {
+    for (
+      const { from, to, sinceMs, isRetried, place: { incarnation, offset } } of letters.values()
+    ) {
+      yield { key, from, to, sinceMs, isRetried, incarnation, offset };
+    }
+  }
+}
+
+function* adoptedLettersOf({ queue }: CursorSet) {
+  for (const [{ key }, ends] of queue?.letters.adopted ?? []) {
+    for (const to of ends) yield { key, to };
+  }
+}
+
+function* risksOf({ atRisk }: CursorSet) {
+  for (const [generation, risks] of atRisk ?? []) {
+    for (const [key, risk] of risks) yield { generation, key, ...risk };
+  }
+}
+
+function* groupLossesOf({ lostByGroup }: Subscription) {
+  for (const [group, messages] of lostByGroup ?? []) yield { group, messages };
+}
+
+type OfSubscription = "keys" | "subscription" | "subscriptionLinks" | "leases" | "groupLosses";
 type OfCursorSet =
   | "cursorSet"
   | "cursorSetLinks"
@@ -114,6 +145,9 @@ type OfCursorSet =
   | "retries"
   | "failedEvents"
   | "turns"
+  | "openLetters"
+  | "adoptedLetters"
+  | "risks"
   | "closedCursorSet";
 
 /** Reads the records. */
@@ -126,6 +160,8 @@ export class SubscriptionReader {
   readonly #deleted: [CursorSet, StreamKey, number][] = [];
   readonly #retries: [Queue | undefined, StreamKey, Retry][] = [];
   readonly #failed: [Queue | undefined, StreamKey, number][] = [];
+  readonly #letters: [Queue | undefined, StreamKey, OpenLetter][] = [];
+  readonly #adopted: [Queue | undefined, StreamKey, number][] = [];
 
   constructor(state: GroupData) {
     this.#state = state;
@@ -140,6 +176,11 @@ export class SubscriptionReader {
       subscriptionLinks: ({ rows }) => rows.forEach((key) => subscription?.links.add(key)),
       leases({ rows }) {
         for (const { ...lease } of rows) subscription?.leases.set(lease.generation, lease);
+      },
+      groupLosses({ rows }) {
+        if (subscription === undefined) return;
+        subscription.lostByGroup ??= new Map();
+        for (const { group, messages } of rows) subscription.lostByGroup.set(group, messages);
       },
       cursorSet: (fields) => cursorSets.put(cursorSet = cursorSetOf(fields)),
       cursorSetLinks({ rows }) {
@@ -173,6 +214,20 @@ export class SubscriptionReader {
       turns({ rows }) {
         for (const { generation, turn } of rows) cursorSet?.queue?.turns.set(generation, turn);
       },
+      openLetters: ({ rows }) => {
+        for (const { key, from, to, sinceMs, isRetried, incarnation, offset } of rows) {
+          const letter = { from, to, sinceMs, place: { incarnation, offset }, isRetried };
+          this.#letters.push([cursorSet?.queue, key, letter]);
+        }
+      },
+      adoptedLetters: ({ rows }) => {
+        for (const { key, to } of rows) this.#adopted.push([cursorSet?.queue, key, to]);
+      },
+      risks({ rows }) {
+        for (const { generation, key, ...risk } of rows) {
+          if (cursorSet !== undefined) addRisk(cursorSet, generation, key, risk);
+        }
+      },
       closedCursorSet: ({ id, revision, stampMs }) => cursorSets.remove(id, revision, stampMs),
     };
   }
@@ -196,6 +251,14 @@ export class SubscriptionReader {
     for (const [queue, key, to] of this.#failed) {
       const stream = streams.get(key);
       if (stream !== undefined) queue?.giveUp(stream, to);
+    }
+    for (const [queue, key, letter] of this.#letters) {
+      const stream = streams.get(key);
+      if (stream !== undefined) queue?.letters.add(stream, letter);
+    }
+    for (const [queue, key, to] of this.#adopted) {
+      const stream = streams.get(key);
+      if (stream !== undefined) queue?.letters.adopt(stream, to);
     }
     for (const [cursorSet, key, cursor] of this.#cursors) {
       const stream = streams.get(key);

@@ -20,6 +20,8 @@ export interface MessageCounts {
   readonly claimed: number;
 }
 
+type FindPinned = GroupData["cold"]["findPinned"];
+
 /** Number of streams to look at. The others are assumed to have as many messages each. */
 const SCANNED_MAX = 1_000;
 /** How often to improve an estimate. */
@@ -31,15 +33,16 @@ const STEPS = 4;
  */
 export function countMessages(state: GroupData, cursorSet: CursorSet): MessageCounts {
   const { queue } = cursorSet;
+  const pinned: FindPinned = (number, at) => state.cold.findPinned(number, at);
   let scanned = 0, messages = 0, claimed = 0;
   for (const [stream, { position, claimedBy, offered }] of cursorSet.cursors) {
     if (position >= stream.tail) continue;
     if (++scanned > SCANNED_MAX) break;
-    messages += countBetween(state, stream, position, stream.tail);
+    messages += countBetween(stream, position, stream.tail, pinned);
     const isClaimed = queue === undefined
       ? claimedBy === cursorSet.generation
       : claimedBy !== 0 && retryOf(queue, stream, claimedBy) === undefined;
-    if (isClaimed && claimedBy !== 0) claimed += countBetween(state, stream, position, offered);
+    if (isClaimed && claimedBy !== 0) claimed += countBetween(stream, position, offered, pinned);
   }
   const share = scanned > SCANNED_MAX ? cursorSet.open / SCANNED_MAX : 1;
   const retries = [...queue?.retries.values() ?? []].flat();
@@ -54,12 +57,17 @@ export function countMessages(state: GroupData, cursorSet: CursorSet): MessageCo
  * Counts the messages that still exist. A cursor stays in front of a StreamSnapshot until a worker has
  * loaded it, so it can be before the first message.
  */
-function countBetween({ cold }: GroupData, stream: Stream, cursor: number, to: number): number {
+export function countBetween(
+  stream: Stream,
+  cursor: number,
+  to: number,
+  pinned: FindPinned,
+): number {
   const { log } = stream;
   const from = Math.max(cursor, earliestOf(stream));
   let count = 0;
   if (log === undefined) return count;
-  for (const segment of segments(log, from, to, (number, at) => cold.findPinned(number, at))) {
+  for (const segment of segments(log, from, to, pinned)) {
     const start = Math.max(from, segment.from), end = Math.min(to, segment.to);
     if (segment.hot !== undefined) count += segment.hot.countOf(start, end);
     if (segment.cold === undefined) continue;

@@ -20,6 +20,7 @@
 import type { ParallelSettings } from "../commands.ts";
 import type { Stream } from "../stream.ts";
 import { FreeStreams } from "./free_streams.ts";
+import { Letters } from "./letters.ts";
 import { Pauses } from "./pauses.ts";
 
 /** Pause after the first failure of an event. Doubles with each further one. */
@@ -83,7 +84,9 @@ export class Queue {
   readonly #paused = new Pauses();
   /** Events that were given up, and are processed once more. */
   readonly retries = new Map<Stream, Retry[]>();
-  /** Where events end that are given up now, and how many end there. Only since command version 8. */
+  /** Only since command version 14. */
+  readonly letters = new Letters();
+  /** Where events end that were given up in command versions 8 to 13, and how many end there. */
   readonly failed = new Map<Stream, Map<number, number>>();
   #failedCount = 0;
   /** Number of further events that were given up: before version 8, or without room in `failed`. */
@@ -124,7 +127,13 @@ export class Queue {
 
   /** Number of events that are given up now. Before command version 8, of all that ever were. */
   get givenUp(): number {
-    return this.#failedCount + this.givenUpElse;
+    return this.#failedCount + this.givenUpElse + this.letters.openCount -
+      this.letters.retriedCount;
+  }
+
+  /** Number of events in `failed`. */
+  get failedCount(): number {
+    return this.#failedCount;
   }
 
   /** An event is given up. @param to where it ends */
@@ -170,6 +179,7 @@ export class Queue {
   /** There is another stream for events that are given up, or none. */
   forgetAll(): void {
     this.failed.clear();
+    this.letters.resolveIdle();
     this.#failedCount = this.givenUpElse = 0;
   }
 

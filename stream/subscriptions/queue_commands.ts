@@ -10,7 +10,8 @@ import type { CommandOf, StreamReturn } from "../commands.ts";
 import { offsetAt, positionAt } from "../gaps.ts";
 import type { GroupData } from "../group_data.ts";
 import type { OfferedStream, Outcome } from "../outcomes.ts";
-import type { Stream } from "../stream.ts";
+import { earliestOf, type Stream } from "../stream.ts";
+import { copyText } from "../text.ts";
 import { type CursorSet, enqueue, moveTo } from "./cursor_set.ts";
 import { pauseMsOf, type Queue } from "./queue.ts";
 import { ackRetry, retryOf } from "./retries.ts";
@@ -125,8 +126,7 @@ export function ackOne(
   const retry = retryOf(queue, stream, generation);
   let isLost = false;
   if (retry !== undefined) {
-    isLost = ackRetry(queue, stream, retry, position, end);
-    if (isLost && state.commandVersion >= SINCE.failureTracking) queue.giveUp(stream, retry.to);
+    isLost = ackRetry(state, queue, stream, retry, position, end);
   } else if (position > cursor.position) {
     moveTo(cursorSet, stream, cursor, position);
     queue.troubles.delete(stream);
@@ -234,12 +234,20 @@ export function applyEndPauses(
 /** Skips an event, which is in the stream for failures now, if there is one. */
 export function applyGiveUp(
   state: GroupData,
-  { id, version, key, incarnation, from, to }: CommandOf<"give_up">,
+  { id, version, key, incarnation, from, to, place: sent }: CommandOf<"give_up">,
 ): Outcome {
+  const place = sent && state.commandVersion >= SINCE.letterStatus
+    ? { ...sent, incarnation: copyText(sent.incarnation) }
+    : undefined;
   const cursorSet = state.cursorSets.get(id);
   const stream = state.streams.get(key);
   const queue = cursorSet?.version === version ? cursorSet.queue : undefined;
   const cursor = stream && cursorSet?.cursors.get(stream);
+  const open = stream?.incarnation === incarnation ? queue?.letters.get(stream, to) : undefined;
+  // A letter that a recovery has lost is written again.
+  if (open && open.place.incarnation === place?.incarnation && open.place.offset < place.offset) {
+    open.place = place;
+  }
   const isSame = stream?.incarnation === incarnation && cursor?.position === from;
   if (cursorSet === undefined || !isSame || queue?.lost.delete(stream) !== true) {
     return { ok: "done" };
@@ -249,7 +257,13 @@ export function applyGiveUp(
   queue.troubles.delete(stream);
   if (state.commandVersion < SINCE.failureTracking) queue.givenUpElse++;
   // Otherwise, nobody could retry it, and it would count for ever.
-  else if (queue.settings.deadLetters !== undefined) queue.giveUp(stream, end);
+  else if (queue.settings.deadLetters !== undefined) {
+    if (place === undefined) queue.giveUp(stream, end);
+    else if (end > earliestOf(stream)) {
+      const range = { from: Math.max(from, earliestOf(stream)), to: end };
+      queue.letters.add(stream, { ...range, sinceMs: state.stampMs, place, isRetried: false });
+    }
+  }
   again(state, cursorSet, queue, stream);
   return { ok: "done" };
 }

@@ -12,11 +12,11 @@ import type { GroupData } from "../group_data.ts";
 import type { Outcome } from "../outcomes.ts";
 import { earliestOf, type Stream } from "../stream.ts";
 import type { StreamKey } from "../types.ts";
-import { enqueue } from "./cursor_set.ts";
+import { type CursorSet, enqueue } from "./cursor_set.ts";
 import { beginningFor } from "./cursor_table.ts";
 import { EXPIRIES_MORE, type Queue, type Retry } from "./queue.ts";
 
-/** Maximum number for a subscription in a group. */
+/** Maximum number that `retry` gives a subscription in a group. */
 const RETRIES_MAX = 10_000;
 
 /**
@@ -52,18 +52,31 @@ export function applyRetry(state: GroupData, { id, version, events }: CommandOf<
     ends.add(to);
     count++;
     if (counts) queue.takeBack(stream, to);
-    queue.addRetry(stream, { from, to, claimedBy: 0, expiries: 0 });
-    // A cursor at the tail would say that the existing messages are processed.
-    const beginning = beginningFor(cursorSet, stream);
-    if (beginning !== undefined && state.commandVersion >= SINCE.retriesDuringBackfill) {
-      state.cursorSets.beginAt(cursorSet, stream, beginning, state.index, state.stampMs);
-    }
-    const cursor = cursorSet.cursors.get(stream) ??
-      { position: stream.tail, claimedBy: 0, offered: 0, sinceMs: state.stampMs };
-    if (cursor.claimedBy === 0) enqueue(cursorSet, queue, stream, cursor);
+    const letter = queue.letters.get(stream, to);
+    if (letter !== undefined) queue.letters.setRetried(letter, true);
+    queueRetry(state, cursorSet, queue, stream, { from, to });
   }
   if (queue.free.size > 0) state.cursorSets.begin(cursorSet, state.index);
   return { ok: "acked", missing };
+}
+
+/** Adds the retry of an event that has none. */
+export function queueRetry(
+  state: GroupData,
+  cursorSet: CursorSet,
+  queue: Queue,
+  stream: Stream,
+  { from, to }: Pick<Retry, "from" | "to">,
+): void {
+  queue.addRetry(stream, { from, to, claimedBy: 0, expiries: 0 });
+  // A cursor at the tail would say that the existing messages are processed.
+  const beginning = beginningFor(cursorSet, stream);
+  if (beginning !== undefined && state.commandVersion >= SINCE.retriesDuringBackfill) {
+    state.cursorSets.beginAt(cursorSet, stream, beginning, state.index, state.stampMs);
+  }
+  const cursor = cursorSet.cursors.get(stream) ??
+    { position: stream.tail, claimedBy: 0, offered: 0, sinceMs: state.stampMs };
+  if (cursor.claimedBy === 0) enqueue(cursorSet, queue, stream, cursor);
 }
 
 /** The event that a generation processes once more, if it has one. */
@@ -78,6 +91,7 @@ export function retryOf(queue: Queue, stream: Stream, generation: number): Retry
  * @returns whether it has failed for good
  */
 export function ackRetry(
+  state: GroupData,
   queue: Queue,
   stream: Stream,
   retry: Retry,
@@ -94,7 +108,29 @@ export function ackRetry(
   const retries = queue.retries.get(stream) ?? [];
   retries.splice(retries.indexOf(retry), 1);
   if (retries.length === 0) queue.retries.delete(stream);
+  noteResult(state, queue, stream, retry);
   return !isDone;
+}
+
+/** Resolves the letter of a retry that has ended, or leaves it open. */
+function noteResult(
+  { commandVersion }: GroupData,
+  queue: Queue,
+  stream: Stream,
+  { from, to }: Retry,
+): void {
+  const { letters } = queue, letter = letters.get(stream, to);
+  if (letter === undefined) {
+    // The retry began before the upgrade, or its event is deleted.
+    if (from < to && commandVersion >= SINCE.failureTracking) queue.giveUp(stream, to);
+    if (from >= to && commandVersion >= SINCE.letterStatus && to > earliestOf(stream)) {
+      letters.adopt(stream, to);
+    }
+  } else if (from >= to) letters.resolve(stream, to);
+  else {
+    letter.from = from;
+    letters.setRetried(letter, false);
+  }
 }
 
 /**
@@ -108,20 +144,40 @@ export function dropDeletedRetries(
   if (commandVersion < SINCE.droppingDeletedRetries || cursorSets.size === 0) return;
   for (const cursorSet of cursorSets.of(stream)) {
     const { queue } = cursorSet;
+    if (queue !== undefined && commandVersion >= SINCE.letterStatus) {
+      cursorSets.touch(cursorSet);
+      queue.letters.forget(stream, earliestOf(stream));
+      queue.forget(stream, (to) => to <= earliestOf(stream));
+    }
     const retries = queue?.retries.get(stream);
     if (queue === undefined || retries === undefined) continue;
     for (const retry of retries) {
       retry.from = Math.max(retry.from, Math.min(earliestOf(stream), retry.to));
     }
     // One that a worker has ends when the worker gives it back.
-    const rest = retries.filter(({ from, to, claimedBy }) => from < to || claimedBy !== 0);
-    if (rest.length > 0) {
-      queue.retries.set(stream, rest);
-      continue;
-    }
-    queue.retries.delete(stream);
-    const cursor = cursorSet.cursors.get(stream);
-    const isIdle = cursor?.claimedBy === 0 && cursor.position >= stream.tail;
-    if (isIdle) enqueue(cursorSet, queue, stream, cursor);
+    keepRetries(
+      cursorSet,
+      queue,
+      stream,
+      ({ from, to, claimedBy }) => from < to || claimedBy !== 0,
+    );
   }
+}
+
+/** Removes the other retries of a stream. No worker may have them. */
+export function keepRetries(
+  cursorSet: CursorSet,
+  queue: Queue,
+  stream: Stream,
+  stays: (retry: Retry) => boolean,
+): void {
+  const rest = queue.retries.get(stream)?.filter(stays) ?? [];
+  if (rest.length > 0) {
+    queue.retries.set(stream, rest);
+    return;
+  }
+  queue.retries.delete(stream);
+  const cursor = cursorSet.cursors.get(stream);
+  const isIdle = cursor?.claimedBy === 0 && cursor.position >= stream.tail;
+  if (isIdle) enqueue(cursorSet, queue, stream, cursor);
 }

@@ -28,7 +28,7 @@ export function dropStrays(state: GroupData, cursorSet: CursorSet): void {
   const { cursors, deleted, queue } = cursorSet;
   const tables = state.commandVersion < SINCE.droppingStrays
     ? [cursors]
-    : [cursors, deleted, queue?.failed];
+    : [cursors, deleted, queue?.failed, queue?.letters.open, queue?.letters.adopted];
   for (const table of tables) {
     for (const stream of table?.keys() ?? []) unlessLinked(state, cursorSet, stream);
   }

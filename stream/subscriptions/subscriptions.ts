@@ -21,7 +21,7 @@
  * @module
  */
 
-import type { LinkChange } from "../commands.ts";
+import type { LinkChange, Loss } from "../commands.ts";
 import { weighSubscription } from "../footprint.ts";
 import type { LeasePhase, SubscriptionSettings, SubscriptionView } from "../outcomes.ts";
 import { Tally } from "../tally.ts";
@@ -99,6 +99,9 @@ export class Subscription {
   problem = "";
   /** Group time of the first of them. Only since command version 8. */
   failingMs: number | undefined = undefined;
+  /** What groups have lost: together, with a date, and the messages of each. */
+  loss: Loss | undefined = undefined;
+  lostByGroup: Map<number, number> | undefined = undefined;
   /** Groups with new events, and the number of their backlog. */
   readonly work = new Map<number, number>();
   /** Finished backlogs by group. Later messages about them are ignored. */
@@ -170,6 +173,7 @@ export function viewOf(subscription: Subscription, lease?: Lease): SubscriptionV
   return {
     ...{ id, version, revision, settings, createdAtMs, generation, wakeId, phase, worker, untilMs },
     ...{ failures, retryMs, problem, failingMs },
+    ...(subscription.loss !== undefined && { loss: subscription.loss }),
     work: [...work.keys()],
     groups: subscription.groups && [...subscription.groups],
     ...(settings.parallel !== undefined && { workers: leases.size, group: lease?.group }),

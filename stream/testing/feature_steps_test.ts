@@ -6,6 +6,7 @@
  */
 
 import fc from "fast-check";
+import { SINCE } from "../codec/codec.ts";
 import type { Command } from "../commands.ts";
 import { originOf } from "../folds/folds.ts";
 import { offsetAt } from "../gaps.ts";
@@ -227,6 +228,13 @@ const HOME: Maker[] = [
       { type: "relink", id, links: [{ key: one(...KEYS), linked: one(true, false) }] },
       { type: "configure", id, revision, digest: "e", leaseMs: 500, parallel: parallelOf(one) },
       { type: "report_drained", id, version, group: one(3, 4), since: 2 },
+      {
+        type: "report_loss",
+        id,
+        version,
+        group: one(3, 4),
+        loss: { messages: one(1, 5), atMs: one(1, 2), key: "demo/a" },
+      },
       { type: "unsubscribe", id },
     );
   },
@@ -266,8 +274,24 @@ const ack: Maker = ({ cursorSets }, one) => {
   };
 };
 
+const PLACE = { incarnation: "f.0.1", offset: 200 };
+
+const changeLetters: Maker = (state, one) => {
+  const cursorSet = one(...state.cursorSets.all()), letters = cursorSet?.queue?.letters;
+  const stream = one(streamOf(state, one), ...letters?.open.keys() ?? []);
+  if (
+    cursorSet === undefined || stream === undefined || state.commandVersion < SINCE.letterStatus
+  ) return undefined;
+  const { id, version } = cursorSet, { key, incarnation, gaps, tail } = stream;
+  const { from, to } = one(...letters?.of(stream) ?? []) ?? { from: 0, to: tail };
+  const range = { from: offsetAt(gaps, from), until: offsetAt(gaps, to) };
+  const events = [{ key, incarnation, ...range, isTracked: one(true, false) }];
+  const action = one("retry", "replay", "discard", "forget");
+  return { type: "change_letters", id, version, action, place: PLACE, events };
+};
+
 const CURSORS: Maker[] = [
-  ...[append, append, offer, offer, offer, ack, ack, ack],
+  ...[append, append, offer, offer, offer, ack, ack, ack, changeLetters],
   ({ cursorSets, index }, one) => {
     const id = one(...IDS), known = cursorSets.get(id);
     return {
@@ -300,7 +324,8 @@ const CURSORS: Maker[] = [
     if (cursorSet === undefined || stream === undefined) return undefined;
     const { id, version, cursors } = cursorSet, { key, incarnation, tail } = stream;
     const from = cursors.get(stream)?.position ?? 0;
-    return { type: "give_up", id, version, key, incarnation, from, to: tail };
+    const place = one(undefined, PLACE, PLACE);
+    return { type: "give_up", id, version, key, incarnation, from, to: tail, place };
   },
   (state, one) => {
     const stream = streamOf(state, one), cursorSet = one(...state.cursorSets.all());

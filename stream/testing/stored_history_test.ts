@@ -389,9 +389,39 @@ const WAITING: Step[] = [
   { type: "expire", keys: ["demo/later"] },
 ];
 
-const RELEASES = [FIRST, LATER, SHARING, BEGUN, TURNS, NEWEST, WAITING];
+const MAILER = { id: "demo/mailer", version: 1 } as const;
 
-/** Applies all commands up to a release: 0 is the first one, 6 the current one. */
+/** Dead letters and lost events, of command version 14. */
+const LETTERS: Step[] = [
+  { type: "use_version", version: 14 },
+  create("demo/mails", { body: bodyOf("old") }),
+  {
+    type: "open_cursors",
+    ...MAILER,
+    revision: 1,
+    home: 3,
+    parallel,
+    links: ["demo/mails", "demo/claimed", "demo/unclaimed"],
+  },
+  create("demo/claimed", { body: bodyOf("a"), ttlSeconds: 1 }),
+  create("demo/unclaimed", { body: bodyOf("b"), ttlSeconds: 1 }),
+  { type: "offer_streams", ...MAILER, generation: 1, limit: 1 },
+  (state) => {
+    const key = "demo/mails", incarnation = incarnationOf(state, key);
+    const events = [{ key, incarnation, from: 0, until: 3, isTracked: false }];
+    const place = { incarnation: "f.0.1", offset: 200 };
+    return { type: "change_letters", ...MAILER, action: "retry", place, events };
+  },
+  { type: "expire", keys: ["demo/claimed", "demo/unclaimed"] },
+  (state) => {
+    const loss = { messages: 2, atMs: BEGAN_MS, key: "demo/json" };
+    return { type: "report_loss", id: SHARED, version: versionOf(state), group: 1, loss };
+  },
+];
+
+const RELEASES = [FIRST, LATER, SHARING, BEGUN, TURNS, NEWEST, WAITING, LETTERS];
+
+/** Applies all commands up to a release: 0 is the first one, 7 the current one. */
 export function applyHistory(state: GroupState, release: number): void {
   for (const step of RELEASES.slice(0, release + 1).flat()) {
     const command = typeof step === "function" ? step(state) : step;

@@ -8,6 +8,7 @@ import type { CommandOf, DeleteStream } from "../commands.ts";
 import type { GroupData } from "../group_data.ts";
 import type { Outcome } from "../outcomes.ts";
 import { Stream } from "../stream.ts";
+import { countLosses } from "../subscriptions/losses.ts";
 import { coarseIntervalMs, deadlineOf, isKept } from "./deadlines.ts";
 
 /** Deletes a stream, or hides it if it still has forks. */
@@ -36,7 +37,9 @@ export function applyExpire(state: GroupData, command: CommandOf<"expire">): Out
     if (stream === undefined || stream.softDeleted || deadlineOf(stream.rare) > state.stampMs) {
       continue;
     }
-    if (!isKept(stream)) retire(state, stream);
+    if (isKept(stream)) continue;
+    countLosses(state, stream, stream.tail);
+    retire(state, stream);
   }
   return { ok: "done" };
 }

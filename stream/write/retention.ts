@@ -14,6 +14,7 @@ import { tidySpare } from "../folds/spare_states.ts";
 import type { GroupData } from "../group_data.ts";
 import type { Outcome } from "../outcomes.ts";
 import { earliestOf, factsOf, rareOf, retentionOf, Stream, updateSize } from "../stream.ts";
+import { countLosses } from "../subscriptions/losses.ts";
 import { dropDeletedRetries } from "../subscriptions/retries.ts";
 import type { Bucket } from "./buckets.ts";
 
@@ -79,6 +80,7 @@ export function applyTrim(state: GroupData, { cuts }: CommandOf<"trim">): Outcom
 function deleteBefore(state: GroupData, stream: Stream, to: number): void {
   if (to <= earliestOf(stream)) return;
   state.exportHook?.preserve(stream);
+  countLosses(state, stream, to);
   state.cursorSets.trimmed(stream, to, state.index);
   const rare = rareOf(stream);
   if (rare.snapshot !== undefined) {

@@ -280,6 +280,11 @@ const EXAMPLES: Readonly<Record<string, Readonly<Record<string, Example>>>> = {
     "without a claim": UNPROVEN,
   },
   "POST /__ds/subscriptions/{id}/retry": only({ before: withSubscription, ...json({}) }),
+  "GET /__ds/subscriptions/{id}/failed": only({ before: withSubscription }),
+  "POST /__ds/subscriptions/{id}/discard": only({
+    before: withSubscription,
+    ...json({ id: "a.0" }),
+  }),
   // With the token of a webhook, this is the same as `ack`.
   "POST /__ds/subscriptions/{id}/callback": only(UNPROVEN),
   "GET /__ds/jwks.json": PUBLIC,

@@ -166,6 +166,7 @@ Deno.test("an event that fails too often is given up, and can be retried", async
   );
   const claim = following as unknown as Claim;
   assert.deepEqual(letter, {
+    tracked: true,
     stream: bad.slice(ROOT.length),
     incarnation: claim.streams[0]?.incarnation,
     offset: letter.offset,

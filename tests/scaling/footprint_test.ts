@@ -198,6 +198,26 @@ const KINDS: Record<string, Kind> = {
     add: (n) => [create(n, { key: `${keyOf(n)}/job` })],
     remove: (n) => n < 20 ? [close(n)] : [],
   },
+  "dead letters": {
+    count: 1_000,
+    before: [cursors(0, { pattern: "demo/*", parallel: { ...PARALLEL, deadLetters: "dead/all" } })],
+    add(n, state) {
+      const key = keyOf(n), [cursorSet] = state.cursorSets.matching(key);
+      const { id, version, generation: last } = cursorSet ?? assert.fail();
+      apply(state, create(n, { body: bodyOf("x".repeat(20)) }));
+      const { incarnation } = state.streams.get(key) ?? assert.fail();
+      return Array.from({ length: 20 }, (_, from): Command[] => {
+        const claim = { id, version, generation: last + from + 1 };
+        const place = { incarnation: nameOf(n, 16), offset: from };
+        return [
+          { type: "offer_streams", ...claim, limit: 1 },
+          { type: "ack", ...claim, end: { as: "failed", givesUp: true }, acks: [] },
+          { type: "give_up", id, version, key, incarnation, from, to: from + 1, place },
+        ];
+      }).flat();
+    },
+    remove: (n) => [remove(n)],
+  },
   "folds": {
     add: (n) => [create(n), { type: "fold", key: keyOf(n), settings: { ...FOLD, fold: "count" } }],
     remove: (n) => [remove(n)],

@@ -20,7 +20,28 @@ import {
   text,
   time,
 } from "../../openapi/schema.ts";
-import { RETRIED, RETRY_FROM } from "../../subscriptions/schemas.ts";
+import {
+  EVENT_ID,
+  LETTERS,
+  LOST,
+  REPLAY,
+  RETRIED,
+  RETRY_FROM,
+} from "../../subscriptions/schemas.ts";
+
+const OF_LETTERS = [
+  required(inQuery("id", text("The name of the subscription.", { examples: ["bot"] }))),
+  inQuery("bucket", text("Its bucket, if it has one.")),
+  inQuery("from", RETRY_FROM),
+];
+const LETTER_ERRORS = [
+  "invalid_subscription",
+  "subscription_not_found",
+  "invalid_offset",
+  "stream_not_found",
+  "offset_not_boundary",
+  "offset_beyond_tail",
+] as const;
 
 const STATUS = named(
   "SubscriptionStatus",
@@ -45,6 +66,7 @@ const STATUS = named(
     creator: nullable(text("The name of the token that created it.")),
     concurrency: optional(integer("How many workers it can have.")),
     workers: optional(integer("How many of them have a stream.")),
+    ...LOST,
     streams_failing: optional(integer("Streams whose next event fails.")),
     given_up: optional(integer("Events that were given up.")),
   }),
@@ -83,17 +105,21 @@ export const SUBSCRIPTION_ADMIN_SCHEMAS: Feature = {
     },
     "POST /__ursula/subscriptions/retry": {
       id: "retryEvents",
-      parameters: [
-        required(inQuery("id", text("The name of the subscription.", { examples: ["bot"] }))),
-        inQuery("bucket", text("Its bucket, if it has one.")),
-        inQuery("from", RETRY_FROM),
-      ],
+      parameters: [...OF_LETTERS, inQuery("replay", REPLAY)],
       responses: { 200: json("Workers get the events again.", RETRIED) },
-      errors: [
-        ...["invalid_subscription", "subscription_not_found", "invalid_offset"] as const,
-        ...["stream_not_found", "offset_not_boundary", "offset_beyond_tail"] as const,
-        "offset_trimmed",
-      ],
+      errors: [...LETTER_ERRORS, "offset_trimmed"],
+    },
+    "GET /__ursula/subscriptions/failed": {
+      id: "listDeadLetters",
+      parameters: OF_LETTERS,
+      responses: { 200: json("A page of letters, oldest first.", LETTERS) },
+      errors: LETTER_ERRORS,
+    },
+    "POST /__ursula/subscriptions/discard": {
+      id: "discardDeadLetter",
+      parameters: [...OF_LETTERS, required(inQuery("event", EVENT_ID))],
+      responses: { 200: json("The letter is resolved if it is in this page.", RETRIED) },
+      errors: [...LETTER_ERRORS, "subscription_claimed", "upgrade_unfinished"],
     },
     "POST /__ursula/webhook-key": {
       id: "rotateWebhookKey",

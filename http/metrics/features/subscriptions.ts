@@ -39,6 +39,16 @@ export const SUBSCRIPTION_METRICS: Section = {
       "Events that failed too often. They are in the `dead_letter_stream` of their subscription.",
     ),
     counter(
+      "ursula_subscription_messages_lost_total",
+      "subscriptions.messages_lost",
+      "Messages that a limit or an expiry has deleted before workers had processed them.",
+    ),
+    gauge(
+      "ursula_subscriptions_losing",
+      "subscriptions.losing",
+      "Subscriptions that have lost messages within the last hour.",
+    ),
+    counter(
       "ursula_subscription_wakes_total",
       "subscriptions.wakes",
       "Wakes: webhooks and events in wake streams, including those that failed.",
@@ -72,6 +82,8 @@ export function subscriptionsReport(shards: readonly ShardFacts[]): JsonObject |
     streams_failing: sum(facts, ({ streamsFailing }) => streamsFailing),
     oldest_event_ms: Math.max(...facts.map(({ oldestMs }) => oldestMs)),
     given_up: sum(facts, ({ givenUp }) => givenUp),
+    messages_lost: sum(facts, ({ lost }) => lost),
+    losing: sum(facts, ({ losing }) => losing.length),
     wakes: sum(facts, ({ wakes }) => wakes),
     deliveries: {
       delivered: sum(facts, ({ delivered }) => delivered),

@@ -1,0 +1,96 @@
+import assert from "node:assert/strict";
+import { givenJobs, JOBS } from "../../tests/fixtures/jobs.ts";
+
+const DEAD = "/v1/stream/dead/all";
+const FAILS = { acks: [], failed: { give_up: true } };
+
+/** A subscription that has given up two events. */
+async function given() {
+  const node = await givenJobs({ concurrency: 2, dead_letter_stream: "dead/all" });
+  const { json, claim, letters } = node;
+  await json("PUT", "/v1/stream/jobs/a", [1, 2]);
+  for (let count = 0; count < 2; count++) await (await claim())?.end(FAILS);
+  return {
+    ...node,
+    retry: async (body: object = {}) => (await json("POST", `${JOBS}/retry`, body)).events,
+    discard: async (at: number) =>
+      await json("POST", `${JOBS}/discard`, { id: (await letters())[at]?.id }),
+    /** The statuses, and then `given_up`. */
+    state: async () => [
+      ...(await letters()).map(({ status }) => status),
+      (await json("GET", JOBS)).given_up,
+    ],
+  };
+}
+
+Deno.test("a retry runs an open letter once, and only its success resolves it", async () => {
+  await using node = await given();
+  assert.deepEqual(await node.state(), ["open", "open", 2]);
+  assert.deepEqual([await node.retry(), await node.retry()], [2, 0]);
+  const running = await node.claim();
+  assert.equal(await node.retry({ replay: true }), 0);
+  assert.deepEqual(await node.state(), ["open", "open", 0]);
+  await running?.end();
+  await (await node.claim())?.end(FAILS);
+  assert.deepEqual(await node.state(), ["resolved", "open", 1]);
+  assert.equal(await node.retry(), 1);
+  await (await node.claim())?.end();
+  assert.deepEqual([await node.retry(), await node.retry({ replay: true })], [0, 2]);
+});
+
+Deno.test("a discard takes a queued retry back, but not one that runs", async () => {
+  await using node = await given();
+  await node.retry();
+  const running = await node.claim();
+  assert.equal((await node.discard(0)).error.code, "ALREADY_CLAIMED");
+  assert.equal((await node.discard(1)).events, 1);
+  await running?.end(FAILS);
+  assert.equal(await node.claim(), undefined);
+  assert.deepEqual([(await node.discard(0)).events, (await node.discard(0)).events], [1, 0]);
+  assert.deepEqual(await node.state(), ["resolved", "resolved", 0]);
+});
+
+Deno.test("forged letters neither break the list nor run an event early", async () => {
+  await using node = await given();
+  const [first, last] = await node.json("GET", DEAD);
+  await node.json("POST", "/v1/stream/jobs/a", 3);
+  const early = {
+    ...last,
+    offset: last.end_offset,
+    end_offset: last.end_offset.replace(/4$/, "6"),
+  };
+  const broken = [{ stream: { toString: 0 } }, { stream: "\ud800" }, { subscription: "two" }];
+  const others = broken.map((fields) => ({ ...first, ...fields }));
+  await node.json("POST", DEAD, [null, first, { ...early, tracked: undefined }, ...others]);
+  assert.equal((await node.letters()).length, 4);
+  assert.equal(await node.retry({ replay: true }), 2);
+});
+
+Deno.test("an event no longer counts as given up once its letter is deleted", async () => {
+  await using node = await given();
+  const [first] = await node.json("GET", DEAD);
+  const offset = `${JSON.stringify(first).length + 1}`.padStart(first.offset.length, "0");
+  assert.equal(await node.json("PUT", `/dead/all/snapshot/${offset}`, "none"), 0);
+  await node.clock.run(4_000);
+  assert.deepEqual(await node.state(), ["open", 1]);
+  await node.json("DELETE", DEAD);
+  await node.json("PUT", DEAD);
+  await node.clock.run(4_000);
+  assert.deepEqual(await node.state(), [0]);
+});
+
+Deno.test("queued retries outlast their letters", async () => {
+  await using node = await given();
+  await node.retry();
+  await node.json("DELETE", DEAD);
+  await node.clock.run(4_000);
+  assert.equal((await node.json("GET", JOBS)).messages_waiting, 2);
+});
+
+Deno.test("only a replay runs the letters of an earlier subscription with the same name", async () => {
+  await using node = await given();
+  await node.json("DELETE", JOBS);
+  await node.json("PUT", JOBS, node.settings);
+  assert.deepEqual(await node.state(), ["resolved", "resolved", 0]);
+  assert.deepEqual([await node.retry(), await node.retry({ replay: true })], [0, 2]);
+});

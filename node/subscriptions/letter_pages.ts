@@ -1,0 +1,195 @@
+/**
+ * Reads a dead-letter stream in pages, and asks the groups of the events for the state of each letter.
+ *
+ * @module
+ */
+
+import { joinSlices, type Unavailable } from "../../group/mod.ts";
+import type { Clock } from "../../io/mod.ts";
+import {
+  bucketOf,
+  type DeadLetter,
+  type DeadLetterList,
+  formatOffset,
+  parseOffset,
+  streamKeyOf,
+} from "../../protocol/mod.ts";
+import type { GroupAccess } from "../../shard/mod.ts";
+import {
+  type LetterEvent,
+  type LetterPlace,
+  type LetterState,
+  offsetAt,
+} from "../../stream/mod.ts";
+import { isUnavailable } from "../routing/cluster.ts";
+import { retryWhile } from "../routing/retry.ts";
+import type { Streams } from "../streams/streams.ts";
+import type { Subscriptions } from "./subscriptions.ts";
+
+/** How much of the dead-letter stream one request reads. */
+const READ_BYTES = 256 * 1024;
+/** No real incarnation looks otherwise, and a forged one may not fit into a command. */
+const INCARNATION = /^[ -~]{0,256}$/;
+
+/** What is needed to read and change letters. */
+export interface LetterAccess {
+  readonly access: GroupAccess;
+  readonly clock: Clock;
+  readonly streams: Pick<Streams, "read" | "findGroup">;
+  readonly subscriptions: Pick<Subscriptions, "find">;
+}
+
+/** A letter, for the group of its event and for clients. */
+export interface Letter {
+  readonly event: LetterEvent;
+  readonly json: Omit<DeadLetter, "status" | "retryable">;
+}
+
+/** The letters of a subscription in a part of its dead-letter stream. */
+export interface LetterPage {
+  /** Of the subscription. */
+  readonly version: number;
+  readonly letters: readonly Letter[];
+  readonly end: LetterPlace;
+  readonly more: boolean;
+}
+
+/** The letters whose events are in one group. */
+export interface GroupLetters {
+  readonly group: number;
+  readonly letters: readonly Letter[];
+  readonly states: readonly LetterState[];
+  /** False until the upgrade to command version 14 is finished. */
+  readonly isTracking: boolean;
+}
+
+/** Why there is no page. `invalid_subscription` means that it has no dead-letter stream. */
+export type PageRefusal =
+  | { readonly refused: "subscription_not_found" | "invalid_subscription" | "stream_not_found" }
+  | { readonly refused: "offset_not_boundary" }
+  | Unavailable;
+
+/**
+ * Lists the letters of a page with their status.
+ *
+ * @param id of the subscription, with its bucket
+ * @param from offset in its dead-letter stream
+ */
+export async function listLetters(
+  context: LetterAccess,
+  id: string,
+  from: number | "start",
+): Promise<DeadLetterList | PageRefusal> {
+  const page = await readPage(context, id, from);
+  if (!("letters" in page)) return page;
+  const groups = await askGroups(context, id, page.letters);
+  if (!Array.isArray(groups)) return groups;
+  const stateOf = new Map(
+    groups.flatMap(({ letters, states }) => letters.map((letter, at) => [letter, states[at]])),
+  );
+  const letters = page.letters.map((letter): DeadLetter => {
+    const state = stateOf.get(letter) ?? "gone";
+    const status = state === "resolved" || state === "gone" ? "resolved" : "open";
+    return { ...letter.json, status, retryable: state === "open" || state === "resolved" };
+  });
+  return { letters, next_offset: formatOffset(page.end.offset), more: page.more };
+}
+
+/** Reads the page at an offset, or the first one if the letters there are deleted. */
+export async function readPage(
+  { streams, subscriptions }: LetterAccess,
+  id: string,
+  from: number | "start",
+): Promise<LetterPage | PageRefusal> {
+  const found = await subscriptions.find(id, true);
+  if (isUnavailable(found)) return found;
+  if (found.subscription === undefined) return { refused: "subscription_not_found" };
+  const { version, settings: { parallel } } = found.subscription;
+  if (parallel?.deadLetters === undefined) return { refused: "invalid_subscription" };
+  const request = { key: parallel.deadLetters, isOffset: true, maxBytes: READ_BYTES, touch: false };
+  let result = await streams.read({ ...request, from });
+  while ("refused" in result && result.refused === "offset_trimmed" && result.facts) {
+    const earliest = offsetAt(result.facts.gaps, result.facts.earliest);
+    if (earliest === from) break;
+    from = earliest;
+    result = await streams.read({ ...request, from });
+  }
+  if (isUnavailable(result)) return result;
+  if (!("plan" in result)) {
+    const { refused } = result;
+    return { refused: refused === "offset_not_boundary" ? refused : "stream_not_found" };
+  }
+  const { next, messageEnd: end = next, slices, facts } = result.plan;
+  // The server's own messages are short.
+  const isOther = end > next || !facts.json;
+  const text = isOther ? "" : new TextDecoder().decode(joinSlices(slices));
+  return {
+    version,
+    letters: lettersIn(id, JSON.parse(`[${text.slice(0, -1)}]`)),
+    end: { incarnation: facts.incarnation, offset: offsetAt(facts.gaps, end) },
+    more: end < facts.tail,
+  };
+}
+
+/** Returns the states of letters, without those whose stream doesn't exist. */
+export async function askGroups(
+  context: LetterAccess,
+  id: string,
+  letters: readonly Letter[],
+): Promise<GroupLetters[] | Unavailable> {
+  const byGroup = new Map<number, Letter[]>();
+  for (const [key, own] of Map.groupBy(letters, ({ event }) => event.key)) {
+    const group = await context.streams.findGroup(key);
+    if (typeof group === "object") return group;
+    if (group === undefined) continue;
+    const others = byGroup.get(group);
+    if (others === undefined) byGroup.set(group, own);
+    else others.push(...own);
+  }
+  const results = await Promise.all(
+    Array.from(byGroup, ([group, own]) => askGroup(context, id, group, own)),
+  );
+  return results.find(isUnavailable) ?? results.filter((result) => "states" in result);
+}
+
+async function askGroup(
+  { access, clock }: LetterAccess,
+  id: string,
+  group: number,
+  letters: readonly Letter[],
+): Promise<GroupLetters | Unavailable> {
+  const question = { id, limit: 0, letters: letters.map(({ event }) => event) };
+  // Whoever has seen a letter expects to be able to retry it, and `give_up` follows at once.
+  const result = await retryWhile(
+    clock,
+    async () => await access.ask(group, "linked", question),
+    (found) => !isUnavailable(found) && found.letters?.states.includes("giving_up") === true,
+  );
+  if (isUnavailable(result)) return result;
+  // A leader with an older release ignores the letters.
+  const { states = letters.map((): LetterState => "open"), isTracking = false } = result.letters ??
+    {};
+  return { group, letters, states, isTracking };
+}
+
+/** The letters of a subscription. Anybody can write to the dead-letter stream. */
+function lettersIn(id: string, messages: readonly unknown[]): Letter[] {
+  const bucket = bucketOf(id), name = id.slice(bucket.length + 1);
+  return messages.flatMap((message): Letter[] => {
+    const { subscription, stream, incarnation, offset, end_offset, ...rest } = Object(message);
+    const hasTexts = [stream, incarnation, offset, end_offset]
+      .every((value) => typeof value === "string" && value.isWellFormed());
+    if (subscription !== name || !hasTexts || !INCARNATION.test(incarnation)) return [];
+    const key = streamKeyOf(bucket, stream);
+    const from = parseOffset(offset), until = parseOffset(end_offset);
+    if (key === undefined || typeof from !== "number" || typeof until !== "number") return [];
+    const json = {
+      // Clients make the same id for the handlers of their workers.
+      id: `${incarnation}.${from.toString(36)}`,
+      ...{ stream, incarnation, offset: formatOffset(from), end_offset: formatOffset(until) },
+      attempts: Number.isSafeInteger(rest.attempts) ? Math.max(0, rest.attempts) : 0,
+      error: typeof rest.error === "string" ? rest.error : "",
+    };
+    return [{ event: { key, incarnation, from, until, isTracked: rest.tracked === true }, json }];
+  });
+}

@@ -1,0 +1,132 @@
+/**
+ * Finds the state of dead letters, and retries or discards them, see `letters.ts`. Whoever can write to
+ * a dead-letter stream can forge letters, so nothing in them is trusted.
+ *
+ * @module
+ */
+
+import { SINCE } from "../codec/codec.ts";
+import type { CommandOf, LetterEvent } from "../commands.ts";
+import { positionAt } from "../gaps.ts";
+import type { GroupData } from "../group_data.ts";
+import type { Outcome } from "../outcomes.ts";
+import { earliestOf, type Stream } from "../stream.ts";
+import { copyText } from "../text.ts";
+import type { CursorSet } from "./cursor_set.ts";
+import { beginningFor } from "./cursor_table.ts";
+import { keepRetries, queueRetry } from "./retries.ts";
+
+/**
+ * What a group can say of a letter:
+ *
+ * - `giving_up`: it is written, but `give_up` isn't applied yet
+ * - `ahead`: workers get its event anyway, such as after a recovery that has set the cursor back
+ * - `open`: it waits for a retry or a discard
+ * - `queued`, `running`: so is its retry
+ * - `resolved`: its retry has succeeded, or it was discarded
+ * - `gone`: its event is deleted, or doesn't belong to the subscription
+ */
+export const LETTER_STATES = [
+  "giving_up",
+  "ahead",
+  "open",
+  "queued",
+  "running",
+  "resolved",
+  "gone",
+] as const;
+
+/** One of {@linkcode LETTER_STATES}. */
+export type LetterState = typeof LETTER_STATES[number];
+
+/** Where the retries of streams end, so that many letters needn't each search a long list. */
+type RetryEnds = Map<Stream, Set<number>>;
+
+/** Returns the state of each letter. */
+export function letterStates(
+  state: GroupData,
+  id: string,
+  events: readonly LetterEvent[],
+): { readonly states: LetterState[]; readonly isTracking: boolean } {
+  const cursorSet = state.cursorSets.get(id), ends: RetryEnds = new Map();
+  return {
+    states: events.map((event) => cursorSet ? stateOf(state, cursorSet, event, ends) : "gone"),
+    isTracking: cursorSet === undefined || state.commandVersion >= SINCE.letterStatus,
+  };
+}
+
+function stateOf(
+  { streams, cursorSets }: GroupData,
+  cursorSet: CursorSet,
+  event: LetterEvent,
+  retryEnds: RetryEnds,
+): LetterState {
+  const stream = streams.get(event.key), { queue } = cursorSet;
+  if (queue === undefined || stream?.incarnation !== event.incarnation) return "gone";
+  if (stream.softDeleted || !cursorSets.of(stream).includes(cursorSet)) return "gone";
+  const to = positionAt(stream.gaps, event.until), start = positionAt(stream.gaps, event.from);
+  const letter = queue.letters.get(stream, to);
+  if (start >= to || to > stream.tail || (letter?.from ?? start) < earliestOf(stream)) {
+    return "gone";
+  }
+  const retries = queue.retries.get(stream) ?? [];
+  // Workers get the retries of a stream in order.
+  if (retries[0]?.to === to && retries[0].claimedBy !== 0) return "running";
+  if (letter !== undefined) return letter.isRetried ? "queued" : "open";
+  if (!retryEnds.has(stream)) retryEnds.set(stream, new Set(retries.map(({ to }) => to)));
+  if (retryEnds.get(stream)?.has(to)) return "queued";
+  const next = cursorSet.cursors.get(stream)?.position ?? beginningFor(cursorSet, stream);
+  if (next !== undefined && next < to) {
+    return next === start && queue.lost.has(stream) ? "giving_up" : "ahead";
+  }
+  return event.isTracked || queue.letters.isAdopted(stream, to) ? "resolved" : "open";
+}
+
+/** What can be done with letters. */
+export type LetterAction = CommandOf<"change_letters">["action"];
+
+/** The states of the letters that each action changes. */
+export const CHANGED_STATES: Readonly<Record<LetterAction, readonly LetterState[]>> = {
+  retry: ["open"],
+  replay: ["open", "resolved"],
+  discard: ["open", "queued"],
+  forget: ["open"],
+};
+
+/** Changes the letters whose state allows it. Returns the state that each one had. */
+export function applyChangeLetters(
+  state: GroupData,
+  command: CommandOf<"change_letters">,
+): Outcome {
+  const { id, version, action, events } = command;
+  const cursorSet = state.cursorSets.get(id);
+  const queue = cursorSet?.version === version ? cursorSet.queue : undefined;
+  if (cursorSet === undefined || queue === undefined) return { refused: "subscription_not_found" };
+  const place = { ...command.place, incarnation: copyText(command.place.incarnation) };
+  const { letters } = queue, ends: RetryEnds = new Map();
+  const states = events.map((event): LetterState => {
+    const found = stateOf(state, cursorSet, event, ends);
+    const stream = state.streams.get(event.key);
+    if (found === "gone" && !event.isTracked) queue.takeBack(undefined, 0);
+    if (stream === undefined || found === "gone") return found;
+    const from = positionAt(stream.gaps, event.from), to = positionAt(stream.gaps, event.until);
+    const changes = CHANGED_STATES[action].includes(found);
+    const isKnown = letters.get(stream, to) !== undefined;
+    if (!event.isTracked && (changes || isKnown)) letters.adopt(stream, to);
+    if (!changes) return found;
+    if (found === "open" && !isKnown) queue.takeBack(stream, to);
+    if (action === "retry" || action === "replay") {
+      const opened = { from, to, sinceMs: state.stampMs, place, isRetried: false };
+      const letter = letters.add(stream, opened);
+      letters.setRetried(letter, true);
+      queueRetry(state, cursorSet, queue, stream, letter);
+    } else {
+      letters.resolve(stream, to);
+      ends.get(stream)?.delete(to);
+      if (found === "queued") keepRetries(cursorSet, queue, stream, (retry) => retry.to !== to);
+    }
+    return found;
+  });
+  if (queue.free.size > 0) state.cursorSets.begin(cursorSet, state.index);
+  return { ok: "letters", states };
+}

@@ -1,0 +1,106 @@
+/**
+ * Which dead letters of a subscription are open, in the group of their events.
+ *
+ * A letter that says `tracked` is open for as long as its event is in this table, so resolved ones need
+ * no memory. Letters from before command version 14 don't say so, and absence proves nothing about
+ * them. They are open until the table _adopts_ them, at their first retry or discard.
+ *
+ * @module
+ */
+
+import type { LetterPlace } from "../commands.ts";
+import type { Stream } from "../stream.ts";
+
+/** How long the `trim` of a fold keeps the event of an open letter, in ms of group time. */
+export const LETTER_HOLD_MS: number = 7 * 24 * 3_600_000;
+
+/** An event whose letter is open. */
+export interface OpenLetter {
+  /** Positions where its unprocessed part begins and ends. */
+  from: number;
+  readonly to: number;
+  /** Group time when it was opened. */
+  readonly sinceMs: number;
+  place: LetterPlace;
+  /** Whether its retry is queued or running. */
+  isRetried: boolean;
+}
+
+/** The letters of one subscription in one group, by stream and by the end of their event. */
+export class Letters {
+  readonly open = new Map<Stream, Map<number, OpenLetter>>();
+  readonly adopted = new Map<Stream, Set<number>>();
+  openCount = 0;
+  retriedCount = 0;
+  adoptedCount = 0;
+
+  get(stream: Stream, to: number): OpenLetter | undefined {
+    return this.open.get(stream)?.get(to);
+  }
+
+  of(stream: Stream): Iterable<OpenLetter> {
+    return this.open.get(stream)?.values() ?? [];
+  }
+
+  /** Opens a letter. Returns the known one if it is open already. */
+  add(stream: Stream, letter: OpenLetter): OpenLetter {
+    const known = this.get(stream, letter.to);
+    if (known !== undefined) return known;
+    this.open.set(stream, (this.open.get(stream) ?? new Map()).set(letter.to, letter));
+    this.openCount++;
+    if (letter.isRetried) this.retriedCount++;
+    return letter;
+  }
+
+  setRetried(letter: OpenLetter, isRetried: boolean): void {
+    this.retriedCount += Number(isRetried) - Number(letter.isRetried);
+    letter.isRetried = isRetried;
+  }
+
+  resolve(stream: Stream, to: number): void {
+    const letters = this.open.get(stream), letter = letters?.get(to);
+    if (letters === undefined || letter === undefined) return;
+    this.setRetried(letter, false);
+    this.openCount--;
+    letters.delete(to);
+    if (letters.size === 0) this.open.delete(stream);
+  }
+
+  /** Resolves all letters, except those whose retry has yet to end. */
+  resolveIdle(): void {
+    for (const [stream, letters] of this.open) {
+      for (const { to, isRetried } of letters.values()) if (!isRetried) this.resolve(stream, to);
+    }
+  }
+
+  isAdopted(stream: Stream, to: number): boolean {
+    return this.adopted.get(stream)?.has(to) ?? false;
+  }
+
+  adopt(stream: Stream, to: number): void {
+    if (this.isAdopted(stream, to)) return;
+    this.adopted.set(stream, (this.adopted.get(stream) ?? new Set<number>()).add(to));
+    this.adoptedCount++;
+  }
+
+  /** Forgets the events of a stream before a position. */
+  forget(stream: Stream, position: number): void {
+    for (const letter of this.of(stream)) {
+      if (letter.to <= position) this.resolve(stream, letter.to);
+      else letter.from = Math.max(letter.from, position);
+    }
+    const ends = this.adopted.get(stream);
+    if (ends === undefined) return;
+    for (const to of ends) if (to <= position && ends.delete(to)) this.adoptedCount--;
+    if (ends.size === 0) this.adopted.delete(stream);
+  }
+
+  /** Where the first event begins that a fold must keep at this group time, or Infinity. */
+  heldFrom(stream: Stream, nowMs: number): number {
+    let first = Infinity;
+    for (const { from, sinceMs } of this.of(stream)) {
+      if (from < first && nowMs < sinceMs + LETTER_HOLD_MS) first = from;
+    }
+    return first;
+  }
+}

@@ -1,0 +1,142 @@
+import assert from "node:assert/strict";
+import type { Command, LetterEvent, StreamReturn } from "../commands.ts";
+import { newSlab, sliceOf } from "../hot/log.ts";
+import { GroupState } from "../state.ts";
+import type { CursorSet } from "./cursor_set.ts";
+import { type LetterAction, type LetterState, letterStates } from "./letter_commands.ts";
+
+const GROUP = { group: 0, formation: "f0000000" };
+const OWN = { id: "/bot", version: 1 };
+const KEY = "chats/a";
+const PLACE = { incarnation: "f.0.1", offset: 200 };
+const FAILS = { as: "failed", givesUp: true } as const;
+
+/** A group with a subscription that includes so many existing events of a byte each. */
+class Given {
+  state = new GroupState(GROUP);
+  /** The letters that a leader would have written. */
+  readonly letters: LetterEvent[] = [];
+
+  constructor(version: number, count: number, isBackfilled = true) {
+    const stream = { key: KEY, contentType: "text/plain", closed: false };
+    this.run({ type: "use_version", version });
+    this.run({ type: "set_bucket", bucket: "chats", phase: "open", version: 2 });
+    this.run({ type: "create", ...stream, retention: { maxAgeSeconds: 1 } });
+    const body = { data: sliceOf(new Uint8Array(1)) };
+    for (let n = 0; n < count; n++) this.run({ type: "append", ...stream, body });
+    const parallel = { concurrency: 1, deadLetters: "dead/all" };
+    this.run({
+      type: "open_cursors",
+      ...OWN,
+      revision: 1,
+      home: 0,
+      links: [KEY],
+      parallel,
+      past: 0,
+    });
+    if (isBackfilled) this.run({ type: "backfill", ...OWN, mark: 0 });
+  }
+
+  get cursorSet(): CursorSet {
+    return this.state.cursorSets.get(OWN.id) ?? assert.fail();
+  }
+
+  get stream(): { key: string; incarnation: string } {
+    return { key: KEY, incarnation: this.state.streams.get(KEY)?.incarnation ?? "" };
+  }
+
+  get states(): LetterState[] {
+    return letterStates(this.state, OWN.id, this.letters).states;
+  }
+
+  run(command: Command): void {
+    assert.ok("ok" in this.state.apply(command, this.state.index + 1, 1_000), command.type);
+  }
+
+  work(offset: number, end: StreamReturn = { as: "done" }): void {
+    const claim = { ...OWN, generation: this.cursorSet.generation + 1 };
+    this.run({ type: "offer_streams", ...claim, limit: 1 });
+    this.run({ type: "ack", ...claim, end, acks: [{ key: KEY, offset }] });
+  }
+
+  giveUp(from: number, to = from + 1, afterLetter?: () => void): void {
+    this.work(0, FAILS);
+    const isTracked = this.state.commandVersion >= 14;
+    this.letters.push({ ...this.stream, from, until: to, isTracked });
+    afterLetter?.();
+    this.run({ type: "give_up", ...OWN, ...this.stream, from, to, place: PLACE });
+  }
+
+  change(action: LetterAction, events = this.letters): void {
+    this.run({ type: "change_letters", ...OWN, action, place: PLACE, events });
+  }
+
+  async restart(): Promise<void> {
+    const pieces = Array.from(this.state.export(), (piece) => piece.slice());
+    this.state = await GroupState.import(pieces, { ...GROUP, allocate: newSlab });
+  }
+}
+
+Deno.test("any number of letters are tracked, and resolved ones need no memory", async () => {
+  const count = 10_050, given = new Given(14, count);
+  for (let from = 0; from < count; from++) given.giveUp(from);
+  await given.restart();
+  assert.equal(given.cursorSet.queue?.givenUp, count);
+  given.change("retry");
+  for (let to = 1; to <= count; to++) given.work(to);
+  given.change("retry");
+  assert.deepEqual(new Set(given.states), new Set(["resolved"]));
+  assert.equal(given.state.cursorSets.positionFootprint(), 0);
+});
+
+Deno.test("letters of older releases are open until they are retried or discarded", async () => {
+  const given = new Given(13, 4);
+  for (const from of [0, 1, 2]) given.giveUp(from);
+  given.giveUp(3, 4, () => {
+    given.run({ type: "retry", ...OWN, events: given.letters.slice(0, 1) });
+    given.run({ type: "use_version", version: 14 });
+  });
+  assert.deepEqual(given.states, ["queued", "open", "open", "open"]);
+  given.work(1);
+  given.change("discard", given.letters.slice(1, 2));
+  given.change("retry");
+  given.work(0, FAILS);
+  given.work(4);
+  await given.restart();
+  assert.deepEqual(given.states, ["resolved", "resolved", "open", "resolved"]);
+  assert.equal(given.cursorSet.queue?.givenUp, 1);
+  given.run({ type: "trim", cuts: [{ ...given.stream, to: 4 }] });
+  assert.equal(given.state.cursorSets.positionFootprint(), 0);
+});
+
+Deno.test("a letter isn't run before its event is given up", () => {
+  const given = new Given(14, 1);
+  given.giveUp(0, 1, () => {
+    given.change("replay");
+    assert.deepEqual(given.states, ["giving_up"]);
+  });
+  assert.deepEqual(given.states, ["open"]);
+});
+
+Deno.test("a retry continues where the last one has failed", () => {
+  const given = new Given(14, 3);
+  given.giveUp(0, 3);
+  given.change("retry");
+  given.work(2, FAILS);
+  given.change("retry");
+  const retries = [...given.cursorSet.queue?.retries.values() ?? []].flat();
+  assert.deepEqual(retries.map(({ from }) => from), [2]);
+});
+
+Deno.test("events count as lost since command version 14, also before a backfill finds them", () => {
+  for (const [version, lost] of [[13, undefined], [14, 2]] as const) {
+    for (const isBackfilled of [false, true]) {
+      const given = new Given(version, 3, isBackfilled);
+      for (const to of [1, 2, 2]) given.run({ type: "trim", cuts: [{ ...given.stream, to }] });
+      assert.equal(given.cursorSet.loss?.messages, lost);
+      given.run({ type: "delete", key: KEY });
+      assert.equal(given.cursorSet.loss?.messages, lost);
+      assert.equal(given.state.cursorSets.positionFootprint(), 0);
+    }
+  }
+});

@@ -1,0 +1,123 @@
+/**
+ * Counts the events that a limit or an expiry deletes before workers have processed them.
+ *
+ * A worker may have read an event before it is deleted, and still finish it. Such events are _at risk_,
+ * and only count if the lease ends without their acknowledgement. The leader reports the total of its
+ * group to the subscription's home, so that one group can answer for all.
+ *
+ * @module
+ */
+
+import { SINCE } from "../codec/codec.ts";
+import type { CommandOf } from "../commands.ts";
+import { offsetAt } from "../gaps.ts";
+import type { GroupData } from "../group_data.ts";
+import type { Outcome } from "../outcomes.ts";
+import { noneKnown } from "../read/boundaries.ts";
+import { olderThan } from "../read/times.ts";
+import { earliestOf, type Stream } from "../stream.ts";
+import { copyText } from "../text.ts";
+import type { StreamKey } from "../types.ts";
+import { addRisk, type CursorSet } from "./cursor_set.ts";
+import { beginningFor } from "./cursor_table.ts";
+import { countBetween } from "./message_counts.ts";
+import { retryOf } from "./retries.ts";
+
+/** A worker reads a little after its claim, and so also gets the events of this time. */
+const READ_DELAY_MS = 1_000;
+
+/** Call this before the messages of a stream before a position are deleted without anybody asking. */
+export function countLosses(state: GroupData, stream: Stream, position: number): void {
+  if (state.commandVersion < SINCE.countingLosses || state.cursorSets.size === 0) return;
+  for (const cursorSet of state.cursorSets.of(stream)) {
+    state.cursorSets.touch(cursorSet);
+    const lose = (from: number, to: number, generation: number): void =>
+      loseRange(state, cursorSet, stream, from, Math.min(to, position), generation);
+    const { queue } = cursorSet, cursor = cursorSet.cursors.get(stream);
+    const claimedBy = cursor?.claimedBy ?? 0;
+    const retry = queue && claimedBy !== 0 ? retryOf(queue, stream, claimedBy) : undefined;
+    if (retry !== undefined) lose(retry.from, retry.to, claimedBy);
+    for (const { from, to } of queue?.letters.of(stream) ?? []) {
+      if (to !== retry?.to) lose(from, to, 0);
+    }
+    const from = cursor?.position ?? beginningFor(cursorSet, stream) ?? stream.tail;
+    const isClaimed = cursor !== undefined && claimedBy !== 0 &&
+      (queue === undefined ? claimedBy === cursorSet.generation : retry === undefined);
+    const readTo = isClaimed
+      ? Math.max(from, cursor.offered, olderThan(stream, cursorSet.offeredMs + READ_DELAY_MS))
+      : from;
+    lose(from, readTo, claimedBy);
+    lose(readTo, stream.tail, 0);
+  }
+}
+
+/** @param generation the one that may have read these events, or 0 */
+function loseRange(
+  { stampMs }: GroupData,
+  cursorSet: CursorSet,
+  stream: Stream,
+  start: number,
+  end: number,
+  generation: number,
+): void {
+  const first = Math.max(start, earliestOf(stream)), { key, gaps } = stream;
+  if (first >= end) return;
+  // Replicas differ in what they have pinned.
+  const messages = Math.max(1, countBetween(stream, first, end, noneKnown));
+  if (generation === 0) return addLoss(cursorSet, key, messages, stampMs);
+  const [from, to] = [offsetAt(gaps, first), offsetAt(gaps, end)];
+  addRisk(cursorSet, generation, key, { from, to, messages });
+}
+
+function addLoss(cursorSet: CursorSet, key: StreamKey, messages: number, atMs: number): void {
+  cursorSet.loss = { messages: (cursorSet.loss?.messages ?? 0) + messages, atMs, key };
+}
+
+/** Takes acknowledged events out of risk. With `end`, the generation's other ones are lost. */
+export function settleRisks(
+  { stampMs }: GroupData,
+  cursorSet: CursorSet,
+  { generation, acks, end }: Pick<CommandOf<"ack">, "generation" | "acks" | "end">,
+): void {
+  const { atRisk } = cursorSet, risks = atRisk?.get(generation);
+  if (atRisk === undefined || risks === undefined) return;
+  for (const { key, offset } of acks) {
+    const risk = risks.get(key);
+    if (risk === undefined || offset <= risk.from) continue;
+    const share = (risk.to - offset) / (risk.to - risk.from);
+    const messages = Math.max(1, Math.round(share * risk.messages));
+    if (offset >= risk.to) risks.delete(key);
+    else risks.set(key, { from: offset, to: risk.to, messages });
+  }
+  if (end === undefined && risks.size > 0) return;
+  for (const [key, { messages }] of risks) addLoss(cursorSet, key, messages, stampMs);
+  atRisk.delete(generation);
+  if (atRisk.size === 0) cursorSet.atRisk = undefined;
+}
+
+/** After a recovery, no worker can acknowledge what it had. */
+export function loseAllAtRisk(state: GroupData): void {
+  for (const cursorSet of state.cursorSets.all()) {
+    for (const generation of cursorSet.atRisk?.keys() ?? []) {
+      settleRisks(state, cursorSet, { generation, acks: [], end: { as: "expired" } });
+    }
+  }
+}
+
+/** In the home group: notes the total of a group. Returns how many of these messages are news. */
+export function applyReportLoss(
+  { subscriptions }: GroupData,
+  { id, version, group, loss }: CommandOf<"report_loss">,
+): Outcome {
+  const subscription = subscriptions.change(id);
+  if (subscription?.version !== version) return { ok: "counted", messages: 0 };
+  const known = subscription.lostByGroup?.get(group) ?? 0;
+  if (loss.messages === known) return { ok: "counted", messages: 0 };
+  // A report can be late, and a recovery can set a group back.
+  const added = Math.max(0, loss.messages - known);
+  (subscription.lostByGroup ??= new Map()).set(group, known + added);
+  const before = subscription.loss;
+  const { atMs, key } = before !== undefined && before.atMs > loss.atMs ? before : loss;
+  subscription.loss = { messages: (before?.messages ?? 0) + added, atMs, key: copyText(key) };
+  return { ok: "counted", messages: added };
+}
