@@ -52,7 +52,12 @@ export type {
   PatternReader,
   Position,
 } from "./reading/pattern.ts";
-export type { FailedEvent, FailedOptions, Retried } from "./workers/dead_letters.ts";
+export type {
+  FailedEvent,
+  FailedOptions,
+  Retried,
+  RetryEventsOptions,
+} from "./workers/dead_letters.ts";
 export type { MessageCounts, SubscriptionInfo } from "./workers/info.ts";
 export type {
   DeliveryOptions,

@@ -1,5 +1,5 @@
 /**
- * Reads and retries dead letters: the events that a subscription has given up.
+ * Reads, retries and discards dead letters: the events that a subscription has given up.
  *
  * @module
  */
@@ -10,10 +10,15 @@ import { ignoreErrors, STREAM_DELETED } from "../errors.ts";
 import { Stream } from "../resources/stream.ts";
 import type { Connection } from "../transport/connection.ts";
 import type { RequestOptions } from "../transport/request.ts";
+import { eventId } from "./event_id.ts";
 import type { SubscriptionJson } from "./info.ts";
 
 /** An event that was given up. */
 export interface FailedEvent<T = unknown> {
+  /** The id that handlers get for it. */
+  readonly id: string;
+  /** `resolved` after a retry has succeeded, after `discard()`, or once the event is deleted. */
+  readonly status: "open" | "resolved";
   /** Name of its stream, such as `shop/orders`. */
   readonly stream: string;
   /** The message, or undefined if it doesn't exist any more. */
@@ -28,6 +33,12 @@ export interface FailedEvent<T = unknown> {
 export interface FailedOptions extends RequestOptions {
   /** Only events that were given up after an earlier `retry()`: the `offset` that it returned. */
   readonly from?: string | undefined;
+}
+
+/** Options of `retry()`. */
+export interface RetryEventsOptions extends FailedOptions {
+  /** Also runs the events of resolved letters again. @default false */
+  readonly replay?: boolean | undefined;
 }
 
 /** What workers get again. */
@@ -51,6 +62,13 @@ interface Letter {
   readonly error: string;
 }
 
+type ListedLetter = Omit<Letter, "subscription"> & Pick<FailedEvent, "id" | "status">;
+
+/** A page of letters. */
+interface LettersJson extends Pick<RetryJson, "next_offset" | "more"> {
+  readonly letters: readonly ListedLetter[];
+}
+
 /** Errors of messages that don't exist any more. */
 const GONE = [
   ...STREAM_DELETED,
@@ -59,7 +77,7 @@ const GONE = [
   "offset_not_boundary",
 ] as const;
 
-/** The response to one request of `retry()`. */
+/** The response to one request of `retry()` or `discard()`. */
 interface RetryJson {
   readonly events: number;
   readonly gone: number;
@@ -71,42 +89,83 @@ interface RetryJson {
 export async function* failedEvents<T>(
   connection: Connection,
   path: string,
-  { from, signal }: FailedOptions,
+  options: FailedOptions,
 ): AsyncGenerator<FailedEvent<T>, void, void> {
-  const { id, dead_letter_stream: name } = await connection.json<SubscriptionJson>(path, {
-    signal,
-  });
-  if (!name) return;
-  const letters = new Stream<Letter>(connection, name).open({
-    from,
-    live: false,
-    signal,
-    // Somebody has removed old ones in this way.
-    onSnapshot: () => {},
-  });
+  const { signal } = options;
+  const found = await connection.json<SubscriptionJson>(path, { signal });
+  if (!found.dead_letter_stream) return;
+  // Servers have counted losses for as long as they have listed letters.
+  const letters = found.messages_lost === undefined
+    ? storedLetters(new Stream(connection, found.dead_letter_stream), found.id, options)
+    : listedLetters(connection, path, options);
   for await (const letter of letters) {
-    // Several subscriptions can have the same stream for this.
-    if (letter.subscription !== id) continue;
-    const { stream, incarnation, offset, end_offset: before, attempts, error } = letter;
+    const { id, status, stream, incarnation, offset, end_offset: before, attempts, error } = letter;
     const page = await ignoreErrors(
       GONE,
       new Stream<T>(connection, stream).last(1, { before, incarnation, signal }),
     );
     const message = page?.start === offset ? page.messages[0] : undefined;
-    yield { stream, message, error, attempts };
+    yield { id, status, stream, message, error, attempts };
+  }
+}
+
+async function* listedLetters(
+  connection: Connection,
+  path: string,
+  { from, signal }: FailedOptions,
+): AsyncGenerator<ListedLetter, void, void> {
+  for (let offset = from ? offsetFor(from) : "-1", more = true; more;) {
+    const url = `${path}/failed?from=${encodeURIComponent(offset)}`;
+    const page = await connection.json<LettersJson>(url, { signal }, "letters", "next_offset");
+    yield* page.letters;
+    ({ next_offset: offset, more } = page);
+  }
+}
+
+/** For servers of older releases, which never resolve a letter. */
+async function* storedLetters(
+  stream: Stream<Letter>,
+  subscription: string,
+  { from, signal }: FailedOptions,
+): AsyncGenerator<ListedLetter, void, void> {
+  // Somebody may have removed old ones with a snapshot.
+  for await (const letter of stream.open({ from, live: false, signal, onSnapshot: () => {} })) {
+    // Several subscriptions can have the same stream for this.
+    if (letter.subscription !== subscription) continue;
+    yield { ...letter, id: eventId(letter.incarnation, letter.offset), status: "open" };
   }
 }
 
 /** @param path path of the subscription */
-export async function retryEvents(
+export function retryEvents(
   connection: Connection,
   path: string,
+  options: RetryEventsOptions,
+): Promise<Retried> {
+  return changeLetters(connection, `${path}/retry`, { replay: options.replay }, options);
+}
+
+/** @param path path of the subscription */
+export async function discardEvent(
+  connection: Connection,
+  path: string,
+  id: string,
+  { signal }: RequestOptions,
+): Promise<boolean> {
+  return (await changeLetters(connection, `${path}/discard`, { id }, { signal })).events > 0;
+}
+
+/** Sends a request for each page of the dead-letter stream. */
+async function changeLetters(
+  connection: Connection,
+  path: string,
+  fields: object,
   { from, signal }: FailedOptions,
 ): Promise<Retried> {
   let events = 0, gone = 0, offset = from && offsetFor(from);
   while (true) {
-    const request = { method: "POST", body: toJson({ from: offset }), signal };
-    const part = await connection.json<RetryJson>(`${path}/retry`, request, "next_offset");
+    const request = { method: "POST", body: toJson({ ...fields, from: offset }), signal };
+    const part = await connection.json<RetryJson>(path, request, "next_offset");
     events += part.events;
     gone += part.gone;
     offset = part.next_offset;

@@ -6,6 +6,7 @@ Deno.test("failed() leaves out other subscriptions that have the same stream for
     JSON.stringify({
       subscription,
       stream: `${subscription}/1`,
+      incarnation: "f.0.1",
       offset: "0",
       error: "broken",
       attempts: 3,
@@ -26,6 +27,13 @@ Deno.test("failed() leaves out other subscriptions that have the same stream for
     ...letters.map(() => failure(404, "stream_not_found")),
   ]);
   assert.deepEqual(await Array.fromAsync(ursula.subscription("orders").failed()), [
-    { stream: "orders/1", message: undefined, error: "broken", attempts: 3 },
+    {
+      id: "f.0.1.0",
+      status: "open",
+      stream: "orders/1",
+      message: undefined,
+      error: "broken",
+      attempts: 3,
+    },
   ]);
 });

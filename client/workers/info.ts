@@ -16,8 +16,10 @@ export interface SubscriptionInfo {
   readonly running: number;
   /** Number of streams whose next event has failed and is tried again. Only with `concurrency`. */
   readonly failing: number;
-  /** Number of events that are given up now. Those that are retried don't count. */
+  /** Number of open dead letters, without those whose retry is queued or running. */
   readonly givenUp: number;
+  /** Number of messages that limits and expiries have ever deleted unprocessed. Can be estimated. */
+  readonly lost: number;
   /**
    * Counts of messages: how many wait for a worker, are processed now, and are given up. Very old ones
    * are estimated. Undefined while some nodes have an older release.
@@ -51,6 +53,7 @@ export interface SubscriptionJson {
   readonly streams_failing: number;
   readonly workers: number;
   readonly given_up: number;
+  readonly messages_lost?: number;
   readonly messages_waiting?: number;
   readonly messages_running?: number;
   readonly last_error?: string | null;
@@ -71,6 +74,7 @@ export async function infoOf(
     running: found.workers,
     failing: found.streams_failing,
     givenUp: found.given_up,
+    lost: found.messages_lost ?? 0,
     messages: waiting === undefined ? undefined : { waiting, running, failed: found.given_up },
     lastError: found.last_error ?? undefined,
     failingSince: since ? new Date(since) : undefined,

@@ -2,11 +2,13 @@ import type { Connection } from "../transport/connection.ts";
 import type { RequestOptions } from "../transport/request.ts";
 import { claimNext } from "./claim.ts";
 import {
+  discardEvent,
   type FailedEvent,
   failedEvents,
   type FailedOptions,
   type Retried,
   retryEvents,
+  type RetryEventsOptions,
 } from "./dead_letters.ts";
 import type {
   EventHandler,
@@ -103,15 +105,21 @@ export interface Subscription {
   /** Returns how its workers get on, or undefined if it doesn't exist. */
   info(options?: RequestOptions): Promise<SubscriptionInfo | undefined>;
   /**
-   * Reads the events that were given up, oldest first, also those that were retried. Each needs a
+   * Reads the events that were given up, oldest first, both open and resolved ones. Each needs a
    * request.
    */
   failed<T = unknown>(options?: FailedOptions): AsyncGenerator<FailedEvent<T>, void, void>;
   /**
-   * Lets workers process the events once more that were given up, also those that were retried
-   * before, unless you say where to begin. There is one more attempt.
+   * Gives each open dead letter one more attempt. Success resolves it, and a failure leaves it open.
+   * Servers of older releases take all letters as open.
    */
-  retry(options?: FailedOptions): Promise<Retried>;
+  retry(options?: RetryEventsOptions): Promise<Retried>;
+  /**
+   * Resolves a dead letter without running its event. Returns false if no open letter has this id.
+   *
+   * @throws {UrsulaError} `ALREADY_CLAIMED` while a worker has the event
+   */
+  discard(id: string, options?: RequestOptions): Promise<boolean>;
   /** Deletes the subscription, but no events. Returns true even if it didn't exist. */
   delete(options?: RequestOptions): Promise<boolean>;
   /** Gets the new events, unless there are none or another worker has them. */
@@ -151,6 +159,7 @@ export function subscriptionOf(connection: Connection, id: string): Subscription
     info: (options = {}) => infoOf(connection, path, options),
     failed: (options = {}) => failedEvents(connection, path, options),
     retry: (options = {}) => retryEvents(connection, path, options),
+    discard: (id, options = {}) => discardEvent(connection, path, id, options),
     async claim(options = {}) {
       const claim = await claimNext(connection, path, options);
       return claim && wakeOf({ connection, path: `${path}/ack`, claim });

@@ -17,7 +17,7 @@ Deno.test("programs see events that were given up, and retry them", async () => 
   await stream.create();
   for (const item of ["tea", "glass", "cups"]) await stream.append({ item });
   const messages = { waiting: 0, running: 0, failed: 0 };
-  const none = { waiting: 0, running: 0, failing: 0, givenUp: 0 };
+  const none = { waiting: 0, running: 0, failing: 0, givenUp: 0, lost: 0 };
   const idle = { ...none, messages, lastError: undefined, failingSince: undefined };
   assert.deepEqual(await packer.info(), {
     ...idle,
@@ -44,7 +44,10 @@ Deno.test("programs see events that were given up, and retry them", async () => 
   });
 
   const failed = await Array.fromAsync(packer.failed<{ item: string }>());
+  const id = `${(await stream.info())?.incarnation}.f`;
   assert.deepEqual(failed, [{
+    id,
+    status: "open",
     stream: "parcels/1",
     message: { item: "glass" },
     error: "Error: it is broken",
@@ -60,6 +63,11 @@ Deno.test("programs see events that were given up, and retry them", async () => 
   assert.equal((await packer.retry({ from: offset })).events, 0);
   stop.abort();
   await work;
+  assert.deepEqual(await Array.fromAsync(packer.failed(), ({ status }) => status), ["resolved"]);
+  assert.equal((await packer.retry()).events, 0);
+  assert.equal((await packer.retry({ replay: true })).events, 1);
+  assert.deepEqual([await packer.discard(id), await packer.discard(id)], [true, false]);
+  assert.deepEqual(await packer.info(), idle);
 
   await stream.delete();
   const [gone] = await Array.fromAsync(packer.failed());
