@@ -6,6 +6,7 @@ import {
   type BackupObjects,
   type BusyStreamList,
   type ColdFlushed,
+  type DeadLetterList,
   type ErrorCode,
   ERRORS,
   type EventsRetried,
@@ -222,9 +223,27 @@ export class NodeClient {
     return this.#unlessOld(this.#act("POST", ADMIN_PATHS.resumeWebhooks));
   }
 
-  /** Not repeated: a second request finds the same events. */
-  retryEvents(bucket: string | null, id: string, from: string): Promise<EventsRetried> {
-    return this.#unlessOld(this.#act("POST", ADMIN_PATHS.retryEvents(bucket, id, from)));
+  /** Not repeated: a second request can find the same events. */
+  retryEvents(
+    bucket: string | null,
+    id: string,
+    from: string,
+    isReplay: boolean,
+  ): Promise<EventsRetried> {
+    return this.#unlessOld(this.#act("POST", ADMIN_PATHS.retryEvents(bucket, id, from, isReplay)));
+  }
+
+  discardEvent(
+    bucket: string | null,
+    id: string,
+    from: string,
+    event: string,
+  ): Promise<EventsRetried> {
+    return this.#unlessOld(this.#act("POST", ADMIN_PATHS.discardEvent(bucket, id, from, event)));
+  }
+
+  deadLetters(bucket: string | null, id: string, from: string): Promise<DeadLetterList> {
+    return this.#unlessOld(this.#act("GET", ADMIN_PATHS.deadLetters(bucket, id, from)));
   }
 
   folds(): Promise<FoldList> {

@@ -319,18 +319,21 @@ export function buildProgram(
     new Argument(
       "[action]",
       "resume: let go of the webhooks and messages for later that a recovery holds back; " +
-        "failed: show events that were given up; retry: process them again",
+        "failed: show events that were given up; retry: process the open ones again; " +
+        "discard: resolve one without processing it",
     ).choices(SUBSCRIPTION_ACTIONS),
-    new Argument("[subscription]", "with failed and retry: its name"),
+    new Argument("[subscription]", "with failed, retry and discard: its name"),
+    new Argument("[event]", "with discard: the id that failed shows"),
     flag(
       "--bucket <bucket>",
-      "with retry: the bucket of the subscription, if it has one; " +
+      "with failed, retry and discard: the bucket of the subscription, if it has one; " +
         "with resume: only let go of the messages for later in this bucket",
     ),
     flag(
       "--from <offset>",
       "with failed and retry: begin at this offset of its stream for failures",
     ),
+    flag("--replay", "with retry: also process the events again that are resolved"),
     DRY_RUN,
   ], subscriptions);
   verb("folds", "show which streams are folded, and which folds failed", [], folds);

@@ -1,4 +1,3 @@
-import { offsetFor } from "../../client/encoding/offsets.ts";
 import type { SubscriptionStatus } from "../../protocol/mod.ts";
 import { CallError, type NodeClient } from "../client.ts";
 import type { Context } from "../context.ts";
@@ -9,40 +8,42 @@ import { CliError, messageOf, UsageError } from "../errors.ts";
 import { LongCommand } from "../long_command.ts";
 import { duration, plural, type Screen, table } from "../output.ts";
 import { askInTurn } from "../turns.ts";
+import { discard, failed, type LetterOptions, retry } from "./dead_letters.ts";
 
 /** What `subscriptions` can do besides listing. */
-export const SUBSCRIPTION_ACTIONS = ["resume", "failed", "retry"] as const;
+export const SUBSCRIPTION_ACTIONS = ["resume", "failed", "retry", "discard"] as const;
 
 interface ChangeOptions {
   readonly dryRun?: boolean;
 }
 
-interface RetryOptions extends ChangeOptions {
-  readonly bucket?: string;
-  readonly from?: string;
-}
-
 const HEAD = ["SUBSCRIPTION", "BUCKET", "TYPE", "STATE", " PENDING", " MESSAGES", "WAITING"];
 const LAST = ["HOLDER", "NEXT ATTEMPT", "LAST ERROR"];
 
-/** Lists all subscriptions or events that failed, retries these, or sends webhooks that are held back. */
+/** Lists all subscriptions, looks after dead letters, or sends webhooks that are held back. */
 export async function subscriptions(
   context: Context,
   action: typeof SUBSCRIPTION_ACTIONS[number] | undefined,
   id: string | undefined,
-  options: RetryOptions,
+  event: string | undefined,
+  options: LetterOptions,
 ): Promise<void> {
   const { screen } = context;
   const { dryRun } = options;
-  if ((action === "retry" || action === "failed") !== (id !== undefined)) {
-    throw new UsageError("only failed and retry need the name of a subscription");
+  if ((action !== undefined && action !== "resume") !== (id !== undefined)) {
+    throw new UsageError("only failed, retry and discard need the name of a subscription");
   }
+  if ((action === "discard") !== (event !== undefined)) {
+    throw new UsageError("discard needs the id of an event, and other actions take none");
+  }
+  if (options.replay && action !== "retry") throw new UsageError("--replay: only for retry");
+  if (id !== undefined && event !== undefined) return await discard(context, id, event, options);
+  if (action === "retry" && id !== undefined) return await retry(context, id, options);
   if (action === "failed" && id !== undefined) return await failed(context, id, options);
   if (action === "resume" && options.bucket !== undefined) {
     return await resumeBucket(context, options.bucket, dryRun === true);
   }
   const { nodes } = await context.cluster();
-  if (action === "retry" && id !== undefined) return await retry(context, nodes, id, options);
   if (action === "resume" && dryRun !== true) return await resume(screen, nodes);
   const { subscriptions, held_messages } = await askInTurn(nodes, (node) => node.subscriptions());
   if (action === "resume") {
@@ -56,60 +57,6 @@ export async function subscriptions(
   await screen.result({ subscriptions });
   const rows = subscriptions.map(cellsOf);
   for (const line of table([...HEAD, ...LAST], rows)) await screen.line(line);
-}
-
-/** Prints the events that were given up, and why. */
-async function failed(context: Context, id: string, { bucket, from }: RetryOptions): Promise<void> {
-  if (bucket !== undefined) {
-    throw new UsageError(
-      "--bucket: failed can't show these events; print the dead_letter_stream with cat",
-    );
-  }
-  const { screen } = context;
-  for await (const event of (await context.streams()).subscription(id).failed({ from })) {
-    const { stream, message, error } = event;
-    const text = message instanceof Uint8Array ? new TextDecoder().decode(message) : undefined;
-    await screen.result({ ...event, message: text ?? message });
-    const shown = message === undefined ? "(deleted)" : text ?? JSON.stringify(message);
-    await screen.line(`${stream}: ${error}: ${shown}`);
-  }
-}
-
-/** Lets workers have events again that were given up. */
-async function retry(
-  context: Context,
-  nodes: readonly NodeClient[],
-  id: string,
-  { bucket: named, from = "-1", dryRun }: RetryOptions,
-): Promise<void> {
-  const { screen } = context;
-  const bucket = named ?? null;
-  if (dryRun === true) {
-    const { subscriptions } = await askInTurn(nodes, (node) => node.subscriptions());
-    const found = subscriptions.find((one) => one.id === id && one.bucket === bucket);
-    await screen.result({ given_up: found?.given_up ?? 0, dry_run: true });
-    return await screen.line(`up to ${plural(found?.given_up ?? 0, "event")} would be retried`);
-  }
-  let events = 0, gone = 0, next = offsetFor(from);
-  using _command = new LongCommand(context, {
-    nextStep: () => `to retry the rest, run this again with --from ${next}`,
-  });
-  for (let more = true; more;) {
-    const part = await askInTurn(nodes, (node) => node.retryEvents(bucket, id, next));
-    events += part.events;
-    gone += part.gone;
-    next = part.next_offset;
-    more = part.more;
-    screen.progress(`${plural(events, "event")} retried`);
-  }
-  await screen.result({ events, gone, next_offset: next });
-  await screen.line(`workers get ${plural(events, "event")} again`);
-  if (gone > 0) {
-    await screen.line(
-      `skipped ${plural(gone, "event")}: already waiting, or deleted, such as by trim or a limit`,
-    );
-  }
-  await screen.line(`to retry only later ones next time, use --from ${next}`);
 }
 
 async function resume(screen: Screen, nodes: readonly NodeClient[]): Promise<void> {
@@ -192,6 +139,7 @@ function cellsOf(subscription: SubscriptionStatus): string[] {
   const problems = [
     ...(last_error === null ? [] : [last_error + since]),
     ...(given_up === 0 ? [] : [`${plural(given_up, "event")} given up`]),
+    ...lossOf(subscription),
   ];
   return [
     id,
@@ -205,6 +153,12 @@ function cellsOf(subscription: SubscriptionStatus): string[] {
     next_attempt_at === null ? "-" : withoutMs(next_attempt_at),
     problems.join(", ") || "-",
   ];
+}
+
+function lossOf({ messages_lost, last_lost_at, last_lost_stream }: SubscriptionStatus): string[] {
+  if (!messages_lost || !last_lost_at) return [];
+  const last = `last in ${last_lost_stream} at ${withoutMs(last_lost_at)}`;
+  return [`${plural(messages_lost, "event")} lost (${last})`];
 }
 
 function withoutMs(date: string): string {

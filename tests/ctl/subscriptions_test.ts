@@ -85,9 +85,27 @@ Deno.test("subscriptions failed prints the events that were given up, and why", 
   await work;
   const args = ["subscriptions", "failed", "packer", "--url", server.url];
   const { stdout, stderr } = await ctl(args);
-  assert.equal(stdout, 'parcels/1: Error: it is broken: {"item":"glass"}\n', stderr);
+  const id = `${(await stream.info())?.incarnation}.0`;
+  assert.equal(stdout, `${id} open parcels/1: Error: it is broken: {"item":"glass"}\n`, stderr);
   assert.deepEqual(JSON.parse((await ctl([...args, "--json"])).stdout).message, { item: "glass" });
   assert.equal((await ctl([...args, "--bucket", "demo"])).code, 1);
+
+  const stdin = JSON.stringify({
+    nodes: [{ id: 1, http_url: server.url, admin_url: server.adminUrl }],
+  });
+  const act = (...args: string[]) => ctl(["subscriptions", ...args, "--config", "-"], { stdin });
+  const counted = async (...flags: string[]) =>
+    JSON.parse((await act("retry", "packer", "--dry-run", "--json", ...flags)).stdout).given_up;
+  const letters = ursula.stream(streams.deadLetterStream);
+  const { offset } = await letters.append((await letters.last(1)).messages[0]);
+  assert.match((await act("discard", "packer", id, "--dry-run")).stdout, /would be discarded/);
+  assert.deepEqual([await counted(), await counted("--from", offset)], [1, 0]);
+  assert.match((await act("discard", "packer", id)).stdout, /is discarded/);
+  assert.match((await act("discard", "packer", id)).stdout, /is already resolved/);
+  assert.match((await act("discard", "packer", "typo")).stderr, /has no dead letter typo/);
+  assert.deepEqual([await counted(), await counted("--replay")], [0, 1]);
+  assert.match((await act("retry", "packer", "--replay")).stdout, /get 1 event again/);
+  assert.equal(await counted("--replay"), 0);
 });
 
 Deno.test("subscriptions resume explains why webhooks were paused", async () => {

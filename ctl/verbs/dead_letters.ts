@@ -1,0 +1,124 @@
+/**
+ * The actions of `subscriptions` for events that were given up.
+ *
+ * @module
+ */
+
+import { offsetFor } from "../../client/encoding/offsets.ts";
+import type { DeadLetter } from "../../protocol/mod.ts";
+import type { Context } from "../context.ts";
+import { CliError } from "../errors.ts";
+import { LongCommand } from "../long_command.ts";
+import { plural } from "../output.ts";
+import { askInTurn } from "../turns.ts";
+
+/** The flags of `subscriptions`. */
+export interface LetterOptions {
+  readonly dryRun?: boolean;
+  readonly bucket?: string;
+  readonly from?: string;
+  readonly replay?: boolean;
+}
+
+/** Prints the events that were given up, and why. */
+export async function failed(context: Context, id: string, options: LetterOptions): Promise<void> {
+  const { screen } = context, { bucket, from } = options;
+  if (bucket !== undefined) {
+    // The client can't name such a subscription, and the admin API shows no messages.
+    for await (const { letter } of lettersOf(context, id, options)) {
+      await screen.result(letter);
+      await screen.line(`${letter.id} ${letter.status} ${letter.stream}: ${letter.error}`);
+    }
+    return;
+  }
+  for await (const event of (await context.streams()).subscription(id).failed({ from })) {
+    const { stream, message, error } = event;
+    const text = message instanceof Uint8Array ? new TextDecoder().decode(message) : undefined;
+    await screen.result({ ...event, message: text ?? message });
+    const shown = message === undefined ? "(deleted)" : text ?? JSON.stringify(message);
+    await screen.line(`${event.id} ${event.status} ${stream}: ${error}: ${shown}`);
+  }
+}
+
+/** Lets workers have events again that were given up. */
+export async function retry(context: Context, id: string, options: LetterOptions): Promise<void> {
+  const { screen } = context, { bucket = null, from = "-1", replay = false, dryRun } = options;
+  if (dryRun === true) return await countRetries(context, id, options);
+  const { nodes } = await context.cluster();
+  let events = 0, gone = 0, resolved = 0, isRecorded = true, next = offsetFor(from);
+  using _command = new LongCommand(context, {
+    nextStep: () => `to retry the rest, run this again with --from ${next}`,
+  });
+  for (let more = true; more;) {
+    const part = await askInTurn(nodes, (node) => node.retryEvents(bucket, id, next, replay));
+    events += part.events;
+    gone += part.gone;
+    resolved += part.resolved ?? 0;
+    isRecorded &&= part.resolved !== undefined;
+    next = part.next_offset;
+    more = part.more;
+    screen.progress(`${plural(events, "event")} retried`);
+  }
+  await screen.result({ events, gone, resolved, next_offset: next });
+  await screen.line(`workers get ${plural(events, "event")} again`);
+  if (resolved > 0) await screen.line(`skipped ${plural(resolved, "resolved event")}`);
+  if (gone > 0) {
+    await screen.line(
+      `skipped ${plural(gone, "event")}: already waiting, or deleted, such as by trim or a limit`,
+    );
+  }
+  if (isRecorded) return;
+  await screen.line("their letters stay open, because the cluster's upgrade isn't finished");
+  await screen.line(`to retry only later ones next time, use --from ${next}`);
+}
+
+async function countRetries(context: Context, id: string, options: LetterOptions): Promise<void> {
+  // An event can have several letters.
+  const ids = new Set<string>();
+  for await (const { letter } of lettersOf(context, id, options)) {
+    if (letter.retryable && (options.replay || letter.status === "open")) ids.add(letter.id);
+  }
+  await context.screen.result({ events: ids.size, given_up: ids.size, dry_run: true });
+  await context.screen.line(`${plural(ids.size, "event")} would be retried`);
+}
+
+/** Resolves the letter of an event without running it. */
+export async function discard(
+  context: Context,
+  id: string,
+  event: string,
+  options: LetterOptions,
+): Promise<void> {
+  const { screen } = context, { bucket = null, dryRun } = options;
+  const { nodes } = await context.cluster();
+  let isKnown = false, discarded = false;
+  for await (const { letter, page } of lettersOf(context, id, options)) {
+    if (letter.id !== event) continue;
+    isKnown = true;
+    if (letter.status !== "open") continue;
+    const { events } = dryRun
+      ? { events: 1 }
+      : await askInTurn(nodes, (node) => node.discardEvent(bucket, id, page, event));
+    discarded ||= events > 0;
+  }
+  if (!isKnown) {
+    throw new CliError(`${id} has no dead letter ${event}; subscriptions failed shows their ids`);
+  }
+  await screen.result({ id: event, discarded, dry_run: dryRun });
+  const done = dryRun ? "would be discarded" : "is discarded";
+  await screen.line(`${event} ${discarded ? done : "is already resolved"}`);
+}
+
+/** Returns each letter with the offset of its page. */
+async function* lettersOf(
+  context: Context,
+  id: string,
+  { bucket, from = "-1" }: LetterOptions,
+): AsyncGenerator<{ readonly letter: DeadLetter; readonly page: string }, void, void> {
+  const { nodes } = await context.cluster();
+  for (let page = offsetFor(from), more = true; more;) {
+    const part = await askInTurn(nodes, (node) => node.deadLetters(bucket ?? null, id, page));
+    for (const letter of part.letters) yield { letter, page };
+    ({ next_offset: page, more } = part);
+  }
+}
