@@ -7,6 +7,8 @@
 import {
   ADMIN_PATHS,
   type BackupList,
+  type DeadLetter,
+  type DeadLetterList,
   type EventsRetried,
   type NodeList,
   type NodeMetrics,
@@ -136,9 +138,28 @@ export function readSubscriptions(signal: AbortSignal): Promise<SubscriptionList
   return sendForJson<SubscriptionList>(ADMIN_PATHS.subscriptions, { signal });
 }
 
-/**
- * Lets workers have all events again that a subscription has given up. Returns how many they get.
- */
+/** A dead letter with the offset of its page. */
+export type PagedLetter = DeadLetter & { readonly page: string };
+
+/** Returns up to `count` letters: the oldest open ones, and then the newest resolved ones. */
+export async function readLetters(
+  bucket: string | null,
+  id: string,
+  count: number,
+  signal: AbortSignal,
+): Promise<PagedLetter[]> {
+  const found: Record<DeadLetter["status"], PagedLetter[]> = { open: [], resolved: [] };
+  for (let page = "-1", more = true; more && found.open.length < count;) {
+    const path = ADMIN_PATHS.deadLetters(bucket, id, page);
+    const part: DeadLetterList = await sendForJson(path, { signal });
+    for (const letter of part.letters) found[letter.status].push({ ...letter, page });
+    found.resolved = found.resolved.slice(-count);
+    ({ next_offset: page, more } = part);
+  }
+  return [...found.open, ...found.resolved.reverse()].slice(0, count);
+}
+
+/** Lets workers have the events of all open dead letters again. Returns how many they get. */
 export async function retryEvents(bucket: string | null, id: string): Promise<number> {
   let events = 0;
   for (let from: string | undefined = "-1"; from !== undefined;) {

@@ -1,8 +1,6 @@
-import type { VNode } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { ADMIN_PATHS, type SubscriptionStatus } from "../../protocol/admin/api.ts";
-import { readLinked, retryEvents, subscriptionPath } from "../api/cluster.ts";
-import { ursula } from "../api/server.ts";
+import { type PagedLetter, readLinked, retryEvents, subscriptionPath } from "../api/cluster.ts";
 import { hashOf, routeOfStream } from "../route.ts";
 import { formatBytes, formatTime, plural } from "../text/numbers.ts";
 import { visibleLine } from "../text/visible.ts";
@@ -10,18 +8,12 @@ import { Command } from "../ui/command.tsx";
 import { Dialog } from "../ui/dialog.tsx";
 import { useLoaded } from "../ui/loaded.ts";
 import { Placeholder } from "../ui/problem.tsx";
+import { DeadLetters, DiscardDialog } from "./dead_letters.tsx";
 import { bytesBehind } from "./readers.tsx";
 
 /** Maximum number of streams in the details. */
 const PENDING_MAX = 8;
 const REFRESH_MS = 3000;
-
-/** An event that was given up, in the stream for them. */
-interface Letter {
-  readonly subscription: string;
-  readonly stream: string;
-  readonly error: string;
-}
 
 /** A subscription, why it fails, and what it has given up. */
 export function SubscriptionDialog({ status, onRetry, onClose }: {
@@ -32,10 +24,21 @@ export function SubscriptionDialog({ status, onRetry, onClose }: {
   const { id, bucket, holder, lease_until, next_attempt_at, last_error } = status;
   const { concurrency, workers = 0, streams_failing = 0, given_up = 0 } = status;
   const { streams_pending, oldest_event_ms, messages_waiting, messages_running } = status;
-  const { failing_since } = status;
+  const { failing_since, messages_lost, last_lost_at, last_lost_stream } = status;
+  const [discarded, setDiscarded] = useState<PagedLetter | undefined>(undefined);
   const { value, error } = useLoaded((signal) => readLinked(status, signal), [bucket, id], {
     everyMs: REFRESH_MS,
   });
+  if (discarded !== undefined) {
+    return (
+      <DiscardDialog
+        status={status}
+        letter={discarded}
+        onClose={() => setDiscarded(undefined)}
+      />
+    );
+  }
+  const letters = value?.dead_letter_stream;
   const pending = value?.streams.filter(({ has_pending }) => has_pending) ?? [];
   const facts: [name: string, value: string | null][] = [
     ["Last error", last_error],
@@ -49,6 +52,11 @@ export function SubscriptionDialog({ status, onRetry, onClose }: {
     ],
     ["Next attempt", next_attempt_at && formatTime(Date.parse(next_attempt_at))],
     ["Given up", given_up === 0 ? null : plural(given_up, "event")],
+    ["Lost", messages_lost ? `${plural(messages_lost, "event")}, to a limit or an expiry` : null],
+    [
+      "Last lost",
+      last_lost_at ? `${formatTime(Date.parse(last_lost_at))} in ${last_lost_stream}` : null,
+    ],
     ["Worker", holder],
     ["Workers", concurrency === undefined ? null : `${workers} of ${concurrency}`],
     ["Lease until", lease_until && formatTime(Date.parse(lease_until))],
@@ -84,21 +92,22 @@ export function SubscriptionDialog({ status, onRetry, onClose }: {
       {pending.length > PENDING_MAX
         ? <p class="minor">{plural(pending.length - PENDING_MAX, "more stream")}</p>
         : null}
-      {given_up === 0 || value?.dead_letter_stream === undefined
-        ? null
-        : (
-          <GivenUp status={status} path={value.dead_letter_stream}>
-            <button
-              type="button"
-              onClick={() => {
-                onClose();
-                onRetry();
-              }}
-            >
-              Retry events
-            </button>
-          </GivenUp>
-        )}
+      {letters === undefined ? null : (
+        <>
+          <p>
+            Events that were given up are in{" "}
+            <a href={hashOf(routeOf(bucket, letters))}>{visibleLine(letters)}</a>.
+          </p>
+          <DeadLetters
+            status={status}
+            onDiscard={setDiscarded}
+            onRetry={() => {
+              onClose();
+              onRetry();
+            }}
+          />
+        </>
+      )}
       <Command isWhole path={subscriptionPath(status)} />
     </Dialog>
   );
@@ -108,32 +117,6 @@ export function SubscriptionDialog({ status, onRetry, onClose }: {
 function routeOf(bucket: string | null, path: string): ReturnType<typeof routeOfStream> {
   return routeOfStream(
     bucket === null && path.includes("/") ? path : `${bucket ?? "_default"}/${path}`,
-  );
-}
-
-/** The last event that was given up, and where the others are. */
-function GivenUp({ status: { id, bucket }, path, children }: {
-  readonly status: SubscriptionStatus;
-  readonly path: string;
-  readonly children: VNode;
-}) {
-  const route = routeOf(bucket, path);
-  const name = `${route.bucket}/${route.stream}`;
-  const { value: last } = useLoaded(async (signal) => {
-    const { messages } = await ursula.stream<Letter>(name).last(1, { signal });
-    return messages.find(({ subscription }) => subscription === id);
-  }, [name]);
-  const href = hashOf(route);
-  return (
-    <>
-      <p>
-        Events that were given up are in <a href={href}>{visibleLine(path)}</a>.
-        {last === undefined
-          ? null
-          : ` The last one: ${visibleLine(`${last.stream}: ${last.error}`)}`}
-      </p>
-      <p>{children}</p>
-    </>
   );
 }
 
@@ -158,9 +141,7 @@ export function RetryDialog(
   return (
     <Dialog key="ask" title="Retry events?" action="Retry" onAction={run} onClose={end}>
       <p>
-        Workers of {visibleLine(id)}{" "}
-        get all events again that were given up, also those that you have retried before. First fix
-        what made them fail.
+        Workers of {visibleLine(id)} get all open events again. First fix what made them fail.
       </p>
       <Command isWhole method="POST" path={ADMIN_PATHS.retryEvents(bucket, id, "-1")} />
     </Dialog>

@@ -78,10 +78,11 @@ export function SubscriptionsPage() {
 
 function SubscriptionCells({ status }: { status: SubscriptionStatus }) {
   const { id, bucket, type, state, streams_pending, oldest_event_ms, last_error } = status;
-  const { given_up = 0, messages_waiting, messages_running = 0 } = status;
+  const { given_up = 0, messages_lost = 0, messages_waiting, messages_running = 0 } = status;
   const said = [
     last_error === null ? STATES[state] : `${STATES[state]}: ${visibleLine(last_error)}`,
     ...(given_up === 0 ? [] : [`${plural(given_up, "event")} given up`]),
+    ...(messages_lost === 0 ? [] : [`${plural(messages_lost, "event")} lost`]),
   ].join(", ");
   return (
     <>

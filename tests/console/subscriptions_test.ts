@@ -56,6 +56,15 @@ consoleTest(
     await press("Done");
     // The longer a webhook has failed, the later is its next attempt: up to a minute.
     await page.getByText("Everything works.").first().waitFor({ timeout: 90_000 });
+
+    webhook.state.isRepaired = false;
+    await createStream(url, "orders/2", "application/json", '[{"n":2}]');
+    await row("printer").getByText("1 event given up").waitFor();
+    await row("printer").click();
+    await see("Resolved");
+    await press("Discard event");
+    await press("Discard");
+    await page.getByText("Resolved").nth(1).waitFor();
   },
 );
 
