@@ -5,8 +5,10 @@
  */
 
 import { isDeepStrictEqual } from "node:util";
+import { pause } from "../../../io/mod.ts";
 import { Violation } from "../violation.ts";
 import { Caller, unless } from "./caller.ts";
+import { ARRIVED_MS, LOOK_MS } from "./progress.ts";
 import type { Scene, Trait } from "./scene.ts";
 
 /** Settings of a subscription that only gives an event up if a worker says so. */
@@ -23,7 +25,7 @@ export function isHopeless(offset: string): boolean {
 }
 
 /**
- * The owner lists the events that a subscription has given up, has them retried, and deletes the
+ * The owner lists the events that a subscription has given up, retries or discards them, and deletes the
  * dead-letter stream for a while.
  */
 export function givenUpEvents(scene: Scene, id: string): Trait {
@@ -31,10 +33,16 @@ export function givenUpEvents(scene: Scene, id: string): Trait {
   const subscription = clerk.ursula.subscription(id);
   const letters = clerk.ursula.stream(DEAD_LETTERS.dead_letter_stream);
   const retries = random.chance(0.5);
+  const resolved = new Set<string>();
 
-  async function list(): Promise<void> {
-    const seen = new Set<string>();
-    for await (const { stream, message } of subscription.failed()) {
+  /** Returns the ids of the open letters. */
+  async function list(): Promise<Set<string>> {
+    const seen = new Set<string>(), open = new Set<string>(), resolvedBefore = new Set(resolved);
+    for await (const { id, status, stream, message } of subscription.failed()) {
+      (status === "open" ? open : resolved).add(id);
+      if (status === "open" && resolvedBefore.has(id)) {
+        throw new Violation("features", `the resolved letter ${id} of ${stream} is open again`);
+      }
       if (message === undefined) continue;
       const event = `${JSON.stringify(message)} of ${stream}`;
       const count = scene.histories.filter(({ name }) =>
@@ -50,6 +58,26 @@ export function givenUpEvents(scene: Scene, id: string): Trait {
       }
       seen.add(event);
     }
+    return open;
+  }
+
+  async function discard(): Promise<void> {
+    const [id] = await list();
+    if (id !== undefined && await unless(/ALREADY_CLAIMED/, subscription.discard(id))) {
+      resolved.add(id);
+    }
+  }
+
+  /** Waits until `givenUp` counts the open letters, except those that workers get again. */
+  async function audit(): Promise<void> {
+    const { clock } = world;
+    for (const untilMs = clock.monotonicMs() + ARRIVED_MS;; await pause(clock, LOOK_MS)) {
+      const { size } = await list();
+      const { failed = 0, waiting = 0, running = 0 } = (await subscription.info())?.messages ?? {};
+      if (failed <= size && size <= failed + waiting + running) return;
+      if (clock.monotonicMs() < untilMs) continue;
+      throw new Violation("features", `${size} letters are open, but ${failed} are given up`);
+    }
   }
 
   async function deleteForAWhile(): Promise<void> {
@@ -64,9 +92,10 @@ export function givenUpEvents(scene: Scene, id: string): Trait {
   return {
     actions: {
       "list the events that are given up": list,
+      "discard a dead letter": discard,
       "delete the dead-letter stream for a while": deleteForAWhile,
       ...retries && { "retry the events that are given up": () => subscription.retry() },
     },
-    audit: list,
+    audit,
   };
 }

@@ -25,7 +25,8 @@ const SKEW_MS_MAX = 1_000;
 /** The errors that faults of disks and stores explain. */
 const EXPECTED_ERRORS = /^the node cannot continue|is damaged/;
 /** The warnings that the feature `full_memory` explains. */
-const FULL_MEMORY = /^memory (full|is getting full)|^New streams and subscriptions are refused/;
+const FULL_MEMORY =
+  /^memory (full|is getting full)|^New streams and subscriptions are refused|can't be given up: .* no memory left/;
 /** The warning while the owner has deleted a dead-letter stream. */
 const NO_LETTERS = /can't be given up: .* the stream does not exist/;
 
@@ -135,7 +136,12 @@ export class FeatureRun implements FeatureWorld {
     for (const url of this.#isCalm ? this.urls : []) {
       const response = await new Caller(this, "operator").connect([url]).send("/__ursula/health");
       const health = response.text();
-      if (!health.includes("Everything works")) throw new Violation("calm", `${url}: ${health}`);
+      // Limits don't wait for workers.
+      const hasLost = this.#features.some((feature) => feature === FEATURES["limits"]) &&
+        health.includes("subscriptions have lost events");
+      if (!hasLost && !health.includes("Everything works")) {
+        throw new Violation("calm", `${url}: ${health}`);
+      }
     }
     this.#isCalm = false;
   }

@@ -124,6 +124,7 @@ class Subscriber {
   readonly #id: string;
   readonly #progress: Progress;
   readonly #operator: Caller;
+  #lost = 0;
 
   constructor(scene: Scene, id: string) {
     this.#scene = scene;
@@ -160,9 +161,20 @@ class Subscriber {
   /** Reads the subscription as its owner does, and lists it as an operator does. */
   async look(): Promise<void> {
     const { clerk, world } = this.#scene;
-    if (await clerk.ursula.subscription(this.#id).info() === undefined) {
+    const lostBefore = this.#lost, info = await clerk.ursula.subscription(this.#id).info();
+    if (info === undefined) {
       throw new Violation("features", `the subscription ${this.#id} is gone`);
     }
+    // A clock that jumps ahead ends the time for which a fold keeps dead letters.
+    const mayLose = world.hadWrongClock ||
+      this.#scene.histories.some(({ wasLimited }) => wasLimited);
+    if (info.lost < lostBefore || (info.lost > 0 && !mayLose)) {
+      throw new Violation(
+        "features",
+        `${this.#id} has lost ${lostBefore}, then ${info.lost} events`,
+      );
+    }
+    this.#lost = info.lost;
     const urls = world.urls.map((url) => url.replace(`:${CLIENT_PORT}`, `:${ADMIN_PORT}`));
     const list = (await this.#operator.connect(urls).send(ADMIN_PATHS.subscriptions)).text();
     if (list.includes(`"${this.#id}"`)) return;
