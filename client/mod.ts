@@ -107,8 +107,8 @@ export type { PendingStream, Wake } from "./workers/wake.ts";
 /** A server or a cluster. */
 export class Ursula {
   readonly #connection: Connection;
-  /** Public keys of webhooks. */
   readonly #reportedLosses = new Map<string, number>();
+  /** Public keys of webhooks. */
   readonly #keys: KnownKeys = {};
 
   /**

@@ -98,6 +98,8 @@ export class StreamRun {
       if (this.#offset >= this.#pending.tail_offset) break;
       const page = await this.#nextPage();
       if (!page) break;
+      // The server would take a later acknowledgement for these events, too. The next claim has the rest.
+      if (page.skipped && this.#offset > this.#pending.acked_offset) break;
       if (this.#skip(page)) continue;
       if (this.#mustAnnounce) await this.#announce();
       const step = outputError

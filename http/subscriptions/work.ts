@@ -1,6 +1,5 @@
 /**
- * What workers of subscriptions send: claims and acknowledgements (protocol §7); and what lets them have
- * events again.
+ * What workers of subscriptions send: claims and acknowledgements (protocol §7).
  *
  * @module
  */

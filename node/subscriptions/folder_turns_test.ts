@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { allOf, givenSubscriptions, workOf } from "../../tests/fixtures/subscriptions.ts";
-import { leaseOf } from "./leases.ts";
-import type { Work } from "./subscriptions.ts";
+import { leaseOf, type LeaseReference } from "./leases.ts";
+import type { Acknowledged, Work } from "./subscriptions.ts";
 
 const ID = "demo/workers";
 
@@ -24,10 +24,13 @@ async function givenWorker() {
     work ??= workOf(await given.claim(ID));
     const served: string[] = [];
     while (work !== undefined && served.length < count) {
-      const lease = { ...leaseOf(work.subscription) ?? assert.fail(), turn: work.turn };
+      const lease: LeaseReference = {
+        ...leaseOf(work.subscription) ?? assert.fail(),
+        turn: work.turn,
+      };
       generations.add(lease.generation);
       served.push(...work.streams.map(({ key }) => key));
-      const acks = allOf(work).filter(({ key }) => finishes(key));
+      const acks: Acknowledged[] = allOf(work).filter(({ key }) => finishes(key));
       await clock.run(50);
       const result = await clock.until(
         subscriptions.leases.acknowledge(ID, lease, acks, { as: "done" }, true),

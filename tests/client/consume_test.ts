@@ -209,3 +209,20 @@ Deno.test("a wake that is stopped lets its running event finish", async () => {
   );
   assert.equal((await subscription.info())?.messages?.waiting, 1);
 });
+
+Deno.test("events that retention deletes in the middle of a claim count as lost", async () => {
+  const { subscription, add } = await given("overtaken", 0);
+  // Each takes a read of its own.
+  const stream = await add("ann", ["a", "b", "c"].map((letter) => letter.repeat(70_000)));
+  const seen: unknown[] = [];
+  const handler = async ({ message: [letter] }: StreamEvent<string>) => {
+    seen.push(letter);
+    await stream.retain({ maxBytes: 70_000 });
+    await eventually(async () => !(await stream.last(1)).hasEarlier, "only the last one is left");
+  };
+  for (let wake; (wake = await subscription.claim());) {
+    await wake.consume(handler, { onError() {} });
+  }
+  assert.deepEqual(seen, ["a", "c"]);
+  await eventually(async () => (await subscription.info())?.lost === 1, "the loss counts");
+});
