@@ -245,3 +245,10 @@ async def test_a_wrong_proxy_never_makes_a_reader_repeat_messages_or_requests(
         with pytest.raises(UrsulaError, match=r"check that proxies|offset_required"):
             await collect(client.stream(f"{bucket}/a").read(start=start), seen)
     assert seen in ([], {"-1": [1, 2], "now": []}.get(start, [2]))
+
+
+async def test_last_keeps_to_max_bytes(ursula: AsyncUrsula, bucket: str) -> None:
+    stream = ursula.stream(f"{bucket}/a")
+    await stream.create()
+    await stream.extend([1, 2, 3])
+    assert (await stream.last(3, max_bytes=4)).messages == [2, 3]

@@ -123,8 +123,8 @@ class Reader(Generic[T]):
         response = await self._get(f"{self._paths.bucketed}/state")
         return self._snapshot_in(response)
 
-    async def last(self, count: int, before: str | None) -> Page[T]:
-        query: Fields = {"last": count, "until": before}
+    async def last(self, count: int, before: str | None, max_bytes: int | None) -> Page[T]:
+        query: Fields = {"last": count, "until": before, "max_bytes": max_bytes}
         response = await self._get(self._paths.flat, query, {"accept": "multipart/mixed"})
         start, offset = response.headers.get("stream-first-offset"), offset_of(response)
         if not start:
@@ -195,7 +195,7 @@ class Reader(Generic[T]):
         headers, end = response.headers, offset_of(response)
         if self._since and "stream-first-offset" not in headers:
             raise altered("Stream-First-Offset")
-        messages = _messages_in(response, end if offset == "now" else offset)
+        messages = messages_in(response, end if offset == "now" else offset)
         up_to_date = "stream-up-to-date" in headers
         closed = up_to_date and "stream-closed" in headers
         cursor = headers.get("stream-cursor")
@@ -278,7 +278,7 @@ def _type_of(response: httpx.Response) -> str:
     return content_type
 
 
-def _messages_in(response: httpx.Response, start: str) -> list[Any]:
+def messages_in(response: httpx.Response, start: str) -> list[Any]:
     """Returns the messages of a read from `start`, if they are all that its offsets promise."""
     content_type, body = _type_of(response), response.content
     if not is_json(content_type) or response.status_code == 204:

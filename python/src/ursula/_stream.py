@@ -261,8 +261,7 @@ class AsyncStream(Generic[T]):
             incarnation: That of the other page, to notice if the stream was replaced.
             max_bytes: Return fewer messages above this size, by default 4 MiB, but at least one.
         """
-        reader = self._reader({"incarnation": incarnation, "max_bytes": max_bytes})
-        return await reader.last(count, before)
+        return await self._reader({"incarnation": incarnation}).last(count, before, max_bytes)
 
     async def publish_snapshot(
         self, state: object, offset: str, *, incarnation: str | None = None
