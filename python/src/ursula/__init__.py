@@ -3,7 +3,10 @@
 `AsyncUrsula` is for asyncio, and `Ursula` has the same methods for plain code.
 """
 
-from ._blocking import Events, Stream, Subscription, Ursula, Wake, Writer
+from ._blocking import Ursula
+from ._blocking_handler import Event, Events
+from ._blocking_stream import Stream, Writer
+from ._blocking_subscription import Subscription, Wake
 from ._client import AsyncUrsula
 from ._decisions import GiveUp, RetryLater
 from ._errors import (
@@ -17,7 +20,7 @@ from ._errors import (
     UnreachableError,
     UrsulaError,
 )
-from ._events import AsyncEvents
+from ._events import AsyncEvent, AsyncEvents
 from ._later import Scheduled, Waiting
 from ._reader import Batch, Page, Snapshot
 from ._stream import AsyncStream, StreamInfo
@@ -26,6 +29,7 @@ from ._webhook import AsyncWake
 from ._writer import AsyncWriter
 
 __all__ = [
+    "AsyncEvent",
     "AsyncEvents",
     "AsyncStream",
     "AsyncSubscription",
@@ -33,6 +37,7 @@ __all__ = [
     "AsyncWake",
     "AsyncWriter",
     "Batch",
+    "Event",
     "Events",
     "FailedEvent",
     "GiveUp",

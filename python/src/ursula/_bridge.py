@@ -6,19 +6,22 @@ import contextvars
 import functools
 import os
 import threading
+import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterator
 from contextlib import AbstractAsyncContextManager, contextmanager, suppress
 from queue import Empty, SimpleQueue
-from typing import Any, TypeVar
+from typing import Any, Concatenate, Generic, ParamSpec, TypeVar
 
 from ._tasks import PerLoop
 
 T = TypeVar("T")
+A = TypeVar("A")
+P = ParamSpec("P")
 
 THREAD = "ursula event loop"
 TICK = 0.2
 """Waiting is split into parts of so many seconds, because Windows ignores Ctrl-C during one."""
-END = 3.0
+END = 7.0
 """How long an interrupted call can take to clean up."""
 
 _loops: dict[int, asyncio.AbstractEventLoop] = {}
@@ -42,8 +45,10 @@ class Caller:
     def __init__(self) -> None:
         self._calls: SimpleQueue[Callable[[], None]] = SimpleQueue()
 
-    def wait_for(self, coroutine: Coroutine[Any, Any, T]) -> T:
-        """Returns the result. An interruption, such as Ctrl-C, cancels the coroutine."""
+    def wait_for(
+        self, coroutine: Coroutine[Any, Any, T], on_interrupt: Callable[[], None] = lambda: None
+    ) -> T:
+        """Returns the result. Ctrl-C, for example, cancels the coroutine after `on_interrupt`."""
         loop = _loop()
         if threading.current_thread().name == THREAD:
             coroutine.close()
@@ -67,8 +72,11 @@ class Caller:
             while not ended.done():
                 self._next()()
         except BaseException:
-            loop.call_soon_threadsafe(lambda: tasks[0].cancel())
-            concurrent.futures.wait([ended], END)
+            try:
+                on_interrupt()
+            finally:
+                loop.call_soon_threadsafe(lambda: tasks[0].cancel())
+                concurrent.futures.wait([ended], END)
             raise
         return ended.result().result()
 
@@ -115,11 +123,20 @@ class Threads:
     def __init__(self) -> None:
         self._calls: SimpleQueue[Callable[[], None] | None] = SimpleQueue()
         self._idle = threading.Semaphore(0)
+        self._running = 0
+        self._change = threading.Condition()
 
     def start(self, call: Callable[[], None]) -> None:
+        self._count(1)
         if not self._idle.acquire(blocking=False):
             threading.Thread(target=self._serve, name="ursula handler", daemon=True).start()
         self._calls.put(call)
+
+    def wait_until_idle(self, seconds: float) -> None:
+        deadline = time.monotonic() + seconds
+        with self._change:
+            while self._running and (left := deadline - time.monotonic()) > 0:
+                self._change.wait(min(left, TICK))
 
     def close(self) -> None:
         self._calls.put(None)
@@ -128,7 +145,13 @@ class Threads:
         while call := self._calls.get():
             call()
             self._idle.release()
+            self._count(-1)
         self._calls.put(None)
+
+    def _count(self, change: int) -> None:
+        with self._change:
+            self._running += change
+            self._change.notify_all()
 
 
 _threads = PerLoop(Threads)
@@ -178,3 +201,22 @@ async def _awaited(awaitable: Awaitable[T]) -> T:
 
 def _throw(error: BaseException) -> None:
     raise error
+
+
+class Wrapper(Generic[A]):
+    """Passes calls on to an object of the client for asyncio."""
+
+    def __init__(self, inner: A) -> None:
+        self._inner = inner
+
+
+def blocking(
+    method: Callable[Concatenate[A, P], Coroutine[Any, Any, T]],
+) -> Callable[Concatenate[Wrapper[A], P], T]:
+    """Returns a method with the same arguments and documentation, which waits for the result."""
+
+    @functools.wraps(method)
+    def call(self: Wrapper[A], /, *args: P.args, **kwargs: P.kwargs) -> T:
+        return wait_for(method(self._inner, *args, **kwargs))
+
+    return call

@@ -7,9 +7,9 @@ from typing import Any, Self, TypedDict, Unpack
 
 import httpx
 
+from ._answers import Named
 from ._connection import Connection
 from ._content import to_seconds
-from ._events import Named
 from ._producer import Producers
 from ._stream import AsyncStream, check_names
 from ._subscription import AsyncSubscription

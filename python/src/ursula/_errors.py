@@ -91,6 +91,8 @@ CLASSES: dict[str, type[UrsulaError]] = {
 
 GONE = ("stream_not_found", "stream_gone", "incarnation_mismatch")
 """The codes that say that an incarnation of a stream doesn't exist any more."""
+DELETED = (*GONE, "offset_beyond_tail")
+"""The stream, or these events, don't exist any more."""
 
 
 def altered(missing: str | None = None, *, maybe_applied: bool = False) -> UrsulaError:

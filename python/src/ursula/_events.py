@@ -1,142 +1,56 @@
-"""What a handler gets, and how its answers are stored."""
+"""What a handler gets."""
 
-import asyncio
-from collections.abc import AsyncIterable, AsyncIterator, Awaitable, Callable, Iterable
-from contextlib import asynccontextmanager, suppress
+from collections.abc import AsyncIterable, AsyncIterator, Iterable
+from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
-from typing import Any, Generic, Protocol, TypeAlias, TypeVar, Unpack
+from typing import Any, Generic, TypeVar, Unpack
 
-import httpx
-
-from ._cancellation import Cancellation, deleting
-from ._connection import Fields, offset_of
-from ._content import JSON_TYPE, Message, is_json, json_array, to_offset
-from ._errors import GONE, StreamClosedError, UrsulaError, ignoring
-from ._lease import Lease
+from ._answers import Answers, Named
 from ._reader import Snapshot
-from ._stream import AsyncStream, StreamSettings
+from ._stream import StreamSettings
 from ._writer import AsyncWriter, check_source
 
 T = TypeVar("T")
 
-PRODUCER_ID_MAX = 256
-REPLACEMENTS_MAX = 5
-"""Responses can get lost. But an older server never replaces a stream."""
-
-
-class Named(Protocol):
-    """A stream of either client."""
-
-    @property
-    def name(self) -> str: ...
-    @property
-    def content_type(self) -> str | None: ...
-
-
-Output: TypeAlias = Named | str | Callable[[str], Named | str | Awaitable[Named | str]]
-"""A stream for answers or its name, or a function that returns it for the name of each input."""
-Resolve: TypeAlias = Callable[[Named | str], AsyncStream[Any]]
-
-
-class Answers:
-    """Answers that come bit by bit, each in a stream of its own."""
-
-    def __init__(self, lease: Lease, resolve: Resolve, cancellation: Cancellation) -> None:
-        self._lease = lease
-        self._resolve = resolve
-        self._cancellation = cancellation
-        self._unfinished: dict[str, tuple[AsyncStream[Any], str | None]] = {}
-
-    @asynccontextmanager
-    async def writer(
-        self, to: Named | str, settings: StreamSettings
-    ) -> AsyncIterator[AsyncWriter[Any]]:
-        stream = self._resolve(to)
-        await self._cancellation.check()
-        beginning = asyncio.create_task(self._begin(stream, settings))
-        writer = None
-        try:
-            response = await asyncio.shield(beginning)
-            # Check again: a deletion just before the answer existed has missed it.
-            await self._cancellation.check()
-            async with stream._writer_after(response) as writer:
-                yield writer
-                await writer.flush()
-                await self._cancellation.check()
-                await writer._close_stream()
-        except BaseException as error:
-            # It is complete, or a reader has stopped it. The error of another stream is no success.
-            is_own = writer is not None and error is writer._series.error
-            if not (is_own and isinstance(error, StreamClosedError)):
-                await self._after_failure(beginning, error)
-                raise
-        finally:
-            beginning.cancel()
-        self._unfinished.pop(stream.name, None)
-
-    async def discard(self) -> None:
-        """Deletes unfinished answers, unless another worker has begun them again."""
-        for stream, incarnation in list(self._unfinished.values()):
-            await _delete(stream, incarnation)
-            self._unfinished.pop(stream.name, None)
-
-    async def _after_failure(self, beginning: asyncio.Task[Any], error: BaseException) -> None:
-        # The source or the writer may have failed because everything is being deleted.
-        if isinstance(error, Exception):
-            with suppress(Exception):
-                await self._cancellation.check()
-        if self._cancellation.has_happened.is_set():
-            # The worker tries this, too, but may not wait for the handler. It reports errors.
-            with suppress(Exception):
-                # Only the response says what has to be deleted.
-                await beginning
-                await self.discard()
-
-    async def _begin(self, stream: AsyncStream[Any], settings: StreamSettings) -> httpx.Response:
-        """Empties the stream, and locks out workers with earlier leases."""
-        sequence = 0
-        for _ in range(REPLACEMENTS_MAX):
-            headers: Fields = {
-                "stream-replace": "true",
-                # The path tells the generations of different subscriptions apart.
-                "producer-id": self._lease.path[-PRODUCER_ID_MAX:],
-                "producer-epoch": self._lease.generation,
-                "producer-seq": sequence,
-            }
-            try:
-                # The answer can replace the question.
-                with deleting(stream._paths):
-                    response = await stream._put(settings, headers)
-            except StreamClosedError:
-                return httpx.Response(409, headers={"stream-closed": "true"})
-            if response.status_code == 201:
-                self._unfinished[stream.name] = stream, response.headers.get("stream-incarnation")
-                return response
-            # The response was lost, or the same handler has begun an answer before.
-            sequence = int(response.headers.get("producer-seq", 0)) + 1
-        raise UrsulaError("upgrade_unfinished", "an older server can't replace a stream")
-
 
 @dataclass(frozen=True, kw_only=True)
-class NewEvents(Generic[T]):
-    """New events of one stream."""
+class NewEvent(Generic[T]):
+    """One event of a stream."""
 
+    id: str
+    """Unique in the cluster and the same on every attempt, so use it as the idempotency key."""
+    message: T
+    """Parsed JSON, or the bytes of one append."""
     stream: str
     """The name of the stream, such as `shop/orders`."""
-    messages: list[T]
-    """Parsed JSON. Other streams have one `bytes` object with one or more whole messages."""
-    offset: str
-    """The position after these messages. With `incarnation`, it makes an idempotency key."""
-    incarnation: str | None
-    snapshot: Snapshot | None
-    """Set if a snapshot has replaced events before a worker got them."""
     attempt: int
     """1 at first, and 2 after one failure."""
 
 
 @dataclass(frozen=True, kw_only=True)
-class AsyncEvents(NewEvents[T]):
-    """New events of one stream. The handler is cancelled if it has to stop."""
+class NewEvents(Generic[T]):
+    """A batch of events of one stream. It can have other events on the next attempt."""
+
+    stream: str
+    """The name of the stream, such as `shop/orders`."""
+    messages: list[T]
+    """Parsed JSON, or the bytes of each append."""
+    ids: list[str] = field(default_factory=list)
+    """The idempotency key of each message: unique in the cluster, and the same on every attempt."""
+    offset: str
+    """The position after these messages."""
+    incarnation: str | None
+    snapshot: Snapshot | None
+    """Set if a snapshot has replaced events before a worker got them."""
+    skipped: bool = False
+    """Whether retention has deleted unprocessed events right before these."""
+    attempt: int
+    """1 at first, and 2 after one failure."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class AsyncAnswering:
+    """How a handler writes answers."""
 
     _answers: Answers = field(repr=False)
 
@@ -165,74 +79,11 @@ class AsyncEvents(NewEvents[T]):
             yield writer
 
 
-@dataclass
-class Target:
-    """An output, which stores answers together with how far their input is answered."""
-
-    stream: AsyncStream[Any]
-    input_path: str
-    content_type: str
-    position: str
-    """`OFFSET~INCARNATION`, or `-1`."""
-    created: str | None
-    """Its incarnation, if this worker has created it and stored nothing yet."""
-
-    @staticmethod
-    async def find(stream: AsyncStream[Any], input_path: str, job: Cancellation) -> "Target":
-        async def ask() -> httpx.Response:
-            query = {"input": input_path}
-            return await stream._connection.send("HEAD", stream._paths.flat, query=query)
-
-        head = created = None
-        with ignoring("stream_not_found"):
-            head = await ask()
-        if not head:
-            await job.check()
-            is_new = False
-            with ignoring("stream_exists"):
-                is_new = await stream.create()
-            head = await ask()
-            if is_new and int(offset_of(head)) == 0:
-                created = head.headers.get("stream-incarnation")
-        if "stream-input" not in head.headers:
-            message = "an older server can't remember what has an answer"
-            raise UrsulaError("upgrade_unfinished", message)
-        content_type = head.headers.get("content-type", JSON_TYPE)
-        return Target(stream, input_path, content_type, head.headers["stream-input"], created)
-
-    async def store(self, answer: object, position: str) -> None:
-        """Stores what a handler has returned. The server recognizes a repetition."""
-        values = [] if answer is None else answer if isinstance(answer, list | tuple) else [answer]
-        bodies = [Message(value).encode(self.content_type) for value in values]
-        body = json_array(bodies) if is_json(self.content_type) else b"".join(bodies)
-        headers = {
-            "content-type": self.content_type,
-            "stream-input": f"{self.input_path} {self.position} {position}",
-        }
-        path = self.stream._paths.flat
-        await self.stream._connection.send(
-            "POST", path, headers=headers, body=body if bodies else None
-        )
-        self.position, self.created = position, None
-
-    async def remove_if_unused(self) -> None:
-        """Deletes an output that was created for a cancelled job, unless another one uses it."""
-        if not self.created:
-            return
-        # This deletes nothing, but fails without the right to. The output must not stay closed.
-        await _delete(self.stream, "none")
-        # Only closing a stream can depend on its end, so that comes first.
-        headers = {
-            "stream-closed": "true",
-            "if-match": to_offset(0),
-            "stream-incarnation": self.created,
-        }
-        with ignoring(*GONE, "offset_mismatch", "stream_closed"):
-            await self.stream._connection.send("POST", self.stream._paths.flat, headers=headers)
-            await _delete(self.stream, self.created)
+@dataclass(frozen=True, kw_only=True)
+class AsyncEvent(AsyncAnswering, NewEvent[T]):
+    """One event of a stream. The handler is cancelled if it has to stop."""
 
 
-async def _delete(stream: AsyncStream[Any], incarnation: str | None) -> None:
-    with ignoring(*GONE):
-        query = {"incarnation": incarnation}
-        await stream._connection.send("DELETE", stream._paths.flat, query=query)
+@dataclass(frozen=True, kw_only=True)
+class AsyncEvents(AsyncAnswering, NewEvents[T]):
+    """A batch of events of one stream. The handler is cancelled if it has to stop."""

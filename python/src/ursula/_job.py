@@ -1,53 +1,25 @@
-"""Calls a handler with the events of one lease, and tells the server what became of them."""
+"""Passes the leased events of one stream to the handler, in order, and stores its results."""
 
 import asyncio
-import inspect
-import logging
-from collections.abc import AsyncGenerator, Awaitable, Callable, Generator, Iterator
-from contextlib import contextmanager, suppress
-from dataclasses import dataclass
-from typing import Any, TypeAlias, TypeVar
+import time
+from collections.abc import Awaitable
 
-from ._cancellation import Cancellation, current
-from ._connection import in_worker
+from ._answers import Answers, Target
+from ._cancellation import Cancellation
 from ._content import Paths
 from ._decisions import GiveUp, RetryLater, report_on
-from ._errors import GONE, UrsulaError, ignoring
-from ._events import Answers, AsyncEvents, Output, Resolve, Target
+from ._errors import DELETED, UrsulaError, ignoring
+from ._event_page import EventPage, PageReader
+from ._handler_call import HandlerCall
 from ._lease import Lease, Pending
-from ._reader import Batch
-from ._tasks import race, together
+from ._pacing import Pacing
+from ._processor import CallContext
+from ._reports import log, report
+from ._routine import Routine
+from ._tasks import clean_up, race
 
-T = TypeVar("T")
-AsyncHandler: TypeAlias = Callable[[AsyncEvents[T]], Awaitable[object]]
-
-log = logging.getLogger("ursula")
-
-DELETED = (*GONE, "offset_beyond_tail")
-"""The stream, or these events, don't exist any more."""
-SINGLES = 100
-"""How many events come one by one in a later attempt. The failure may have been about any."""
-END = 1.0
-"""How many seconds a cancelled handler, or a cancelled job, can take to end."""
-
-
-@dataclass(frozen=True, kw_only=True)
-class Routine:
-    """What a program wants done with events."""
-
-    handler: AsyncHandler[Any]
-    output: Output | None
-    concurrency: int
-    timeout: float | None
-    cancel_on_delete: bool
-    resolve: Resolve
-    prefix: str = ""
-    """The bucket, if the subscription has names within one."""
-    is_stopping: Callable[[], bool] = lambda: False
-
-    def __post_init__(self) -> None:
-        if self.concurrency < 1:
-            raise ValueError("concurrency must be 1 or more")
+LAST_STORE = 1.5
+"""How many seconds a cancelled worker tries to store the result of a call that has finished."""
 
 
 class EventFailedError(Exception):
@@ -62,52 +34,7 @@ class EventFailedError(Exception):
         self.report = report_on(error, end)
 
 
-async def process(lease: Lease, routine: Routine) -> None:
-    """Processes the events of a lease, extends it meanwhile, and ends it.
-
-    Raises:
-        EventFailedError: See there. Any other error concerns the whole worker.
-    """
-    waiting = iter(lease.streams)
-
-    async def work() -> None:
-        for pending in waiting:
-            await _Job(lease, routine, pending).run()
-
-    workers = range(min(routine.concurrency, len(lease.streams)))
-
-    async def work_on_all() -> None:
-        await together(*(work() for _ in workers))
-
-    await lease.confirm()
-    try:
-        await race(work_on_all(), lease.keep())
-    except EventFailedError as failure:
-        with _noted(failure):
-            reply = await lease.acknowledge(done=True, failed=failure.report)
-            if reply.get("given_up") and failure.answers:
-                await failure.answers.discard()
-        # Waiting isn't an error.
-        if failure.report.get("counts", True):
-            raise
-        return
-    except asyncio.CancelledError:
-        # Another worker can continue at once.
-        with suppress(Exception):
-            async with asyncio.timeout(END):
-                await lease.acknowledge(done=True)
-        raise
-    except Exception as error:
-        if not (isinstance(error, UrsulaError) and error.code == "FENCED"):
-            # Without `concurrency`, the events would come again without a pause.
-            is_apart = any(pending.attempt for pending in lease.streams)
-            with _noted(error):
-                await lease.acknowledge(done=is_apart)
-        raise
-    await lease.acknowledge(done=True)
-
-
-class _Job:
+class Job:
     """The new events of one stream."""
 
     def __init__(self, lease: Lease, routine: Routine, pending: Pending) -> None:
@@ -124,11 +51,12 @@ class _Job:
         )
         self._target: Target | None = None
         self._answers: Answers | None = None
-        self._is_single = pending.is_retry or (pending.attempt or 1) > 1
-        """Whether to pass on events one by one, to find the one that fails."""
-        self._single_to = pending.end if pending.is_retry else ""
-        self._singles = SINGLES if self._is_single else 0
-        self._is_begun = not self._is_single
+        self._pacing = Pacing(routine.processor, pending, lease.claimed, routine.takes_turns)
+        self._unreadable_to = ""
+        """A message before this offset can't be parsed, so each needs its own read."""
+        self._has_skipped = pending.has_loss
+        self._must_announce = pending.is_retry or pending.has_failed
+        self._is_turn_over = False
 
     async def run(self) -> None:
         try:
@@ -148,8 +76,14 @@ class _Job:
                 "the answer to the cancelled job in %s can't be deleted", self._input.name
             )
 
+    def _is_over(self) -> bool:
+        is_cancelled = self._cancellation.has_happened.is_set()
+        return self._is_turn_over or is_cancelled or self._routine.is_stopping()
+
     async def _answer_all(self) -> None:
-        while self._offset < self._pending.end and not self._routine.is_stopping():
+        if self._has_skipped and not self._pending.last_error:
+            self._report_loss("retention")
+        while self._offset < self._pending.end and not self._is_over():
             problem = None
             try:
                 if await self._skip_answered():
@@ -157,37 +91,24 @@ class _Job:
             except Exception as error:
                 if not self._is_fault(error):
                     raise
-                problem, self._is_single = error, True
-            try:
-                batch = await self._read()
-            except UrsulaError as error:
-                # Otherwise, one such message would end all workers.
-                if error.code != "unreadable_message" or not self._is_fault(error):
-                    raise
-                if self._is_single:
-                    raise EventFailedError(self._input.name, error, error.offset, None) from error
-                self._is_single, self._single_to = True, error.offset or ""
+                problem = error
+            page = await self._next_page()
+            if not page or self._is_over():
+                return
+            if self._skip(page):
                 continue
-            if not batch:
-                self._cancellation.note_end()
-                return
-            is_cut_off_by_recovery = not batch.messages and batch.offset <= self._offset
-            if is_cut_off_by_recovery or self._routine.is_stopping():
-                return
-            if not self._is_begun:
+            if self._must_announce:
                 # An event that ends its process at once would otherwise be tried for ever.
                 await self._lease.acknowledge(done=False, begun=True)
-                self._is_begun = True
+                self._must_announce = False
             if problem:
-                raise EventFailedError(self._input.name, problem, batch.offset, None)
-            if await self._answer(batch):
-                self._go_to(batch.offset)
+                end = page.slice(0, 1).offset
+                raise EventFailedError(self._input.name, problem, end, None)
+            job = self._cancellation
+            await race(self._answer_page(page), job.has_happened.wait(), job.watch())
 
     def _go_to(self, offset: str) -> None:
         self._lease.offsets[self._pending.path] = self._offset = offset
-        self._singles -= 1
-        if self._singles <= 0 and offset >= self._single_to:
-            self._is_single = False
 
     async def _skip_answered(self) -> bool:
         """Finds the output. Returns whether an earlier worker has got further than it has said."""
@@ -199,7 +120,7 @@ class _Job:
         found = output(name) if callable(output) else output
         stream = self._routine.resolve(await found if isinstance(found, Awaitable) else found)
         # Events that are processed once more have a position of their own.
-        path = Paths.of(f"{name}/{self._offset}" if self._pending.is_retry else name).flat
+        path = Paths.of(f"{name}/{self._pending.start}" if self._pending.is_retry else name).flat
         self._target = await Target.find(stream, path, self._cancellation)
         answered, _, incarnation = self._target.position.partition("~")
         # The acknowledged offset can be higher, because an event that was given up has no answer.
@@ -208,50 +129,137 @@ class _Job:
         self._go_to(answered)
         return True
 
-    async def _read(self) -> Batch[Any] | None:
-        size = 1 if self._is_single else None
-        known = self._cancellation.incarnation
-        reader = self._input._reader(
-            {"start": self._offset, "incarnation": known, "max_bytes": size}
-        )
+    async def _next_page(self) -> EventPage | None:
+        """Returns None if the remaining events don't exist any more."""
+        page = None
         with ignoring(*DELETED):
-            if batch := await reader.next():
-                self._cancellation.incarnation = batch.incarnation
-                return batch
-        return None
+            page = await self._read()
+        if not page:
+            self._cancellation.note_end()
+            return None
+        self._cancellation.incarnation = page.incarnation
+        if self._pending.is_retry and (page.snapshot or page.skipped):
+            # The dead letter is gone, and the handler may have had the events after it already.
+            self._go_to(self._pending.end)
+            return None
+        is_cut_off_by_recovery = not page.messages and page.offset <= self._offset
+        return None if is_cut_off_by_recovery else page
 
-    async def _answer(self, batch: Batch[Any]) -> bool:
+    async def _read(self) -> EventPage:
+        is_single = self._offset < self._unreadable_to
+        reader = PageReader(
+            self._input._connection,
+            self._input._paths,
+            start=self._offset,
+            incarnation=self._cancellation.incarnation,
+            max_bytes=1 if is_single else self._pacing.max_bytes,
+        )
+        try:
+            return await reader.page()
+        except UrsulaError as error:
+            # Otherwise, one such message would end all workers.
+            if error.code != "unreadable_message" or not self._is_fault(error):
+                raise
+            if is_single:
+                raise EventFailedError(self._input.name, error, error.offset, None) from error
+            self._unreadable_to = error.offset or self._pending.end
+        return await self._read()
+
+    def _skip(self, page: EventPage) -> bool:
+        """Moves past a page that has nothing for the program. Returns False for any other."""
+        if page.messages or (page.snapshot and self._routine.processor.takes_snapshots):
+            return False
+        if page.snapshot or page.skipped:
+            self._has_skipped = True
+            self._report_loss("a snapshot (see on_snapshot)" if page.snapshot else "retention")
+        self._go_to(page.offset)
+        return True
+
+    def _report_loss(self, cause: str) -> None:
+        message = f"{cause} has deleted unprocessed events of {self._input.name}"
+        report(UrsulaError("events_lost", message))
+
+    async def _answer_page(self, page: EventPage) -> None:
+        first = 0
+        while self._offset < page.offset and not self._is_over():
+            events = self._pacing.slice(page, first)
+            if self._pacing.checkpoints_each_call or self._lease.needs_checkpoint:
+                began = time.monotonic()
+                await self._lease.checkpoint()
+                self._pacing.note_checkpoint(time.monotonic() - began)
+            if self._is_over() or not await self._answer(events):
+                return
+            # The events after a dead letter were processed long ago.
+            if self._pending.is_retry and self._offset >= self._pending.end:
+                return
+            first += len(events.messages)
+            self._is_turn_over = self._pacing.ends_turn(first == len(page.messages))
+
+    async def _answer(self, events: EventPage) -> bool:
         """Returns whether the events are processed. Otherwise, they have to be read again."""
-        if not batch.messages and not batch.snapshot:
-            return True
+        call = self._call(events)
         is_of_handler = True
         try:
-            answer = await self._call(batch)
+            await call.wait(self._routine.timeout)
             is_of_handler = False
-            if not self._target:
-                return True
-            await self._cancellation.check()
-            with ignoring("input_mismatch", "stream_not_found"):
-                await self._target.store(answer, f"{batch.offset}~{self._cancellation.incarnation}")
-                return True
-            # Somebody else has stored an answer, or deleted the output.
-            self._target = None
+            return await self._complete(events, call.result)
+        except asyncio.CancelledError:
+            # The next worker must not repeat its side effects.
+            if call.has_finished:
+                await clean_up(self._complete(events, call.result), LAST_STORE)
+            raise
         except Exception as error:
-            if self._pending.attempt is None and isinstance(error, RetryLater | GiveUp):
-                message = "RetryLater and GiveUp need a subscription with concurrency"
-                raise RuntimeError(message) from error
-            is_one = len(batch.messages) < 2 and not any(type(m) is bytes for m in batch.messages)
-            is_alone = self._is_single or is_one
-            # Answers that are too long together can fit one by one.
-            is_long = not is_of_handler and isinstance(error, UrsulaError) and error.status == 413
-            if not (self._is_fault(error, is_of_handler) or (is_long and not is_alone)):
-                raise
-            # A handler that wants a pause must not be called again at once.
-            if is_alone or isinstance(error, RetryLater):
-                end = batch.offset if is_alone else None
-                raise EventFailedError(self._input.name, error, end, self._answers) from error
-            self._is_single, self._single_to = True, batch.offset
+            self._fail(events, error, is_of_handler)
+            return False
+
+    def _call(self, events: EventPage) -> HandlerCall:
+        self._answers = Answers(self._lease, self._routine.resolve, self._cancellation)
+        context = CallContext(
+            stream=self._input.name,
+            attempt=(self._pending.attempt or 1) if self._offset == self._pending.start else 1,
+            skipped=self._has_skipped,
+            answers=self._answers,
+        )
+        return HandlerCall(self._routine.processor.call(events, context), self._cancellation)
+
+    async def _complete(self, events: EventPage, result: object) -> bool:
+        """Stores the result, and moves past the events. This can be repeated."""
+        if self._cancellation.has_happened.is_set() or not await self._store(events, result):
+            return False
+        self._has_skipped = False
+        self._go_to(events.offset)
+        self._pacing.note_success(events.offset)
+        self._lease.note_progress()
+        return True
+
+    async def _store(self, events: EventPage, result: object) -> bool:
+        if not self._target:
+            return True
+        await self._cancellation.check()
+        with ignoring("input_mismatch", "stream_not_found"):
+            await self._target.store(result, f"{events.offset}~{events.incarnation}")
+            return True
+        # Somebody else has stored an answer, or deleted the output.
+        self._target = None
         return False
+
+    def _fail(self, events: EventPage, error: Exception, is_of_handler: bool) -> None:
+        """Only returns if these events are to be tried singly."""
+        if self._pending.attempt is None and isinstance(error, RetryLater | GiveUp):
+            message = "RetryLater and GiveUp need a subscription with concurrency"
+            raise RuntimeError(message) from error
+        is_single = len(events.messages) < 2
+        # What is too much for a rate limit or a size limit can pass singly.
+        is_too_much = isinstance(error, UrsulaError) and (
+            error.is_transient if is_of_handler else error.status == 413
+        )
+        if not (self._is_fault(error, is_of_handler) or (is_too_much and not is_single)):
+            raise error
+        # A handler that wants a pause must not be called again at once.
+        if is_single or isinstance(error, RetryLater):
+            end = events.offset if is_single else None
+            raise EventFailedError(self._input.name, error, end, self._answers) from error
+        self._pacing.note_failure(events.offset)
 
     def _is_fault(self, error: Exception, is_of_handler: bool = False) -> bool:
         """Whether an error only concerns the event, and not the server or this program."""
@@ -263,60 +271,3 @@ class _Job:
         is_lasting = error.code in ("unexpected_response", "upgrade_unfinished")
         is_of_worker = is_lasting or error.status in (401, 403)
         return not error.is_transient and (is_of_handler or not is_of_worker)
-
-    async def _call(self, batch: Batch[Any]) -> object:
-        self._answers = Answers(self._lease, self._routine.resolve, self._cancellation)
-        events = AsyncEvents(
-            stream=self._input.name,
-            messages=list(batch.messages),
-            offset=batch.offset,
-            incarnation=batch.incarnation,
-            snapshot=batch.snapshot,
-            attempt=(self._pending.attempt or 1) if self._offset == self._pending.start else 1,
-            _answers=self._answers,
-        )
-        task = asyncio.create_task(self._result_of(events))
-        try:
-            await race(
-                asyncio.wait([task], timeout=self._routine.timeout),
-                self._cancellation.has_happened.wait(),
-                self._cancellation.watch(),
-            )
-        finally:
-            task.add_done_callback(lambda _: task.cancelled() or task.exception())
-            # A handler that ignores this must not hold up the worker.
-            if is_late := task.cancel():
-                await asyncio.wait([task], timeout=END)
-        if self._cancellation.has_happened.is_set():
-            await self._cancellation.check()
-        if is_late:
-            raise TimeoutError(f"the handler has not finished within {self._routine.timeout} s")
-        if task.cancelled():
-            raise RuntimeError("something other than the worker has cancelled the handler")
-        return task.result()
-
-    async def _result_of(self, events: AsyncEvents[Any]) -> object:
-        current.set(self._cancellation)
-        # A handler can use other tokens, whose refusal has to count as a failure of its event.
-        in_worker.set(False)
-        result = self._routine.handler(events)
-        return check_result(await result if inspect.isawaitable(result) else result)
-
-
-def check_result(result: object) -> object:
-    """Refuses work that hasn't happened yet, because its events would count as processed."""
-    if isinstance(result, Generator | AsyncGenerator):
-        raise TypeError("a handler can't yield: return a list, or pass the generator to write()")
-    if inspect.iscoroutine(result):
-        result.close()
-        raise TypeError("the handler has returned a coroutine: await it, with AsyncUrsula")
-    return result
-
-
-@contextmanager
-def _noted(error: Exception) -> Iterator[None]:
-    """Keeps a failure to tell the server from hiding the error that it was about."""
-    try:
-        yield
-    except UrsulaError as other:
-        error.add_note(f"Telling the server has failed, too: {other}")

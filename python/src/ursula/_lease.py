@@ -7,9 +7,14 @@ from typing import Any
 
 from ._connection import SILENCE, Connection, json_of
 from ._content import JSON_HEADERS, to_json
+from ._errors import UrsulaError
 
 RETRY_MIN = 30.0
 """Even a short lease may still exist while the server doesn't respond, because it is busy."""
+CHECKPOINT_INTERVAL = 0.5
+CHECKPOINT_CALLS = 100
+"""Finished events are acknowledged after so many seconds or calls. One checkpoint can be in flight,
+so a crash repeats twice as much at most."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -25,6 +30,14 @@ class Pending:
     """None if the subscription has no `concurrency`, so that events can't fail one by one."""
     is_retry: bool
     """Whether these events were given up before."""
+    last_error: str | None
+    """Why the last attempt has failed, even if it didn't count."""
+    has_loss: bool
+    """Whether retention has deleted events since the last acknowledgement."""
+
+    @property
+    def has_failed(self) -> bool:
+        return (self.attempt or 1) > 1
 
 
 class Lease:
@@ -32,14 +45,22 @@ class Lease:
 
     Attributes:
         offsets: How far each stream is processed. Every acknowledgement tells the server.
+        claimed: When the worker has asked for it. None for a webhook.
+        failure: The report on the event that has failed.
+        is_lost: Whether extending it has failed.
+        is_orphaned: Whether the server has said that its subscription is deleted.
     """
 
     def __init__(
-        self, connection: Connection, path: str, token: str, body: Any, began: float
+        self, connection: Connection, path: str, token: str, body: Any, claimed: float | None
     ) -> None:
         self.path = path
         self.generation: int = body["generation"]
         self.offsets: dict[str, str] = {}
+        self.claimed = claimed
+        self.failure: dict[str, object] | None = None
+        self.is_lost = False
+        self.is_orphaned = False
         self.streams = [
             Pending(
                 path=stream["path"],
@@ -48,6 +69,8 @@ class Lease:
                 incarnation=stream.get("incarnation"),
                 attempt=stream.get("attempt"),
                 is_retry=stream.get("retry", False),
+                last_error=stream.get("last_error"),
+                has_loss=bool(stream.get("lost_bytes")),
             )
             for stream in body["streams"]
             if stream["has_pending"]
@@ -56,21 +79,42 @@ class Lease:
         self._token = token
         self._wake_id = body["wake_id"]
         self._duration: float = body.get("lease_ttl_ms", 1000) / 1000
-        self._extended = began
+        self._extended = time.monotonic() if claimed is None else claimed
+        self._extending = asyncio.Lock()
+        self._finished_calls = 0
+
+    @property
+    def needs_checkpoint(self) -> bool:
+        is_due = time.monotonic() - self._extended >= CHECKPOINT_INTERVAL
+        return self._finished_calls >= (1 if is_due else CHECKPOINT_CALLS)
+
+    def note_progress(self) -> None:
+        """A call of the handler has finished, and `offsets` has its end."""
+        self._finished_calls += 1
+
+    async def checkpoint(self) -> None:
+        """Returns when the server knows of all finished calls."""
+        async with self._extending:
+            if self._finished_calls or self.is_lost:
+                await self._extend()
 
     async def acknowledge(
         self, *, retry_for: float | None = None, silence: float = SILENCE, **fields: object
     ) -> Any:
         acks = [{"stream": stream, "offset": offset} for stream, offset in self.offsets.items()]
         body = {"wake_id": self._wake_id, "generation": self.generation, "acks": acks}
-        response = await self._connection.send(
-            "POST",
-            self.path,
-            headers={"authorization": f"Bearer {self._token}", **JSON_HEADERS},
-            body=to_json(body | {k: v for k, v in fields.items() if v is not None}),
-            silence=silence,
-            retry_for=retry_for,
-        )
+        try:
+            response = await self._connection.send(
+                "POST",
+                self.path,
+                headers={"authorization": f"Bearer {self._token}", **JSON_HEADERS},
+                body=to_json(body | {k: v for k, v in fields.items() if v is not None}),
+                silence=silence,
+                retry_for=retry_for,
+            )
+        except UrsulaError as error:
+            self.is_orphaned |= error.code == "SUBSCRIPTION_NOT_FOUND"
+            raise
         return json_of(response)
 
     async def confirm(self) -> None:
@@ -80,13 +124,19 @@ class Lease:
 
     async def keep(self) -> None:
         """Extends the lease until that fails. Two requests can get lost before it ends."""
+        interval = self._duration / 3
         while True:
-            await asyncio.sleep(self._extended + self._duration / 3 - time.monotonic())
-            await self._extend()
+            due = self._extended + interval
+            await asyncio.sleep(min(due - time.monotonic(), CHECKPOINT_INTERVAL / 2))
+            async with self._extending:
+                if self.needs_checkpoint or time.monotonic() >= self._extended + interval:
+                    await self._extend()
 
     async def _extend(self) -> None:
-        self._extended = time.monotonic()
-        silence = min(SILENCE, self._duration / 3)
-        await self.acknowledge(
-            done=False, silence=silence, retry_for=max(self._duration, RETRY_MIN)
-        )
+        self._extended, self._finished_calls = time.monotonic(), 0
+        silence, retry_for = min(SILENCE, self._duration / 3), max(self._duration, RETRY_MIN)
+        try:
+            await self.acknowledge(done=False, silence=silence, retry_for=retry_for)
+        except UrsulaError:
+            self.is_lost = True
+            raise

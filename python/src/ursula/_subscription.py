@@ -10,12 +10,22 @@ from typing import Any, Literal, TypedDict, TypeVar, Unpack
 
 import httpx
 
+from ._answers import Resolve
 from ._connection import Connection, json_of
 from ._content import JSON_HEADERS, milliseconds, to_json, to_seconds, to_segment, to_since
-from ._errors import UrsulaError, ignoring
-from ._events import Output, Resolve
-from ._job import DELETED, AsyncHandler, Routine
+from ._errors import DELETED, UrsulaError, ignoring
+from ._processor import (
+    AsyncEventHandler,
+    AsyncHandler,
+    BatchProcessor,
+    EventProcessor,
+    OnSnapshot,
+    Processor,
+)
+from ._routine import ProcessOptions, routine_of
 from ._stream import check_names
+from ._wake_stream import create_wake_stream, is_picked, pick_wake_stream
+from ._watch import read_settings
 from ._worker import Worker
 
 T = TypeVar("T")
@@ -55,22 +65,10 @@ class SubscribeOptions(SubscriptionSettings, total=False):
     streams: Sequence[str] | None
     """The names of more streams."""
     wake_stream: str | None
-    """Tells workers of new events, unless there is a `webhook`. Created if necessary."""
+    """Tells workers of new events, unless there is a `webhook`. Created if necessary. By default,
+    the one that the subscription has, or `_wakes/NAME` with a limit on its size."""
     since: datetime | timedelta | Literal["beginning"] | None
     """Include events that the streams already have."""
-
-
-class ProcessOptions(TypedDict, total=False):
-    """How to process events."""
-
-    output: Output | None
-    """Stores what the handler returns exactly once: a message, a list of messages, or None."""
-    concurrency: int
-    """How many streams this process takes at a time, by default 1."""
-    timeout: timedelta | None
-    """A call of the handler that takes longer is cancelled, and has failed."""
-    cancel_on_delete: bool
-    """Whether deleting a stream cancels its handler, unless that does it itself. Default: yes."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -217,28 +215,64 @@ class AsyncSubscription:
 
     async def delete(self) -> None:
         """Deletes the subscription if it exists, but no events."""
+        wake_stream = await self._known_wake_stream()
         await self._connection.send("DELETE", self._path)
+        if wake_stream and is_picked(self.name, wake_stream):
+            with ignoring("forbidden"):
+                await self._resolve(wake_stream).delete()
 
-    async def work(
+    async def consume(
         self,
-        handler: AsyncHandler[T],
+        handler: AsyncEventHandler[T],
         *,
+        on_snapshot: OnSnapshot | None = None,
         stop: asyncio.Event | None = None,
         grace: timedelta = GRACE,
         name: str | None = None,
         **options: Unpack[ProcessOptions],
     ) -> None:
-        """Calls a handler with all new events, through any outage. Each goes to one worker.
+        """Calls a handler with each new event, through any outage. Each goes to one worker.
 
         If the handler raises an exception, it is logged, and the event comes again later. If you
         cancel this call, running handlers are cancelled, and other workers get their events.
+        Neither repeats an event that has finished, and a crash repeats about a second of them.
 
         Args:
+            on_snapshot: Called with the state and the name of the stream if a snapshot has replaced
+                unprocessed events. Without it, `events_lost` is logged.
             stop: Set this to begin nothing new, and return when running handlers have ended.
             grace: How long they can take then, before they are cancelled.
             name: What operators see of this worker, by default its host and process.
         """
-        routine = routine_of(handler, options, self._resolve)
+        await self._run(EventProcessor(handler, on_snapshot), stop, grace, name, options)
+
+    async def work(
+        self,
+        handler: AsyncHandler[T],
+        *,
+        batch_size: int | None = None,
+        stop: asyncio.Event | None = None,
+        grace: timedelta = GRACE,
+        name: str | None = None,
+        **options: Unpack[ProcessOptions],
+    ) -> None:
+        """Like `consume()`, with a batch in each call. If it fails, its events come again, singly.
+
+        Args:
+            batch_size: The most events in a call. By default, up to 4 MiB of JSON, or one append
+                of a byte stream.
+        """
+        await self._run(BatchProcessor(handler, batch_size), stop, grace, name, options)
+
+    async def _run(
+        self,
+        processor: Processor,
+        stop: asyncio.Event | None,
+        grace: timedelta,
+        name: str | None,
+        options: ProcessOptions,
+    ) -> None:
+        routine = routine_of(processor, options, self._resolve)
         name = name or f"{socket.gethostname()}:{os.getpid()}"
         worker = Worker(self._connection, self._path, name, routine, stop or asyncio.Event())
         await worker.run(to_seconds(grace))
@@ -252,7 +286,24 @@ class AsyncSubscription:
         await self._create_streams(options.get("wake_stream"), options.get("dead_letter_stream"))
         if "webhook" in fields:
             return {"type": "webhook", "concurrency": WEBHOOKS_DEFAULT} | fields
+        # Without any streams, the server refuses the subscription.
+        pattern = options.get("pattern") or next(iter(options.get("streams") or ()), None)
+        if pattern and not options.get("wake_stream"):
+            fields["wake_stream"] = await self._default_wake_stream(pattern)
         return {"type": "pull-wake", "concurrency": WORKERS_DEFAULT} | fields
+
+    async def _default_wake_stream(self, pattern: str) -> str:
+        if known := await self._known_wake_stream():
+            return await create_wake_stream(self._resolve, known)
+        return await pick_wake_stream(self._resolve, self.name, pattern)
+
+    async def _known_wake_stream(self) -> str | None:
+        try:
+            return (await read_settings(self._connection, self._path)).get("wake_stream")
+        except UrsulaError as error:
+            if error.status not in (403, 404):
+                raise
+        return None
 
     async def _get(self) -> Any:
         return json_of(await self._connection.send("GET", self._path), "type")
@@ -271,22 +322,6 @@ class AsyncSubscription:
             # It may exist with other settings.
             with ignoring("stream_exists"):
                 await self._resolve(name).create()
-
-
-def routine_of(
-    handler: AsyncHandler[Any], options: ProcessOptions, resolve: Resolve, prefix: str = ""
-) -> Routine:
-    check_names(options, ProcessOptions)
-    timeout = options.get("timeout")
-    return Routine(
-        handler=handler,
-        output=options.get("output"),
-        concurrency=options.get("concurrency", 1),
-        timeout=None if timeout is None else to_seconds(timeout),
-        cancel_on_delete=options.get("cancel_on_delete", True),
-        resolve=resolve,
-        prefix=prefix,
-    )
 
 
 def _fields_for(settings: SubscriptionSettings) -> dict[str, object]:

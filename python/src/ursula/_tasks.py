@@ -3,6 +3,7 @@
 import asyncio
 import inspect
 from collections.abc import Callable, Coroutine
+from contextlib import suppress
 from typing import Any, Generic, TypeVar
 
 T = TypeVar("T")
@@ -57,3 +58,19 @@ async def race(*coroutines: Coroutine[Any, Any, object]) -> None:
             task.cancel()
         await asyncio.gather(*tasks, return_exceptions=True)
     next(task for task in tasks if task in done).result()
+
+
+async def clean_up(coroutine: Coroutine[Any, Any, object], seconds: float) -> None:
+    """Runs the last step of a cancelled task, and ignores its errors.
+
+    Further cancellations don't interrupt it: when `asyncio.run()` ends, it cancels all tasks, and
+    then each task cancels its children again.
+    """
+    task = asyncio.create_task(coroutine)
+    timer = asyncio.get_running_loop().call_later(seconds, task.cancel)
+    while not task.done():
+        with suppress(asyncio.CancelledError):
+            await asyncio.wait([task])
+    timer.cancel()
+    if not task.cancelled():
+        task.exception()  # so that asyncio doesn't log it

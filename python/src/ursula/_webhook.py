@@ -1,18 +1,28 @@
 """Checks that a webhook is from the server."""
 
 import base64
+import dataclasses
 import json
 import re
 import time
 from collections.abc import Iterable
 from typing import Protocol, TypeVar, Unpack
 
+from ._answers import Resolve
 from ._connection import Connection, json_of
 from ._errors import InvalidSignatureError
-from ._events import Resolve
-from ._job import AsyncHandler, EventFailedError, process
+from ._job import EventFailedError
 from ._lease import Lease
-from ._subscription import ProcessOptions, routine_of
+from ._lease_run import process
+from ._processor import (
+    AsyncEventHandler,
+    AsyncHandler,
+    BatchProcessor,
+    EventProcessor,
+    OnSnapshot,
+    Processor,
+)
+from ._routine import ProcessOptions, routine_of
 
 T = TypeVar("T")
 
@@ -42,21 +52,43 @@ class AsyncWake:
         callback = CALLBACK.search(fields["callback_url"])
         assert callback, "the server has signed this URL"
         token = fields["callback_token"]
-        self._lease = Lease(connection, callback[0], token, fields, time.monotonic())
+        self._lease = Lease(connection, callback[0], token, fields, None)
         self._resolve = resolve
         self._prefix = f"{callback[1]}/" if callback[1] else ""
         self.subscription: str = fields["subscription_id"]
         self.streams = [self._prefix + pending.path for pending in self._lease.streams]
 
-    async def process(self, handler: AsyncHandler[T], **options: Unpack[ProcessOptions]) -> None:
-        """Calls a handler with the events, as `work()` does, and acknowledges them.
+    async def consume(
+        self,
+        handler: AsyncEventHandler[T],
+        *,
+        on_snapshot: OnSnapshot | None = None,
+        **options: Unpack[ProcessOptions],
+    ) -> None:
+        """Calls a handler with each event, as a worker does, and acknowledges the finished ones.
+
+        After about a second, it leaves the rest for the next webhook, so that you respond in time.
 
         Raises:
             Exception: That of the handler. Its event comes again later.
             UrsulaError: `FENCED` if another worker has taken over.
         """
+        await self._run(EventProcessor(handler, on_snapshot), options, takes_turns=True)
+
+    async def process(
+        self,
+        handler: AsyncHandler[T],
+        *,
+        batch_size: int | None = None,
+        **options: Unpack[ProcessOptions],
+    ) -> None:
+        """Like `consume()`, but passes batches, as `work()` does, until all events are done."""
+        await self._run(BatchProcessor(handler, batch_size), options, takes_turns=False)
+
+    async def _run(self, processor: Processor, options: ProcessOptions, takes_turns: bool) -> None:
+        routine = routine_of(processor, options, self._resolve, self._prefix)
         try:
-            await process(self._lease, routine_of(handler, options, self._resolve, self._prefix))
+            await process(self._lease, dataclasses.replace(routine, takes_turns=takes_turns))
             return
         except EventFailedError as failure:
             error = failure.error

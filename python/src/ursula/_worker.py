@@ -5,13 +5,19 @@ import dataclasses
 import math
 import random
 import time
+from collections.abc import Iterator
+from contextlib import contextmanager
 
 from ._connection import Connection, in_worker, json_of
 from ._content import JSON_HEADERS, to_json
-from ._errors import UrsulaError, ignoring
-from ._job import EventFailedError, Routine, log, process
+from ._errors import UrsulaError
+from ._job import EventFailedError
 from ._lease import Lease
+from ._lease_run import process
+from ._reports import log
+from ._routine import Routine
 from ._tasks import race
+from ._watch import SubscriptionWatch
 
 # All times are in seconds.
 CLAIM_SILENCE = 15.0
@@ -20,12 +26,10 @@ PAUSE_MAX = 2.0
 REST = 0.012
 """How long a worker lets others be faster if it often asks in vain. Doubles each time."""
 MISSES_MAX = 5
-FORGOTTEN = ("offset_beyond_tail", "offset_not_boundary", "incarnation_mismatch")
-"""The wake stream has lost messages, or is a new one."""
 
 
 class Worker:
-    """One call of `work()`."""
+    """One call of `consume()` or `work()`."""
 
     def __init__(
         self, connection: Connection, path: str, name: str, routine: Routine, stop: asyncio.Event
@@ -33,68 +37,72 @@ class Worker:
         self._connection = connection
         self._path = path
         self._name = name
-        self._routine = dataclasses.replace(routine, is_stopping=stop.is_set)
+        self._routine = dataclasses.replace(routine, is_stopping=self._is_stopping)
         self._stop = stop
         self._wake = asyncio.Event()
+        self._watch = SubscriptionWatch(connection, path, routine.resolve, self._wake.set)
+        self._error: Exception | None = None
+        self._has_failed = asyncio.Event()
 
     async def run(self, grace: float) -> None:
         await race(self._work(), self._end_after(grace))
+        if self._error is not None:
+            raise self._error
+
+    def _is_stopping(self) -> bool:
+        return self._stop.is_set() or self._has_failed.is_set()
+
+    @contextmanager
+    def _stopping_on_error(self) -> Iterator[None]:
+        """An error ends the worker like a stop, so that running handlers can finish."""
+        try:
+            yield
+        except Exception as error:
+            if self._error is None:
+                self._error = error
+            self._has_failed.set()
 
     async def _end_after(self, grace: float) -> None:
-        await self._stop.wait()
+        await race(self._stop.wait(), self._has_failed.wait())
+        self._wake.set()
         await asyncio.sleep(grace)
 
     async def _work(self) -> None:
-        settings = json_of(await self._connection.send("GET", self._path), "type")
+        await self._watch.connect()
         in_worker.set(True)
-        if not settings.get("wake_stream"):
-            raise ValueError("this subscription has a webhook: use webhook() instead of work()")
         # Without this setting, only one worker at a time gets events.
-        places = self._routine.concurrency if settings.get("concurrency") else 1
-        await race(self._dispatch(asyncio.Semaphore(places)), self._listen(settings["wake_stream"]))
+        places = self._routine.concurrency if self._watch.known.get("concurrency") else 1
+        async with asyncio.TaskGroup() as tasks:
+            listening = tasks.create_task(self._listen())
+            with self._stopping_on_error():
+                await self._dispatch(tasks, asyncio.Semaphore(places))
+            listening.cancel()
 
-    async def _listen(self, name: str) -> None:
-        stream = self._routine.resolve(name)
-        while True:
-            try:
-                # The first batch comes at once, for the events that are already waiting.
-                async for _ in stream.batches(start="now"):
-                    self._wake.set()
-                raise UrsulaError("stream_closed", f"the wake stream {name} is closed")
-            except UrsulaError as error:
-                if not error.is_transient and error.code not in FORGOTTEN:
-                    raise
-            await asyncio.sleep(random.random() * PAUSE_MAX)
+    async def _listen(self) -> None:
+        with self._stopping_on_error():
+            await self._watch.run()
 
-    async def _dispatch(self, places: asyncio.Semaphore) -> None:
-        """Ends after a stop, when the last job has."""
+    async def _dispatch(self, jobs: asyncio.TaskGroup, places: asyncio.Semaphore) -> None:
         misses = 0
-        try:
-            async with asyncio.TaskGroup() as jobs:
-                while await self._is_due(places):
-                    if lease := await self._claim():
-                        misses = max(misses - 1, 0)
-                        jobs.create_task(self._process(lease, places))
-                        continue
-                    places.release()
-                    if misses:
-                        await asyncio.sleep(REST * 2**misses * random.uniform(0.5, 1))
-                    misses = min(misses + 1, MISSES_MAX)
-            return
-        except BaseExceptionGroup as errors:
-            first = errors.exceptions[0]
-        raise first
+        while await self._is_due(places):
+            if lease := await self._claim():
+                misses = max(misses - 1, 0)
+                jobs.create_task(self._occupy(places, lease))
+                continue
+            places.release()
+            if misses:
+                await asyncio.sleep(REST * 2**misses * random.uniform(0.5, 1))
+            misses = min(misses + 1, MISSES_MAX)
 
     async def _is_due(self, places: asyncio.Semaphore) -> bool:
         await places.acquire()
-        if not self._wake.is_set():
-            await race(self._wake.wait(), self._stop.wait())
+        await self._wake.wait()
         self._wake.clear()
-        return not self._stop.is_set()
+        return not self._is_stopping()
 
     async def _claim(self) -> Lease | None:
         began = time.monotonic()
-        with ignoring("ALREADY_CLAIMED", "NO_PENDING_WORK"):
+        try:
             response = await self._connection.send(
                 "POST",
                 f"{self._path}/claim",
@@ -103,24 +111,35 @@ class Worker:
                 silence=CLAIM_SILENCE,
                 retry_for=math.inf,
             )
-            claim = json_of(response, "token", "generation", "wake_id", "streams")
-            if claim.get("more_streams"):
-                self._wake.set()
-            return Lease(self._connection, f"{self._path}/ack", claim["token"], claim, began)
-        return None
+        except UrsulaError as error:
+            if error.code == "SUBSCRIPTION_NOT_FOUND":
+                self._watch.note_deletion()
+            elif error.code not in ("ALREADY_CLAIMED", "NO_PENDING_WORK"):
+                raise
+            return None
+        claim = json_of(response, "token", "generation", "wake_id", "streams")
+        if claim.get("more_streams"):
+            self._wake.set()
+        return Lease(self._connection, f"{self._path}/ack", claim["token"], claim, began)
 
-    async def _process(self, lease: Lease, places: asyncio.Semaphore) -> None:
+    async def _occupy(self, places: asyncio.Semaphore, lease: Lease) -> None:
+        with self._stopping_on_error():
+            await self._process(lease)
+        places.release()
+        self._wake.set()
+
+    async def _process(self, lease: Lease) -> None:
         try:
             await process(lease, self._routine)
         except EventFailedError as failure:
             log.error("%s", failure, exc_info=failure.error)
         except UrsulaError as error:
-            if error.code == "FENCED":
+            if lease.is_orphaned:
+                self._watch.note_deletion()
+            elif error.code == "FENCED":
                 log.warning("a lease of %s has ended, so its events may come again", self._path)
             elif error.is_transient:
                 log.warning("events of %s will come again after %s", self._path, error)
                 await asyncio.sleep(random.random() * PAUSE_MAX)
             else:
                 raise
-        places.release()
-        self._wake.set()

@@ -1,0 +1,134 @@
+"""A stream, for plain code."""
+
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager, suppress
+from datetime import datetime, timedelta
+from typing import Any, TypeVar, Unpack
+
+from ._bridge import Caller, Wrapper, blocking, enter, iterate, wait_for
+from ._iterators import ReadIterator
+from ._later import Scheduled, Waiting
+from ._reader import Batch, Page
+from ._stream import AsyncStream, ReadOptions
+from ._writer import AsyncWriter, check_source
+
+T = TypeVar("T")
+
+
+class Writer(Wrapper[AsyncWriter[T]]):
+    """Stores messages in the background: exactly once, in order, and without a gap."""
+
+    def __init__(self, inner: AsyncWriter[T], check: Callable[[], None] = lambda: None) -> None:
+        super().__init__(inner)
+        self._check = check
+
+    @property
+    def offset(self) -> str:
+        """The end of what is stored so far."""
+        return self._inner.offset
+
+    def write(self, message: T) -> None:
+        """Adds a message. Only waits if the connection can't keep up.
+
+        Raises:
+            StreamClosedError: Somebody has closed the stream. Any earlier error is raised, too.
+        """
+        self._check()
+        wait_for(self._inner.write(message))
+
+    def extend(self, source: Iterable[T]) -> None:
+        """Writes all messages of a source. If the stream ends first, it closes the source."""
+        check_source(source)
+        if isinstance(source, list | tuple):
+            self._check()
+            return wait_for(self._inner.extend(source))
+        try:
+            # A generator must not begin its work for a stream that has already ended.
+            self.flush()
+            for message in source:
+                self.write(message)
+        except BaseException:
+            with suppress(Exception):
+                getattr(source, "close", lambda: None)()
+            raise
+
+    flush = blocking(AsyncWriter[Any].flush)
+
+
+class Stream(Wrapper[AsyncStream[T]]):
+    """A stream of JSON messages `T`, or of bytes. `Ursula.stream()` returns one."""
+
+    @property
+    def name(self) -> str:
+        """Such as `shop/orders`."""
+        return self._inner.name
+
+    @property
+    def content_type(self) -> str | None:
+        """The type that `Ursula.stream()` was called with."""
+        return self._inner.content_type
+
+    def __repr__(self) -> str:
+        return f"Stream({self.name!r})"
+
+    create = blocking(AsyncStream[Any].create)
+    info = blocking(AsyncStream[Any].info)
+    retain = blocking(AsyncStream[Any].retain)
+    cancel = blocking(AsyncStream[Any].cancel)
+    close = blocking(AsyncStream[Any].close)
+    delete = blocking(AsyncStream[Any].delete)
+    publish_snapshot = blocking(AsyncStream[Any].publish_snapshot)
+    set_fold = blocking(AsyncStream[Any].set_fold)
+    state = blocking(AsyncStream[Any].state)
+
+    def append(self, message: T, *, if_match: str | None = None, seq: str | None = None) -> str:
+        """Stores a message exactly once, and returns the offset after it. See `AsyncStream`."""
+        return wait_for(self._inner.append(message, if_match=if_match, seq=seq))
+
+    def extend(self, source: Iterable[T]) -> str:
+        """Appends the messages of a source as they come. See `AsyncStream`."""
+        with self.writer() as writer:
+            writer.extend(source)
+        return writer.offset
+
+    @contextmanager
+    def writer(self) -> Iterator[Writer[T]]:
+        """Like `extend()`, for code that has no iterator. All is stored when the block ends."""
+        with enter(self._inner.writer()) as writer:
+            yield Writer(writer)
+
+    def schedule(
+        self, message: T, when: datetime | timedelta, *, key: str | None = None
+    ) -> Scheduled:
+        """Stores a message now, which appears at a time, or after a delay. See `AsyncStream`."""
+        return wait_for(self._inner.schedule(message, when, key=key))
+
+    def waiting(self, *, key: str | None = None) -> Iterator[Waiting[T]]:
+        """Yields the messages that wait, in the order in which they will appear."""
+        return iterate(self._inner.waiting(key=key))
+
+    def read(
+        self, *, on_snapshot: Callable[[Any], object] | None = None, **options: Unpack[ReadOptions]
+    ) -> Iterator[T]:
+        """Yields each message once, and waits for new ones. See `AsyncStream`."""
+        caller = Caller()
+        options["on_wait"] = caller.bind(options.get("on_wait"))
+        return ReadIterator(self._inner._message_buffer(options, caller.bind(on_snapshot)), caller)
+
+    def batches(self, **options: Unpack[ReadOptions]) -> Iterator[Batch[T]]:
+        """Like `read()`, but yields what arrives together, with the position to continue from."""
+        caller = Caller()
+        options["on_wait"] = caller.bind(options.get("on_wait"))
+        return ReadIterator(self._inner._batch_buffer(options), caller)
+
+    def last(
+        self,
+        count: int,
+        *,
+        before: str | None = None,
+        incarnation: str | None = None,
+        max_bytes: int | None = None,
+    ) -> Page[T]:
+        """Returns the newest messages, or those `before` the `start` of another page."""
+        page = self._inner.last(count, before=before, incarnation=incarnation, max_bytes=max_bytes)
+        return wait_for(page)

@@ -1,0 +1,63 @@
+"""Calls a handler, and stops waiting for it when its time is up."""
+
+import asyncio
+import inspect
+from collections.abc import AsyncGenerator, Coroutine, Generator
+from contextvars import copy_context
+from typing import Any
+
+from ._cancellation import Cancellation, current
+from ._connection import in_worker
+
+END = 1.0
+"""How many seconds a cancelled handler can take to end."""
+
+
+class HandlerCall:
+    """One call, in a task of its own."""
+
+    def __init__(self, call: Coroutine[Any, Any, object], job: Cancellation) -> None:
+        context = copy_context()
+        context.run(current.set, job)
+        # A handler can use other tokens, whose refusal has to count as a failure of its event.
+        context.run(in_worker.set, False)
+        self._task = asyncio.create_task(call, context=context)
+        self._task.add_done_callback(lambda task: task.cancelled() or task.exception())
+
+    @property
+    def has_finished(self) -> bool:
+        """Whether it has returned before any cancellation, which may have cut its work short."""
+        task = self._task
+        return task.done() and not (task.cancelling() or task.cancelled() or task.exception())
+
+    @property
+    def result(self) -> object:
+        return self._task.result()
+
+    async def wait(self, timeout: float | None) -> None:
+        """Raises the handler's error. Cancelling this cancels the handler."""
+        try:
+            await asyncio.wait([self._task], timeout=timeout)
+        finally:
+            # A handler that ignores this must not hold up the worker.
+            if is_late := self._task.cancel():
+                await asyncio.wait([self._task], timeout=END)
+        if is_late:
+            raise TimeoutError(f"the handler has not finished within {timeout} s")
+        if self._task.cancelled():
+            raise RuntimeError("something other than the worker has cancelled the handler")
+        self._task.result()
+
+
+async def result_of(returned: object) -> object:
+    return check_result(await returned if inspect.isawaitable(returned) else returned)
+
+
+def check_result(result: object) -> object:
+    """Refuses work that hasn't happened yet, because its events would count as processed."""
+    if isinstance(result, Generator | AsyncGenerator):
+        raise TypeError("a handler can't yield: return a list, or pass the generator to write()")
+    if inspect.iscoroutine(result):
+        result.close()
+        raise TypeError("the handler has returned a coroutine: await it, with AsyncUrsula")
+    return result
