@@ -2,12 +2,15 @@
 
 import asyncio
 import json
+import logging
 import ssl
 import sys
 from collections.abc import AsyncIterator
 from dataclasses import dataclass, field
 from datetime import timedelta
 from typing import Any, TypeAlias
+
+from contract_jobs import Reports, on_report, run_on_subscription, run_webhook
 
 from ursula import AsyncEvents, AsyncStream, AsyncUrsula, UrsulaError
 
@@ -20,6 +23,7 @@ FEATURES = ["call control", "timed waits", "workers"]
 class Call:
     id: int
     resumed: asyncio.Event = field(default_factory=asyncio.Event)
+    stop: asyncio.Event = field(default_factory=asyncio.Event)
     task: asyncio.Task[Json] = field(init=False)
 
     def write(self, **fields: object) -> None:
@@ -54,6 +58,7 @@ class Driver:
         call.task.add_done_callback(lambda t: self.calls.pop(call.id).write(outcome=t.result()))
 
     async def outcome_of(self, command: Json, call: Call) -> Json:
+        on_report.set(lambda code: call.write(event={"report": code}))
         try:
             return {"value": await self.run(command, call)}
         except UrsulaError as error:
@@ -86,6 +91,8 @@ class Driver:
                     other.task.cancel()
             case "resume":
                 self.calls[command["call"]].resumed.set()
+            case "stop":
+                self.calls[command["call"]].stop.set()
             case "together":
                 return await asyncio.gather(
                     *(self.outcome_of(c, call) for c in command["commands"])
@@ -93,6 +100,10 @@ class Driver:
             case "work":
                 subscription = self.client.subscription(command["subscription"])
                 await subscription.work(echo, output=command["output"])
+            case "webhook":
+                await run_webhook(self.client, command)
+            case _ if "subscription" in command:
+                return await run_on_subscription(self.client, command, call.stop)
             case _:
                 name = command["stream"]
                 stream = self.streams.setdefault(name, self.client.stream(name))
@@ -169,6 +180,7 @@ async def echo(events: AsyncEvents[object]) -> list[object]:
 
 
 async def main() -> None:
+    logging.getLogger("ursula").addHandler(Reports())
     driver = Driver()
     while line := await asyncio.to_thread(sys.stdin.buffer.readline):
         driver.start(json.loads(line))

@@ -34,6 +34,16 @@ export class Call {
     return this.events.findLast((event) => "wait" in event)?.wait ?? null;
   }
 
+  /** The codes of the errors that the worker has reported. */
+  get reported(): string[] {
+    return this.events.flatMap((event) => "report" in event ? [event.report] : []);
+  }
+
+  /** Waits until the worker has reported an error with this code. */
+  reports(code: string): Promise<void> {
+    return this.runsUntil(`it reports ${code}`, () => this.reported.includes(code));
+  }
+
   /** Waits for the end, whatever the outcome is. */
   ended(): Promise<Outcome> {
     return until(`${this.#op} ends`, () => this.outcome);

@@ -16,6 +16,8 @@ export const multiWrites: Match = ({ path }) => path === "/__ursula/writes";
 export const sharedReads: Match = ({ path }) => path === "/__ursula/live";
 export const reads: Match = (request) => request.method === "GET" || sharedReads(request);
 export const writes: Match = (request) => request.method !== "HEAD" && !reads(request);
+export const claims: Match = ({ path }) => path.endsWith("/claim");
+export const acknowledgements: Match = ({ path }) => path.endsWith("/ack");
 
 /** Matches the requests whose body contains a text. */
 export function containing(text: string): Match {

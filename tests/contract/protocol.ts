@@ -7,7 +7,7 @@
 /** What not every client, or not every runtime, can do. */
 export type Feature =
   | "append batch"
-  /** The commands `cancel` and `resume`, which act on another call. */
+  /** The commands `cancel`, `resume` and `stop`, which act on another call. */
   | "call control"
   | "follow"
   /** Each command runs in an invocation, whose requests and timers end with it. */
@@ -57,6 +57,42 @@ export interface ReadSettings {
   readonly timeoutMs?: number;
 }
 
+/** Settings of a subscription. The client picks the wake stream. */
+export interface SubscriptionSettings {
+  readonly leaseMs?: number;
+  readonly webhook?: string;
+  readonly deadLetterStream?: string;
+}
+
+/**
+ * A handler that posts a {@linkcode ServiceRequest} for each event, in order. After 429, it asks for a
+ * short pause that doesn't count. After 400, it gives up. After any other error, it fails.
+ */
+export interface HandlerSettings {
+  /** The URL of the service. */
+  readonly service: string;
+  /** Uses `work()`, or `process()` of a webhook, instead of `consume()`. */
+  readonly batches?: boolean;
+  readonly batchSize?: number;
+}
+
+/** What a handler sends to its service, as JSON. */
+export interface ServiceRequest {
+  readonly id: string;
+  readonly message: string;
+  readonly attempt: number;
+}
+
+/** The commands for subscriptions and webhooks. */
+export type JobCommand =
+  | { op: "subscribe"; subscription: string; pattern: string; leaseMs: number }
+    & SubscriptionSettings
+  | { op: "unsubscribe"; subscription: string }
+  /** Runs a worker. It emits `report` with the code of each client error that it reports. */
+  | { op: "consume"; subscription: string } & HandlerSettings
+  /** Processes a webhook with this body and `Webhook-Signature`. */
+  | { op: "webhook"; body: string; signature: string } & HandlerSettings;
+
 /** What a driver is asked to do. Bytes are written as UTF-8 text. Without a note, the value is null. */
 export type Command =
   /** Returns the driver's features. */
@@ -70,6 +106,8 @@ export type Command =
   /** Returns how often the token function was called since `setToken`. */
   | { op: "tokenCalls" }
   | { op: "cancel" | "resume"; call: number }
+  /** Shuts down the worker of `consume` gracefully. That call then succeeds. */
+  | { op: "stop"; call: number }
   /** Starts commands in order without waiting between them. Returns an `Outcome` for each. */
   | { op: "together"; commands: readonly Command[] }
   /** Starts a command, and ends the invocation as soon as a GET of the URL `until` is answered. */
@@ -98,7 +136,8 @@ export type Command =
   /** Returns the names of the streams. */
   | { op: "list"; bucket: string }
   /** Runs a worker whose handler returns its messages, for the stream `output`. */
-  | { op: "work"; subscription: string; output: string };
+  | { op: "work"; subscription: string; output: string }
+  | JobCommand;
 
 /** A batch of a reader. */
 export interface Batch {
@@ -110,7 +149,9 @@ export interface Batch {
 }
 
 /** What a call emits while it runs. `wait` has the code of the reason, or null when reading resumes. */
-export type CallEvent = { batch: Batch } | { wait: string | null } | { timeout: true };
+export type CallEvent = { batch: Batch } | { wait: string | null } | { timeout: true } | {
+  report: string;
+};
 
 /** Why a call has failed. Only the kind `client`, the client's own error type, has all fields. */
 export interface Failure {

@@ -36,7 +36,7 @@ export async function runScenarios(
   async function runUntilFailure(): Promise<void> {
     await using client = await Driver.launch(launch);
     for (let scenario = waiting.shift(); scenario; scenario = waiting.shift()) {
-      const fn = runScenario.bind(undefined, scenario, client, server);
+      const fn = runScenario.bind(undefined, scenario, client, server, launch);
       if (!await test.step({ name: scenario.name, fn, ...OVERLAPPING })) return;
     }
   }
@@ -51,17 +51,27 @@ async function featuresOf(launch: Launch): Promise<Feature[]> {
   return await driver.run({ op: "features" }) as Feature[];
 }
 
-async function runScenario(scenario: Scenario, client: Driver, server: Server): Promise<void> {
+async function runScenario(
+  scenario: Scenario,
+  client: Driver,
+  server: Server,
+  launch: Launch,
+): Promise<void> {
   await using network = await Network.open(server.url);
   const bucket = `test-${crypto.randomUUID().slice(0, 8)}`;
   await server.createBucket(bucket);
-  await client.run({
-    op: "connect",
-    urls: [network.url],
-    token: TOKENS.valid,
-    ...scenario.settings,
-  });
-  await scenario.run({ client, network, server, bucket, stream: `${bucket}/a` });
+  await using resources = new AsyncDisposableStack();
+  const settings = { urls: [network.url], token: TOKENS.valid, ...scenario.settings };
+
+  async function launchClient(): Promise<Driver> {
+    const other = resources.use(await Driver.launch(launch));
+    await other.run({ op: "connect", ...settings });
+    return other;
+  }
+
+  await client.run({ op: "connect", ...settings });
+  const stream = `${bucket}/a`;
+  await scenario.run({ client, network, server, bucket, stream, resources, launchClient });
   network.assertAllFired();
   await client.run({ op: "reset" });
 }

@@ -18,6 +18,10 @@ export interface Context {
   readonly bucket: string;
   /** The name of a stream in the bucket, which doesn't exist yet. */
   readonly stream: string;
+  /** Disposed of after the scenario. */
+  readonly resources: AsyncDisposableStack;
+  /** Starts another driver like `client`. Disposing of it kills it. */
+  launchClient(): Promise<Driver>;
 }
 
 /** One case of a rule. */

@@ -16,6 +16,13 @@ export const TEXT_TYPE = "text/plain";
 /** The offset of the first message of a stream. */
 export const OFFSET_ZERO: string = "0".repeat(20);
 
+/** How far a subscription is. */
+export interface Progress {
+  readonly streams: readonly { readonly acked_offset: string }[];
+  readonly streams_pending: number;
+  readonly workers: number;
+}
+
 /** Starts a server that ends with `resources`. */
 export async function openServer(resources: AsyncDisposableStack): Promise<Server> {
   const tokens = [TOKENS.valid, TOKENS.fresh].map((name) => ({
@@ -96,6 +103,14 @@ export class Server {
 
   async isClosed(stream: string): Promise<boolean> {
     return (await this.#send("HEAD", stream)).headers.has("stream-closed");
+  }
+
+  async incarnation(stream: string): Promise<string | null> {
+    return (await this.#send("HEAD", stream)).headers.get("stream-incarnation");
+  }
+
+  async subscription(id: string): Promise<Progress> {
+    return JSON.parse((await this.#send("GET", `v1/stream/__ds/subscriptions/${id}`)).text);
   }
 
   async #send(method: string, path: string, own: Record<string, string> = {}, body?: string) {

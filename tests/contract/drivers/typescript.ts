@@ -22,6 +22,7 @@ import type {
   ReadSettings,
   Target,
 } from "../protocol.ts";
+import { runJobCommand } from "./typescript_jobs.ts";
 
 /** The features outside of Cloudflare Workers. */
 const FEATURES: readonly Feature[] = [
@@ -100,6 +101,7 @@ export class TypeScriptDriver {
       case "tokenCalls":
         return this.#token.calls;
       case "cancel":
+      case "stop":
         return this.#calls.get(command.call)?.control.abort();
       case "resume":
         return this.#calls.get(command.call)?.resume?.();
@@ -123,6 +125,8 @@ export class TypeScriptDriver {
       case "work":
         return this.#client.subscription(command.subscription)
           .work(({ messages }) => messages, { output: command.output, signal });
+      default:
+        return runJobCommand(this.#client, command, signal, call.emit);
     }
   }
 

@@ -7,17 +7,21 @@
 import type { Scenario } from "../scenario.ts";
 import { CALLERS } from "./callers.ts";
 import { GAPS } from "./gaps.ts";
+import { LOST_JOBS } from "./lost_jobs.ts";
 import { MALFORMED } from "./malformed.ts";
 import { MALFORMED_EVENTS } from "./malformed_events.ts";
 import { MULTI_WRITES } from "./multi_writes.ts";
 import { OUTAGES } from "./outages.ts";
 import { READS } from "./reads.ts";
+import { SIDE_EFFECTS } from "./side_effects.ts";
 import { WORKERS } from "./workers.ts";
 import { WRITES } from "./writes.ts";
 
 /** The slowest groups come first, so that no driver is idle at the end. */
 const GROUPS = {
   outages: OUTAGES,
+  "side effects": SIDE_EFFECTS,
+  "lost jobs": LOST_JOBS,
   workers: WORKERS,
   "multi-writes": MULTI_WRITES,
   writes: WRITES,

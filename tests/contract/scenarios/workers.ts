@@ -2,14 +2,11 @@
 
 import assert from "node:assert/strict";
 import { dropRequest, dropResponse, editBody, halfBody, loginPage, withToken } from "../faults.ts";
-import { anyRequest, containing, type Match } from "../network.ts";
+import { acknowledgements, anyRequest, claims, containing } from "../network.ts";
 import { assertKeepsTrying, OUTAGE_KINDS, withFirstToken } from "../outage.ts";
 import { type Context, forEach, type Scenario, SHORT_RETRY_MS } from "../scenario.ts";
 import { TOKENS } from "../server.ts";
 import { until } from "../until.ts";
-
-const claims: Match = ({ path }) => path.endsWith("/claim");
-const acknowledgements: Match = ({ path }) => path.endsWith("/ack");
 
 /** Starts a worker that copies the scenario's stream, whose only event is `first`. */
 async function startWorker({ client, server, bucket, stream }: Context) {

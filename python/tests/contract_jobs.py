@@ -1,0 +1,82 @@
+"""The commands of the contract driver for subscriptions and webhooks."""
+
+import asyncio
+import logging
+from collections.abc import Callable
+from contextvars import ContextVar
+from dataclasses import dataclass
+from datetime import timedelta
+from typing import Any
+
+import httpx
+
+from ursula import AsyncEvent, AsyncEvents, AsyncUrsula, GiveUp, RetryLater, UrsulaError
+
+PAUSE = timedelta(milliseconds=10)
+
+on_report: ContextVar[Callable[[str], None]] = ContextVar("on_report")
+
+
+class Reports(logging.Handler):
+    """Passes the code of each logged error to the command that has caused it."""
+
+    def emit(self, record: logging.LogRecord) -> None:
+        if record.exc_info and isinstance(error := record.exc_info[1], UrsulaError):
+            on_report.get()(error.code)
+
+
+@dataclass
+class Service:
+    url: str
+
+    async def send(self, event: AsyncEvent[Any]) -> None:
+        await self._post(event.id, event.message, event.attempt)
+
+    async def send_all(self, events: AsyncEvents[Any]) -> None:
+        for id, message in zip(events.ids, events.messages, strict=True):
+            await self._post(id, message, events.attempt)
+
+    async def _post(self, id: str, message: object, attempt: int) -> None:
+        text = message.decode() if isinstance(message, bytes) else message
+        body = {"id": id, "message": text, "attempt": attempt}
+        async with httpx.AsyncClient(verify=False, trust_env=False, timeout=None) as http:
+            response = await http.post(self.url, json=body)
+        if response.status_code == 429:
+            raise RetryLater(PAUSE, counts=False)
+        if response.status_code == 400:
+            raise GiveUp("rejected")
+        response.raise_for_status()
+
+
+async def run_webhook(client: AsyncUrsula, command: dict[str, Any]) -> None:
+    headers = {"webhook-signature": command["signature"]}
+    wake = await client.webhook(command["body"].encode(), headers)
+    service = Service(command["service"])
+    if command.get("batches"):
+        await wake.process(service.send_all, batch_size=command.get("batchSize"))
+    else:
+        await wake.consume(service.send)
+
+
+async def run_on_subscription(
+    client: AsyncUrsula, command: dict[str, Any], stop: asyncio.Event
+) -> object:
+    subscription = client.subscription(command["subscription"])
+    match command["op"]:
+        case "subscribe":
+            await subscription.create(
+                pattern=command["pattern"],
+                lease=timedelta(milliseconds=command["leaseMs"]),
+                webhook=command.get("webhook", ""),
+                dead_letter_stream=command.get("deadLetterStream"),
+            )
+        case "unsubscribe":
+            await subscription.delete()
+        case "consume" if command.get("batches"):
+            handler = Service(command["service"]).send_all
+            await subscription.work(handler, batch_size=command.get("batchSize"), stop=stop)
+        case "consume":
+            await subscription.consume(Service(command["service"]).send, stop=stop)
+        case unknown:
+            raise NotImplementedError(unknown)
+    return None

@@ -1,0 +1,63 @@
+/** No job disappears silently. */
+
+import assert from "node:assert/strict";
+import { allDone, createJobs, startWorker, subscribe } from "../jobs.ts";
+import { forEach, type Scenario } from "../scenario.ts";
+import { Mailer } from "../services.ts";
+
+const DELETED = "SUBSCRIPTION_NOT_FOUND";
+
+export const LOST_JOBS: Scenario[] = [
+  ...forEach({ "an idle": false, "a busy": true }, (state, isBusy) => ({
+    name: `${state} worker reports a deleted subscription, and continues with a new one`,
+    needs: ["workers"],
+    async run(context) {
+      await createJobs(context, ["first"]);
+      const mailer = new Mailer(context.resources);
+      const release = isBusy ? mailer.hold("first") : undefined;
+      const worker = startWorker(context, mailer);
+      await worker.runsUntil("it has the event", () => mailer.effects.length);
+      if (!isBusy) await allDone(context, worker);
+      await context.client.run({ op: "unsubscribe", subscription: context.bucket });
+      release?.();
+      await worker.reports(DELETED);
+      await subscribe(context);
+      await context.server.append(context.stream, "second");
+      await allDone(context, worker);
+      assert.deepEqual(mailer.effects, ["first", "second"]);
+      assert.deepEqual(worker.reported, [DELETED]);
+    },
+  })),
+  {
+    name: "a worker continues if its subscription is replaced while a handler runs",
+    needs: ["workers"],
+    async run(context) {
+      await createJobs(context, ["first"]);
+      const mailer = new Mailer(context.resources);
+      const release = mailer.hold("first");
+      const worker = startWorker(context, mailer);
+      await worker.runsUntil("it has the event", () => mailer.effects.length);
+      await context.client.run({ op: "unsubscribe", subscription: context.bucket });
+      await subscribe(context);
+      await context.server.append(context.stream, "second");
+      release();
+      await worker.reports(DELETED);
+      await allDone(context, worker);
+      assert.deepEqual(mailer.effects, ["first", "second"]);
+    },
+  },
+  ...forEach({ "consume()": false, "work()": true }, (method, batches) => ({
+    name: `${method} reports events that retention has deleted, and continues`,
+    needs: ["workers"],
+    async run(context) {
+      await createJobs(context, ["lost"]);
+      await context.server.expire(context.stream);
+      await context.server.append(context.stream, "kept");
+      const mailer = new Mailer(context.resources);
+      const worker = startWorker(context, mailer, { batches });
+      await worker.reports("events_lost");
+      await allDone(context, worker);
+      assert.deepEqual(mailer.effects, ["kept"]);
+    },
+  })),
+];
