@@ -37,7 +37,9 @@ def run(program: str, *args: str) -> str:
     return subprocess.run(command, env=env, stdout=subprocess.PIPE, timeout=60).stdout.decode()
 
 
-@pytest.mark.parametrize("name", ["Ursula", "Stream", "Writer", "Subscription", "Events", "Wake"])
+@pytest.mark.parametrize(
+    "name", ["Ursula", "Stream", "Writer", "Subscription", "Event", "Events", "Wake"]
+)
 def test_both_clients_have_the_same_methods(name: str) -> None:
     def methods(of: type) -> dict[str, list[str]]:
         return {

@@ -9,10 +9,10 @@ from typing import Any
 import httpx
 import pytest
 from network import Forward, Proxy, background, content, eventually, unreliable
+from subscriptions import finished, subscribe, webhook_receiver
 
 from ursula import (
     AsyncEvents,
-    AsyncSubscription,
     AsyncUrsula,
     GiveUp,
     InvalidSignatureError,
@@ -23,25 +23,6 @@ from ursula import (
 
 pytestmark = pytest.mark.anyio
 SHORT = timedelta(seconds=1)
-
-
-async def subscribe(
-    ursula: AsyncUrsula, bucket: str, jobs: dict[str, list[Any]], **settings: Any
-) -> AsyncSubscription:
-    subscription = ursula.subscription(bucket)
-    await subscription.create(pattern=f"{bucket}/in/*", wake_stream=f"{bucket}/wakes", **settings)
-    for name, messages in jobs.items():
-        await ursula.stream(f"{bucket}/in/{name}").create()
-        await ursula.stream(f"{bucket}/in/{name}").extend(messages)
-    return subscription
-
-
-async def finished(subscription: AsyncSubscription) -> None:
-    async def is_idle() -> bool:
-        info = await subscription.info()
-        return info is not None and not info.waiting and not info.running
-
-    await eventually(is_idle)
 
 
 async def test_settings(ursula: AsyncUrsula, bucket: str) -> None:
@@ -395,22 +376,11 @@ async def test_a_handler_gets_the_snapshot_that_replaced_its_events(
 async def test_only_webhooks_of_the_server_are_processed(
     url: str, ursula: AsyncUrsula, bucket: str, is_in_bucket: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    requests: asyncio.Queue[tuple[bytes, dict[str, str]]] = asyncio.Queue()
-
-    async def receive(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        lines = (await reader.readuntil(b"\r\n\r\n")).decode().strip().splitlines()[1:]
-        headers = {name.title(): value for name, value in (line.split(": ") for line in lines)}
-        body = await reader.readexactly(int(headers["Content-Length"]))
-        writer.write(b"HTTP/1.1 202 Accepted\r\nContent-Length: 0\r\n\r\n")
-        writer.close()
-        requests.put_nowait((body, headers))
-
     async def handle(events: AsyncEvents[int]) -> list[int]:
         assert events.stream == f"{bucket}/in/a"
         return events.messages
 
-    async with await asyncio.start_server(receive, "127.0.0.1", 0) as server:
-        hook = f"http://127.0.0.1:{server.sockets[0].getsockname()[1]}/"
+    async with webhook_receiver() as (hook, requests):
         await ursula.stream(f"{bucket}/in/a").create()
         if is_in_bucket:
             settings = {"type": "webhook", "pattern": "in/*", "webhook": {"url": hook}}
