@@ -8,6 +8,7 @@ from ._blocking_handler import Event, Events
 from ._blocking_stream import Stream, Writer
 from ._blocking_subscription import Subscription, Wake
 from ._client import AsyncUrsula
+from ._dead_letters import FailedEvent, Retried
 from ._decisions import GiveUp, RetryLater
 from ._errors import (
     InvalidSignatureError,
@@ -24,7 +25,7 @@ from ._events import AsyncEvent, AsyncEvents
 from ._later import Scheduled, Waiting
 from ._reader import Batch, Page, Snapshot
 from ._stream import AsyncStream, StreamInfo
-from ._subscription import AsyncSubscription, FailedEvent, Retried, SubscriptionInfo
+from ._subscription import AsyncSubscription, SubscriptionInfo
 from ._webhook import AsyncWake
 from ._writer import AsyncWriter
 

@@ -9,9 +9,10 @@ from typing import TypeVar, Unpack
 from ._blocking_handler import Event, EventHandler, Events, Handler, HandlerRunner
 from ._bridge import TICK, Wrapper, blocking, iterate
 from ._content import to_seconds
+from ._dead_letters import FailedEvent
 from ._processor import OnSnapshot
 from ._routine import ProcessOptions
-from ._subscription import GRACE, AsyncSubscription, FailedEvent
+from ._subscription import GRACE, AsyncSubscription
 from ._tasks import race
 from ._webhook import AsyncWake
 
@@ -31,10 +32,11 @@ class Subscription(Wrapper[AsyncSubscription]):
     update = blocking(AsyncSubscription.update)
     info = blocking(AsyncSubscription.info)
     retry = blocking(AsyncSubscription.retry)
+    discard = blocking(AsyncSubscription.discard)
     delete = blocking(AsyncSubscription.delete)
 
     def failed(self, *, start: str | None = None) -> Iterator[FailedEvent]:
-        """Yields the events that were given up, oldest first, also those that were retried."""
+        """Yields the events that were given up, oldest first, both open and resolved ones."""
         return iterate(self._inner.failed(start=start))
 
     def consume(

@@ -13,7 +13,8 @@ import httpx
 from ._answers import Resolve
 from ._connection import Connection, json_of
 from ._content import JSON_HEADERS, milliseconds, to_json, to_seconds, to_segment, to_since
-from ._errors import DELETED, UrsulaError, ignoring
+from ._dead_letters import DeadLetters, FailedEvent, Retried
+from ._errors import UrsulaError, ignoring
 from ._processor import (
     AsyncEventHandler,
     AsyncHandler,
@@ -82,30 +83,10 @@ class SubscriptionInfo:
     failing: int
     """Streams whose next event has failed, and is tried again."""
     given_up: int
-    """Events that are given up now."""
+    """Open dead letters, without those whose retry is queued or running."""
+    lost: int = 0
+    """Messages that limits and expiries have ever deleted unprocessed. Can be estimated."""
     last_error: str | None
-
-
-@dataclass(frozen=True, kw_only=True)
-class FailedEvent:
-    """An event that was given up."""
-
-    stream: str
-    message: Any
-    """None if it doesn't exist any more."""
-    error: str
-    attempts: int
-
-
-@dataclass(frozen=True, kw_only=True)
-class Retried:
-    """What workers get again."""
-
-    events: int
-    gone: int
-    """Events that don't exist any more, or wait already."""
-    offset: str
-    """Pass this as `start` next time, to leave these events out."""
 
 
 class AsyncSubscription:
@@ -116,6 +97,7 @@ class AsyncSubscription:
         self._connection = connection
         self._resolve = resolve
         self._path = f"/v1/stream/__ds/subscriptions/{to_segment(name)}"
+        self._letters = DeadLetters(connection, resolve, self._path)
 
     async def create(self, **options: Unpack[SubscribeOptions]) -> bool:
         """Creates the subscription. Returns False if it already exists with the same settings.
@@ -175,43 +157,31 @@ class AsyncSubscription:
                 running=found["workers"],
                 failing=found.get("streams_failing", 0),
                 given_up=found.get("given_up", 0),
+                lost=found.get("messages_lost", 0),
                 last_error=found.get("last_error"),
             )
         return None
 
     async def failed(self, *, start: str | None = None) -> AsyncIterator[FailedEvent]:
-        """Yields the events that were given up, oldest first, also those that were retried."""
-        name = (await self._get()).get("dead_letter_stream")
-        if not name:
-            return
-        letters = self._resolve(name).read(start=start, live=False, on_snapshot=lambda _: None)
-        async for letter in letters:
-            # Several subscriptions can have the same stream for this.
-            if letter["subscription"] != self.name:
-                continue
-            message = None
-            with ignoring(*DELETED, "offset_trimmed", "offset_not_boundary", "unreadable_message"):
-                page = await self._resolve(letter["stream"]).last(
-                    1, before=letter["end_offset"], incarnation=letter["incarnation"]
-                )
-                if page.messages and page.start == letter["offset"]:
-                    message = page.messages[0]
-            yield FailedEvent(
-                stream=letter["stream"],
-                message=message,
-                error=letter["error"],
-                attempts=letter["attempts"],
-            )
+        """Yields the events that were given up, oldest first, both open and resolved ones."""
+        async for event in self._letters.read(await self._get(), start):
+            yield event
 
-    async def retry(self, *, start: str | None = None) -> Retried:
-        """Gives the events that were given up one more attempt."""
-        events = gone = 0
-        while True:
-            response = await self._send("POST", {"from": start} if start else {}, "/retry")
-            part = json_of(response, "events", "gone", "next_offset", "more")
-            events, gone, start = events + part["events"], gone + part["gone"], part["next_offset"]
-            if not part["more"]:
-                return Retried(events=events, gone=gone, offset=part["next_offset"])
+    async def retry(self, *, start: str | None = None, replay: bool = False) -> Retried:
+        """Gives each open dead letter one more attempt. Success resolves it.
+
+        Args:
+            replay: Also run the events of resolved letters, as servers of older releases always do.
+        """
+        return await self._letters.change("retry", {"replay": True} if replay else {}, start)
+
+    async def discard(self, id: str) -> bool:
+        """Resolves a dead letter without running its event. Returns False if it isn't open.
+
+        Raises:
+            UrsulaError: `ALREADY_CLAIMED` while a worker has the event.
+        """
+        return (await self._letters.change("discard", {"id": id})).events > 0
 
     async def delete(self) -> None:
         """Deletes the subscription if it exists, but no events."""

@@ -1,0 +1,109 @@
+"""Reads, retries and discards dead letters: the events that a subscription has given up."""
+
+from collections.abc import AsyncIterator
+from dataclasses import dataclass
+from typing import Any, Literal
+
+from ._answers import Resolve
+from ._connection import Connection, json_of
+from ._content import JSON_HEADERS, to_json
+from ._errors import DELETED, ignoring
+from ._event_page import event_id
+
+
+@dataclass(frozen=True, kw_only=True)
+class FailedEvent:
+    """An event that was given up."""
+
+    id: str = ""
+    """The id that handlers get for it."""
+    status: Literal["open", "resolved"] = "open"
+    """`resolved` after a retry has succeeded, after `discard()`, or once the event is deleted."""
+    stream: str
+    message: Any
+    """None if it doesn't exist any more."""
+    error: str
+    attempts: int
+
+
+@dataclass(frozen=True, kw_only=True)
+class Retried:
+    """What workers get again."""
+
+    events: int
+    gone: int
+    """Events that don't exist any more, or wait already."""
+    offset: str
+    """Pass this as `start` next time, to leave these events out."""
+
+
+class DeadLetters:
+    """Those of the subscription at a path."""
+
+    def __init__(self, connection: Connection, resolve: Resolve, path: str) -> None:
+        self._connection = connection
+        self._resolve = resolve
+        self._path = path
+
+    async def read(self, subscription: Any, start: str | None) -> AsyncIterator[FailedEvent]:
+        """Takes the subscription as the server describes it."""
+        if not subscription.get("dead_letter_stream"):
+            return
+        # Servers have counted losses for as long as they have listed letters.
+        can_list = "messages_lost" in subscription
+        async for letter in self._listed(start) if can_list else self._stored(subscription, start):
+            yield FailedEvent(
+                id=letter["id"],
+                status=letter["status"],
+                stream=letter["stream"],
+                message=await self._message_of(letter),
+                error=letter["error"],
+                attempts=letter["attempts"],
+            )
+
+    async def change(
+        self,
+        action: Literal["retry", "discard"],
+        fields: dict[str, object],
+        start: str | None = None,
+    ) -> Retried:
+        """Sends a request for each page of the dead-letter stream."""
+        events = gone = 0
+        while True:
+            body = to_json(fields | ({"from": start} if start else {}))
+            response = await self._connection.send(
+                "POST", f"{self._path}/{action}", headers=JSON_HEADERS, body=body
+            )
+            part = json_of(response, "events", "gone", "next_offset", "more")
+            events, gone, start = events + part["events"], gone + part["gone"], part["next_offset"]
+            if not part["more"]:
+                return Retried(events=events, gone=gone, offset=part["next_offset"])
+
+    async def _listed(self, start: str | None) -> AsyncIterator[Any]:
+        while True:
+            query = {"from": start or None}
+            response = await self._connection.send("GET", f"{self._path}/failed", query=query)
+            page = json_of(response, "letters", "next_offset", "more")
+            for letter in page["letters"]:
+                yield letter
+            if not page["more"]:
+                return
+            start = page["next_offset"]
+
+    async def _stored(self, subscription: Any, start: str | None) -> AsyncIterator[Any]:
+        """For servers of older releases, which never resolve a letter."""
+        stream = self._resolve(subscription["dead_letter_stream"])
+        async for letter in stream.read(start=start, live=False, on_snapshot=lambda _: None):
+            # Several subscriptions can have the same stream for this.
+            if letter["subscription"] == subscription["id"]:
+                id = event_id(letter["incarnation"], int(letter["offset"]))
+                yield letter | {"id": id, "status": "open"}
+
+    async def _message_of(self, letter: Any) -> Any:
+        with ignoring(*DELETED, "offset_trimmed", "offset_not_boundary", "unreadable_message"):
+            page = await self._resolve(letter["stream"]).last(
+                1, before=letter["end_offset"], incarnation=letter["incarnation"]
+            )
+            if page.messages and page.start == letter["offset"]:
+                return page.messages[0]
+        return None
