@@ -72,6 +72,18 @@ async def run_on_subscription(
             )
         case "unsubscribe":
             await subscription.delete()
+        case "failed":
+            return [
+                {"id": event.id, "status": event.status, "message": event.message}
+                async for event in subscription.failed()
+            ]
+        case "retry":
+            return (await subscription.retry(replay=command.get("replay", False))).events
+        case "discard":
+            return await subscription.discard(command["event"])
+        case "lost":
+            info = await subscription.info()
+            return info and info.lost
         case "consume" if command.get("batches"):
             handler = Service(command["service"]).send_all
             await subscription.work(handler, batch_size=command.get("batchSize"), stop=stop)

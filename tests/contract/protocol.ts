@@ -88,6 +88,14 @@ export type JobCommand =
   | { op: "subscribe"; subscription: string; pattern: string; leaseMs: number }
     & SubscriptionSettings
   | { op: "unsubscribe"; subscription: string }
+  /** Returns the `id`, `status` and `message` of each dead letter. */
+  | { op: "failed"; subscription: string }
+  /** Returns how many events run again. */
+  | { op: "retry"; subscription: string; replay?: boolean }
+  /** Returns whether the event with this id had an open letter. */
+  | { op: "discard"; subscription: string; event: string }
+  /** Returns how many messages were deleted unprocessed. */
+  | { op: "lost"; subscription: string }
   /** Runs a worker. It emits `report` with the code of each client error that it reports. */
   | { op: "consume"; subscription: string } & HandlerSettings
   /** Processes a webhook with this body and `Webhook-Signature`. */

@@ -39,6 +39,19 @@ export async function runJobCommand(
       return void await subscription.create({ ...command, signal });
     case "unsubscribe":
       return void await subscription.delete({ signal });
+    case "failed": {
+      const letters = [];
+      for await (const { id, status, message } of subscription.failed({ signal })) {
+        letters.push({ id, status, message });
+      }
+      return letters;
+    }
+    case "retry":
+      return (await subscription.retry({ replay: command.replay, signal })).events;
+    case "discard":
+      return subscription.discard(command.event, { signal });
+    case "lost":
+      return (await subscription.info({ signal }))?.lost;
     case "consume": {
       const { service, batches, batchSize } = command;
       return batches

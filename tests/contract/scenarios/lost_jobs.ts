@@ -60,4 +60,16 @@ export const LOST_JOBS: Scenario[] = [
       assert.deepEqual(mailer.effects, ["kept"]);
     },
   })),
+  {
+    name: "a worker reports a loss after which no event follows",
+    needs: ["workers"],
+    async run(context) {
+      await createJobs(context, ["lost", "lost"]);
+      await context.server.expire(context.stream);
+      const worker = startWorker(context, new Mailer(context.resources));
+      await worker.reports("events_lost");
+      const lost = () => context.client.run({ op: "lost", subscription: context.bucket });
+      await worker.runsUntil("both are counted", async () => await lost() === 2);
+    },
+  },
 ];

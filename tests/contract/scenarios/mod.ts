@@ -6,6 +6,7 @@
 
 import type { Scenario } from "../scenario.ts";
 import { CALLERS } from "./callers.ts";
+import { DEAD_LETTERS } from "./dead_letters.ts";
 import { GAPS } from "./gaps.ts";
 import { LOST_JOBS } from "./lost_jobs.ts";
 import { MALFORMED } from "./malformed.ts";
@@ -25,6 +26,7 @@ const GROUPS = {
   workers: WORKERS,
   "multi-writes": MULTI_WRITES,
   writes: WRITES,
+  "dead letters": DEAD_LETTERS,
   gaps: GAPS,
   reads: READS,
   callers: CALLERS,
