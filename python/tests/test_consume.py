@@ -1,11 +1,12 @@
 """What the contract can't say of `consume()`: cancellation, threads, and Python's own API."""
 
 import asyncio
+import json
 import signal
 import threading
 from contextlib import suppress
 from dataclasses import dataclass
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 
 import httpx
 import pytest
@@ -318,3 +319,35 @@ async def test_the_letters_of_an_older_server_are_open(
     async with AsyncUrsula(url, transport=Proxy(older)) as client:
         letters = [(event.id, event.status) async for event in client.subscription(bucket).failed()]
     assert letters == [(ids[0], "open"), (ids[1], "open")]
+
+
+async def test_a_known_wake_stream_needs_no_right_to_create_it(
+    url: str, ursula: AsyncUrsula, bucket: str
+) -> None:
+    async def guard(request: httpx.Request, forward: Forward) -> httpx.Response:
+        if request.url.path.endswith("/wakes"):
+            return httpx.Response(403, json={"error": {"code": "forbidden", "message": "no"}})
+        return await forward(request)
+
+    await subscribe(ursula, bucket, {})
+    async with AsyncUrsula(url, transport=Proxy(guard)) as client:
+        assert not await client.subscription(bucket).create(pattern=f"{bucket}/in/*")
+
+
+async def test_webhooks_report_each_loss_once(
+    ursula: AsyncUrsula, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+) -> None:
+    monkeypatch.setattr(ursula._keys, "verify", lambda *_: asyncio.sleep(0))
+    for count, reports in [(2, 1), (2, 1), (3, 2)]:
+        body = {
+            "callback_url": "/v1/stream/__ds/subscriptions/a/callback",
+            "callback_token": "t",
+            "subscription_id": "a",
+            "generation": 1,
+            "wake_id": "w",
+            "streams": [],
+            "messages_lost": count,
+            "last_lost_at": datetime.now(UTC).isoformat(),
+        }
+        await ursula.webhook(json.dumps(body).encode(), {})
+        assert caplog.text.count("events_lost") == reports

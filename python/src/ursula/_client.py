@@ -57,6 +57,8 @@ class AsyncUrsula:
         )
         self._producers = PerLoop(lambda: Producers(connection))
         self._keys = Keys(connection)
+        self._reported_losses: dict[str, int] = {}
+        """By subscription, how many lost events its webhooks have reported."""
 
     def stream(self, name: str, *, content_type: str | None = None) -> AsyncStream[Any]:
         """Returns a stream, such as `shop/orders`, without a request. It doesn't have to exist.
@@ -78,7 +80,7 @@ class AsyncUrsula:
             InvalidSignatureError: It isn't.
         """
         await self._keys.verify(body, headers)
-        return AsyncWake(self._connection, self._resolve, body)
+        return AsyncWake(self._connection, self._resolve, body, self._reported_losses)
 
     async def aclose(self) -> None:
         """Closes all connections."""

@@ -264,7 +264,9 @@ class AsyncSubscription:
 
     async def _default_wake_stream(self, pattern: str) -> str:
         if known := await self._known_wake_stream():
-            return await create_wake_stream(self._resolve, known)
+            with ignoring("forbidden"):
+                await create_wake_stream(self._resolve, known)
+            return known
         return await pick_wake_stream(self._resolve, self.name, pattern)
 
     async def _known_wake_stream(self) -> str | None:

@@ -8,13 +8,12 @@ import asyncio
 import random
 from collections.abc import Callable
 from contextlib import suppress
-from datetime import UTC, datetime, timedelta
 from typing import Any
 
 from ._answers import Resolve
 from ._connection import Connection, json_of
 from ._errors import StreamNotFoundError, UrsulaError
-from ._reports import report
+from ._reports import report, report_loss
 from ._tasks import race
 from ._wake_stream import create_wake_stream, is_picked
 
@@ -23,8 +22,6 @@ POLL_INTERVAL = 5.0
 PAUSE_MAX = 2.0
 RESTORE_DELAY = 1.0
 
-LOSS_AGE_MAX = timedelta(days=7)
-"""A new worker reports a loss up to this age, because there may have been no worker at the time."""
 FORGOTTEN = ("offset_beyond_tail", "offset_not_boundary", "incarnation_mismatch")
 """The wake stream has lost messages, or is a new one."""
 
@@ -113,12 +110,5 @@ class SubscriptionWatch:
     def _update(self, found: dict[str, Any]) -> None:
         if found.get("created_at") != self.known.get("created_at"):
             self.note_deletion()
-        count = found.get("messages_lost", 0) - self.known.get("messages_lost", 0)
+        report_loss(found["id"], found, self.known.get("messages_lost", 0))
         self.known = found
-        time = found.get("last_lost_at")
-        if count > 0 and time and datetime.now(UTC) - datetime.fromisoformat(time) <= LOSS_AGE_MAX:
-            message = (
-                f"retention has deleted {count} of the events of {found['id']} before a worker "
-                f"got them, most recently in {found.get('last_lost_stream')} at {time}"
-            )
-            report(UrsulaError("events_lost", message))

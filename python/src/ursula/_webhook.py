@@ -22,6 +22,7 @@ from ._processor import (
     OnSnapshot,
     Processor,
 )
+from ._reports import report_loss
 from ._routine import ProcessOptions, routine_of
 
 T = TypeVar("T")
@@ -46,7 +47,9 @@ class AsyncWake:
         streams: The names of the streams with new events.
     """
 
-    def __init__(self, connection: Connection, resolve: Resolve, body: bytes) -> None:
+    def __init__(
+        self, connection: Connection, resolve: Resolve, body: bytes, reported_losses: dict[str, int]
+    ) -> None:
         fields = json.loads(body)
         # Only the path, because this program may reach the server at other addresses.
         callback = CALLBACK.search(fields["callback_url"])
@@ -57,6 +60,9 @@ class AsyncWake:
         self._prefix = f"{callback[1]}/" if callback[1] else ""
         self.subscription: str = fields["subscription_id"]
         self.streams = [self._prefix + pending.path for pending in self._lease.streams]
+        if count := fields.get("messages_lost"):
+            report_loss(self.subscription, fields, reported_losses.get(callback[0], 0))
+            reported_losses[callback[0]] = count
 
     async def consume(
         self,

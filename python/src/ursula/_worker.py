@@ -135,8 +135,9 @@ class Worker:
             log.error("%s", failure, exc_info=failure.error)
         except UrsulaError as error:
             if lease.is_orphaned:
-                self._watch.note_deletion()
-            elif error.code == "FENCED":
+                # The next claim shows whether the subscription exists again.
+                return
+            if error.code == "FENCED":
                 log.warning("a lease of %s has ended, so its events may come again", self._path)
             elif error.is_transient:
                 log.warning("events of %s will come again after %s", self._path, error)
