@@ -351,3 +351,30 @@ async def test_webhooks_report_each_loss_once(
         }
         await ursula.webhook(json.dumps(body).encode(), {})
         assert caplog.text.count("events_lost") == reports
+
+
+async def test_events_that_retention_deletes_during_a_lease_count_as_lost(
+    ursula: AsyncUrsula, bucket: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("ursula._pacing.Pacing.ends_turn", lambda *_: False)
+    stream = ursula.stream(f"{bucket}/in/a")
+    seen = []
+
+    async def is_trimmed() -> bool:
+        return not (await stream.last(1)).has_earlier
+
+    async def is_counted() -> bool:
+        info = await subscription.info()
+        return info is not None and info.lost == 1
+
+    async def handle(event: AsyncEvent[str]) -> None:
+        seen.append(event.message[0])
+        await stream.retain(max_bytes=70_000)
+        await eventually(is_trimmed)
+
+    # Each takes a read of its own.
+    subscription = await subscribe(ursula, bucket, {"a": [letter * 70_000 for letter in "abc"]})
+    async with background(subscription.consume(handle)):
+        await finished(subscription)
+    assert seen == ["a", "c"]
+    await eventually(is_counted)

@@ -95,6 +95,9 @@ class Job:
             page = await self._next_page()
             if not page or self._is_over():
                 return
+            if page.skipped and self._offset > self._pending.start:
+                # A later acknowledgement would count these events as processed, too.
+                return
             if self._skip(page):
                 continue
             if self._must_announce:
