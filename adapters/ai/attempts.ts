@@ -6,16 +6,9 @@
  */
 
 import { hasCode, type Stream, type Ursula } from "@ursula/client";
-import type { UIMessage, UIMessageChunk } from "ai";
-import {
-  chunksOf,
-  hasContent,
-  INTERRUPTED,
-  isData,
-  type Item,
-  messagesOf,
-  streamOfAttempt,
-} from "./chunks.ts";
+import type { UIMessageChunk } from "ai";
+import { INTERRUPTED, isData, type Item, streamOfAttempt } from "./chunks.ts";
+import { endedOf, endingOf } from "./endings.ts";
 import { isGone } from "../errors.ts";
 import { appendAt, type Attempt, type Ended, type Ending, readChat } from "./log.ts";
 import { pause } from "../pause.ts";
@@ -25,7 +18,6 @@ import { settle } from "./tools.ts";
 export const BEATS_MISSED_MAX = 4;
 /** Removes the stream of an attempt that nobody ends. */
 const TTL_SECONDS = 3_600;
-const FAILED: Ending = { reason: "failed", text: "The model has failed to answer." };
 const TOO_LARGE: Ending = { reason: "failed", text: "The answer is too large to be stored." };
 
 /** The stream of one attempt. */
@@ -183,34 +175,4 @@ export class AttemptStream {
 
 function isOver(error: unknown): boolean {
   return hasCode(error, "stream_closed") || isGone(error);
-}
-
-/** The SDK reports a failure as a chunk, and then ends its stream normally. */
-function endingOf(chunk: UIMessageChunk): Ending | undefined {
-  if (chunk.type === "error") return { reason: "failed", text: chunk.errorText };
-  if (chunk.type === "abort") return INTERRUPTED;
-  const reason: string | undefined = chunk.type === "finish" ? chunk.finishReason : undefined;
-  return reason === "error" ? FAILED : reason === "interrupted" ? INTERRUPTED : undefined;
-}
-
-async function endedOf(start: UIMessage, items: readonly Item[]): Promise<Ended> {
-  const end = items.find((item) => item.type === "end");
-  let ending = end ? end.ending : INTERRUPTED;
-  let message = start;
-  const fail = (error: unknown) => {
-    console.error(error);
-    ending ??= FAILED;
-  };
-  for await (message of messagesOf(start, chunksOf(items), fail));
-  if (!hasContent(message)) ending ??= FAILED;
-  const isCutOff = message.parts.some((part) =>
-    "state" in part && /streaming/.test(part.state ?? "")
-  );
-  if (isCutOff) ending ??= INTERRUPTED;
-  return {
-    message: ending ? settle(message) : message,
-    ending,
-    finishReason: items.filter((item) => item.type === "finish").at(-1)?.finishReason,
-    hasData: items.some(isData) || undefined,
-  };
 }
