@@ -15,8 +15,9 @@ import type { Clock } from "../../io/mod.ts";
 import type { GroupAccess } from "../../shard/mod.ts";
 import { isUnavailable } from "../routing/cluster.ts";
 
-/** The shortest time between two polls. */
+/** The shortest time between two polls, and the same while no waiting stream is in a folder. */
 const POLL_MS = 100;
+const FLAT_POLL_MS = 500;
 /** How many folders to get from each group. */
 const FOLDERS_MAX = 16;
 
@@ -56,7 +57,9 @@ export class FolderTurns {
   /** Polls the groups that have work in the background, unless that has just happened. */
   refresh(groups: readonly number[]): void {
     const nowMs = this.#clock.monotonicMs();
-    if (nowMs - this.#polledMs < POLL_MS) return;
+    // One bucket and its own streams.
+    const isFlat = this.#lastTurns.size === 2;
+    if (nowMs - this.#polledMs < (isFlat ? FLAT_POLL_MS : POLL_MS)) return;
     this.#polledMs = nowMs;
     this.#keepOnly(new Set(groups));
     for (const group of groups) {
