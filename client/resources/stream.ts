@@ -68,6 +68,8 @@ export interface StreamOptions {
    * to. Required for tokens that can't read the stream, unless it is `application/json`.
    */
   readonly contentType?: string | undefined;
+  /** Overrides the client's `retryMs`, for data that is worth waiting out a long outage. */
+  readonly retryMs?: number | undefined;
 }
 
 /** A stream of JSON messages `T`, or of bytes, with snapshots `S`. */
@@ -82,10 +84,10 @@ export class Stream<T = unknown, S = unknown> {
 
   /** Use `Ursula.stream()` instead. */
   constructor(connection: Connection, name: string, options: StreamOptions = {}) {
-    const { json, whole: isWhole, contentType } = options;
+    const { json, whole: isWhole, contentType, retryMs } = options;
     this.name = name;
     this.json = json;
-    this.#ref = streamRef(connection, name, json);
+    this.#ref = streamRef(connection.withRetryMs(retryMs), name, json);
     this.#contentType = new ContentType(this.#ref, contentType);
     this.#queue = queueOfCaller(() => new WriteQueue({ ...this.#ref, isWhole }, this.#contentType));
   }

@@ -61,6 +61,8 @@ export class Connection {
    * whatever they have retried in vain, such as a login page, becomes a retryable error.
    */
   readonly isEstablished: boolean;
+  /** The last result of {@linkcode withRetryMs}, so that its streams can share requests. */
+  #sibling: Connection | undefined;
 
   constructor(nodes: Nodes, options: ConnectOptions, isEstablished = false) {
     const { collect = !options.fetch && !isCloudflare() } = options;
@@ -78,6 +80,13 @@ export class Connection {
   /** Returns a connection to the same nodes with a fixed token. */
   withToken(token: string | undefined): Connection {
     return new Connection(this.nodes, { ...this.options, token });
+  }
+
+  /** Returns a connection to the same nodes that retries for this long. */
+  withRetryMs(retryMs: number | undefined): Connection {
+    if (retryMs === undefined) return this;
+    if (this.#sibling?.options.retryMs === retryMs) return this.#sibling;
+    return this.#sibling = new Connection(this.nodes, { ...this.options, retryMs });
   }
 
   /** Returns a connection to the same nodes that {@linkcode isEstablished}. */
