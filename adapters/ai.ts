@@ -10,16 +10,12 @@
  */
 
 export type { Answer } from "./ai/answers.ts";
-export type {
-  ChatHandler,
-  ChatHandlerOptions,
-  ChatRequest,
-  Question,
-  StoredAnswer,
-} from "./ai/handler.ts";
+export type { ChatHandlerOptions, ChatRequest, Question, StoredAnswer } from "./ai/options.ts";
+export type { ChatHandler } from "./ai/handler.ts";
 export { createChatHandler } from "./ai/handler.ts";
-export type { Conversation, Ending, StoredConversation } from "./ai/log.ts";
+export type { Conversation, Ending, Queued, StoredConversation } from "./ai/log.ts";
 export { readChat } from "./ai/log.ts";
 export type { ChatSessionOptions } from "./ai/session.ts";
 export { ChatSession } from "./ai/session.ts";
 export type { ChatView } from "./ai/view.ts";
+export { clearUnsentMessages } from "./ai/saved.ts";

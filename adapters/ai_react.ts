@@ -7,14 +7,16 @@
 import type { UIMessage } from "ai";
 // @ts-types="@types/react"
 import { useEffect, useMemo, useRef, useState } from "react";
-import { forgetAll } from "./ai/outbox.ts";
 import { idOf } from "./ai/requests.ts";
+import { SavedChanges } from "./ai/saved.ts";
 import { ChatSession, type ChatSessionOptions } from "./ai/session.ts";
 import type { ChatView } from "./ai/view.ts";
+import { identityOf } from "./identity.ts";
 import { useCommitEffect } from "./react/commit.ts";
 import { useScope } from "./react/scope.ts";
 
 export type { Ending } from "./ai/log.ts";
+export { clearUnsentMessages } from "./ai/saved.ts";
 
 /** Options of {@linkcode useDurableChat}. */
 export interface UseDurableChatOptions<M extends UIMessage = UIMessage>
@@ -41,15 +43,23 @@ export function useDurableChat<M extends UIMessage = UIMessage>(
   options: UseDurableChatOptions<M>,
 ): DurableChat<M> {
   const { stream, throttle = 0 } = options;
-  const scope = useScope(options.ursula.access);
+  const { access } = options.ursula;
+  const scope = useScope(access);
   const session = useMemo(() => new ChatSession(options), [stream, scope]);
-  const previous = useRef({ stream, scope });
+  const previous = useRef({ stream, scope, access });
   const [shown, setShown] = useState({ session, view: session.view });
   useCommitEffect(() => {
     session.options = options;
     // The next user must neither see nor send the questions that the previous one has left.
-    if (scope !== previous.current.scope) forgetAll(previous.current.stream);
-    previous.current = { stream, scope };
+    if (scope !== previous.current.scope) {
+      const saved = new SavedChanges(previous.current.stream);
+      // Another token function can still be the same user's.
+      saved.forgetAll(
+        identityOf(access) === identityOf(previous.current.access) ? "unowned" : "all",
+      );
+      if (!saved.isEmpty) saved.restore(access).catch(() => {});
+    }
+    previous.current = { stream, scope, access };
   });
   useEffect(() => {
     let status = session.view.status;

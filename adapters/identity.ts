@@ -28,6 +28,15 @@ export function identityOf({ urls, token }: Access): string {
   return `${[...urls].sort().join()} ${user}`;
 }
 
+/** Begins the result of {@linkcode ownerOf} for a JWT with a subject. */
+export const SUBJECT = "subject ";
+
+/** Identifies the user of a token in a form that can be stored. */
+export function ownerOf(token = ""): string {
+  const user = userOf(token);
+  return `${user !== token && user.startsWith("[") ? SUBJECT : ""}${hashOf(user)}`;
+}
+
 /** FNV-1a, which keeps tokens out of ids that other libraries may log. */
 function hashOf(text: string): number {
   let hash = 0x811c9dc5;

@@ -7,9 +7,11 @@
 
 import { hasCode, type Stream, type Ursula } from "@ursula/client";
 import type { UIMessageChunk } from "ai";
+import { hasMessage } from "./changes.ts";
 import { INTERRUPTED, isData, type Item, streamOfAttempt } from "./chunks.ts";
 import { endedOf, endingOf } from "./endings.ts";
 import { isGone } from "../errors.ts";
+import { OUTAGE_MS_MAX } from "./lifecycle.ts";
 import { appendAt, type Attempt, type Ended, type Ending, readChat } from "./log.ts";
 import { pause } from "../pause.ts";
 import { settle } from "./tools.ts";
@@ -19,6 +21,9 @@ export const BEATS_MISSED_MAX = 4;
 /** Removes the stream of an attempt that nobody ends. */
 const TTL_SECONDS = 3_600;
 const TOO_LARGE: Ending = { reason: "failed", text: "The answer is too large to be stored." };
+
+/** The end of an attempt in the log, and whether messages wait for it. */
+export type StoredEnd = Ended & { readonly hasQueue: boolean };
 
 /** The stream of one attempt. */
 export class AttemptStream {
@@ -78,7 +83,10 @@ export class AttemptStream {
       if (!written.signal.aborted) stop.abort();
     });
     try {
-      const stream = this.#ursula.stream<string>(this.#stream.name, { json: "text" });
+      const stream = this.#ursula.stream<string>(this.#stream.name, {
+        json: "text",
+        retryMs: OUTAGE_MS_MAX,
+      });
       await stream.append(texts(), { signal: stop.signal });
       if (stop.signal.aborted) ending = INTERRUPTED;
     } catch (error) {
@@ -117,7 +125,7 @@ export class AttemptStream {
   }
 
   /** Appends the message of the closed stream to the log. Returns nothing if another was faster. */
-  async store(): Promise<Ended | undefined> {
+  async store(): Promise<StoredEnd | undefined> {
     // In this order: the stream is only deleted when the log doesn't need it any more.
     const items = await this.#items();
     const ended = await this.#append(items);
@@ -139,17 +147,28 @@ export class AttemptStream {
     return items;
   }
 
-  async #append(items: readonly Item[]): Promise<Ended | undefined> {
+  async #append(items: readonly Item[]): Promise<StoredEnd | undefined> {
     for (let isTooLarge = false;;) {
-      const { messages, attempt, isRunning, offset } = await readChat(this.#ursula, this.#chat);
+      const chat = await readChat(this.#ursula, this.#chat);
+      const { messages, attempt, isRunning, offset } = chat;
       const start = messages.at(-1);
       if (!start || !isRunning || attempt?.key !== this.#attempt.key) return;
-      const ended = isTooLarge
+      let ended: Ended = isTooLarge
         ? { message: settle(start), ending: TOO_LARGE }
         : await endedOf(start, items);
+      // The model can choose the id, but each message needs its own.
+      if (hasMessage(chat, ended.message.id)) {
+        ended = { ...ended, message: { ...ended.message, id: start.id } };
+      }
       try {
-        if (await appendAt(this.#ursula.stream(this.#chat), offset, { type: "end", ...ended })) {
-          return ended;
+        if (
+          await appendAt(this.#ursula.stream(this.#chat), offset, {
+            type: "end",
+            ...ended,
+            attempt,
+          })
+        ) {
+          return { ...ended, hasQueue: !!chat.queue?.length };
         }
       } catch (error) {
         if (!hasCode(error, "payload_too_large") || isTooLarge) throw error;

@@ -6,21 +6,25 @@
  */
 
 import { isToolUIPart, type UIMessage } from "ai";
-import type { Conversation, Splice } from "./log.ts";
+import { apply, type ChatEvent, type Conversation, type Queued, type Splice } from "./log.ts";
 import { needsOutput, settle, throughLastTool, type ToolPart, waitsForPage } from "./tools.ts";
 
 /**
  * What a page wants. `seen` is the newest attempt that it knew, so that a page that is out of date
- * never removes, stops or responds to something that its user hasn't seen. Pages of release 0.5.0
+ * never removes, stops or responds to something that its user hasn't seen. Older pages
  * don't send it with approvals and outputs.
  */
 export type Intent =
-  | { readonly type: "question"; readonly message: UIMessage }
+  /**
+   * `follows` is the attempt whose end the page was showing, if any. Older pages don't send it, and
+   * can't read the queue.
+   */
+  | { readonly type: "question"; readonly message: UIMessage; readonly follows?: string | null }
   | { readonly type: "edit"; readonly message: UIMessage; readonly seen: string }
   | { readonly type: "regenerate"; readonly messageId: string; readonly seen: string }
   | { readonly type: "retry"; readonly seen: string }
   | { readonly type: "stop"; readonly seen: string }
-  /** The attempt is silent. Has its writer died? */
+  /** The attempt is silent, or the queue doesn't move. Has its process died? */
   | { readonly type: "check"; readonly seen: string }
   | {
     readonly type: "approval";
@@ -41,8 +45,15 @@ export type Intent =
 export type Change = Intent & { readonly id: string };
 
 /** The effect of a change. */
-export interface Effect extends Splice {
+interface Effect extends Splice {
   /** Whether the model is asked. */
+  readonly asks: boolean;
+}
+
+/** An event for a change. */
+export interface Step {
+  readonly event: ChatEvent;
+  /** Whether it begins an attempt. */
   readonly asks: boolean;
 }
 
@@ -56,35 +67,113 @@ export interface Receipt {
   readonly result: "stored" | "outdated" | "busy";
 }
 
-/** Whether a change has to wait while an answer is written. The others replace or end that answer. */
-export function waitsForAnswer({ type }: Intent): boolean {
-  return type === "question" || type === "approval" || type === "output";
-}
-
 /** Whether a change has to wait now. One that is out of date doesn't, or it would hold up others. */
 export function hasToWait(chat: Conversation, change: Change): boolean {
-  return chat.isRunning && waitsForAnswer(change) && !isOutdated(chat, change);
+  switch (change.type) {
+    case "question":
+      return chat.isRunning && change.follows === undefined;
+    case "approval":
+    case "output":
+      return chat.isRunning && !isOutdated(chat, change);
+    case "stop":
+      return chat.queue?.some(({ id }) => id === change.seen) ?? false;
+    default:
+      return false;
+  }
 }
 
-function isOutdated({ attempt }: Conversation, change: Change): boolean {
-  return "seen" in change && change.seen !== (attempt?.id ?? "");
+/** Whether the last answer waits for an approval or an output. The queue waits, too. */
+export function isHeld({ messages, isRunning }: Conversation): boolean {
+  const last = messages.at(-1);
+  return !isRunning && last !== undefined && waitsForPage(last);
 }
 
-/** Returns what a change does to the messages, or undefined if it does nothing. */
-export function effectOf(chat: Conversation, change: Change): Effect | undefined {
+/** Whether a new message can't be appended now. */
+export function mustQueue(chat: Conversation): boolean {
+  return chat.isRunning || isHeld(chat) || !!chat.queue?.length;
+}
+
+/** Returns the queued message whose turn it is. */
+export function dueIn(chat: Conversation): Queued | undefined {
+  return chat.isRunning || isHeld(chat) ? undefined : chat.queue?.[0];
+}
+
+/** Whether a chat has a message with this id, queued or not. */
+export function hasMessage({ messages, queue = [] }: Conversation, id: string): boolean {
+  return messages.some((one) => one.id === id) || queue.some(({ message }) => message.id === id);
+}
+
+/** Whether a user has asked this instead of responding to the tools that they have seen waiting. */
+export function dismissesTools(chat: Conversation, change: Change): boolean {
+  return change.type === "question" && change.follows !== null && isHeld(chat) &&
+    isNewest(chat, change.follows);
+}
+
+/** Retention can delete all that names the attempt. */
+function isNewest({ attempt }: Conversation, id: string | undefined): boolean {
+  return id === undefined || attempt === undefined || attempt.id === id;
+}
+
+function isOutdated(chat: Conversation, change: Change): boolean {
+  return "seen" in change && !isNewest(chat, change.seen);
+}
+
+/** Returns what to append for a change. Empty if it does nothing. */
+export function stepsOf(chat: Conversation, change: Change): Step[] {
+  const { id } = change;
+  if (hasMessage(chat, id)) return [];
+  if (change.type === "question") {
+    if (hasMessage(chat, change.message.id)) return [];
+    const last = chat.messages.at(-1);
+    if (last && dismissesTools(chat, change)) {
+      const event: ChatEvent = {
+        type: "change",
+        id: `${id}:`,
+        from: last.id,
+        messages: [settle(last)],
+      };
+      return [{ event, asks: false }, ...stepsOf(apply(chat, event), change)];
+    }
+    const question = { id, message: change.message, asks: true };
+    return [
+      change.follows !== undefined && mustQueue(chat) ? queueStep(question) : appendStep(question),
+    ];
+  }
+  if (change.type === "edit") {
+    const { message } = change;
+    const isQueued = chat.queue?.some((one) => one.asks && one.message.id === message.id);
+    if (isQueued) return [queueStep({ id, message, asks: true })];
+  }
+  const effect = effectOf(chat, change);
+  if (!effect) return [];
+  const { asks, ...splice } = effect;
+  return [{ event: { type: "change", id, ...splice }, asks }];
+}
+
+/** Lets a message wait for its turn. */
+export function queueStep(queued: Queued): Step {
+  return { event: { type: "queue", ...queued }, asks: false };
+}
+
+/** Appends a message, and for a question the beginning of its answer. */
+export function appendStep({ id, message, asks }: Queued): Step {
+  const messages = asks ? [message, emptyAnswer(id)] : [message];
+  return { event: { type: "change", id, messages }, asks };
+}
+
+function emptyAnswer(id: string): UIMessage {
+  return { id, role: "assistant", parts: [] };
+}
+
+/** Returns what a change does to existing messages, or undefined if it does nothing. */
+function effectOf(chat: Conversation, change: Change): Effect | undefined {
   if (isOutdated(chat, change)) return;
   const { messages } = chat;
   const last = messages.at(-1);
   const indexOf = (id: string) => messages.findIndex((message) => message.id === id);
-  const answer: UIMessage = { id: change.id, role: "assistant", parts: [] };
-  if (indexOf(answer.id) >= 0) return;
+  const answer = emptyAnswer(change.id);
 
   switch (change.type) {
-    case "question": {
-      if (indexOf(change.message.id) >= 0) return;
-      const ignored = last && !chat.isRunning && waitsForPage(last) ? [settle(last)] : [];
-      return { from: ignored[0]?.id, messages: [...ignored, change.message, answer], asks: true };
-    }
     case "edit": {
       const { message } = change;
       if (messages[indexOf(message.id)]?.role !== "user") return;
@@ -124,18 +213,29 @@ export function effectOf(chat: Conversation, change: Change): Effect | undefined
  * @throws {TypeError} for messages that would break all pages of the chat
  */
 export function spliceBetween(
-  messages: readonly UIMessage[],
+  { messages, endings }: Conversation,
   wanted: readonly UIMessage[],
 ): Splice | undefined {
+  checkMessages(wanted);
+  const at = (wanted.length > messages.length ? wanted : messages)
+    .findIndex((_, at) => JSON.stringify(messages[at]) !== JSON.stringify(wanted[at]));
+  if (at < 0) return undefined;
+  const added = wanted.slice(at), ids = new Set(added.map(({ id }) => id));
+  return {
+    from: messages[at]?.id,
+    messages: added,
+    endings: [...endings].filter(([id]) => ids.has(id)),
+  };
+}
+
+/** @throws {TypeError} for messages that would break all pages of the chat */
+export function checkMessages(wanted: readonly UIMessage[]): void {
   const ids = new Set(wanted.map(({ id }) => id));
   const isValid = ({ id, parts }: UIMessage) =>
     id && typeof id === "string" && Array.isArray(parts);
   if (ids.size < wanted.length || !wanted.every(isValid)) {
     throw new TypeError("Each message needs parts, and an id of its own.");
   }
-  const at = (wanted.length > messages.length ? wanted : messages)
-    .findIndex((_, at) => JSON.stringify(messages[at]) !== JSON.stringify(wanted[at]));
-  return at < 0 ? undefined : { from: messages[at]?.id, messages: wanted.slice(at) };
 }
 
 /**

@@ -5,6 +5,11 @@
  * The words of an answer aren't in this log. They go to a stream of their own, and the log gets the
  * whole message when the answer has ended.
  *
+ * A message that arrives during an answer gets a `queue` event, and a `change` with the same id when it
+ * is its turn. Older releases skip the first, so their `end` still replaces the right message.
+ *
+ * Retention can cut the log anywhere. The rest must add up to the end of the same conversation.
+ *
  * @module
  */
 
@@ -18,6 +23,8 @@ export interface Ending {
   readonly reason: "stopped" | "failed" | "interrupted";
   /** A sentence for the user. */
   readonly text: string;
+  /** Set if the model has failed for a reason other than the question, such as an outage. */
+  readonly isTemporary?: true | undefined;
 }
 
 /** One call of the app's `answer()`, which writes or continues the last message. */
@@ -36,6 +43,8 @@ export interface Splice {
   readonly from?: string | undefined;
   /** What is appended then. */
   readonly messages: readonly UIMessage[];
+  /** Those of the messages that it repeats, because their `end` can expire first. */
+  readonly endings?: readonly (readonly [string, Ending])[] | undefined;
 }
 
 /** The result of an attempt. */
@@ -47,15 +56,37 @@ export interface Ended {
   readonly hasData?: true | undefined;
 }
 
-/** A message of a chat's stream. */
+/** A message that waits for the answers before it. */
+export interface Queued<M extends UIMessage = UIMessage> {
+  /** The id of its change. */
+  readonly id: string;
+  /** Replaces a queued message with the same id. */
+  readonly message: M;
+  /** Whether it is a question. Otherwise, the backend has added it. */
+  readonly asks: boolean;
+  /** The `body` of its request, for whichever process asks the model. */
+  readonly body?: Record<string, unknown> | undefined;
+}
+
+/** Changes the messages, and can begin an attempt. */
+export interface ChangeEvent extends Splice {
+  readonly type: "change";
+  readonly id: string;
+  readonly attempt?: Attempt | undefined;
+}
+
+/** A message of a chat's stream. An `end` repeats its attempt, whose `change` can expire first. */
 export type ChatEvent =
-  | Splice & { readonly type: "change"; readonly id: string; readonly attempt?: Attempt }
-  | Ended & { readonly type: "end" };
+  | ChangeEvent
+  | Queued & { readonly type: "queue" }
+  | Ended & { readonly type: "end"; readonly attempt?: Attempt };
 
 /** What the events of a chat add up to. */
 export interface Conversation<M extends UIMessage = UIMessage> {
   /** While an attempt runs, the last message is what it has started with. */
   readonly messages: readonly M[];
+  /** The messages that follow when it is their turn. */
+  readonly queue?: readonly Queued<M>[] | undefined;
   /** The incomplete answers, by the ids of their messages. */
   readonly endings: ReadonlyMap<string, Ending>;
   /** The newest attempt. */
@@ -89,17 +120,25 @@ export function apply(chat: Conversation, event: ChatEvent): Conversation {
     const { message, ending } = event;
     const messages = [...chat.messages.slice(0, -1), message];
     const endings = ending ? new Map(chat.endings).set(message.id, ending) : chat.endings;
-    return { ...chat, messages, endings, isRunning: false };
+    return { ...chat, messages, endings, attempt: chat.attempt ?? event.attempt, isRunning: false };
+  }
+  if (event?.type === "queue") {
+    const queue = [...chat.queue ?? []];
+    const at = queue.findIndex(({ message }) => message.id === event.message.id);
+    queue[at < 0 ? queue.length : at] = event;
+    return { ...chat, queue, changes: [...chat.changes, event.id] };
   }
   if (event?.type !== "change") return chat;
   const at = chat.messages.findIndex(({ id }) => id === event.from);
-  const kept = at < 0 ? chat.messages : chat.messages.slice(0, at);
+  // If the first message to remove has expired, all that are left came after it.
+  const kept = event.from === undefined ? chat.messages : chat.messages.slice(0, Math.max(at, 0));
   const messages = [...kept, ...event.messages];
   // An attempt goes on with the last message.
   const ended = new Set((event.attempt ? messages.slice(0, -1) : messages).map(({ id }) => id));
   return {
     messages,
-    endings: new Map([...chat.endings].filter(([id]) => ended.has(id))),
+    queue: chat.queue?.filter(({ message }) => !event.messages.some(({ id }) => id === message.id)),
+    endings: new Map([...chat.endings, ...event.endings ?? []].filter(([id]) => ended.has(id))),
     attempt: event.attempt ?? chat.attempt,
     isRunning: event.attempt !== undefined,
     changes: [...chat.changes, event.id],

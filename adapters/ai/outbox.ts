@@ -1,11 +1,12 @@
 /**
  * The changes of a page that the log doesn't have yet. They are sent in order until the backend
- * responds, and kept in `sessionStorage`, so that a reload loses none.
+ * responds.
  *
  * @module
  */
 
-import type { Change, Receipt } from "./changes.ts";
+import { type Change, dismissesTools, hasToWait, isHeld, type Receipt } from "./changes.ts";
+import type { Conversation } from "./log.ts";
 import type { ChangeRequest } from "./requests.ts";
 
 /** A value, or a function that returns the current one. */
@@ -33,6 +34,8 @@ export interface Entry {
   readonly headers?: HeadersInit | undefined;
   /** The backend has stored it, but this page hasn't read it yet. */
   isStored?: boolean;
+  /** An older backend has no queue for this question, so it waits in the page. */
+  cannotQueue?: boolean;
   /** The backend has refused it. */
   error?: Error | undefined;
 }
@@ -96,46 +99,19 @@ function resolve<T>(value: Resolvable<T>): T | PromiseLike<T> {
   return typeof value === "function" ? (value as () => T | PromiseLike<T>)() : value;
 }
 
-/** Returns the entries that earlier pages in this tab have left. */
-export function savedEntries(stream: string): Entry[] {
-  try {
-    return JSON.parse(tabStorage()?.getItem(keyOf(stream)) ?? "[]");
-  } catch {
-    return [];
+/** Returns the change to send now. A response to a tool or a _Stop_ can be what the others wait for. */
+export function nextEntry(chat: Conversation, entries: readonly Entry[]): Entry | undefined {
+  let isBehindQuestion = false;
+  for (const entry of entries) {
+    const { change, isStored, error, cannotQueue } = entry;
+    if (isStored || error) continue;
+    const isUrgent = change.type === "approval" || change.type === "output" ||
+      (change.type === "stop" && change.seen === chat.attempt?.id);
+    const waits = hasToWait(chat, change) ||
+      (cannotQueue &&
+        (chat.isRunning ||
+          (isHeld(chat) && !entries.some((one) => dismissesTools(chat, one.change)))));
+    if (!waits && (isUrgent || !isBehindQuestion)) return entry;
+    isBehindQuestion ||= change.type === "question";
   }
-}
-
-/** Keeps an entry for a reload. */
-export function save(stream: string, { change, body }: Entry): void {
-  replace(stream, change.id, [{ change, body }]);
-}
-
-/** Undoes {@linkcode save}. */
-export function forget(stream: string, { change }: Entry): void {
-  replace(stream, change.id, []);
-}
-
-/** Removes all saved entries of a chat. */
-export function forgetAll(stream: string): void {
-  for (const entry of savedEntries(stream)) forget(stream, entry);
-}
-
-/** Changes one entry only, because a view that was left can still be sending others. */
-function replace(stream: string, id: string, added: readonly Entry[]): void {
-  const entries = [...savedEntries(stream).filter(({ change }) => change.id !== id), ...added];
-  try {
-    if (entries.length > 0) tabStorage()?.setItem(keyOf(stream), JSON.stringify(entries));
-    else tabStorage()?.removeItem(keyOf(stream));
-  } catch {
-    // The storage is full or forbidden. The change is sent as long as the page is open.
-  }
-}
-
-/** Servers have a `sessionStorage` too, which all their users would share. */
-function tabStorage(): Storage | undefined {
-  return "document" in globalThis ? sessionStorage : undefined;
-}
-
-function keyOf(stream: string): string {
-  return `ursula-chat:${stream}`;
 }

@@ -20,7 +20,7 @@ export interface ChangeRequest {
 const ID = /^[\w-]{1,64}$/;
 /** The types that the fields of each change can have. */
 const FIELDS: Record<Change["type"], Record<string, RegExp>> = {
-  question: { message: /object/ },
+  question: { message: /object/, follows: /string|object|undefined/ },
   edit: { message: /object/, seen: /string/ },
   regenerate: { messageId: /string/, seen: /string/ },
   retry: { seen: /string/ },

@@ -14,15 +14,16 @@ import {
   getToolName,
   type UIMessage,
 } from "ai";
-import { hasToWait, type Intent } from "./changes.ts";
+import { dueIn, hasMessage, type Intent } from "./changes.ts";
 import { hasContent } from "./chunks.ts";
 import { identityOf } from "../identity.ts";
 import { Follower } from "./follower.ts";
-import type { Attempt, Conversation, Ended } from "./log.ts";
-import { type BackendOptions, type Entry, forget, post, save, savedEntries } from "./outbox.ts";
+import type { Conversation, Ended } from "./log.ts";
+import { type BackendOptions, type Entry, nextEntry, post } from "./outbox.ts";
 import { pause } from "../pause.ts";
+import { SavedChanges } from "./saved.ts";
 import { needsOutput } from "./tools.ts";
-import { type ChatView, predict, type Prediction, shownMessages } from "./view.ts";
+import { type ChatView, messagesInView, predict, type Prediction, shownMessages } from "./view.ts";
 
 /** Options of a {@linkcode ChatSession}. The callbacks are those of `useChat()`. */
 export interface ChatSessionOptions<M extends UIMessage = UIMessage>
@@ -46,6 +47,8 @@ interface ToolOutput {
 const TOOL_TAKEOVER_MS = 5_000;
 /** A change that the backend has stored may be lost if the page hasn't read it after this time. */
 const ARRIVAL_MS = 5_000;
+/** How long a queued message can be due before the page asks a backend to look at it. */
+const STALLED_MS = 700;
 const LOST = "Your message was not saved. The chat may have been deleted or restored.";
 const OUTDATED = "The chat has changed in the meantime, so your edit was not saved.";
 
@@ -55,6 +58,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
   #view: ChatView<M>;
   readonly #stream: string;
   readonly #follower: Follower;
+  readonly #saved: SavedChanges;
   readonly #listeners = new Set<() => void>();
   #entries: Entry[] = [];
   /** The ids of the changes from this page. */
@@ -67,7 +71,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
   #changed = new AbortController();
   #isUnreachable = false;
   #losses = 0;
-  /** Why the backend can't end a silent answer. */
+  /** Why the backend can't end a silent answer, or go on with the queue. */
   #checkError: Error | undefined;
   /** The failure of the newest attempt, and whether `clearError()` has hidden it. */
   #failure: { key: string | undefined; error: Error; isCleared?: boolean } | undefined;
@@ -76,11 +80,12 @@ export class ChatSession<M extends UIMessage = UIMessage> {
   constructor(options: ChatSessionOptions<M>) {
     this.#options = options;
     this.#stream = options.stream;
+    this.#saved = new SavedChanges(options.stream);
     this.#follower = new Follower(() => this.options.ursula, options.stream, {
       onChange: () => this.#update(),
       onEnd: (ended, chat) => this.#onEnd(ended, chat),
       onData: (chunk) => this.#call(this.options.onData, chunk),
-      onSilence: (attempt) => this.#check(attempt),
+      onSilence: (attempt) => this.#check(attempt.id),
     });
     this.#view = this.#viewOf(this.#predict());
   }
@@ -120,8 +125,8 @@ export class ChatSession<M extends UIMessage = UIMessage> {
   };
 
   /**
-   * Asks a question, after the running answer if there is one. With `messageId`, it replaces that
-   * question and all that follows. Without a message, it is {@linkcode retry}.
+   * Asks a question. It is stored at once, and queued if an answer is running. With `messageId`, it
+   * replaces that question and all that follows, except queued messages. Without a message, it is {@linkcode retry}.
    */
   readonly sendMessage = async (
     given?: Parameters<AbstractChat<M>["sendMessage"]>[0],
@@ -140,7 +145,9 @@ export class ChatSession<M extends UIMessage = UIMessage> {
     };
     const isEdit = messageId !== undefined && !this.#refusedQuestion(messageId);
     await this.#ask(
-      isEdit ? { type: "edit", message, seen: this.#seen() } : { type: "question", message },
+      isEdit
+        ? { type: "edit", message, seen: this.#seen() }
+        : { type: "question", message, follows: this.#follows() },
       options,
     );
   };
@@ -149,9 +156,18 @@ export class ChatSession<M extends UIMessage = UIMessage> {
   readonly regenerate = async (
     options: ChatRequestOptions & { readonly messageId?: string | undefined } = {},
   ): Promise<void> => {
-    const { messageId = this.#view.messages.at(-1)?.id } = options;
-    if (messageId === undefined) return;
-    if (this.#refusedQuestion(messageId)) return await this.retry(options);
+    const { messages, queued } = this.#view;
+    const { messageId: shownId = messages.filter(({ id }) => !queued.has(id)).at(-1)?.id } =
+      options;
+    if (shownId === undefined) return;
+    if (this.#refusedQuestion(shownId)) return await this.retry(options);
+    // The model can give its answer another id than the log has, but its question's is certain.
+    const { answer, chat } = this.#follower;
+    const [question, start] = chat.messages.slice(-2);
+    const isRenamed = answer?.id === shownId && !hasMessage(chat, shownId);
+    const messageId = isRenamed
+      ? (question?.role === "user" ? question : start)?.id ?? shownId
+      : shownId;
     await this.#ask({ type: "regenerate", messageId, seen: this.#seen() }, options);
   };
 
@@ -205,6 +221,12 @@ export class ChatSession<M extends UIMessage = UIMessage> {
     return this.#predict().chat.attempt?.id ?? "";
   }
 
+  /** The attempt whose end the user sees. */
+  #follows(): string | null {
+    const { isRunning, attempt } = this.#predict().chat;
+    return isRunning || !this.#follower.isLoaded ? null : attempt?.id ?? "";
+  }
+
   #refusedQuestion(messageId: string): boolean {
     return this.#entries.some(({ change, error }) =>
       error && change.type === "question" && change.message.id === messageId
@@ -212,22 +234,24 @@ export class ChatSession<M extends UIMessage = UIMessage> {
   }
 
   #ask(intent: Intent, { body, headers }: ChatRequestOptions = {}): Promise<void> {
-    // The user has moved on from what was refused. An output can come without the user.
-    if (intent.type !== "output") this.#remove(this.#entries.filter(({ error }) => error));
+    // The user has moved on from what was refused. Only another message replaces one that they have typed.
+    const isReplaced = ({ change, error }: Entry) =>
+      error && ("message" in change ? "message" in intent : intent.type !== "output");
+    this.#remove(this.#entries.filter(isReplaced));
     return this.#send({ change: { ...intent, id: generateId() }, body, headers });
   }
 
-  /** Returns when the change is refused, its answer has ended, or the chat is left. */
+  /** Returns when the change is refused, its answer has ended or waits for the user, or the chat is left. */
   async #send(entry: Entry): Promise<void> {
     const { id } = entry.change;
     const { signal } = this.#start();
     this.#entries.push(entry);
     this.#own.add(id);
-    save(this.#stream, entry);
+    this.#saved.save(entry);
     this.#update();
     while (!signal.aborted && !entry.error) {
-      const { isRunning, attempt } = this.#follower.chat;
-      if (!this.#entries.includes(entry) && !(isRunning && attempt?.id === id)) return;
+      const { active } = predict(this.#follower.chat, undefined, []);
+      if (!this.#entries.includes(entry) && !active.includes(id)) return;
       await this.#nextChange();
     }
   }
@@ -237,20 +261,46 @@ export class ChatSession<M extends UIMessage = UIMessage> {
   }
 
   #remove(entries: readonly Entry[]): void {
-    for (const entry of entries) forget(this.#stream, entry);
+    for (const entry of entries) this.#saved.forget(entry);
     this.#entries = this.#entries.filter((entry) => !entries.includes(entry));
   }
 
   #start(): AbortController {
     if (this.#running) return this.#running;
     const running = this.#running = new AbortController();
-    if (this.#entries.length === 0) this.#entries = savedEntries(this.#stream);
-    for (const { change } of this.#entries) this.#own.add(change.id);
     this.#toolCalls.clear();
     this.#follower.run(running.signal);
     for (const entry of this.#entries) if (entry.isStored) this.#expect(entry, running.signal);
-    this.#sendAll(running.signal);
+    // Changes from before a reload are sent first.
+    const hasSaved = !this.#saved.isEmpty, restored = this.#restore(running.signal);
+    if (hasSaved) restored.then(() => this.#sendAll(running.signal));
+    else this.#sendAll(running.signal);
+    this.#watchQueue(running.signal);
     return running;
+  }
+
+  async #restore(signal: AbortSignal): Promise<void> {
+    for (let retries = 0; !signal.aborted; await pause(backoffMs(retries++), signal)) {
+      // The follower calls the same token function, and reports its error.
+      const saved = await this.#saved.restore(this.options.ursula.access).catch(() => undefined);
+      if (!saved) continue;
+      const entries = saved.filter(({ change }) => !this.#own.has(change.id));
+      for (const { change } of entries) this.#own.add(change.id);
+      this.#entries.unshift(...entries);
+      if (entries.length > 0) this.#update();
+      return;
+    }
+  }
+
+  /** The process that has queued a message may be gone when it is due. */
+  async #watchQueue(signal: AbortSignal): Promise<void> {
+    const dueId = () => dueIn(this.#follower.chat)?.id;
+    for (let retries = 0; !signal.aborted;) {
+      const id = dueId();
+      await (id ? pause(STALLED_MS + backoffMs(retries++), signal) : this.#nextChange());
+      if (id && id === dueId()) await this.#check("");
+      else retries = 0;
+    }
   }
 
   #endIfIdle(): void {
@@ -267,14 +317,8 @@ export class ChatSession<M extends UIMessage = UIMessage> {
     changed.abort();
   }
 
-  /** Changes keep their order, except that _Stop_ doesn't wait for those that wait for its answer. */
   #nextEntry(): Entry | undefined {
-    const unsent = this.#entries.filter(({ isStored, error }) => !isStored && !error);
-    const [first] = unsent;
-    if (!first || !hasToWait(this.#follower.chat, first.change)) return first;
-    return unsent.find(({ change }) =>
-      change.type === "stop" && change.seen === this.#follower.chat.attempt?.id
-    );
+    return nextEntry(this.#follower.chat, this.#entries);
   }
 
   async #sendAll(signal: AbortSignal): Promise<void> {
@@ -298,16 +342,17 @@ export class ChatSession<M extends UIMessage = UIMessage> {
     try {
       const receipt = await post(this.#stream, entry, this.options, signal);
       this.#isUnreachable = !receipt;
+      entry.cannotQueue ||= type === "question" && receipt?.result === "busy";
       if (!receipt || receipt.result === "busy") return false;
-      forget(this.#stream, entry);
+      this.#saved.forget(entry);
       if (receipt.result === "stored") entry.isStored = true;
       else if (type === "edit") throw new Error(OUTDATED);
       else this.#remove([entry]);
     } catch (error) {
       this.#isUnreachable = false;
       entry.error = errorOf(error);
-      // The user may have to log in again, and shouldn't have to type the question again.
-      if (type !== "question") forget(this.#stream, entry);
+      // The user may have to log in again, and shouldn't have to type the message again.
+      if (!("message" in entry.change)) this.#saved.forget(entry);
       this.#call(this.options.onError, entry.error);
     }
     return true;
@@ -333,11 +378,15 @@ export class ChatSession<M extends UIMessage = UIMessage> {
     this.#update();
   }
 
-  async #check({ id: seen }: Attempt): Promise<void> {
+  async #check(seen: string): Promise<void> {
     if (!this.#running) return;
     const change = { type: "check", seen, id: generateId() } as const;
     this.#checkError = await post(this.#stream, { change }, this.options, this.#running.signal)
-      .then(() => undefined, errorOf);
+      .then((receipt) => {
+        // Retention may have deleted what this page waits for.
+        if (receipt?.result === "outdated") this.#follower.readAgain();
+        return undefined;
+      }, errorOf);
     this.#update();
   }
 
@@ -348,10 +397,12 @@ export class ChatSession<M extends UIMessage = UIMessage> {
     this.#losses = losses;
     this.#remove(this.#entries.filter(({ change }) => {
       if (change.type !== "stop") return chat.changes.includes(change.id);
-      return chat.changes.includes(change.seen) &&
+      return chat.changes.includes(change.seen) && !chat.queue?.some(({ id }) =>
+        id === change.seen
+      ) &&
         !(chat.isRunning && chat.attempt?.id === change.seen);
     }));
-    if (!chat.isRunning) this.#checkError = undefined;
+    if (!chat.isRunning && !dueIn(chat)) this.#checkError = undefined;
     const prediction = this.#predict();
     this.#view = this.#viewOf(prediction);
     for (const listener of this.#listeners) listener();
@@ -367,7 +418,10 @@ export class ChatSession<M extends UIMessage = UIMessage> {
     const isStreaming = active[0] === stored.attempt?.id && answer && hasContent(answer);
     const idle = error ? "error" : "ready";
     return {
-      messages: shownMessages(chat) as M[],
+      ...messagesInView(chat, this.#entries) as Pick<
+        ChatView<M>,
+        "messages" | "pending" | "queued"
+      >,
       status: active.length === 0 ? idle : isStreaming ? "streaming" : "submitted",
       error,
       endings: chat.endings,
@@ -379,9 +433,9 @@ export class ChatSession<M extends UIMessage = UIMessage> {
   }
 
   /** Returns the same error for as long as the same answer is the last one. */
-  #failureOf({ messages, endings, attempt }: Prediction["chat"]): Error | undefined {
+  #failureOf({ messages, endings, attempt, queue }: Prediction["chat"]): Error | undefined {
     const ending = endings.get(messages.at(-1)?.id ?? "");
-    if (!ending || ending.reason === "stopped") return;
+    if (!ending || ending.reason === "stopped" || queue?.length) return;
     if (!this.#failure || this.#failure.key !== attempt?.key) {
       this.#failure = { key: attempt?.key, error: new Error(ending.text) };
     }

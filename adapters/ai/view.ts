@@ -6,7 +6,7 @@
 
 import type { UrsulaError } from "@ursula/client";
 import type { ChatStatus, UIMessage } from "ai";
-import { effectOf, waitsForAnswer } from "./changes.ts";
+import { hasMessage, isHeld, stepsOf } from "./changes.ts";
 import { hasContent, STOPPED } from "./chunks.ts";
 import { apply, type Conversation, type Ending } from "./log.ts";
 import type { Entry } from "./outbox.ts";
@@ -16,6 +16,10 @@ import { settle } from "./tools.ts";
 export interface ChatView<M extends UIMessage = UIMessage> {
   /** An answer appears with its first content, or when it has ended. */
   readonly messages: M[];
+  /** The ids of the messages that only this page has: they are on their way, or were refused. */
+  readonly pending: ReadonlySet<string>;
+  /** The ids of the last messages, which wait for an answer or an approval before them. */
+  readonly queued: ReadonlySet<string>;
   /** As in `useChat()`, but the same in all pages. */
   readonly status: ChatStatus;
   /** Why the last answer has failed, a change was refused, or the chat can't be read. */
@@ -48,29 +52,45 @@ export function predict(
   entries: readonly Entry[],
 ): Prediction {
   let chat = answer ? { ...stored, messages: [...stored.messages.slice(0, -1), answer] } : stored;
-  let active = stored.isRunning && stored.attempt ? [stored.attempt.id] : [];
+  const stopped = new Set<string>();
   for (const { change, error } of entries) {
-    const { id } = change;
-    if (error) {
-      // As in `useChat()`, a question that was refused stays, so that it can be sent again.
-      if (change.type !== "question") continue;
-      chat = { ...chat, messages: [...chat.messages, change.message] };
-    } else if (change.type === "stop") {
-      active = active.filter((other) => other !== change.seen);
-      const last = chat.messages.at(-1);
-      if (!chat.isRunning || chat.attempt?.id !== change.seen || last?.role !== "assistant") {
-        continue;
+    if (error) continue;
+    if (change.type !== "stop") {
+      for (const { event, asks } of stepsOf(chat, change)) {
+        chat = apply(chat, {
+          ...event,
+          ...asks && { attempt: { id: change.id, key: "", beatMs: 0 } },
+        });
       }
+      continue;
+    }
+    stopped.add(change.seen);
+    const last = chat.messages.at(-1);
+    if (last && chat.isRunning && chat.attempt?.id === change.seen) {
       chat = apply(chat, { type: "end", message: settle(last), ending: STOPPED });
-    } else {
-      const effect = effectOf(chat, change);
-      if (!effect) continue;
-      const attempt = effect.asks ? { id, key: "", beatMs: 0 } : undefined;
-      chat = apply(chat, { type: "change", id, ...effect, attempt });
-      if (attempt) active = waitsForAnswer(change) ? [...active, id] : [id];
     }
   }
+  const running = chat.isRunning && chat.attempt ? [chat.attempt] : [];
+  const waiting = isHeld(chat) ? [] : chat.queue?.filter(({ asks }) => asks) ?? [];
+  const active = [...running, ...waiting].map(({ id }) => id).filter((id) => !stopped.has(id));
   return { chat, active };
+}
+
+/** Returns the messages of a prediction with those that wait, and which of them aren't stored. */
+export function messagesInView(
+  chat: Conversation,
+  entries: readonly Entry[],
+): Pick<ChatView, "messages" | "pending" | "queued"> {
+  const queued = chat.queue?.map(({ message }) => message) ?? [];
+  const messages = [...shownMessages(chat), ...queued];
+  const pending = new Set<string>();
+  for (const { change, error, isStored } of entries) {
+    if (isStored || !(change.type === "question" || (change.type === "edit" && !error))) continue;
+    pending.add(change.message.id);
+    // As in `useChat()`, a question that was refused stays, so that it can be sent again.
+    if (error && !hasMessage(chat, change.message.id)) messages.push(change.message);
+  }
+  return { messages, pending, queued: new Set(queued.map(({ id }) => id)) };
 }
 
 /** Returns the messages without the answers that haven't begun. */

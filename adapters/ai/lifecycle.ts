@@ -1,0 +1,79 @@
+/**
+ * The work of a handler that outlasts its requests, and how that ends at a shutdown.
+ *
+ * @module
+ */
+
+import { backoffMs, isRetryable } from "@ursula/client";
+import { pause } from "../pause.ts";
+
+/** How long an answer is kept while Ursula can't be reached. */
+export const OUTAGE_MS_MAX: number = 5 * 60_000;
+/** Longer timers fire at once. */
+const TIMER_MS_MAX = 2 ** 31 - 1;
+
+/** Runs tasks in the background until it is closed. */
+export class Lifecycle {
+  readonly #waitUntil: ((promise: Promise<unknown>) => void) | undefined;
+  readonly #tasks = new Set<Promise<unknown>>();
+  readonly #closing = new AbortController();
+  readonly #lastCall = new AbortController();
+  readonly #deadline = new AbortController();
+  #lastCallMs = Infinity;
+
+  constructor(waitUntil: ((promise: Promise<unknown>) => void) | undefined) {
+    this.#waitUntil = waitUntil;
+  }
+
+  /** Aborted when new questions must go to other processes. */
+  get closing(): AbortSignal {
+    return this.#closing.signal;
+  }
+
+  /** Aborted after half the grace period. An answer that began later would probably be cut off. */
+  get lastCall(): AbortSignal {
+    return this.#lastCall.signal;
+  }
+
+  get msToLastCall(): number {
+    return this.#lastCallMs - performance.now();
+  }
+
+  /** Aborted when running answers must end. */
+  get deadline(): AbortSignal {
+    return this.#deadline.signal;
+  }
+
+  /** Lets work go on without its request. */
+  keep(work: Promise<unknown>): void {
+    const task = work.catch(console.error).finally(() => this.#tasks.delete(task));
+    this.#tasks.add(task);
+    this.#waitUntil?.(task);
+  }
+
+  /** Retries idempotent work through an outage, but not after the deadline. */
+  async persist<T>(work: () => Promise<T>): Promise<T> {
+    const untilMs = performance.now() + OUTAGE_MS_MAX;
+    for (let retries = 0;; retries++) {
+      try {
+        return await work();
+      } catch (error) {
+        if (!isRetryable(error) || this.deadline.aborted || performance.now() > untilMs) {
+          throw error;
+        }
+        await pause(backoffMs(retries), this.deadline);
+      }
+    }
+  }
+
+  /** Resolves when all tasks have ended. */
+  async close(graceMs: number): Promise<void> {
+    const abortAfter = (ms: number, control: AbortController) =>
+      ms > 0 ? setTimeout(() => control.abort(), Math.min(ms, TIMER_MS_MAX)) : void control.abort();
+    this.#lastCallMs = Math.min(this.#lastCallMs, performance.now() + graceMs / 2);
+    this.#closing.abort();
+    const timers = [abortAfter(graceMs / 2, this.#lastCall), abortAfter(graceMs, this.#deadline)];
+    while (this.#tasks.size > 0) await Promise.all(this.#tasks);
+    for (const timer of timers) clearTimeout(timer);
+  }
+}

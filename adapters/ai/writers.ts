@@ -1,0 +1,125 @@
+/**
+ * Begins, writes and ends the attempts of one process.
+ *
+ * @module
+ */
+
+import { isRetryable } from "@ursula/client";
+import { generateId } from "ai";
+import { chunksIn } from "./answers.ts";
+import { AttemptStream, BEATS_MISSED_MAX } from "./attempts.ts";
+import type { Step } from "./changes.ts";
+import type { Lifecycle } from "./lifecycle.ts";
+import {
+  appendAt,
+  apply,
+  type Attempt,
+  type ChatEvent,
+  type Ending,
+  readChat,
+  type StoredConversation,
+} from "./log.ts";
+import type { ChatHandlerOptions, Question } from "./options.ts";
+import { isTemporaryFailure, promptOf } from "./prompt.ts";
+
+/** The request on whose behalf the model is asked. */
+export type Asker = Omit<Question, "messages">;
+
+/** Only the process that has appended an attempt to the log asks the model. */
+export class Writers {
+  readonly #options: ChatHandlerOptions;
+  readonly #life: Lifecycle;
+  readonly #onQueue: (asker: Asker) => void;
+  readonly #beatMs: number;
+  /** By the keys of the attempts. */
+  readonly #stops = new Map<string, AbortController>();
+
+  /** @param onQueue called after an attempt of this process has ended with messages behind it */
+  constructor(options: ChatHandlerOptions, life: Lifecycle, onQueue: (asker: Asker) => void) {
+    const { silenceMs = 10_000 } = options;
+    if (!(silenceMs > 0 && silenceMs < 2 ** 31)) throw new RangeError("silenceMs must be positive");
+    this.#options = options;
+    this.#life = life;
+    this.#onQueue = onQueue;
+    this.#beatMs = silenceMs / BEATS_MISSED_MAX;
+    life.deadline.addEventListener("abort", () => this.#stops.forEach((stop) => stop.abort()));
+  }
+
+  /** Appends a step, and asks the model if it says so. Returns false if the log has changed. */
+  async commit(chat: StoredConversation, { event, asks }: Step, asker: Asker): Promise<boolean> {
+    const { ursula } = this.#options, { stream } = asker;
+    const log = ursula.stream<ChatEvent>(stream);
+    if (!asks || event.type !== "change") return await appendAt(log, chat.offset, event);
+
+    const attempt = { id: event.id, key: generateId(), beatMs: this.#beatMs };
+    const begun = { ...event, attempt };
+    const answer = new AttemptStream(ursula, stream, attempt);
+    const begin = () => {
+      const question = { ...asker, messages: promptOf(apply(chat, begun)) };
+      this.#life.keep(this.#write(question, attempt, chat.incarnation));
+      if (!chat.isRunning || !chat.attempt) return;
+      this.#stops.get(chat.attempt.key)?.abort();
+      this.#life.keep(new AttemptStream(ursula, stream, chat.attempt).delete());
+    };
+    await answer.create();
+    const isStored = await appendAt(log, chat.offset, begun).catch((error) => {
+      if (isRetryable(error)) this.#life.keep(this.#ifStored(stream, attempt, begin));
+      throw error;
+    });
+    if (isStored) begin();
+    else await answer.delete();
+    return isStored;
+  }
+
+  /** Whether the writer of an attempt is gone. Watches it for a while, unless it is in this process. */
+  async isDead(stream: string, attempt: Attempt, signal: AbortSignal): Promise<boolean> {
+    return !this.#stops.has(attempt.key) &&
+      await new AttemptStream(this.#options.ursula, stream, attempt).isDead(signal);
+  }
+
+  /**
+   * Ends an attempt of any process, and stores its message. The first ending counts.
+   *
+   * @returns whether this has stored it, and messages are queued behind it
+   */
+  async end(stream: string, attempt: Attempt, ending: Ending | undefined): Promise<boolean> {
+    const answer = new AttemptStream(this.#options.ursula, stream, attempt);
+    await answer.close(ending);
+    if (ending) this.#stops.get(attempt.key)?.abort();
+    const ended = await answer.store();
+    if (!ended) return false;
+    const stored = { stream, message: ended.message, ending: ended.ending };
+    this.#life.keep(Promise.resolve(stored).then(this.#options.onEnd));
+    return ended.hasQueue;
+  }
+
+  /** An outage has hidden whether the log has an attempt. If so, nobody else would write it. */
+  async #ifStored(stream: string, { key }: Attempt, begin: () => void): Promise<void> {
+    const chat = await this.#life.persist(() => readChat(this.#options.ursula, stream));
+    if (chat.isRunning && chat.attempt?.key === key) begin();
+  }
+
+  async #write(question: Question, attempt: Attempt, incarnation?: string): Promise<void> {
+    const { ursula, errorText = () => "Something has gone wrong." } = this.#options;
+    const { messages, ...asker } = question;
+    const stop = new AbortController();
+    if (this.#life.deadline.aborted) stop.abort();
+    let isTemporary = false;
+    const onError = (error: unknown) => {
+      isTemporary = isTemporaryFailure(error, messages);
+      return errorText(error);
+    };
+    const ask = async () =>
+      chunksIn(await this.#options.answer({ ...question, abortSignal: stop.signal }), onError);
+    this.#stops.set(attempt.key, stop);
+    try {
+      const answer = new AttemptStream(ursula, asker.stream, attempt);
+      let ending = await answer.write(ask, onError, incarnation, stop);
+      if (ending?.reason === "failed" && isTemporary) ending = { ...ending, isTemporary: true };
+      const hasQueue = await this.#life.persist(() => this.end(asker.stream, attempt, ending));
+      if (hasQueue) this.#onQueue(asker);
+    } finally {
+      this.#stops.delete(attempt.key);
+    }
+  }
+}

@@ -1,0 +1,214 @@
+/** Chats with impatient users, deploys, outages and messages from the backend. */
+
+import assert from "node:assert/strict";
+import { APICallError } from "ai";
+import { readChat } from "../../adapters/ai.ts";
+import { Ursula } from "../../client/mod.ts";
+import { eventually, pause } from "../http/expect.ts";
+import {
+  api,
+  App,
+  approve,
+  gatedClient,
+  messageOf,
+  question,
+  TEA,
+  textOf,
+  until,
+} from "./ai_app.ts";
+
+/** Sends a question like a tab that is closed right afterwards. */
+async function enqueue(app: App, id: string): Promise<void> {
+  const response = await app.post({ ...question(id), follows: null });
+  assert.deepEqual(await response.json(), { result: "stored" });
+}
+
+Deno.test("queued questions are answered in order and once, without a page", async () => {
+  await using app = new App();
+  for (const id of ["A", "B", "B", "C"]) {
+    app.backend = app.start();
+    await enqueue(app, id);
+  }
+  await app.shows("A | B | C | submitted");
+  for (const [at, text] of ["a", "b", "c"].entries()) (await app.call(at + 1)).say(text).end();
+  await app.shows("A | a | B | b | C | c | ready");
+  assert.equal(app.calls.length, 3);
+  assert.doesNotMatch((await app.call(2)).prompt, /"C"/);
+});
+
+Deno.test("a queued question keeps its body and headers, and only the body is stored", async () => {
+  const asked: unknown[] = [], admitted: unknown[] = [];
+  const goesOn = Promise.withResolvers<void>();
+  await using app = new App({
+    admit: ({ messages }) => void admitted.push(messages.length),
+    async *answer({ body, request }) {
+      asked.push([body["model"], request.headers.get("key")]);
+      await goesOn.promise;
+      yield* TEA;
+    },
+  });
+  const page = await app.open();
+  page.sendMessage({ text: "A" });
+  const sent = page.sendMessage(messageOf("user", "B"), {
+    body: { model: "big" },
+    headers: { key: "secret" },
+  });
+  assert.ok(page.view.pending.has("B"));
+  await until(() => page.view.pending.size === 0, "both are stored");
+  assert.deepEqual([...page.view.queued], ["B"]);
+  goesOn.resolve();
+  await sent;
+  assert.equal(textOf(page), "A | Tea | B | Tea | ready");
+  assert.deepEqual([asked, admitted], [[[undefined, null], ["big", "secret"]], [1, 2]]);
+  assert.doesNotMatch(JSON.stringify(await app.ursula.stream(app.stream).last(99)), /secret/);
+});
+
+Deno.test("a queued question can be edited, and outlasts a regenerated answer", async () => {
+  await using app = new App();
+  const page = await app.open();
+  for (const id of ["A", "B", "C"]) await enqueue(app, id);
+  await app.shows("A | B | C | submitted", page);
+  page.sendMessage({ text: "B2", messageId: "mB" });
+  page.regenerate();
+  (await app.call(2)).say("again").end();
+  await app.call(3);
+  await app.shows("A | again | B2 | C | submitted", page);
+});
+
+Deno.test("the queue is bounded, and takes no question of an older page", async () => {
+  await using app = new App();
+  for (let n = 0; n <= 20; n++) await enqueue(app, `Q${n}`);
+  assert.equal((await app.post({ ...question("X"), follows: null })).status, 429);
+  assert.deepEqual(await (await app.post(question("Y"))).json(), { result: "busy" });
+});
+
+for (const isOlder of [false, true]) {
+  Deno.test(`a question doesn't deny an unseen approval, with ${isOlder ? "an older" : "this"} backend`, async () => {
+    await using app = new App();
+    const { backend } = app;
+    let responses = 0;
+    app.backend = async (request) => {
+      const { change, ...rest } = await request.json();
+      const body = JSON.stringify({
+        ...rest,
+        change: { ...change, ...isOlder && { follows: undefined } },
+      });
+      return await backend(new Request(request, { body })).finally(() => responses++);
+    };
+    const page = await app.open();
+    page.sendMessage({ text: "Pay" });
+    page.sendMessage({ text: "Thanks" });
+    await until(() => responses === 2, "both were sent");
+    (await app.call(1)).use("pay").end("tool-calls");
+    await until(() => page.view.status === "ready", "the answer has ended");
+    await pause(300);
+    assert.equal(textOf(page), "Pay | tool-pay:approval-requested | Thanks | ready");
+    approve(page);
+    (await app.call(2)).say("Paid").end();
+    (await app.call(3)).say("Welcome").end();
+    await app.shows("Pay | tool-pay:output-available Paid | Thanks | Welcome | ready", page);
+    assert.equal(app.payments, 1);
+  });
+}
+
+Deno.test("addMessage() stops no answer and disables no approval", async () => {
+  await using app = new App();
+  const page = await app.open(), worker = app.start();
+  const add = (text: string) => worker.addMessage(app.stream, messageOf("assistant", text));
+  await add("Hi");
+  await enqueue(app, "Pay");
+  await Promise.all([add("One"), add("One")]);
+  (await app.call(1)).use("pay").end("tool-calls");
+  await app.shows("Hi | Pay | tool-pay:approval-requested | One | ready", page);
+  await add("Two");
+  approve(page);
+  (await app.call(2)).say("Paid").end();
+  await enqueue(app, "Next");
+  assert.match((await app.call(3)).prompt, /Paid.*One.*Two.*Next/);
+  await app.shows("Hi | Pay | tool-pay:output-available Paid | One | Two | Next | submitted", page);
+});
+
+Deno.test("a chat goes on after setMessages() has buried an open approval", async () => {
+  await using app = new App();
+  await enqueue(app, "Pay");
+  (await app.call(1)).use("pay").end("tool-calls");
+  await app.shows("Pay | tool-pay:approval-requested | ready");
+  await app.start().setMessages(app.stream, (all) => [...all, messageOf("assistant", "Note")]);
+  await enqueue(app, "Next");
+  assert.match((await app.call(2)).prompt, /tool-result.*Next/);
+});
+
+Deno.test("close() with graceMs finishes answers and their queue, and refuses new questions", async () => {
+  await using app = new App();
+  const old = app.backend = app.start();
+  for (const id of ["A", "B"]) await enqueue(app, id);
+  const closed = old.close({ graceMs: 600_000 });
+  assert.equal((await app.post(question("C"))).status, 503);
+  (await app.call(1)).say("a").end();
+  (await app.call(2)).say("b").end();
+  await closed;
+  await app.shows("A | a | B | b | ready");
+});
+
+Deno.test("after the grace period, an answer is interrupted, and a page hands on the queue", async () => {
+  await using app = new App();
+  const old = app.backend = app.start();
+  for (const id of ["A", "B"]) await enqueue(app, id);
+  await app.call(1);
+  await old.close({ graceMs: 50 });
+  app.backend = app.start();
+  const page = await app.open();
+  (await app.call(2)).say("b").end();
+  await app.shows("A | (interrupted) | B | b | ready", page);
+});
+
+Deno.test("a question behind an answer whose process has died is answered without a page", async () => {
+  await using app = new App();
+  let power = Promise.resolve();
+  const back = Promise.withResolvers<void>();
+  app.backend = app.start({ ursula: gatedClient(() => power), silenceMs: 200 });
+  await enqueue(app, "A");
+  await app.call(1);
+  power = back.promise;
+  app.backend = app.start();
+  await enqueue(app, "B");
+  (await app.call(2).finally(back.resolve)).say("b").end();
+  await app.shows("A | (interrupted) | B | b | ready");
+});
+
+Deno.test("an answer outlasts an outage that is longer than the client's retryMs", async () => {
+  let isDown = false, failures = 0;
+  const ursula = new Ursula(api.url, {
+    retryMs: 0,
+    fetch: (url, init) =>
+      isDown && ++failures ? Promise.reject(new TypeError("down")) : fetch(url, init),
+  });
+  await using app = new App({ ursula });
+  await enqueue(app, "A");
+  const call = (await app.call(1)).say("one ");
+  await app.shows("A | one  | streaming");
+  isDown = true;
+  call.say("two ").say("three").end();
+  await until(() => failures >= 5, "the backend keeps trying");
+  isDown = false;
+  await eventually(async () => !(await readChat(app.ursula, app.stream)).isRunning, "it is stored");
+  await app.shows("A | one two three | ready");
+});
+
+Deno.test("a rejected question is left out of later prompts, but not one that met an outage", async () => {
+  const failure = (statusCode: number) =>
+    new APICallError({ message: "no", url: "", requestBodyValues: {}, statusCode });
+  const rows = [[[failure(400)], ""], [[failure(503), failure(429)], "Q0,Q1"], [
+    [new Error("?")],
+    "Q0",
+  ], [[new Error("?"), new Error("?")], ""]] as const;
+  for (const [errors, kept] of rows) {
+    await using app = new App();
+    for (const [at, error] of errors.entries()) {
+      await enqueue(app, `Q${at}`);
+      (await app.call(at + 1)).fail(error);
+    }
+    await enqueue(app, "Next");
+    assert.equal(`${(await app.call(errors.length + 1)).prompt.match(/Q\d/g) ?? ""}`, kept);
+  }
+});

@@ -1,0 +1,104 @@
+/** Retention can cut the log of a chat anywhere. */
+
+import assert from "node:assert/strict";
+import type { UIMessage } from "ai";
+import fc from "fast-check";
+import {
+  appendStep,
+  dueIn,
+  type Intent,
+  spliceBetween,
+  type Step,
+  stepsOf,
+} from "../../adapters/ai/changes.ts";
+import { apply, type ChatEvent, type Conversation, EMPTY } from "../../adapters/ai/log.ts";
+import { promptOf } from "../../adapters/ai/prompt.ts";
+
+const ACTIONS = [
+  "ask",
+  "edit",
+  "regenerate",
+  "retry",
+  "answer",
+  "fail",
+  "dequeue",
+  "remove",
+] as const;
+
+function message(role: UIMessage["role"], id: string, text: string): UIMessage {
+  return { id, role, parts: text ? [{ type: "text", text }] : [] };
+}
+
+/** Returns what a backend appends for an action. @param pick chooses a message */
+function eventsFor(
+  chat: Conversation,
+  action: typeof ACTIONS[number],
+  pick: number,
+  id: string,
+): ChatEvent[] {
+  const { messages, attempt, isRunning, queue = [] } = chat;
+  const all = [...messages, ...queue.map(({ message }) => message)];
+  const messageId = all[pick % all.length]?.id ?? "", seen = attempt?.id ?? "";
+  const begin = ({ event, asks }: Step): ChatEvent => ({
+    ...event,
+    ...asks && { attempt: { id, key: id, beatMs: 1 } },
+  });
+  const change = (intent: Intent) => stepsOf(chat, { ...intent, id }).map(begin);
+  switch (action) {
+    case "ask":
+      return change({ type: "question", message: message("user", `q${id}`, id), follows: null });
+    case "edit":
+      return change({ type: "edit", message: message("user", messageId, id), seen });
+    case "regenerate":
+      return change({ type: "regenerate", messageId, seen });
+    case "retry":
+      return change({ type: "retry", seen });
+    case "answer":
+    case "fail": {
+      const ending = action === "fail" ? { reason: "failed", text: "" } as const : undefined;
+      const answer = message("assistant", messages.at(-1)?.id ?? "", ending ? "" : id);
+      return isRunning ? [{ type: "end", message: answer, ending, attempt }] : [];
+    }
+    case "dequeue": {
+      const due = dueIn(chat);
+      return due ? [begin(appendStep(due))] : [];
+    }
+    case "remove": {
+      const splice = spliceBetween(chat, messages.filter(({ id }) => id !== messageId));
+      return splice && !isRunning ? [{ type: "change", id, ...splice }] : [];
+    }
+  }
+}
+
+function assertEndsWith<T>(whole: readonly T[], end: readonly T[]): void {
+  assert.deepEqual(end, whole.slice(Math.max(0, whole.length - end.length)));
+}
+
+Deno.test("after any cut, the rest of a log is the end of the same conversation", () => {
+  const actions = fc.array(fc.tuple(fc.constantFrom(...ACTIONS), fc.nat()), {
+    maxLength: 60,
+    size: "max",
+  });
+  fc.assert(
+    fc.property(actions, (actions) => {
+      const log: ChatEvent[] = [];
+      for (const [at, [action, pick]] of actions.entries()) {
+        log.push(...eventsFor(log.reduce(apply, EMPTY), action, pick, `${at}`));
+      }
+      const whole = log.reduce(apply, EMPTY);
+      for (const cut of log.keys()) {
+        const rest = log.slice(cut).reduce(apply, EMPTY);
+        assertEndsWith(whole.messages, rest.messages);
+        assertEndsWith(promptOf(whole), promptOf(rest));
+        for (const { id } of rest.messages) {
+          assert.deepEqual(rest.endings.get(id), whole.endings.get(id));
+        }
+        for (const queued of rest.queue ?? []) {
+          assert.ok(whole.queue?.includes(queued));
+        }
+        if (rest.messages.length > 0) assert.equal(rest.isRunning, whole.isRunning);
+      }
+    }),
+    { numRuns: 500 },
+  );
+});

@@ -1,0 +1,53 @@
+/** What a tab keeps of unsent messages. */
+
+import assert from "node:assert/strict";
+import type { UIMessage } from "ai";
+import type { Entry } from "../../adapters/ai/outbox.ts";
+import { clearUnsentMessages, SavedChanges } from "../../adapters/ai/saved.ts";
+
+const TEXT = { type: "text", text: "Hello" } as const;
+
+function inTab(): Disposable {
+  Object.assign(globalThis, { document: {} });
+  return {
+    [Symbol.dispose]() {
+      clearUnsentMessages();
+      Reflect.deleteProperty(globalThis, "document");
+      assert.equal(sessionStorage.length, 0);
+    },
+  };
+}
+
+/** Loads a chat as this user, with a renewed token. */
+async function load(stream: string, sub: string): Promise<[SavedChanges, Entry[]]> {
+  const saved = new SavedChanges(stream);
+  const token = () => `x.${btoa(JSON.stringify({ sub, jti: crypto.randomUUID() }))}.x`;
+  return [saved, await saved.restore({ urls: [], token })];
+}
+
+function entryOf(...parts: UIMessage["parts"]): Entry {
+  return { change: { type: "question", id: "c", message: { id: "m", role: "user", parts } } };
+}
+
+Deno.test("an unsent question outlasts a reload, but not the next user", async () => {
+  using _tab = inTab();
+  for (const next of ["shared", "another"]) {
+    (await load("shared", "kim"))[0].save(entryOf(TEXT));
+    assert.deepEqual((await load("shared", "kim"))[1][0]?.change, entryOf(TEXT).change);
+    assert.deepEqual([(await load(next, "sam"))[1], sessionStorage.length], [[], 0]);
+  }
+});
+
+Deno.test("a message that overflows the storage warns before a reload, and keeps its text", async () => {
+  using _tab = inTab();
+  const mayLeave = () => dispatchEvent(new Event("beforeunload", { cancelable: true }));
+  const [saved] = await load("chat", "kim");
+  const entry = entryOf({ type: "file", mediaType: "a/b", url: "x".repeat(11_000_000) }, TEXT);
+  saved.save(entry);
+  assert.equal(mayLeave(), false);
+  const [, [restored]] = await load("chat", "kim");
+  assert.deepEqual(restored?.change, entryOf(TEXT).change);
+  assert.match(`${restored?.error}`, /not sent.*too large/);
+  saved.forget(entry);
+  assert.equal(mayLeave(), true);
+});
