@@ -5,7 +5,13 @@
  */
 
 import { isRetryable } from "../../../client/retry.ts";
-import { type Events, GiveUp, RetryLater, type SubscribeOptions } from "../../../client/mod.ts";
+import {
+  type Events,
+  GiveUp,
+  hasCode,
+  RetryLater,
+  type SubscribeOptions,
+} from "../../../client/mod.ts";
 import { pause } from "../../../io/mod.ts";
 import { ADMIN_PATHS } from "../../../protocol/mod.ts";
 import { ADMIN_PORT, CLIENT_PORT } from "../host.ts";
@@ -69,7 +75,10 @@ export function webhooks(scene: Scene): Trait {
     }
     const wake = await caller.ursula.webhook(request);
     try {
-      await unless(/FENCED|TOKEN_/, wake.process(subscriber.handle));
+      await unless(
+        /FENCED|TOKEN_/,
+        wake.process(subscriber.handle, { onError: subscriber.onError }),
+      );
     } catch (error) {
       // In a long outage, the client gives up extending the lease. The nodes call again.
       if (!isRetryable(error)) throw error;
@@ -102,10 +111,7 @@ function pulled(
       await subscriber.create({ wakeStream }, concurrency, settings);
       for (let count = 0; count < WORKERS; count++) {
         const { ursula } = new Caller(scene.world, "worker");
-        const onError = (error: unknown) => {
-          if (error instanceof Violation) scene.world.fail(error);
-        };
-        const options = { signal: scene.signal, concurrency, onError };
+        const options = { signal: scene.signal, concurrency, onError: subscriber.onError };
         scene.spawn(ursula.subscription(id).work(wrap(subscriber.handle), options));
       }
     },
@@ -156,6 +162,16 @@ class Subscriber {
     const scene = this.#scene;
     this.#progress.got(events.stream, events);
     if (!scene.world.draining && scene.random.chance(NAP_CHANCE)) await scene.pause(NAP_MS_MAX);
+  };
+
+  readonly onError = (error: unknown): void => {
+    const { world, histories } = this.#scene;
+    if (error instanceof Violation) world.fail(error);
+    // A clock that jumps ahead can end the time for which a dead letter is kept.
+    const mayLose = world.hadWrongClock || histories.some(({ wasLimited }) => wasLimited);
+    if (hasCode(error, "events_lost") && !mayLose) {
+      world.fail(new Violation("features", `${this.#id} has no retention, but: ${error.message}`));
+    }
   };
 
   /** Reads the subscription as its owner does, and lists it as an operator does. */
