@@ -16,7 +16,8 @@ import { asUrsulaError, isGone, isMissing } from "./errors.ts";
 import { pause, untilAborted } from "./pause.ts";
 import { retryDelayMs } from "./retry.ts";
 import { shareCursors } from "./yjs_cursors.ts";
-import { framed, updatesIn } from "./yjs_frames.ts";
+import { updatesIn } from "./yjs_frames.ts";
+import { Outbox } from "./yjs_outbox.ts";
 
 /** Options of {@linkcode UrsulaProvider}. */
 export interface ProviderOptions {
@@ -42,8 +43,6 @@ export interface ProviderEvents {
 }
 
 const CONTENT_TYPE = "application/octet-stream";
-/** Most bytes of updates in one request, unless it only has one. */
-const REQUEST_BYTES = 256 * 1024;
 
 /** Keeps a `Y.Doc` and a document on the server the same. */
 export class UrsulaProvider {
@@ -60,7 +59,7 @@ export class UrsulaProvider {
   /** The stream that this connection has loaded. Another one with the same name is another document. */
   #incarnation: string | undefined;
   /** Takes new edits. Without it, they are found by the next comparison with the server. */
-  #send: ((update: Uint8Array) => void) | undefined;
+  #outbox: Outbox | undefined;
 
   /**
    * Opens a document, and creates it if necessary. What `doc` contains already is sent, too.
@@ -117,7 +116,7 @@ export class UrsulaProvider {
   /** Ends all requests. Edits that aren't saved stay in `doc`, and are sent after `connect()`. */
   disconnect(): void {
     this.#connection?.abort();
-    this.#connection = this.#send = undefined;
+    this.#connection = this.#outbox = undefined;
     this.#set("synced", false);
   }
 
@@ -132,7 +131,7 @@ export class UrsulaProvider {
 
   readonly #onUpdate = (update: Uint8Array, origin: unknown): void => {
     if (origin === this || this.#readOnly) return;
-    this.#send?.(update);
+    this.#outbox?.add(update);
     this.#set("saved", false);
   };
 
@@ -154,11 +153,11 @@ export class UrsulaProvider {
         });
       } catch (error) {
         if (signal.aborted) return;
-        this.#send = undefined;
+        this.#outbox = undefined;
         if (this.#incarnation !== undefined && isGone(error)) this.disconnect();
         this.#emit("error", error as Error);
         end();
-        await this.#backOff(error, failures++, signal);
+        await pause(retryDelayMs(error, this.#stream.access, failures++), signal);
       } finally {
         signal.removeEventListener("abort", end);
         end();
@@ -168,7 +167,15 @@ export class UrsulaProvider {
 
   /** Reads the document and sends edits, until the session is aborted or fails. */
   async #follow(session: AbortController, onSynced: () => void): Promise<void> {
-    const outbox = this.#outbox(session);
+    const outbox: Outbox = new Outbox({
+      doc: this.doc,
+      stream: this.#stream,
+      session,
+      onEmpty: () => {
+        if (this.#outbox === outbox) this.#set("saved", true);
+      },
+      onError: (error) => this.#emit("error", error),
+    });
     /** What the server has, from its state until the end of the stream. */
     let copy: Y.Doc | undefined;
     let isFirst = true, isLoading = true;
@@ -185,7 +192,7 @@ export class UrsulaProvider {
         isFirst = false;
         isLoading = true;
         copy = this.#mayHaveEdits ? new Y.Doc() : undefined;
-        this.#send = copy === undefined ? outbox.add : undefined;
+        this.#outbox = copy === undefined ? outbox : undefined;
       }
       if (copy !== undefined) apply(copy, batch, "copy");
       apply(this.doc, batch, this);
@@ -193,12 +200,12 @@ export class UrsulaProvider {
       session.signal.throwIfAborted();
       if (!batch.upToDate || !isLoading) continue;
       if (copy !== undefined && !Y.equalSnapshots(Y.snapshot(copy), Y.snapshot(this.doc))) {
-        outbox.add(Y.encodeStateAsUpdate(this.doc, Y.encodeStateVector(copy)));
+        outbox.addDifference(Y.encodeStateAsUpdate(this.doc, Y.encodeStateVector(copy)));
       }
       copy = undefined;
       isLoading = false;
-      this.#send = outbox.add;
-      this.#set("saved", outbox.isEmpty());
+      this.#outbox = outbox;
+      this.#set("saved", outbox.isEmpty);
       session.signal.throwIfAborted();
       onSynced();
     }
@@ -229,41 +236,6 @@ export class UrsulaProvider {
         if (asUrsulaError(error).status !== 409) throw error;
       });
     }
-  }
-
-  /** Returns a queue of updates that are sent in order, each until it is stored. */
-  #outbox(session: AbortController): { add(update: Uint8Array): void; isEmpty(): boolean } {
-    const { signal } = session, updates: Uint8Array[] = [];
-    const sendAll = async () => {
-      let bytesMax = REQUEST_BYTES;
-      for (let failures = 0; updates.length > 0 && !signal.aborted;) {
-        let bytes = 0;
-        const end = updates.findIndex(({ length }, at) => (bytes += length) > bytesMax && at > 0);
-        const part = updates.slice(0, end < 0 ? undefined : end);
-        try {
-          await this.#stream.append(framed(part), { signal });
-          updates.splice(0, part.length);
-          failures = 0;
-        } catch (error) {
-          if (signal.aborted) return;
-          if (hasCode(error, "stream_truncated")) return session.abort(error);
-          // The 413 of a proxy has no code.
-          if (asUrsulaError(error).status === 413 && part.length > 1) {
-            bytesMax >>= 1;
-            continue;
-          }
-          this.#emit("error", error as Error);
-          await this.#backOff(error, failures++, signal);
-        }
-      }
-      if (!signal.aborted && this.#send === add) this.#set("saved", true);
-    };
-    const add = (update: Uint8Array) => void (updates.push(update) === 1 && sendAll());
-    return { add, isEmpty: () => updates.length === 0 };
-  }
-
-  #backOff(error: unknown, retries: number, signal: AbortSignal): Promise<void> {
-    return pause(retryDelayMs(error, this.#stream.access, retries), signal);
   }
 
   #set(name: "synced" | "saved", value: boolean): void {
