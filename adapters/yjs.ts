@@ -10,7 +10,7 @@
  */
 
 import { type Batch, hasCode, type Stream, type Ursula, type UrsulaError } from "@ursula/client";
-import type { Awareness } from "y-protocols/awareness";
+import { Awareness } from "y-protocols/awareness";
 import * as Y from "yjs";
 import { asUrsulaError, isGone, isMissing } from "./errors.ts";
 import { pause, untilAborted } from "./pause.ts";
@@ -18,6 +18,7 @@ import { retryDelayMs } from "./retry.ts";
 import { shareCursors } from "./yjs_cursors.ts";
 import { updatesIn } from "./yjs_frames.ts";
 import { Outbox } from "./yjs_outbox.ts";
+import { SaveState } from "./yjs_save_state.ts";
 
 /** Options of {@linkcode UrsulaProvider}. */
 export interface ProviderOptions {
@@ -40,6 +41,18 @@ export interface ProviderEvents {
    * disconnects instead.
    */
   readonly error: Error;
+  /** The same as `synced`. This and the following events are those of `y-websocket`. */
+  readonly sync: boolean;
+  /** The connection has changed. It is `connecting` while the network is away. */
+  readonly status: { readonly status: "connecting" | "connected" | "disconnected" };
+  /** The document can't be read. This is also reported as `error`. */
+  readonly "connection-error": Error;
+  /** The status is no longer `connected`. */
+  readonly "connection-close": null;
+  /** Never emitted, but Lexical listens to it. */
+  readonly reload: Y.Doc;
+  /** Never emitted, but Lexical's type of a provider has it. */
+  readonly update: unknown;
 }
 
 const CONTENT_TYPE = "application/octet-stream";
@@ -47,13 +60,15 @@ const CONTENT_TYPE = "application/octet-stream";
 /** Keeps a `Y.Doc` and a document on the server the same. */
 export class UrsulaProvider {
   readonly doc: Y.Doc;
-  readonly awareness: Awareness | undefined;
   readonly #stream: Stream<Uint8Array, Uint8Array>;
   readonly #readOnly: boolean;
-  readonly #listeners = { synced: new Set(), saved: new Set(), error: new Set() } as {
-    [Name in keyof ProviderEvents]: Set<(value: ProviderEvents[Name]) => void>;
-  };
-  readonly #flags = { synced: false, saved: true };
+  /** The listeners of each event, and how often they are called. Bindings can use any name. */
+  readonly #listeners = new Map<string, Map<(value: never) => void, "always" | "once">>();
+  readonly #saveState: SaveState;
+  readonly #ownsAwareness: boolean;
+  #awareness: Awareness | undefined;
+  #synced = false;
+  #status: ProviderEvents["status"]["status"] = "disconnected";
   /** Exists from `connect()` to `disconnect()`. */
   #connection: AbortController | undefined;
   /** The stream that this connection has loaded. Another one with the same name is another document. */
@@ -69,24 +84,56 @@ export class UrsulaProvider {
    */
   constructor(ursula: Ursula, name: string, doc: Y.Doc, options: ProviderOptions = {}) {
     this.doc = doc;
-    this.awareness = options.awareness;
+    this.#awareness = options.awareness;
+    this.#ownsAwareness = options.awareness === undefined;
     this.#readOnly = options.readOnly ?? false;
     // Nobody could read the parts of an update.
     this.#stream = ursula.stream(name, { contentType: CONTENT_TYPE, whole: true });
-    this.#flags.saved = !this.#mayHaveEdits;
+    this.#saveState = new SaveState(doc, {
+      readOnly: this.#readOnly,
+      onChange: (saved) => this.#emit("saved", saved),
+      onError: (error) => this.#emit("error", error),
+    });
     doc.on("update", this.#onUpdate);
     doc.on("destroy", this.#onDestroy);
     if (options.connect !== false) this.connect();
   }
 
-  /** Whether the document has been loaded since `connect()`. It stays true while the network is away. */
-  get synced(): boolean {
-    return this.#flags.synced;
+  /** The awareness of the options. Without one, it is created and shared on first use. */
+  get awareness(): Awareness {
+    if (this.#awareness === undefined) {
+      this.#awareness = new Awareness(this.doc);
+      if (this.#synced) this.#shareCursors();
+    }
+    return this.#awareness;
   }
 
-  /** Whether the server has stored every edit. If not, warn people before they close the page. */
+  /** Whether the status is `connected`, as in `y-websocket`. */
+  get wsconnected(): boolean {
+    return this.#status === "connected";
+  }
+
+  /** Whether the status is `connecting`, as in `y-websocket`. */
+  get wsconnecting(): boolean {
+    return this.#status === "connecting";
+  }
+
+  /** True from `connect()` to `disconnect()`, as in `y-websocket`. */
+  get shouldConnect(): boolean {
+    return this.#connection !== undefined;
+  }
+
+  /** Whether the document has been loaded since `connect()`. It stays true while the network is away. */
+  get synced(): boolean {
+    return this.#synced;
+  }
+
+  /**
+   * Whether the server has stored every edit. If not, warn people before they close the page. This
+   * includes subdocuments, each of which needs its own provider.
+   */
   get saved(): boolean {
-    return this.#flags.saved;
+    return this.#saveState.saved;
   }
 
   /** Calls the listener for each event with this name. */
@@ -94,7 +141,15 @@ export class UrsulaProvider {
     name: Name,
     listener: (value: ProviderEvents[Name]) => void,
   ): void {
-    this.#listeners[name].add(listener);
+    this.#listeners.set(name, (this.#listeners.get(name) ?? new Map()).set(listener, "always"));
+  }
+
+  /** Calls the listener for the next event with this name. */
+  once<Name extends keyof ProviderEvents>(
+    name: Name,
+    listener: (value: ProviderEvents[Name]) => void,
+  ): void {
+    this.#listeners.set(name, (this.#listeners.get(name) ?? new Map()).set(listener, "once"));
   }
 
   /** Removes a listener. */
@@ -102,7 +157,7 @@ export class UrsulaProvider {
     name: Name,
     listener: (value: ProviderEvents[Name]) => void,
   ): void {
-    this.#listeners[name].delete(listener);
+    this.#listeners.get(name)?.delete(listener);
   }
 
   /** Loads the document, and sends what the server lacks. If it was deleted, this creates it again. */
@@ -111,18 +166,23 @@ export class UrsulaProvider {
     this.#connection = new AbortController();
     this.#incarnation = undefined;
     void this.#run(this.#connection.signal);
+    this.#setStatus("connecting");
   }
 
   /** Ends all requests. Edits that aren't saved stay in `doc`, and are sent after `connect()`. */
   disconnect(): void {
     this.#connection?.abort();
     this.#connection = this.#outbox = undefined;
-    this.#set("synced", false);
+    this.#setSynced(false);
+    // A listener may have connected again.
+    if (!this.shouldConnect) this.#setStatus("disconnected");
   }
 
   /** Disconnects for good. Wait for {@linkcode saved} first. */
   destroy(): void {
     this.disconnect();
+    this.#saveState.destroy();
+    if (this.#ownsAwareness) this.#awareness?.destroy();
     this.doc.off("update", this.#onUpdate);
     this.doc.off("destroy", this.#onDestroy);
   }
@@ -132,7 +192,7 @@ export class UrsulaProvider {
   readonly #onUpdate = (update: Uint8Array, origin: unknown): void => {
     if (origin === this || this.#readOnly) return;
     this.#outbox?.add(update);
-    this.#set("saved", false);
+    this.#saveState.set(false);
   };
 
   get #mayHaveEdits(): boolean {
@@ -148,14 +208,18 @@ export class UrsulaProvider {
         await this.#follow(session, () => {
           failures = 0;
           if (this.synced) return;
-          if (this.awareness) shareCursors(this.awareness, this.#stream, signal);
-          this.#set("synced", true);
+          this.#shareCursors();
+          this.#setSynced(true);
         });
       } catch (error) {
         if (signal.aborted) return;
         this.#outbox = undefined;
-        if (this.#incarnation !== undefined && isGone(error)) this.disconnect();
-        this.#emit("error", error as Error);
+        const isDeleted = this.#incarnation !== undefined && isGone(error);
+        if (isDeleted) this.disconnect();
+        if (isDeleted || hasCode(error, "stream_truncated")) {
+          this.#saveState.set(!this.#mayHaveEdits);
+        }
+        this.#onReadError(error as Error);
         end();
         await pause(retryDelayMs(error, this.#stream.access, failures++), signal);
       } finally {
@@ -172,7 +236,7 @@ export class UrsulaProvider {
       stream: this.#stream,
       session,
       onEmpty: () => {
-        if (this.#outbox === outbox) this.#set("saved", true);
+        if (this.#outbox === outbox) this.#saveState.set(true);
       },
       onError: (error) => this.#emit("error", error),
     });
@@ -180,8 +244,10 @@ export class UrsulaProvider {
     let copy: Y.Doc | undefined;
     let isFirst = true, isLoading = true;
     for await (const batch of this.#batches(session.signal)) {
+      if (!session.signal.aborted) this.#setStatus("connected");
       session.signal.throwIfAborted();
       if (batch.truncatedOffset !== undefined) {
+        this.#saveState.set(!this.#mayHaveEdits);
         throw new Error("the server has lost edits in a recovery, so they are sent again");
       }
       if (batch.skipped && !batch.snapshot && !isFirst) {
@@ -205,7 +271,7 @@ export class UrsulaProvider {
       copy = undefined;
       isLoading = false;
       this.#outbox = outbox;
-      this.#set("saved", outbox.isEmpty);
+      this.#saveState.set(outbox.isEmpty);
       session.signal.throwIfAborted();
       onSynced();
     }
@@ -217,7 +283,9 @@ export class UrsulaProvider {
   /** Returns the state and all later messages. Creates the document if there never was one. */
   async *#batches(signal: AbortSignal): AsyncGenerator<Batch<Uint8Array, Uint8Array>, void, void> {
     const onWait = (reason: UrsulaError | undefined): void => {
-      if (reason && !signal.aborted) this.#emit("error", reason);
+      if (signal.aborted) return;
+      if (reason) this.#onReadError(reason);
+      else this.#setStatus("connected");
     };
     const open = (from: string) =>
       this.#stream.open({ from, incarnation: this.#incarnation, signal, onWait }).batches();
@@ -238,17 +306,39 @@ export class UrsulaProvider {
     }
   }
 
-  #set(name: "synced" | "saved", value: boolean): void {
-    if (this.#flags[name] === value) return;
-    this.#flags[name] = value;
-    this.#emit(name, value);
+  #shareCursors(): void {
+    const signal = this.#connection?.signal;
+    if (this.#awareness && signal) shareCursors(this.#awareness, this.#stream, signal);
+  }
+
+  #onReadError(error: Error): void {
+    if (this.shouldConnect) this.#setStatus("connecting");
+    this.#emit("connection-error", error);
+    this.#emit("error", error);
+  }
+
+  #setSynced(synced: boolean): void {
+    if (this.#synced === synced) return;
+    this.#synced = synced;
+    this.#emit("synced", synced);
+    if (this.#synced === synced) this.#emit("sync", synced);
+  }
+
+  #setStatus(status: ProviderEvents["status"]["status"]): void {
+    if (this.#status === status) return;
+    const wasConnected = this.wsconnected;
+    this.#status = status;
+    if (wasConnected) this.#emit("connection-close", null);
+    if (this.#status === status) this.#emit("status", { status });
   }
 
   /** An error of a listener is the page's, and must not keep edits from being sent. */
   #emit<Name extends keyof ProviderEvents>(name: Name, value: ProviderEvents[Name]): void {
-    for (const listener of [...this.#listeners[name]]) {
+    const listeners = this.#listeners.get(name);
+    for (const [listener, calls] of [...listeners ?? []]) {
+      if (calls === "once") listeners?.delete(listener);
       try {
-        listener(value);
+        listener(value as never);
       } catch (error) {
         void Promise.reject(error);
       }

@@ -107,6 +107,7 @@ Deno.test(
     await stream.delete();
     await until(() => !anna.provider.synced, "it has disconnected");
     assert.equal(anna.errors.length, 1);
+    assert.equal(anna.provider.saved, false);
     assert.equal(await stream.info(), undefined);
   },
 );
@@ -148,4 +149,48 @@ Deno.test("the provider keeps edits until it has a valid token", options, async 
     assert.deepEqual([ben.provider.saved, ben.errors], [true, []]);
   }
   await Deno.remove(file);
+});
+
+Deno.test("the provider has the events and the awareness of y-websocket", options, async () => {
+  const provider = new UrsulaProvider(new Ursula(api.url), "notes/events", new Y.Doc());
+  using _ = { [Symbol.dispose]: () => provider.destroy() };
+  const events: unknown[] = [];
+  provider.on("reload", () => events.push("reload"));
+  provider.on("status", ({ status }) => events.push(status));
+  provider.on("sync", (synced) => events.push(synced));
+  provider.once("synced", () => events.push("once"));
+  provider.on("connection-close", () => events.push("close"));
+  await until(() => provider.synced && provider.wsconnected, "it is loaded");
+  provider.awareness.setLocalState({ name: "Anna" });
+  using ben = open("notes/events");
+  await until(() => ben.awareness.getStates().size === 2, "Ben sees Anna");
+  provider.disconnect();
+  provider.connect();
+  assert.equal(events.join(" "), "connected once true false close disconnected connecting");
+});
+
+Deno.test("a document is only saved when its subdocuments are", options, async () => {
+  using book = open("notes/book");
+  const doc = new Y.Doc(), footnote = new Y.Doc();
+  book.doc.getMap().set("chapter", doc);
+  await book.saved();
+  doc.getText("text").insert(0, "one");
+  assert.equal(book.provider.saved, false);
+  await until(() => /subdocument/.test(`${book.errors}`), "the reason is reported");
+  using chapter = open("notes/chapter", { doc });
+  await book.saved();
+  assert.equal(chapter.provider.saved, true);
+
+  doc.getMap().set("footnote", footnote);
+  assert.equal(book.provider.saved, false);
+  await book.saved();
+  footnote.getText().insert(0, "two");
+  assert.equal(book.provider.saved, false);
+  doc.getMap().delete("footnote");
+  await book.saved();
+
+  chapter.provider.destroy();
+  assert.equal(book.provider.saved, true);
+  chapter.text.delete(0, 1);
+  assert.equal(book.provider.saved, false);
 });
