@@ -182,6 +182,8 @@ export interface OfferedStream {
   readonly lost?: number | undefined;
   /** Whether it is one event that was given up, and is processed once more. */
   readonly retry?: boolean | undefined;
+  /** Whether its dead letter was resolved before. */
+  readonly replay?: boolean | undefined;
   /** Why its next event has failed. Workers don't get this. */
   readonly error?: string | undefined;
 }

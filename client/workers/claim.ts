@@ -22,6 +22,8 @@ export interface ClaimedStream {
   readonly attempt?: number;
   /** Whether these are events that were given up before. */
   readonly retry?: boolean;
+  /** Whether they must run although they may have succeeded since. */
+  readonly replay?: boolean;
   /** Why the last attempt has failed, even if it didn't count. */
   readonly last_error?: string;
   /** How much retention has deleted since the last acknowledgement. */

@@ -23,9 +23,9 @@ export interface FailedEvent<T = unknown> {
   readonly stream: string;
   /** The message, or undefined if it doesn't exist any more. */
   readonly message: T | undefined;
-  /** Why the last attempt has failed. */
+  /** Why it was given up. A retry that fails doesn't change this. */
   readonly error: string;
-  /** How often workers have tried it. */
+  /** How often workers had tried it by then. */
   readonly attempts: number;
 }
 

@@ -11,6 +11,7 @@ import type {
   EventHandler,
   Handler,
   HandlerContext,
+  HandlerOptions,
   ProcessOptions,
   SnapshotHandling,
   StreamEvent,
@@ -85,9 +86,15 @@ class SingleEvent<T> implements StreamEvent<T> {
 /** Passes one event to each call. */
 export function eventProcessor<T, S>(
   handler: EventHandler<T>,
-  { onSnapshot }: SnapshotHandling<S>,
+  { onSnapshot, concurrency = 1 }: HandlerOptions & SnapshotHandling<S>,
 ): Processor {
   checkHandler(handler);
+  if (handler.constructor.name.endsWith("GeneratorFunction")) {
+    throw new TypeError("the handler is a generator, which nothing would run: pass it to write()");
+  }
+  if (!(concurrency >= 1)) {
+    throw new RangeError(`concurrency must be at least 1, but is ${concurrency}`);
+  }
   return {
     isPerEvent: true,
     batchSize: 1,

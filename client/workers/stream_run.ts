@@ -61,6 +61,8 @@ export class StreamRun {
   #hasSkipped: boolean;
   /** Whether the server has yet to count this attempt. */
   #mustAnnounce: boolean;
+  /** A replay runs the events up to here, but their results are stored already. */
+  #answeredTo = "";
   #target: Target | undefined;
   /** What the last call of the handler has written. */
   #answers: Answers | undefined;
@@ -123,7 +125,9 @@ export class StreamRun {
     }
     const [answered = "", incarnation] = this.#target.position.split("~");
     // The acknowledged offset can be higher, because an event that was given up has no answer.
-    if (incarnation === this.#job.incarnation && answered > this.#offset) this.#moveTo(answered);
+    if (incarnation !== this.#job.incarnation || answered <= this.#offset) return;
+    if (this.#pending.replay) this.#answeredTo = answered;
+    else this.#moveTo(answered);
   }
 
   /** Returns undefined if the remaining events don't exist any more. */
@@ -222,7 +226,8 @@ export class StreamRun {
     }
     // After the end of the lease, the handler may have stopped in the middle.
     if (this.#claim.isInterrupted || this.#job.signal.aborted) return ENDED;
-    return this.#target ? await this.#store(this.#target, slice, results) : this.#complete(slice);
+    if (!this.#target || slice.offset <= this.#answeredTo) return this.#complete(slice);
+    return await this.#store(this.#target, slice, results);
   }
 
   #callHandler(slice: PageSlice, call: HandlerCall): unknown {

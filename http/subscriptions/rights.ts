@@ -68,12 +68,14 @@ export function missingPermissionFor(
       (pattern === undefined || streams.allowAllIn(bucket, "subscribe", pattern)));
   if (!isAllowed) return "lacks the right subscribe for all streams of the subscription";
   if (bucket !== "") return undefined;
-  const keys = [wakeStream, parallel?.deadLetters, ...links].filter((key) => key !== undefined);
+  const keys = [parallel?.deadLetters, ...links].filter((key) => key !== undefined);
   const buckets = keys.map(bucketOf);
   if (pattern !== undefined) buckets.push(...bucketsOf(pattern));
-  return buckets.every((bucket) => coversBucket(credentials, bucket))
-    ? undefined
-    : "does not cover the buckets of all streams of the subscription";
+  const missing = "does not cover the buckets of all streams of the subscription";
+  if (!buckets.every((bucket) => coversBucket(credentials, bucket))) return missing;
+  // Clients can choose the wake stream, so their users may not know of it.
+  if (wakeStream === undefined || coversBucket(credentials, bucketOf(wakeStream))) return undefined;
+  return `${missing}: its wake stream is in the bucket ${bucketOf(wakeStream)}`;
 }
 
 /** Buckets of the streams that a pattern can match. For all, the name is empty: `*` covers it. */

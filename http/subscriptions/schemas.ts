@@ -117,6 +117,7 @@ const STREAMS = {
       incarnation: optional(text("Send it with your read, in case the stream was replaced.")),
       attempt: optional(integer("Counts the attempts at its next event.")),
       retry: optional(flag("These events were given up before. Read only up to `tail_offset`.")),
+      replay: optional(flag("Their dead letter was resolved, and a replay runs them again.")),
       lost_bytes: optional(
         integer("The size of events that were deleted before they were processed."),
       ),

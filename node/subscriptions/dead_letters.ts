@@ -106,11 +106,10 @@ export class DeadLetters {
     const { access, clock, streams } = this.#options, { id, version, deadLetters } = cursorSet;
     // Later letters can be in a stream that is newer than what this reads.
     const askedMs = group.nowMs;
-    const result = deadLetters === undefined
-      ? undefined
-      : await streams.read({ key: deadLetters, from: "now", maxBytes: 1, touch: false });
-    if (result !== undefined && isUnavailable(result)) return;
-    const facts = result !== undefined && "plan" in result ? result.plan.facts : undefined;
+    if (deadLetters === undefined) return;
+    const result = await streams.read({ key: deadLetters, from: "now", maxBytes: 1, touch: false });
+    if (isUnavailable(result)) return;
+    const facts = "plan" in result ? result.plan.facts : undefined;
     const { incarnation = "", gaps, earliest = 0 } = facts ?? {};
     const slices = new TimeSlices(clock), deleted: LetterEvent[] = [];
     const place = { incarnation, offset: 0 };

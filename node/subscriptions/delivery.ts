@@ -171,6 +171,7 @@ export function describeStream(bucket: string, stream: OfferedStream) {
     lost_bytes: lost,
     ...(incarnation !== undefined && { incarnation, attempt }),
     ...(retry && { retry }),
+    ...(stream.replay && { replay: true }),
     ...(error && { last_error: error }),
   };
 }

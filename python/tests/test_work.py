@@ -136,6 +136,29 @@ async def test_work_that_was_not_done_has_failed(
     assert [event.message async for event in subscription.failed()] == [1]
 
 
+async def test_a_replay_runs_the_handler_and_keeps_one_result(
+    ursula: AsyncUrsula, bucket: str
+) -> None:
+    calls: asyncio.Queue[int] = asyncio.Queue()
+    results = iter(range(3))
+
+    async def handle(_: AsyncEvents[str]) -> int:
+        calls.put_nowait(result := next(results))
+        if result == 0:
+            raise GiveUp("no")
+        return result
+
+    settings = {"dead_letter_stream": f"{bucket}/failed"}
+    subscription = await subscribe(ursula, bucket, {"a": ["tea"]}, **settings)
+    async with background(subscription.work(handle, output=f"{bucket}/out")):
+        for expected in range(3):
+            if expected:
+                await subscription.retry(replay=True)
+            assert await asyncio.wait_for(calls.get(), 30) == expected
+            await finished(subscription)
+    assert (await ursula.stream(f"{bucket}/out").last(9)).messages == [1]
+
+
 def test_retry_later_asks_for_a_timedelta() -> None:
     with pytest.raises(TypeError, match="expected a timedelta"):
         RetryLater(30)  # type: ignore[arg-type]

@@ -76,6 +76,7 @@ export const offeredStream: Field<OfferedStream> = record({
   attempt: optional(uint),
   lost: optional(uint),
   retry: optional(flag),
+  replay: optional(flag),
   error: optional(text),
 });
 

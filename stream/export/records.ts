@@ -345,6 +345,7 @@ export const RECORDS = {
       /** Its place. */
       incarnation: text,
       offset: number,
+      isReplay: flag,
     }),
   }),
   /** Where the events of older letters end that the last cursor set has adopted. */

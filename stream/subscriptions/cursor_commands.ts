@@ -48,6 +48,8 @@ export function applyOpenCursors(state: GroupData, command: CommandOf<"open_curs
   });
   if (state.commandVersion >= SINCE.failureTracking && cursorSet.deadLetters !== deadLetters) {
     cursorSet.queue?.forgetAll();
+    // Without a stream, letters stay open, because the next deploy can bring the same one back.
+    if (deadLetters && cursorSet.deadLetters) cursorSet.queue?.letters.resolveIdle();
   }
   // The home group has forgotten what it knew, because its leases are others now.
   if (hadQueue !== (parallel !== undefined) && cursorSet.open > 0) {

@@ -111,9 +111,10 @@ function* turnsOf({ queue }: CursorSet) {
 function* openLettersOf({ queue }: CursorSet) {
   for (const [{ key }, letters] of queue?.letters.open ?? []) {
     for (
-      const { from, to, sinceMs, isRetried, place: { incarnation, offset } } of letters.values()
+      const { from, to, sinceMs, isRetried, isReplay, place: { incarnation, offset } } of letters
+        .values()
     ) {
-      yield { key, from, to, sinceMs, isRetried, incarnation, offset };
+      yield { key, from, to, sinceMs, isRetried, isReplay, incarnation, offset };
     }
   }
 }
@@ -215,8 +216,8 @@ export class SubscriptionReader {
         for (const { generation, turn } of rows) cursorSet?.queue?.turns.set(generation, turn);
       },
       openLetters: ({ rows }) => {
-        for (const { key, from, to, sinceMs, isRetried, incarnation, offset } of rows) {
-          const letter = { from, to, sinceMs, place: { incarnation, offset }, isRetried };
+        for (const { key, from, to, sinceMs, isRetried, isReplay, incarnation, offset } of rows) {
+          const letter = { from, to, sinceMs, place: { incarnation, offset }, isRetried, isReplay };
           this.#letters.push([cursorSet?.queue, key, letter]);
         }
       },

@@ -14,6 +14,7 @@ import { earliestOf, type Stream } from "../stream.ts";
 import { copyText } from "../text.ts";
 import type { CursorSet } from "./cursor_set.ts";
 import { beginningFor } from "./cursor_table.ts";
+import { addLoss } from "./losses.ts";
 import { keepRetries, queueRetry } from "./retries.ts";
 
 /**
@@ -117,10 +118,14 @@ export function applyChangeLetters(
     if (found === "open" && !isKnown) queue.takeBack(stream, to);
     if (action === "retry" || action === "replay") {
       const opened = { from, to, sinceMs: state.stampMs, place, isRetried: false };
-      const letter = letters.add(stream, opened);
+      const letter = letters.add(stream, { ...opened, isReplay: found === "resolved" });
       letters.setRetried(letter, true);
       queueRetry(state, cursorSet, queue, stream, letter);
     } else {
+      // Its stream still exists, so retention has taken the letter, and nobody has decided about it.
+      const hasExpired = action === "forget" &&
+        letters.get(stream, to)?.place.incarnation === place.incarnation;
+      if (hasExpired) addLoss(cursorSet, stream.key, 1, state.stampMs);
       letters.resolve(stream, to);
       ends.get(stream)?.delete(to);
       if (found === "queued") keepRetries(cursorSet, queue, stream, (retry) => retry.to !== to);

@@ -24,6 +24,8 @@ export interface OpenLetter {
   place: LetterPlace;
   /** Whether its retry is queued or running. */
   isRetried: boolean;
+  /** Whether it was resolved before. */
+  readonly isReplay: boolean;
 }
 
 /** The letters of one subscription in one group, by stream and by the end of their event. */

@@ -69,7 +69,13 @@ function loseRange(
   addRisk(cursorSet, generation, key, { from, to, messages });
 }
 
-function addLoss(cursorSet: CursorSet, key: StreamKey, messages: number, atMs: number): void {
+/** Counts messages of a stream as lost. */
+export function addLoss(
+  cursorSet: CursorSet,
+  key: StreamKey,
+  messages: number,
+  atMs: number,
+): void {
   cursorSet.loss = { messages: (cursorSet.loss?.messages ?? 0) + messages, atMs, key };
 }
 

@@ -127,8 +127,9 @@ export class Queue {
 
   /** Number of events that are given up now. Before command version 8, of all that ever were. */
   get givenUp(): number {
-    return this.#failedCount + this.givenUpElse + this.letters.openCount -
-      this.letters.retriedCount;
+    const { openCount, retriedCount } = this.letters;
+    const open = this.settings.deadLetters === undefined ? 0 : openCount - retriedCount;
+    return this.#failedCount + this.givenUpElse + open;
   }
 
   /** Number of events in `failed`. */
@@ -179,7 +180,6 @@ export class Queue {
   /** There is another stream for events that are given up, or none. */
   forgetAll(): void {
     this.failed.clear();
-    this.letters.resolveIdle();
     this.#failedCount = this.givenUpElse = 0;
   }
 

@@ -69,7 +69,8 @@ function offeredOne(
   if (retry !== undefined) {
     const acked = offsetAt(gaps, retry.from), end = offsetAt(gaps, retry.to);
     const attempt = retry.expiries + 1;
-    return { key, explicit, acked, tail: end, incarnation, attempt, retry: true };
+    const replay = queue.letters.get(stream, retry.to)?.isReplay && { replay: true };
+    return { key, explicit, acked, tail: end, incarnation, attempt, retry: true, ...replay };
   }
   // After a pause that doesn't count, only this tells the worker to try the events singly.
   const error = queue.troubles.get(stream)?.error;
@@ -261,7 +262,13 @@ export function applyGiveUp(
     if (place === undefined) queue.giveUp(stream, end);
     else if (end > earliestOf(stream)) {
       const range = { from: Math.max(from, earliestOf(stream)), to: end };
-      queue.letters.add(stream, { ...range, sinceMs: state.stampMs, place, isRetried: false });
+      queue.letters.add(stream, {
+        ...range,
+        sinceMs: state.stampMs,
+        place,
+        isRetried: false,
+        isReplay: false,
+      });
     }
   }
   again(state, cursorSet, queue, stream);

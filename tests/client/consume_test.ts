@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import {
+  GiveUp,
   hasCode,
   type StreamEvent,
   type SubscribeOptions,
@@ -225,4 +226,47 @@ Deno.test("events that retention deletes in the middle of a claim count as lost"
   }
   assert.deepEqual(seen, ["a", "c"]);
   await eventually(async () => (await subscription.info())?.lost === 1, "the loss counts");
+});
+
+/** A subscription whose only event has an open letter. */
+async function givenLetter(name: string) {
+  const settings = { pattern: `${name}/*`, deadLetterStream: `letters/${name}` };
+  const { subscription } = await given(name, 1, settings);
+  const wake = await subscription.claim() ?? assert.fail("no events");
+  await assert.rejects(wake.consume(() => Promise.reject(new GiveUp("no"))));
+  await eventually(async () => (await subscription.info())?.givenUp === 1, "it is given up");
+  return { subscription, settings };
+}
+
+Deno.test("a replay calls the handler again, and the output keeps one result", async () => {
+  const { subscription } = await givenLetter("replayed");
+  const output = ursula.stream("results/replayed");
+  let calls = 0;
+  for (const replay of [false, true]) {
+    await subscription.retry({ replay });
+    await (await subscription.claim())?.consume(() => ++calls, { output });
+  }
+  assert.deepEqual([calls, (await output.last(9)).messages], [2, [1]]);
+});
+
+Deno.test("open letters outlast a deploy without the dead-letter stream", async () => {
+  const { subscription, settings } = await givenLetter("rolled-back");
+  await subscription.createOrUpdate({ pattern: settings.pattern });
+  await subscription.createOrUpdate(settings);
+  assert.equal((await subscription.retry()).events, 1);
+});
+
+Deno.test("an open letter that retention deletes counts as lost", async () => {
+  const { subscription, settings } = await givenLetter("expired");
+  await ursula.stream(settings.deadLetterStream).retain({ maxAgeSeconds: 1 });
+  await eventually(async () => (await subscription.info())?.lost === 1, "the loss counts");
+});
+
+Deno.test("consume() refuses what would never process an event", async () => {
+  const { subscription } = await given("mistaken", 1);
+  const signal = AbortSignal.abort();
+  await assert.rejects(subscription.consume(async function* () {}, { signal }), /generator/);
+  for (const concurrency of [0, NaN]) {
+    await assert.rejects(subscription.consume(() => {}, { concurrency, signal }), RangeError);
+  }
 });

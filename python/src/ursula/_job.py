@@ -50,6 +50,8 @@ class Job:
             routine.cancel_on_delete,
         )
         self._target: Target | None = None
+        self._answered_to = ""
+        """A replay runs the events up to here, but their results are stored already."""
         self._answers: Answers | None = None
         self._pacing = Pacing(routine.processor, pending, lease.claimed, routine.takes_turns)
         self._unreadable_to = ""
@@ -128,6 +130,9 @@ class Job:
         answered, _, incarnation = self._target.position.partition("~")
         # The acknowledged offset can be higher, because an event that was given up has no answer.
         if incarnation != self._cancellation.incarnation or answered <= self._offset:
+            return False
+        if self._pending.is_replay:
+            self._answered_to = answered
             return False
         self._go_to(answered)
         return True
@@ -236,7 +241,7 @@ class Job:
         return True
 
     async def _store(self, events: EventPage, result: object) -> bool:
-        if not self._target:
+        if not self._target or events.offset <= self._answered_to:
             return True
         await self._cancellation.check()
         with ignoring("input_mismatch", "stream_not_found"):

@@ -30,6 +30,8 @@ class Pending:
     """None if the subscription has no `concurrency`, so that events can't fail one by one."""
     is_retry: bool
     """Whether these events were given up before."""
+    is_replay: bool
+    """Whether they must run although they may have succeeded since."""
     last_error: str | None
     """Why the last attempt has failed, even if it didn't count."""
     has_loss: bool
@@ -69,6 +71,7 @@ class Lease:
                 incarnation=stream.get("incarnation"),
                 attempt=stream.get("attempt"),
                 is_retry=stream.get("retry", False),
+                is_replay=stream.get("replay", False),
                 last_error=stream.get("last_error"),
                 has_loss=bool(stream.get("lost_bytes")),
             )
