@@ -127,7 +127,7 @@ for (const end of ["failure", "shutdown"]) {
 }
 
 Deno.test("work() makes progress if the handler's own requests hit a rate limit", async () => {
-  const { subscription } = await given("limited", 3);
+  const { subscription } = await given("throttled", 3);
   const sent: unknown[] = [];
   await (await subscription.claim())?.process(({ messages }) => {
     if (messages.length > 1) throw new UrsulaError("rate_limited", "slow down", { status: 429 });
@@ -197,7 +197,7 @@ Deno.test("an event comes again if its handler returns because the grace period 
 });
 
 Deno.test("a wake that is stopped lets its running event finish", async () => {
-  const { subscription } = await given("stopped", 2);
+  const { subscription } = await given("stopped-wake", 2);
   const stop = new AbortController();
   const wake = await subscription.claim() ?? assert.fail("no events");
   await assert.rejects(
