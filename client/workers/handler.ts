@@ -10,8 +10,10 @@ import type { Stream } from "../resources/stream.ts";
 import type { CreateOptions } from "../resources/stream_settings.ts";
 import type { RequestOptions } from "../transport/request.ts";
 
-/** What a handler gets with its event, or with its batch. */
-export interface HandlerContext {
+/** A batch of events of one stream. It can have other events on the next attempt. */
+export interface Events<T = unknown, S = unknown> extends Batch<T, S> {
+  /** The {@linkcode StreamEvent.id} of each message. */
+  readonly ids: readonly string[];
   /** The name of the stream, such as `shop/orders`. */
   readonly stream: string;
   /**
@@ -42,18 +44,15 @@ export interface HandlerContext {
   ): Promise<void>;
 }
 
+/** What a handler gets with its event, or with its batch. */
+export type HandlerContext = Pick<Events, "stream" | "attempt" | "signal" | "write">;
+
 /** One event of a stream. */
 export interface StreamEvent<T = unknown> extends HandlerContext {
   /** Unique in the cluster and the same on every attempt, so use it as the idempotency key. */
   readonly id: string;
   /** A JSON message, or a `Uint8Array` with the bytes of one append. */
   readonly message: T;
-}
-
-/** A batch of events of one stream. It can have other events on the next attempt. */
-export interface Events<T = unknown, S = unknown> extends Batch<T, S>, HandlerContext {
-  /** The {@linkcode StreamEvent.id} of each message. */
-  readonly ids: readonly string[];
 }
 
 /** Processes one event. It returns and throws the same as a {@linkcode Handler}. */
@@ -69,8 +68,10 @@ export type Handler<T = unknown, S = unknown, R = unknown> = (events: Events<T, 
 /** A stream for answers or its name, or a function that returns it for the name of each input. */
 export type Output = Stream | string | ((stream: string) => Stream | string);
 
-/** Options of all handlers. */
-export interface HandlerOptions extends RequestOptions {
+/** Options for processing batches. */
+export interface ProcessOptions extends RequestOptions {
+  /** The most events in one call. By default, up to 4 MiB of JSON, or one append of a byte stream. */
+  readonly batchSize?: number | undefined;
   /** How many streams to process at the same time. @default 1 */
   readonly concurrency?: number | undefined;
   /**
@@ -93,20 +94,13 @@ export interface HandlerOptions extends RequestOptions {
    * Called with each problem that isn't thrown, such as `events_lost` if events were deleted before
    * anybody had processed them. Errors of this function are printed.
    *
-   * A worker also reports the errors of its handler if the subscription has `concurrency`, but not a
-   * cancelled job or a `RetryLater` that doesn't count. And it reports a deleted subscription, a token
-   * function without valid tokens, and a server that is too slow for the lease.
-   *
    * @default console.error
    */
   readonly onError?: ((error: unknown) => void) | undefined;
 }
 
-/** Options for processing batches. */
-export interface ProcessOptions extends HandlerOptions {
-  /** The most events in one call. By default, up to 4 MiB of JSON, or one append of a byte stream. */
-  readonly batchSize?: number | undefined;
-}
+/** Options of all handlers. */
+export type HandlerOptions = Omit<ProcessOptions, "batchSize">;
 
 /** What `consume()` does with a snapshot. */
 export interface SnapshotHandling<S = unknown> {

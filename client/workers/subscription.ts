@@ -77,6 +77,15 @@ export interface WorkOptions extends ProcessOptions {
    * signals are aborted. Their events come again later. @default 8_000
    */
   readonly graceMs?: number | undefined;
+  /**
+   * Called with `events_lost`, and with the errors of the handler if the subscription has
+   * `concurrency`, but not for a cancelled job or a `RetryLater` that doesn't count. Also reports a
+   * deleted subscription, a token function without valid tokens, and a server that is too slow for the
+   * lease. Errors of this function are printed.
+   *
+   * @default console.error
+   */
+  readonly onError?: ((error: unknown) => void) | undefined;
 }
 
 /** Options of `Subscription.consume()`. */
