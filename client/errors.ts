@@ -5,8 +5,9 @@ import { causeOf } from "./runtime.ts";
 export type ClientErrorCode =
   /** The webhook has no valid signature of the server, or it is too old. */
   | "invalid_signature"
-  /** Somebody has deleted the stream whose events a handler processes. */
+  /** Retention or a snapshot has deleted events before a worker processed them. */
   | "events_lost"
+  /** Somebody has deleted the stream whose events a handler processes. */
   | "job_cancelled"
   /** The stream starts with a snapshot, and `open()` has no `onSnapshot`. */
   | "snapshot_ignored"

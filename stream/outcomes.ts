@@ -184,7 +184,7 @@ export interface OfferedStream {
   readonly retry?: boolean | undefined;
   /** Whether its dead letter was resolved before. */
   readonly replay?: boolean | undefined;
-  /** Why its next event has failed. Workers don't get this. */
+  /** Why its next event has failed. */
   readonly error?: string | undefined;
 }
 

@@ -14,7 +14,7 @@ import {
   getToolName,
   type UIMessage,
 } from "ai";
-import { dueIn, hasMessage, type Intent } from "./changes.ts";
+import { dueIn, hasMessage, hasToWait, type Intent } from "./changes.ts";
 import { hasContent } from "./chunks.ts";
 import { identityOf } from "../identity.ts";
 import { Follower } from "./follower.ts";
@@ -397,9 +397,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
     this.#losses = losses;
     this.#remove(this.#entries.filter(({ change }) => {
       if (change.type !== "stop") return chat.changes.includes(change.id);
-      return chat.changes.includes(change.seen) && !chat.queue?.some(({ id }) =>
-        id === change.seen
-      ) &&
+      return chat.changes.includes(change.seen) && !hasToWait(chat, change) &&
         !(chat.isRunning && chat.attempt?.id === change.seen);
     }));
     if (!chat.isRunning && !dueIn(chat)) this.#checkError = undefined;

@@ -24,7 +24,7 @@ const SHARED_BYTES = 30_000;
 const IDLE_MAX = 3;
 const IDLE_MS = 1_000;
 /** A recovery from a backup increases offsets by more than this. No response is that long. */
-const RECOVERY_GAP_MIN = 2 ** 39;
+export const RECOVERY_GAP_MIN: number = 2 ** 39;
 
 /** The messages between two offsets. */
 export interface Segment {

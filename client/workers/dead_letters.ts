@@ -5,7 +5,7 @@
  */
 
 import { toJson } from "../encoding/content.ts";
-import { offsetFor } from "../encoding/offsets.ts";
+import { BEGINNING, offsetFor } from "../encoding/offsets.ts";
 import { ignoreErrors, STREAM_DELETED } from "../errors.ts";
 import { Stream } from "../resources/stream.ts";
 import type { Connection } from "../transport/connection.ts";
@@ -94,7 +94,7 @@ export async function* failedEvents<T>(
   const { signal } = options;
   const found = await connection.json<SubscriptionJson>(path, { signal });
   if (!found.dead_letter_stream) return;
-  // Servers have counted losses for as long as they have listed letters.
+  // A server without `messages_lost` is too old for the `failed` route.
   const letters = found.messages_lost === undefined
     ? storedLetters(new Stream(connection, found.dead_letter_stream), found.id, options)
     : listedLetters(connection, path, options);
@@ -114,9 +114,9 @@ async function* listedLetters(
   path: string,
   { from, signal }: FailedOptions,
 ): AsyncGenerator<ListedLetter, void, void> {
-  for (let offset = from ? offsetFor(from) : "-1", more = true; more;) {
-    const url = `${path}/failed?from=${encodeURIComponent(offset)}`;
-    const page = await connection.json<LettersJson>(url, { signal }, "letters", "next_offset");
+  for (let offset = from ? offsetFor(from) : BEGINNING, more = true; more;) {
+    const url = `${path}/failed`, request = { query: { from: offset }, signal };
+    const page = await connection.json<LettersJson>(url, request, "letters", "next_offset");
     yield* page.letters;
     ({ next_offset: offset, more } = page);
   }

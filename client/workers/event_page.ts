@@ -9,7 +9,7 @@ import { toBytes } from "../encoding/content.ts";
 import { splitJson } from "../encoding/json_array.ts";
 import { alteredResponseError, hasCode, UrsulaError } from "../errors.ts";
 import type { Batch } from "../reading/batch.ts";
-import { type Segment, StreamCursor } from "../reading/cursor.ts";
+import { RECOVERY_GAP_MIN, type Segment, StreamCursor } from "../reading/cursor.ts";
 import { readParts } from "../reading/locate.ts";
 import { Session } from "../reading/session.ts";
 import { readBootstrap } from "../reading/snapshots.ts";
@@ -30,9 +30,6 @@ export interface EventPageOptions {
 }
 
 type SplitEvents = Pick<EventPage, "messages" | "starts">;
-
-/** Each recovery from a backup raises later offsets by this much. */
-const RECOVERY_GAP = 2 ** 40;
 
 /** Returns the events at an offset. If those are gone, returns a page that only moves past them. */
 export async function readEventPage(
@@ -87,7 +84,7 @@ function splitLocally(
 ): SplitEvents | undefined {
   const length = Number(to) - Number(from);
   if (messages.length === 0) return { messages, starts: [] };
-  if (length > RECOVERY_GAP / 2 || !(payload.isJson || isSingle)) return undefined;
+  if (length > RECOVERY_GAP_MIN || !(payload.isJson || isSingle)) return undefined;
   if (messages.length === 1) return { messages, starts: [Number(from)] };
   // The server stores a comma after each message, and no brackets. A proxy may have rewritten them.
   const bytes = toBytes(payload.data);

@@ -80,3 +80,6 @@ export async function infoOf(
     failingSince: since ? new Date(since) : undefined,
   };
 }
+
+/** The query for a subscription without its list of streams. */
+export const WITHOUT_STREAMS = { limit: 0 } as const;

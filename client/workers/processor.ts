@@ -54,7 +54,7 @@ export interface Processor {
   call(slice: PageSlice, context: CallContext): unknown;
 }
 
-/** An object literal with a getter would take longer to create than all the rest of a call. */
+/** A class, because an object literal with a getter is slow to create for each event. */
 class SingleEvent<T> implements StreamEvent<T> {
   /** An own property, so that `{ ...event }` has it. */
   static readonly #SIGNAL: PropertyDescriptor = {

@@ -10,7 +10,7 @@ import { hasCode, ignoreErrors, UrsulaError } from "../errors.ts";
 import { Stream } from "../resources/stream.ts";
 import type { Connection } from "../transport/connection.ts";
 import type { RequestOptions } from "../transport/request.ts";
-import type { SubscriptionJson } from "./info.ts";
+import { type SubscriptionJson, WITHOUT_STREAMS } from "./info.ts";
 import type { SubscribeOptions, UpdateOptions } from "./subscription.ts";
 import { createWakeStream, hasPickedWakeStream, pickWakeStream } from "./wake_stream.ts";
 
@@ -62,7 +62,7 @@ function findSubscription(
   path: string,
   { signal }: RequestOptions,
 ): Promise<SubscriptionJson | undefined> {
-  const found = connection.json<SubscriptionJson>(path, { query: { limit: 0 }, signal });
+  const found = connection.json<SubscriptionJson>(path, { query: WITHOUT_STREAMS, signal });
   return ignoreErrors([403, 404], found);
 }
 

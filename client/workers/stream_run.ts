@@ -100,7 +100,7 @@ export class StreamRun {
       if (this.#offset >= this.#pending.tail_offset) break;
       const page = await this.#nextPage();
       if (!page) break;
-      // The server would take a later acknowledgement for these events, too. The next claim has the rest.
+      // Acknowledging past deleted events would count them as processed, so end the lease here.
       if (page.skipped && this.#offset > this.#pending.acked_offset) break;
       if (this.#skip(page)) continue;
       if (this.#mustAnnounce) await this.#announce();

@@ -13,13 +13,11 @@ import { streamRef } from "../resources/stream_ref.ts";
 import { isRetryable } from "../retry.ts";
 import type { Connection } from "../transport/connection.ts";
 import type { Reply } from "../transport/reply.ts";
-import type { SubscriptionJson } from "./info.ts";
+import { type SubscriptionJson, WITHOUT_STREAMS } from "./info.ts";
 import { type LossJson, lossSince } from "./losses.ts";
 import { createWakeStream, hasPickedWakeStream } from "./wake_stream.ts";
 
 const POLL_EVERY_MS = 5_000;
-/** Leaves out the list of streams. */
-const BRIEF = { limit: 0 };
 
 /** A subscription, with the fields that only a worker needs. */
 type Watched = SubscriptionJson & LossJson & { readonly created_at?: string };
@@ -50,7 +48,7 @@ export class SubscriptionWatch {
   async run(): Promise<void> {
     const { signal } = this.#options;
     const parse = (reply: Reply) => reply.json<Watched>();
-    this.#update(await this.#session(signal).call(this.#path, { query: BRIEF }, parse));
+    this.#update(await this.#session(signal).call(this.#path, { query: WITHOUT_STREAMS }, parse));
     for (let isClosed = false; !isClosed;) {
       const known = this.#known;
       const round = new AbortController();
@@ -122,7 +120,11 @@ export class SubscriptionWatch {
   }
 
   async #poll(signal: AbortSignal): Promise<void> {
-    const found = this.#connection.json<Watched>(this.#path, { query: BRIEF, signal }, "id");
+    const found = this.#connection.json<Watched>(
+      this.#path,
+      { query: WITHOUT_STREAMS, signal },
+      "id",
+    );
     this.#update(await ignoreErrors(["SUBSCRIPTION_NOT_FOUND"], found));
   }
 

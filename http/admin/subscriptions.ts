@@ -29,7 +29,7 @@ export const SUBSCRIPTION_ROUTES: readonly AdminRoute[] = [
     query: "?id=bot",
     methods: {
       POST: {
-        purpose: "[Retry events](subscriptions.md#when-a-job-fails) that were given up",
+        purpose: "[Retry events](subscriptions.md#dead-letters) that were given up",
         handle: forLetters((context, id, from, query) =>
           retryEvents(context, id, from, query.get("replay") === "true")
         ),

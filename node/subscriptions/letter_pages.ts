@@ -28,7 +28,7 @@ import type { Subscriptions } from "./subscriptions.ts";
 
 /** How much of the dead-letter stream one request reads. */
 const READ_BYTES = 256 * 1024;
-/** No real incarnation looks otherwise, and a forged one may not fit into a command. */
+/** Matches every real incarnation. A forged one may not fit into a command. */
 const INCARNATION = /^[ -~]{0,256}$/;
 
 /** What is needed to read and change letters. */
@@ -120,7 +120,7 @@ export async function readPage(
     return { refused: refused === "offset_not_boundary" ? refused : "stream_not_found" };
   }
   const { next, messageEnd: end = next, slices, facts } = result.plan;
-  // The server's own messages are short.
+  // Letters are JSON and smaller than a page, so anything else is skipped.
   const isOther = end > next || !facts.json;
   const text = isOther ? "" : new TextDecoder().decode(joinSlices(slices));
   return {
@@ -159,7 +159,7 @@ async function askGroup(
   letters: readonly Letter[],
 ): Promise<GroupLetters | Unavailable> {
   const question = { id, limit: 0, letters: letters.map(({ event }) => event) };
-  // Whoever has seen a letter expects to be able to retry it, and `give_up` follows at once.
+  // A letter is written just before its `give_up` commits. Wait for that, or a retry would skip it.
   const result = await retryWhile(
     clock,
     async () => await access.ask(group, "linked", question),

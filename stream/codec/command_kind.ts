@@ -7,10 +7,15 @@
 import { type Fields, inline, type InlineField, type ObjectOf } from "./fields.ts";
 
 /** Command versions after 2, each with the number of its first command. */
-const FIRST_OF_VERSION = [[14, 53], [12, 50], [11, 48], [6, 40], [5, 39], [4, 34], [
-  3,
-  20,
-]] as const;
+const FIRST_OF_VERSION = [
+  [14, 53],
+  [12, 50],
+  [11, 48],
+  [6, 40],
+  [5, 39],
+  [4, 34],
+  [3, 20],
+] as const;
 
 /** The number and the encoding of a command. */
 export interface CommandKind<H = unknown, R = unknown> {

@@ -49,7 +49,7 @@ class DeadLetters:
         """Takes the subscription as the server describes it."""
         if not subscription.get("dead_letter_stream"):
             return
-        # Servers have counted losses for as long as they have listed letters.
+        # A server without `messages_lost` is too old for the `failed` route.
         can_list = "messages_lost" in subscription
         async for letter in self._listed(start) if can_list else self._stored(subscription, start):
             yield FailedEvent(
