@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import process from "node:process";
 import { Ursula } from "@ursula/client";
-import { startApp } from "./server/app.ts";
+import { GRACE_MS, startApp } from "./server/app.ts";
 
 if (existsSync(".env")) process.loadEnvFile();
 const { DATA_DIR = "data", PASSWORD = "demo", URSULA_URL } = process.env;
@@ -20,12 +20,15 @@ const app = await startApp({
   ursula: urls ?? port + 1,
   questionsPerMinute: numberIn("QUESTIONS_PER_MINUTE", 20),
   silenceMs: numberIn("SILENCE_MS", 10_000),
+  graceMs: numberIn("GRACE_MS", GRACE_MS),
   isDev: process.argv.includes("--dev"),
 });
 const hint = PASSWORD === "demo" ? ' and the password "demo"' : "";
 console.log(`Open ${app.url}, and log in with any name${hint}.`);
 
-for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, app.close);
+// A deploy waits for running answers, and Ctrl-C doesn't.
+process.once("SIGTERM", () => app.close());
+process.once("SIGINT", () => app.close({ graceMs: 0 }));
 
 function numberIn(name: string, byDefault: number): number {
   const text = process.env[name] ?? String(byDefault);

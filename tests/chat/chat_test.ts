@@ -5,6 +5,8 @@ import { browserOptions } from "../http/browser.ts";
 import { isLong } from "../long.ts";
 import {
   askBeforeRestore,
+  deployWithQueue,
+  logOutWithUnsent,
   mistype,
   replaceUser,
   switchToStandby,
@@ -26,6 +28,8 @@ Deno.test("the starter's chat survives", browserOptions, async (test) => {
   await test.step("a user whose streams are replaced", () => replaceUser(stage));
   await test.step("questions before a restore", () => askBeforeRestore(stage));
   await test.step("typing right after a click", () => typeAtOnce(stage));
+  await test.step("a deploy with queued messages", () => deployWithQueue(stage));
+  await test.step("a logout with unsent questions", () => logOutWithUnsent(stage));
   await test.step("wrong settings", () => mistype(stage));
   // This leaves the stage without a server.
   await test.step("a switch to a standby", () => switchToStandby(stage));

@@ -13,6 +13,10 @@ import type { Plan } from "./provider.ts";
 export const RUNNING = "…";
 /** The end of an answer that waits for the user. */
 export const WAITING = "[approval-requested]";
+/** The end of a message that is stored, and waits for its turn. */
+export const QUEUED = "{queued}";
+/** The end of a message that isn't stored yet. */
+export const PENDING = "{pending}";
 
 /** A question and its answer. */
 export class Turn {

@@ -9,7 +9,7 @@ import assert from "node:assert/strict";
 import { freePorts } from "../cluster/ports.ts";
 import { ctl } from "../ctl/ctl.ts";
 import { eventually } from "../http/expect.ts";
-import { RUNNING } from "./model.ts";
+import { PENDING, QUEUED, RUNNING } from "./model.ts";
 import type { Plan } from "./provider.ts";
 import type { Stage } from "./stage.ts";
 import { Tab } from "./tab.ts";
@@ -171,6 +171,55 @@ export async function typeAtOnce(stage: Stage): Promise<void> {
     assert.equal(text, "typed", `after a click on ${selector}`);
   }
   await shows(a, [], []);
+}
+
+/** Waiting messages are marked, and neither a deploy nor a closed tab loses or cuts off any. */
+export async function deployWithQueue(stage: Stage): Promise<void> {
+  await using user = await visit(stage, "jo");
+  const { a, b, ask } = user;
+  const running = ["K", `k ${RUNNING}`];
+  await ask(a, "K", "slow");
+  await shows(a, running, ["K"]);
+  const id = await a.noteChat();
+  await a.device.setOffline(true);
+  await ask(a, "L");
+  await eventually(async () => (await a.read()).lines[2] === `L ${PENDING}`, "L is pending");
+  await a.device.setOffline(false);
+  await shows(a, [...running, `L ${QUEUED}`], ["K"]);
+  await stage.operator.remind(`users/jo/chats/${id}`, "tea");
+  await shows(a, [...running, `L ${QUEUED}`, `tea ${QUEUED}`], ["K"]);
+  assert.equal(await a.page.getByText("Regenerate").count(), 0);
+  await a.page.goto(`${stage.url}/blank`);
+
+  const untilExit = await stage.retireBackend();
+  await stage.startBackend();
+  stage.provider.release("K");
+  await shows(b, [], ["K2"]);
+  await untilExit();
+  await b.goTo(id);
+  await shows(b, ["K", "k end", "L", "l", "tea"], ["K"]);
+}
+
+/** A logout leaves no unsent question in any tab of the browser. */
+export async function logOutWithUnsent(stage: Stage): Promise<void> {
+  await using user = await visit(stage, "pat");
+  const tabs = [user.a, await Tab.open(user.a.device, stage.url, "c", [])];
+  const saved = ({ page }: Tab) => page.evaluate(() => JSON.stringify(sessionStorage));
+  await using stack = new AsyncDisposableStack();
+  stack.defer(() => tabs[1]?.close());
+  for (const tab of tabs) {
+    await shows(tab, [], []);
+    await tab.page.route("**/api/chat", (route) => route.abort());
+    stack.defer(() => tab.page.unrouteAll());
+    await tab.enter("Question", "Secret");
+    await eventually(async () => (await saved(tab)).includes("Secret"), "the question is kept");
+  }
+  await user.a.press("Log out");
+  for (const tab of tabs) {
+    const isOut = () => tab.page.locator(".login").count().then(Boolean, () => false);
+    await eventually(isOut, "the tab shows the login");
+    assert.doesNotMatch(await saved(tab), /Secret/);
+  }
 }
 
 /** A wrong setting is named in one line. Only those that can never work prevent the start. */

@@ -4,6 +4,8 @@
  * @module
  */
 
+import assert from "node:assert/strict";
+import { createChatHandler } from "../../adapters/ai.ts";
 import type { Ursula } from "../../client/mod.ts";
 
 /** The messages of streams, by their names. */
@@ -42,6 +44,20 @@ export class Operator {
       await stream.create();
       await Promise.all(messages.map((message) => stream.append(message)));
     }
+  }
+
+  /** Adds a message to a chat like a job that runs twice, in a process that then exits. */
+  async remind(stream: string, text: string): Promise<void> {
+    const unused = () => assert.fail("a reminder needs neither a request nor the model");
+    const handler = createChatHandler({ ursula: this.#ursula, streamOf: unused, answer: unused });
+    for (let run = 0; run < 2; run++) {
+      await handler.addMessage(stream, {
+        id: text,
+        role: "assistant",
+        parts: [{ type: "text", text }],
+      });
+    }
+    await handler.close();
   }
 
   async #streamsOf(user: string): Promise<string[]> {

@@ -51,7 +51,7 @@ export async function play(stage: Stage, seeds: readonly number[]): Promise<Resu
     for (const story of stories) story.steps.push(`the ${fault}`);
     if (fault === "server crashes") return await stage.killServer();
     for (const story of stories) story.interrupt();
-    await stage.endBackend(fault === "backend crashes" ? "SIGKILL" : "SIGTERM");
+    await stage.endBackend(fault === "backend crashes" ? "SIGKILL" : "SIGINT");
   }
 
   await all((story) => story.begin());

@@ -18,6 +18,7 @@ import { Ursula } from "../../client/mod.ts";
 import { cached } from "../cached.ts";
 import { freePorts } from "../cluster/ports.ts";
 import { launchBrowser } from "../http/browser.ts";
+import { eventually } from "../http/expect.ts";
 import { ROOT, run } from "../install/commands.ts";
 import { type ServerProcess, startServer } from "../server.ts";
 import { Operator } from "./operator.ts";
@@ -87,6 +88,8 @@ export class Stage implements AsyncDisposable {
       OPENAI_BASE_URL: await this.provider.listen(),
       QUESTIONS_PER_MINUTE: "1000",
       SILENCE_MS: "800",
+      // Stories end their answers, so a busy machine must not reach this.
+      GRACE_MS: "600000",
       NODE_COMPILE_CACHE: `${folder}/compiled`,
     };
     stack.use(this.provider);
@@ -169,7 +172,33 @@ export class Stage implements AsyncDisposable {
     return result;
   }
 
-  async endBackend(signal: "SIGKILL" | "SIGTERM"): Promise<void> {
+  /**
+   * Begins a deploy, and returns when the port is free for the next backend.
+   *
+   * @returns a function that waits for the old backend to exit, once its answers have ended
+   */
+  async retireBackend(): Promise<() => Promise<void>> {
+    const child = this.#backend ?? assert.fail("a backend runs");
+    this.#backend = undefined;
+    this.#stack.defer(() => void child.kill("SIGKILL"));
+    // After `child.kill()`, Deno reports the signal instead of the exit code.
+    process.kill(child.pid ?? assert.fail("it has started"), "SIGTERM");
+    const isFree = () => fetch(this.url, { method: "HEAD" }).then(() => false, () => true);
+    await eventually(isFree, "the old backend frees its port");
+    return async () => {
+      try {
+        await eventually(
+          () => Promise.resolve(child.exitCode === 0),
+          "the old backend exits with 0",
+        );
+      } finally {
+        child.kill("SIGKILL");
+      }
+    };
+  }
+
+  /** Neither signal lets answers finish. */
+  async endBackend(signal: "SIGKILL" | "SIGINT"): Promise<void> {
     const child = this.#backend;
     this.#backend = undefined;
     if (!child) return;

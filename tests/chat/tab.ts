@@ -11,7 +11,7 @@ import { RUNNING } from "./model.ts";
 
 /** What a tab shows. */
 export interface Shown {
-  /** Questions and answers in turn, in the notation of `model.ts`. */
+  /** The messages, in the notation of `model.ts`. */
   readonly lines: string[];
   /** The title of each listed chat, with its unread count. */
   readonly list: string[];
@@ -97,16 +97,22 @@ export class Tab {
       const all = (selector: string, within: ParentNode = document) =>
         Array.from(within.querySelectorAll<HTMLElement>(selector));
       const lines = all("article").map((article) =>
-        all(".text, .tool, [data-ending]", article).map(({ dataset, textContent }) =>
+        all(".text, .tool, [data-ending], [data-mark]", article).map(({ dataset, textContent }) =>
           dataset.state
             ? `[${dataset.state}]`
             : dataset.ending
             ? `(${dataset.ending})`
+            : dataset.mark
+            ? `{${dataset.mark}}`
             : textContent
         ).join(" ").replace(/\s+/g, " ").trim()
       );
       const canStop = all("button").some(({ textContent }) => textContent === "Stop");
-      if (canStop) lines.push(lines.length % 2 ? running : `${lines.pop()} ${running}`);
+      if (canStop) {
+        const next = all("article[data-queued=false]").length;
+        if (all("article")[next - 1]?.matches(".answer")) lines[next - 1] += ` ${running}`;
+        else lines.splice(next, 0, running);
+      }
       const isLoading = all(`[role=log]${canStop ? "" : "[aria-busy=false]"}`).length === 0;
       const notices = all("[role=alert], [role=status]").map(({ textContent }) => textContent);
       const isSending = Object.keys(sessionStorage)

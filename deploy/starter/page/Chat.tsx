@@ -37,7 +37,10 @@ export function Chat({ id, account: { user, ursula, renew }, question, begin }: 
       });
     },
   });
-  const { messages, status, error } = chat;
+  const { status, error } = chat;
+  const queueStart = chat.messages.findIndex(({ id }) => chat.queued.has(id));
+  const messages = queueStart < 0 ? chat.messages : chat.messages.slice(0, queueStart);
+  const queue = chat.messages.slice(messages.length);
   const isBusy = status === "submitted" || status === "streaming";
   // The last answer shows its own ending.
   const isShown = error?.message === chat.endings.get(messages.at(-1)?.id ?? "")?.text;
@@ -70,21 +73,24 @@ export function Chat({ id, account: { user, ursula, renew }, question, begin }: 
     scroller.current?.scrollTo({ top: 0 }); // its end
   }
 
+  function show(message: Message) {
+    const isLast = message === messages.at(-1);
+    return message.role === "user"
+      ? <Question key={message.id} {...{ chat, message }} />
+      : <Answer key={message.id} {...{ chat, message, isBusy, isLast }} />;
+  }
+
   return (
     <>
       <div className="scroller" ref={scroller}>
         <div role="log" aria-busy={isBusy || chat.isLoading}>
-          {messages.map((message, index) =>
-            message.role === "user" ? <Question key={message.id} {...{ chat, message }} /> : (
-              <Answer
-                key={message.id}
-                {...{ chat, message, isBusy }}
-                isLast={index === messages.length - 1}
-              />
-            )
-          )}
-          {status === "submitted" && <p className="thinking">Thinking…</p>}
-          {messages.length === 0 && !chat.isLoading && (
+          {/* In one list, a question that is being edited keeps its text when its turn comes. */}
+          {[
+            ...messages.map(show),
+            status === "submitted" && <p key="thinking" className="thinking">Thinking…</p>,
+            ...queue.map(show),
+          ]}
+          {chat.messages.length === 0 && !chat.isLoading && (
             <section className="welcome">
               <h2>How can I help?</h2>
               {SUGGESTIONS.map((text) => (

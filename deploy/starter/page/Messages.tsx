@@ -40,8 +40,11 @@ export function Question({ chat, message }: Props) {
     );
   }
   return (
-    <article className="question">
+    <article className="question" data-queued={chat.queued.has(message.id)}>
       <p className="text">{text}</p>
+      {chat.pending.has(message.id)
+        ? <small data-mark="pending">Not sent yet</small>
+        : chat.queued.has(message.id) && <small data-mark="queued">Queued</small>}
       <button type="button" className="quiet" onClick={() => setEditing(true)}>
         Edit
       </button>
@@ -56,9 +59,11 @@ export function Answer(
   },
 ) {
   const ending = chat.endings.get(message.id);
+  // The backend has added it during an answer.
+  const isQueued = chat.queued.has(message.id);
   const regenerate = () => chat.regenerate({ messageId: message.id });
   return (
-    <article className="answer">
+    <article className="answer" data-queued={isQueued}>
       {message.parts.map((part, index) =>
         part.type === "text"
           ? <Text key={index} text={part.text} />
@@ -76,7 +81,8 @@ export function Answer(
           )}
         </p>
       )}
-      {!(isLast && (isBusy || ending)) && (
+      {isQueued && <small data-mark="queued">Queued</small>}
+      {!isQueued && !(isLast && (isBusy || ending)) && (
         <button type="button" className="quiet" onClick={regenerate}>
           Regenerate
         </button>

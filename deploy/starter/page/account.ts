@@ -1,3 +1,4 @@
+import { clearUnsentMessages } from "@ursula/adapters/ai-react";
 import { Ursula } from "@ursula/client";
 import type { Session } from "../shared.ts";
 
@@ -11,7 +12,7 @@ export interface Account {
 
 const RENEW_MS = 5 * 60_000;
 const tabs = new BroadcastChannel("account");
-tabs.onmessage = () => location.reload();
+tabs.onmessage = ({ data }) => reloadAfter(data);
 
 /** Returns undefined if nobody is logged in. Waits while the backend is away. */
 export async function loadAccount(): Promise<Account | undefined> {
@@ -51,8 +52,14 @@ export async function changeAccount(
     return await response?.text() ?? "The server can't be reached.";
   }
   tabs.postMessage(action);
-  location.reload();
+  reloadAfter(action);
   return "";
+}
+
+function reloadAfter(action: "login" | "logout"): void {
+  // Each tab has its own, and the next user of this browser must not find them.
+  if (action === "logout") clearUnsentMessages();
+  location.reload();
 }
 
 async function getSession(): Promise<Session | undefined> {

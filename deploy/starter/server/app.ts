@@ -12,6 +12,9 @@ import { createLogin } from "./login.ts";
 import { loadKeys } from "./tokens.ts";
 import { startUrsula, useUrsula } from "./ursula.ts";
 
+/** A little less than the 30 seconds after which many platforms kill a process. */
+export const GRACE_MS = 25_000;
+
 export interface AppOptions extends ChatOptions {
   /** 0 chooses a free one. */
   readonly port: number;
@@ -19,6 +22,8 @@ export interface AppOptions extends ChatOptions {
   readonly password: string;
   /** The URLs of your Ursula's nodes, or a port on which to run one in this process. */
   readonly ursula: readonly string[] | number;
+  /** How long `close()` waits for running answers. */
+  readonly graceMs?: number;
   /** Whether Vite serves the page, and updates it when a file changes. */
   readonly isDev?: boolean;
 }
@@ -26,7 +31,8 @@ export interface AppOptions extends ChatOptions {
 export interface App {
   /** The address of the page. */
   readonly url: string;
-  close(): Promise<void>;
+  /** Frees the port at once, and lets running answers finish. */
+  close(options?: { graceMs?: number }): Promise<void>;
 }
 
 /** Starts Ursula and the web server. */
@@ -50,6 +56,8 @@ export async function startApp(options: AppOptions): Promise<App> {
 
   const respond = getRequestListener(web.fetch, { overrideGlobalObjects: false });
   const server = createServer((request, response) => {
+    // During a deploy, a connection that stays open would keep its page from the new process.
+    if (!server.listening) response.setHeader("connection", "close");
     if (vite && !request.url?.startsWith("/api/")) {
       vite.middlewares(request, response);
     } else respond(request, response);
@@ -60,9 +68,9 @@ export async function startApp(options: AppOptions): Promise<App> {
 
   return {
     url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
-    async close() {
+    async close({ graceMs = options.graceMs ?? GRACE_MS } = {}) {
       server.close();
-      await chats.close();
+      await chats.close({ graceMs });
       server.closeAllConnections();
       if (vite) await vite.close();
       await node.close();
