@@ -2,6 +2,7 @@ import { existsSync } from "node:fs";
 import process from "node:process";
 import { Ursula } from "@ursula/client";
 import { GRACE_MS, startApp } from "./server/app.ts";
+import { CHAT_BYTES } from "./server/limits.ts";
 
 if (existsSync(".env")) process.loadEnvFile();
 const { DATA_DIR = "data", PASSWORD = "demo", URSULA_URL } = process.env;
@@ -19,6 +20,7 @@ const app = await startApp({
   password: PASSWORD,
   ursula: urls ?? port + 1,
   questionsPerMinute: numberIn("QUESTIONS_PER_MINUTE", 20),
+  chatBytes: numberIn("CHAT_BYTES", CHAT_BYTES),
   silenceMs: numberIn("SILENCE_MS", 10_000),
   graceMs: numberIn("GRACE_MS", GRACE_MS),
   isDev: process.argv.includes("--dev"),

@@ -1,5 +1,9 @@
 // What the server and the page agree on.
 
+import type { UIMessage } from "ai";
+
+const TITLE_LENGTH_MAX = 80;
+
 /** What a page gets for its cookie. */
 export interface Session {
   readonly user: string;
@@ -42,6 +46,13 @@ export function chatsOf(events: readonly ListEvent[]): ListedChat[] {
     }
   }
   return [...chats.values()].reverse();
+}
+
+/** The first question. Retention can leave an answer before it. */
+export function titleOf(messages: readonly UIMessage[]): string {
+  const question = messages.find(({ role }) => role === "user");
+  const text = question?.parts.find((part) => part.type === "text")?.text ?? "Chat";
+  return text.slice(0, TITLE_LENGTH_MAX);
 }
 
 /** The name of the stream with a user's list of chats. */

@@ -2,12 +2,14 @@ import { useStream } from "@ursula/adapters/react";
 import { useEffect, useMemo, useSyncExternalStore } from "react";
 import { chatsOf, type ListedChat, type ListEvent, listOf } from "../shared.ts";
 import type { Account } from "./account.ts";
+import { repairList } from "./repair.ts";
 
 /** Returns the user's chats, the newest first, and marks the open one as read while it is visible. */
 export function useChatList(
-  { user, ursula }: Account,
+  account: Account,
   openId: string,
 ): ListedChat[] {
+  const { user, ursula } = account;
   const list = useMemo(() => ursula.stream<ListEvent>(listOf(user)), [
     ursula,
     user,
@@ -16,8 +18,8 @@ export function useChatList(
   const { messages } = useStream(list);
   const chats = useMemo(() => chatsOf(messages), [messages]);
   useEffect(() => {
-    fetch("/api/list/repair", { method: "POST" }).catch(console.error);
-  }, []);
+    repairList(account).catch(console.error);
+  }, [account]);
 
   const isVisible = useSyncExternalStore(
     onVisibilityChange,

@@ -1,12 +1,14 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
+import { request } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
 import { after, test } from "node:test";
 import { ChatSession, readChat } from "@ursula/adapters/ai";
 import { Ursula } from "@ursula/client";
-import { chatOf, type Session } from "../shared.ts";
+import { chatOf, listOf, type Session } from "../shared.ts";
 import { startApp } from "./app.ts";
 
 // The tests use the demo model.
@@ -20,6 +22,7 @@ const app = await startApp({
   ursula: 0,
   password: "x",
   questionsPerMinute: 2,
+  chatBytes: 10_000,
 });
 after(async () => {
   await app.close();
@@ -48,7 +51,7 @@ async function open(user: string, stream = chatOf(user, "first")) {
     api: `${app.url}/api/chat`,
     headers,
   });
-  return { ursula, stream, chat };
+  return { ursula, stream, chat, headers: { ...headers, origin: app.url } };
 }
 
 /** A first question has the id of its chat. */
@@ -98,4 +101,67 @@ test("there is no token without a login", async () => {
   assert.equal((await logIn("kim", "wrong")).status, 401);
   assert.equal((await logIn("*")).status, 400);
   assert.equal((await fetch(`${app.url}/api/session`)).status, 401);
+});
+
+test("a full chat takes no more questions, but its answer can be stopped", async (context) => {
+  const { chat } = await open("jo");
+  context.after(chat.subscribe(() => {}));
+  begin(chat, "tea ".repeat(3_000));
+  await chat.sendMessage({ text: "And then?" });
+  assert.match(String(chat.view.error), /chat is full/);
+  await chat.stop();
+  assert.equal([...chat.view.endings.values()][0]?.reason, "stopped");
+});
+
+test("the backend doesn't load a chat of twice the limit, but its user can", async (context) => {
+  const { ursula, stream, chat, headers } = await open("max");
+  context.after(chat.subscribe(() => {}));
+  await begin(chat, "refund ".repeat(3_000));
+  const response = await fetch(`${app.url}/api/chat`, {
+    method: "POST",
+    headers: { ...headers, "content-type": "application/json" },
+    body: JSON.stringify({ stream, change: { type: "check", id: "check", seen: "" } }),
+  });
+  assert.equal(response.status, 413);
+  assert.equal((await readChat(ursula, stream)).messages.length, 2);
+});
+
+test("the backend doesn't download the files of a question", async (context) => {
+  const { chat } = await open("pat");
+  context.after(chat.subscribe(() => {}));
+  // A download would fail the answer.
+  const file = { type: "file", mediaType: "image/png", url: `${app.url}/missing.png` } as const;
+  await chat.sendMessage({ id: "first", parts: [file, { type: "text", text: "A refund" }] });
+  assert.equal(chat.view.error, undefined);
+});
+
+test("the backend lists an existing chat again, whatever the list contains", async (context) => {
+  const { ursula, chat, headers } = await open("robin");
+  context.after(chat.subscribe(() => {}));
+  await begin(chat, "A refund, please");
+  const list = ursula.stream(listOf("robin"));
+  await list.append(null);
+  const put = async (id: string, body: string) =>
+    (await fetch(`${app.url}/api/list/${id}`, { method: "PUT", headers, body })).status;
+  assert.equal(await put("first", "Restored"), 204);
+  assert.equal(await put("first", "x".repeat(2_000)), 413);
+  assert.equal(await put("missing", "Restored"), 404);
+  assert.match(JSON.stringify(await list.last(2)), /"first","title":"Restored"/);
+});
+
+test("a user only has a few requests in progress", { timeout: 30_000 }, async (context) => {
+  const headers = { ...(await open("toni")).headers, "content-type": "application/json" };
+  const uploads = Array.from(
+    { length: 5 },
+    () => request(`${app.url}/api/chat`, { method: "POST", headers }),
+  );
+  context.after(() => uploads.forEach((upload) => upload.end()));
+  for (const upload of uploads) upload.on("error", () => {}).write("{");
+  const [response] = await Promise.race(uploads.map((upload) => once(upload, "response")));
+  assert.equal(response.statusCode, 503);
+
+  const { chat } = await open("uli");
+  context.after(chat.subscribe(() => {}));
+  await begin(chat, "A refund, please");
+  assert.equal(chat.view.messages.length, 2);
 });

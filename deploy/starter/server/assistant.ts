@@ -46,6 +46,8 @@ export async function answer(
     tools,
     toolApproval: { refund: "user-approval" },
     stopWhen: isStepCount(5),
+    // A question can name files of any size. The provider gets their URLs, and we download none.
+    experimental_download: (files) => Promise.resolve(files.map(() => null)),
     abortSignal,
   });
 }

@@ -2,13 +2,17 @@ import { createChatHandler } from "@ursula/adapters/ai";
 import type { Ursula } from "@ursula/client";
 import { APICallError, RetryError } from "ai";
 import { Hono } from "hono";
-import { chatOf, isChatId } from "../shared.ts";
+import { bodyLimit } from "hono/body-limit";
+import { chatOf, isChatId, titleOf } from "../shared.ts";
 import { answer, type Message } from "./assistant.ts";
-import { note, repairList, titleOf } from "./list.ts";
+import { CHAT_BYTES, isLarger, limitRequests } from "./limits.ts";
+import { note } from "./list.ts";
 
 export interface ChatOptions {
   /** How often one user can ask the model. */
   readonly questionsPerMinute: number;
+  /** The size at which a chat takes no more questions. */
+  readonly chatBytes?: number;
   /** How long the backend watches a silent answer before it counts as interrupted. */
   readonly silenceMs?: number;
 }
@@ -17,7 +21,7 @@ export interface ChatOptions {
 export function createChats(
   ursula: Ursula,
   userOf: (request: Request) => Promise<string | undefined>,
-  { questionsPerMinute, silenceMs }: ChatOptions,
+  { questionsPerMinute, chatBytes = CHAT_BYTES, silenceMs }: ChatOptions,
 ) {
   /** How often each user has asked this process in this minute. */
   const questions = new Map<string, number>();
@@ -31,7 +35,10 @@ export function createChats(
     maxBytes: 32_000,
     async streamOf({ request, id }) {
       const user = await userOf(request);
-      return user ? chatOf(user, id) : new Response("Please log in again.", { status: 401 });
+      if (!user) return new Response("Please log in again.", { status: 401 });
+      const stream = chatOf(user, id);
+      // The margin lets a user stop the last answers of a full chat.
+      return await isLarger(ursula, stream, 2 * chatBytes) ? chatIsFull() : stream;
     },
     async admit({ stream, id, messages }) {
       const { user } = partsOf(stream);
@@ -42,6 +49,7 @@ export function createChats(
           `You can ask ${questionsPerMinute} questions per minute. Please wait a moment.`;
         return new Response(text, { status: 429 });
       }
+      if (await isLarger(ursula, stream, chatBytes)) return chatIsFull();
       // Only its first question creates a chat. Any other would take the name of a deleted one.
       if (messages[0]?.id !== id && !await ursula.stream(stream).info()) {
         return new Response("This chat has been deleted. Please ask in a new one.", {
@@ -57,11 +65,13 @@ export function createChats(
   });
 
   const routes = new Hono()
-    .post("/chat", (c) => handler(c.req.raw))
-    .post("/list/repair", async (c) => {
-      const user = await userOf(c.req.raw);
+    .post("/chat", limitRequests(userOf), (c) => handler(c.req.raw))
+    .put("/list/:id", bodyLimit({ maxSize: 1_000 }), async (c) => {
+      const [user, id] = [await userOf(c.req.raw), c.req.param("id")];
       if (!user) return c.text("Please log in again.", 401);
-      await repairList(ursula, user);
+      const title = await c.req.text();
+      if (!isChatId(id) || !await ursula.stream(chatOf(user, id)).info()) return c.notFound();
+      await note(ursula, user, { type: "asked", id, title });
       return c.body(null, 204);
     })
     .delete("/chats/:id", async (c) => {
@@ -75,6 +85,10 @@ export function createChats(
     });
 
   return { routes, close: handler.close };
+}
+
+function chatIsFull(): Response {
+  return new Response("This chat is full. Please ask in a new one.", { status: 413 });
 }
 
 /** The opposite of `chatOf()`. */

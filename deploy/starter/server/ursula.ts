@@ -22,7 +22,8 @@ export async function startUrsula(port: number, dataDir: string, { authFile }: K
 export function useUrsula(urls: readonly string[], { authFile, backendToken }: Keys) {
   for (const url of urls) {
     const node = new Ursula(url, { token: backendToken, retryMs: 0 });
-    readChat(node, chatOf("nobody", "check")).catch((error) => {
+    // No user can have this name, so there is nothing to load.
+    readChat(node, chatOf("_nobody", "check")).catch((error) => {
       const advice = error.status === 401
         ? `Does it run with --auth-file ${authFile}?`
         : "Is the address right, and is Ursula running?";

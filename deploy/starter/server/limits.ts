@@ -1,0 +1,42 @@
+// The backend loads a whole chat for each request. These limits bound the memory that one user takes.
+
+import type { Ursula } from "@ursula/client";
+import type { MiddlewareHandler } from "hono";
+
+/** The default size at which a chat is full. Replaced messages count, too. */
+export const CHAT_BYTES = 2 * 1024 * 1024;
+const REQUESTS_MAX = 4;
+
+/** Whether a stream in the bucket `users` keeps more than this. Reads none of its messages. */
+export async function isLarger(ursula: Ursula, name: string, bytes: number): Promise<boolean> {
+  // The offset is cheap to get, but overstates the size after retention or a recovery.
+  const info = await ursula.stream(name).info();
+  if (!info || Number(info.offset) <= bytes) return false;
+  const prefix = name.slice("users/".length);
+  for await (const first of ursula.bucket("users").streams({ prefix })) {
+    return first.name === name && first.bytes > bytes;
+  }
+  return false;
+}
+
+/** Limits how many requests of one user are in progress. */
+export function limitRequests(
+  userOf: (request: Request) => Promise<string | undefined>,
+): MiddlewareHandler {
+  const counts = new Map<string, number>();
+  return async (c, next) => {
+    const user = await userOf(c.req.raw);
+    if (!user) return c.text("Please log in again.", 401);
+    const count = counts.get(user) ?? 0;
+    // Pages retry after 503, but would show 429 as an error.
+    if (count >= REQUESTS_MAX) return c.text("You have too many requests in progress.", 503);
+    counts.set(user, count + 1);
+    try {
+      await next();
+    } finally {
+      const left = (counts.get(user) ?? 1) - 1;
+      if (left > 0) counts.set(user, left);
+      else counts.delete(user);
+    }
+  };
+}
