@@ -18,8 +18,8 @@ import { Stage } from "./stage.ts";
 Deno.test("the starter's chat survives", browserOptions, async (test) => {
   await using stage = await Stage.start();
   await test.step("random clicks and faults", async () => {
-    // In the group of seed 36, both the backend and the server crash.
-    for (const seeds of isLong ? groupsOf(1, 100) : groupsOf(36, 3)) {
+    // The group of seed 3011 has a deploy, and both the backend and the server crash.
+    for (const seeds of isLong ? groupsOf(1, 100) : groupsOf(3011, 3)) {
       for (const { steps, problem } of await play(stage, seeds)) {
         assert.ok(problem === undefined, `${steps.join(", ")}\n${problem}`);
       }

@@ -23,6 +23,10 @@ export class Turn {
   readonly question: string;
   /** What pages may show in the end. A fault adds more, and what a page shows removes the others. */
   answers: string[] = [];
+  /** The messages that the backend has added after the answer. */
+  reminders: readonly string[] = [];
+  /** Whether the provider rejects the newest attempt for its content. */
+  isRejected = false;
   /** How far the answer may have come if it ends early. Empty when it is known to have ended. */
   #stages: string[] = [];
   /** All stages of its newest attempt, also those that a page has already passed. */
@@ -46,6 +50,7 @@ export class Turn {
    * @param early what it is if it ends even before that
    */
   begin(plans: readonly Plan[], kept = "", early: readonly string[] = []): void {
+    this.isRejected = plans[0]?.kind === "refuses";
     this.#stages = [...early, kept];
     for (const { kind, words } of plans) {
       if (kind === "refund" || kind === "localTime") {
@@ -83,6 +88,8 @@ export class Turn {
   restored(): Turn {
     const turn = new Turn(this.question);
     turn.answers = [...this.answers];
+    turn.reminders = this.reminders;
+    turn.isRejected = this.isRejected;
     if (!this.answer.endsWith(RUNNING)) return turn;
     // The chat and the stream of its answer aren't restored at the same moment.
     turn.answers = this.#begun.filter((stage) => stage !== this.#whole).map((stage) =>
@@ -105,6 +112,11 @@ export class Turn {
   interrupt(): void {
     this.answers.push(...this.#stages.map((stage) => join(stage, "(interrupted)")));
   }
+}
+
+/** Whether messages are queued behind this answer. */
+export function isOpen(answer: string): boolean {
+  return answer.endsWith(RUNNING) || answer.endsWith(WAITING);
 }
 
 /** Joins the parts of an answer. */

@@ -7,6 +7,7 @@
 import assert from "node:assert/strict";
 import { createChatHandler } from "../../adapters/ai.ts";
 import type { Ursula } from "../../client/mod.ts";
+import { eventually } from "../http/expect.ts";
 
 /** The messages of streams, by their names. */
 export type Backup = ReadonlyMap<string, readonly unknown[]>;
@@ -44,6 +45,25 @@ export class Operator {
       await stream.create();
       await Promise.all(messages.map((message) => stream.append(message)));
     }
+  }
+
+  /**
+   * Has retention delete the oldest events of a chat, and then lifts the limit.
+   *
+   * @param choose gets all events as text, and returns how many expire
+   * @returns the events that are left, as text
+   */
+  async expire(name: string, choose: (events: readonly string[]) => number): Promise<string> {
+    const stream = this.#ursula.stream<string>(name, { json: "text" });
+    const { messages, offsets, offset } = await stream.last(1_000);
+    const count = choose(messages);
+    await stream.retain({ maxBytes: Number(offset) - Number(offsets[count]) });
+    await eventually(
+      async () => (await stream.last(1_000)).start === offsets[count],
+      "events expire",
+    );
+    await stream.retain({ maxBytes: 0 });
+    return messages.slice(count).join();
   }
 
   /** Adds a message to a chat like a job that runs twice, in a process that then exits. */

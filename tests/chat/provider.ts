@@ -27,7 +27,7 @@ export interface Plan {
 interface Expected {
   readonly plans: Plan[];
   /** Returns what is wrong with a prompt. */
-  readonly check: (questions: string[], answers: string) => string | undefined;
+  readonly check: (prompt: string) => string | undefined;
 }
 
 const WORD_MS = 15;
@@ -55,6 +55,11 @@ export class Provider implements AsyncDisposable {
     this.#expected.set(question, { plans: [...plans], check });
   }
 
+  /** How many of the planned calls for a question haven't come. */
+  callsLeft(question: string): number {
+    return this.#expected.get(question)?.plans.length ?? 0;
+  }
+
   /** Whether a slow answer waits, and the backend still wants it. */
   isHeld(question: string): boolean {
     return this.#held.has(question);
@@ -66,14 +71,12 @@ export class Provider implements AsyncDisposable {
 
   async #respond(body: string, response: ServerResponse): Promise<void> {
     const messages: { role: string; content: string | null }[] = JSON.parse(body).messages;
-    const contentsOf = (role: string) =>
-      messages.filter((message) => message.role === role).map(({ content }) => content ?? "");
-    const questions = contentsOf("user");
-    const question = questions.at(-1) ?? "";
+    const prompt = messages.filter(({ role }) => role === "user" || role === "assistant");
+    const question = prompt.findLast(({ role }) => role === "user")?.content ?? "";
     const expected = this.#expected.get(question);
     const plan = expected?.plans.shift();
     const problem = plan
-      ? expected?.check(questions, contentsOf("assistant").join(" "))
+      ? expected?.check(prompt.map(({ content }) => content).join(" "))
       : "the model was asked once too often";
     if (problem) this.problems.push(`${question}: ${problem}`);
     this.calls++;

@@ -19,7 +19,8 @@ export interface Result {
 
 /** So many seeds in a row have the same faults. */
 const GROUP_SIZE = 5;
-const ROUNDS = 6;
+const ROUNDS = 8;
+const DEPLOY_CHANCE = 0.15;
 const FAULT_CHANCE = 0.15;
 const FAULTS = ["backend crashes", "backend crashes", "backend restarts", "server crashes"];
 
@@ -54,9 +55,30 @@ export async function play(stage: Stage, seeds: readonly number[]): Promise<Resu
     await stage.endBackend(fault === "backend crashes" ? "SIGKILL" : "SIGINT");
   }
 
+  /** The model of the conversation isn't told, so an answer that is cut off fails its story. */
+  async function deploy(): Promise<void> {
+    const moment = random.below(3);
+    const clickAt = (now: number) => now === moment && all((story) => story.click());
+    await all((story) => story.look());
+    await clickAt(0);
+    for (const story of stories) story.steps.push("deploy");
+    const untilExit = await stage.retireBackend();
+    await clickAt(1);
+    await stage.startBackend();
+    await clickAt(2);
+    await all((story) => story.disturb().then(() => story.finishAnswers()));
+    // The answers of a failed story would keep the old backend running.
+    for (const story of problems.keys()) story.releaseAll();
+    await untilExit().catch((error) => all(() => Promise.reject(error)));
+  }
+
   await all((story) => story.begin());
   for (let round = 0; round < ROUNDS; round++) {
     if (round > 0) await all((story) => story.operate());
+    if (round > 0 && random.chance(DEPLOY_CHANCE)) {
+      await deploy();
+      continue;
+    }
     if (!random.chance(FAULT_CHANCE)) {
       await all((story) => story.look().then(() => story.click()).then(() => story.disturb()));
       continue;

@@ -11,11 +11,13 @@
 import assert from "node:assert/strict";
 import { setTimeout } from "node:timers/promises";
 import type { BrowserContext } from "playwright-core";
-import { readChat } from "../../adapters/ai/log.ts";
+import { readChat, type StoredConversation } from "../../adapters/ai/log.ts";
 import type { Ursula } from "../../client/mod.ts";
 import { SimRandom } from "../sim/random.ts";
-import { join, RUNNING, Turn, WAITING } from "./model.ts";
+import { Conversation } from "./conversation.ts";
+import { isOpen, join, PENDING, QUEUED, RUNNING, Turn, WAITING } from "./model.ts";
 import type { Backup } from "./operator.ts";
+import { promptsOf, wordsOf } from "./prompts.ts";
 import type { Plan } from "./provider.ts";
 import type { Stage } from "./stage.ts";
 import { Tab } from "./tab.ts";
@@ -23,7 +25,7 @@ import { Tab } from "./tab.ts";
 interface Chat {
   /** Changes with its first question. */
   id: string;
-  turns: Turn[];
+  expected: Conversation;
   /** The tabs that may still have to send a click. */
   readonly senders: Set<Tab>;
 }
@@ -32,7 +34,7 @@ interface Chat {
 interface Saved {
   readonly backup: Backup;
   readonly ids: ReadonlyMap<Chat, string>;
-  readonly turns: ReadonlyMap<Chat, readonly Turn[]>;
+  readonly expected: ReadonlyMap<Chat, Conversation>;
   readonly orders: ReadonlyMap<string, string>;
 }
 
@@ -46,6 +48,8 @@ const KINDS = [
   ...["answers", "answers", "slow", "slow", "slow", "slow", "refuses", "breaks", "ends"],
   ...["refund", "refund", "refund", "localTime"],
 ] as readonly Plan["kind"][];
+/** The kinds that end by themselves, so that the next queued question gets its turn. */
+const QUICK_KINDS: readonly Plan["kind"][] = ["answers", "answers", "refuses", "breaks", "ends"];
 
 export class Story {
   readonly steps: string[] = [];
@@ -55,7 +59,11 @@ export class Story {
   readonly #random: SimRandom;
   /** Is in all names and words, because the stage outlives the story. */
   readonly #user = `u${crypto.randomUUID().slice(0, 8)}`;
-  readonly #chats: Chat[] = ["a", "b"].map((id) => ({ id, turns: [], senders: new Set() }));
+  readonly #chats: Chat[] = ["a", "b"].map((id) => ({
+    id,
+    expected: new Conversation(),
+    senders: new Set(),
+  }));
   readonly #errors: string[] = [];
   readonly #questions: string[] = [];
   /** The order in the newest `refund` of each question, and those that the user has approved. */
@@ -67,7 +75,7 @@ export class Story {
   #saved: Saved | undefined;
   /** The tab of this round. */
   #tab: Tab | undefined;
-  /** The answer that the question of this round waits for. */
+  /** The answer that the questions of this round wait for. */
   #awaited: Turn | undefined;
 
   constructor(stage: Stage, devices: readonly BrowserContext[], seed: number) {
@@ -83,11 +91,17 @@ export class Story {
     await this.#openTab();
   }
 
-  /** Sometimes, an operator backs up the user's streams, deletes them, or restores them. */
+  /**
+   * Sometimes, an operator backs up the user's streams, deletes or restores them, lets old
+   * messages expire, or adds a reminder.
+   */
   async operate(): Promise<void> {
     const saved = this.#saved;
+    const begun = this.#begun(), long = begun.filter(({ expected }) => expected.turns.length > 1);
     await this.#choose([
       [12, "", () => {}],
+      [begun.length > 0 ? 5 : 0, "a reminder", () => this.#remind(this.#pick(begun))],
+      [long.length > 0 ? 7 : 0, "retention", () => this.#expire(this.#pick(long))],
       [saved ? 0 : 3, "back up", () => this.#backUp()],
       [0.7, "delete the user", () => this.#replace(undefined, true)],
       [saved ? 3 : 0, "delete and restore", () => this.#replace(saved, true)],
@@ -112,18 +126,33 @@ export class Story {
 
   /** The backend is about to end. */
   interrupt(): void {
-    for (const { turns } of this.#chats) for (const turn of turns) turn.interrupt();
+    for (const { expected } of this.#chats) expected.interrupt();
+  }
+
+  /** Lets slow answers end, and checks them. */
+  async finishAnswers(): Promise<void> {
+    await this.#settle();
+    for (const { expected } of this.#chats) this.#release(expected.turns.at(-1));
+    await this.#settle();
+  }
+
+  /** Lets slow answers end after the story has failed. */
+  releaseAll(): void {
+    for (const question of this.#questions) {
+      this.#stage.provider.expect(question, [], () => undefined);
+      this.#stage.provider.release(question);
+    }
   }
 
   /** Lets all answers end, and compares all tabs with the model. */
   async check(): Promise<void> {
     const { provider, refunds } = this.#stage;
     this.steps.push("check");
-    for (const chat of this.#chats.filter(({ turns }) => turns.length > 0)) {
+    for (const chat of this.#begun()) {
       await this.#agree(chat, this.#pick(this.#tabs));
-      this.#release(chat.turns.at(-1));
+      this.#release(chat.expected.turns.at(-1));
     }
-    const titles = this.#chats.flatMap(({ turns }) => turns[0]?.question ?? []).sort();
+    const titles = this.#begun().map(({ expected }) => expected.titles);
     for (const tab of this.#tabs) {
       // The open chat comes first, because it shows what the tab has followed live.
       const open = this.#chatOf(tab);
@@ -131,8 +160,10 @@ export class Story {
       await this.#until(async () => {
         const { list } = await tab.read();
         // An answer can be counted after the user has left its chat.
-        const shown = list.map((title) => title.replace(/\?\d+$/, "?")).sort();
-        return shown.join() === titles.join() ? undefined : `the list is ${list}, not ${titles}`;
+        const shown = list.map((title) => title.replace(/\?\d+$/, "?"));
+        const isRight = shown.length === titles.length &&
+          titles.every((allowed) => shown.some((title) => allowed.includes(title)));
+        return isRight ? undefined : `the list is ${list}, not ${titles}`;
       });
     }
     // After a restore, the user can approve an order again.
@@ -147,12 +178,13 @@ export class Story {
 
   /** Leaves the stage as it was. */
   async end(): Promise<void> {
+    this.releaseAll();
     for (const tab of this.#tabs) await tab.close();
   }
 
   /** Waits until all clicks have arrived. Slow answers keep running. */
   async #settle(): Promise<void> {
-    for (const chat of this.#chats.filter(({ turns }) => turns.length > 0)) {
+    for (const chat of this.#begun()) {
       const tab = this.#tabs.find((tab) => tab.chat === chat.id) ?? this.#pick(this.#tabs);
       const open = tab.chat;
       await this.#agree(chat, tab);
@@ -160,12 +192,36 @@ export class Story {
     }
   }
 
+  async #remind(chat: Chat): Promise<void> {
+    await this.#settle();
+    const last = chat.expected.turns.at(-1) ?? assert.fail("the chat has begun");
+    const text = this.#name();
+    if (isOpen(last.answer)) this.steps.push("which is queued");
+    last.reminders = [...last.reminders, text];
+    await this.#stage.operator.remind(this.#streamOf(chat), text);
+  }
+
+  /** Cuts the log anywhere before the last question. A message stays if any event still has it. */
+  async #expire(chat: Chat): Promise<void> {
+    await this.#settle();
+    const { expected } = chat;
+    const { messages, queue = [] } = await this.#read(chat);
+    const last = expected.turns.at(-1) ?? assert.fail("the chat has begun");
+    const share = this.#random.next();
+    const left = await this.#stage.operator.expire(this.#streamOf(chat), (events) => {
+      const needed = [last.question, ...queue.map(({ message }) => message.id)]
+        .map((text) => events.findLastIndex((event) => event.includes(text)));
+      return Math.ceil(share * Math.min(...needed));
+    });
+    expected.expired += messages.findIndex(({ id }) => left.includes(`"id":"${id}"`));
+  }
+
   async #backUp(): Promise<void> {
     await this.#settle();
     this.#saved = {
       backup: await this.#stage.operator.backUp(this.#user),
       ids: new Map(this.#chats.map((chat) => [chat, chat.id])),
-      turns: new Map(this.#chats.map((chat) => [chat, chat.turns.map((turn) => turn.restored())])),
+      expected: new Map(this.#chats.map((chat) => [chat, chat.expected.restored()])),
       orders: new Map(this.#orders),
     };
   }
@@ -190,7 +246,7 @@ export class Story {
     if (saved) await operator.restore(saved.backup);
     for (const [question, order] of saved?.orders ?? []) this.#orders.set(question, order);
     for (const chat of this.#chats) {
-      chat.turns = saved?.turns.get(chat)?.map((turn) => turn.restored()) ?? [];
+      chat.expected = saved?.expected.get(chat)?.restored() ?? new Conversation();
       await this.#move(chat, saved?.ids.get(chat) ?? chat.id);
     }
     for (const device of this.#devices) await device.setOffline(false);
@@ -208,12 +264,14 @@ export class Story {
   }
 
   #clicks(tab: Tab, chat: Chat): Choice[] {
-    const last = chat.turns.at(-1);
+    const { expected } = chat;
+    const last = expected.turns.at(-1);
     const ask = async () => {
       if (last?.answer.endsWith(WAITING)) {
         last.observe(last.answer.replace(WAITING, "[output-denied]"));
       }
-      const turn = this.#newTurn(chat, chat.turns.length);
+      const turn = this.#newTurn();
+      expected.turns = [...expected.turns, turn];
       const isSlow = this.#plan(chat, turn);
       await tab.enter("Question", turn.question);
       if (!last) {
@@ -222,12 +280,10 @@ export class Story {
         // The page opens that chat first, and shows the question in its next frame.
         await this.#until(async () => {
           const { lines } = await tab.read();
-          return lines[0] === turn.question ? undefined : "the first question isn't shown";
+          return lines[0]?.startsWith(turn.question) ? undefined : "the first question isn't shown";
         });
       }
-      if (last?.answer.endsWith(RUNNING)) {
-        this.#awaited = last;
-      } else if (isSlow && this.#random.chance(0.4)) {
+      if (isSlow && this.#random.chance(0.4)) {
         this.steps.push("stop at once");
         turn.stop();
         await tab.press("Stop");
@@ -235,33 +291,39 @@ export class Story {
     };
     if (!last) return [[1, "ask", ask]];
 
-    const at = this.#random.below(chat.turns.length);
+    const chosen = this.#pick(
+      expected.turns.filter((turn) => expected.positionOf(turn) >= expected.expired),
+    );
+    const at = expected.turns.indexOf(chosen);
     const isRunning = last.answer.endsWith(RUNNING);
-    const hasEnding = last.answer.endsWith(")");
+    const hasEnding = last.answer.endsWith(")") && last.reminders.length === 0;
     const isWaiting = last.answer.endsWith(WAITING);
-    const canRegenerate = at < chat.turns.length - 1 || !(isRunning || hasEnding);
+    const canRegenerate = chosen !== last || !(isRunning || hasEnding);
     const respond = (isApproved: boolean) => {
       const result = (state: string) => last.answer.replace(WAITING, `[output-${state}]`);
       if (isApproved) this.#approved.push(this.#orders.get(last.question) ?? "");
-      if (isApproved) this.#plan(chat, last, result("available"), [result("error")]);
-      else this.#plan(chat, last, result("denied"));
+      if (isApproved) {
+        this.#plan(chat, last, { kept: result("available"), early: [result("error")] });
+      } else this.#plan(chat, last, { kept: result("denied") });
       return this.#pressInAll(tab, chat, isApproved ? "Approve" : "Deny");
     };
     return [
-      [3, "ask", ask],
+      [isRunning ? 0 : 5, "ask", ask],
+      [isRunning ? 9 : 0, "queue a question", () => this.#queue(tab, chat, last)],
       [1.5, "edit", async () => {
-        const turn = this.#newTurn(chat, at);
+        const turn = this.#newTurn();
+        expected.replace(at, turn);
         this.#plan(chat, turn);
-        await tab.press("Edit", 2 * at);
+        await tab.press("Edit", await tab.indexOf(chosen.question));
         await tab.enter("Edited question", turn.question);
       }],
-      [canRegenerate ? 2 : 0, "regenerate", () => {
-        chat.turns = chat.turns.slice(0, at + 1);
-        this.#plan(chat, chat.turns[at] ?? last);
-        return this.#pressInAll(tab, chat, "Regenerate", 2 * at + 1);
+      [canRegenerate ? 2 : 0, "regenerate", async () => {
+        expected.replace(at, chosen);
+        this.#plan(chat, chosen);
+        await this.#pressInAll(tab, chat, "Regenerate", await tab.indexOf(chosen.question) + 1);
       }],
       [hasEnding ? 4 : 0, "try again", () => {
-        this.#plan(chat, last, last.answer.slice(0, last.answer.lastIndexOf("]") + 1));
+        this.#plan(chat, last, { kept: last.answer.slice(0, last.answer.lastIndexOf("]") + 1) });
         return this.#pressInAll(tab, chat, "Try again");
       }],
       [isRunning ? 4 : 0, "stop", () => {
@@ -274,6 +336,52 @@ export class Story {
     ];
   }
 
+  /** Asks one or two questions during an answer. */
+  async #queue(tab: Tab, chat: Chat, running: Turn): Promise<void> {
+    const { expected } = chat;
+    const isTwice = this.#random.chance(0.4);
+    if (isTwice) this.steps.push("and another");
+    const titles: string[] = [];
+    for (const kinds of isTwice ? [QUICK_KINDS, KINDS] : [KINDS]) {
+      const turn = this.#newTurn();
+      expected.turns = [...expected.turns, turn];
+      this.#plan(chat, turn, { kinds });
+      // The second question can arrive before or after a rejection of the first.
+      titles.push(...expected.titles);
+      await tab.enter("Question", turn.question);
+      if (!expected.isInterrupted) await this.#untilMarked(tab, turn, [PENDING, QUEUED]);
+    }
+    expected.titles = titles;
+    this.#awaited = running;
+  }
+
+  #untilMarked(tab: Tab, { question }: Turn, marks: readonly string[]): Promise<void> {
+    return this.#until(async () => {
+      const { lines } = await tab.read();
+      if (!marks.some((mark) => lines.includes(join(question, mark)))) {
+        return `${question} isn't ${marks.join(" or ")} in ${lines}`;
+      }
+    });
+  }
+
+  /** Closes all tabs once the questions are queued. The model must get them without any page. */
+  async #leaveQueue(tab: Tab, chat: Chat, running: Turn): Promise<void> {
+    const { provider } = this.#stage;
+    const last = chat.expected.turns.at(-1) ?? running;
+    await tab.device.setOffline(false);
+    await this.#untilMarked(tab, last, [QUEUED]);
+    // Clicks in the other chat would be lost with their tabs.
+    for (const other of this.#begun()) if (other !== chat) await this.#agree(other, tab);
+    for (const each of this.#tabs.splice(0)) await each.close();
+    chat.senders.clear();
+    const calls = provider.callsLeft(last.question);
+    this.#release(running);
+    await this.#until(() =>
+      provider.callsLeft(last.question) < calls ? undefined : "the queue waits for a page"
+    );
+    await this.#openTab(chat.id);
+  }
+
   /** Does something right after the click. */
   async disturb(): Promise<void> {
     const tab = this.#tab ?? assert.fail("look() comes first");
@@ -281,7 +389,11 @@ export class Story {
     const idle = this.#tabs.find((other) =>
       this.#chats.every(({ senders }) => !senders.has(other))
     );
+    const chat = this.#chatOf(tab), awaited = this.#awaited;
+    // After a crash, only a page gets the queue going again.
+    const canLeave = awaited && !chat.expected.isInterrupted;
     await this.#choose([
+      [canLeave ? 90 : 0, "close all tabs", () => awaited && this.#leaveQueue(tab, chat, awaited)],
       [25, "", () => {}],
       [22, "reload", async () => {
         await tab.device.setOffline(false);
@@ -316,35 +428,33 @@ export class Story {
     for (const { device } of [tab, other]) await device.setOffline(false);
   }
 
-  /** Puts a new question at this place, and removes all that follows. */
-  #newTurn(chat: Chat, at: number): Turn {
+  #newTurn(): Turn {
     const turn = new Turn(`${this.#name()}?`);
-    chat.turns = [...chat.turns.slice(0, at), turn];
     this.#questions.push(turn.question);
     return turn;
   }
 
   /** Decides what the model does next for the last turn. Returns whether it is only slow. */
-  #plan(chat: Chat, turn: Turn, kept?: string, early?: readonly string[]): boolean {
+  #plan(
+    { expected }: Chat,
+    turn: Turn,
+    { kept = "", early = [] as string[], kinds = KINDS } = {},
+  ): boolean {
     const plans: Plan[] = [];
     do {
-      const kind = this.#pick(KINDS);
+      const kind = this.#pick(kinds);
       const words = Array.from({ length: 1 + this.#random.below(3) }, () => this.#name());
       if (kind === "refund") this.#orders.set(turn.question, words[0] ?? "");
       plans.push({ kind, words });
     } while (plans.at(-1)?.kind === "localTime");
     turn.begin(plans, kept, early);
 
-    const { turns } = chat;
-    this.#stage.provider.expect(turn.question, plans, (questions, answers) => {
-      const wordsOf = (text: string): string[] => text.match(/\bw\w+/g) ?? [];
-      const given = wordsOf(answers);
-      const isRight = questions.join() === turns.map(({ question }) => question).join() &&
-        turns.slice(0, -1).every(({ answers }) =>
-          answers.some((answer) => wordsOf(answer).every((word) => given.includes(word)))
-        ) &&
-        given.every((word) => turns.some(({ answers }) => wordsOf(answers.join()).includes(word)));
-      return isRight ? undefined : `the model got ${questions} with ${answers}`;
+    const { turns, expired } = expected;
+    expected.titles = promptsOf(turns, expired)
+      .flatMap((words) => words.find((word) => word.endsWith("?")) ?? []);
+    this.#stage.provider.expect(turn.question, plans, (prompt) => {
+      const allowed = promptsOf(turns, expired).map(String), given = String(wordsOf(prompt));
+      if (!allowed.includes(given)) return `the model got ${given}, not ${allowed.join(" | ")}`;
     });
     return plans[0]?.kind === "slow";
   }
@@ -370,33 +480,38 @@ export class Story {
         ({ lines } = shown);
         const problem = shown.notice || await this.#problemWith(chat, lines);
         if (!problem) continue;
-        const allowed = chat.turns.map(({ question, answers }) =>
-          `${question} ${answers.join(" | ")}`
+        const allowed = chat.expected.lines.slice(chat.expected.expired).map((line) =>
+          line.join(" | ")
         );
         return `${problem}\nchat ${chat.id} shows:\n${lines.join("\n")}\nallowed:\n${
           allowed.join("\n")
         }`;
       }
     });
-    chat.turns.forEach((turn, at) => turn.observe(lines[2 * at + 1] ?? ""));
+    chat.expected.observe(lines);
     chat.senders.clear();
     for (const [at, tab] of tabs.entries()) if (tab !== last) await tab.goTo(before[at] ?? "");
   }
 
-  async #problemWith({ id, turns }: Chat, lines: readonly string[]): Promise<string | undefined> {
+  async #problemWith(chat: Chat, lines: readonly string[]): Promise<string | undefined> {
     const { provider, refunds } = this.#stage;
-    if (lines.length !== 2 * turns.length) return "the number of messages is wrong";
-    for (const [at, { question, answers }] of turns.entries()) {
-      const answer = lines[2 * at + 1] ?? "";
-      if (lines[2 * at] !== question || !answers.includes(answer)) return "a message is wrong";
-      if (answer.endsWith(RUNNING) !== provider.isHeld(question)) return "the model is out of step";
+    const { expected } = chat;
+    const answers = expected.match(lines);
+    if (!answers) return "the messages are wrong";
+    for (const [at, { question }] of expected.turns.entries()) {
+      if (answers[at]?.endsWith(RUNNING) !== provider.isHeld(question)) {
+        return "the model is out of step";
+      }
     }
-    if (lines.at(-1)?.endsWith(RUNNING) || !this.#ursula) return;
+    if (answers.at(-1)?.endsWith(RUNNING)) return;
     // A page shows its own Stop at once, with the words that it has so far.
-    const { messages, isRunning } = await readChat(this.#ursula, `users/${this.#user}/chats/${id}`);
-    const parts = messages.flatMap(({ parts }) => parts);
+    const { messages, queue = [], isRunning } = await this.#read(chat);
+    const parts = [...messages, ...queue.map(({ message }) => message)].flatMap(({ parts }) =>
+      parts
+    );
     const stored = join(...parts.map((part) => part.type === "text" ? part.text.trim() : ""));
-    const shown = join(...lines.join(" ").split(" ").filter((word) => word.startsWith("w")));
+    const expired = wordsOf(expected.lines.slice(0, expected.expired).join());
+    const shown = join(...wordsOf(lines.join()).filter((word) => !expired.includes(word)));
     if (isRunning || stored !== shown) return `the server has ${stored}`;
     const isPaid = parts.every((part) =>
       part.type !== "tool-refund" || part.state !== "output-available" ||
@@ -405,7 +520,7 @@ export class Story {
     return isPaid ? undefined : "a refund is shown, but wasn't made";
   }
 
-  async #until(findProblem: () => Promise<string | undefined>): Promise<void> {
+  async #until(findProblem: () => Promise<string | undefined> | string | undefined): Promise<void> {
     const deadline = performance.now() + WAIT_MS_MAX;
     for (let pauseMs = 10;; pauseMs = Math.min(pauseMs * 1.5, 150)) {
       this.#assertNoErrors();
@@ -420,6 +535,18 @@ export class Story {
     const device = this.#pick(this.#devices);
     await device.setOffline(false);
     this.#tabs.push(await Tab.open(device, this.#stage.url, chat, this.#errors));
+  }
+
+  #begun(): Chat[] {
+    return this.#chats.filter(({ expected }) => expected.turns.length > 0);
+  }
+
+  #streamOf({ id }: Chat): string {
+    return `users/${this.#user}/chats/${id}`;
+  }
+
+  #read(chat: Chat): Promise<StoredConversation> {
+    return readChat(this.#ursula ?? assert.fail("begin() comes first"), this.#streamOf(chat));
   }
 
   #chatOf(tab: Tab): Chat {

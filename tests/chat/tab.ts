@@ -81,6 +81,11 @@ export class Tab {
     assert.ok(isFound, `the page has the button ${text}`);
   }
 
+  /** Returns the index of the message with this text. */
+  async indexOf(text: string): Promise<number> {
+    return (await this.read()).lines.indexOf(text);
+  }
+
   /** Replaces the text of a field, and presses Enter. */
   async enter(label: string, text: string): Promise<void> {
     await this.page.evaluate((label: string) => {

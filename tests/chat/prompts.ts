@@ -1,0 +1,41 @@
+/**
+ * What the model must get for a conversation.
+ *
+ * @module
+ */
+
+import type { Turn } from "./model.ts";
+
+/** Returns the questions, words and reminders in a text. Only questions end with `?`. */
+export function wordsOf(text: string): string[] {
+  return text.match(/\bw\w+\??/g) ?? [];
+}
+
+/**
+ * Returns the words of each prompt that is right for the last turn. There are several while an earlier
+ * answer can still end in several ways.
+ *
+ * @param expired how many of the first messages retention has deleted
+ */
+export function promptsOf(turns: readonly Turn[], expired: number): string[][] {
+  let prompts: string[][] = [[]];
+  let position = 0;
+  const add = (extend: (prompt: string[]) => string[][]) => {
+    if (position++ >= expired) prompts = prompts.flatMap(extend);
+  };
+  for (const turn of turns) {
+    add((prompt) => [[...prompt, turn.question]]);
+    if (turn === turns.at(-1)) break;
+    add((prompt) => [...new Set(turn.answers)].map((answer) => withAnswer(prompt, turn, answer)));
+    for (const reminder of turn.reminders) add((prompt) => [[...prompt, reminder]]);
+  }
+  return prompts.map((prompt) => wordsOf(prompt.join(" ")));
+}
+
+function withAnswer(prompt: string[], { isRejected }: Turn, answer: string): string[] {
+  const hasContent = wordsOf(answer).length > 0 || answer.includes("[");
+  if (hasContent) return [...prompt, answer];
+  if (answer !== "(failed)" || !isRejected) return prompt;
+  // A rejection drops all questions that have no answer yet.
+  return prompt.slice(0, prompt.findLastIndex((message) => !message.endsWith("?")) + 1);
+}
