@@ -14,6 +14,7 @@ import { backups } from "./scenarios/backups.ts";
 import { bootstrap } from "./scenarios/bootstrap.ts";
 import { catchUp } from "./scenarios/catch_up.ts";
 import { catchUpNode } from "./scenarios/catch_up_node.ts";
+import { chatChunks } from "./scenarios/chat_chunks.ts";
 import { connecting } from "./scenarios/connecting.ts";
 import { copy, restore } from "./scenarios/copies.ts";
 import { cores } from "./scenarios/cores.ts";
@@ -55,6 +56,7 @@ const SCENARIOS: Scenario[] = [
   appendBatch,
   manyStreams,
   manyAnswers,
+  chatChunks,
   snapshots,
   subscriptions,
   jobQueue,
