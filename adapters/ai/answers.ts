@@ -31,7 +31,10 @@ export function chunksIn(
 
 async function* chunksInResponse(response: Response): AsyncGenerator<UIMessageChunk> {
   const { ok, status, headers, body } = response;
-  if (!ok) throw new Error(`answer() has responded with ${status}: ${await response.text()}`);
+  if (!ok) {
+    const message = `answer() has responded with ${status}: ${await response.text()}`;
+    throw Object.assign(new Error(message), { status });
+  }
   const type = headers.get("content-type");
   if (!body || !type?.startsWith("text/event-stream")) {
     await body?.cancel();

@@ -7,12 +7,19 @@
 
 import { hasCode, type Stream, type Ursula } from "@ursula/client";
 import type { UIMessageChunk } from "ai";
-import { hasMessage } from "./changes.ts";
+import { withUniqueId } from "./changes.ts";
 import { INTERRUPTED, isData, type Item, streamOfAttempt } from "./chunks.ts";
 import { endedOf, endingOf } from "./endings.ts";
 import { isGone } from "../errors.ts";
 import { OUTAGE_MS_MAX } from "./lifecycle.ts";
-import { appendAt, type Attempt, type Ended, type Ending, readChat } from "./log.ts";
+import {
+  appendAt,
+  type Attempt,
+  type ChatEvent,
+  type Ended,
+  type Ending,
+  readChat,
+} from "./log.ts";
 import { pause } from "../pause.ts";
 import { settle } from "./tools.ts";
 
@@ -153,23 +160,14 @@ export class AttemptStream {
       const { messages, attempt, isRunning, offset } = chat;
       const start = messages.at(-1);
       if (!start || !isRunning || attempt?.key !== this.#attempt.key) return;
-      let ended: Ended = isTooLarge
+      const result: Ended = isTooLarge
         ? { message: settle(start), ending: TOO_LARGE }
         : await endedOf(start, items);
-      // The model can choose the id, but each message needs its own.
-      if (hasMessage(chat, ended.message.id)) {
-        ended = { ...ended, message: { ...ended.message, id: start.id } };
-      }
+      const ended = { ...result, message: withUniqueId(chat, result.message) };
+      const event: ChatEvent = { type: "end", ...ended, attempt };
       try {
-        if (
-          await appendAt(this.#ursula.stream(this.#chat), offset, {
-            type: "end",
-            ...ended,
-            attempt,
-          })
-        ) {
-          return { ...ended, hasQueue: !!chat.queue?.length };
-        }
+        const isStored = await appendAt(this.#ursula.stream(this.#chat), offset, event);
+        if (isStored) return { ...ended, hasQueue: !!chat.queue?.length };
       } catch (error) {
         if (!hasCode(error, "payload_too_large") || isTooLarge) throw error;
         isTooLarge = true;

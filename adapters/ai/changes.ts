@@ -103,6 +103,13 @@ export function hasMessage({ messages, queue = [] }: Conversation, id: string): 
   return messages.some((one) => one.id === id) || queue.some(({ message }) => message.id === id);
 }
 
+/** Returns the running answer with the id that it has chosen, unless another message has that. */
+export function withUniqueId(chat: Conversation, answer: UIMessage): UIMessage {
+  const { id } = chat.messages.at(-1) ?? answer;
+  const isUsable = answer.id === id || (answer.id !== "" && !hasMessage(chat, answer.id));
+  return isUsable ? answer : { ...answer, id };
+}
+
 /** Whether a user has asked this instead of responding to the tools that they have seen waiting. */
 export function dismissesTools(chat: Conversation, change: Change): boolean {
   return change.type === "question" && change.follows !== null && isHeld(chat) &&
@@ -180,12 +187,15 @@ function effectOf(chat: Conversation, change: Change): Effect | undefined {
       return { from: message.id, messages: [message, answer], asks: true };
     }
     case "regenerate": {
-      const at = indexOf(change.messageId);
+      // A page may not know the id that the newest answer has chosen.
+      const isRenamed = change.messageId === chat.attempt?.id && indexOf(change.messageId) < 0;
+      const at = isRenamed ? messages.length - 1 : indexOf(change.messageId);
       if (at < 0) return;
-      const from = messages[messages[at]?.role === "user" ? at + 1 : at]?.id;
+      const from = messages[messages[at]?.role === "assistant" ? at : at + 1]?.id;
       return { from, messages: [answer], asks: true };
     }
     case "retry":
+      if (last?.role === "user") return { messages: [answer], asks: true };
       if (!last || !chat.endings.has(last.id)) return;
       return { from: last.id, messages: [throughLastTool(last)], asks: true };
     case "approval": {

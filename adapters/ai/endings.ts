@@ -5,9 +5,10 @@
  */
 
 import type { UIMessage, UIMessageChunk } from "ai";
-import { chunksOf, hasContent, INTERRUPTED, isData, type Item, messagesOf } from "./chunks.ts";
+import { MessageBuilder } from "./builder.ts";
+import { chunksOf, hasContent, INTERRUPTED, isData, type Item } from "./chunks.ts";
 import type { Ended, Ending } from "./log.ts";
-import { settle } from "./tools.ts";
+import { leaveToPage, settle } from "./tools.ts";
 
 const FAILED: Ending = { reason: "failed", text: "The model has failed to answer." };
 
@@ -21,23 +22,25 @@ export function endingOf(chunk: UIMessageChunk): Ending | undefined {
 
 /** @param start the message before the first item */
 export async function endedOf(start: UIMessage, items: readonly Item[]): Promise<Ended> {
+  const chunks = chunksOf(items);
+  const builder = new MessageBuilder(start);
+  await builder.add(chunks);
+  const message = builder.snapshot();
+  const finishReason = chunks.filter((chunk) => chunk.type === "finish").at(-1)?.finishReason;
+  const hasData = items.some(isData) || undefined;
+  const isEmpty = !hasContent(message) && !hasData && message.metadata === undefined;
+  const isCutOff = finishReason !== "stop" &&
+    message.parts.some((part) => "state" in part && /streaming/.test(part.state ?? ""));
+
   const end = items.find((item) => item.type === "end");
   let ending = end ? end.ending : INTERRUPTED;
-  let message = start;
-  const fail = (error: unknown) => {
-    console.error(error);
-    ending ??= FAILED;
-  };
-  for await (message of messagesOf(start, chunksOf(items), fail));
-  if (!hasContent(message)) ending ??= FAILED;
-  const isCutOff = message.parts.some((part) =>
-    "state" in part && /streaming/.test(part.state ?? "")
-  );
+  if (builder.error) console.error(builder.error);
+  if (builder.error || isEmpty) ending ??= FAILED;
   if (isCutOff) ending ??= INTERRUPTED;
   return {
-    message: ending ? settle(message) : message,
+    message: ending ? settle(message) : leaveToPage(message),
     ending,
-    finishReason: items.filter((item) => item.type === "finish").at(-1)?.finishReason,
-    hasData: items.some(isData) || undefined,
+    finishReason,
+    hasData,
   };
 }

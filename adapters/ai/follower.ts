@@ -6,11 +6,13 @@
 
 import { hasCode, type Ursula, type UrsulaError } from "@ursula/client";
 import type { UIMessage, UIMessageChunk } from "ai";
-import { chunksOf, isData, type Item, messagesOf, streamOfAttempt } from "./chunks.ts";
+import { withUniqueId } from "./changes.ts";
+import { chunksOf, isData, type Item, streamOfAttempt } from "./chunks.ts";
 import { batchesUntilRefused } from "../batches.ts";
 import { asUrsulaError, isGone, isTemporary } from "../errors.ts";
+import { LiveAnswer } from "./live_answer.ts";
 import {
-  apply,
+  applyAll,
   type Attempt,
   type ChatEvent,
   type Conversation,
@@ -183,10 +185,7 @@ export class Follower {
       if (truncatedOffset !== undefined) return void this.losses++;
       // The events before a gap are deleted, too, so the backend and new pages don't have them.
       if (skipped) chat = EMPTY;
-      for (const event of messages) {
-        chat = apply(chat, event);
-        if (event?.type === "end") ends.push([event, chat]);
-      }
+      chat = this.#applyBatch(chat, messages, ends);
       if (!isLive && !upToDate) continue;
       isLive = true;
       for (const [ended, then] of ends.splice(0)) this.#report(ended, then, signal);
@@ -197,17 +196,34 @@ export class Follower {
     await untilAborted(restart);
   }
 
+  /** Adds the ends that are new to `ends`, each with the chat right after it. */
+  #applyBatch(
+    chat: Conversation,
+    events: readonly ChatEvent[],
+    ends: [Ended, Conversation][],
+  ): Conversation {
+    let applied = 0, { attempt } = chat;
+    for (const [at, event] of events.entries()) {
+      if (event?.type === "change" || event?.type === "end") attempt = event.attempt ?? attempt;
+      if (event?.type !== "end") continue;
+      const id = idOfEnd(event, attempt);
+      if (!this.isLoaded) this.#ends.add(id);
+      if (this.#ends.has(id)) continue;
+      chat = applyAll(chat, events.slice(applied, at + 1));
+      applied = at + 1;
+      ends.push([event, chat]);
+    }
+    return applyAll(chat, events.slice(applied));
+  }
+
   /** Reports a new end. An answer can have begun and ended between two batches of the log. */
   #report(ended: Ended, chat: Conversation, signal: AbortSignal): void {
     const { attempt } = chat;
-    const id = `${attempt?.key} ${ended.ending?.reason}`;
-    const isNew = this.isLoaded && !this.#ends.has(id);
-    this.#ends.add(id);
-    if (!isNew) return;
+    this.#ends.add(idOfEnd(ended, attempt));
     const reading = attempt?.key === this.#key ? this.#reading : undefined;
     this.#reported = this.#reported.then(async () => {
       if (ended.hasData && attempt) {
-        await (reading ?? this.#readData(attempt, signal));
+        await (reading ?? this.#readChunks(attempt, signal, () => false, () => {}));
       }
       this.#listener.onEnd(ended, chat);
     });
@@ -238,25 +254,24 @@ export class Follower {
       }
     };
     watch();
-    const chunks = this.#chunks(attempt, signal, isCurrent, () => heardAt = performance.now());
-    // The backend finds the same error, and ends the answer with it.
-    for await (const message of messagesOf(start, chunks, () => {})) {
-      if (!isCurrent()) continue;
-      this.answer = message;
+    const answer = new LiveAnswer(start, (message) => {
+      if (!isCurrent()) return;
+      this.answer = withUniqueId(this.chat, message);
       this.#listener.onChange();
-    }
+    }, signal);
+    await this.#readChunks(attempt, signal, isCurrent, (chunks) => {
+      heardAt = performance.now();
+      if (isCurrent()) answer.add(chunks);
+    });
   }
 
-  async #readData(attempt: Attempt, signal: AbortSignal): Promise<void> {
-    for await (const _ of this.#chunks(attempt, signal, () => false, () => {}));
-  }
-
-  async *#chunks(
+  /** Reads an attempt to its end, and reports its data parts. */
+  async #readChunks(
     attempt: Attempt,
     signal: AbortSignal,
     isCurrent: () => boolean,
-    onBatch: () => void,
-  ): AsyncGenerator<UIMessageChunk> {
+    onBatch: (chunks: readonly UIMessageChunk[]) => void,
+  ): Promise<void> {
     let from: string | undefined;
     for (let retries = 0;;) {
       const stream = this.#ursula().stream<Item>(streamOfAttempt(this.#name, attempt));
@@ -268,11 +283,9 @@ export class Follower {
           if (skipped) return;
           retries = 0;
           from = offset;
-          onBatch();
-          for (const chunk of chunksOf(messages)) {
-            if (isData(chunk)) this.#listener.onData(chunk);
-            yield chunk;
-          }
+          const chunks = chunksOf(messages);
+          for (const chunk of chunks.filter(isData)) this.#listener.onData(chunk);
+          onBatch(chunks);
           if (messages.some(({ type }) => type === "end")) break;
         }
         return;
@@ -283,4 +296,8 @@ export class Follower {
       }
     }
   }
+}
+
+function idOfEnd({ ending }: Ended, attempt: Attempt | undefined): string {
+  return `${attempt?.key} ${ending?.reason}`;
 }

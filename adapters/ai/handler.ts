@@ -9,7 +9,7 @@ import type { UIMessage } from "ai";
 import { appendStep, type Change, dueIn, hasToWait, type Receipt, stepsOf } from "./changes.ts";
 import { INTERRUPTED, STOPPED } from "./chunks.ts";
 import { Lifecycle } from "./lifecycle.ts";
-import { apply, type Conversation, readChat } from "./log.ts";
+import { applyAll, type Conversation, readChat } from "./log.ts";
 import type { ChatHandlerOptions } from "./options.ts";
 import { addMessage, setMessages } from "./own_messages.ts";
 import { promptOf } from "./prompt.ts";
@@ -144,11 +144,8 @@ class Backend {
       const steps = stepsOf(chat, change), [step] = steps;
       if (!step) return "outdated";
       if (!isAdmitted && steps.some(({ asks, event }) => asks || event.type === "queue")) {
-        const refused = await this.#admit(
-          steps.map(({ event }) => event).reduce(apply, chat),
-          change,
-          asker,
-        );
+        const then = applyAll(chat, steps.map(({ event }) => event));
+        const refused = await this.#admit(then, change, asker);
         if (refused) return refused;
         isAdmitted = true;
       }
@@ -168,7 +165,7 @@ class Backend {
     if (ahead.filter(({ asks }) => asks).length > QUEUE_LENGTH_MAX) {
       return refusal(429, "Too many questions are waiting for an answer.");
     }
-    const then = ahead.map((queued) => appendStep(queued).event).reduce(apply, chat);
+    const then = applyAll(chat, ahead.map((queued) => appendStep(queued).event));
     const endings = new Map(then.endings);
     // A retry continues the answer that has failed.
     endings.delete(then.messages.at(-1)?.id ?? "");

@@ -114,35 +114,49 @@ export const EMPTY: Conversation = {
   changes: [],
 };
 
-/** Returns the conversation after an event. Skips events that a later release may add. */
+/** Returns the conversation after an event. */
 export function apply(chat: Conversation, event: ChatEvent): Conversation {
-  if (event?.type === "end") {
-    const { message, ending } = event;
-    const messages = [...chat.messages.slice(0, -1), message];
-    const endings = ending ? new Map(chat.endings).set(message.id, ending) : chat.endings;
-    return { ...chat, messages, endings, attempt: chat.attempt ?? event.attempt, isRunning: false };
+  return applyAll(chat, [event]);
+}
+
+/** Like {@linkcode apply}, but copies the conversation once. Skips events of later releases. */
+export function applyAll(chat: Conversation, events: readonly ChatEvent[]): Conversation {
+  const messages = [...chat.messages], changes = [...chat.changes], endings = new Map(chat.endings);
+  let queue = chat.queue && new Map(chat.queue.map((queued) => [queued.message.id, queued]));
+  let { attempt, isRunning } = chat;
+  for (const event of events) {
+    if (event?.type === "end") {
+      messages.splice(-1, 1, event.message);
+      if (event.ending) endings.set(event.message.id, event.ending);
+      if (!attempt && event.attempt) changes.push(event.attempt.id);
+      attempt ??= event.attempt;
+      isRunning = false;
+    } else if (event?.type === "queue") {
+      (queue ??= new Map()).set(event.message.id, event);
+      changes.push(event.id);
+    } else if (event?.type === "change") {
+      splice(messages, endings, event);
+      for (const { id } of event.messages) queue?.delete(id);
+      changes.push(event.id);
+      attempt = event.attempt ?? attempt;
+      isRunning = event.attempt !== undefined;
+      // An attempt goes on with the last message.
+      if (isRunning) endings.delete(messages.at(-1)?.id ?? "");
+    }
   }
-  if (event?.type === "queue") {
-    const queue = [...chat.queue ?? []];
-    const at = queue.findIndex(({ message }) => message.id === event.message.id);
-    queue[at < 0 ? queue.length : at] = event;
-    return { ...chat, queue, changes: [...chat.changes, event.id] };
-  }
-  if (event?.type !== "change") return chat;
-  const at = chat.messages.findIndex(({ id }) => id === event.from);
+  return { messages, queue: queue && [...queue.values()], endings, attempt, isRunning, changes };
+}
+
+function splice(messages: UIMessage[], endings: Map<string, Ending>, change: Splice): void {
+  const added = new Set(change.messages.map(({ id }) => id));
   // If the first message to remove has expired, all that are left came after it.
-  const kept = event.from === undefined ? chat.messages : chat.messages.slice(0, Math.max(at, 0));
-  const messages = [...kept, ...event.messages];
-  // An attempt goes on with the last message.
-  const ended = new Set((event.attempt ? messages.slice(0, -1) : messages).map(({ id }) => id));
-  return {
-    messages,
-    queue: chat.queue?.filter(({ message }) => !event.messages.some(({ id }) => id === message.id)),
-    endings: new Map([...chat.endings, ...event.endings ?? []].filter(([id]) => ended.has(id))),
-    attempt: event.attempt ?? chat.attempt,
-    isRunning: event.attempt !== undefined,
-    changes: [...chat.changes, event.id],
-  };
+  while (change.from !== undefined && messages.length > 0) {
+    const { id } = messages.pop() as UIMessage;
+    if (!added.has(id)) endings.delete(id);
+    if (id === change.from) break;
+  }
+  for (const message of change.messages) messages.push(message);
+  for (const [id, ending] of change.endings ?? []) endings.set(id, ending);
 }
 
 /**
@@ -160,7 +174,7 @@ export async function readChat<M extends UIMessage = UIMessage>(
       const { messages, offset, incarnation, skipped } = batch;
       // The events before a gap are deleted, too, and no later reader has them.
       if (skipped) chat = EMPTY;
-      chat = { ...messages.reduce(apply, chat), offset, incarnation };
+      chat = { ...applyAll(chat, messages), offset, incarnation };
     }
   } catch (error) {
     if (!isGone(error)) throw error;
@@ -179,6 +193,8 @@ export async function appendAt(
     await log.append(event, { ifMatch: offset });
     return true;
   } catch (error) {
+    // A restore during a retry has replaced the stream, which doesn't know the producer.
+    if (hasCode(error, "producer_gap", "producer_epoch_start")) return false;
     if (hasCode(error, "offset_mismatch") || isGone(error)) return false;
     throw error;
   }

@@ -8,7 +8,7 @@
 import { AISDKError, RetryError, type UIMessage } from "ai";
 import { hasContent } from "./chunks.ts";
 import type { Conversation } from "./log.ts";
-import { settle, waitsForPage } from "./tools.ts";
+import { isApproved, settle, waitsForPage } from "./tools.ts";
 
 /** With these, a provider refuses what a request contains. */
 const REJECTIONS = [400, 413, 415, 422];
@@ -20,15 +20,29 @@ export function promptOf({ messages, endings }: Conversation): UIMessage[] {
   const prompt: UIMessage[] = [];
   for (const message of messages) {
     const ending = endings.get(message.id);
-    if (message.role === "user" || hasContent(message)) {
-      // `setMessages()` can leave an open tool call in the middle.
-      prompt.push(message !== messages.at(-1) && waitsForPage(message) ? settle(message) : message);
-    } else if (ending?.reason === "failed" && !ending.isTemporary) {
+    if (ending?.reason === "failed" && !ending.isTemporary && !hasModelOutput(message)) {
       // Any question that the model hasn't answered yet can be the cause.
       while (prompt.at(-1)?.role === "user") prompt.pop();
+    } else if (message.role === "user" || (ending ? hasModelOutput : hasContent)(message)) {
+      // `setMessages()` and older releases can leave an open tool call in the middle.
+      const isOpen = waitsForPage(message) || message.parts.some(isApproved);
+      prompt.push(message !== messages.at(-1) && isOpen ? settle(message) : message);
     }
   }
   return prompt;
+}
+
+/** An app can add data and sources before it asks the model. */
+function hasModelOutput(message: UIMessage): boolean {
+  const parts = message.parts.filter(({ type }) => !/^(data|source)-/.test(type));
+  return hasContent({ ...message, parts });
+}
+
+/** Whether the SDK hasn't asked the model because only the page can run an approved tool. */
+export function lacksPageOutput(error: unknown, prompt: readonly UIMessage[]): boolean {
+  const { name, toolCallIds } = Object(error);
+  return name === "AI_MissingToolResultsError" && !!prompt.at(-1)?.parts
+    .some((part) => isApproved(part) && toolCallIds.includes(Object(part).toolCallId));
 }
 
 /** Whether the model may accept this prompt another time. */

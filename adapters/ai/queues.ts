@@ -110,7 +110,10 @@ export class Queues {
     if (chat.isRunning && chat.attempt) {
       const { attempt } = chat;
       const changed = this.#nextEvent(stream, chat, signal);
-      const isDead = await Promise.race([changed, this.#death(stream, attempt, signal)]);
+      const isDead = await Promise.race([
+        changed,
+        this.#waitForDeadWriter(stream, attempt, signal),
+      ]);
       if (isDead) await this.#writers.end(stream, attempt, INTERRUPTED);
       return true;
     }
@@ -156,14 +159,15 @@ export class Queues {
   }
 
   /** Resolves with true if the attempt's writer dies, and with false after an abort. */
-  async #death(stream: string, attempt: Attempt, signal: AbortSignal): Promise<boolean> {
-    for (
+  async #waitForDeadWriter(
+    stream: string,
+    attempt: Attempt,
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    while (true) {
       await pause(attempt.beatMs, signal);
-      !signal.aborted;
-      await pause(attempt.beatMs, signal)
-    ) {
+      if (signal.aborted) return false;
       if (await this.#writers.isDead(stream, attempt, signal)) return true;
     }
-    return false;
   }
 }

@@ -69,12 +69,10 @@ export class SavedChanges {
       return;
     }
     setAtRisk(change.id, true);
+    const { id, role, parts } = change.message;
+    const typed = parts.map((part) => part.type === "text" ? part.text : "").join("");
     for (const length of TEXT_LENGTHS) {
-      const { id, role, parts } = change.message;
-      const text = parts.map((part) => part.type === "text" ? part.text : "").join("").slice(
-        0,
-        length,
-      );
+      const text = typed.slice(0, length);
       const message = { id, role, parts: [{ type: "text" as const, text }] };
       if (this.#replace(change, [{ change: { ...change, message }, owner, isIncomplete: true }])) {
         return;

@@ -11,7 +11,6 @@ import {
   type ChatRequestOptions,
   convertFileListToFileUIParts,
   generateId,
-  getToolName,
   type UIMessage,
 } from "ai";
 import { dueIn, hasMessage, hasToWait, type Intent } from "./changes.ts";
@@ -20,9 +19,9 @@ import { identityOf } from "../identity.ts";
 import { Follower } from "./follower.ts";
 import type { Conversation, Ended } from "./log.ts";
 import { type BackendOptions, type Entry, nextEntry, post } from "./outbox.ts";
+import { PageTools, type ToolCall } from "./page_tools.ts";
 import { pause } from "../pause.ts";
 import { SavedChanges } from "./saved.ts";
-import { needsOutput } from "./tools.ts";
 import { type ChatView, messagesInView, predict, type Prediction, shownMessages } from "./view.ts";
 
 /** Options of a {@linkcode ChatSession}. The callbacks are those of `useChat()`. */
@@ -36,6 +35,8 @@ export interface ChatSessionOptions<M extends UIMessage = UIMessage>
   readonly stream: string;
 }
 
+type RequestOptions = Pick<Entry, "body" | "headers">;
+
 interface ToolOutput {
   readonly toolCallId: string;
   readonly output?: unknown;
@@ -43,8 +44,6 @@ interface ToolOutput {
   readonly options?: ChatRequestOptions | undefined;
 }
 
-/** The page that has asked runs a tool at once. Others wait this long, in case it was closed. */
-const TOOL_TAKEOVER_MS = 5_000;
 /** A change that the backend has stored may be lost if the page hasn't read it after this time. */
 const ARRIVAL_MS = 5_000;
 /** How long a queued message can be due before the page asks a backend to look at it. */
@@ -61,10 +60,9 @@ export class ChatSession<M extends UIMessage = UIMessage> {
   readonly #saved: SavedChanges;
   readonly #listeners = new Set<() => void>();
   #entries: Entry[] = [];
-  /** The ids of the changes from this page. */
-  readonly #own = new Set<string>();
-  /** The tool calls that this page has run or is about to. */
-  readonly #toolCalls = new Map<string, object>();
+  /** The request options of the changes from this page, by their ids. */
+  readonly #own = new Map<string, RequestOptions>();
+  readonly #tools = new PageTools(() => this.#predict().chat, (...call) => this.#runTool(...call));
   /** Exists while somebody listens, or a change has to be sent. */
   #running: AbortController | undefined;
   /** Aborted and replaced whenever something happens. */
@@ -203,7 +201,12 @@ export class ChatSession<M extends UIMessage = UIMessage> {
   /** The first output of any page counts. The answer goes on when no tool waits any more. */
   readonly addToolOutput: AbstractChat<M>["addToolOutput"] = (result: ToolOutput) => {
     const { toolCallId, output, errorText, options } = result;
-    this.#ask({ type: "output", toolCallId, output, errorText, seen: this.#seen() }, options);
+    const seen = this.#seen();
+    // As in the SDK, the answer continues with the body and headers that it began with.
+    this.#ask(
+      { type: "output", toolCallId, output, errorText, seen },
+      options ?? this.#own.get(seen),
+    );
   };
 
   /** Hides the error in this page, and drops the changes that were refused. */
@@ -233,7 +236,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
     );
   }
 
-  #ask(intent: Intent, { body, headers }: ChatRequestOptions = {}): Promise<void> {
+  #ask(intent: Intent, { body, headers }: RequestOptions = {}): Promise<void> {
     // The user has moved on from what was refused. Only another message replaces one that they have typed.
     const isReplaced = ({ change, error }: Entry) =>
       error && ("message" in change ? "message" in intent : intent.type !== "output");
@@ -246,7 +249,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
     const { id } = entry.change;
     const { signal } = this.#start();
     this.#entries.push(entry);
-    this.#own.add(id);
+    this.#own.set(id, { body: entry.body, headers: entry.headers });
     this.#saved.save(entry);
     this.#update();
     while (!signal.aborted && !entry.error) {
@@ -268,7 +271,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
   #start(): AbortController {
     if (this.#running) return this.#running;
     const running = this.#running = new AbortController();
-    this.#toolCalls.clear();
+    this.#tools.reset();
     this.#follower.run(running.signal);
     for (const entry of this.#entries) if (entry.isStored) this.#expect(entry, running.signal);
     // Changes from before a reload are sent first.
@@ -285,7 +288,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
       const saved = await this.#saved.restore(this.options.ursula.access).catch(() => undefined);
       if (!saved) continue;
       const entries = saved.filter(({ change }) => !this.#own.has(change.id));
-      for (const { change } of entries) this.#own.add(change.id);
+      for (const { change, body } of entries) this.#own.set(change.id, { body });
       this.#entries.unshift(...entries);
       if (entries.length > 0) this.#update();
       return;
@@ -374,7 +377,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
       entry.error = new Error(LOST);
       this.#call(this.options.onError, entry.error);
     } else this.#remove([entry]);
-    if (type === "output") this.#toolCalls.clear();
+    if (type === "output") this.#tools.reset();
     this.#update();
   }
 
@@ -393,7 +396,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
   #update(): void {
     const { chat, losses } = this.#follower;
     // An older copy of the log can wait for an output again.
-    if (losses !== this.#losses) this.#toolCalls.clear();
+    if (losses !== this.#losses) this.#tools.reset();
     this.#losses = losses;
     this.#remove(this.#entries.filter(({ change }) => {
       if (change.type !== "stop") return chat.changes.includes(change.id);
@@ -453,29 +456,16 @@ export class ChatSession<M extends UIMessage = UIMessage> {
   #runTools({ chat, active }: Prediction): void {
     const { signal } = this.#running ?? {};
     if (!signal || active.length > 0 || !this.options.onToolCall) return;
-    const waitMs = this.#own.has(chat.attempt?.id ?? "") ? 0 : TOOL_TAKEOVER_MS;
-    for (const part of chat.messages.at(-1)?.parts.filter(needsOutput) ?? []) {
-      const { toolCallId, input, type } = part;
-      // Some providers use the same ids in every answer.
-      const key = `${chat.attempt?.id} ${toolCallId}`;
-      if (this.#toolCalls.has(key)) continue;
-      const dynamic = type === "dynamic-tool";
-      const toolCall = { toolCallId, toolName: getToolName(part), input, dynamic };
-      this.#toolCalls.set(key, toolCall);
-      pause(waitMs, signal).then(async () => {
-        const now = this.#predict().chat;
-        const isSame = now.attempt?.id === chat.attempt?.id &&
-          this.#toolCalls.get(key) === toolCall;
-        const isOpen = isSame && now.messages.at(-1)?.parts
-          .some((other) => needsOutput(other) && other.toolCallId === toolCallId);
-        if (!isOpen || signal.aborted || this.#listeners.size === 0) return;
-        try {
-          await this.options.onToolCall?.({ toolCall } as never);
-        } catch (error) {
-          const seen = chat.attempt?.id ?? "";
-          this.#ask({ type: "output", toolCallId, errorText: errorOf(error).message, seen });
-        }
-      });
+    this.#tools.schedule(chat, this.#own.has(chat.attempt?.id ?? ""), signal);
+  }
+
+  async #runTool(toolCall: ToolCall, seen: string): Promise<void> {
+    if (this.#listeners.size === 0) return;
+    try {
+      await this.options.onToolCall?.({ toolCall } as never);
+    } catch (error) {
+      const { toolCallId } = toolCall, errorText = errorOf(error).message;
+      this.#ask({ type: "output", toolCallId, errorText, seen }, this.#own.get(seen));
     }
   }
 

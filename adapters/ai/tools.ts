@@ -14,7 +14,24 @@ const NO_RESULT = "The answer ended before this tool had a result. The tool may 
 
 /** Whether this call waits for an output from a page, once its answer has ended. */
 export function needsOutput(part: Part): part is ToolPart {
-  return isToolUIPart(part) && part.state === "input-available" && !part.providerExecuted;
+  if (!isToolUIPart(part) || part.providerExecuted) return false;
+  // After an approval by a policy, the backend would have run its own tool at once.
+  return part.state === "input-available" ||
+    (isApproved(part) && !!Object(part.approval).isAutomatic);
+}
+
+/** Whether this call is approved, and the app has yet to run it. */
+export function isApproved(part: Part): boolean {
+  return isToolUIPart(part) && part.state === "approval-responded" && part.approval.approved &&
+    !part.providerExecuted;
+}
+
+/** An approved call that a complete attempt hasn't run belongs to a tool in the page. */
+export function leaveToPage(message: UIMessage): UIMessage {
+  const parts = message.parts.map((part): Part =>
+    isApproved(part) && !needsOutput(part) ? { ...Object(part), state: "input-available" } : part
+  );
+  return { ...message, parts };
 }
 
 /** Whether the model can't go on before a page has responded to a call in this message. */

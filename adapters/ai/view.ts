@@ -93,9 +93,14 @@ export function messagesInView(
   return { messages, pending, queued: new Set(queued.map(({ id }) => id)) };
 }
 
-/** Returns the messages without the answers that haven't begun. */
-export function shownMessages({ messages, endings }: Conversation): UIMessage[] {
-  return messages.filter((message) =>
-    message.role !== "assistant" || hasContent(message) || endings.has(message.id)
-  );
+/** Returns the messages without the answers that haven't begun, or only had transient data. */
+export function shownMessages(
+  { messages, endings, isRunning, changes }: Conversation,
+): UIMessage[] {
+  return messages.filter((message) => {
+    if (message.role !== "assistant" || hasContent(message) || endings.has(message.id)) return true;
+    if (isRunning && message === messages.at(-1)) return false;
+    // As in the SDK, metadata or a chosen id make a message, too.
+    return message.metadata !== undefined || !changes.includes(message.id);
+  });
 }

@@ -20,7 +20,7 @@ import {
   type StoredConversation,
 } from "./log.ts";
 import type { ChatHandlerOptions, Question } from "./options.ts";
-import { isTemporaryFailure, promptOf } from "./prompt.ts";
+import { isTemporaryFailure, lacksPageOutput, promptOf } from "./prompt.ts";
 
 /** The request on whose behalf the model is asked. */
 export type Asker = Omit<Question, "messages">;
@@ -104,10 +104,11 @@ export class Writers {
     const { messages, ...asker } = question;
     const stop = new AbortController();
     if (this.#life.deadline.aborted) stop.abort();
-    let isTemporary = false;
+    let isTemporary = false, isPagesTurn = false;
     const onError = (error: unknown) => {
       isTemporary = isTemporaryFailure(error, messages);
-      return errorText(error);
+      isPagesTurn = lacksPageOutput(error, messages);
+      return isPagesTurn ? "" : errorText(error);
     };
     const ask = async () =>
       chunksIn(await this.#options.answer({ ...question, abortSignal: stop.signal }), onError);
@@ -115,6 +116,7 @@ export class Writers {
     try {
       const answer = new AttemptStream(ursula, asker.stream, attempt);
       let ending = await answer.write(ask, onError, incarnation, stop);
+      if (ending?.reason === "failed" && isPagesTurn) ending = undefined;
       if (ending?.reason === "failed" && isTemporary) ending = { ...ending, isTemporary: true };
       const hasQueue = await this.#life.persist(() => this.end(asker.stream, attempt, ending));
       if (hasQueue) this.#onQueue(asker);

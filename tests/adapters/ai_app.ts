@@ -107,7 +107,11 @@ export class App implements AsyncDisposable {
       this.payments++;
       return this.bank.then(() => "paid");
     };
-    const tools = { pay: { inputSchema, needsApproval: true, execute }, locate: { inputSchema } };
+    const tools = {
+      pay: { inputSchema, needsApproval: true, execute },
+      locate: { inputSchema },
+      camera: { inputSchema, needsApproval: true },
+    };
     const handler = createChatHandler({
       ursula: this.ursula,
       streamOf: ({ request, id }) => {

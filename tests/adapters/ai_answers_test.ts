@@ -1,0 +1,101 @@
+/** Unusual answers that the differential test leaves out, because the SDK has no equivalent. */
+
+import assert from "node:assert/strict";
+import type { UIMessageChunk } from "ai";
+import { readChat } from "../../adapters/ai.ts";
+import { Ursula } from "../../client/mod.ts";
+import { api, App, approve, messageOf, TEA, type ToolCall, until } from "./ai_app.ts";
+
+Deno.test("a tool in the page runs once, after the user has approved it", async () => {
+  await using app = new App();
+  let runs = 0;
+  const page = await app.open({
+    onToolCall({ toolCall: { toolCallId } }: { toolCall: ToolCall }) {
+      runs++;
+      page.addToolOutput({ tool: "camera", toolCallId, output: "a bear" });
+    },
+  });
+  page.sendMessage({ text: "A" });
+  (await app.call(1)).use("camera").end("tool-calls");
+  await app.shows("A | tool-camera:approval-requested | ready", page);
+  assert.equal(runs, 0);
+  approve(page);
+  assert.match((await app.call(2)).prompt, /a bear/);
+  (await app.call(2)).say("a").end();
+  await app.shows("A | tool-camera:output-available a | ready", page);
+  assert.equal(runs, 1);
+});
+
+Deno.test("an answer that names a used id gets another one, also while it runs", async () => {
+  await using app = new App({
+    async *answer({ messages }) {
+      yield* [{ type: "start", messageId: "same" } as const, ...TEA];
+      if (messages.length > 1) await new Promise(() => {});
+    },
+  });
+  const page = await app.open();
+  await page.sendMessage({ text: "A" });
+  page.sendMessage({ text: "B" });
+  await app.shows("A | Tea | B | Tea | streaming", page);
+  const ids = page.view.messages.map(({ id }) => id);
+  assert.deepEqual([ids[1], new Set(ids).size], ["same", 4]);
+  await page.stop();
+  assert.deepEqual(page.view.messages.map(({ id }) => id), ids);
+});
+
+Deno.test("an older page can regenerate an answer by the id with which it began", async () => {
+  let answers = 0;
+  await using app = new App({
+    answer: () => ReadableStream.from([{ type: "start", messageId: `a${++answers}` }, ...TEA]),
+  });
+  const page = await app.open();
+  await page.sendMessage({ text: "A" });
+  const seen = (await readChat(app.ursula, app.stream)).attempt?.id;
+  await app.post({ type: "regenerate", id: "again", messageId: seen, seen });
+  await until(() => page.view.messages[1]?.id === "a2", "the answer is replaced");
+});
+
+Deno.test("sendMessage() without a message answers a question that the backend has added", async () => {
+  await using app = new App();
+  await app.start().setMessages(app.stream, [messageOf("user", "A")]);
+  const page = await app.open();
+  page.sendMessage();
+  (await app.call(1)).say("a").end();
+  await app.shows("A | a | ready", page);
+});
+
+Deno.test("a rejected question leaves the prompt, whatever the app has added or responded", async () => {
+  const status: UIMessageChunk = { type: "data-status", data: "thinking" };
+  const rejections = [
+    ReadableStream.from<UIMessageChunk>([status, { type: "error", errorText: "No" }]),
+    new Response("No", { status: 400 }),
+  ];
+  const prompts: number[] = [];
+  await using app = new App({
+    answer({ messages }) {
+      prompts.push(messages.length);
+      return rejections.shift() ?? ReadableStream.from(TEA);
+    },
+  });
+  const page = await app.open();
+  for (const text of "ABC") await page.sendMessage({ text });
+  assert.deepEqual(prompts, [1, 1, 1]);
+});
+
+Deno.test("a question is stored if the chat is restored while its append is retried", async () => {
+  let restore: (() => Promise<void>) | undefined;
+  const ursula: Ursula = new Ursula(api.url, {
+    async fetch(url, init) {
+      if (!restore || init?.method !== "POST") return await fetch(url, init);
+      await restore();
+      restore = undefined;
+      throw new TypeError("down");
+    },
+  });
+  await using app = new App({ ursula, answer: () => ReadableStream.from(TEA) });
+  await app.start({ ursula }).setMessages(app.stream, [messageOf("assistant", "Hi")]);
+  restore = await app.backUp();
+  const change = { type: "question", id: "a", message: messageOf("user", "A") };
+  assert.equal((await app.post(change)).status, 200);
+  await app.shows("Hi | A | Tea | ready");
+});
