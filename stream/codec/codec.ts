@@ -31,6 +31,7 @@
  * | 12 | A worker can choose the pause after a failure, keep it from counting as an attempt, or give the event up. An append can wait for a time, and `resume` also lets go of those that are held. A copy can begin at any position, with a snapshot or a stored state, and subscriptions can take its messages as processed. |
  * | 13 | The failure of an event that a limit has deleted meanwhile doesn't count for the next event. |
  * | 14 | A claim can prefer groups and a folder. A lease doesn't go on in its group after a stream that it hasn't finished. A dead letter is open or resolved. Subscriptions count the events that are deleted unprocessed. |
+ * | 15 | An open dead letter is also lost with its dead-letter stream, or if a snapshot replaces its event. The pause of a retry ends if the retry is discarded or its event deleted. |
  *
  * @module
  */
@@ -43,7 +44,7 @@ import { CborWriter } from "./cbor.ts";
 import { HeaderReader, malformed } from "./fields.ts";
 
 /** Newest command version that this release supports. */
-export const COMMAND_VERSION = 14;
+export const COMMAND_VERSION = 15;
 
 /** Oldest supported command version. All commands except `use_version` are encoded with it. */
 export const COMMAND_VERSION_FIRST = 1;
@@ -78,6 +79,8 @@ export const SINCE = {
   folderTurns: 14,
   letterStatus: 14,
   countingLosses: 14,
+  countingLostLetters: 15,
+  endingRetryPauses: 15,
 } as const;
 
 /** Commands that do something else since command version 6. */
@@ -121,7 +124,7 @@ const CHANGED_IN_10 = new Set<Command["type"]>([
 export function versionFor(command: Command): number {
   if (command.type === "subscribe") return SINCE.subscriptionReserve;
   if (command.type === "open_cursors" || command.type === "relink_cursors") {
-    return SINCE.countingLosses;
+    return SINCE.countingLostLetters;
   }
   if (command.type === "offer_streams" || (command.type === "lease" && command.groups)) {
     return SINCE.folderTurns;

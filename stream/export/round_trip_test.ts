@@ -166,7 +166,7 @@ Deno.test("GroupState.import() restores the live objects as they were when the e
     steps: fc.noBias(history()),
     extras: fc.noBias(fc.array(extras, { minLength: 64, maxLength: 64 })),
     feature: feature(),
-    version: fc.noBias(fc.constantFrom(1, 4, 6, 8, 10, 10, 10, 12, 12, 12, 14, 14, 14)),
+    version: fc.noBias(fc.constantFrom(1, 4, 6, 8, 10, 10, 10, 12, 12, 12, 14, 14, 15, 15)),
     recoverAt: fc.noBias(fc.nat(120)),
     /** Number of steps during each export. */
     overlap: fc.integer({ min: 2, max: 9 }),

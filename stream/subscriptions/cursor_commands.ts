@@ -13,7 +13,7 @@ import type { Stream } from "../stream.ts";
 import { copyText } from "../text.ts";
 import type { StreamKey } from "../types.ts";
 import { configureQueue, type Cursor, CursorSet, isAhead, moveTo, offered } from "./cursor_set.ts";
-import { settleRisks } from "./losses.ts";
+import { loseIdleLetters, settleRisks } from "./losses.ts";
 import { Pattern } from "./pattern.ts";
 import { ackOne, offerOne } from "./queue_commands.ts";
 import { dropStrays, takeOver, unlessLinked } from "./strays.ts";
@@ -49,7 +49,7 @@ export function applyOpenCursors(state: GroupData, command: CommandOf<"open_curs
   if (state.commandVersion >= SINCE.failureTracking && cursorSet.deadLetters !== deadLetters) {
     cursorSet.queue?.forgetAll();
     // Without a stream, letters stay open, because the next deploy can bring the same one back.
-    if (deadLetters && cursorSet.deadLetters) cursorSet.queue?.letters.resolveIdle();
+    if (deadLetters && cursorSet.deadLetters) loseIdleLetters(state, cursorSet);
   }
   // The home group has forgotten what it knew, because its leases are others now.
   if (hadQueue !== (parallel !== undefined) && cursorSet.open > 0) {

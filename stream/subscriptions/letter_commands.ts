@@ -122,13 +122,15 @@ export function applyChangeLetters(
       letters.setRetried(letter, true);
       queueRetry(state, cursorSet, queue, stream, letter);
     } else {
-      // Its stream still exists, so retention has taken the letter, and nobody has decided about it.
-      const hasExpired = action === "forget" &&
-        letters.get(stream, to)?.place.incarnation === place.incarnation;
-      if (hasExpired) addLoss(cursorSet, stream.key, 1, state.stampMs);
+      // Before version 15, a letter only counted as lost if its dead-letter stream still existed.
+      const isLost = action === "forget" && (state.commandVersion >= SINCE.countingLostLetters ||
+        letters.get(stream, to)?.place.incarnation === place.incarnation);
+      if (isLost) addLoss(cursorSet, stream.key, 1, state.stampMs);
       letters.resolve(stream, to);
       ends.get(stream)?.delete(to);
-      if (found === "queued") keepRetries(cursorSet, queue, stream, (retry) => retry.to !== to);
+      if (found === "queued") {
+        keepRetries(state, cursorSet, queue, stream, (retry) => retry.to !== to);
+      }
     }
     return found;
   });

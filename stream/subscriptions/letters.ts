@@ -69,9 +69,13 @@ export class Letters {
   }
 
   /** Resolves all letters, except those whose retry has yet to end. */
-  resolveIdle(): void {
+  resolveIdle(onResolved: (stream: Stream) => void): void {
     for (const [stream, letters] of this.open) {
-      for (const { to, isRetried } of letters.values()) if (!isRetried) this.resolve(stream, to);
+      for (const { to, isRetried } of letters.values()) {
+        if (isRetried) continue;
+        this.resolve(stream, to);
+        onResolved(stream);
+      }
     }
   }
 

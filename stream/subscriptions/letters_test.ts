@@ -140,3 +140,42 @@ Deno.test("events count as lost since command version 14, also before a backfill
     }
   }
 });
+
+Deno.test("since command version 15, an open letter is lost with its dead-letter stream or a snapshot", () => {
+  const object = { number: 9, term: 3, length: 20 };
+  const place = { incarnation: "", offset: 0 };
+  for (const [version, lost] of [[14, undefined], [15, 3]] as const) {
+    const given = new Given(version, 4);
+    for (const from of [0, 1, 2]) given.giveUp(from);
+    given.run({ type: "publish", key: KEY, offset: 1, contentType: "a/b", object, digest: "d" });
+    const events = given.letters.slice(0, 2);
+    given.run({ type: "change_letters", ...OWN, action: "forget", place, events });
+    assert.deepEqual(given.states, ["gone", "resolved", "open"]);
+    const parallel = { concurrency: 1, deadLetters: "dead/other" };
+    given.run({ type: "open_cursors", ...OWN, revision: 2, home: 0, links: [KEY], parallel });
+    assert.equal(given.cursorSet.loss?.messages, lost);
+  }
+});
+
+Deno.test("since command version 15, the pause of a retry ends with that retry", () => {
+  for (const [version, free] of [[14, 0], [15, 1]] as const) {
+    for (const isDiscarded of [true, false]) {
+      const given = new Given(version, 2);
+      given.giveUp(0);
+      given.change("retry");
+      given.work(0, { as: "failed", pauseMs: 3_600_000, isUncounted: true });
+      if (isDiscarded) given.change("discard");
+      else given.run({ type: "trim", cuts: [{ ...given.stream, to: 1 }] });
+      assert.equal(given.cursorSet.queue?.free.size, free);
+    }
+  }
+});
+
+Deno.test("discarding a retry doesn't end the pause of a later event", () => {
+  const given = new Given(15, 2);
+  given.giveUp(0);
+  given.work(1, { as: "failed", until: 2, pauseMs: 3_600_000, isUncounted: true });
+  given.change("retry");
+  given.change("discard");
+  assert.equal(given.cursorSet.queue?.free.size, 0);
+});

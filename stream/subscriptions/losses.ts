@@ -21,6 +21,7 @@ import type { StreamKey } from "../types.ts";
 import { addRisk, type CursorSet } from "./cursor_set.ts";
 import { beginningFor } from "./cursor_table.ts";
 import { countBetween } from "./message_counts.ts";
+import type { Retry } from "./queue.ts";
 import { retryOf } from "./retries.ts";
 
 /** A worker reads a little after its claim, and so also gets the events of this time. */
@@ -35,11 +36,7 @@ export function countLosses(state: GroupData, stream: Stream, position: number):
       loseRange(state, cursorSet, stream, from, Math.min(to, position), generation);
     const { queue } = cursorSet, cursor = cursorSet.cursors.get(stream);
     const claimedBy = cursor?.claimedBy ?? 0;
-    const retry = queue && claimedBy !== 0 ? retryOf(queue, stream, claimedBy) : undefined;
-    if (retry !== undefined) lose(retry.from, retry.to, claimedBy);
-    for (const { from, to } of queue?.letters.of(stream) ?? []) {
-      if (to !== retry?.to) lose(from, to, 0);
-    }
+    const retry = loseLetters(state, cursorSet, stream, position);
     const from = cursor?.position ?? beginningFor(cursorSet, stream) ?? stream.tail;
     const isClaimed = cursor !== undefined && claimedBy !== 0 &&
       (queue === undefined ? claimedBy === cursorSet.generation : retry === undefined);
@@ -49,6 +46,43 @@ export function countLosses(state: GroupData, stream: Stream, position: number):
     lose(from, readTo, claimedBy);
     lose(readTo, stream.tail, 0);
   }
+}
+
+/** Call this before a client's snapshot replaces messages. Workers get it instead of the other events. */
+export function countLostLetters(state: GroupData, stream: Stream, position: number): void {
+  if (state.commandVersion < SINCE.countingLostLetters || state.cursorSets.size === 0) return;
+  for (const cursorSet of state.cursorSets.of(stream)) {
+    state.cursorSets.touch(cursorSet);
+    loseLetters(state, cursorSet, stream, position);
+  }
+}
+
+/** The subscription has another dead-letter stream, so nobody can retry its open letters any more. */
+export function loseIdleLetters(
+  { commandVersion, stampMs }: GroupData,
+  cursorSet: CursorSet,
+): void {
+  cursorSet.queue?.letters.resolveIdle(({ key }) => {
+    if (commandVersion >= SINCE.countingLostLetters) addLoss(cursorSet, key, 1, stampMs);
+  });
+}
+
+/** Counts the open letters before a position. Returns the retry that a worker has, if any. */
+function loseLetters(
+  state: GroupData,
+  cursorSet: CursorSet,
+  stream: Stream,
+  position: number,
+): Retry | undefined {
+  const lose = ({ from, to }: Pick<Retry, "from" | "to">, generation: number): void =>
+    loseRange(state, cursorSet, stream, from, Math.min(to, position), generation);
+  const { queue } = cursorSet, claimedBy = cursorSet.cursors.get(stream)?.claimedBy ?? 0;
+  const retry = queue && claimedBy !== 0 ? retryOf(queue, stream, claimedBy) : undefined;
+  if (retry !== undefined) lose(retry, claimedBy);
+  for (const letter of queue?.letters.of(stream) ?? []) {
+    if (letter.to !== retry?.to) lose(letter, 0);
+  }
+  return retry;
 }
 
 /** @param generation the one that may have read these events, or 0 */

@@ -138,9 +138,10 @@ function noteResult(
  * or the oldest messages instead, and process them a second time.
  */
 export function dropDeletedRetries(
-  { cursorSets, commandVersion }: GroupData,
+  state: GroupData,
   stream: Stream,
 ): void {
+  const { cursorSets, commandVersion } = state;
   if (commandVersion < SINCE.droppingDeletedRetries || cursorSets.size === 0) return;
   for (const cursorSet of cursorSets.of(stream)) {
     const { queue } = cursorSet;
@@ -156,6 +157,7 @@ export function dropDeletedRetries(
     }
     // One that a worker has ends when the worker gives it back.
     keepRetries(
+      state,
       cursorSet,
       queue,
       stream,
@@ -166,18 +168,31 @@ export function dropDeletedRetries(
 
 /** Removes the other retries of a stream. No worker may have them. */
 export function keepRetries(
+  state: GroupData,
   cursorSet: CursorSet,
   queue: Queue,
   stream: Stream,
   stays: (retry: Retry) => boolean,
 ): void {
-  const rest = queue.retries.get(stream)?.filter(stays) ?? [];
-  if (rest.length > 0) {
-    queue.retries.set(stream, rest);
-    return;
-  }
-  queue.retries.delete(stream);
+  const retries = queue.retries.get(stream) ?? [], rest = retries.filter(stays);
+  if (rest.length > 0) queue.retries.set(stream, rest);
+  else queue.retries.delete(stream);
   const cursor = cursorSet.cursors.get(stream);
-  const isIdle = cursor?.claimedBy === 0 && cursor.position >= stream.tail;
-  if (isIdle) enqueue(cursorSet, queue, stream, cursor);
+  if (cursor?.claimedBy !== 0) return;
+  const endsPause = state.commandVersion >= SINCE.endingRetryPauses && rest[0] !== retries[0] &&
+    isPausedByRetry(queue, stream);
+  if (endsPause) {
+    queue.leave(stream);
+    queue.troubles.delete(stream);
+  }
+  const isIdle = rest.length === 0 && cursor.position >= stream.tail;
+  if (isIdle || endsPause) enqueue(cursorSet, queue, stream, cursor);
+  if (endsPause && !isIdle) state.cursorSets.begin(cursorSet, state.index);
+}
+
+/** The pause that a retry asks for names no event, and counts as no attempt. */
+function isPausedByRetry({ troubles }: Queue, stream: Stream): boolean {
+  const trouble = troubles.get(stream);
+  return trouble?.decision === "pause" && trouble.end === undefined &&
+    trouble.failures + trouble.expiries === 0;
 }

@@ -14,6 +14,7 @@ import { StreamLog } from "../hot/log.ts";
 import type { Outcome, StreamSnapshot } from "../outcomes.ts";
 import { isBoundary, noneKnown } from "../read/boundaries.ts";
 import { earliestOf, factsOf, rareOf, refuse, Stream, updateSize } from "../stream.ts";
+import { countLostLetters } from "../subscriptions/losses.ts";
 import { dropDeletedRetries } from "../subscriptions/retries.ts";
 import { copyText } from "../text.ts";
 
@@ -74,6 +75,7 @@ export function applyPublish(state: GroupData, command: PublishSnapshot): Outcom
   if (!adoptObject(state, object)) return { ok: "condemned" };
   state.cold.forgetFolded(stream);
   state.cold.setSpare(stream, undefined);
+  countLostLetters(state, stream, offset);
   publishSnapshot(state, stream, { ...object, offset, contentType, digest });
   const rare = rareOf(stream);
   if (rare.ttlSeconds !== undefined) rare.touchedMs = state.stampMs;

@@ -13,6 +13,8 @@ export interface FeatureWorld {
   readonly draining: boolean;
   /** Whether the clock of a machine has been wrong, which can delay limits of age. @default false */
   readonly hadWrongClock?: boolean;
+  /** Set once a user has deleted a dead-letter stream, whose open letters are then lost. */
+  mayLoseLetters?: boolean;
   /** Whether the cluster has begun with the previous command version. @default false */
   readonly wasOlder?: boolean;
   /** Ends the run with an error that can't be thrown. */

@@ -82,6 +82,7 @@ export function givenUpEvents(scene: Scene, id: string): Trait {
 
   async function deleteForAWhile(): Promise<void> {
     if (!random.chance(DELETE_CHANCE)) return;
+    world.mayLoseLetters = true;
     const owner = new Caller(world, "owner");
     owner.incarnation = (await letters.info())?.incarnation;
     await unless(/incarnation_mismatch/, owner.ursula.stream(letters.name).delete());

@@ -36,6 +36,7 @@ export class FeatureRun implements FeatureWorld {
   readonly trace: Trace;
   readonly receiver: Receiver;
   hadWrongClock = false;
+  mayLoseLetters = false;
   readonly #world: World;
   readonly #random: SimRandom;
   readonly #features: readonly Feature[];
@@ -137,8 +138,10 @@ export class FeatureRun implements FeatureWorld {
       const response = await new Caller(this, "operator").connect([url]).send("/__ursula/health");
       const health = response.text();
       // Limits don't wait for workers.
-      const hasLost = this.#features.some((feature) => feature === FEATURES["limits"]) &&
-        health.includes("subscriptions have lost events");
+      const has = (name: string) => this.#features.some((feature) => feature === FEATURES[name]);
+      const mayLose = has("limits") || this.mayLoseLetters ||
+        (has("snapshots") && has("deciding_workers"));
+      const hasLost = mayLose && health.includes("subscriptions have lost events");
       if (!hasLost && !health.includes("Everything works")) {
         throw new Violation("calm", `${url}: ${health}`);
       }

@@ -164,12 +164,18 @@ class Subscriber {
     if (!scene.world.draining && scene.random.chance(NAP_CHANCE)) await scene.pause(NAP_MS_MAX);
   };
 
-  readonly onError = (error: unknown): void => {
+  /** A clock that jumps ahead ends the time for which a fold keeps dead letters. */
+  get #mayLose(): boolean {
     const { world, histories } = this.#scene;
+    const mayLoseLetters = world.mayLoseLetters || histories.some(({ published }) => published > 0);
+    return world.hadWrongClock || (mayLoseLetters && this.#id === "deciding") ||
+      histories.some(({ wasLimited }) => wasLimited);
+  }
+
+  readonly onError = (error: unknown): void => {
+    const { world } = this.#scene;
     if (error instanceof Violation) world.fail(error);
-    // A clock that jumps ahead can end the time for which a dead letter is kept.
-    const mayLose = world.hadWrongClock || histories.some(({ wasLimited }) => wasLimited);
-    if (hasCode(error, "events_lost") && !mayLose) {
+    if (hasCode(error, "events_lost") && !this.#mayLose) {
       world.fail(new Violation("features", `${this.#id} has no retention, but: ${error.message}`));
     }
   };
@@ -181,10 +187,7 @@ class Subscriber {
     if (info === undefined) {
       throw new Violation("features", `the subscription ${this.#id} is gone`);
     }
-    // A clock that jumps ahead ends the time for which a fold keeps dead letters.
-    const mayLose = world.hadWrongClock ||
-      this.#scene.histories.some(({ wasLimited }) => wasLimited);
-    if (info.lost < lostBefore || (info.lost > 0 && !mayLose)) {
+    if (info.lost < lostBefore || (info.lost > 0 && !this.#mayLose)) {
       throw new Violation(
         "features",
         `${this.#id} has lost ${lostBefore}, then ${info.lost} events`,
