@@ -72,7 +72,11 @@ export function missingPermissionFor(
   const buckets = keys.map(bucketOf);
   if (pattern !== undefined) buckets.push(...bucketsOf(pattern));
   const missing = "does not cover the buckets of all streams of the subscription";
-  if (!buckets.every((bucket) => coversBucket(credentials, bucket))) return missing;
+  const uncovered = buckets.find((bucket) => !coversBucket(credentials, bucket));
+  if (uncovered === DEFAULT_BUCKET && pattern?.endsWith("/**")) {
+    return `${missing}: a/** also matches the stream a in ${DEFAULT_BUCKET}, unlike a/*/**`;
+  }
+  if (uncovered !== undefined) return missing;
   // Clients can choose the wake stream, so their users may not know of it.
   if (wakeStream === undefined || coversBucket(credentials, bucketOf(wakeStream))) return undefined;
   return `${missing}: its wake stream is in the bucket ${bucketOf(wakeStream)}`;

@@ -24,6 +24,7 @@ class Given {
   open = 0;
   most = 0;
   readonly clock: SimClock;
+  #claim: Record<string, unknown> = {};
   #plane: GivenPlane | undefined;
 
   constructor(clock = new SimClock()) {
@@ -32,7 +33,8 @@ class Given {
 
   async start(settings: object): Promise<void> {
     const send = async ({ body }: WebhookRequest) => {
-      const { streams } = JSON.parse(new TextDecoder().decode(body));
+      const { streams, ...claim } = JSON.parse(new TextDecoder().decode(body));
+      this.#claim = claim;
       assert.equal(streams.length, 1);
       const [{ path: stream }] = streams;
       this.sent.push({ stream, ms: this.clock.monotonicMs() });
@@ -53,6 +55,16 @@ class Given {
     const text = await response?.text();
     assert.equal(response?.status, status, text);
     return text === "" ? undefined : JSON.parse(text ?? "");
+  }
+
+  /** Calls back for the last webhook. Returns the status. */
+  async callBack(fields: object): Promise<number | undefined> {
+    const { wake_id, generation, callback_token } = this.#claim;
+    const headers = { ...JSON_TYPE, authorization: `Bearer ${callback_token}` };
+    const body = JSON.stringify({ wake_id, generation, acks: [], ...fields });
+    const response = await this.#plane?.ask("POST", `${SUBSCRIPTION}/callback`, body, headers);
+    await response?.text();
+    return response?.status;
   }
 
   /** Appends a message to each chat. */
@@ -225,3 +237,25 @@ Deno.test("an event that ends the receiver's process doesn't keep others waiting
   assert.ok(await isGivenUp());
   await given.end();
 });
+
+for (const heartbeats of [3, 9]) {
+  Deno.test(`a job with ${heartbeats} heartbeats outlasts the timeout of its webhook`, async () => {
+    const given = new Given();
+    await given.start({ concurrency: 5 });
+    given.respond = async () => {
+      await given.pause(30_000);
+      return { failure: "timeout", detail: "no complete response within 30 s" };
+    };
+    await given.write("a");
+    for (let beat = 0; beat < heartbeats; beat++) {
+      await given.clock.run(9_000);
+      assert.equal(await given.callBack({ done: false }), 200);
+    }
+    await given.clock.run(8_000);
+    const acks = [{ stream: "chats/a", offset: "8".padStart(20, "0") }];
+    assert.equal(await given.callBack({ done: true, acks }), 200);
+    await given.clock.run(MINUTE_MS);
+    assert.deepEqual([given.sent.length, await given.pending()], [1, []]);
+    await given.end();
+  });
+}

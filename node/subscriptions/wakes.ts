@@ -1,6 +1,6 @@
 import type { CommandResult, Group, Unavailable } from "../../group/mod.ts";
 import { isDelivered, type WebhookResult } from "../../io/egress/mod.ts";
-import type { Clock } from "../../io/mod.ts";
+import { type Clock, pause } from "../../io/mod.ts";
 import type { GroupAccess } from "../../shard/mod.ts";
 import {
   DELIVERIES,
@@ -45,6 +45,8 @@ interface Sent {
   open: number;
   /** When the receiver last accepted a webhook. */
   acceptedMs: number;
+  /** The replica of the home group, once it has sent webhooks with a lease each. */
+  home?: Group;
 }
 
 /**
@@ -89,6 +91,7 @@ export class Wakes {
       const view = viewOf(subscription);
       once(id, () => this.#wake(view, nowMs));
     } else if (failures === 0 || this.#sentTo(id).open === 0) {
+      this.#sentTo(id).home = group;
       // After a failure, one request shows whether the receiver is back.
       once(id, () => this.#sendAll(id, () => group.leads && !isHeldBack()));
     }
@@ -191,9 +194,11 @@ export class Wakes {
     const beganMs = clock.monotonicMs();
     this.counts.wakes++;
     const result = await delivery.send(work);
+    const isSlow = "failure" in result && result.failure === "timeout" &&
+      await this.#isAtWork(subscription);
     // The lease runs out.
     if (signal.aborted) return undefined;
-    if (!isUnavailable(result) && isDelivered(result)) {
+    if (!isUnavailable(result) && (isSlow || isDelivered(result))) {
       this.counts.delivered++;
       sent.acceptedMs = clock.monotonicMs();
       const isDone = saysDone(result);
@@ -227,6 +232,22 @@ export class Wakes {
       await subscriptions.leases.acknowledge(id, lease, [], end ?? { as: "done" });
     }
     return undefined;
+  }
+
+  /**
+   * Whether the receiver of a webhook that has timed out extends or ends its lease within half that lease.
+   * Taking the stream back would repeat a long job for ever.
+   */
+  async #isAtWork(subscription: SubscriptionView): Promise<boolean> {
+    const { subscriptions, clock, signal } = this.#options;
+    const { id, generation, settings } = subscription, lease = leaseOf(subscription);
+    if (lease === undefined) return false;
+    const { home } = this.#sentTo(id);
+    const endMs = () => home?.state.subscriptions.get(id)?.leases.get(generation)?.untilMs;
+    await subscriptions.leases.acknowledge(id, lease, []);
+    const before = endMs();
+    if (before !== undefined) await pause(clock, settings.leaseMs / 2, signal);
+    return endMs() !== before;
   }
 
   #sentTo(id: string): Sent {
