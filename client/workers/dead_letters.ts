@@ -11,7 +11,7 @@ import { Stream } from "../resources/stream.ts";
 import type { Connection } from "../transport/connection.ts";
 import type { RequestOptions } from "../transport/request.ts";
 import { eventId } from "./event_id.ts";
-import type { SubscriptionJson } from "./info.ts";
+import { type SubscriptionJson, WITHOUT_STREAMS } from "./info.ts";
 
 /** An event that was given up. */
 export interface FailedEvent<T = unknown> {
@@ -92,7 +92,7 @@ export async function* failedEvents<T>(
   options: FailedOptions,
 ): AsyncGenerator<FailedEvent<T>, void, void> {
   const { signal } = options;
-  const found = await connection.json<SubscriptionJson>(path, { signal });
+  const found = await connection.json<SubscriptionJson>(path, { query: WITHOUT_STREAMS, signal });
   if (!found.dead_letter_stream) return;
   // A server without `messages_lost` is too old for the `failed` route.
   const letters = found.messages_lost === undefined
@@ -137,12 +137,15 @@ async function* storedLetters(
 }
 
 /** @param path path of the subscription */
-export function retryEvents(
+export async function retryEvents(
   connection: Connection,
   path: string,
   options: RetryEventsOptions,
 ): Promise<Retried> {
-  return changeLetters(connection, `${path}/retry`, { replay: options.replay }, options);
+  if (typeof options !== "object" || "id" in options) {
+    throw new TypeError("retry() runs all open dead letters, and takes no id");
+  }
+  return await changeLetters(connection, `${path}/retry`, { replay: options.replay }, options);
 }
 
 /** @param path path of the subscription */

@@ -22,7 +22,7 @@ export function lossSince(reported: number | undefined, loss: LossJson): UrsulaE
   const count = messages_lost - (reported ?? 0);
   if (!at || count <= 0 || Date.now() - Date.parse(at) > LOSS_AGE_MS_MAX) return undefined;
   const message =
-    `retention has deleted ${count} of the subscription's events before a worker got ` +
-    `them, most recently in ${stream} at ${at}`;
+    `retention has deleted ${count} of the subscription's events or their dead letters ` +
+    `before they were processed, most recently in ${stream} at ${at}`;
   return new UrsulaError("events_lost", message);
 }

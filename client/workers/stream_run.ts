@@ -114,7 +114,7 @@ export class StreamRun {
 
   /** Finds the output, and skips the events that it has answers for. Returns why there is none. */
   async #openOutput(output: Output): Promise<Thrown | undefined> {
-    const { path, acked_offset, retry } = this.#pending;
+    const { path, acked_offset, retry, attempt, last_error } = this.#pending;
     // A retried dead letter has a position of its own in the output.
     const key = pathsOf(retry ? `${path}/${acked_offset}` : path).flat;
     try {
@@ -126,6 +126,11 @@ export class StreamRun {
     const [answered = "", incarnation] = this.#target.position.split("~");
     // The acknowledged offset can be higher, because an event that was given up has no answer.
     if (incarnation !== this.#job.incarnation || answered <= this.#offset) return;
+    if (attempt === 1 && !retry && !last_error) {
+      const message = `skipped events of ${path}, because the output has their results already: ` +
+        "if several subscriptions read this stream, give each its own output";
+      reportTo(this.#claim.options, new Error(message));
+    }
     if (this.#pending.replay) this.#answeredTo = answered;
     else this.#moveTo(answered);
   }
@@ -247,8 +252,15 @@ export class StreamRun {
       const cutoff = this.#claim.worker?.cutoff;
       await this.#job.check(cutoff);
       const position = `${slice.offset}~${this.#job.incarnation}`;
-      const stored = storeResults(target, position, results, cutoff);
-      // If another worker was faster, or the output was deleted, it is opened again.
+      const store = (to: Target) => storeResults(to, position, results, cutoff);
+      const stored = store(target).catch(async (error) => {
+        const { processor, options: { output }, lost } = this.#claim;
+        if (!processor.isPerEvent || !output || !hasCode(error, "stream_not_found")) throw error;
+        // The output has expired during the call, whose side effects must not be repeated.
+        const created = await targetOf(this.#input, output, target.key, this.#job, cutoff ?? lost);
+        return await store({ ...created, position: "-1" });
+      });
+      // If another worker was faster, the output is opened again.
       this.#target = await ignoreErrors(["input_mismatch", "stream_not_found"], stored);
       return this.#target ? this.#complete(slice) : "read";
     } catch (reason) {
@@ -277,7 +289,14 @@ export class StreamRun {
     // What is too much for a size limit or a rate limit can pass singly.
     const isTooMuch = !isSingle &&
       (origin === "output" ? hasStatus(reason, 413) : isRetryable(reason));
-    if (!isTooMuch && !decision && !this.#isEventsFault(reason, origin)) throw reason;
+    if (!isTooMuch && !decision && !this.#isEventsFault(reason, origin)) {
+      const { worker, processor, options } = this.#claim;
+      // A worker retries this without counting attempts, so nothing else would show it.
+      const isHidden = worker && processor.isPerEvent && origin === "handler" &&
+        isRetryable(reason);
+      if (isHidden) reportTo(options, reason);
+      throw reason;
+    }
     // A handler that asks for a delay must not be called again at once.
     if (!isSingle && decision?.retry_after_ms === undefined) {
       this.#pacing.noteFailure(slice);

@@ -378,3 +378,21 @@ async def test_events_that_retention_deletes_during_a_lease_count_as_lost(
         await finished(subscription)
     assert seen == ["a", "c"]
     await eventually(is_counted)
+
+
+async def test_an_output_that_is_deleted_during_an_event_does_not_repeat_it(
+    ursula: AsyncUrsula, bucket: str
+) -> None:
+    calls: list[int] = []
+    output = ursula.stream(f"{bucket}/out")
+
+    async def handle(event: AsyncEvent[int]) -> int:
+        calls.append(event.message)
+        if len(calls) == 1:
+            await output.delete()
+        return event.message
+
+    subscription = await subscribe(ursula, bucket, {"a": [1, 2]}, lease=LONG)
+    async with background(subscription.consume(handle, output=output)):
+        await finished(subscription)
+    assert calls == await content(output) == [1, 2]

@@ -270,3 +270,39 @@ Deno.test("consume() refuses what would never process an event", async () => {
     await assert.rejects(subscription.consume(() => {}, { concurrency, signal }), RangeError);
   }
 });
+
+Deno.test("an output that is deleted during an event doesn't repeat it", async () => {
+  const { subscription } = await given("vanishing", 2);
+  const stop = new AbortController(), output = ursula.stream("vanishing-out/all");
+  const calls: number[] = [];
+  await subscription.consume<number>(async ({ message }) => {
+    if (calls.push(message) === 1) await output.delete();
+    if (message === 1) stop.abort();
+    return message;
+  }, { output, signal: stop.signal });
+  assert.deepEqual([calls, (await output.last(5)).messages], [[0, 1], [0, 1]]);
+});
+
+Deno.test("a worker reports that another subscription has answered its events", async () => {
+  const { subscription, add } = await given("shared-output", 0);
+  const second = ursula.subscription("shared-output-2"), errors: unknown[] = [];
+  await second.create({ pattern: "shared-output/*" });
+  await add("kim", [1]);
+  const options = {
+    output: "shared-output-out/all",
+    onError: (error: unknown) => errors.push(error),
+  };
+  for (const worker of [subscription, second]) {
+    await eventually(async () => {
+      const wake = await worker.claim();
+      await wake?.consume(() => "done", options);
+      return wake !== undefined;
+    }, "there is a claim");
+  }
+  assert.equal(errors.length, 1);
+  assert.match(String(errors[0]), /its own output/);
+});
+
+Deno.test("retry() refuses an id, instead of running all letters", async () => {
+  await assert.rejects(ursula.subscription("any").retry("an-id" as never), TypeError);
+});

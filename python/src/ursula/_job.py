@@ -134,6 +134,12 @@ class Job:
         if self._pending.is_replay:
             self._answered_to = answered
             return False
+        if self._pending.attempt == 1 and not (self._pending.is_retry or self._pending.last_error):
+            log.warning(
+                "skipped events of %s, because the output has their results already: "
+                "if several subscriptions read this stream, give each its own output",
+                name,
+            )
         self._go_to(answered)
         return True
 
@@ -244,9 +250,17 @@ class Job:
         if not self._target or events.offset <= self._answered_to:
             return True
         await self._cancellation.check()
+        target, position = self._target, f"{events.offset}~{events.incarnation}"
         with ignoring("input_mismatch", "stream_not_found"):
-            await self._target.store(result, f"{events.offset}~{events.incarnation}")
-            return True
+            with ignoring("stream_not_found"):
+                await target.store(result, position)
+                return True
+            if self._routine.processor.is_per_event:
+                # The output has expired during the call, whose side effects must not be repeated.
+                target = await Target.find(target.stream, target.input_path, self._cancellation)
+                self._target, target.position = target, "-1"
+                await target.store(result, position)
+                return True
         # Somebody else has stored an answer, or deleted the output.
         self._target = None
         return False

@@ -66,7 +66,7 @@ async def _run_streams(lease: Lease, routine: Routine) -> None:
             for pending in waiting:
                 await Job(lease, own, pending).run()
         except Exception as error:
-            if lease.is_lost or not (routine.processor.isolates_failures or own.is_stopping()):
+            if lease.is_lost or not (routine.processor.is_per_event or own.is_stopping()):
                 raise
             errors.append(error)
 

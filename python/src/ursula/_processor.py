@@ -35,8 +35,8 @@ class CallContext:
 class Processor(Protocol):
     """A program's handler, as the engine calls it."""
 
-    isolates_failures: bool
-    """Whether a failure must leave the calls for other streams running."""
+    is_per_event: bool
+    """Whether this is `consume()`, which never repeats a finished call if it can help it."""
     batch_size: int | None
     """The most events in a call. None for a whole page."""
     max_bytes: int | None
@@ -51,7 +51,7 @@ class EventProcessor(Processor):
 
     def __init__(self, handler: AsyncEventHandler[Any], on_snapshot: OnSnapshot | None) -> None:
         check_handler(handler)
-        self.isolates_failures = True
+        self.is_per_event = True
         self.batch_size = 1
         self.max_bytes = READ_AHEAD_BYTES
         self.takes_snapshots = on_snapshot is not None
@@ -80,7 +80,7 @@ class BatchProcessor(Processor):
         check_handler(handler)
         if size is not None and not (isinstance(size, int) and size >= 1):
             raise ValueError(f"batch_size must be a whole number from 1, but is {size!r}")
-        self.isolates_failures = False
+        self.is_per_event = False
         self.batch_size = size
         self.max_bytes = size and min(READ_AHEAD_BYTES + size * EVENT_BYTES, BATCH_BYTES_MAX)
         self.takes_snapshots = True

@@ -22,7 +22,8 @@ def report_loss(subscription: str, fields: dict[str, Any], reported: int) -> Non
     count, time = fields.get("messages_lost", 0) - reported, fields.get("last_lost_at")
     if count > 0 and time and datetime.now(UTC) - datetime.fromisoformat(time) <= LOSS_AGE_MAX:
         message = (
-            f"retention has deleted {count} of the events of {subscription} before a worker "
-            f"got them, most recently in {fields.get('last_lost_stream')} at {time}"
+            f"retention has deleted {count} of the events of {subscription} or their dead "
+            "letters before they were processed, "
+            f"most recently in {fields.get('last_lost_stream')} at {time}"
         )
         report(UrsulaError("events_lost", message))
