@@ -6,10 +6,9 @@
  */
 
 import { hasCode, type Stream, type Ursula } from "@ursula/client";
-import type { UIMessageChunk } from "ai";
 import { withUniqueId } from "./changes.ts";
 import { INTERRUPTED, isData, type Item, streamOfAttempt } from "./chunks.ts";
-import { endedOf, endingOf } from "./endings.ts";
+import { endedOf } from "./endings.ts";
 import { isGone } from "../errors.ts";
 import { OUTAGE_MS_MAX } from "./lifecycle.ts";
 import {
@@ -20,6 +19,7 @@ import {
   type Ending,
   readChat,
 } from "./log.ts";
+import type { ModelCall } from "./model_call.ts";
 import { pause } from "../pause.ts";
 import { settle } from "./tools.ts";
 
@@ -65,24 +65,13 @@ export class AttemptStream {
    * @returns why the answer is incomplete
    */
   async write(
-    answer: () => Promise<AsyncIterable<UIMessageChunk>>,
-    errorText: (error: unknown) => string,
+    call: ModelCall,
     incarnation: string | undefined,
     stop: AbortController,
   ): Promise<Ending | undefined> {
     let ending: Ending | undefined;
     async function* texts(): AsyncGenerator<string> {
-      try {
-        for await (const chunk of await answer()) {
-          ending = endingOf(chunk);
-          if (chunk.type !== "error") yield JSON.stringify(chunk);
-          if (ending) return;
-        }
-      } catch (error) {
-        if (stop.signal.aborted) return;
-        console.error(error);
-        ending = { reason: "failed", text: errorText(error) };
-      }
+      for await (const item of call.items()) yield JSON.stringify(item);
     }
 
     const written = new AbortController();
@@ -95,7 +84,7 @@ export class AttemptStream {
         retryMs: OUTAGE_MS_MAX,
       });
       await stream.append(texts(), { signal: stop.signal });
-      if (stop.signal.aborted) ending = INTERRUPTED;
+      ending = stop.signal.aborted ? INTERRUPTED : call.ending;
     } catch (error) {
       if (!stop.signal.aborted && !isOver(error)) console.error(error);
       ending = hasCode(error, "payload_too_large") ? TOO_LARGE : INTERRUPTED;

@@ -157,6 +157,20 @@ export function stepsOf(chat: Conversation, change: Change): Step[] {
   return [{ event: { type: "change", id, ...splice }, asks }];
 }
 
+/** Returns the entry for a message of `addMessage()`. No page can send its id. */
+export function addedMessage(message: UIMessage): Queued {
+  return { id: `:${message.id}`, message, asks: false };
+}
+
+/** Returns the index of the last message, apart from the backend's additions behind it. */
+export function lastTurnIndex({ messages, changes }: Conversation): number {
+  const isAddition = (message: UIMessage | undefined) =>
+    message && message.role !== "user" && changes.includes(addedMessage(message).id);
+  let at = messages.length - 1;
+  while (at > 0 && isAddition(messages[at])) at--;
+  return at;
+}
+
 /** Lets a message wait for its turn. */
 export function queueStep(queued: Queued): Step {
   return { event: { type: "queue", ...queued }, asks: false };
@@ -176,7 +190,10 @@ function emptyAnswer(id: string): UIMessage {
 function effectOf(chat: Conversation, change: Change): Effect | undefined {
   if (isOutdated(chat, change)) return;
   const { messages } = chat;
-  const last = messages.at(-1);
+  const lastAt = lastTurnIndex(chat), last = messages[lastAt];
+  const additions = messages.slice(lastAt + 1).map(addedMessage);
+  // Another try of the last answer doesn't remove the reminders behind it.
+  const requeued = additions.length > 0 ? additions : undefined;
   const indexOf = (id: string) => messages.findIndex((message) => message.id === id);
   const answer = emptyAnswer(change.id);
 
@@ -189,25 +206,25 @@ function effectOf(chat: Conversation, change: Change): Effect | undefined {
     case "regenerate": {
       // A page may not know the id that the newest answer has chosen.
       const isRenamed = change.messageId === chat.attempt?.id && indexOf(change.messageId) < 0;
-      const at = isRenamed ? messages.length - 1 : indexOf(change.messageId);
+      const at = isRenamed ? lastAt : indexOf(change.messageId);
       if (at < 0) return;
       const from = messages[messages[at]?.role === "assistant" ? at : at + 1]?.id;
-      return { from, messages: [answer], asks: true };
+      return { from, messages: [answer], asks: true, ...from === last?.id && { requeued } };
     }
     case "retry":
-      if (last?.role === "user") return { messages: [answer], asks: true };
+      if (messages.at(-1)?.role === "user") return { messages: [answer], asks: true };
       if (!last || !chat.endings.has(last.id)) return;
-      return { from: last.id, messages: [throughLastTool(last)], asks: true };
+      return { from: last.id, messages: [throughLastTool(last)], asks: true, requeued };
     case "approval": {
       const { approvalId, approved, reason } = change;
-      return respond(last, (part) => {
+      return respond(messages.at(-1), (part) => {
         if (part.state !== "approval-requested" || part.approval.id !== approvalId) return;
         return { state: "approval-responded", approval: { ...part.approval, approved, reason } };
       });
     }
     case "output": {
       const { toolCallId, output = null, errorText } = change;
-      return respond(last, (part) => {
+      return respond(messages.at(-1), (part) => {
         if (part.toolCallId !== toolCallId || !needsOutput(part)) return;
         return errorText === undefined
           ? { state: "output-available", output }
@@ -241,10 +258,10 @@ export function spliceBetween(
 /** @throws {TypeError} for messages that would break all pages of the chat */
 export function checkMessages(wanted: readonly UIMessage[]): void {
   const ids = new Set(wanted.map(({ id }) => id));
-  const isValid = ({ id, parts }: UIMessage) =>
-    id && typeof id === "string" && Array.isArray(parts);
+  const isValid = ({ id, role, parts }: UIMessage) =>
+    id && typeof id === "string" && typeof role === "string" && Array.isArray(parts);
   if (ids.size < wanted.length || !wanted.every(isValid)) {
-    throw new TypeError("Each message needs parts, and an id of its own.");
+    throw new TypeError("Each message needs a role, parts, and an id of its own.");
   }
 }
 

@@ -11,7 +11,8 @@ import type { Attempt, Ending } from "./log.ts";
 /** A message of an attempt's stream. */
 export type Item =
   | UIMessageChunk
-  | { readonly type: "beat" }
+  /** Older releases skip a beat, so it can carry `Ended.rejected`. */
+  | { readonly type: "beat"; readonly rejected?: readonly string[] }
   | { readonly type: "end"; readonly ending?: Ending | undefined };
 
 /** The ending after _Stop_. */

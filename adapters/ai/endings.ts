@@ -35,6 +35,7 @@ export async function endedOf(start: UIMessage, items: readonly Item[]): Promise
   const end = items.find((item) => item.type === "end");
   let ending = end ? end.ending : INTERRUPTED;
   if (builder.error) console.error(builder.error);
+  if (isEmpty && finishReason === "content-filter") ending ??= { ...FAILED, isRejected: true };
   if (builder.error || isEmpty) ending ??= FAILED;
   if (isCutOff) ending ??= INTERRUPTED;
   return {
@@ -42,5 +43,6 @@ export async function endedOf(start: UIMessage, items: readonly Item[]): Promise
     ending,
     finishReason,
     hasData,
+    rejected: items.filter((item) => item.type === "beat").find((beat) => beat.rejected)?.rejected,
   };
 }

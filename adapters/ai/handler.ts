@@ -14,7 +14,7 @@ import type { ChatHandlerOptions } from "./options.ts";
 import { addMessage, setMessages } from "./own_messages.ts";
 import { promptOf } from "./prompt.ts";
 import { Queues } from "./queues.ts";
-import { idOf, readRequest, refusal } from "./requests.ts";
+import { type ChangeRequest, idOf, readRequest, refusal } from "./requests.ts";
 import { type Asker, Writers } from "./writers.ts";
 
 /** How many questions can wait in a chat. */
@@ -72,7 +72,7 @@ export function createChatHandler<M extends UIMessage = UIMessage>(
   const { life, writers, queues } = backend, { ursula } = options;
   const methods: Pick<ChatHandler, keyof ChatHandler> = {
     async setMessages(stream, messages) {
-      await setMessages(ursula, writers, stream, messages);
+      if (await setMessages(ursula, writers, stream, messages)) queues.attend(stream);
     },
     async addMessage(stream, message) {
       if (await addMessage(ursula, stream, message)) queues.attend(stream);
@@ -89,12 +89,22 @@ export function createChatHandler<M extends UIMessage = UIMessage>(
 
 type Result = Receipt["result"] | Response;
 
+interface Progress {
+  requests: number;
+  isStored: boolean;
+}
+
 /** Responds to pages. */
 class Backend {
   readonly life: Lifecycle;
   readonly writers: Writers;
   readonly queues: Queues;
   readonly #options: ChatHandlerOptions;
+  /**
+   * The changes that have requests in progress. After a restore or a deletion, the log can't tell a slow
+   * duplicate that another request has stored its change.
+   */
+  readonly #inProgress = new Map<string, Progress>();
 
   constructor(options: ChatHandlerOptions) {
     this.#options = options;
@@ -112,6 +122,22 @@ class Backend {
     const request = new Request(original.url, { method: "POST", headers: original.headers });
     const content = await readRequest(original, this.#options.maxBytes ?? 4 * 1024 * 1024);
     if (content instanceof Response) return content;
+    const key = `${content.stream} ${content.change.id}`;
+    const progress = this.#inProgress.get(key) ?? { requests: 0, isStored: false };
+    this.#inProgress.set(key, progress);
+    progress.requests++;
+    try {
+      const result = await this.#process(request, content, progress);
+      progress.isStored ||= result === "stored";
+      return typeof result === "string" ? Response.json({ result } satisfies Receipt) : result;
+    } finally {
+      // A later request may be a user's retry of a question that a restore has lost.
+      const isOver = --progress.requests === 0 || progress.isStored;
+      if (isOver && this.#inProgress.get(key) === progress) this.#inProgress.delete(key);
+    }
+  }
+
+  async #process(request: Request, content: ChangeRequest, progress: Progress): Promise<Result> {
     const { change, body } = content;
     const { aborted: isTooLate } = change.type === "stop" ? this.life.deadline : this.life.closing;
     if (isTooLate) return refusal(503, "The server is restarting.");
@@ -122,21 +148,20 @@ class Backend {
     if (stream !== content.stream) {
       return refusal(403, `This page shows ${content.stream}, which is not your chat.`);
     }
-    const result = change.type === "stop" || change.type === "check"
+    return change.type === "stop" || change.type === "check"
       ? await this.#end(change, { ...from, stream })
-      : await this.#store(change, { ...from, stream });
-    return typeof result === "string" ? Response.json({ result } satisfies Receipt) : result;
+      : await this.#store(change, { ...from, stream }, progress);
   }
 
   /** Appends a change to the log. */
-  async #store(change: Change, asker: Asker): Promise<Result> {
+  async #store(change: Change, asker: Asker, progress: Progress): Promise<Result> {
     const { ursula } = this.#options, { stream, body } = asker;
     for (let isAdmitted = false, existed = false;;) {
       const chat = await readChat(ursula, stream);
       // The app may not want a chat that was just deleted to begin again.
       if (existed && chat.offset === undefined) isAdmitted = false;
       existed = chat.offset !== undefined;
-      if (chat.changes.includes(change.id)) {
+      if (progress.isStored || chat.changes.includes(change.id)) {
         if (chat.queue?.length) this.queues.attend(stream, asker);
         return "stored";
       }
@@ -147,6 +172,7 @@ class Backend {
         const then = applyAll(chat, steps.map(({ event }) => event));
         const refused = await this.#admit(then, change, asker);
         if (refused) return refused;
+        if (progress.isStored) return "stored";
         isAdmitted = true;
       }
       const event = step.event.type === "queue" ? { ...step.event, body } : step.event;

@@ -5,10 +5,12 @@
  */
 
 import { backoffMs, isRetryable } from "@ursula/client";
-import { pause } from "../pause.ts";
+import { pause, untilAborted } from "../pause.ts";
 
 /** How long an answer is kept while Ursula can't be reached. */
 export const OUTAGE_MS_MAX: number = 5 * 60_000;
+/** How long interrupted answers have to be stored after a grace period. */
+const STORE_MS = 3_000;
 /** Longer timers fire at once. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
@@ -66,14 +68,18 @@ export class Lifecycle {
     }
   }
 
-  /** Resolves when all tasks have ended. */
+  /** Resolves when all tasks have ended, but shortly after a grace period at the latest. */
   async close(graceMs: number): Promise<void> {
     const abortAfter = (ms: number, control: AbortController) =>
       ms > 0 ? setTimeout(() => control.abort(), Math.min(ms, TIMER_MS_MAX)) : void control.abort();
     this.#lastCallMs = Math.min(this.#lastCallMs, performance.now() + graceMs / 2);
     this.#closing.abort();
     const timers = [abortAfter(graceMs / 2, this.#lastCall), abortAfter(graceMs, this.#deadline)];
-    while (this.#tasks.size > 0) await Promise.all(this.#tasks);
+    const overdue = new AbortController(), givenUp = untilAborted(overdue.signal);
+    if (graceMs > 0) timers.push(abortAfter(graceMs + STORE_MS, overdue));
+    while (this.#tasks.size > 0 && !overdue.signal.aborted) {
+      await Promise.race([Promise.all(this.#tasks), givenUp]);
+    }
     for (const timer of timers) clearTimeout(timer);
   }
 }

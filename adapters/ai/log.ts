@@ -25,6 +25,8 @@ export interface Ending {
   readonly text: string;
   /** Set if the model has failed for a reason other than the question, such as an outage. */
   readonly isTemporary?: true | undefined;
+  /** Set if the provider has rejected a question or a tool's output. Later prompts leave that out. */
+  readonly isRejected?: true | undefined;
 }
 
 /** One call of the app's `answer()`, which writes or continues the last message. */
@@ -45,6 +47,8 @@ export interface Splice {
   readonly messages: readonly UIMessage[];
   /** Those of the messages that it repeats, because their `end` can expire first. */
   readonly endings?: readonly (readonly [string, Ending])[] | undefined;
+  /** Removed messages that return to the front of the queue. */
+  readonly requeued?: readonly Queued[] | undefined;
 }
 
 /** The result of an attempt. */
@@ -54,6 +58,8 @@ export interface Ended {
   readonly finishReason?: FinishReason | undefined;
   /** The attempt's stream has data parts, and is kept for the `onData` of pages that are behind. */
   readonly hasData?: true | undefined;
+  /** The ids of earlier answers whose failures have turned out to be rejections. */
+  readonly rejected?: readonly string[] | undefined;
 }
 
 /** A message that waits for the answers before it. */
@@ -122,12 +128,16 @@ export function apply(chat: Conversation, event: ChatEvent): Conversation {
 /** Like {@linkcode apply}, but copies the conversation once. Skips events of later releases. */
 export function applyAll(chat: Conversation, events: readonly ChatEvent[]): Conversation {
   const messages = [...chat.messages], changes = [...chat.changes], endings = new Map(chat.endings);
-  let queue = chat.queue && new Map(chat.queue.map((queued) => [queued.message.id, queued]));
+  let queue = chat.queue && byMessageId(chat.queue);
   let { attempt, isRunning } = chat;
   for (const event of events) {
     if (event?.type === "end") {
       messages.splice(-1, 1, event.message);
       if (event.ending) endings.set(event.message.id, event.ending);
+      for (const id of event.rejected ?? []) {
+        const ending = endings.get(id);
+        if (ending) endings.set(id, { ...ending, isRejected: true });
+      }
       if (!attempt && event.attempt) changes.push(event.attempt.id);
       attempt ??= event.attempt;
       isRunning = false;
@@ -137,6 +147,7 @@ export function applyAll(chat: Conversation, events: readonly ChatEvent[]): Conv
     } else if (event?.type === "change") {
       splice(messages, endings, event);
       for (const { id } of event.messages) queue?.delete(id);
+      if (event.requeued) queue = byMessageId([...event.requeued, ...queue?.values() ?? []]);
       changes.push(event.id);
       attempt = event.attempt ?? attempt;
       isRunning = event.attempt !== undefined;
@@ -145,6 +156,10 @@ export function applyAll(chat: Conversation, events: readonly ChatEvent[]): Conv
     }
   }
   return { messages, queue: queue && [...queue.values()], endings, attempt, isRunning, changes };
+}
+
+function byMessageId(queue: readonly Queued[]): Map<string, Queued> {
+  return new Map(queue.map((queued) => [queued.message.id, queued]));
 }
 
 function splice(messages: UIMessage[], endings: Map<string, Ending>, change: Splice): void {

@@ -5,7 +5,14 @@
  * @module
  */
 
-import { type Change, dismissesTools, hasToWait, isHeld, type Receipt } from "./changes.ts";
+import {
+  type Change,
+  dismissesTools,
+  hasToWait,
+  type Intent,
+  isHeld,
+  type Receipt,
+} from "./changes.ts";
 import type { Conversation } from "./log.ts";
 import type { ChangeRequest } from "./requests.ts";
 
@@ -114,4 +121,16 @@ export function nextEntry(chat: Conversation, entries: readonly Entry[]): Entry 
     if (!waits && (isUrgent || !isBehindQuestion)) return entry;
     isBehindQuestion ||= change.type === "question";
   }
+}
+
+/** Returns the refused changes from which a user moves on. Only another message replaces a typed one. */
+export function replacedBy(intent: Intent, entries: readonly Entry[]): Entry[] {
+  const refused = entries.filter(({ error }) => error);
+  if (!("message" in intent)) {
+    return intent.type === "output" ? [] : refused.filter(({ change }) => !("message" in change));
+  }
+  const corrected = refused.filter(({ change }) =>
+    "message" in change && change.message.id === intent.message.id
+  );
+  return corrected.length > 0 ? corrected : refused;
 }

@@ -7,6 +7,7 @@
 import type { Ursula } from "@ursula/client";
 import { generateId, type UIMessage } from "ai";
 import {
+  addedMessage,
   appendStep,
   checkMessages,
   hasMessage,
@@ -26,8 +27,7 @@ export async function addMessage(
 ): Promise<boolean> {
   checkMessages([message]);
   const log = ursula.stream<ChatEvent>(stream);
-  // No page can send this id.
-  const added = { id: `:${message.id}`, message, asks: false };
+  const added = addedMessage(message);
   for (;;) {
     const chat = await readChat(ursula, stream);
     if (chat.changes.includes(added.id) || hasMessage(chat, message.id)) {
@@ -39,13 +39,13 @@ export async function addMessage(
   }
 }
 
-/** See `ChatHandler.setMessages()`. */
+/** See `ChatHandler.setMessages()`. Returns whether it has changed a chat with a queue. */
 export async function setMessages<M extends UIMessage>(
   ursula: Ursula,
   writers: Writers,
   stream: string,
   messages: readonly M[] | ((messages: M[]) => readonly M[]),
-): Promise<void> {
+): Promise<boolean> {
   const log = ursula.stream<ChatEvent>(stream);
   for (;;) {
     const chat = await readChat<M>(ursula, stream);
@@ -53,11 +53,11 @@ export async function setMessages<M extends UIMessage>(
       ? messages(structuredClone([...chat.messages]))
       : messages;
     const splice = spliceBetween(chat, wanted);
-    if (!splice) return;
+    if (!splice) return false;
     if (chat.offset === undefined) await log.create();
     else if (chat.isRunning && chat.attempt) await writers.end(stream, chat.attempt, STOPPED);
     else if (
       await appendAt(log, chat.offset, { type: "change", id: generateId(), ...splice })
-    ) return;
+    ) return !!chat.queue?.length;
   }
 }

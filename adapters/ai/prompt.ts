@@ -1,35 +1,57 @@
 /**
- * Chooses the messages that the model gets. One that a provider refuses would make every later answer
+ * Chooses the messages that the model gets. One that a provider rejects would make every later answer
  * fail.
  *
  * @module
  */
 
-import { AISDKError, RetryError, type UIMessage } from "ai";
+import { isToolUIPart, type UIMessage } from "ai";
 import { hasContent } from "./chunks.ts";
 import type { Conversation } from "./log.ts";
 import { isApproved, settle, waitsForPage } from "./tools.ts";
 
-/** With these, a provider refuses what a request contains. */
-const REJECTIONS = [400, 413, 415, 422];
-/** The SDK's errors for a file that it can't pass on. */
-const UNUSABLE_CONTENT = /Download|InvalidDataContent|Unsupported/;
+const REJECTED_OUTPUT = "This tool has run, but its result can't be shown. Don't run it again.";
 
-/** Returns the conversation without empty answers and rejected questions. */
-export function promptOf({ messages, endings }: Conversation): UIMessage[] {
-  const prompt: UIMessage[] = [];
-  for (const message of messages) {
-    const ending = endings.get(message.id);
-    if (ending?.reason === "failed" && !ending.isTemporary && !hasModelOutput(message)) {
-      // Any question that the model hasn't answered yet can be the cause.
-      while (prompt.at(-1)?.role === "user") prompt.pop();
-    } else if (message.role === "user" || (ending ? hasModelOutput : hasContent)(message)) {
+/**
+ * Returns the conversation without empty answers, and without the inputs of rejected ones.
+ *
+ * @param suspects further answers that count as rejected
+ */
+export function promptOf(
+  { messages, endings }: Conversation,
+  suspects: ReadonlySet<string> = new Set(),
+): UIMessage[] {
+  const prompt = new Map<string, UIMessage>();
+  /** The inputs since the model's last output. Any of them can be the cause of a rejection. */
+  let unanswered: UIMessage[] = [];
+  for (const [at, message] of messages.entries()) {
+    const { id, role } = message, ending = endings.get(id);
+    if (role === "user") {
+      prompt.set(id, message);
+      unanswered.push(message);
+    } else if (ending ? hasModelOutput(message) : hasContent(message)) {
       // `setMessages()` and older releases can leave an open tool call in the middle.
       const isOpen = waitsForPage(message) || message.parts.some(isApproved);
-      prompt.push(message !== messages.at(-1) && isOpen ? settle(message) : message);
+      prompt.set(id, isOpen && at < messages.length - 1 ? settle(message) : message);
+      // A message behind an answer, such as a reminder, isn't from the model.
+      if (ending) unanswered = [message];
+      else if (messages[at - 1]?.role !== "assistant") unanswered = [];
+    }
+    if (!ending?.isRejected && !suspects.has(id)) continue;
+    for (const input of unanswered.splice(0)) {
+      if (input.role === "user") prompt.delete(input.id);
+      else prompt.set(input.id, withoutLastOutputs(input));
     }
   }
-  return prompt;
+  return [...prompt.values()];
+}
+
+/** Returns the ids of the answers that have failed for an unknown reason. */
+export function suspectsIn({ endings }: Conversation): Set<string> {
+  const unexplained = [...endings].filter(([, { reason, isRejected, isTemporary }]) =>
+    reason === "failed" && !isRejected && !isTemporary
+  );
+  return new Set(unexplained.map(([id]) => id));
 }
 
 /** An app can add data and sources before it asks the model. */
@@ -38,19 +60,21 @@ function hasModelOutput(message: UIMessage): boolean {
   return hasContent({ ...message, parts });
 }
 
-/** Whether the SDK hasn't asked the model because only the page can run an approved tool. */
-export function lacksPageOutput(error: unknown, prompt: readonly UIMessage[]): boolean {
-  const { name, toolCallIds } = Object(error);
-  return name === "AI_MissingToolResultsError" && !!prompt.at(-1)?.parts
-    .some((part) => isApproved(part) && toolCallIds.includes(Object(part).toolCallId));
-}
-
-/** Whether the model may accept this prompt another time. */
-export function isTemporaryFailure(error: unknown, prompt: readonly UIMessage[]): boolean {
-  const cause = RetryError.isInstance(error) ? error.lastError : error;
-  if (AISDKError.isInstance(cause) && UNUSABLE_CONTENT.test(cause.name)) return false;
-  const { statusCode, status = statusCode, isRetryable } = Object(cause);
-  if (typeof status === "number") return !REJECTIONS.includes(status);
-  // After an unknown error, a question gets one more chance, together with the next one.
-  return isRetryable === true || prompt.at(-2)?.role !== "user";
+/** Replaces the tool outputs of the last step with content, to which the model never responded. */
+function withoutLastOutputs(message: UIMessage): UIMessage {
+  const parts = [...message.parts];
+  let isInStep = false;
+  for (const [at, part] of [...parts.entries()].reverse()) {
+    if (isInStep && part.type === "step-start") break;
+    isInStep ||= hasModelOutput({ ...message, parts: [part] });
+    if (!isToolUIPart(part) || part.state !== "output-available" || part.providerExecuted) continue;
+    // As an output, the text would be passed to the tool's `toModelOutput()`.
+    parts[at] = {
+      ...Object(part),
+      state: "output-error",
+      errorText: REJECTED_OUTPUT,
+      output: undefined,
+    };
+  }
+  return { ...message, parts };
 }

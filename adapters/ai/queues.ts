@@ -29,6 +29,8 @@ const HEAD_START_MS = 500;
 /** How long a closing process lets a page take a question to another one. */
 const HANDOVER_MS = 2_000;
 const STALLED_MS = 5_000;
+/** For how many chats a process keeps the requests of questions that wait behind an approval. */
+const HELD_MAX = 1_000;
 
 /** The queue of one chat, while this process attends to it. */
 interface Run {
@@ -54,6 +56,8 @@ export class Queues {
   readonly #life: Lifecycle;
   readonly #writers: Writers;
   readonly #runs = new Map<string, Run>();
+  /** `Run.own` of the queues that wait for a user, by their streams. */
+  readonly #held = new Map<string, Run["own"]>();
 
   constructor(ursula: Ursula, life: Lifecycle, writers: Writers) {
     this.#ursula = ursula;
@@ -73,11 +77,14 @@ export class Queues {
    */
   attend(stream: string, asker?: Asker, ownId?: string): void {
     if (this.#life.lastCall.aborted) return;
-    const run: Run = this.#runs.get(stream) ?? { stream, own: new Map(), isStale: true };
+    const own = this.#held.get(stream) ?? new Map();
+    this.#held.delete(stream);
+    const run: Run = this.#runs.get(stream) ?? { stream, own, isStale: true };
     this.#runs.set(stream, run);
     run.isStale = true;
     run.latest = asker ?? run.latest;
-    if (asker && ownId) run.own.set(ownId, asker);
+    // The log has the body.
+    if (asker && ownId) run.own.set(ownId, { ...asker, body: {} });
     this.#life.keep(run.done ??= this.#drain(run));
   }
 
@@ -118,6 +125,7 @@ export class Queues {
       return true;
     }
     const due = dueIn(chat);
+    if (!due) this.#hold(run);
     const asker = due && (run.own.get(due.id) ?? run.latest);
     if (!due || (due.asks && !asker)) return false;
     const delayMs = run.yieldedFor === due.id ? 0 : this.#delayMs(run, chat, due);
@@ -130,6 +138,12 @@ export class Queues {
       run.own.delete(due.id);
     }
     return true;
+  }
+
+  #hold({ stream, own }: Run): void {
+    if (own.size > 0) this.#held.set(stream, own);
+    const [oldest = ""] = this.#held.keys();
+    if (this.#held.size > HELD_MAX) this.#held.delete(oldest);
   }
 
   #delayMs({ own }: Run, { messages, endings }: StoredConversation, due: Queued): number {

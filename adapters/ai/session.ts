@@ -13,12 +13,12 @@ import {
   generateId,
   type UIMessage,
 } from "ai";
-import { dueIn, hasMessage, hasToWait, type Intent } from "./changes.ts";
+import { dueIn, hasMessage, hasToWait, type Intent, lastTurnIndex } from "./changes.ts";
 import { hasContent } from "./chunks.ts";
 import { identityOf } from "../identity.ts";
 import { Follower } from "./follower.ts";
 import type { Conversation, Ended } from "./log.ts";
-import { type BackendOptions, type Entry, nextEntry, post } from "./outbox.ts";
+import { type BackendOptions, type Entry, nextEntry, post, replacedBy } from "./outbox.ts";
 import { PageTools, type ToolCall } from "./page_tools.ts";
 import { pause } from "../pause.ts";
 import { SavedChanges } from "./saved.ts";
@@ -155,8 +155,9 @@ export class ChatSession<M extends UIMessage = UIMessage> {
     options: ChatRequestOptions & { readonly messageId?: string | undefined } = {},
   ): Promise<void> => {
     const { messages, queued } = this.#view;
-    const { messageId: shownId = messages.filter(({ id }) => !queued.has(id)).at(-1)?.id } =
-      options;
+    const shown = messages.filter(({ id }) => !queued.has(id));
+    const last = shown[lastTurnIndex({ ...this.#follower.chat, messages: shown })];
+    const { messageId: shownId = last?.id } = options;
     if (shownId === undefined) return;
     if (this.#refusedQuestion(shownId)) return await this.retry(options);
     // The model can give its answer another id than the log has, but its question's is certain.
@@ -237,10 +238,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
   }
 
   #ask(intent: Intent, { body, headers }: RequestOptions = {}): Promise<void> {
-    // The user has moved on from what was refused. Only another message replaces one that they have typed.
-    const isReplaced = ({ change, error }: Entry) =>
-      error && ("message" in change ? "message" in intent : intent.type !== "output");
-    this.#remove(this.#entries.filter(isReplaced));
+    this.#remove(replacedBy(intent, this.#entries));
     return this.#send({ change: { ...intent, id: generateId() }, body, headers });
   }
 
@@ -434,9 +432,10 @@ export class ChatSession<M extends UIMessage = UIMessage> {
   }
 
   /** Returns the same error for as long as the same answer is the last one. */
-  #failureOf({ messages, endings, attempt, queue }: Prediction["chat"]): Error | undefined {
-    const ending = endings.get(messages.at(-1)?.id ?? "");
-    if (!ending || ending.reason === "stopped" || queue?.length) return;
+  #failureOf(chat: Conversation): Error | undefined {
+    const { messages, endings, attempt, queue } = chat;
+    const ending = endings.get(messages[lastTurnIndex(chat)]?.id ?? "");
+    if (!ending || ending.reason === "stopped" || queue?.some(({ asks }) => asks)) return;
     if (!this.#failure || this.#failure.key !== attempt?.key) {
       this.#failure = { key: attempt?.key, error: new Error(ending.text) };
     }

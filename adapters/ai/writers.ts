@@ -6,7 +6,6 @@
 
 import { isRetryable } from "@ursula/client";
 import { generateId } from "ai";
-import { chunksIn } from "./answers.ts";
 import { AttemptStream, BEATS_MISSED_MAX } from "./attempts.ts";
 import type { Step } from "./changes.ts";
 import type { Lifecycle } from "./lifecycle.ts";
@@ -19,8 +18,8 @@ import {
   readChat,
   type StoredConversation,
 } from "./log.ts";
+import { ModelCall } from "./model_call.ts";
 import type { ChatHandlerOptions, Question } from "./options.ts";
-import { isTemporaryFailure, lacksPageOutput, promptOf } from "./prompt.ts";
 
 /** The request on whose behalf the model is asked. */
 export type Asker = Omit<Question, "messages">;
@@ -55,8 +54,7 @@ export class Writers {
     const begun = { ...event, attempt };
     const answer = new AttemptStream(ursula, stream, attempt);
     const begin = () => {
-      const question = { ...asker, messages: promptOf(apply(chat, begun)) };
-      this.#life.keep(this.#write(question, attempt, chat.incarnation));
+      this.#life.keep(this.#write({ ...chat, ...apply(chat, begun) }, attempt, asker));
       if (!chat.isRunning || !chat.attempt) return;
       this.#stops.get(chat.attempt.key)?.abort();
       this.#life.keep(new AttemptStream(ursula, stream, chat.attempt).delete());
@@ -99,25 +97,19 @@ export class Writers {
     if (chat.isRunning && chat.attempt?.key === key) begin();
   }
 
-  async #write(question: Question, attempt: Attempt, incarnation?: string): Promise<void> {
+  async #write(chat: StoredConversation, attempt: Attempt, asker: Asker): Promise<void> {
     const { ursula, errorText = () => "Something has gone wrong." } = this.#options;
-    const { messages, ...asker } = question;
     const stop = new AbortController();
     if (this.#life.deadline.aborted) stop.abort();
-    let isTemporary = false, isPagesTurn = false;
-    const onError = (error: unknown) => {
-      isTemporary = isTemporaryFailure(error, messages);
-      isPagesTurn = lacksPageOutput(error, messages);
-      return isPagesTurn ? "" : errorText(error);
-    };
-    const ask = async () =>
-      chunksIn(await this.#options.answer({ ...question, abortSignal: stop.signal }), onError);
+    const call = new ModelCall(chat, {
+      answer: (messages) => this.#options.answer({ ...asker, messages, abortSignal: stop.signal }),
+      errorText,
+      signal: stop.signal,
+    });
     this.#stops.set(attempt.key, stop);
     try {
       const answer = new AttemptStream(ursula, asker.stream, attempt);
-      let ending = await answer.write(ask, onError, incarnation, stop);
-      if (ending?.reason === "failed" && isPagesTurn) ending = undefined;
-      if (ending?.reason === "failed" && isTemporary) ending = { ...ending, isTemporary: true };
+      const ending = await answer.write(call, chat.incarnation, stop);
       const hasQueue = await this.#life.persist(() => this.end(asker.stream, attempt, ending));
       if (hasQueue) this.#onQueue(asker);
     } finally {

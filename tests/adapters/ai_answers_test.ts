@@ -1,7 +1,6 @@
 /** Unusual answers that the differential test leaves out, because the SDK has no equivalent. */
 
 import assert from "node:assert/strict";
-import type { UIMessageChunk } from "ai";
 import { readChat } from "../../adapters/ai.ts";
 import { Ursula } from "../../client/mod.ts";
 import { api, App, approve, messageOf, TEA, type ToolCall, until } from "./ai_app.ts";
@@ -62,24 +61,6 @@ Deno.test("sendMessage() without a message answers a question that the backend h
   page.sendMessage();
   (await app.call(1)).say("a").end();
   await app.shows("A | a | ready", page);
-});
-
-Deno.test("a rejected question leaves the prompt, whatever the app has added or responded", async () => {
-  const status: UIMessageChunk = { type: "data-status", data: "thinking" };
-  const rejections = [
-    ReadableStream.from<UIMessageChunk>([status, { type: "error", errorText: "No" }]),
-    new Response("No", { status: 400 }),
-  ];
-  const prompts: number[] = [];
-  await using app = new App({
-    answer({ messages }) {
-      prompts.push(messages.length);
-      return rejections.shift() ?? ReadableStream.from(TEA);
-    },
-  });
-  const page = await app.open();
-  for (const text of "ABC") await page.sendMessage({ text });
-  assert.deepEqual(prompts, [1, 1, 1]);
 });
 
 Deno.test("a question is stored if the chat is restored while its append is retried", async () => {

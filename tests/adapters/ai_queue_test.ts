@@ -1,7 +1,6 @@
 /** Chats with impatient users, deploys, outages and messages from the backend. */
 
 import assert from "node:assert/strict";
-import { APICallError } from "ai";
 import { readChat } from "../../adapters/ai.ts";
 import { Ursula } from "../../client/mod.ts";
 import { eventually, pause } from "../http/expect.ts";
@@ -195,20 +194,70 @@ Deno.test("an answer outlasts an outage that is longer than the client's retryMs
   await app.shows("A | one two three | ready");
 });
 
-Deno.test("a rejected question is left out of later prompts, but not one that met an outage", async () => {
-  const failure = (statusCode: number) =>
-    new APICallError({ message: "no", url: "", requestBodyValues: {}, statusCode });
-  const rows = [[[failure(400)], ""], [[failure(503), failure(429)], "Q0,Q1"], [
-    [new Error("?")],
-    "Q0",
-  ], [[new Error("?"), new Error("?")], ""]] as const;
-  for (const [errors, kept] of rows) {
+for (const action of ["retry", "regenerate"] as const) {
+  Deno.test(`${action}() concerns the answer above a reminder, and keeps the reminder`, async () => {
     await using app = new App();
-    for (const [at, error] of errors.entries()) {
-      await enqueue(app, `Q${at}`);
-      (await app.call(at + 1)).fail(error);
-    }
-    await enqueue(app, "Next");
-    assert.equal(`${(await app.call(errors.length + 1)).prompt.match(/Q\d/g) ?? ""}`, kept);
-  }
+    const page = await app.open();
+    page.sendMessage({ text: "A" });
+    const call = await app.call(1);
+    await app.start().addMessage(app.stream, messageOf("assistant", "Tea"));
+    call.say("x").fail();
+    await eventually(
+      async () => (await readChat(app.ursula, app.stream)).messages.length === 3,
+      "added",
+    );
+    await app.shows("A | x (failed) | Tea | error", page);
+    page[action]();
+    assert.doesNotMatch((await app.call(2)).prompt, /Tea/);
+    (await app.call(2)).say("a").end();
+    await app.shows("A | a | Tea | ready", page);
+    await until(() => page.view.queued.size === 0, "the reminder is appended again");
+  });
+}
+
+Deno.test("a question behind an approval is answered when setMessages() removes that", async () => {
+  await using app = new App();
+  const handler = app.backend = app.start();
+  await enqueue(app, "A");
+  await enqueue(app, "B");
+  (await app.call(1)).use("pay").end("tool-calls");
+  await app.shows("A | tool-pay:approval-requested | B | ready");
+  await handler.setMessages(app.stream, []);
+  assert.match((await app.call(2)).prompt, /"B"/);
+});
+
+Deno.test("a slow duplicate of a request doesn't bring a deleted chat back", async () => {
+  const gate = Promise.withResolvers<void>();
+  let requests = 0;
+  await using app: App = new App({
+    streamOf: () => requests++ === 0 ? gate.promise.then(() => app.stream) : app.stream,
+  });
+  const slow = enqueue(app, "A");
+  await until(() => requests === 1, "the first request waits");
+  await enqueue(app, "A");
+  await app.ursula.stream(app.stream).delete();
+  gate.resolve();
+  await slow;
+  assert.equal(await app.ursula.stream(app.stream).info(), undefined);
+});
+
+Deno.test("editing a refused question keeps the other refused ones", async () => {
+  await using app = new App({ admit: () => new Response("Wait.", { status: 429 }) });
+  const page = await app.open();
+  await Promise.all(["A", "B"].map((text) => page.sendMessage(messageOf("user", text))));
+  await page.sendMessage({ text: "C", messageId: "B" });
+  assert.equal(textOf(page), "A | C | error");
+});
+
+Deno.test("close() with graceMs returns although Ursula doesn't respond", async () => {
+  const back = Promise.withResolvers<void>();
+  let gate = Promise.resolve();
+  await using app = new App();
+  const handler = app.backend = app.start({ ursula: gatedClient(() => gate) });
+  await enqueue(app, "A");
+  await app.call(1);
+  gate = back.promise;
+  let isClosed = false;
+  handler.close({ graceMs: 1 }).then(() => isClosed = true);
+  await until(() => isClosed, "it has closed").finally(back.resolve);
 });

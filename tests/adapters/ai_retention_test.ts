@@ -4,9 +4,12 @@ import assert from "node:assert/strict";
 import type { UIMessage } from "ai";
 import fc from "fast-check";
 import {
+  addedMessage,
   appendStep,
   dueIn,
   type Intent,
+  mustQueue,
+  queueStep,
   spliceBetween,
   type Step,
   stepsOf,
@@ -23,6 +26,7 @@ const ACTIONS = [
   "fail",
   "dequeue",
   "remove",
+  "remind",
 ] as const;
 
 function message(role: UIMessage["role"], id: string, text: string): UIMessage {
@@ -55,9 +59,16 @@ function eventsFor(
       return change({ type: "retry", seen });
     case "answer":
     case "fail": {
-      const ending = action === "fail" ? { reason: "failed", text: "" } as const : undefined;
+      const ending = action === "fail"
+        ? { reason: "failed", text: "", isRejected: pick % 2 === 0 || undefined } as const
+        : undefined;
       const answer = message("assistant", messages.at(-1)?.id ?? "", ending ? "" : id);
-      return isRunning ? [{ type: "end", message: answer, ending, attempt }] : [];
+      const rejected = pick % 3 === 0 ? [...chat.endings.keys()] : undefined;
+      return isRunning ? [{ type: "end", message: answer, ending, attempt, rejected }] : [];
+    }
+    case "remind": {
+      const added = addedMessage(message("assistant", id, id));
+      return [(mustQueue(chat) ? queueStep : appendStep)(added).event];
     }
     case "dequeue": {
       const due = dueIn(chat);

@@ -31,9 +31,10 @@ export class Conversation {
     return this.lines.findIndex(([line]) => line === turn.question);
   }
 
-  /** For an edit or a regeneration: removes all turns from this index on. Queued reminders stay. */
+  /** For an edit or a regeneration: removes all turns from this index on. Queued reminders stay, and those of a regenerated last answer. */
   replace(at: number, turn: Turn): void {
     const last = this.turns.at(-1);
+    if (turn === last) return;
     this.#carried = last?.answer.endsWith(RUNNING) ? last.reminders : [];
     turn.reminders = last && isOpen(last.answer) ? last.reminders : [];
     this.turns = [...this.turns.slice(0, at), turn];

@@ -27,7 +27,7 @@ export function promptsOf(turns: readonly Turn[], expired: number): string[][] {
     add((prompt) => [[...prompt, turn.question]]);
     if (turn === turns.at(-1)) break;
     add((prompt) => [...new Set(turn.answers)].map((answer) => withAnswer(prompt, turn, answer)));
-    for (const reminder of turn.reminders) add((prompt) => [[...prompt, reminder]]);
+    for (const reminder of turn.reminders) add((prompt) => [[...prompt, `${reminder}!`]]);
   }
   return prompts.map((prompt) => wordsOf(prompt.join(" ")));
 }
@@ -36,6 +36,7 @@ function withAnswer(prompt: string[], { isRejected }: Turn, answer: string): str
   const hasContent = wordsOf(answer).length > 0 || answer.includes("[");
   if (hasContent) return [...prompt, answer];
   if (answer !== "(failed)" || !isRejected) return prompt;
-  // A rejection drops all questions that have no answer yet.
-  return prompt.slice(0, prompt.findLastIndex((message) => !message.endsWith("?")) + 1);
+  // A rejection drops all questions that have no answer yet. Reminders, which end with `!`, are none.
+  const answered = prompt.findLastIndex((message) => !/[?!]$/.test(message));
+  return prompt.filter((message, at) => at <= answered || message.endsWith("!"));
 }

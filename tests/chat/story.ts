@@ -296,7 +296,7 @@ export class Story {
     );
     const at = expected.turns.indexOf(chosen);
     const isRunning = last.answer.endsWith(RUNNING);
-    const hasEnding = last.answer.endsWith(")") && last.reminders.length === 0;
+    const hasEnding = last.answer.endsWith(")");
     const isWaiting = last.answer.endsWith(WAITING);
     const canRegenerate = chosen !== last || !(isRunning || hasEnding);
     const respond = (isApproved: boolean) => {

@@ -42,8 +42,9 @@ export function Chat({ id, account: { user, ursula, renew }, question, begin }: 
   const messages = queueStart < 0 ? chat.messages : chat.messages.slice(0, queueStart);
   const queue = chat.messages.slice(messages.length);
   const isBusy = status === "submitted" || status === "streaming";
-  // The last answer shows its own ending.
-  const isShown = error?.message === chat.endings.get(messages.at(-1)?.id ?? "")?.text;
+  // The answer to the last question shows its own ending. Reminders can follow it.
+  const last = messages[messages.findLastIndex(({ role }) => role === "user") + 1];
+  const isShown = error?.message === chat.endings.get(last?.id ?? "")?.text;
 
   // The page could wait in vain if the backend has switched to a standby.
   const isWaiting = isBusy || chat.isReconnecting;
@@ -74,7 +75,7 @@ export function Chat({ id, account: { user, ursula, renew }, question, begin }: 
   }
 
   function show(message: Message) {
-    const isLast = message === messages.at(-1);
+    const isLast = message === last || message === messages.at(-1);
     return message.role === "user"
       ? <Question key={message.id} {...{ chat, message }} />
       : <Answer key={message.id} {...{ chat, message, isBusy, isLast }} />;

@@ -1,0 +1,88 @@
+/** What the model gets after it has failed: nothing that it rejects, and all the rest. */
+
+import assert from "node:assert/strict";
+import { APICallError, type UIMessageChunk } from "ai";
+import type { Answer } from "../../adapters/ai.ts";
+import { App, approve, messageOf, TEA } from "./ai_app.ts";
+
+const STATUS: UIMessageChunk = { type: "data-status", data: "thinking" };
+
+function failure(statusCode: number): Error {
+  return new APICallError({ message: "no", url: "", requestBodyValues: {}, statusCode });
+}
+
+/** The ways in which `answer()` can fail, and whether they show the status. */
+const FORMS: [string, boolean, (status: number) => Answer | Promise<Answer>][] = [
+  ["an error with a status", true, (status) => Promise.reject(failure(status))],
+  ["a response", true, (status) => new Response("No", { status })],
+  ["a plain error", false, () => Promise.reject(new Error("?"))],
+  ["a chunk", false, () => ReadableStream.from([STATUS, { type: "error", errorText: "No" }])],
+];
+
+for (const [form, hasStatus, fail] of FORMS) {
+  /** The provider rejects `X`, and is down while `O` is the newest question. */
+  const promptsFor = async (questions: string): Promise<string[]> => {
+    const prompts: string[] = [];
+    await using app = new App({
+      answer({ messages }) {
+        const prompt = messages.filter(({ role }) => role === "user").map(({ id }) => id[0]).join(
+          "",
+        );
+        prompts.push(prompt);
+        if (prompt.endsWith("O")) return fail(503);
+        return prompt.includes("X") ? fail(400) : ReadableStream.from([STATUS, ...TEA]);
+      },
+    });
+    const page = await app.open();
+    for (const [at, text] of [...questions].entries()) {
+      await page.sendMessage(messageOf("user", text + at));
+      if ("XO".includes(text)) continue;
+      assert.deepEqual(page.view.messages.at(-1)?.parts.map(({ type }) => type), [
+        "data-status",
+        "text",
+      ]);
+    }
+    return prompts;
+  };
+
+  Deno.test(`after a rejection through ${form}, the next question works`, async () => {
+    assert.deepEqual(await promptsFor("AXBC"), [
+      "A",
+      "AX",
+      ...hasStatus ? [] : ["AXB"],
+      "AB",
+      "ABC",
+    ]);
+  });
+
+  Deno.test(`after an outage through ${form}, its questions stay in the prompt`, async () => {
+    assert.deepEqual((await promptsFor("OOAB")).slice(-2), ["OOA", "OOAB"]);
+  });
+}
+
+Deno.test("a reminder doesn't keep a rejected question in the prompt", async () => {
+  await using app = new App();
+  const page = await app.open();
+  for (const [at, status] of [503, 400].entries()) {
+    const sent = page.sendMessage({ text: `Q${at}` });
+    (await app.call(at + 1)).fail(failure(status));
+    await sent;
+    await app.start().addMessage(app.stream, messageOf("assistant", `R${at}`));
+  }
+  page.sendMessage({ text: "Q2" });
+  assert.deepEqual((await app.call(3)).prompt.match(/[QR]\d/g), ["R0", "R1", "Q2"]);
+});
+
+for (const [status, result] of [[400, /tool has run/], [503, /"paid"/]] as const) {
+  Deno.test(`after ${status} for a tool's result, the next prompt has ${result}`, async () => {
+    await using app = new App();
+    const page = await app.open();
+    const sent = page.sendMessage({ text: "A" });
+    (await app.call(1)).use("pay").end("tool-calls");
+    await sent;
+    approve(page);
+    (await app.call(2)).fail(failure(status));
+    page.sendMessage({ text: "B" });
+    assert.match((await app.call(3)).prompt, result);
+  });
+}
