@@ -27,6 +27,8 @@ import { settle } from "./tools.ts";
 export const BEATS_MISSED_MAX = 4;
 /** Removes the stream of an attempt that nobody ends. */
 const TTL_SECONDS = 3_600;
+/** Replaces a bucket's size limit, which would delete the first chunks of a running answer. */
+const BYTES_MAX = 2 ** 30;
 const TOO_LARGE: Ending = { reason: "failed", text: "The answer is too large to be stored." };
 
 /** The end of an attempt in the log, and whether messages wait for it. */
@@ -49,7 +51,7 @@ export class AttemptStream {
 
   /** Comes before the event that names it, so that pages never wait for a stream. */
   async create(): Promise<void> {
-    await this.#stream.create({ ttlSeconds: TTL_SECONDS });
+    await this.#stream.create({ ttlSeconds: TTL_SECONDS, maxBytes: BYTES_MAX });
   }
 
   /** Also stops its writer. */

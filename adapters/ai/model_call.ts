@@ -7,9 +7,9 @@
  * @module
  */
 
-import { AISDKError, RetryError, type UIMessage, type UIMessageChunk } from "ai";
+import { AISDKError, isToolUIPart, RetryError, type UIMessage, type UIMessageChunk } from "ai";
 import { type Answer, chunksIn } from "./answers.ts";
-import type { Item } from "./chunks.ts";
+import { isData, type Item } from "./chunks.ts";
 import { endingOf } from "./endings.ts";
 import type { Conversation, Ending } from "./log.ts";
 import { promptOf, suspectsIn } from "./prompt.ts";
@@ -43,14 +43,19 @@ export class ModelCall {
   }
 
   async *items(): AsyncGenerator<Item> {
-    const prompt = promptOf(this.#chat), prelude: string[] = [];
+    const prompt = promptOf(this.#chat), prelude = new Set<string>();
     // An answer that continues may have run a tool, so it is never repeated.
-    let canRepeat = prompt.at(-1)?.role === "user";
+    let canRepeat = prompt.at(-1)?.role === "user", hasStarted = false, hasText = false;
     for await (const chunk of this.#ask(prompt)) {
-      canRepeat &&= PRELUDE.test(chunk.type);
-      if (canRepeat) prelude.push(chunk.type);
+      // Text is the app's own if the model's stream starts after it.
+      if (chunk.type === "start") hasText = false;
+      else if (chunk.type.startsWith("text-") && !hasStarted) hasText = true;
+      else canRepeat &&= PRELUDE.test(chunk.type);
+      hasStarted ||= chunk.type === "start-step";
+      if (canRepeat) prelude.add(chunk.type);
       yield chunk;
     }
+    canRepeat &&= !hasText;
     const { reason, isTemporary } = this.ending ?? {};
     if (canRepeat && reason === "failed" && !isTemporary && !this.#options.signal.aborted) {
       yield* this.#askWithoutSuspects(prelude);
@@ -58,34 +63,38 @@ export class ModelCall {
   }
 
   /** @param prelude the types of the first call's chunks, which the answer must not get twice */
-  async *#askWithoutSuspects(prelude: string[]): AsyncGenerator<Item> {
+  async *#askWithoutSuspects(prelude: ReadonlySet<string>): AsyncGenerator<Item> {
     const suspects = suspectsIn(this.#chat), prompt = promptOf(this.#chat, suspects);
     if (JSON.stringify(prompt) === JSON.stringify(promptOf(this.#chat))) return;
-    let isAccepted = false;
+    let isAccepted = false, hasStarted = false;
     for await (const chunk of this.#ask(prompt)) {
-      if (!isAccepted && !PRELUDE.test(chunk.type)) {
+      const { type } = chunk;
+      hasStarted ||= type === "start-step";
+      const isPrelude = PRELUDE.test(type) || (!hasStarted && prelude.has(type));
+      if (!isAccepted && !isPrelude) {
         isAccepted = true;
         yield { type: "beat", rejected: [...suspects] };
       }
-      // A chunk with an id replaces what the first call has written.
-      const isNew = isAccepted || chunk.type === "start" || "id" in chunk;
-      if (isNew || !prelude.includes(chunk.type)) yield chunk;
-      else prelude.splice(prelude.indexOf(chunk.type), 1);
+      // These replace what the first call has written.
+      const replaces = /^(start|finish|message-metadata)$/.test(type) ||
+        (isData(chunk) && "id" in chunk);
+      if (isAccepted || replaces || !prelude.has(type)) yield chunk;
     }
   }
 
   async *#ask(prompt: UIMessage[]): AsyncGenerator<UIMessageChunk> {
     const { answer, errorText, signal } = this.#options;
-    const last = prompt.at(-1);
+    const approved = prompt.at(-1)?.parts.filter(isToolUIPart).filter(isApproved) ?? [];
+    const notRun = new Set(approved.map(({ toolCallId }) => toolCallId));
     let cause: unknown, ending: Ending | undefined;
-    const onError = (error: unknown) => {
-      cause = error;
-      return lacksPageOutput(error, last) ? "" : errorText(error);
-    };
+    const onError = (error: unknown) => errorText(cause = error);
     try {
       for await (const chunk of chunksIn(await answer(prompt), onError)) {
-        ending = endingOf(chunk);
+        if ("toolCallId" in chunk) notRun.delete(chunk.toolCallId);
         if (chunk.type !== "error") yield chunk;
+        // The backend runs approved tools before it asks the model, so these are in the page.
+        else if (notRun.size > 0 && missesResults(cause)) break;
+        ending = endingOf(chunk);
         if (ending) break;
       }
     } catch (error) {
@@ -93,18 +102,14 @@ export class ModelCall {
       console.error(error);
       ending = { reason: "failed", text: onError(error) };
     }
-    if (ending?.reason !== "failed") this.ending = ending;
-    else this.ending = lacksPageOutput(cause, last) ? undefined : { ...ending, ...classify(cause) };
+    this.ending = ending?.reason === "failed" ? { ...ending, ...classify(cause) } : ending;
   }
 }
 
-/** Whether the SDK hasn't asked the model because only the page can run an approved tool. */
-function lacksPageOutput(error: unknown, answer: UIMessage | undefined): boolean {
-  const { name, toolCallIds } = Object(error);
-  return name === "AI_MissingToolResultsError" &&
-    !!answer?.parts.some((part) =>
-      isApproved(part) && toolCallIds.includes(Object(part).toolCallId)
-    );
+/** The SDK refuses a prompt with a tool call that has no result. Early versions leave that to the provider. */
+function missesResults(error: unknown): boolean {
+  const { name, statusCode } = Object(error);
+  return name === "AI_MissingToolResultsError" || statusCode === 400;
 }
 
 function classify(error: unknown): Pick<Ending, "isRejected" | "isTemporary"> {

@@ -8,9 +8,10 @@
 import { isToolUIPart, type UIMessage } from "ai";
 import { hasContent } from "./chunks.ts";
 import type { Conversation } from "./log.ts";
-import { isApproved, settle, waitsForPage } from "./tools.ts";
+import { isApproved, settle, type ToolPart, waitsForPage } from "./tools.ts";
 
 const REJECTED_OUTPUT = "This tool has run, but its result can't be shown. Don't run it again.";
+const REJECTED_ERROR = "This tool's error can't be shown. The tool may have run.";
 
 /**
  * Returns the conversation without empty answers, and without the inputs of rejected ones.
@@ -18,10 +19,10 @@ const REJECTED_OUTPUT = "This tool has run, but its result can't be shown. Don't
  * @param suspects further answers that count as rejected
  */
 export function promptOf(
-  { messages, endings }: Conversation,
+  chat: Conversation,
   suspects: ReadonlySet<string> = new Set(),
 ): UIMessage[] {
-  const prompt = new Map<string, UIMessage>();
+  const { messages, endings } = chat, prompt = new Map<string, UIMessage>();
   /** The inputs since the model's last output. Any of them can be the cause of a rejection. */
   let unanswered: UIMessage[] = [];
   for (const [at, message] of messages.entries()) {
@@ -33,9 +34,7 @@ export function promptOf(
       // `setMessages()` and older releases can leave an open tool call in the middle.
       const isOpen = waitsForPage(message) || message.parts.some(isApproved);
       prompt.set(id, isOpen && at < messages.length - 1 ? settle(message) : message);
-      // A message behind an answer, such as a reminder, isn't from the model.
-      if (ending) unanswered = [message];
-      else if (messages[at - 1]?.role !== "assistant") unanswered = [];
+      if (isAcceptance(chat, at)) unanswered = ending ? [message] : [];
     }
     if (!ending?.isRejected && !suspects.has(id)) continue;
     for (const input of unanswered.splice(0)) {
@@ -46,12 +45,25 @@ export function promptOf(
   return [...prompt.values()];
 }
 
-/** Returns the ids of the answers that have failed for an unknown reason. */
-export function suspectsIn({ endings }: Conversation): Set<string> {
-  const unexplained = [...endings].filter(([, { reason, isRejected, isTemporary }]) =>
-    reason === "failed" && !isRejected && !isTemporary
-  );
-  return new Set(unexplained.map(([id]) => id));
+/** Returns the answers that have failed for an unknown reason since a prompt was last accepted. */
+export function suspectsIn(chat: Conversation): Set<string> {
+  const suspects = new Set<string>();
+  for (const [at, { id }] of chat.messages.entries()) {
+    if (isAcceptance(chat, at)) suspects.clear();
+    const { reason, isRejected, isTemporary } = chat.endings.get(id) ?? {};
+    if (reason === "failed" && !isRejected && !isTemporary) suspects.add(id);
+  }
+  return suspects;
+}
+
+/** Whether the message at an index shows that the provider has accepted those before it. */
+function isAcceptance({ messages, endings }: Conversation, at: number): boolean {
+  const message = messages[at];
+  if (message?.role !== "assistant" || !hasModelOutput(message)) return false;
+  // A message behind an answer, such as a reminder, isn't from the model.
+  if (!endings.has(message.id)) return messages[at - 1]?.role !== "assistant";
+  // Neither is a text that the app has written before the model's first step.
+  return message.parts.some((part) => part.type === "step-start" || isToolUIPart(part));
 }
 
 /** An app can add data and sources before it asks the model. */
@@ -67,14 +79,18 @@ function withoutLastOutputs(message: UIMessage): UIMessage {
   for (const [at, part] of [...parts.entries()].reverse()) {
     if (isInStep && part.type === "step-start") break;
     isInStep ||= hasModelOutput({ ...message, parts: [part] });
-    if (!isToolUIPart(part) || part.state !== "output-available" || part.providerExecuted) continue;
-    // As an output, the text would be passed to the tool's `toModelOutput()`.
-    parts[at] = {
-      ...Object(part),
-      state: "output-error",
-      errorText: REJECTED_OUTPUT,
-      output: undefined,
-    };
+    if (isToolUIPart(part) && !part.providerExecuted) parts[at] = withoutResult(part);
   }
   return { ...message, parts };
+}
+
+function withoutResult(part: ToolPart): ToolPart {
+  const rest = {
+    ...Object(part),
+    approval: part.approval && { ...part.approval, reason: undefined },
+  };
+  if (part.state === "output-denied") return rest;
+  const errorText = part.state === "output-available" ? REJECTED_OUTPUT : REJECTED_ERROR;
+  // As an output, the text would be passed to the tool's `toModelOutput()`.
+  return { ...rest, state: "output-error", errorText, output: undefined };
 }

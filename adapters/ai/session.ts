@@ -346,6 +346,8 @@ export class ChatSession<M extends UIMessage = UIMessage> {
       entry.cannotQueue ||= type === "question" && receipt?.result === "busy";
       if (!receipt || receipt.result === "busy") return false;
       this.#saved.forget(entry);
+      // Retention may have deleted what this page still shows.
+      if (receipt.result === "outdated" && type !== "stop") this.#follower.readAgain();
       if (receipt.result === "stored") entry.isStored = true;
       else if (type === "edit") throw new Error(OUTDATED);
       else this.#remove([entry]);

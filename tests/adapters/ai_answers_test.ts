@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { readChat } from "../../adapters/ai.ts";
 import { Ursula } from "../../client/mod.ts";
+import { eventually } from "../http/expect.ts";
 import { api, App, approve, messageOf, TEA, type ToolCall, until } from "./ai_app.ts";
 
 Deno.test("a tool in the page runs once, after the user has approved it", async () => {
@@ -79,4 +80,41 @@ Deno.test("a question is stored if the chat is restored while its append is retr
   const change = { type: "question", id: "a", message: messageOf("user", "A") };
   assert.equal((await app.post(change)).status, 200);
   await app.shows("Hi | A | Tea | ready");
+});
+
+Deno.test("an approved tool is left to the page if the provider misses its result", async () => {
+  const call = { toolCallId: "c", toolName: "camera" };
+  await using app = new App({
+    // Early versions of the SDK don't notice the missing result themselves.
+    answer: ({ messages }) => ({
+      async *toUIMessageStream({ onError }) {
+        if (messages.length > 1) yield { type: "error", errorText: onError({ statusCode: 400 }) };
+        yield { type: "tool-input-available", ...call, input: {} };
+        yield { type: "tool-approval-request", ...call, approvalId: "a" };
+      },
+    }),
+  });
+  const page = await app.open();
+  await page.sendMessage({ text: "A" });
+  approve(page);
+  await app.shows("A | tool-camera:input-available | ready", page);
+});
+
+Deno.test("a bucket's size limit doesn't cut a running answer", async () => {
+  const bucket = `small-${crypto.randomUUID()}`, stream = `${bucket}/a`;
+  await using app = new App({ streamOf: () => stream });
+  await app.ursula.bucket(bucket).create({ maxBytes: 2_000 });
+  const page = await app.open({ stream });
+  const sent = page.sendMessage({ text: "A" }), call = await app.call(1);
+  for (let count = 0; count < 300; count++) call.say("a");
+  const isWhole = () => JSON.stringify(page.view.messages).includes("a".repeat(300));
+  await until(isWhole, "the page has all words");
+  // Retention has had its turn once it has cut a later stream.
+  const other = app.ursula.stream(`${bucket}/other`);
+  await other.create();
+  for (const text of "bc") await other.append(text.repeat(3_000));
+  await eventually(async () => (await other.last(2)).messages.length === 1, "retention runs");
+  call.end();
+  await sent;
+  assert.ok(isWhole());
 });

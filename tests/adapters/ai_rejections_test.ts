@@ -55,6 +55,10 @@ for (const [form, hasStatus, fail] of FORMS) {
     ]);
   });
 
+  Deno.test(`a rejection through ${form} keeps what the provider has accepted`, async () => {
+    assert.equal((await promptsFor("OAXBC")).at(-1), "OABC");
+  });
+
   Deno.test(`after an outage through ${form}, its questions stay in the prompt`, async () => {
     assert.deepEqual((await promptsFor("OOAB")).slice(-2), ["OOA", "OOAB"]);
   });
@@ -86,3 +90,34 @@ for (const [status, result] of [[400, /tool has run/], [503, /"paid"/]] as const
     assert.match((await app.call(3)).prompt, result);
   });
 }
+
+for (const tool of ["pay", "locate"]) {
+  Deno.test(`a rejected ${tool === "pay" ? "reason" : "tool error"} leaves the prompt`, async () => {
+    await using app = new App();
+    const page = await app.open();
+    const sent = page.sendMessage({ text: "A" });
+    (await app.call(1)).use(tool).end("tool-calls");
+    await sent;
+    const { approval } = Object(page.view.messages[1]?.parts.at(-1));
+    if (approval) {
+      page.addToolApprovalResponse({ id: approval.id, approved: false, reason: "rude" });
+    } else page.addToolOutput({ tool, toolCallId: tool, state: "output-error", errorText: "rude" });
+    assert.match((await app.call(2)).prompt, /rude/);
+    (await app.call(2)).fail(failure(400));
+    page.sendMessage({ text: "B" });
+    assert.doesNotMatch((await app.call(3)).prompt, /rude/);
+  });
+}
+
+Deno.test("a route that writes text before it asks the model gets past a rejection", async () => {
+  await using app = new App({
+    async *answer({ messages }) {
+      yield* [...TEA, { type: "start" } as const];
+      if (messages.some(({ id }) => id === "X")) yield { type: "error", errorText: "No" };
+      else yield* [{ type: "start-step" } as const, ...TEA];
+    },
+  });
+  const page = await app.open();
+  for (const text of "XAB") await page.sendMessage(messageOf("user", text));
+  await app.shows("X | Tea (failed) | A | Tea Tea | B | Tea Tea | ready", page);
+});
