@@ -238,14 +238,29 @@ Deno.test("an event that ends the receiver's process doesn't keep others waiting
   await given.end();
 });
 
-for (const heartbeats of [3, 9]) {
-  Deno.test(`a job with ${heartbeats} heartbeats outlasts the timeout of its webhook`, async () => {
+const TIMEOUT: WebhookResult = { failure: "timeout", detail: "no complete response within 30 s" };
+const CUTS: readonly [string, WebhookResult, number][] = [
+  ["a timeout", TIMEOUT, 3],
+  ["a timeout", TIMEOUT, 9],
+  ["a proxy's 504", { status: 504, body: undefined }, 9],
+  ["a reset", { failure: "broken", detail: "reset" }, 9],
+];
+
+Deno.test("a webhook that hangs is soon sent again, even with a long lease", async () => {
+  const given = new Given();
+  await given.start({ concurrency: 5, lease_ttl_ms: 10 * MINUTE_MS });
+  given.respond = () => given.sent.length > 1 ? DONE : given.pause(30_000).then(() => TIMEOUT);
+  await given.write("a");
+  await given.clock.run(MINUTE_MS);
+  assert.deepEqual(await given.pending(), []);
+  await given.end();
+});
+
+for (const [what, result, heartbeats] of CUTS) {
+  Deno.test(`a job with ${heartbeats} heartbeats outlasts ${what}`, async () => {
     const given = new Given();
     await given.start({ concurrency: 5 });
-    given.respond = async () => {
-      await given.pause(30_000);
-      return { failure: "timeout", detail: "no complete response within 30 s" };
-    };
+    given.respond = () => given.pause(30_000).then(() => result);
     await given.write("a");
     for (let beat = 0; beat < heartbeats; beat++) {
       await given.clock.run(9_000);

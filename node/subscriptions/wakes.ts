@@ -24,6 +24,11 @@ import type { Subscriptions, Work } from "./subscriptions.ts";
 
 /** Of a receiver that is overloaded, or of a proxy that can't reach it. */
 const RECEIVER_DOWN = new Set([429, 502, 503, 504]);
+/** A request that is cut off after this time may have begun a long job. */
+const LONG_REQUEST_MS = 3_000;
+/** How long to wait for a heartbeat of such a job, which clients send every 10 s at least. */
+const HEARTBEAT_WAIT_MS = 12_000;
+const HEARTBEAT_POLL_MS = 250;
 
 /** Options of {@linkcode Wakes}. */
 export interface WakesOptions {
@@ -194,7 +199,7 @@ export class Wakes {
     const beganMs = clock.monotonicMs();
     this.counts.wakes++;
     const result = await delivery.send(work);
-    const isSlow = "failure" in result && result.failure === "timeout" &&
+    const isSlow = isCutOff(result) && clock.monotonicMs() - beganMs >= LONG_REQUEST_MS &&
       await this.#isAtWork(subscription);
     // The lease runs out.
     if (signal.aborted) return undefined;
@@ -235,7 +240,7 @@ export class Wakes {
   }
 
   /**
-   * Whether the receiver of a webhook that has timed out extends or ends its lease within half that lease.
+   * Whether the receiver of a webhook that was cut off goes on to extend or end its lease.
    * Taking the stream back would repeat a long job for ever.
    */
   async #isAtWork(subscription: SubscriptionView): Promise<boolean> {
@@ -246,8 +251,12 @@ export class Wakes {
     const endMs = () => home?.state.subscriptions.get(id)?.leases.get(generation)?.untilMs;
     await subscriptions.leases.acknowledge(id, lease, []);
     const before = endMs();
-    if (before !== undefined) await pause(clock, settings.leaseMs / 2, signal);
-    return endMs() !== before;
+    const untilMs = clock.monotonicMs() + Math.min(settings.leaseMs / 2, HEARTBEAT_WAIT_MS);
+    while (before !== undefined && !signal.aborted && clock.monotonicMs() < untilMs) {
+      await pause(clock, HEARTBEAT_POLL_MS, signal);
+      if (endMs() !== before) return true;
+    }
+    return false;
   }
 
   #sentTo(id: string): Sent {
@@ -295,4 +304,11 @@ function failureOf(
     return RECEIVER_DOWN.has(result.status) ? undefined : { as: "failed", error };
   }
   return "failure" in result && respondsToOthers ? { as: "expired", error } : undefined;
+}
+
+/** Whether a request has ended without the receiver's own response. */
+function isCutOff(result: WebhookResult | Unavailable): boolean {
+  // Proxies differ in their status for a timeout, such as 503, 504 or 524.
+  if ("status" in result) return result.status >= 502;
+  return "failure" in result && (result.failure === "timeout" || result.failure === "broken");
 }
