@@ -17,6 +17,8 @@ const RETRY_MS_MIN = 30_000;
  */
 const CHECKPOINT_MS = 500;
 const CHECKPOINT_CALLS = 100;
+/** If a webhook's request is cut off, the server only waits a little longer for a heartbeat. */
+const WEBHOOK_HEARTBEAT_MS_MAX = 10_000;
 
 /** Returns the time between two heartbeats. A lease survives the loss of two. */
 export function heartbeatMsOf({ lease_ttl_ms = LEASE_MS_MIN }: Claim): number {
@@ -83,7 +85,8 @@ export class Lease {
   }
 
   #schedule(): void {
-    const everyMs = Math.min(this.#everyMs, this.#finishedCalls > 0 ? CHECKPOINT_MS : Infinity);
+    const idleMs = this.#held.claim.sentMs === undefined ? WEBHOOK_HEARTBEAT_MS_MAX : Infinity;
+    const everyMs = Math.min(this.#everyMs, this.#finishedCalls > 0 ? CHECKPOINT_MS : idleMs);
     const passedMs = Math.max(0, Date.now() - this.#sentMs);
     this.#cancelTimer?.();
     this.#cancelTimer = after(Math.max(0, everyMs - passedMs), () => this.#beat());

@@ -22,6 +22,9 @@ import type { Connection } from "../transport/connection.ts";
 import type { Cancellation } from "./cancellation.ts";
 import type { Output } from "./handler.ts";
 
+/** The position of an input that has no answers in an output. */
+export const NO_POSITION = "-1";
+
 /** The stream with the answers to the events of another one. */
 export interface Target {
   readonly connection: Connection;

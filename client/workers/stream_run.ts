@@ -17,7 +17,14 @@ import type { ClaimRun } from "./claim_run.ts";
 import { type EventPage, readEventPage } from "./event_page.ts";
 import { decisionOf, describe, reportTo, type Thrown } from "./failures.ts";
 import type { HandlerContext, Output } from "./handler.ts";
-import { removeIfUnused, resultsOf, storeResults, type Target, targetOf } from "./output.ts";
+import {
+  NO_POSITION,
+  removeIfUnused,
+  resultsOf,
+  storeResults,
+  type Target,
+  targetOf,
+} from "./output.ts";
 import { Pacing } from "./pacing.ts";
 import type { PageSlice } from "./processor.ts";
 import { type HandlerCall, TimeLimits } from "./time_limits.ts";
@@ -252,16 +259,18 @@ export class StreamRun {
       const cutoff = this.#claim.worker?.cutoff;
       await this.#job.check(cutoff);
       const position = `${slice.offset}~${this.#job.incarnation}`;
-      const store = (to: Target) => storeResults(to, position, results, cutoff);
-      const stored = store(target).catch(async (error) => {
-        const { processor, options: { output }, lost } = this.#claim;
-        if (!processor.isPerEvent || !output || !hasCode(error, "stream_not_found")) throw error;
-        // The output has expired during the call, whose side effects must not be repeated.
-        const created = await targetOf(this.#input, output, target.key, this.#job, cutoff ?? lost);
-        return await store({ ...created, position: "-1" });
-      });
-      // If another worker was faster, the output is opened again.
-      this.#target = await ignoreErrors(["input_mismatch", "stream_not_found"], stored);
+      const store = (to: Target) =>
+        ignoreErrors(
+          ["input_mismatch", "stream_not_found"],
+          storeResults(to, position, results, cutoff),
+        );
+      this.#target = await store(target);
+      const { processor, options: { output }, lost } = this.#claim;
+      if (!this.#target && output && processor.isPerEvent) {
+        const reopened = await targetOf(this.#input, output, target.key, this.#job, cutoff ?? lost);
+        // The output was deleted during the call, whose side effects must not be repeated.
+        if (reopened.position === NO_POSITION) this.#target = await store(reopened);
+      }
       return this.#target ? this.#complete(slice) : "read";
     } catch (reason) {
       return this.#onError(slice, reason, "output");

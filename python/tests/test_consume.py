@@ -388,11 +388,13 @@ async def test_an_output_that_is_deleted_during_an_event_does_not_repeat_it(
 
     async def handle(event: AsyncEvent[int]) -> int:
         calls.append(event.message)
-        if len(calls) == 1:
+        if len(calls) <= 2:
             await output.delete()
+        if len(calls) == 2:
+            await output.create()
         return event.message
 
-    subscription = await subscribe(ursula, bucket, {"a": [1, 2]}, lease=LONG)
+    subscription = await subscribe(ursula, bucket, {"a": [1, 2, 3]}, lease=LONG)
     async with background(subscription.consume(handle, output=output)):
         await finished(subscription)
-    assert calls == await content(output) == [1, 2]
+    assert (calls, await content(output)) == ([1, 2, 3], [2, 3])

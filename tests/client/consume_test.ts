@@ -271,16 +271,17 @@ Deno.test("consume() refuses what would never process an event", async () => {
   }
 });
 
-Deno.test("an output that is deleted during an event doesn't repeat it", async () => {
-  const { subscription } = await given("vanishing", 2);
+Deno.test("an output that is deleted or replaced during an event doesn't repeat it", async () => {
+  const { subscription } = await given("vanishing", 3);
   const stop = new AbortController(), output = ursula.stream("vanishing-out/all");
   const calls: number[] = [];
   await subscription.consume<number>(async ({ message }) => {
-    if (calls.push(message) === 1) await output.delete();
-    if (message === 1) stop.abort();
+    if (calls.push(message) <= 2) await output.delete();
+    if (calls.length === 2) await output.create();
+    if (message === 2) stop.abort();
     return message;
   }, { output, signal: stop.signal });
-  assert.deepEqual([calls, (await output.last(5)).messages], [[0, 1], [0, 1]]);
+  assert.deepEqual([calls, (await output.last(5)).messages], [[0, 1, 2], [1, 2]]);
 });
 
 Deno.test("a worker reports that another subscription has answered its events", async () => {

@@ -252,15 +252,15 @@ class Job:
         await self._cancellation.check()
         target, position = self._target, f"{events.offset}~{events.incarnation}"
         with ignoring("input_mismatch", "stream_not_found"):
-            with ignoring("stream_not_found"):
-                await target.store(result, position)
-                return True
-            if self._routine.processor.is_per_event:
-                # The output has expired during the call, whose side effects must not be repeated.
-                target = await Target.find(target.stream, target.input_path, self._cancellation)
-                self._target, target.position = target, "-1"
-                await target.store(result, position)
-                return True
+            await target.store(result, position)
+            return True
+        if self._routine.processor.is_per_event:
+            self._target = await Target.find(target.stream, target.input_path, self._cancellation)
+            # The output was deleted during the call, whose side effects must not be repeated.
+            if self._target.position == "-1":
+                with ignoring("input_mismatch", "stream_not_found"):
+                    await self._target.store(result, position)
+                    return True
         # Somebody else has stored an answer, or deleted the output.
         self._target = None
         return False

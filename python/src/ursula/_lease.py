@@ -11,6 +11,8 @@ from ._errors import UrsulaError
 
 RETRY_MIN = 30.0
 """Even a short lease may still exist while the server doesn't respond, because it is busy."""
+WEBHOOK_HEARTBEAT_MAX = 10.0
+"""If a webhook's request is cut off, the server only waits a little longer for a heartbeat."""
 CHECKPOINT_INTERVAL = 0.5
 CHECKPOINT_CALLS = 100
 """Finished events are acknowledged after so many seconds or calls. One checkpoint can be in flight,
@@ -128,6 +130,8 @@ class Lease:
     async def keep(self) -> None:
         """Extends the lease until that fails. Two requests can get lost before it ends."""
         interval = self._duration / 3
+        if self.claimed is None:
+            interval = min(interval, WEBHOOK_HEARTBEAT_MAX)
         while True:
             due = self._extended + interval
             await asyncio.sleep(min(due - time.monotonic(), CHECKPOINT_INTERVAL / 2))
