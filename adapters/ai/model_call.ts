@@ -45,17 +45,16 @@ export class ModelCall {
   async *items(): AsyncGenerator<Item> {
     const prompt = promptOf(this.#chat), prelude = new Set<string>();
     // An answer that continues may have run a tool, so it is never repeated.
-    let canRepeat = prompt.at(-1)?.role === "user", hasStarted = false, hasText = false;
+    let canRepeat = prompt.at(-1)?.role === "user", hasStarted = false, isInText = false;
     for await (const chunk of this.#ask(prompt)) {
-      // Text is the app's own if the model's stream starts after it.
-      if (chunk.type === "start") hasText = false;
-      else if (chunk.type.startsWith("text-") && !hasStarted) hasText = true;
+      // A complete text before the model's first step is the app's own.
+      if (chunk.type.startsWith("text-") && !hasStarted) isInText = chunk.type !== "text-end";
       else canRepeat &&= PRELUDE.test(chunk.type);
       hasStarted ||= chunk.type === "start-step";
       if (canRepeat) prelude.add(chunk.type);
       yield chunk;
     }
-    canRepeat &&= !hasText;
+    canRepeat &&= !isInText;
     const { reason, isTemporary } = this.ending ?? {};
     if (canRepeat && reason === "failed" && !isTemporary && !this.#options.signal.aborted) {
       yield* this.#askWithoutSuspects(prelude);

@@ -48,8 +48,9 @@ export function promptOf(
 /** Returns the answers that have failed for an unknown reason since a prompt was last accepted. */
 export function suspectsIn(chat: Conversation): Set<string> {
   const suspects = new Set<string>();
-  for (const [at, { id }] of chat.messages.entries()) {
-    if (isAcceptance(chat, at)) suspects.clear();
+  for (const message of chat.messages) {
+    const { id } = message;
+    if (hasModelStep(message)) suspects.clear();
     const { reason, isRejected, isTemporary } = chat.endings.get(id) ?? {};
     if (reason === "failed" && !isRejected && !isTemporary) suspects.add(id);
   }
@@ -61,9 +62,13 @@ function isAcceptance({ messages, endings }: Conversation, at: number): boolean 
   const message = messages[at];
   if (message?.role !== "assistant" || !hasModelOutput(message)) return false;
   // A message behind an answer, such as a reminder, isn't from the model.
-  if (!endings.has(message.id)) return messages[at - 1]?.role !== "assistant";
-  // Neither is a text that the app has written before the model's first step.
-  return message.parts.some((part) => part.type === "step-start" || isToolUIPart(part));
+  return endings.has(message.id) ? hasModelStep(message) : messages[at - 1]?.role !== "assistant";
+}
+
+/** Text outside of a step can be the app's own, such as its reply to a command. */
+function hasModelStep(message: UIMessage): boolean {
+  return hasModelOutput(message) &&
+    message.parts.some((part) => part.type === "step-start" || isToolUIPart(part));
 }
 
 /** An app can add data and sources before it asks the model. */

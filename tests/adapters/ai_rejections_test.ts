@@ -30,7 +30,9 @@ for (const [form, hasStatus, fail] of FORMS) {
         );
         prompts.push(prompt);
         if (prompt.endsWith("O")) return fail(503);
-        return prompt.includes("X") ? fail(400) : ReadableStream.from([STATUS, ...TEA]);
+        return prompt.includes("X")
+          ? fail(400)
+          : ReadableStream.from([STATUS, { type: "start-step" }, ...TEA]);
       },
     });
     const page = await app.open();
@@ -39,6 +41,7 @@ for (const [form, hasStatus, fail] of FORMS) {
       if ("XO".includes(text)) continue;
       assert.deepEqual(page.view.messages.at(-1)?.parts.map(({ type }) => type), [
         "data-status",
+        "step-start",
         "text",
       ]);
     }
@@ -109,15 +112,16 @@ for (const tool of ["pay", "locate"]) {
   });
 }
 
-Deno.test("a route that writes text before it asks the model gets past a rejection", async () => {
+Deno.test("a route that writes its own texts gets past a rejection", async () => {
   await using app = new App({
     async *answer({ messages }) {
-      yield* [...TEA, { type: "start" } as const];
+      yield* [{ type: "start" } as const, ...TEA];
+      if (messages.at(-1)?.id === "/") return;
       if (messages.some(({ id }) => id === "X")) yield { type: "error", errorText: "No" };
       else yield* [{ type: "start-step" } as const, ...TEA];
     },
   });
   const page = await app.open();
-  for (const text of "XAB") await page.sendMessage(messageOf("user", text));
-  await app.shows("X | Tea (failed) | A | Tea Tea | B | Tea Tea | ready", page);
+  for (const text of "X/AB") await page.sendMessage(messageOf("user", text));
+  await app.shows("X | Tea (failed) | / | Tea | A | Tea Tea | B | Tea Tea | ready", page);
 });
