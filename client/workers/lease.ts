@@ -17,8 +17,8 @@ const RETRY_MS_MIN = 30_000;
  */
 const CHECKPOINT_MS = 500;
 const CHECKPOINT_CALLS = 100;
-/** If a webhook's request is cut off, the server only waits a little longer for a heartbeat. */
-const WEBHOOK_HEARTBEAT_MS_MAX = 10_000;
+/** If a webhook's request is cut off, the server only waits 12 s for a heartbeat. */
+const WEBHOOK_HEARTBEAT_MS_MAX = 3_000;
 
 /** Returns the time between two heartbeats. A lease survives the loss of two. */
 export function heartbeatMsOf({ lease_ttl_ms = LEASE_MS_MIN }: Claim): number {

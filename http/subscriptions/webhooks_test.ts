@@ -239,27 +239,32 @@ Deno.test("an event that ends the receiver's process doesn't keep others waiting
 });
 
 const TIMEOUT: WebhookResult = { failure: "timeout", detail: "no complete response within 30 s" };
-const CUTS: readonly [string, WebhookResult, number][] = [
+const CUTS: readonly [string, WebhookResult, number, object?][] = [
   ["a timeout", TIMEOUT, 3],
   ["a timeout", TIMEOUT, 9],
   ["a proxy's 504", { status: 504, body: undefined }, 9],
+  ["a proxy's 408", { status: 408, body: undefined }, 9],
+  ["a timeout, without `concurrency`", TIMEOUT, 3, {}],
+  ["a timeout, without `concurrency`", TIMEOUT, 9, {}],
   ["a reset", { failure: "broken", detail: "reset" }, 9],
 ];
 
 Deno.test("a webhook that hangs is soon sent again, even with a long lease", async () => {
-  const given = new Given();
-  await given.start({ concurrency: 5, lease_ttl_ms: 10 * MINUTE_MS });
-  given.respond = () => given.sent.length > 1 ? DONE : given.pause(30_000).then(() => TIMEOUT);
-  await given.write("a");
-  await given.clock.run(MINUTE_MS);
-  assert.deepEqual(await given.pending(), []);
-  await given.end();
+  for (const concurrency of [5, undefined]) {
+    const given = new Given();
+    await given.start({ concurrency, lease_ttl_ms: 10 * MINUTE_MS });
+    given.respond = () => given.sent.length > 1 ? DONE : given.pause(30_000).then(() => TIMEOUT);
+    await given.write("a");
+    await given.clock.run(MINUTE_MS);
+    assert.deepEqual(await given.pending(), []);
+    await given.end();
+  }
 });
 
-for (const [what, result, heartbeats] of CUTS) {
+for (const [what, result, heartbeats, settings = { concurrency: 5 }] of CUTS) {
   Deno.test(`a job with ${heartbeats} heartbeats outlasts ${what}`, async () => {
     const given = new Given();
-    await given.start({ concurrency: 5 });
+    await given.start(settings);
     given.respond = () => given.pause(30_000).then(() => result);
     await given.write("a");
     for (let beat = 0; beat < heartbeats; beat++) {

@@ -144,14 +144,18 @@ export class Delivery {
     return Math.max(ownMs, retryAfterMs(header, clock.wallMs()));
   }
 
+  /** Extends the lease of a webhook. */
+  async extend(subscription: SubscriptionView): Promise<void> {
+    const { subscriptions } = this.#options, { id } = subscription, lease = leaseOf(subscription);
+    if (lease === undefined) await subscriptions.acknowledge(id, subscription, [], false);
+    else await subscriptions.leases.acknowledge(id, lease, []);
+  }
+
   #hold(subscription: SubscriptionView): { cancel(): void } {
-    const { clock, subscriptions } = this.#options;
-    const { id, settings: { leaseMs } } = subscription;
-    const lease = leaseOf(subscription);
+    const { clock } = this.#options, { leaseMs } = subscription.settings;
     let timer: Timer;
     const extend = () => {
-      if (lease === undefined) void subscriptions.acknowledge(id, subscription, [], false);
-      else void subscriptions.leases.acknowledge(id, lease, []);
+      void this.extend(subscription);
       timer = clock.setTimer(leaseMs / 2, extend);
     };
     timer = clock.setTimer(leaseMs / 2, extend);

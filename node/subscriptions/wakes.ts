@@ -26,7 +26,7 @@ import type { Subscriptions, Work } from "./subscriptions.ts";
 const RECEIVER_DOWN = new Set([429, 502, 503, 504]);
 /** A request that is cut off after this time may have begun a long job. */
 const LONG_REQUEST_MS = 3_000;
-/** How long to wait for a heartbeat of such a job, which clients send every 10 s at least. */
+/** How long to wait for a heartbeat of such a job, which clients send every 3 s at least. */
 const HEARTBEAT_WAIT_MS = 12_000;
 const HEARTBEAT_POLL_MS = 250;
 
@@ -50,7 +50,7 @@ interface Sent {
   open: number;
   /** When the receiver last accepted a webhook. */
   acceptedMs: number;
-  /** The replica of the home group, once it has sent webhooks with a lease each. */
+  /** The replica of the home group. */
   home?: Group;
 }
 
@@ -92,11 +92,11 @@ export class Wakes {
       this.#sentTo(id).notified !== wakeId;
     const isDue = isParallel ? isWakeDue(subscription, nowMs) : subscription.isDue(nowMs);
     if ((!needsNotice && !isDue) || (leavesCluster && isHeldBack())) return;
+    this.#sentTo(id).home = group;
     if (!isParallel || !pushesWork) {
       const view = viewOf(subscription);
       once(id, () => this.#wake(view, nowMs));
     } else if (failures === 0 || this.#sentTo(id).open === 0) {
-      this.#sentTo(id).home = group;
       // After a failure, one request shows whether the receiver is back.
       once(id, () => this.#sendAll(id, () => group.leads && !isHeldBack()));
     }
@@ -244,12 +244,15 @@ export class Wakes {
    * Taking the stream back would repeat a long job for ever.
    */
   async #isAtWork(subscription: SubscriptionView): Promise<boolean> {
-    const { subscriptions, clock, signal } = this.#options;
-    const { id, generation, settings } = subscription, lease = leaseOf(subscription);
-    if (lease === undefined) return false;
+    const { delivery, clock, signal } = this.#options;
+    const { id, generation, wakeId, settings } = subscription, lease = leaseOf(subscription);
     const { home } = this.#sentTo(id);
-    const endMs = () => home?.state.subscriptions.get(id)?.leases.get(generation)?.untilMs;
-    await subscriptions.leases.acknowledge(id, lease, []);
+    const endMs = () => {
+      const current = home?.state.subscriptions.get(id);
+      const held = lease === undefined ? current : current?.leases.get(generation);
+      return held?.wakeId === wakeId ? held.untilMs : undefined;
+    };
+    await delivery.extend(subscription);
     const before = endMs();
     const untilMs = clock.monotonicMs() + Math.min(settings.leaseMs / 2, HEARTBEAT_WAIT_MS);
     while (before !== undefined && !signal.aborted && clock.monotonicMs() < untilMs) {
@@ -306,9 +309,9 @@ function failureOf(
   return "failure" in result && respondsToOthers ? { as: "expired", error } : undefined;
 }
 
-/** Whether a request has ended without the receiver's own response. */
+/** Whether a request may have ended without the receiver's own response. */
 function isCutOff(result: WebhookResult | Unavailable): boolean {
-  // Proxies differ in their status for a timeout, such as 503, 504 or 524.
-  if ("status" in result) return result.status >= 502;
+  // Proxies differ in their status for a timeout, such as 408, 500, 504 or 524.
+  if ("status" in result) return result.status === 408 || result.status >= 500;
   return "failure" in result && (result.failure === "timeout" || result.failure === "broken");
 }

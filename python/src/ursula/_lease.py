@@ -11,8 +11,8 @@ from ._errors import UrsulaError
 
 RETRY_MIN = 30.0
 """Even a short lease may still exist while the server doesn't respond, because it is busy."""
-WEBHOOK_HEARTBEAT_MAX = 10.0
-"""If a webhook's request is cut off, the server only waits a little longer for a heartbeat."""
+WEBHOOK_HEARTBEAT_MAX = 3.0
+"""If a webhook's request is cut off, the server only waits 12 s for a heartbeat."""
 CHECKPOINT_INTERVAL = 0.5
 CHECKPOINT_CALLS = 100
 """Finished events are acknowledged after so many seconds or calls. One checkpoint can be in flight,
