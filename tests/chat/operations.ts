@@ -203,10 +203,11 @@ export async function deployWithQueue(stage: Stage): Promise<void> {
 /** A logout leaves no unsent question in any tab of the browser. */
 export async function logOutWithUnsent(stage: Stage): Promise<void> {
   await using user = await visit(stage, "pat");
-  const tabs = [user.a, await Tab.open(user.a.device, stage.url, "c", [])];
+  const away = await Tab.open(user.a.device, stage.url, "d", []);
+  const tabs = [user.a, await Tab.open(user.a.device, stage.url, "c", []), away];
   const saved = ({ page }: Tab) => page.evaluate(() => JSON.stringify(sessionStorage));
   await using stack = new AsyncDisposableStack();
-  stack.defer(() => tabs[1]?.close());
+  for (const tab of tabs.slice(1)) stack.defer(() => tab.close());
   for (const tab of tabs) {
     await shows(tab, [], []);
     await tab.page.route("**/api/chat", (route) => route.abort());
@@ -214,8 +215,11 @@ export async function logOutWithUnsent(stage: Stage): Promise<void> {
     await tab.enter("Question", "Secret");
     await eventually(async () => (await saved(tab)).includes("Secret"), "the question is kept");
   }
+  // This tab misses the broadcast, like one that is reloading.
+  await away.page.goto(`${stage.url}/blank`);
   await user.a.press("Log out");
   for (const tab of tabs) {
+    if (tab === away) await tab.page.goto(stage.url);
     const isOut = () => tab.page.locator(".login").count().then(Boolean, () => false);
     await eventually(isOut, "the tab shows the login");
     assert.doesNotMatch(await saved(tab), /Secret/);

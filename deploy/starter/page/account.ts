@@ -11,6 +11,8 @@ export interface Account {
 }
 
 const RENEW_MS = 5 * 60_000;
+/** Tells a logout from an expired login, also for a tab that was reloading and missed the broadcast. */
+const LOGGED_OUT = "logged-out";
 const tabs = new BroadcastChannel("account");
 tabs.onmessage = ({ data }) => reloadAfter(data);
 
@@ -23,7 +25,10 @@ export async function loadAccount(): Promise<Account | undefined> {
     await new Promise((resolve) => setTimeout(resolve, 1_000));
     return loadAccount();
   }
-  if (!first) return;
+  if (!first) {
+    if (localStorage.getItem(LOGGED_OUT)) clearUnsentMessages();
+    return;
+  }
 
   const { user, ursulaUrls } = first;
   let current = { token: first.token, renewAt: Date.now() + RENEW_MS };
@@ -47,10 +52,12 @@ export async function changeAccount(
   form = {},
 ): Promise<string> {
   const request = { method: "POST", body: new URLSearchParams(form) };
+  if (action === "logout") localStorage.setItem(LOGGED_OUT, "true");
   const response = await fetch(`/api/${action}`, request).catch(() => undefined);
   if (!response?.ok) {
     return await response?.text() ?? "The server can't be reached.";
   }
+  if (action === "login") localStorage.removeItem(LOGGED_OUT);
   tabs.postMessage(action);
   reloadAfter(action);
   return "";
