@@ -8,6 +8,7 @@ import { toJson } from "../encoding/content.ts";
 import { ignoreErrors } from "../errors.ts";
 import type { Connection } from "../transport/connection.ts";
 import type { ServerRequest } from "../transport/request.ts";
+import type { Lineage } from "./lineage.ts";
 import type { WorkOptions } from "./subscription.ts";
 
 /** A stream in a claim or webhook. */
@@ -18,6 +19,8 @@ export interface ClaimedStream {
   readonly has_pending: boolean;
   /** Older servers only send it if the subscription has `concurrency`. */
   readonly incarnation?: string;
+  /** Where the events of a restored or copied stream come from. */
+  readonly lineage?: Lineage;
   /** 2 if the first event has failed once. Only with `concurrency`. */
   readonly attempt?: number;
   /** Whether these are events that were given up before. */

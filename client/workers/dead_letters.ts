@@ -53,6 +53,8 @@ export interface Retried {
 
 /** An event in the stream for those that were given up. */
 interface Letter {
+  /** The id of an event that was restored or copied doesn't follow from its place. */
+  readonly id?: string;
   readonly subscription: string;
   readonly stream: string;
   readonly incarnation: string;
@@ -132,7 +134,11 @@ async function* storedLetters(
   for await (const letter of stream.open({ from, live: false, signal, onSnapshot: () => {} })) {
     // Several subscriptions can have the same stream for this.
     if (letter.subscription !== subscription) continue;
-    yield { ...letter, id: eventId(letter.incarnation, letter.offset), status: "open" };
+    yield {
+      ...letter,
+      id: letter.id ?? eventId(letter.incarnation, letter.offset),
+      status: "open",
+    };
   }
 }
 

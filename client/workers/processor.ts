@@ -5,7 +5,6 @@
  */
 
 import type { Batch } from "../reading/batch.ts";
-import { eventId } from "./event_id.ts";
 import type { EventPage } from "./event_page.ts";
 import type {
   EventHandler,
@@ -16,6 +15,7 @@ import type {
   SnapshotHandling,
   StreamEvent,
 } from "./handler.ts";
+import { type Lineage, originalId } from "./lineage.ts";
 import type { HandlerCall } from "./time_limits.ts";
 
 /** How much to read ahead for few events at a time. The rest is read again after each turn. */
@@ -39,6 +39,7 @@ export interface CallContext extends Omit<HandlerContext, "signal"> {
   readonly call: HandlerCall;
   /** Whether retention has deleted events right before these. */
   readonly skipped: boolean;
+  readonly lineage: Lineage;
 }
 
 /** A program's handler, as the engine calls it. */
@@ -106,9 +107,8 @@ export function eventProcessor<T, S>(
       if (snapshot) {
         return Promise.resolve(onSnapshot?.(snapshot.state as S, context.stream)).then(() => {});
       }
-      return handler(
-        new SingleEvent(eventId(incarnation, starts[from] ?? 0), messages[from] as T, context),
-      );
+      const id = originalId(context.lineage, incarnation, starts[from] ?? 0);
+      return handler(new SingleEvent(id, messages[from] as T, context));
     },
   };
 }
@@ -127,12 +127,13 @@ export function batchProcessor<T, S>(
     batchSize,
     maxBytes: batchSize && Math.min(READ_AHEAD_BYTES + batchSize * EVENT_BYTES, BATCH_BYTES_MAX),
     takesSnapshots: true,
-    call({ page, from, to, offset }, { stream, attempt, write, call: { signal }, skipped }) {
+    call({ page, from, to, offset }, context) {
+      const { stream, attempt, write, call: { signal }, skipped, lineage } = context;
       const { snapshot, messages, starts, incarnation } = page as EventPage & Batch<T, S>;
       const isLast = to === messages.length;
       return handler({
         messages: messages.slice(from, to) as T[],
-        ids: starts.slice(from, to).map((start) => eventId(incarnation ?? "", start)),
+        ids: starts.slice(from, to).map((start) => originalId(lineage, incarnation ?? "", start)),
         offset,
         incarnation,
         truncatedOffset: from === 0 ? page.truncatedOffset : undefined,

@@ -17,6 +17,7 @@ import type { ClaimRun } from "./claim_run.ts";
 import { type EventPage, readEventPage } from "./event_page.ts";
 import { decisionOf, describe, reportTo, type Thrown } from "./failures.ts";
 import type { HandlerContext, Output } from "./handler.ts";
+import { inheritedOffset } from "./lineage.ts";
 import {
   NO_POSITION,
   removeIfUnused,
@@ -121,7 +122,7 @@ export class StreamRun {
 
   /** Finds the output, and skips the events that it has answers for. Returns why there is none. */
   async #openOutput(output: Output): Promise<Thrown | undefined> {
-    const { path, acked_offset, retry, attempt, last_error } = this.#pending;
+    const { path, acked_offset, retry, attempt, last_error, lineage } = this.#pending;
     // A retried dead letter has a position of its own in the output.
     const key = pathsOf(retry ? `${path}/${acked_offset}` : path).flat;
     try {
@@ -130,10 +131,13 @@ export class StreamRun {
       if (this.#job.signal.aborted || !this.#isEventsFault(reason, "output")) throw reason;
       return { reason };
     }
-    const [answered = "", incarnation] = this.#target.position.split("~");
+    const [stored = "", incarnation = ""] = this.#target.position.split("~");
+    const isOwn = incarnation === this.#job.incarnation;
+    const answered = isOwn ? stored : inheritedOffset(lineage, incarnation, stored);
     // The acknowledged offset can be higher, because an event that was given up has no answer.
-    if (incarnation !== this.#job.incarnation || answered <= this.#offset) return;
-    if (attempt === 1 && !retry && !last_error) {
+    if (answered <= this.#offset) return;
+    // The copy of an output can be newer than that of the subscription.
+    if (isOwn && attempt === 1 && !retry && !last_error) {
       const message = `skipped events of ${path}, because the output has their results already: ` +
         "if several subscriptions read this stream, give each its own output";
       reportTo(this.#claim.options, new Error(message));
@@ -244,14 +248,15 @@ export class StreamRun {
 
   #callHandler(slice: PageSlice, call: HandlerCall): unknown {
     const { held, processor } = this.#claim;
-    const { path: stream, acked_offset, attempt: firstEventsAttempt = 1 } = this.#pending;
+    const { path: stream, acked_offset, attempt: firstEventsAttempt = 1, lineage } = this.#pending;
     const attempt = this.#offset === acked_offset ? firstEventsAttempt : 1;
     this.#answers = undefined;
     const write: HandlerContext["write"] = (to, source, options) => {
       this.#answers ??= new Answers(held, this.#job);
       return this.#answers.write(to, source, { signal: call.signal, ...options });
     };
-    return processor.call(slice, { stream, attempt, write, call, skipped: this.#hasSkipped });
+    const skipped = this.#hasSkipped;
+    return processor.call(slice, { stream, attempt, write, call, skipped, lineage });
   }
 
   async #store(target: Target, slice: PageSlice, results: unknown[]): Promise<Step> {

@@ -1,6 +1,7 @@
 /** `consume()`, beyond what the client contract says. */
 
 import assert from "node:assert/strict";
+import { toOffset } from "../../client/encoding/offsets.ts";
 import {
   GiveUp,
   hasCode,
@@ -302,6 +303,33 @@ Deno.test("a worker reports that another subscription has answered its events", 
   }
   assert.equal(errors.length, 1);
   assert.match(String(errors[0]), /its own output/);
+});
+
+Deno.test("a worker doesn't report results that a copied output has inherited", async () => {
+  await given("inherited", 2);
+  const [min_offset, end_offset] = [0, 2].map(toOffset);
+  const lineage = [{ incarnation: "a", min_offset, end_offset, shift: 0 }];
+  const output = ursula.stream("inherited-out/all"), errors: unknown[] = [];
+  await output.create();
+  const headers = { "stream-input": `/v1/stream/inherited/kim -1 ${end_offset}~a` };
+  await (await fetch(`${server.url}/${output.name}`, { method: "POST", headers })).text();
+  const worker = new Ursula(server.url, {
+    async fetch(url, init) {
+      const response = await fetch(url, init);
+      if (!response.ok || !String(url).endsWith("/claim")) return response;
+      const claim = await response.json();
+      return Response.json({ ...claim, streams: [{ ...claim.streams[0], lineage }] });
+    },
+  }).subscription("inherited");
+  await eventually(async () => {
+    const wake = await worker.claim();
+    await wake?.consume(({ message }) => message, {
+      output,
+      onError: (error) => errors.push(error),
+    });
+    return (await output.last(1)).messages[0] === 1;
+  }, "the last event has its result");
+  assert.deepEqual([errors, (await output.last(2)).messages], [[], [1]]);
 });
 
 Deno.test("retry() refuses an id, instead of running all letters", async () => {
